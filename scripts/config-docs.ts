@@ -113,7 +113,8 @@ const DOCUMENTS: ReadonlyArray<readonly [string, () => string]> = [
   ['docs/settings.md', settingsPage],
   ['docs/job-files.md', () => pageOfFields('docs/job-files.md')],
   ['docs/service-reference.md', () => pageOfFields('docs/service-reference.md')],
-  ['docs/prometheus-rules.yaml', prometheusRules]
+  ['docs/prometheus-rules.yaml', prometheusRules],
+  ['charts/swarm/prometheus-rules.yaml', prometheusRules]
 ]
 
 function read(name: string): string {

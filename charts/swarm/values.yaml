@@ -1,0 +1,93 @@
+# Built from the repository's Dockerfile, like registry.example.org/swarm:1. Required.
+image: ""
+imagePullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# One of these is required: the output of `swarm token create`, or a Secret that has it under the key `token`.
+joinToken: ""
+existingSecret: ""
+
+# The most providers at a time. Without the pool, they run all the time.
+providers: 4
+
+pool:
+  # Starts providers when jobs wait, and stops them when they are idle.
+  enabled: true
+  # Durations like 10m. Empty: Swarm's defaults.
+  idle: ""
+  startTimeout: ""
+  # Kubernetes says only in events why it creates no pod, and RBAC cannot narrow those to one workload.
+  readEvents: true
+  resources:
+    requests: { cpu: 100m, memory: 256Mi }
+    limits: { cpu: 1, memory: 1Gi }
+  nodeSelector: {}
+  tolerations: []
+
+# process: passes the Pod Security level `restricted`, and serves you and your friends.
+# full: a privileged pod, which can also serve strangers.
+sandbox: process
+# me, friends, everyone, or peer IDs.
+allow: friends
+
+# The size of each provider.
+gpus:
+  count: 1
+  resource: nvidia.com/gpu
+  # What the pool advertises while it has no provider, like A100 and 80GB. Required with the pool.
+  model: ""
+  memory: ""
+  # For tests: providers advertise this model without having it.
+  claimed: false
+cpus: 4
+memoryGib: 16
+# Merged into the requests and limits that follow from the size.
+resources: {}
+
+runtimeClassName: ""
+nodeSelector: {}
+affinity: {}
+tolerations:
+  - { key: nvidia.com/gpu, operator: Exists, effect: NoSchedule }
+
+priorityClass:
+  # Needs rights over the whole cluster. Without them, name an existing class.
+  create: true
+  name: ""
+  # Ordinary pods have 0. Below -10, the cluster autoscaler adds no nodes for a pod.
+  value: -100
+
+# How long an evicted provider has for its jobs' checkpoints and results.
+terminationGracePeriodSeconds: 120
+
+# Packages, datasets, models and the files of running jobs.
+cache:
+  # A PersistentVolumeClaim for each provider instead of an emptyDir. Cannot be changed by an upgrade.
+  persistent: false
+  # Of each claim.
+  size: 200Gi
+  storageClassName: ""
+
+# The address ranges in which pods dial each other directly. Empty: the /16 around each pod's address.
+podCidrs: []
+
+metrics:
+  port: 9464
+  # These two need the Prometheus Operator, which selects them by their labels.
+  podMonitor: false
+  prometheusRule: false
+  labels: {}
+
+# Variables of all pods, such as SWARM_REGION or HTTPS_PROXY.
+env: {}
+podLabels: {}
+podAnnotations: {}
+# Of the pods without privileges.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  # Otherwise each start would make the node's key readable for the group.
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
