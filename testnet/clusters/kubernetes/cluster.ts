@@ -1,0 +1,159 @@
+/** A real Kubernetes cluster of one node, in namespaces without a route out. Its GPUs are declared, not real. */
+import { type ChildProcess, spawn } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { closeSync, existsSync, mkdtempSync, openSync, readFileSync } from 'node:fs'
+import { mkdir, writeFile } from 'node:fs/promises'
+import { homedir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { defaultDataDir } from '../../../node/core/config/paths.ts'
+import { until } from '../../local/process.ts'
+import { assignments, output, type Variables } from '../../rootless/command.ts'
+import { Machine } from '../../rootless/machine.ts'
+import { CLONE, siteMissing } from '../../rootless/site.ts'
+import { API_IP, CNI_PLUGINS, NODE_IP, writeConfig } from './config.ts'
+import { buildImages, IMAGE } from './images.ts'
+
+export const CHART = join(CLONE, 'charts/swarm')
+export const NODE = 'node1'
+export const PATH = `${process.env['PATH'] ?? ''}:${homedir()}/.cache/swarm-kubernetes/bin`
+
+const PROGRAMS = ['etcd', 'helm', 'kubectl', 'kubelet', 'kube-apiserver', 'kube-scheduler', 'kube-controller-manager']
+const NO_DISCOVERY = { SWARM_MDNS: 'false', SWARM_MAP_PORTS: 'false', SWARM_PUBLIC_DHT: 'false' }
+const TIMEOUT_MS = 300_000
+const GPUS = 4
+
+export function isInstalled(program: string): boolean {
+  return PATH.split(':').some((folder) => existsSync(join(folder, program)))
+}
+
+/** What this host lacks for a cluster. */
+export function kubernetesMissing(): string[] {
+  return [
+    ...siteMissing(),
+    ...PROGRAMS.filter((program) => !isInstalled(program)),
+    ...(existsSync(CNI_PLUGINS) ? [] : ['containernetworking-plugins']),
+    ...(existsSync('/sys/fs/cgroup/cpuacct/tasks') ? [] : ['cgroup v1'])
+  ]
+}
+
+/** Like `until`, for conditions that start a program. */
+export function eventually<T>(what: string, done: () => Promise<T | undefined>): Promise<T> {
+  return until(what, async () => (await done()) || sleep(1000, undefined), TIMEOUT_MS)
+}
+
+export class Kubernetes {
+  /** Has the logs of the cluster's programs. */
+  readonly folder = mkdtempSync('/var/tmp/kubernetes-')
+  /** Pods read it at /opt/shared. */
+  readonly shared = join(this.folder, 'opt/shared')
+  readonly #env = { PATH, HOME: this.folder, KUBECONFIG: join(this.folder, 'kubeconfig'), NODE_IP, API_IP }
+  #process: ChildProcess | undefined
+  #nextPort = 4200
+
+  /** Its namespace `default` enforces the Pod Security level `restricted`. */
+  static async start(): Promise<Kubernetes> {
+    const cluster = new Kubernetes()
+    try {
+      await cluster.#boot()
+      return cluster
+    } catch (cause) {
+      const logs = await output(['sh', '-c', 'tail -n 5 "$0"/*.log || true', cluster.folder])
+      await cluster.close()
+      throw new Error(`the cluster did not start:\n${logs}`, { cause })
+    }
+  }
+
+  async #boot(): Promise<void> {
+    const { folder } = this
+    await writeConfig(folder)
+    const log = openSync(join(folder, 'boot.log'), 'w')
+    const dns = [process.execPath, join(import.meta.dirname, 'dns-main.ts')]
+    // It outlives Ctrl-C and a crash of this process, to clean up when the pipe closes.
+    this.#process = spawn('sh', [join(import.meta.dirname, 'boot.sh'), folder, ...dns], {
+      env: this.#env,
+      detached: true,
+      stdio: ['pipe', log, log]
+    })
+    closeSync(log)
+    const archives = await buildImages(folder)
+    await mkdir(this.shared)
+    await until('the API server', () => existsSync(join(folder, 'pid')), TIMEOUT_MS)
+    for (const archive of archives) await output(this.command('ctr', '-n', 'k8s.io', 'images', 'import', archive))
+    await this.kubectl('label', 'namespace/default', 'pod-security.kubernetes.io/enforce=restricted')
+    await this.wait(`node/${NODE}`, 'condition=Ready')
+    const status = JSON.stringify({ status: { capacity: { 'nvidia.com/gpu': GPUS } } })
+    await this.kubectl('patch', `node/${NODE}`, '--subresource=status', '-p', status)
+    await this.wait('serviceaccount/default')
+  }
+
+  /** A process in the cluster's namespaces, as for `ip link set DEVICE netns PID`. */
+  get pid(): number {
+    return Number(readFileSync(join(this.folder, 'pid'), 'utf8'))
+  }
+
+  /** A command line that runs `argv` on the cluster's node, as its administrator. */
+  command(...argv: string[]): string[] {
+    return ['nsenter', '-t', String(this.pid), '-m', '-n', '-p', 'env', '-i', ...assignments(this.#env), ...argv]
+  }
+
+  kubectl(...args: string[]): Promise<string> {
+    return output(this.command('kubectl', ...args))
+  }
+
+  helm(...args: string[]): Promise<string> {
+    return output(this.command('helm', ...args))
+  }
+
+  /** Waits until the object exists, and then for the conditions of `kubectl wait`. */
+  async wait(object: string, ...conditions: string[]): Promise<void> {
+    for (const condition of ['create', ...conditions])
+      await this.kubectl('wait', object, `--for=${condition}`, `--timeout=${TIMEOUT_MS}ms`)
+  }
+
+  async apply(...items: object[]): Promise<void> {
+    await this.kubectl('apply', '-f', await this.#file({ apiVersion: 'v1', kind: 'List', items }))
+  }
+
+  /** Installs or upgrades the chart, with pods that fit this host. Does not wait for them. */
+  async install(release: string, values: object, ...flags: string[]): Promise<string> {
+    const requests = { cpu: '100m', memory: '256Mi' }
+    const small = { image: IMAGE, imagePullPolicy: 'Never', cpus: 1, memoryGib: 4, resources: { requests } }
+    const env = { ...NO_DISCOVERY, SWARM_LEAVE_FREE_GIB: '1' }
+    const files = [await this.#file({ ...small, gpus: { count: 0 }, env }), await this.#file(values)]
+    return this.helm('upgrade', '--install', release, CHART, '-f', files.join(), ...flags)
+  }
+
+  /** A machine that pods reach at `NODE_IP`. Its node offers nothing, has yet to start, and ends with the cluster. */
+  async laptop(name = 'laptop', more: Variables = {}): Promise<Machine> {
+    const home = join(this.folder, name)
+    const project = join(home, 'project')
+    await mkdir(project, { recursive: true })
+    const env = {
+      ...NO_DISCOVERY,
+      HOME: home,
+      PATH: `${CLONE}/scripts:${PATH}`,
+      XDG_DATA_HOME: join(defaultDataDir(), '..'),
+      SWARM_DATA_DIR: join(home, 'node'),
+      SWARM_NAME: name,
+      SWARM_NETWORK: 'cluster',
+      SWARM_OFFER: 'false',
+      SWARM_LISTEN: `/ip4/${NODE_IP}/tcp/${this.#nextPort++}`,
+      ...more
+    }
+    return new Machine({ name, uid: 0, home, project, env, enter: () => this.command() })
+  }
+
+  async #file(content: object): Promise<string> {
+    const path = join(this.folder, `${randomUUID()}.json`)
+    await writeFile(path, JSON.stringify(content))
+    return path
+  }
+
+  async close(): Promise<void> {
+    if (this.#process?.exitCode !== null) return
+    this.#process.stdin?.end()
+    await once(this.#process, 'exit', { signal: AbortSignal.timeout(TIMEOUT_MS) })
+  }
+}

@@ -1,0 +1,24 @@
+/** Keeps a cluster and a laptop's node up until this process ends. */
+import { mkdir, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { Kubernetes, kubernetesMissing } from './cluster.ts'
+import { IMAGE } from './images.ts'
+
+const missing = kubernetesMissing()
+if (missing.length > 0) throw new Error(`a cluster needs ${missing.join(', ')}: see testnet/README.md`)
+
+const cluster = await Kubernetes.start()
+const laptop = await (await cluster.laptop()).start()
+const bin = join(cluster.folder, 'bin')
+const commands = {
+  kubectl: cluster.command('kubectl'),
+  helm: cluster.command('helm'),
+  swarm: laptop.command(['swarm'])
+}
+await mkdir(bin)
+for (const [name, argv] of Object.entries(commands)) {
+  const words = argv.map((word) => `'${word.replaceAll("'", "'\\''")}'`)
+  await writeFile(join(bin, name), `#!/bin/sh\nexec ${words.join(' ')} "$@"\n`, { mode: 0o755 })
+}
+console.log(`export PATH=${bin}:$PATH`)
+console.log(`# The image is ${IMAGE}, and swarm runs in ${laptop.place.project}. To end: kill ${process.pid}`)
