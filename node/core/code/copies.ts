@@ -17,7 +17,7 @@ import * as files from './files.ts'
 import { readNote, type Source, writeNote, writeStamps } from './note.ts'
 import { type Content, foldersIn, leave, removeUnused, useFolder } from './shared-folder.ts'
 
-/** Names a copy that was made on another host. It is no setting, and so it does not begin with SWARM_. */
+/** Names a copy that was made elsewhere, or an image's files. It is no setting, so it does not begin with SWARM_. */
 export const GIVEN_COPY = 'COPY_OF_SWARM'
 
 /** Below a clone. It needs a package that only development has. */

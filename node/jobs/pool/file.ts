@@ -6,10 +6,11 @@ import { readTextFile } from '../../core/disk/text-file.ts'
 import { MINUTE_MS } from '../../core/text/duration.ts'
 import { MAX_MACHINES } from '../tokens/token-node.ts'
 import type { PoolBackend } from './backend.ts'
+import { createKubernetesBackend, KubernetesSchema } from './kubernetes/backend.ts'
 import { createSlurmBackend, SlurmSchema } from './slurm/backend.ts'
 
 const BACKENDS = {
-  kubernetes: z.never().optional(),
+  kubernetes: KubernetesSchema.transform(createKubernetesBackend).optional(),
   slurm: SlurmSchema.transform(createSlurmBackend).optional()
 }
 

@@ -58,7 +58,8 @@ export async function buildImages(folder: string): Promise<string[]> {
 }
 
 async function dockerfileConfig(): Promise<object> {
-  const text = (await readFile(join(CLONE, 'Dockerfile'), 'utf8')).replaceAll('\\\n', '')
+  // Node runs no TypeScript below node_modules.
+  const text = (await readFile(join(CLONE, 'Dockerfile'), 'utf8')).replaceAll('/lib/node_modules/', '/').replaceAll('\\\n', '')
   const all = (word: string): string[] => text.match(new RegExp(`(?<=^${word} ).*`, 'gm')) ?? []
   return {
     Env: ['PATH=/usr/local/bin:/usr/sbin:/usr/bin', ...all('ENV').flatMap((line) => line.split(/ +/))],
