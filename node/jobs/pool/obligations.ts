@@ -61,7 +61,7 @@ export class Obligations {
       Object.values(gangs).some(({ started, phase }) => started !== undefined && phase !== GangPhase.closed) ||
       // An evicted lead relies on the copy of its result.
       Object.keys(copies).length > 0 ||
-      this.#ended.values().some(({ hasFiles, owesStatement }) => hasFiles || owesStatement) ||
+      [...this.#ended.values()].some(({ hasFiles, owesStatement }) => hasFiles || owesStatement) ||
       nowAt - this.#sent.at < QUIET_MS
     )
   }
