@@ -7,13 +7,15 @@ import { Severity } from '../../doctor/check.ts'
 import type { LoadedConfig } from '../../../core/config/index.ts'
 import { coresAndMemory, units } from '../format/gpus.ts'
 import { printFields } from '../format/table.ts'
-import { credits } from '../format/units.ts'
+import { count, credits } from '../format/units.ts'
 import { type Output, printJson, warn } from '../terminal/output.ts'
 import { allowText } from '../own-node/status.ts'
 
 export interface OfferPreview {
   units: UnitOffer[]
   problems: string[]
+  /** A pool's limit. `units` are then those of one provider. */
+  poolMax?: number
   /** What keeps this machine from running jobs, and the command that mends it. */
   missing: Array<{ text: string; fix: string }>
 }
@@ -23,12 +25,19 @@ const DECISIVE_CHECKS = new Set(['system', 'python-environment'])
 
 export async function previewOffer(loaded: LoadedConfig, env: NodeJS.ProcessEnv): Promise<OfferPreview> {
   const { config } = loaded
+  if (config.pool !== undefined) return await previewPool(config, config.pool)
   const context = { ...loaded, env, nodeRuns: false }
   const [resources, reports] = await Promise.all([
     detectResources(config.dataDir, config),
     Promise.all(CHECKS.filter(({ id }) => DECISIVE_CHECKS.has(id)).map((check) => runCheck(check, context)))
   ])
   return { units: resources.units, problems: resources.problems, missing: missingOf(reports) }
+}
+
+async function previewPool(config: Config, path: string): Promise<OfferPreview> {
+  const file = (await import('../../../jobs/pool/file.ts')).readPoolFile(path)
+  const { expectedOffer } = await import('../../../jobs/pool/offer.ts')
+  return { units: expectedOffer(config, file, '').units, poolMax: file.max, problems: [], missing: [] }
 }
 
 function missingOf(reports: readonly Report[]): OfferPreview['missing'] {
@@ -53,6 +62,7 @@ export function printOffer(output: Output, config: Config, offer: OfferPreview):
     'would offer': runs
       ? units(offer.units)
       : `${out.colors.yellow('nothing')}${config.offer ? '' : ': disabled (--no-offer)'}`,
+    pool: offer.poolMax === undefined ? '' : `up to ${count(offer.poolMax, 'such provider')}`,
     'per unit': offer.units.map((unit) => `${unit.unit}  ${units([unit])}  ${coresAndMemory([unit])}`).join('\n'),
     price: `${credits(config.priceMicroPerGpuHour)} credits per hour${config.region === '' ? '' : `, region ${config.region}`}`,
     'accepts jobs from': allowText(config.allow, ''),

@@ -76,8 +76,14 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
     if (event.event === 'job:offered' && waits.size > 0) return
     if (event.event === 'job:planned' || event.event === 'job:awarded') waits.clear()
     const lastKey = planKey(plan)
+    // Only the first plan explains restarts. After a wait, it is not that of the first attempt.
+    const isElastic = context.isElastic === true && plan.length === 0
     if (event.event === 'job:planned') plan = (event['plan'] ?? []) as PlanRow[]
-    showEvent({ ...context, plan, relayed, showPlan: context.showPlan && planKey(plan) !== lastKey }, event, view)
+    showEvent(
+      { ...context, plan, relayed, isElastic, showPlan: context.showPlan && planKey(plan) !== lastKey },
+      event,
+      view
+    )
   }
 }
 
@@ -265,7 +271,7 @@ function showPlan(
     `${count(rows.length, 'bid')}, chose ${listed(chosen)}  ${sink.colors.dim(funnelLine(view.funnel))}`,
     event.t
   )
-  for (const line of planNotes(event, rows, isElastic === true && event.attempt === 1)) steps.note(line)
+  for (const line of planNotes(event, rows, isElastic === true)) steps.note(line)
   const brings = broughtBy(event)
   if (brings !== undefined) steps.note(readinessLine(rows, brings))
   // Without a question, only what is known is worth a line.
