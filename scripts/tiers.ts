@@ -34,6 +34,7 @@ export const QUICK: readonly string[] = [
 
 export const RELEASE: readonly string[] = [
   'node/app/cli/own-node/start-to-removal.system.test.ts',
+  'node/app/cli/pools.network.test.ts',
   'node/app/cli/run/bucket-output.system.test.ts',
   'node/app/cli/run/buckets.system.test.ts',
   'node/app/cli/update/package.system.test.ts',

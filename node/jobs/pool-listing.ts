@@ -36,13 +36,13 @@ export function withPools(listings: readonly ProviderListing[], tokens: readonly
 function listedPool(
   advert: ResourceAdvert,
   members: readonly ProviderListing[],
-  { pending, problem, idle = 0, busy = 0 }: Partial<PoolView> = {}
+  { pending, problem, starting = 0, idle = 0, busy = 0 }: Partial<PoolView> = {}
 ): ProviderListing['pool'] {
   const max = poolMaxOf(advert)
   if (max === undefined) return undefined
   // A search has a limit, so it may have missed some.
   const running = Math.max(members.length, idle + busy)
-  const room = problem === undefined ? Math.max(0, max - running) : 0
+  const room = problem === undefined ? Math.max(0, max - running - starting) : 0
   const freeUnits = members.reduce((sum, member) => sum + member.advert.freeUnits, room * advert.units.length)
   return { max, running, freeUnits, ...given({ pending, problem }) }
 }

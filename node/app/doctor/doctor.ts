@@ -1,6 +1,6 @@
 /** Runs the checks of `swarm doctor`, and judges what the machine can be used for. */
 import { clock, dataFolder, nodeVersion } from './basics.ts'
-import { type Check, type CheckContext, type Finding, fine, type Purpose, Severity } from './check.ts'
+import { type Check, type CheckContext, type Finding, type Purpose, Severity } from './check.ts'
 import { compiler } from './compiler.ts'
 import { environments } from './environments.ts'
 import { images } from './images.ts'
@@ -51,8 +51,9 @@ export interface Report {
 /** Runs one check. If the check itself fails, that is a warning. */
 export async function runCheck(check: Check, context: CheckContext): Promise<Report> {
   const { id, title, purpose } = check
+  // A pool runs no jobs itself.
   if (context.config.pool !== undefined && purpose === 'provider' && check !== offer && check !== reach)
-    return { id, title, purpose, findings: fine('not needed: a pool runs no jobs itself') }
+    return { id, title, purpose, findings: [] }
   try {
     return { id, title, purpose, findings: await check.run(context) }
   } catch (error) {

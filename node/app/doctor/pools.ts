@@ -2,10 +2,9 @@
 import { checkOf, fine, warn } from './check.ts'
 
 export const pools = checkOf('pools', 'pools', 'requester', async ({ status }) => {
-  if (status === undefined) return fine('checked once a node is running')
+  if (status === undefined) return []
   const { name, provider, pools: owned = [] } = status
   const all = provider.pool === undefined ? owned : [{ name, ...provider.pool }, ...owned]
-  if (all.length === 0) return fine('none')
   return all.flatMap((pool) =>
     pool.problem === undefined
       ? fine(`${JSON.stringify(pool.name)} runs ${pool.idle + pool.busy} of ${pool.max} providers`)

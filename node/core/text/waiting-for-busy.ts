@@ -24,7 +24,7 @@ export function poolWaitText(waiting: WaitingForBusy | undefined, { withTime = f
   const expectedMs = Math.max(...active.map((pool) => pool.expectedMs))
   const who = active.length === 1 ? 'a pool is' : `${active.length} pools are`
   const time = withTime && expectedMs > 0 ? ` (a start takes about ${roughly(expectedMs)})` : ''
-  return `${who} starting ${total} ${total === 1 ? 'provider' : 'providers'}${time}${cause}`
+  return `${who} starting ${total} ${total === 1 ? 'provider' : 'providers'}${time}${cause && `, pending${cause}`}`
 }
 
 /** `all 7 providers are busy; you are called when one is free` */

@@ -79,7 +79,7 @@ function rowOf(listing: ProviderListing, connection: PeerView | undefined): Arra
         </details>
       )}
     </>,
-    `${free} of ${all}`,
+    <span class="unbroken">{`${free} of ${all}`}</span>,
     price === 0 ? 'free' : credits(price),
     self ? '' : reached(connection),
     known === undefined ? '–' : `${known.jobs}, ${hours(known.unitMs)}${known.lost === 0 ? '' : `, ${known.lost} lost`}`

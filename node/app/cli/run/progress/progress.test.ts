@@ -67,7 +67,7 @@ test('a job that waits for a pool prints each cause once, as plain text', (t) =>
   }
   t.deepEqual(printed, [
     'a pool is starting 2 providers (a start takes about 40 s)',
-    'a pool is starting 2 providers (a start takes about 40 s): Unschedulable',
+    'a pool is starting 2 providers (a start takes about 40 s), pending: Unschedulable',
     'a pool cannot start providers: exceeded quota'
   ])
 })
