@@ -38,6 +38,7 @@ export const RELEASE: readonly string[] = [
   'node/app/cli/run/bucket-output.system.test.ts',
   'node/app/cli/run/buckets.system.test.ts',
   'node/app/cli/update/package.system.test.ts',
+  'node/jobs/pool/faults.network.test.ts',
   'node/lease/environment/standalone.system.test.ts',
   'scripts/package.system.test.ts',
   'testnet/examples/examples.system.test.ts',

@@ -5,8 +5,9 @@ import type { ExecutionContext } from 'ava'
 import type { ClusterSlot } from '../../../protocol/pool/types.ts'
 import { type Membership, saveMembership } from '../../core/config/membership.ts'
 import { until } from '../../machine/privileged/host/wait.ts'
+import { withoutPeer } from '../../network/p2p/addresses.ts'
 import type { SwarmNode } from '../node.ts'
-import { type Stage, TestNetwork } from '../running/_network.ts'
+import { needs, type Stage, TestNetwork } from '../running/_network.ts'
 import type { NodeOverrides } from '../running/assembly/overrides.ts'
 import { readToken } from '../tokens/token.ts'
 import type { PoolBackend } from './backend.ts'
@@ -89,4 +90,18 @@ export async function testPool(t: ExecutionContext, options: TestPoolOptions = {
   })
   const soon = async (holds: () => boolean): Promise<boolean> => t.true(await until(holds, 30_000, 20), String(holds))
   return { network, owner, token, pool, cluster, startPool, machine, soon }
+}
+
+export const ONE = { needs: { ...needs, nodes: 1 }, only: 'mine' }
+export const viewOf = (pool: SwarmNode) => pool.provider.view().pool
+export const listenOf = (node: SwarmNode): string => withoutPeer(node.provider.view().settings.addrs[0] ?? '')
+
+/** A program that runs until the test ends it. */
+export function gate() {
+  const [started, ended] = [Promise.withResolvers<void>(), Promise.withResolvers<number>()]
+  const program = async (): Promise<number> => {
+    started.resolve()
+    return await ended.promise
+  }
+  return { stage: { program }, started: started.promise, end: () => ended.resolve(0) }
 }
