@@ -2,6 +2,7 @@
 import { rm } from 'node:fs/promises'
 import { createServer, type Server } from 'node:http'
 import { join } from 'node:path'
+import { GIVEN_COPY } from '../../core/code/copies.ts'
 import { COPY } from '../../core/installation.ts'
 import { Uploads } from '../../files/uploads.ts'
 import { openAiRoutes } from '../../workloads/openai/routes.ts'
@@ -70,7 +71,7 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
   let made: ReturnType<typeof makeApi> | undefined
   const api = async (): ReturnType<typeof makeApi> => await (made ??= makeApi({ ...parts, hold }, version))
   // Without a copy of its own, a node's files could be others by then.
-  if (COPY === undefined) await api()
+  if ((COPY ?? process.env[GIVEN_COPY]) === undefined) await api()
   let guard: Guard | undefined
   const server = createServer({ shouldUpgradeCallback: asksToAttach }, (req, res) => {
     const refusal = guard?.(req)
