@@ -11,14 +11,22 @@ import { hostSettings } from '../running/host/settings.ts'
 import type { PoolFile } from './file.ts'
 import type { Offer } from './messages.ts'
 
+const IS_ROOT = process.getuid?.() === 0
 const ISOLATIONS: Record<Isolation['sandbox'], Isolation> = {
   full: FULL_ISOLATION,
   userns: { ...FULL_ISOLATION, sandbox: 'userns', network: 'streams', hasOwnUser: false },
-  process: { ...FULL_ISOLATION, sandbox: 'process', network: 'streams', hasOwnNetwork: false, limitsMemory: false }
+  process: {
+    ...FULL_ISOLATION,
+    sandbox: 'process',
+    network: 'streams',
+    hasOwnUser: IS_ROOT,
+    hasOwnNetwork: false,
+    limitsMemory: false
+  }
 }
 
 export function expectedOffer(config: Config, file: PoolFile, version: string): Offer {
-  const best = process.getuid?.() === 0 ? 'full' : 'userns'
+  const best = IS_ROOT ? 'full' : 'userns'
   const sandbox = config.sandbox === 'auto' ? best : config.sandbox
   const isolation = ISOLATIONS[sandbox]
   const host: Host = {
