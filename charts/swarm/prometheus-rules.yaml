@@ -56,6 +56,12 @@ groups:
           severity: warning
         annotations:
           summary: Several jobs from other nodes failed on this machine on {{ $labels.instance }}
+      - alert: SwarmPoolFails
+        expr: swarm_alert{rule="pool-fails"} == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: A pool cannot start providers on {{ $labels.instance }}
       - alert: SwarmJobWaits
         expr: swarm_alert{rule="job-waits"} == 1
         labels:
