@@ -42,6 +42,12 @@ test('the public profile dials public addresses and its own network, not loopbac
   t.false(may('/ip4/100.64.0.2/tcp/1'))
 })
 
+test('local networks are dialed although no interface is in them', (t) => {
+  const { mayDial } = createAddressRules('public', [], [], lan as never, ['10.244.1.7/16'])
+  t.true(mayDial(ma('/ip4/10.244.9.2/tcp/1')))
+  t.false(mayDial(ma('/ip4/10.245.9.2/tcp/1')))
+})
+
 test('the testnet profile dials loopback and private addresses too, but never the overlay', (t) => {
   const rules = createAddressRules('testnet', [ma('/ip4/100.64.0.1/tcp/9')])
   t.true(rules.mayDial(ma('/ip4/127.0.0.1/tcp/1')))

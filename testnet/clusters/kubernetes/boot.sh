@@ -3,15 +3,17 @@
 set -eu
 folder=$1
 cd "$folder"
-controllers='cpu cpuacct cpuset memory devices freezer blkio pids'
+controllers='cpu cpuacct cpuset memory devices freezer blkio pids name=systemd'
 
 if [ $$ != 1 ]; then
   groups=
   trap 'for _ in 1 2 3 4 5; do find $groups -depth -type d -delete && break; sleep 1; done; rm -rf "$folder"' EXIT
   for c in $controllers; do
-    group=/sys/fs/cgroup/$c$(sed -n "s/^[0-9]*:$c://p" /proc/self/cgroup)/${folder##*/}
+    group=/sys/fs/cgroup/${c#*=}$(sed -n "s/^[0-9]*:$c://p" /proc/self/cgroup)/${folder##*/}
     groups="$groups $group"
     mkdir "$group"
+    # On a busy host, the whole cluster would otherwise get the CPU time of one process.
+    [ "$c" != cpu ] || echo 8192 >"$group/cpu.shares"
     [ "$c" != cpuset ] || for f in cpus mems; do cat "$group/../cpuset.$f" >"$group/cpuset.$f"; done
   done
   (
@@ -28,8 +30,8 @@ hostname node1
 for d in /run /var/log /var/lib /sys/fs/cgroup; do mount -t tmpfs -o mode=755 tmpfs $d; done
 mount --make-rshared /
 for c in $controllers; do
-  mkdir "/sys/fs/cgroup/$c"
-  mount -t cgroup -o "$c" cgroup "/sys/fs/cgroup/$c"
+  mkdir "/sys/fs/cgroup/${c#*=}"
+  mount -t cgroup -o "$c" cgroup "/sys/fs/cgroup/${c#*=}"
 done
 # The kubelet would set these for the whole machine.
 for s in vm/overcommit_memory=1 vm/panic_on_oom=0 kernel/panic=10 kernel/panic_on_oops=1 \

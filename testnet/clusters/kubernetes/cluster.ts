@@ -7,7 +7,9 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { GIVEN_COPY } from '../../../node/core/code/copies.ts'
 import { defaultDataDir } from '../../../node/core/config/paths.ts'
+import { readText } from '../../../node/machine/privileged/host/read.ts'
 import { until } from '../../local/process.ts'
 import { assignments, output, type Variables } from '../../rootless/command.ts'
 import { Machine } from '../../rootless/machine.ts'
@@ -34,7 +36,7 @@ export function kubernetesMissing(): string[] {
     ...siteMissing(),
     ...PROGRAMS.filter((program) => !isInstalled(program)),
     ...(existsSync(CNI_PLUGINS) ? [] : ['containernetworking-plugins']),
-    ...(existsSync('/sys/fs/cgroup/cpuacct/tasks') ? [] : ['cgroup v1'])
+    ...(/^\d+:cpuacct:/m.test(readText('/proc/self/cgroup')) ? [] : ['cgroup v1 with separate controllers'])
   ]
 }
 
@@ -133,6 +135,7 @@ export class Kubernetes {
     const env = {
       ...NO_DISCOVERY,
       HOME: home,
+      [GIVEN_COPY]: CLONE,
       PATH: `${CLONE}/scripts:${PATH}`,
       XDG_DATA_HOME: join(defaultDataDir(), '..'),
       SWARM_DATA_DIR: join(home, 'node'),

@@ -59,7 +59,9 @@ export async function buildImages(folder: string): Promise<string[]> {
 
 async function dockerfileConfig(): Promise<object> {
   // Node runs no TypeScript below node_modules.
-  const text = (await readFile(join(CLONE, 'Dockerfile'), 'utf8')).replaceAll('/lib/node_modules/', '/').replaceAll('\\\n', '')
+  const text = (await readFile(join(CLONE, 'Dockerfile'), 'utf8'))
+    .replaceAll('/lib/node_modules/', '/')
+    .replaceAll('\\\n', '')
   const all = (word: string): string[] => text.match(new RegExp(`(?<=^${word} ).*`, 'gm')) ?? []
   return {
     Env: ['PATH=/usr/local/bin:/usr/sbin:/usr/bin', ...all('ENV').flatMap((line) => line.split(/ +/))],
@@ -78,4 +80,18 @@ async function build(folder: string, tag: string, script: string, config: object
   await writeFile(join(folder, 'manifest.json'), JSON.stringify(manifest))
   await output(['tar', '-C', folder, '-cf', `${folder}.tar`, 'layer.tar', 'config.json', 'manifest.json'])
   return `${folder}.tar`
+}
+
+/** A pod that does nothing, and passes the level `restricted`. */
+export function plainPod(name: string, gpus: number): object {
+  const securityContext = {
+    runAsNonRoot: true,
+    runAsUser: 1000,
+    allowPrivilegeEscalation: false,
+    capabilities: { drop: ['ALL'] },
+    seccompProfile: { type: 'RuntimeDefault' }
+  }
+  const resources = { limits: { 'nvidia.com/gpu': gpus } }
+  const containers = [{ name, image: IMAGE, command: ['tini', 'sleep', 'infinity'], resources, securityContext }]
+  return { apiVersion: 'v1', kind: 'Pod', metadata: { name }, spec: { containers } }
 }
