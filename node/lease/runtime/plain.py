@@ -17,6 +17,8 @@ def report(event):
     os.write(1, ('swarm-launcher {"event": "%s"}\n' % event).encode())
 
 
+# Slurm signals every process, and the sandbox has to outlast the program.
+signal.signal(signal.SIGTERM, signal.SIG_IGN)
 report("ready")
 line = sys.stdin.buffer.readline()
 if not line.endswith(b"\n"):

@@ -11,6 +11,7 @@ import io
 import json
 import os
 import select
+import signal
 import sys
 import time
 
@@ -32,6 +33,19 @@ def say(**event: object) -> None:
 def next_line(source: io.FileIO, seconds: float) -> bytes | None:
     """The next line of the input. None if there was none in time, and b'' at its end."""
     return source.readline() if select.select([source], [], [], seconds)[0] else None
+
+
+def next_order(source: io.FileIO, seconds: float) -> bytes | None:
+    """Like `next_line`. Slurm sends SIGTERM to the program too, whose files may then be half written: only its end counts."""
+    signals: list[int] = []
+    signal.signal(signal.SIGTERM, lambda number, _: signals.append(number))
+    line = next_line(source, seconds)
+    while signals and line in (None, b"flush\n"):
+        if line is not None:
+            say(flushed=True)
+        line = source.readline()
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    return line
 
 
 def tell_problems(saver: Saver, told: set[str]) -> None:
@@ -70,7 +84,7 @@ def main() -> None:
             return say(finished=True)
         if is_urgent:
             say(flushed=True)
-        line = next_line(source, min(max(_LOOK_EVERY_S, saver.watch.looked_s / _MOST_LOOKING), _LONGEST_PAUSE_S))
+        line = next_order(source, min(max(_LOOK_EVERY_S, saver.watch.looked_s / _MOST_LOOKING), _LONGEST_PAUSE_S))
         if line == b"":
             return
 

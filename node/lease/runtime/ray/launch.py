@@ -394,6 +394,8 @@ def main():
         os.close(write_end)
         os.dup2(os.open("/dev/null", os.O_RDONLY), 0)
         return run_ray(os.fdopen(read_end, "rb"))
+    # Slurm signals every process, and the sandbox has to outlast the program.
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)
     os.close(read_end)
     pass_on_message(child, write_end)
     status = os.waitpid(child, 0)[1]

@@ -25,7 +25,7 @@ const CONNECT_SECONDS = 15
  */
 const HELPER = `
 const net = require('node:net')
-process.on('disconnect', () => process.exit(0))
+process.on('disconnect', () => process.exit(0)).on('SIGTERM', () => {})
 const failed = (id) => (error) => process.send({ id, error: error.code })
 process.on('message', ({ id, port, host, from, listen }) => {
   if (!listen) {

@@ -26,10 +26,11 @@ const ENV_FD = 3
  * The first step, which `sh` runs as root outside of the sandbox. It exits if the node is gone already; from here on
  * the node's death kills it (see `joinCgroups`). It joins the cgroups named before `--`, turns core dumps off, allows
  * as many open files as the host does, and makes the job the first choice of the host's OOM killer. Then it becomes the
- * program after `--`, with an empty environment.
+ * program after `--`, with an empty environment. bwrap and nsenter ignore SIGTERM, which Slurm sends to every process.
  */
 const JOIN_SCRIPT = `[ "$PPID" = "$1" ] || exit 125
 shift
+trap '' TERM
 ulimit -c 0
 ulimit -S -n "$(ulimit -H -n)"
 echo 500 >/proc/self/oom_score_adj

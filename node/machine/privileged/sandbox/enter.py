@@ -216,8 +216,8 @@ def main(level, task, pid, started, root, user, groups, folder, *argv):
         os.chdir(folder)
     except OSError as error:
         sys.exit(f"cannot enter {folder}: {error.strerror}")
-    # Python ignores these, and the program would inherit that.
-    for number in (signal.SIGPIPE, signal.SIGXFSZ):
+    # Python or nsenter ignore these, and the program would inherit that.
+    for number in (signal.SIGPIPE, signal.SIGXFSZ, signal.SIGTERM):
         signal.signal(number, signal.SIG_DFL)
     forbid_calls(forbidden)
     os.write(ENVIRONMENT, b"started\n")
