@@ -67,6 +67,7 @@ const MAIN_BENCHES: Entry[] = [
     names: ['cold_userns_over_root', 'cold_process_over_root'],
     load: async () => (await import('./job/rootless.ts')).bench
   },
+  { names: ['slurm_pool_start_more_s'], load: async () => (await import('./job/slurm-pool.ts')).bench },
   { names: ['rootless_install_s'], load: async () => (await import('./node/rootless-install.ts')).bench },
   {
     names: ['python_call_more_s', 'python_import_ms'],

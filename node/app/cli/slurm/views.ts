@@ -63,6 +63,6 @@ export function printAllocations(out: Sink, views: readonly AllocationView[]): v
 export function reasonsOf(views: readonly AllocationView[]): string[] {
   const explained = views.filter(({ reason }) => reason !== undefined)
   return [...Map.groupBy(explained, ({ phase, reason }) => plain(`${phase}: ${reason}`))].map(
-    ([text, all]) => `${all.map(({ id }) => id).join(', ')} ${text}`
+    ([text, all]) => `${all.length === 1 ? 'allocation' : 'allocations'} ${all.map(({ id }) => id).join(', ')} ${text}`
   )
 }

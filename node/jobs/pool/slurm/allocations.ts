@@ -68,14 +68,16 @@ export class Allocations {
 
   /** All that Slurm still knows, oldest first. It takes one request to the controller. */
   async list(signal?: AbortSignal): Promise<Allocation[]> {
-    const args = [USER, '--all', '--states=all', '--noheader', '--sort=i', '--format=%j|%i|%T|%N|%L|%r']
-    const rows = new RegExp(`^${this.#name}(?:-pool-(\\d+))?\\|(\\d+)\\|(\\w+)\\|(.*?)\\|(.*?)\\|(.*)$`, 'gm')
+    const args = [USER, '--all', '--states=all', '--noheader', '--sort=i', '--format=%j|%i|%T|%N|%L|%P|%r']
+    const rows = new RegExp(`^${this.#name}(?:-pool-(\\d+))?\\|(\\d+)\\|(\\w+)\\|(.*?)\\|(.*?)\\|(.*?)\\|(.*)$`, 'gm')
     const found: Allocation[] = []
     for (const row of (await slurm('squeue', args, { signal })).matchAll(rows)) {
-      const [, slot, id = '', state = '', host = '', timeLeft = '', reason = ''] = row
+      const [, slot, id = '', state = '', host = '', timeLeft = '', partitions = '', reason = ''] = row
       const isActive = !FAILED.test(state) && !ENDED.test(state)
       found.push({
-        ...(isActive ? { id, isActive, timeLeft, ...activePhase(state, reason) } : await this.ended(id, state)),
+        ...(isActive
+          ? { id, isActive, timeLeft, ...activePhase(state, partitions, reason) }
+          : await this.ended(id, state)),
         ...(slot === undefined ? {} : { slot: Number(slot) }),
         ...(host === '' ? {} : { host })
       })
@@ -135,12 +137,13 @@ export class Allocations {
   }
 }
 
-function activePhase(state: string, reason: string): Pick<Allocation, 'phase' | 'reason'> {
+function activePhase(state: string, partitions: string, reason: string): Pick<Allocation, 'phase' | 'reason'> {
   if (/^(?:RUNNING|SIGNALING|RESIZING)$/.test(state)) return { phase: 'running' }
   if (/^(?:COMPLETING|STAGE_OUT)$/.test(state)) return { phase: 'stopping' }
   if (state !== 'PENDING') return { phase: 'pending', reason: state }
   if (reason === 'None') return { phase: 'pending' }
-  return { phase: isHopeless(reason) ? 'failed' : 'pending', reason: pendingText(reason) }
+  // The reason is about only one of several partitions.
+  return { phase: isHopeless(reason) && !partitions.includes(',') ? 'failed' : 'pending', reason: pendingText(reason) }
 }
 
 async function tail(path: string): Promise<string> {

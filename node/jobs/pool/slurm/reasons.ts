@@ -8,6 +8,7 @@ const MEANINGS: ReadonlyArray<readonly [RegExp, string]> = [
   [/^PartitionTimeLimit$|MaxWallDuration/, '--time is longer than the cluster allows'],
   [/^(?:QOS|Assoc)(?:Max\w+Per(?:Job|Node)|Min)/, 'the request is outside the limits of your QOS or account'],
   [/^(?:QOS|Assoc)\w*(?:Max|Grp|Limit)/, 'a limit of your QOS or account is used up'],
+  [/^PartitionConfig$/, '--time or the size exceeds the limits of the partition; see sinfo'],
   [/^Resources$/, 'the cluster is full'],
   [/^Priority$/, 'other jobs are ahead in the queue']
 ]
