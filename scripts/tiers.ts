@@ -44,6 +44,8 @@ export const RELEASE: readonly string[] = [
   'testnet/clusters/slurm/expiry.system.test.ts',
   'testnet/clusters/slurm/leaving.system.test.ts',
   'testnet/clusters/slurm/pool.system.test.ts',
+  'testnet/clusters/relay.system.test.ts',
+  'testnet/clusters/spanning.system.test.ts',
   'testnet/examples/examples.system.test.ts',
   'testnet/examples/serve/hub-model.system.test.ts',
   'testnet/local/churn.system.test.ts',

@@ -1,0 +1,91 @@
+/**
+ * Makes the outside of a Slurm cluster an internet with one public node. It is a namespace without a route out, and every
+ * network in it only dials out. The compute node reaches only the login node.
+ */
+import { mkdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { NodeStatus } from '../../node/jobs/node.ts'
+import { until } from '../local/process.ts'
+import { output, type Variables } from '../rootless/command.ts'
+import { setUpHome } from '../rootless/home.ts'
+import { Machine } from '../rootless/machine.ts'
+import type { SlurmCluster } from './slurm/cluster.ts'
+import { Host } from './slurm/host.ts'
+
+export const PUBLIC_IP = '203.0.113.1'
+
+const FIREWALL = `table ip wan {
+  chain out { type nat hook postrouting priority 100; oif wan masquerade; }
+  chain in { type filter hook prerouting priority 0; iif wan ct state new drop; }
+}`
+
+export function eventually<T>(what: string, done: () => Promise<T | undefined>): Promise<T> {
+  return until(what, async () => (await done()) || sleep(2000, undefined), 600_000)
+}
+
+/** Starts a node, and waits until others can reach it. */
+export async function goOnline(machine: Machine, ...flags: string[]): Promise<Machine> {
+  await machine.start(...flags)
+  await eventually('a relay', async () => (await machine.json<NodeStatus>('status')).reach?.relays[0])
+  return machine
+}
+
+export class Internet {
+  /** For nodes that join through the public one, with the address rules of real nodes. */
+  readonly settings: Variables = { SWARM_PROFILE: 'public' }
+  readonly #cluster: SlurmCluster
+  readonly #hosts: Host[] = []
+  #networks = 0
+
+  constructor(cluster: SlurmCluster) {
+    this.#cluster = cluster
+  }
+
+  async start(): Promise<void> {
+    const cluster = this.#cluster
+    await cluster.setForwarding(false)
+    await cluster.outside.sh(`ip link delete downlink; ip addr add ${PUBLIC_IP}/32 dev lo`)
+    await this.plugIn(cluster.login.pid)
+    const address = `/ip4/${PUBLIC_IP}/tcp/4101`
+    const hub = await cluster.laptop(this.settings, 'hub')
+    await hub.start('--no-offer', '--listen', address, '--announce', address)
+    this.settings['SWARM_BOOTSTRAP'] = `${address}/p2p/${(await hub.json<NodeStatus>('status')).peer}`
+  }
+
+  /** Gives the network namespace of a process a public address, NAT and a firewall. */
+  async plugIn(pid: number): Promise<void> {
+    const { outside } = this.#cluster
+    const n = ++this.#networks
+    const [gateway, own] = [`198.51.100.${4 * n + 1}`, `198.51.100.${4 * n + 2}`]
+    const script = `PATH=/usr/sbin:/usr/bin
+      ip link add wan type veth peer name net${n} netns ${outside.pid}
+      ip addr add ${own}/30 dev wan; ip link set wan up; ip route replace default via ${gateway}
+      nft '${FIREWALL}'`
+    await output(['nsenter', '-t', String(pid), '-n', 'sh', '-ec', script])
+    await outside.sh(`ip addr add ${gateway}/30 dev net${n}; ip link set net${n} up`)
+  }
+
+  /** A user without root, behind a NAT router of her own. With SWARM_SANDBOX, her machine is a provider. */
+  async home(name: string, more: Variables = {}): Promise<Machine> {
+    const { site } = this.#cluster
+    const [router, host] = [await Host.start(`${name}-router`, site.folder), await Host.start(name, site.folder)]
+    this.#hosts.push(router, host)
+    await this.plugIn(router.pid)
+    await router.link('192.168.1.1', host, '192.168.1.2')
+    await router.sh('echo 1 > /proc/sys/net/ipv4/ip_forward')
+    const isProvider = 'SWARM_SANDBOX' in more
+    if (isProvider) {
+      const home = join(site.folder, name, 'home')
+      await mkdir(home, { recursive: true })
+      await setUpHome(home, home)
+    }
+    const { place } = await this.#cluster.laptop({ ...this.settings, SWARM_OFFER: String(isProvider), ...more }, name)
+    const user = ['setpriv', `--reuid=${place.uid}`, `--regid=${place.uid}`, '--clear-groups']
+    return new Machine({ ...place, enter: () => [...host.enter(), ...user] })
+  }
+
+  async close(): Promise<void> {
+    for (const host of this.#hosts) await host.close()
+  }
+}
