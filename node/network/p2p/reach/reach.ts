@@ -133,7 +133,7 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
   const isProven = (): boolean =>
     node.getConnections().some(({ direction, remoteAddr }) => {
       const host = isRelayed(remoteAddr) ? undefined : hostOf(remoteAddr)?.host
-      return direction === 'inbound' && host !== undefined && !isNear(host)
+      return direction === 'inbound' && host !== undefined && evidence.isOutside(host)
     })
   /** Has peers outside try the ports of this node, as soon as one can, when its address changes, and now and then. */
   const tryPorts = async (): Promise<void> => {
@@ -161,13 +161,10 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
     const tried = answers.filter(({ host }) => host === seenAs || own.has(host))
     if (stopped.signal.aborted || tried.length === 0) return
     const open = tried.filter(({ isOpen }) => isOpen)
-    // A public node serves others, so it believes only a second failure.
-    if (open.length === 0 && evidence.place() === 'public' && !isDoubted) {
-      isDoubted = true
-      return
-    }
-    isDoubted = false
-    tryAt = performance.now() + ASK_EVERY_MS
+    isDoubted = open.length === 0 && evidence.place() === 'public' && !isDoubted
+    // A node that was reached serves others, so it believes only a second failure. Any other needs its relays now.
+    if (isDoubted && evidence.wasReached()) return
+    if (!isDoubted) tryAt = performance.now() + ASK_EVERY_MS
     options.onTried(
       open.map(({ host, port }) => ({ address: host, port })),
       tried.map(({ host, port }) => ({ address: host, port }))

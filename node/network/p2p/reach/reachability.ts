@@ -57,6 +57,9 @@ export function createReachability(options: ReachabilityOptions) {
   const isAnnounced = (): boolean =>
     announced().some((address) => ['public', 'name', 'overlay'].includes(addressKind(address)))
 
+  /** Other subnets of a site, such as a cluster's compute nodes, are behind the same firewall. */
+  const isOutside = (host: string): boolean => !isNear(host) && (profile === 'testnet' || ipKind(host) !== 'private')
+
   const ownAddresses = (): Set<string> =>
     new Set(Object.values(interfaces()).flatMap((rows) => (rows ?? []).map((row) => row.address)))
   /** The addresses that this host does not have, with the peers that see them. */
@@ -85,6 +88,8 @@ export function createReachability(options: ReachabilityOptions) {
 
   return {
     place,
+    isOutside,
+    wasReached: (): boolean => proof === true,
     /** The address of the router that most peers see, if there is one. */
     seenAs,
     /** IP addresses of this host's interfaces. */
@@ -94,7 +99,8 @@ export function createReachability(options: ReachabilityOptions) {
       const host = hostOf(remoteAddr)?.host
       if (host === undefined || isRelayed(remoteAddr)) return
       const from = { peer: remotePeer.toString(), host, isNear: isNear(host) }
-      if (!from.isNear) proof = true
+      if (isOutside(host)) proof = true
+      else if (!from.isNear) proof ??= true
       const key = `${networkName(host)} ${from.isNear}`
       if (!inbound.has(key)) inbound.set(key, from)
     },
