@@ -10,7 +10,7 @@ import { until } from '../local/process.ts'
 import { output, type Variables } from '../rootless/command.ts'
 import { setUpHome } from '../rootless/home.ts'
 import { Machine } from '../rootless/machine.ts'
-import type { SlurmCluster } from './slurm/cluster.ts'
+import { ADDRESSES, type SlurmCluster } from './slurm/cluster.ts'
 import { Host } from './slurm/host.ts'
 
 export const PUBLIC_IP = '203.0.113.1'
@@ -47,6 +47,11 @@ export class Internet {
     await cluster.setForwarding(false)
     await cluster.outside.sh(`ip link delete downlink; ip addr add ${PUBLIC_IP}/32 dev lo`)
     await this.plugIn(cluster.login.pid)
+    // As at larger sites, the login node sees compute nodes in another subnet.
+    await cluster.login.sh(`ip route add 10.82.0.2 via ${ADDRESSES.compute}`)
+    await cluster.compute.sh(
+      `ip addr add 10.82.0.2/32 dev uplink; ip route add ${ADDRESSES.loginInside} dev uplink src 10.82.0.2`
+    )
     const address = `/ip4/${PUBLIC_IP}/tcp/4101`
     const hub = await cluster.laptop(this.settings, 'hub')
     await hub.start('--no-offer', '--listen', address, '--announce', address)

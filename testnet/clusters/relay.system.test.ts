@@ -2,6 +2,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { statSync } from 'node:fs'
 import ava, { type ExecutionContext } from 'ava'
+import type { NodeStatus } from '../../node/jobs/node.ts'
 import { relayFile } from '../../node/network/login-relay/file.ts'
 import type { Machine } from '../rootless/machine.ts'
 import { serveWeb } from './_web.ts'
@@ -81,8 +82,14 @@ test(`${NEEDS} a friend's job starts a pool's providers behind a relay that was 
   const friend = await goOnline(await internet.home('friend'))
   await laptop.invite(friend)
   await student.ok('slurm', 'pool', '--max', '2', ...SIZE)
-  await eventually('the pool', async () => (await friend.swarm('providers')).stdout.includes('pool'))
+  await eventually('the pool', async () => /pool.*relays 1/.test((await friend.swarm('providers', '-w')).stdout))
   await runsOnTwo(t, friend)
+  const pool = await student.json<NodeStatus>(
+    'status',
+    '--data-dir',
+    `${student.place.home}/.local/share/swarm/slurm/pool`
+  )
+  t.is(pool.reach?.relays.length, 1, 'connections from compute nodes do not make the login node public')
   await student.ok('slurm', 'stop')
   t.regex(await student.ok('slurm', 'relay', '--stop'), /has stopped/)
 })
