@@ -87,7 +87,7 @@ test(`${NEEDS} torchrun spans a pod, an allocation and a home, and survives a dr
     })
 
   await trains(3)
-  await kubernetes.kubectl('drain', NODE)
+  await kubernetes.kubectl('drain', NODE, '--delete-emptydir-data')
   await trains(2)
   // Slurm itself then ends the allocation, which the provider cannot foresee.
   await slurm.login.sh('scontrol update JobId=1 TimeLimit=1')
