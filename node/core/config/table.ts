@@ -148,6 +148,7 @@ const network = {
     description: 'PEM file with the private key for `--tls-cert`'
   }),
   loginRelay: optional<string>({
+    topic: 'mesh',
     kind: kinds.path,
     defaultText: 'none',
     description:
