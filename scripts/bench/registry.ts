@@ -68,6 +68,7 @@ const MAIN_BENCHES: Entry[] = [
     load: async () => (await import('./job/rootless.ts')).bench
   },
   { names: ['slurm_pool_start_more_s'], load: async () => (await import('./job/slurm-pool.ts')).bench },
+  { names: ['kubernetes_pool_start_more_s'], load: async () => (await import('./job/kubernetes-pool.ts')).bench },
   { names: ['rootless_install_s'], load: async () => (await import('./node/rootless-install.ts')).bench },
   {
     names: ['python_call_more_s', 'python_import_ms'],

@@ -19,7 +19,8 @@ import { buildImages, IMAGE } from './images.ts'
 
 export const CHART = join(CLONE, 'charts/swarm')
 export const NODE = 'node1'
-export const PATH = `${process.env['PATH'] ?? ''}:${homedir()}/.cache/swarm-kubernetes/bin`
+/** npm puts another program named `nft` on the PATH. */
+export const PATH = `/usr/sbin:${process.env['PATH'] ?? ''}:${homedir()}/.cache/swarm-kubernetes/bin`
 
 const PROGRAMS = ['etcd', 'helm', 'kubectl', 'kubelet', 'kube-apiserver', 'kube-scheduler', 'kube-controller-manager']
 const NO_DISCOVERY = { SWARM_MDNS: 'false', SWARM_MAP_PORTS: 'false', SWARM_PUBLIC_DHT: 'false' }

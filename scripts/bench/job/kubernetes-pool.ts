@@ -1,0 +1,48 @@
+/** From `swarm run` on a pool at zero until the program's first line, minus the start of a pod that does nothing. */
+import { execa } from 'execa'
+import { Kubernetes, kubernetesMissing } from '../../../testnet/clusters/kubernetes/cluster.ts'
+import { plainPod } from '../../../testnet/clusters/kubernetes/images.ts'
+import { Release, RUN } from '../../../testnet/clusters/kubernetes/release.ts'
+import type { Bench } from '../bench.ts'
+
+const ROUNDS = 3
+
+export const bench: Bench = {
+  figures: [{ name: 'kubernetes_pool_start_more_s', unit: 's', goal: 10, better: 'less' }],
+  missing: () => kubernetesMissing().join(', ') || undefined,
+  run: async (report) => {
+    const cluster = await Kubernetes.start()
+    try {
+      const release = await Release.install(cluster, 'lab', { cpus: 2, pool: { idle: '2s' } })
+      const more: number[] = []
+      for (let round = 0; round < ROUNDS; round++) {
+        const [podS, jobS] = [await emptyPodSeconds(cluster), await firstLineSeconds(release)]
+        report(`empty pod ${podS.toFixed(1)} s, first line ${jobS.toFixed(1)} s`)
+        more.push(jobS - podS)
+        await release.untilNoPods()
+      }
+      return { kubernetes_pool_start_more_s: more }
+    } finally {
+      await cluster.close()
+    }
+  }
+}
+
+async function emptyPodSeconds(cluster: Kubernetes): Promise<number> {
+  await cluster.apply(plainPod('empty', 1))
+  const began = performance.now()
+  await cluster.wait('pod/empty', 'condition=Ready')
+  const seconds = (performance.now() - began) / 1000
+  await cluster.kubectl('delete', 'pod/empty')
+  return seconds
+}
+
+async function firstLineSeconds({ laptop }: Release): Promise<number> {
+  const [program = '', ...args] = laptop.command(['swarm', ...RUN, '--', 'python', '-c', 'print("first line")'])
+  const began = performance.now()
+  let seconds: number | undefined
+  for await (const line of execa(program, args, { stdin: 'ignore', timeout: 300_000 }))
+    if (line.endsWith('first line')) seconds ??= (performance.now() - began) / 1000
+  if (seconds === undefined) throw new Error('the job printed nothing')
+  return seconds
+}
