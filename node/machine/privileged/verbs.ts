@@ -262,7 +262,7 @@ export interface VenvLayer {
 
 /** A process in a sandbox. */
 export interface SandboxProcess {
-  /** Pid of nsenter or bwrap as the host sees it. */
+  /** Pid of `enter.py` or bwrap as the host sees it. */
   readonly pid: number
   readonly stdin: Writable
   /** Present only if stdout is 'pipe'. */

@@ -26,7 +26,7 @@ const ENV_FD = 3
  * The first step, which `sh` runs as root outside of the sandbox. It exits if the node is gone already; from here on
  * the node's death kills it (see `joinCgroups`). It joins the cgroups named before `--`, turns core dumps off, allows
  * as many open files as the host does, and makes the job the first choice of the host's OOM killer. Then it becomes the
- * program after `--`, with an empty environment. bwrap and nsenter ignore SIGTERM, which Slurm sends to every process.
+ * program after `--`, with an empty environment. It ignores SIGTERM, which Slurm sends to every process.
  */
 const JOIN_SCRIPT = `[ "$PPID" = "$1" ] || exit 125
 shift
@@ -64,7 +64,7 @@ export interface Program
 
 /**
  * Starts a program in the sandbox whose first process is `init`. `enter.py` becomes the program, and nothing of the sandbox
- * runs before it has given up root: nsenter only enters the PID namespace, for which it takes a new process. The
+ * runs before it has given up root: nsenter only selects the PID namespace, which `enter.py` forks into. The
  * environment comes over a descriptor, so that neither a command line nor a privileged process ever has it: with
  * LD_PRELOAD, a job could run its code as root.
  */
@@ -74,7 +74,7 @@ export function enter(cgroups: ProcessGroups, names: Names, init: ProcessId, pro
   const place = [task, String(init.pid), init.startTime, root, String(uid), groups.join(), cwd]
   // Only modules of Swarm need further packages, without which Python starts in half the time.
   const flags = task === 'serve' ? ['-I'] : ['-I', '-S']
-  const nsenter = [tool('nsenter'), ...asRoot(names), '-t', String(init.pid), '-p', '--']
+  const nsenter = [tool('nsenter'), ...asRoot(names), '-t', String(init.pid), '-p', '--no-fork', '--']
   const inner = names.userNamespaces?.innerFd
   return start(cgroups, names.cgroup, {
     argv: [
@@ -145,7 +145,7 @@ export interface Started {
   ended: SandboxProcess['exited']
   /** The pipes of `Start.more`, in order. */
   pipes: Duplex[]
-  /** Finds the program itself, behind nsenter. Undefined if it is gone. */
+  /** Finds the program itself, the child of `child`. Undefined if it is gone. */
   program: () => ProcessId | undefined
 }
 
@@ -239,7 +239,7 @@ export function sandboxProcess(
     kill(signal) {
       const target = signal === 'SIGKILL' ? killTarget : program
       if (target === undefined || !signalProcess(target, signal)) child.kill(signal)
-      // nsenter stops when its program does, and would not notice the end.
+      // The parent may have been stopped with its program, and would not notice the end.
       if (signal === 'SIGKILL') child.kill('SIGCONT')
     }
   }

@@ -1,6 +1,6 @@
 """Becomes a program in a running sandbox.
 
-It starts as root outside of the sandbox, in whose PID namespace it already is, and joins the other namespaces. Then it gives up
+It starts as root outside of the sandbox, forks into its PID namespace, and joins the other namespaces. Then it gives up
 every right before it reads or runs anything that belongs to the job. All that it needs of Python is imported before, since a
 job can have a root folder of its own, with other libraries at the places of the host's.
 
@@ -191,7 +191,27 @@ def become(argv, environment):
     sys.exit(NOT_FOUND if is_missing else NOT_EXECUTABLE)
 
 
+def fork_and_wait() -> None:
+    """Returns in the child. The parent ends as the child does: nsenter would turn a signal that it ignores into exit code 1."""
+    try:
+        child = os.fork()
+    except OSError as error:
+        sys.exit(f"cannot start a process in the sandbox: {error.strerror}")
+    if child == 0:
+        return
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
+    status = os.waitpid(child, 0)[1]
+    if os.WIFEXITED(status):
+        os._exit(os.WEXITSTATUS(status))
+    number = os.WTERMSIG(status)
+    if number != signal.SIGKILL:
+        signal.signal(number, signal.SIG_DFL)
+    os.kill(os.getpid(), number)
+    os._exit(128 + number)
+
+
 def main(level, task, pid, started, root, user, groups, folder, *argv):
+    fork_and_wait()
     module = load(*argv) if task == "serve" else None
     try:
         if level == "userns":
@@ -216,7 +236,7 @@ def main(level, task, pid, started, root, user, groups, folder, *argv):
         os.chdir(folder)
     except OSError as error:
         sys.exit(f"cannot enter {folder}: {error.strerror}")
-    # Python or nsenter ignore these, and the program would inherit that.
+    # These are ignored here, and the program would inherit that.
     for number in (signal.SIGPIPE, signal.SIGXFSZ, signal.SIGTERM):
         signal.signal(number, signal.SIG_DFL)
     forbid_calls(forbidden)

@@ -22,6 +22,13 @@ real(`${NEEDS} a program without input can open /dev/stdin`, async (t) => {
   await destroy()
 })
 
+real(`${NEEDS} the signal that ends a program is reported as that signal`, async (t) => {
+  const { name, destroy } = await sandboxes.create()
+  for (const signal of ['TERM', 'INT', 'KILL', 'PIPE', 'SEGV', 'USR1'])
+    t.like(await sandboxes.sh(name, `kill -${signal} $$`), { code: null, signal: `SIG${signal}`, output: '' })
+  await destroy()
+})
+
 real(`${NEEDS} a program gets its environment, which is in no command line and in no privileged process`, async (t) => {
   const { name, names, destroy } = await sandboxes.create()
   const secret = `secret-${jobName()}`
