@@ -58,7 +58,8 @@ function onReported(turn: PoolTurn, { slot: number, ...report }: ProviderReport)
   if (before === undefined || before.isStopped === true) return
   const known = before.provider?.peer === report.peer ? before.provider : undefined
   const leases = report.leases.length > 0 ? report.leases : (known?.leases ?? [])
-  const provider = { ...report, leases, heardMono: nowMono, isDraining: known?.isDraining ?? false }
+  const isUnleased = report.phase === 'idle' || (known?.isUnleased === true && report.leases.length === 0)
+  const provider = { ...report, leases, heardMono: nowMono, isDraining: known?.isDraining ?? false, isUnleased }
   const wasStarting = useOf(before, nowMono) === 'starting'
   const slot = { ...before, provider, sinceMono: wasStarting ? before.sinceMono : nowMono }
   turn.replace(slot)
@@ -74,9 +75,14 @@ function withReason(text: string, slot: Slot): string {
   return reason === undefined ? text : `${text}: ${reason}`
 }
 
+/** A hold alone is no work, or each job's spare would keep one more provider. */
+function countWorking(turn: PoolTurn): number {
+  return turn.slots('busy').filter(({ provider }) => provider?.isUnleased !== true).length
+}
+
 export function noteNeed(turn: PoolTurn): void {
   const { demands, neededMono } = turn.state
-  const needed = turn.slots('busy').length + providersFor(demands)
+  const needed = countWorking(turn) + providersFor(demands)
   turn.update({ neededMono: [...Array<number>(needed).fill(turn.nowMono), ...neededMono.slice(needed)] })
 }
 
@@ -86,14 +92,14 @@ function neededWithin({ state, nowMono, policy }: PoolTurn, ms: number): number 
 }
 
 export function drainSurplus(turn: PoolTurn): void {
-  const surplus = turn.slots('idle', 'busy').length - neededWithin(turn, turn.policy.idleMs)
+  const surplus = turn.slots('idle').length + countWorking(turn) - neededWithin(turn, turn.policy.idleMs)
   const idle = turn.slots('idle').toSorted((a, b) => b.slot - a.slot)
   for (const slot of idle.slice(0, Math.max(0, surplus))) turn.drain(slot)
 }
 
 /** The oldest requests keep their place in the cluster's queue. */
 function cancelSurplus(turn: PoolTurn): void {
-  const surplus = turn.slots('starting', 'idle', 'busy').length - neededWithin(turn, DEMAND_TTL_MS)
+  const surplus = turn.slots('starting', 'idle').length + countWorking(turn) - neededWithin(turn, DEMAND_TTL_MS)
   const unready = turn
     .slots('starting')
     .filter(({ phase, provider }) => phase === 'pending' || provider !== undefined)

@@ -13,7 +13,12 @@ export interface Slot extends ClusterSlot {
   /** It already ran when the pool found it, so it may have a job. */
   isAdopted?: boolean
   isStopped?: boolean
-  provider?: Omit<ProviderReport, 'slot'> & { heardMono: number; isDraining: boolean }
+  provider?: Omit<ProviderReport, 'slot'> & {
+    heardMono: number
+    isDraining: boolean
+    /** It has begun no lease since it was last idle. */
+    isUnleased: boolean
+  }
 }
 
 export interface Demand {

@@ -201,9 +201,9 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
     ...poolFunnel(turn, job)
   }
   const leftMs = waitLeftMs(turn, job)
-  if (waitForPools(turn, job, { bids, choice, funnel, isPatient: leftMs > 0 || mayComeBack(turn, job) })) return
   if (choice.ranked !== undefined)
     return choosePlan(turn, id, job.attempt, { ...choice, ranked: choice.ranked }, funnel)
+  if (waitForPools(turn, job, { bids, funnel, isPatient: leftMs > 0 || mayComeBack(turn, job) })) return
   // A provider that has just failed this job is busy while it cleans up, and is not worth waiting for.
   const busy = busyRefusals(turn, id).filter(
     ([peer]) => !isRuledOut(job, peer) && turn.allows(job, peer) && !isUnfitPool(turn, job, peer)

@@ -7,10 +7,10 @@ import { DEMAND_EVERY_MS, DEMAND_TTL_MS } from '../../pool/state.ts'
 import { demandOf, retryAttempt } from '../attempt.ts'
 import { relationOf } from '../audience.ts'
 import type { Job } from '../job.ts'
-import { fewestNodes, restartsOf } from '../losses.ts'
+import { fewestNodes } from '../losses.ts'
 import type { Turn } from '../turn.ts'
 import { busyRefusals, waitLeftMs } from '../waiting.ts'
-import { isRuledOut, type PlanChoice } from './plan.ts'
+import { isRuledOut } from './plan.ts'
 
 /** Without `waitMs`, a job waits no longer than this, whatever a pool announces. */
 const MAX_POOL_WAIT_MS = 3_600_000
@@ -55,30 +55,28 @@ function isOverdue(turn: Turn, job: Job, { timeoutMs }: Pool): boolean {
 }
 
 /**
- * Sends demands and waits, if pools can give the job a gang, or a larger one than `choice`.
+ * Sends demands and waits, if pools can give the job a gang.
  * @param isPatient whether the job waits for providers in any case
  * @returns whether it waits
  */
 export function waitForPools(
   turn: Turn,
   job: Job,
-  { bids, choice, funnel, isPatient }: { bids: ReceivedBid[]; choice: PlanChoice; funnel: Funnel; isPatient: boolean }
+  { bids, funnel, isPatient }: { bids: ReceivedBid[]; funnel: Funnel; isPatient: boolean }
 ): boolean {
   const { nodes } = job.spec.needs
   const live = turn.live(job.job)
-  const chosen = choice.ranked === undefined ? 0 : choice.nodes
-  // After a loss, training on with fewer members beats waiting in a cluster's queue.
-  if (funnel.pools === undefined || job.spec.dryRun || chosen >= (restartsOf(job) > 0 ? 1 : nodes)) return false
+  if (funnel.pools === undefined || job.spec.dryRun) return false
   // Others were not asked, and may be free.
   if (live.calledBy !== undefined) return false
-  const pools = poolsOf(turn, job).filter((pool) => (isPatient && chosen === 0) || !isOverdue(turn, job, pool))
+  const pools = poolsOf(turn, job).filter((pool) => isPatient || !isOverdue(turn, job, pool))
   const usable = bids.filter(({ peer }) => !isRuledOut(job, peer))
   // Enough bids without a gang means that the bidders do not go together. Then pools have to supply all members.
   const others =
     usable.length >= nodes ? [] : usable.filter(({ peer }) => pools.every(({ idle }) => !idle.includes(peer)))
   const shares = divide(nodes - others.length, pools)
   const total = shares.reduce((sum, { providers }) => sum + providers, others.length)
-  if (shares.length === 0 || total < Math.max(fewestNodes(job), chosen + 1)) return false
+  if (shares.length === 0 || total < fewestNodes(job)) return false
   const awaited = shares.map(({ peer, providers, idle, expectedMs, pending }) => {
     const expiring = idle.filter((each) => live.refused[each]?.code === RefusalCode.term)
     turn.send(peer, { ...demandOf(job, providers), expiring })
