@@ -7,6 +7,7 @@ import type { Contacts, Effect, Input, Machine, ProviderSettings, SwarmEvent } f
 import { MAX_SKEW_MS } from '../limits.ts'
 import type { Message, PeerId } from '../messages/messages.ts'
 import { createPeer, durableState, type PeerMachineOptions, type PeerRecord, type PeerState } from '../peer.ts'
+import type { PoolAction } from '../pool/types.ts'
 import type { Rng } from '../rng.ts'
 import { isOfSharedAttempt } from '../shared-attempt.ts'
 import { NodeClock } from './clock.ts'
@@ -44,6 +45,7 @@ export interface NodeOptions {
   passesStaleTimers?: boolean | undefined
   /** The number of nodes that it believes the network to have. */
   networkNodes: number
+  onPool?: (action: PoolAction) => void
   log: (line: LogLine) => void
   fail: (message: string) => void
 }
@@ -304,6 +306,8 @@ export class SimNode implements Endpoint {
         return this.#setTimer(effect.key, this.#clock.trueMs(effect.afterMs))
       case 'clearTimer':
         return this.#clearTimer(effect.key)
+      case 'pool':
+        return this.#options.onPool?.(effect.action)
       case 'emit':
         return this.#log(effect.event)
       default:
@@ -369,4 +373,23 @@ export class SimNode implements Endpoint {
 /** A machine that throws if it changes an input or a state. */
 function frozen<S, R extends PeerRecord>(machine: Machine<S, R>): Machine<S, R> {
   return { ...machine, decide: (state, input, at) => deepFreeze(machine.decide(state, deepFreeze(input), at)) }
+}
+
+/**
+ * What is not finished at a provider, as texts: leases that hold units or are not acknowledged, receipts without a
+ * signature, and gangs that are not closed. Copies do not count, because one whose acknowledgement was lost is only
+ * removed after its retention time.
+ */
+export function openEnds({ state }: SimNode): string[] {
+  const { leases, gangs } = state.provider.table
+  const rows = Object.values(leases).flatMap((row) => {
+    if (row.phase === 'over' || row.phase === 'forgotten') return []
+    if (row.phase !== 'ended') return [`lease ${row.lease} is ${row.phase}`]
+    if (!row.acked.includes(row.requester)) return [`the end of ${row.lease} is not acknowledged`]
+    return row.end?.receipt !== undefined && row.signature === undefined
+      ? [`the receipt of ${row.lease} is not signed`]
+      : []
+  })
+  const open = Object.values(gangs).filter((gang) => gang.phase !== 'closed' && gang.phase !== 'forgotten')
+  return [...rows, ...open.map((gang) => `gang ${gang.lease} is ${gang.phase}`)]
 }

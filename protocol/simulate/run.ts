@@ -3,13 +3,14 @@ import { createChecker, describeViolation, type LogLine } from '../checker/check
 import { COME_BACK_MS, HEARTBEAT_EVERY_MS, STALLED_MS } from '../limits.ts'
 import type { Hash } from '../messages/envelope.ts'
 import { EndCause, type PeerId } from '../messages/messages.ts'
-import { createRng } from '../rng.ts'
+import { createRng, type Rng } from '../rng.ts'
 import type { Ledger } from '../reputation/ledger.ts'
+import { type ClusterReport, SimCluster } from './cluster.ts'
 import { Kernel } from './kernel.ts'
 import { Network } from './network.ts'
-import { SimNode } from './node.ts'
+import { openEnds, SimNode } from './node.ts'
 import { DoubleLeaseEvidence } from './double-leases.ts'
-import { drawScenario, type Scenario, TERM_MS } from './scenario.ts'
+import { drawScenario, type NodePlan, type Scenario, TERM_MS } from './scenario.ts'
 import { SyncPrograms } from './sync-programs.ts'
 import { gangOf, type Job } from '../requester/job.ts'
 
@@ -54,6 +55,8 @@ export interface RunReport {
   convicted: PeerId[]
   /** The ledger of each node at the end. */
   standings: Record<PeerId, Ledger>
+  /** By pool. */
+  clusters: Record<PeerId, ClusterReport>
   log: LogLine[]
 }
 
@@ -70,7 +73,9 @@ class Run {
   #options: RunOptions
   #kernel = new Kernel()
   #network: Network
-  #nodes: SimNode[]
+  #nodes: SimNode[] = []
+  #clusters = new Map<PeerId, SimCluster>()
+  #programs = new Map<string, PeerId>()
   #sync: SyncPrograms
   #problems: string[] = []
   #checker = createChecker({ complete: true })
@@ -85,41 +90,60 @@ class Run {
     this.#network = new Network(this.#kernel, rng.fork('network'))
     this.#network.faults = scenario.network
     this.#sync = new SyncPrograms(this.#kernel, this.#network)
-    const programs = new Map<string, PeerId>()
-    this.#nodes = scenario.nodes.map(
-      (plan) =>
-        new SimNode(plan.self, {
-          kernel: this.#kernel,
-          network: this.#network,
-          rng: rng.fork(`node ${plan.self}`),
-          peer: {
-            hash: options.hash,
-            edition: plan.edition ?? 1,
-            commitDigest: ({ body }) =>
-              `${body.job}/${body.attempt}/${body.members.map((member) => member.grant.body.epoch).join()}`
-          },
-          settings: plan.settings,
-          contacts: plan.contacts,
-          world: {
-            kernel: this.#kernel,
-            network: this.#network,
-            rng: rng.fork(`world ${plan.self}`),
-            providers: (job) => this.#lookup(job),
-            fail: (message) => this.#fail(message),
-            programs,
-            faulty: () => options.faulty && this.#kernel.now < scenario.healAtMs,
-            areApart: (a, b) => scenario.apart?.some((pair) => pair.includes(a) && pair.includes(b)) === true
-          },
-          skewMs: plan.skewMs,
-          driftPpm: plan.driftPpm,
-          freeze: scenario.seed % 5 === 0,
-          cheats: plan.cheats === true,
-          passesStaleTimers: options.passesStaleTimers,
-          networkNodes: scenario.networkNodes ?? 0,
-          log: (line) => this.#see(line),
-          fail: (message) => this.#fail(message)
-        })
-    )
+    for (const plan of scenario.nodes) this.#add(plan, rng)
+  }
+
+  #add(plan: NodePlan, rng: Rng): SimNode {
+    const [scenario, options] = [this.#scenario, this.#options]
+    const node = new SimNode(plan.self, {
+      kernel: this.#kernel,
+      network: this.#network,
+      rng: rng.fork(`node ${plan.self}`),
+      peer: {
+        hash: options.hash,
+        edition: plan.edition ?? 1,
+        commitDigest: ({ body }) =>
+          `${body.job}/${body.attempt}/${body.members.map((member) => member.grant.body.epoch).join()}`
+      },
+      settings: plan.settings,
+      contacts: plan.contacts,
+      world: {
+        kernel: this.#kernel,
+        network: this.#network,
+        rng: rng.fork(`world ${plan.self}`),
+        providers: (job) => this.#lookup(job),
+        fail: (message) => this.#fail(message),
+        programs: this.#programs,
+        faulty: () => options.faulty && this.#kernel.now < scenario.healAtMs,
+        areApart: (a, b) => scenario.apart?.some((pair) => pair.includes(a) && pair.includes(b)) === true
+      },
+      skewMs: plan.skewMs,
+      driftPpm: plan.driftPpm,
+      freeze: scenario.seed % 5 === 0,
+      cheats: plan.cheats === true,
+      passesStaleTimers: options.passesStaleTimers,
+      networkNodes: scenario.networkNodes ?? 0,
+      onPool: (action) => this.#clusters.get(plan.self)?.act(action),
+      log: (line) => this.#see(line),
+      fail: (message) => this.#fail(message)
+    })
+    this.#nodes.push(node)
+    if (plan.cluster === undefined) return node
+    const cluster = new SimCluster(node, plan, plan.cluster, {
+      kernel: this.#kernel,
+      network: this.#network,
+      spawn: (provider) => this.#add(provider, rng),
+      remove: (provider) => this.#remove(provider),
+      fail: (message) => this.#fail(message)
+    })
+    this.#clusters.set(plan.self, cluster)
+    return node
+  }
+
+  #remove(node: SimNode): void {
+    node.crash(Infinity)
+    this.#network.nodes.delete(node.self)
+    this.#nodes = this.#nodes.filter((each) => each !== node)
   }
 
   go(): RunReport {
@@ -248,6 +272,7 @@ class Run {
   }
 
   #atRest(): boolean {
+    if (this.#clusters.values().some(({ isEmpty }) => !isEmpty)) return false
     return this.#nodes.every((node) => node.settled && node.world.remains.length === 0 && openEnds(node).length === 0)
   }
 
@@ -260,6 +285,7 @@ class Run {
       else if (!this.#options.faulty) this.#judgeFaultless(plan, job.outcome?.cause)
     }
     if (!this.#jobsEnded()) return
+    for (const [pool, { isEmpty }] of this.#clusters) if (!isEmpty) this.#fail(`I15 ${pool} has leaked a provider`)
     for (const node of this.#nodes) {
       if (node.world.remains.length > 0) this.#fail(`I10 ${node.self}: ${node.world.remains.join()} is left`)
       for (const open of openEnds(node)) this.#fail(`I5 ${node.self}: ${open} ${REST_MS} ms after the last job`)
@@ -297,6 +323,8 @@ class Run {
     if (line.event === 'receipt:disputed')
       this.#fail(`I14 ${line.node} disputes an honest receipt: ${String(line['reason'])}`)
     if (line.event === 'program:started') this.#noteStart(line)
+    if (/^(hold|lease|gang):/.test(line.event))
+      for (const cluster of this.#clusters.values()) cluster.onChange(line.node)
     this.#promises.see(line, this.#node(line.node).state)
     if (this.#options.keepLog === true) this.#log.push(line)
   }
@@ -347,26 +375,8 @@ class Run {
       effects: Object.fromEntries(this.#nodes.map((node) => [node.self, node.effectsRun])),
       convicted: [...this.#promises.broken],
       standings: Object.fromEntries(this.#nodes.map((node) => [node.self, node.state.standing])),
+      clusters: Object.fromEntries([...this.#clusters].map(([pool, { report }]) => [pool, report])),
       log: this.#log
     }
   }
-}
-
-/**
- * What is not finished at a provider, as texts: leases that hold units or are not acknowledged, receipts without a
- * signature, and gangs that are not closed. Copies do not count, because one whose acknowledgement was lost is only
- * removed after its retention time.
- */
-function openEnds({ state }: SimNode): string[] {
-  const { leases, gangs } = state.provider.table
-  const rows = Object.values(leases).flatMap((row) => {
-    if (row.phase === 'over' || row.phase === 'forgotten') return []
-    if (row.phase !== 'ended') return [`lease ${row.lease} is ${row.phase}`]
-    if (!row.acked.includes(row.requester)) return [`the end of ${row.lease} is not acknowledged`]
-    return row.end?.receipt !== undefined && row.signature === undefined
-      ? [`the receipt of ${row.lease} is not signed`]
-      : []
-  })
-  const open = Object.values(gangs).filter((gang) => gang.phase !== 'closed' && gang.phase !== 'forgotten')
-  return [...rows, ...open.map((gang) => `gang ${gang.lease} is ${gang.phase}`)]
 }

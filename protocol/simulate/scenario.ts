@@ -5,6 +5,7 @@ import type { Hash } from '../messages/envelope.ts'
 import type { JobId, PeerId, UnitOffer } from '../messages/messages.ts'
 import { PLAIN_PROGRAM } from '../messages/messages.ts'
 import type { Rng } from '../rng.ts'
+import type { ClusterPlan } from './cluster.ts'
 import type { Faults } from './network.ts'
 import type { ProgramFault } from './sync-programs.ts'
 
@@ -20,6 +21,8 @@ export interface NodePlan {
   edition?: Edition
   /** Its owner's machines, friends and bans. @default none */
   contacts?: Contacts
+  /** Where it starts providers, if its settings make it a pool. */
+  cluster?: ClusterPlan
 }
 
 /** A job. Times are in ms from the beginning of the run. */
@@ -184,11 +187,11 @@ function drawNode(rng: Rng, at: number, offering: boolean): NodePlan {
   }
 }
 
-function unitOf(unit: string): UnitOffer {
+export function unitOf(unit: string): UnitOffer {
   return { unit, model: 'a100', vramMib: 40_960, memoryGb: 40, claimed: false, cpus: 4, memoryMib: 8_192 }
 }
 
-function settingsOf(name: string, offering: boolean, units: UnitOffer[]): ProviderSettings {
+export function settingsOf(name: string, offering: boolean, units: UnitOffer[]): ProviderSettings {
   return {
     offering,
     units,

@@ -17,5 +17,9 @@ export const PLACEMENT_BENCHES: Entry[] = [
   },
   { names: ['placement_few_providers'], load: async () => (await import('./few.ts')).bench },
   { names: ['placement_replace_slow'], load: async () => (await import('./slow.ts')).bench },
+  {
+    names: ['pool_unused_pct', 'pool_wait_s', 'pool_fixed_unused_pct', 'pool_short_jobs_unused_pct'],
+    load: async () => (await import('./pool.ts')).bench
+  },
   { names: ['placement_decide_ms_p99'], load: async () => (await import('./decide.ts')).bench }
 ]

@@ -1,0 +1,196 @@
+/** A simulated cluster, in which a pool starts whole nodes. */
+import type { ProviderSettings } from '../machine.ts'
+import { EndCause, type PeerId } from '../messages/messages.ts'
+import {
+  type ClusterSlot,
+  type PoolAction,
+  type PoolInput,
+  type ProviderReport,
+  REPORT_EVERY_MS
+} from '../pool/types.ts'
+import type { Kernel } from './kernel.ts'
+import type { Network } from './network.ts'
+import { openEnds, type SimNode } from './node.ts'
+import type { NodePlan } from './scenario.ts'
+
+export interface ClusterPlan {
+  /** From the request until the provider has its GPUs, and from then until it accepts jobs. */
+  queueMs: number
+  bootMs: number
+  /** How its providers differ from what the pool advertises. @default not at all */
+  actual?: Partial<ProviderSettings>
+  /** `away`: it answers nothing. `quota`: it refuses starts. `full`: it schedules nothing. */
+  outages?: Array<{ kind: 'away' | 'quota' | 'full'; atMs: number; forMs: number }>
+  /** When it evicts its oldest provider. */
+  evictionsAtMs?: number[]
+}
+
+export interface ClusterReport {
+  starts: number
+  /** The most providers at a time. */
+  peak: number
+  /** How long all providers together had their GPUs. */
+  heldMs: number
+}
+
+export interface ClusterOptions {
+  kernel: Kernel
+  network: Network
+  spawn: (plan: NodePlan) => SimNode
+  remove: (node: SimNode) => void
+  fail: (message: string) => void
+}
+
+interface Pod extends ClusterSlot {
+  requestedAt: number
+  scheduledAt?: number
+  node?: SimNode
+  isDraining?: boolean
+  /** The leases that the pool has heard of. */
+  told: Set<string>
+}
+
+const TICK_MS = 1000
+
+export class SimCluster {
+  readonly report: ClusterReport = { starts: 0, peak: 0, heldMs: 0 }
+  readonly #pool: SimNode
+  readonly #template: NodePlan
+  readonly #plan: ClusterPlan
+  readonly #options: ClusterOptions
+  readonly #pods = new Map<number, Pod>()
+
+  constructor(pool: SimNode, template: NodePlan, plan: ClusterPlan, options: ClusterOptions) {
+    this.#pool = pool
+    this.#template = template
+    this.#plan = plan
+    this.#options = options
+    options.kernel.after(TICK_MS, () => this.#tick())
+    for (const atMs of plan.evictionsAtMs ?? []) options.kernel.after(atMs, () => this.#evict())
+  }
+
+  get isEmpty(): boolean {
+    return this.#pods.size === 0
+  }
+
+  act(action: PoolAction): void {
+    const pod = this.#pods.get(action.slot)
+    if (action.type === 'start') return this.#start(action.slot)
+    if (pod === undefined) return
+    if (action.type === 'drain') return this.#reachesPool(pod) ? this.#drain(pod) : undefined
+    if (this.#is('away')) return
+    if (hasWork(pod) && pod.phase !== 'stopping')
+      this.#options.fail(`I15 ${this.#pool.self} stops a provider with work`)
+    pod.phase = 'stopping'
+    this.#drain(pod)
+  }
+
+  /** A provider reports at once when its leases change. */
+  onChange(peer: PeerId): void {
+    for (const pod of this.#pods.values())
+      if (pod.node?.self === peer) this.#options.kernel.after(10, () => this.#reportOf(pod))
+  }
+
+  #start(slot: number): void {
+    const { kernel, fail } = this.#options
+    if (this.#is('away') || this.#is('quota'))
+      return this.#tell({
+        type: 'startFailed',
+        slot,
+        reason: this.#is('away') ? 'connection refused' : 'exceeded quota'
+      })
+    if (this.#pods.has(slot)) return
+    this.#pods.set(slot, { slot, phase: 'pending', requestedAt: kernel.now, told: new Set() })
+    this.report.starts++
+    this.report.peak = Math.max(this.report.peak, this.#pods.size)
+    if (this.#pods.size > (this.#template.settings.pool?.max ?? 0)) fail(`I15 ${this.#pool.self} exceeds its limit`)
+  }
+
+  #tick(): void {
+    const { kernel } = this.#options
+    kernel.after(TICK_MS, () => this.#tick())
+    for (const pod of this.#pods.values()) this.#advance(pod)
+    // A listing must not overtake an action.
+    if (!this.#pool.settled) return
+    if (this.#is('away')) return this.#tell({ type: 'unavailable', reason: 'connection refused' })
+    const why = this.#is('full') ? { reason: 'insufficient GPUs' } : {}
+    const slots = [...this.#pods.values()].map(({ slot, phase }) => ({ slot, phase, ...(phase === 'pending' && why) }))
+    this.#tell({ type: 'listed', slots })
+  }
+
+  #advance(pod: Pod): void {
+    const { kernel, remove } = this.#options
+    const { now } = kernel
+    if (pod.phase === 'stopping' && !hasWork(pod)) {
+      this.report.heldMs += now - (pod.scheduledAt ?? now)
+      this.#pods.delete(pod.slot)
+      if (pod.node !== undefined) remove(pod.node)
+    } else if (pod.scheduledAt === undefined) {
+      if (now - pod.requestedAt < this.#plan.queueMs || this.#is('full')) return
+      pod.phase = 'running'
+      pod.scheduledAt = now
+    } else if (pod.node === undefined) {
+      if (now - pod.scheduledAt >= this.#plan.bootMs) this.#boot(pod)
+    } else if (now % REPORT_EVERY_MS === 0) this.#reportOf(pod)
+  }
+
+  #boot(pod: Pod): void {
+    const { cluster: _, settings, ...template } = this.#template
+    const { pool: __, ...described } = { ...settings, ...this.#plan.actual }
+    const self = `${template.self}-${pod.slot}-${pod.scheduledAt}`
+    const units = described.units.map((unit, at) => ({ ...unit, unit: `${self}:${at}` }))
+    pod.node = this.#options.spawn({ ...template, self, settings: { ...described, name: self, units } })
+    pod.node.start()
+    this.#reportOf(pod)
+  }
+
+  #evict(): void {
+    const pod = [...this.#pods.values()].find(({ phase }) => phase === 'running')
+    if (pod === undefined) return
+    pod.phase = 'stopping'
+    this.#drain(pod)
+    pod.node?.input({ type: 'command', command: { type: 'endLeases', cause: EndCause.withdrawn } })
+  }
+
+  #drain(pod: Pod): void {
+    const { node } = pod
+    const settings = node?.state.provider.live.settings
+    if (node === undefined || settings === undefined || pod.isDraining === true) return
+    pod.isDraining = true
+    node.input({ type: 'command', command: { type: 'setProvider', settings: { ...settings, offering: false } } })
+    this.onChange(node.self)
+  }
+
+  #reportOf(pod: Pod): void {
+    const { node, slot, told } = pod
+    if (node === undefined || !this.#reachesPool(pod)) return
+    const rows = Object.values(node.state.provider.table.leases).filter((row) => row.commit && !told.has(row.lease))
+    for (const { lease } of rows) told.add(lease)
+    const leases = rows.map(({ job, attempt, requester }) => ({ job, attempt, requester }))
+    this.#tell({ type: 'reported', report: { slot, peer: node.self, phase: phaseOf(pod), leases } })
+  }
+
+  #reachesPool({ node }: Pod): boolean {
+    return node !== undefined && this.#options.network.reaches(node.self, this.#pool.self)
+  }
+
+  #tell(input: PoolInput): void {
+    this.#pool.input({ type: 'report', report: { type: 'pool', input } })
+  }
+
+  #is(outage: 'away' | 'quota' | 'full'): boolean {
+    const { now } = this.#options.kernel
+    return (
+      this.#plan.outages?.some(({ kind, atMs, forMs }) => kind === outage && now >= atMs && now < atMs + forMs) ?? false
+    )
+  }
+}
+
+function hasWork({ node }: Pod): boolean {
+  return node !== undefined && (node.world.remains.length > 0 || openEnds(node).length > 0)
+}
+
+function phaseOf(pod: Pod): ProviderReport['phase'] {
+  if (pod.isDraining === true) return hasWork(pod) ? 'draining' : 'drained'
+  return hasWork(pod) ? 'busy' : 'idle'
+}

@@ -1,0 +1,42 @@
+/** Parts of scenarios with pools. Every provider has one GPU. */
+import { jobIdOf } from '../job-id.ts'
+import { DEFAULT_TERM_MS } from '../limits.ts'
+import type { JobSpec } from '../machine.ts'
+import type { Hash } from '../messages/envelope.ts'
+import type { PeerId, Requirements } from '../messages/messages.ts'
+import type { PoolPolicy } from '../pool/types.ts'
+import type { ClusterPlan } from './cluster.ts'
+import { NO_FAULTS } from './network.ts'
+import { gangSpec, type JobPlan, type NodePlan, type Scenario, settingsOf, unitOf } from './scenario.ts'
+
+export interface JobWish {
+  atMs: number
+  runMs: number
+  /** @default anna */
+  requester?: PeerId
+  stopAtMs?: number
+  needs?: Partial<Requirements>
+  spec?: Partial<JobSpec>
+}
+
+export function providerNode(self: PeerId, offering: boolean = true): NodePlan {
+  return { self, settings: settingsOf(self, offering, [unitOf(`${self}:0`)]), skewMs: 0, driftPpm: 0, edition: 2 }
+}
+
+export function poolNode(self: PeerId, pool: PoolPolicy, cluster: ClusterPlan): NodePlan {
+  const node = providerNode(self)
+  return { ...node, settings: { ...node.settings, pool }, cluster }
+}
+
+/** Adds the requesters. Jobs do not queue unless their `spec` says so. */
+export function scenarioWith(seed: number, hash: Hash, providers: NodePlan[], wishes: JobWish[]): Scenario {
+  const jobs = wishes.map(({ atMs, runMs, requester = 'anna', stopAtMs, ...wish }, at): JobPlan => {
+    const plain = gangSpec(1, [String(runMs), '0'])
+    const needs = { ...plain.needs, isolation: 'any', termMs: DEFAULT_TERM_MS, ...wish.needs }
+    const trace = `pool ${at}`
+    const spec = { ...plain, waitMs: 0, ...wish.spec, needs }
+    return { atMs, requester, trace, job: jobIdOf(hash, requester, trace), spec, stopAtMs }
+  })
+  const requesters = [...new Set(jobs.map(({ requester }) => requester))].map((self) => providerNode(self, false))
+  return { seed, nodes: [...providers, ...requesters], jobs, network: NO_FAULTS, faults: [], healAtMs: 0 }
+}

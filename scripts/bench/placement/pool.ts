@@ -1,0 +1,83 @@
+/** A simulated day of bursty demand: how much GPU time a pool holds unused, beside a fixed pool with the same waiting time. */
+import { createHash } from 'node:crypto'
+import { type JobWish, poolNode, providerNode, scenarioWith } from '../../../protocol/simulate/pool-scenario.ts'
+import { simulate } from '../../../protocol/simulate/run.ts'
+import type { NodePlan } from '../../../protocol/simulate/scenario.ts'
+import { Purpose, Stream } from '../../../testnet/sim/math/random.ts'
+import { mean } from '../../../testnet/sim/math/statistics.ts'
+import type { Bench } from '../bench.ts'
+
+const MINUTE_MS = 60_000
+const HOUR_MS = 60 * MINUTE_MS
+const DAY_MS = 24 * HOUR_MS
+/** So that all jobs end within the day. */
+const LAST_SUBMISSION_MS = 22 * HOUR_MS
+/** The default idle time and start timeout. */
+const POLICY = { max: 16, idleMs: 2 * MINUTE_MS, startTimeoutMs: 10 * MINUTE_MS }
+const POOL = poolNode('pool', POLICY, { queueMs: 5000, bootMs: 30_000 })
+const SEEDS = [1, 2, 3]
+
+const hash = (data: Uint8Array): Uint8Array => createHash('sha256').update(data).digest()
+
+/** On average once an hour, one of four people submits 1 to 8 jobs. One job in five has two nodes. */
+function burstyDay(seed: number, meanRunMs: number): JobWish[] {
+  const random = new Stream(seed, Purpose.workload)
+  const draw = (meanMs: number): number => Math.ceil(meanMs * random.exponential())
+  const wishes: JobWish[] = []
+  for (let atMs = draw(HOUR_MS); atMs < LAST_SUBMISSION_MS; atMs += draw(HOUR_MS)) {
+    const burst = { atMs, requester: `r${random.below(4)}`, spec: { waitMs: DAY_MS } }
+    for (let left = 1 + random.below(8); left > 0; left--)
+      wishes.push({ ...burst, runMs: draw(meanRunMs), needs: { nodes: random.below(5) === 0 ? 2 : 1 } })
+  }
+  return wishes
+}
+
+/** Only a program's own run time counts as used. */
+function measure(seed: number, providers: NodePlan[], wishes: JobWish[]): { unusedPct: number; waitS: number } {
+  const scenario = { ...scenarioWith(seed, hash, providers, wishes), healAtMs: DAY_MS - HOUR_MS / 2 }
+  const { problems, log, clusters } = simulate(seed, { hash, faulty: false, keepLog: true, scenario })
+  if (problems.length > 0) throw new Error(`seed ${seed}: ${problems.join('; ')}`)
+  const started = new Map(log.filter(({ event }) => event === 'job:started').map((line) => [line.job, line['at']]))
+  const usedMs = wishes.reduce((sum, { runMs, needs }) => sum + runMs * (needs?.nodes ?? 1), 0)
+  return {
+    unusedPct: 100 * (1 - usedMs / (clusters[POOL.self]?.heldMs ?? providers.length * DAY_MS)),
+    waitS: mean(scenario.jobs.map(({ job, atMs }) => Number(started.get(job)) - atMs)) / 1000
+  }
+}
+
+/** The unused share of the smallest fixed pool at which jobs wait no longer. */
+function fixedUnusedPct(seed: number, wishes: JobWish[], waitS: number): number {
+  let [tooFew, enough, unusedPct] = [1, POLICY.max + 4, NaN]
+  while (enough - tooFew > 1) {
+    const length = Math.ceil((tooFew + enough) / 2)
+    const providers = Array.from({ length }, (_, at) => providerNode(`p${at}`))
+    const fixed = measure(seed, providers, wishes)
+    if (fixed.waitS > waitS) tooFew = length
+    else [enough, unusedPct] = [length, fixed.unusedPct]
+  }
+  return unusedPct
+}
+
+export const bench: Bench = {
+  figures: [
+    { name: 'pool_unused_pct', unit: '%', goal: 15, better: 'less' },
+    { name: 'pool_wait_s', unit: 's', better: 'less' },
+    { name: 'pool_fixed_unused_pct', unit: '%', better: 'less' },
+    { name: 'pool_short_jobs_unused_pct', unit: '%', better: 'less' }
+  ],
+  async run(report) {
+    const days = SEEDS.map((seed) => {
+      report(`seed ${seed}`)
+      const wishes = burstyDay(seed, 20 * MINUTE_MS)
+      const pool = measure(seed, [POOL], wishes)
+      const short = measure(seed, [POOL], burstyDay(seed, 5 * MINUTE_MS))
+      return { pool, short, fixedPct: fixedUnusedPct(seed, wishes, pool.waitS) }
+    })
+    return {
+      pool_unused_pct: days.map(({ pool }) => pool.unusedPct),
+      pool_wait_s: days.map(({ pool }) => pool.waitS),
+      pool_fixed_unused_pct: days.map(({ fixedPct }) => fixedPct),
+      pool_short_jobs_unused_pct: days.map(({ short }) => short.unusedPct)
+    }
+  }
+}
