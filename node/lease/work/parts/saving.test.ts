@@ -37,3 +37,19 @@ test('what the saver cannot save before a stop is named in the log', async (t) =
 test('the log says so if the program is stopped before the saver is done', async (t) => {
   t.regex((await problemsOfStop('\n', 1)).join('\n'), /^the newest files may not be saved for another attempt: .*$/)
 })
+
+test('only a program that has run before is said to start from the beginning', async (t) => {
+  const said = async (holders: string[]): Promise<string> => {
+    const stdout = new PassThrough().end('{"restored": ""}\n')
+    const texts: string[] = []
+    await new LeaseSaving({
+      ...{ attempt: 4, self: 'me', ended: new AbortController().signal, emit: () => {}, workdir: () => undefined },
+      info: () => ({ isElastic: true, members: ['me'], driver: 'me', storage: { holders } }),
+      ray: { startSaver: async () => ({ stdin: new PassThrough(), stdout, exited: new Promise(() => {}) }) },
+      onRestored: (text: string) => texts.push(text)
+    } as unknown as LeaseSavingOptions).restore()
+    return texts.join()
+  }
+  t.is(await said([]), '')
+  t.regex(await said(['lost']), /starts from the beginning/)
+})

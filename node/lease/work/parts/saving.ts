@@ -67,7 +67,9 @@ export class LeaseSaving {
       await this.#start()
       return await this.#restored.promise
     })
-    if (info()?.driver === self) onRestored(openingFor(found))
+    // Waiting for providers counts attempts too, but only one that has started leaves holders.
+    const isFirstStart = info()?.storage?.holders.length === 0 && !found
+    if (info()?.driver === self && !isFirstStart) onRestored(openingFor(found))
   }
 
   /** Saves files from now on. */
