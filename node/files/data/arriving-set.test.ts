@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import { readFile } from 'node:fs/promises'
 import type { ServerResponse } from 'node:http'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -8,7 +9,9 @@ import { ListedSet, LocalSource } from '../blob/source.ts'
 import { listen } from '../web/_server.ts'
 import { WebClient } from '../web/web-client.ts'
 import { sealListed, WebSource } from '../web/web-source.ts'
-import { cacheOf, scratch } from './_sets.ts'
+import { cacheOf, scratch, writeSet } from './_sets.ts'
+import { DataLibrary } from './library.ts'
+import { createDatabase, section, SectionName } from '../../core/store/database.ts'
 import { ArrivingSet } from './arriving-set.ts'
 
 test('the result of an earlier job does not pass through the requester, unless nobody else can be reached', async (t) => {
@@ -28,6 +31,21 @@ test('the result of an earlier job does not pass through the requester, unless n
   }
   t.deepEqual(await fetched(memorySource('provider', blob)), [])
   t.deepEqual(await fetched(memorySource('provider', blob, { refuses: 'refused' })), [0, 1, 2])
+})
+
+test('a result with only an empty file arrives', async (t) => {
+  const dir = await writeSet(await scratch(t), { 'result/done': '' })
+  const db = createDatabase(await scratch(t))
+  t.teardown(async () => await db.close())
+  const result = await new DataLibrary(section(db, SectionName.data)).hash(join(dir, 'result'), true)
+  const { digest, bytes, sizeBytes } = result.sealed
+  await new ArrivingSet({
+    dataset: { name: 'prep', manifest: { sha256: digest, sizeBytes: bytes.length }, sizeBytes },
+    ...{ folder: join(dir, 'data'), staging: join(dir, 'staging'), gate: async () => undefined },
+    ...{ cache: await cacheOf(t), holder: 'lease', requester: 'requester', signal: new AbortController().signal },
+    sources: [new LocalSource('requester', async () => result, true)]
+  }).run()
+  t.is(await readFile(join(dir, 'data', 'done'), 'utf8'), '')
 })
 
 const LAYER = Buffer.from('a layer')

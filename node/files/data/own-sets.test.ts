@@ -1,4 +1,4 @@
-import { rm, writeFile } from 'node:fs/promises'
+import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import test from 'ava'
 import { memoryBlob, memorySource } from '../blob/_sources.ts'
@@ -118,7 +118,7 @@ test('the result of an earlier job comes from its provider, and from this disk o
     code: 'ERR_DATA_GONE',
     message: /run that job again/
   })
-  await writeSet(dir, { 'nothing/log': '' })
+  await mkdir(join(dir, 'nothing'))
   const empty = sets.resolve([{ name: 'prep', from: JOB, path: join(dir, 'nothing') }])
   await t.throwsAsync(empty, { code: 'ERR_DATA_EMPTY', message: /SWARM_OUTPUT/ })
 })
