@@ -10,6 +10,7 @@ import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import type { Section } from '../../core/store/database.ts'
 import type { StoredVolume } from '../../files/stored-volume.ts'
 import { isVariantOf } from '../../lease/volumes/spec.ts'
+import { PoolProviders } from './pool-providers.ts'
 
 const ANSWER_MS = 10_000
 const PREFIX = 'volume/'
@@ -21,7 +22,7 @@ interface Provider {
 
 export interface VolumeList {
   volumes: Array<StoredVolume & Provider>
-  /** Providers that may have more. */
+  /** Providers that may have more, except those of pools. */
   unreachable: Provider[]
 }
 
@@ -38,9 +39,11 @@ export interface OwnVolumesOptions {
 
 export class OwnVolumes {
   readonly #options: OwnVolumesOptions
+  readonly #pooled: PoolProviders
 
   constructor(options: OwnVolumesOptions) {
     this.#options = options
+    this.#pooled = new PoolProviders(options.section)
   }
 
   /** The volumes that a member is to mount. They are recorded first. */
@@ -52,6 +55,9 @@ export class OwnVolumes {
     const row = job.plan.find((each) => each.peer === peer)
     const members = gangOf(job)?.members.map((member) => member.peer)
     const volumes = row && members ? volumesAt(job.spec, contacts, row, members) : namedVolumes(job.spec)
+    if (volumes.length === 0) return []
+    if (row?.pool !== undefined) await this.#pooled.add(peer)
+    await this.#runRemovals(peer)
     for (const { name } of volumes) await section.put(`${PREFIX}${peer}/${name}`, Buffer.from(row?.name || peer))
     return volumes
   }
@@ -60,7 +66,10 @@ export class OwnVolumes {
   async additionsTo(spec: JobSpec): Promise<Pick<JobSpec, 'volumes' | 'volumeHolders'>> {
     const named = namedVolumes(spec)
     const providers = await Promise.all(named.map(async ({ name }) => await this.#providers(name)))
-    const volumeHolders = [...new Set(providers.flat().map(({ peer }) => peer))]
+    const volumeHolders: PeerId[] = []
+    // A pool names those of its providers that still run.
+    for (const peer of new Set(providers.flat().map((one) => one.peer)))
+      if (!(await this.#pooled.has(peer))) volumeHolders.push(peer)
     return {
       ...(this.#options.isTemporary && { volumes: named }),
       ...(volumeHolders.length > 0 && { volumeHolders })
@@ -105,11 +114,30 @@ export class OwnVolumes {
     return [...providers.values()]
   }
 
+  async #runRemovals(peer: PeerId, signal = AbortSignal.timeout(ANSWER_MS)): Promise<void> {
+    await this.#pooled.runRemovals(peer, async (name) => await this.#options.ask(peer, name, signal))
+  }
+
+  /** Undefined if the provider does not answer. That is normal for one of a pool, which counts as having nothing. */
+  async #ask(peer: PeerId, remove: string | undefined): Promise<StoredVolume[] | undefined> {
+    const { ask, section } = this.#options
+    const signal = AbortSignal.timeout(ANSWER_MS)
+    try {
+      await this.#runRemovals(peer, signal)
+      return await ask(peer, remove, signal)
+    } catch {
+      if (!(await this.#pooled.has(peer))) return undefined
+      if (await this.#pooled.expire(peer)) await section.clear({ gt: `${PREFIX}${peer}/`, lt: `${PREFIX}${peer}/~` })
+      else if (remove !== undefined) await this.#pooled.deferRemoval(peer, remove)
+      return []
+    }
+  }
+
   async #askAll(providers: readonly Provider[], remove: string | undefined): Promise<VolumeList> {
     const list: VolumeList = { volumes: [], unreachable: [] }
     await Promise.all(
       providers.map(async (one) => {
-        const found = await this.#options.ask(one.peer, remove, AbortSignal.timeout(ANSWER_MS)).catch(() => undefined)
+        const found = await this.#ask(one.peer, remove)
         if (found === undefined) list.unreachable.push(one)
         else list.volumes.push(...found.map((volume) => ({ ...volume, ...one })))
       })
