@@ -20,7 +20,9 @@ export function afterJob(step: SavedStep, view: JobView, { providers }: JobResul
   const end = jobEnd(outcome)
   const lost = providers.find(({ missing, reason }) => missing || reason !== '')
   if (end === 'succeeded' && lost !== undefined) return failed(known, `its result is incomplete: ${lost.reason}`)
-  if (end === 'succeeded') return { ...known, phase: StepPhase.done, losses: 0 }
+  // A provider can decline to keep a result, as those of pools do. Then it was downloaded.
+  const isOnlyAtProvider = step.isOnlyAtProvider && providers.every(({ folder }) => folder === '')
+  if (end === 'succeeded') return { ...known, phase: StepPhase.done, losses: 0, isOnlyAtProvider }
   if (end === 'stopped') return { ...known, phase: StepPhase.stopped, reason: 'its job was stopped' }
   const reason = endDetail(outcome)
   // If data did not arrive, the next submission finds out whether the provider that had it is gone.

@@ -131,6 +131,18 @@ test('a re-run holds an intermediate result again, until its reader succeeds or 
   await expectHeld(false)
 })
 
+test('a result that its provider did not keep counts as downloaded', async (t) => {
+  const { node, top, steps, begin, until, end } = setUp(t)
+  const folder = join(top, 'results', 'prepare')
+  const result = async () => ({ log: join(folder, 'log.txt'), providers: [{ folder, missing: false, reason: '' }] })
+  Object.assign(node, { result })
+  await begin('prepare', 'train < prepare')
+  await until('running waiting')
+  end('prepare')
+  await until('done running')
+  t.false(await steps.needsResult('j-1'))
+})
+
 test('a pipeline warns of what a step does not get of the result that it reads', async (t) => {
   const { node, begin, until, end } = setUp(t)
   await begin('prepare', 'train < prepare')
