@@ -110,6 +110,7 @@ export class PoolNode implements PoolRole {
     if (action.type === 'start') {
       if (this.#isReleasing) return
       this.#unheard.add(action.slot)
+      this.#draining.delete(action.slot)
     }
     this.#providers.delete(action.slot)
     this.#cluster.act(action)

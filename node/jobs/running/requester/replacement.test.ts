@@ -35,3 +35,9 @@ test('an excluded provider is no replacement', async (t) => {
   const replacing = memberToReplace(running(1), 'p2', { ...NO_CONTACTS, banned: ['p3'] }, finds('p3'))
   await t.throwsAsync(replacing, { message: /^no other provider fits/ })
 })
+
+test('a pool is no replacement', async (t) => {
+  const pool = { peer: 'pool', advert: advertBody(), pool: { max: 2, running: 2, freeUnits: 0 } }
+  const search = async () => ({ providers: [pool] }) as ProviderQueryResult
+  await t.throwsAsync(memberToReplace(running(1), 'p2', NO_CONTACTS, search), { message: /^no other provider fits/ })
+})

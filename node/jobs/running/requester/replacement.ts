@@ -39,8 +39,10 @@ export async function memberToReplace(
     )
   // DHT servers see the query, and must not learn what a restricted job needs.
   const { providers } = await search(spec.only === undefined ? spec.needs : NO_REQUIREMENTS, SEARCH_LIMIT)
+  // A pool may be full, and starts no provider for a job that can go on without it.
   const usable = providers.filter(
-    ({ peer, advert }) => isInAudience(contacts, spec.only, peer) && advertMismatch(spec.needs, advert) === undefined
+    ({ peer, advert, pool }) =>
+      pool === undefined && isInAudience(contacts, spec.only, peer) && advertMismatch(spec.needs, advert) === undefined
   )
   if (usable.every(({ peer }) => members.some((one) => one.peer === peer)))
     throw refused('no other provider fits this job now; `swarm providers` lists the available ones')
