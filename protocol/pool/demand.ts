@@ -113,14 +113,14 @@ export function settleDemands(turn: PoolTurn): void {
 }
 
 function dropUnused(turn: PoolTurn, demand: Demand): void {
-  const { demands, unused } = turn.state
+  const { demands, unused, slots } = turn.state
   const { requester } = demand
+  turn.update({ demands: demands.filter((each) => each !== demand) })
+  // A map or study that has used the pool ends by canceling the workers that still wait.
+  if (slots.some(({ provider }) => provider?.leases.some((lease) => lease.requester === requester))) return
   const before = unused.find((each) => each.requester === requester)
   const backoff = { ...nextBackoff(before, turn.nowMono, MAX_UNUSED_BACKOFF_MS), requester }
-  turn.update({
-    demands: demands.filter((each) => each !== demand),
-    unused: [...unused.filter((each) => each !== before), backoff].slice(-MAX_UNUSED)
-  })
+  turn.update({ unused: [...unused.filter((each) => each !== before), backoff].slice(-MAX_UNUSED) })
 }
 
 function backoffLeftMs({ state, nowMono }: PoolTurn, requester: PeerId): number {

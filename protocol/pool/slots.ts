@@ -4,6 +4,9 @@ import { DEMAND_TTL_MS, isHeard, providersFor, type Slot, useOf } from './state.
 import { type PoolTurn, reasonOf } from './turn.ts'
 import type { ClusterSlot, PoolInput, ProviderReport } from './types.ts'
 
+/** Without demand, no start would show that the cause has passed. */
+const FAILURE_KEPT_MS = 3_600_000
+
 export function onPoolInput(turn: PoolTurn, input: PoolInput): void {
   switch (input.type) {
     case 'listed':
@@ -21,6 +24,7 @@ export function onPoolInput(turn: PoolTurn, input: PoolInput): void {
 
 function onListed(turn: PoolTurn, listed: readonly ClusterSlot[]): void {
   const { state, nowMono, policy } = turn
+  if (nowMono - (state.failure?.untilMono ?? nowMono) > FAILURE_KEPT_MS) turn.update({ failure: undefined })
   for (const gone of turn.slots('starting').filter(({ slot }) => listed.every((each) => each.slot !== slot)))
     if (gone.isAdopted !== true) turn.fail(withReason('a provider ended before it was ready', gone))
   turn.update({

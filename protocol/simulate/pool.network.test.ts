@@ -118,6 +118,12 @@ test('a requester who uses no provider waits longer each time, and others do not
   t.true(times('job:committed')[0]! - ben.atMs < 75_000)
 })
 
+test('a requester who uses the pool is not delayed for a surplus job that it cancels', (t) => {
+  const surplus = { ...JOB, atMs: 40_000, stopAtMs: 45_000 }
+  const { events } = run(t, [pool()], [JOB, surplus, { ...JOB, atMs: 46_000 }])
+  t.notRegex(JSON.stringify(events('job:waiting')), /backs off/)
+})
+
 test('many requesters cannot make a pool exceed its limit', (t) => {
   const wishes = Array.from({ length: 12 }, (_, at) => ({ ...JOB, requester: `r${at}`, spec: { waitMs: HOUR_MS } }))
   t.like(run(t, [pool()], wishes), { starts: 3, peak: 3, causes: Array(12).fill('succeeded') })

@@ -272,7 +272,7 @@ class Run {
   }
 
   #atRest(): boolean {
-    if (this.#clusters.values().some(({ isEmpty }) => !isEmpty)) return false
+    if ([...this.#clusters.values()].some(({ isEmpty }) => !isEmpty)) return false
     return this.#nodes.every((node) => node.settled && node.world.remains.length === 0 && openEnds(node).length === 0)
   }
 
