@@ -1,4 +1,5 @@
 /** Builds a node's network from its parts: libp2p, gossip, channels, adverts, and what keeps them connected. */
+import { POOL_OF_NOTE } from '../../../protocol/pool/types.ts'
 import type { Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { createAdvertStore } from '../../../protocol/advert/store.ts'
@@ -184,7 +185,8 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     remembered: () => memory.providers().filter((peer) => !bans.isBanned(peer)),
     remember: (advert) => {
       memory.learn(advert.from, advert.body.addrs)
-      memory.rememberProvider(advert.from)
+      // A pool's providers soon leave for good, and would displace lasting ones.
+      if (advert.body.notes[POOL_OF_NOTE] === undefined) memory.rememberProvider(advert.from)
     },
     strike: (peer, why) => void bans.strike(peer, why)
   })
