@@ -8,7 +8,7 @@ import { coresAndMemory, units } from './format/gpus.ts'
 import { type ColumnOf, printTable } from './format/table.ts'
 import { refusalLines, searchLine } from './run/progress/refusals.ts'
 import { plain } from './format/text.ts'
-import { ago, bytes, credits, duration, hours, shortPeer } from './format/units.ts'
+import { ago, count, bytes, credits, duration, hours, shortPeer } from './format/units.ts'
 import { printJson, type Sink } from './terminal/output.ts'
 import type { FieldFlags } from '../../jobs/fields/parts.ts'
 import { MINIMA, readNeeds } from './run/submission/needs.ts'
@@ -46,13 +46,16 @@ export async function showProviders(invocation: Invocation<ProvidersFlags>): Pro
     if (pool !== undefined) err.line(`pool ${plain(advert.name)}: ${poolLine(pool)}`)
   for (const line of sandboxLines(shown.map(({ advert }) => advert))) err.line(line)
   for (const text of found.providers.flatMap(brokenText)) err.line(err.colors.yellow(text))
-  const { connectedPeers } = await answer(client.status.$get())
+  const { connectedPeers, pools = [] } = await answer(client.status.$get())
   const hidden = found.providers.length - shown.length
   err.line(err.colors.dim(searchLine({ seen: found.seen - hidden, matched: found.matched - hidden }, connectedPeers)))
   for (const line of refusalLines({ refusals: found.unfit }, '')) err.line(`  ${line}`)
-  for (const failure of found.failed) err.line(`${err.colors.yellow('not queried:')} ${plain(failure)}`)
+  for (const failure of flags.wide === true ? found.failed : briefFailures(found.failed))
+    err.line(`${err.colors.yellow('not queried:')} ${plain(failure)}`)
   if (found.seen === 0) {
     const isNarrow = flags.gpus !== undefined || flags.region !== undefined
+    for (const { name } of isNarrow ? [] : pools)
+      err.line(`pool ${plain(name)} has joined; if it has just started, it is listed in a few seconds`)
     const wider = isNarrow ? 'without these flags all providers are listed; ' : ''
     const ask = connectedPeers > 0 ? '`swarm run --dry-run -- true` asks the connected nodes for their reasons; ' : ''
     err.line(`${err.colors.dim('→')} ${wider}${ask}\`swarm peers\` shows this node's connections`)
@@ -130,6 +133,13 @@ function measuredText(measured: ProviderListing['measured']): string {
   if (measured === undefined) return ''
   const { verdict, teraflops } = measured
   return `${verdict === 'wrong' ? '' : `${teraflops.toPrecision(2)} TFLOPS`}${VERDICTS[verdict]}`
+}
+
+/** Nodes that have left are asked for a while, and a pool leaves many. */
+function briefFailures(failed: readonly string[]): string[] {
+  const others = failed.filter((failure) => !failure.startsWith('holder '))
+  const nodes = failed.length - others.length
+  return nodes === 0 ? others : [...others, `${count(nodes, 'node')} that may have left (--wide shows the errors)`]
 }
 
 /** Why a provider is asked last. */

@@ -19,9 +19,10 @@ export function progressText({
   const ready = workers.filter(({ state }) => state === 'ready')
   const providers = new Set(ready.map(({ provider }) => provider)).size
   const packed = ready.length > providers ? `${count(ready.length, 'worker')} on ` : ''
+  const idle = pieces > 0 && done + failed === pieces ? 'finishing' : startText(workers, note)
   const parts = [
     `${done} of ${pieces} done${failed === 0 ? '' : `, ${failed} failed`}`,
-    providers === 0 ? startText(workers, note) : `${packed}${count(providers, 'provider')}`,
+    providers === 0 ? idle : `${packed}${count(providers, 'provider')}`,
     ...(leftMs === undefined ? [] : [`about ${roughly(leftMs)} left`]),
     ...(spentMicro + leftMicro === 0 ? [] : [costText({ spentMicro, leftMicro })]),
     ...(note === '' ? [] : [plain(note)])
@@ -46,9 +47,11 @@ function rounded(micro: number): number {
 }
 
 function startText(workers: MapView['workers'], note: string): string {
+  if (workers.some(({ state, provider }) => state === 'loading' || (state === 'placing' && provider !== '')))
+    return 'starting on providers'
   if (workers.some(({ state }) => state === 'waiting'))
     return note === '' ? 'all providers are busy; retrying' : 'waiting'
-  return workers.some(({ state }) => state === 'loading') ? 'starting on providers' : 'looking for providers'
+  return 'looking for providers'
 }
 
 export function summary(sink: Sink, view: MapView): string {

@@ -119,7 +119,8 @@ export function endLines(
   receipts: readonly ReceiptJson[],
   deletion = ''
 ): string {
-  const isLost = view.outcome?.cause === EndCause.driverLost
+  const received = result?.providers.filter(({ missing }) => !missing).length ?? 0
+  const isLost = view.outcome?.cause === EndCause.driverLost && received < Math.max(1, view.members.length)
   return fieldList(sink, {
     result: result === undefined ? '' : resultLines(result),
     packages: result?.packageChanges?.map(plain).join('\n') ?? '',
