@@ -76,8 +76,11 @@ export interface Driver {
   readonly exited: Promise<DriverExit>
   /** Lets a program go on that was started with `held`. */
   begin(): void
-  /** Sends SIGTERM, and SIGKILL after `graceMs` (default 1500). Resolves when the program has ended. */
-  stop(graceMs?: number): Promise<DriverExit>
+  /**
+   * Sends SIGTERM, and SIGKILL after `graceMs` (default 1500). Resolves when the program has ended.
+   * @param isSignaled whether it has had its SIGTERM. A second one would interrupt the handler that saves its work
+   */
+  stop(graceMs?: number, isSignaled?: boolean): Promise<DriverExit>
 }
 
 /** The largest size of a program's log. A program that writes more is killed, and the rest of its log is ignored. */
@@ -248,8 +251,8 @@ export function followDriver(running: SandboxProcess, options: DriverOptions, me
     pid: running.pid,
     exited,
     begin: () => void running.stdin.end('\n'),
-    async stop(graceMs = GRACE_MS) {
-      running.kill('SIGTERM')
+    async stop(graceMs = GRACE_MS, isSignaled = false) {
+      if (!isSignaled) running.kill('SIGTERM')
       using _ = setTimeout(() => running.kill('SIGKILL'), graceMs)
       return await exited
     }

@@ -269,7 +269,8 @@ export class LeaseWork {
       await this.parts.saving.flush(Math.min(saving.graceMs, this.#maxFlushMs), this.#savingOver.signal)
     const over = AbortSignal.any([this.#savingOver.signal, AbortSignal.timeout(saving?.graceMs ?? 0)])
     this.parts.data?.endWaits(saving?.graceMs ?? SHORT_GRACE_MS)
-    await this.parts.program.stop(this.#savingOver.signal.aborted ? 0 : (saving?.graceMs ?? SHORT_GRACE_MS))
+    const graceMs = this.#savingOver.signal.aborted ? 0 : (saving?.graceMs ?? SHORT_GRACE_MS)
+    await this.parts.program.stop(graceMs, this.parts.saving.isSignaled)
     await this.parts.setup.stopped()
     if (saving?.afterLead === true) await this.#leadEnded(over)
     // A program that had to be killed may have left half a file.

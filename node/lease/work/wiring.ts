@@ -28,7 +28,7 @@ import { LeaseProgram } from './parts/program.ts'
 import { LeaseProject } from './parts/preparation/project.ts'
 import { leasePython, type OtherPython } from './parts/python.ts'
 import { LeaseRay } from './parts/ray.ts'
-import { LeaseReports } from './parts/reports.ts'
+import { HOLD_END_MS, LeaseReports } from './parts/reports.ts'
 import { LeaseResults } from './parts/results.ts'
 import { LeaseSaving } from './parts/saving.ts'
 import { LeaseSetup } from './parts/preparation/setup.ts'
@@ -50,7 +50,7 @@ export interface ConnectedParts extends LeaseParts {
 export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSignals): ConnectedParts {
   const { effect, dir, name, self, images, bulk } = options
   const { lease, epoch, job, attempt, requester } = effect
-  const reports = new LeaseReports({ ...options, signal: signals.signal })
+  const reports = new LeaseReports({ ...options, signal: signals.signal, holdEndMs: HOLD_END_MS })
   const { emit, timeStep } = reports
   const context = {
     ...{ ...options, ...signals, lease, epoch, job, attempt, requester, emit, timeStep, folder: join(dir, name) },

@@ -24,6 +24,8 @@ _LOOK_EVERY_S = 0.5
 # Looking for changes takes at most this part of a core, but happens at least so often.
 _MOST_LOOKING = 0.02
 _LONGEST_PAUSE_S = 15
+# If no stop follows a SIGTERM in this time, it came from the job, as from `pkill python`.
+_STOP_FOLLOWS_S = 5
 
 
 def say(**event: object) -> None:
@@ -35,16 +37,14 @@ def next_line(source: io.FileIO, seconds: float) -> bytes | None:
     return source.readline() if select.select([source], [], [], seconds)[0] else None
 
 
-def next_order(source: io.FileIO, seconds: float) -> bytes | None:
+def next_order(source: io.FileIO, seconds: float, sigterms: list[float]) -> bytes | None:
     """Like `next_line`. Slurm sends SIGTERM to the program too, whose files may then be half written: only its end counts."""
-    signals: list[int] = []
-    signal.signal(signal.SIGTERM, lambda number, _: signals.append(number))
     line = next_line(source, seconds)
-    while signals and line in (None, b"flush\n"):
+    while line in (None, b"flush\n") and sigterms and time.monotonic() - sigterms[-1] < _STOP_FOLLOWS_S:
         if line is not None:
-            say(flushed=True)
-        line = source.readline()
-    signal.signal(signal.SIGTERM, signal.SIG_DFL)
+            say(flushed=True, signaled=True)
+            return source.readline()
+        line = next_line(source, _LOOK_EVERY_S)
     return line
 
 
@@ -57,6 +57,8 @@ def tell_problems(saver: Saver, told: set[str]) -> None:
 
 
 def main() -> None:
+    sigterms: list[float] = []
+    signal.signal(signal.SIGTERM, lambda *_: sigterms.append(time.monotonic()))
     os.nice(19)
     # `sys.stdin` reads ahead, and `select` does not know of a line that it has read.
     source = io.FileIO(0, closefd=False)
@@ -84,7 +86,7 @@ def main() -> None:
             return say(finished=True)
         if is_urgent:
             say(flushed=True)
-        line = next_order(source, min(max(_LOOK_EVERY_S, saver.watch.looked_s / _MOST_LOOKING), _LONGEST_PAUSE_S))
+        line = next_order(source, min(max(_LOOK_EVERY_S, saver.watch.looked_s / _MOST_LOOKING), _LONGEST_PAUSE_S), sigterms)
         if line == b"":
             return
 

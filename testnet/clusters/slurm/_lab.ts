@@ -20,6 +20,7 @@ if life < int(sys.argv[1]):
     time.sleep(8)  # Saving begins some seconds after the start.
     print('life', life, flush=True)
     signal.sigwait({signal.SIGTERM})
+    if life == 1 and signal.sigtimedwait({signal.SIGTERM}, 2): os._exit(1)  # A second one would interrupt a handler.
     with open('life', 'w') as file: file.write(str(life))
     os._exit(0)
 print('finished in life', life)`

@@ -56,3 +56,16 @@ test(`${NEEDS} a start that fails names its cause and holds nothing`, async (t) 
   t.regex(await student.ok('slurm', 'list'), /GPUs were not found[^]*revoked/)
   await emptied()
 })
+
+test(`${NEEDS} a program that exits with 0 on SIGTERM before its node gets one has not succeeded`, async (t) => {
+  const { cluster, laptop, slurm } = await labOf(t)
+  await slurm('start')
+  const program = 'trap "exit 0" TERM; echo began $((6*7)); sleep 600 & wait; true'
+  const job = begin(laptop, ...GPU_JOB, '--', 'sh', '-c', program)
+  await job.prints(/began 42/)
+  // As scancel does on a busy machine.
+  await cluster.compute.sh('for pid in $(ps -u student -o pid= | sort -rn); do kill $pid || true; sleep 0.005; done')
+  const { code, text } = await job.ended
+  t.not(code, 0, text)
+  t.notRegex(text, /the program exited with/)
+})

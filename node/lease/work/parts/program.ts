@@ -298,8 +298,8 @@ export class LeaseProgram {
   }
 
   /** Ends this member's process. @param graceMs how long it may take to end by itself */
-  async stop(graceMs?: number): Promise<void> {
-    await (this.#driver ?? (await this.#held))?.stop(graceMs)
+  async stop(graceMs?: number, isSignaled?: boolean): Promise<void> {
+    await (this.#driver ?? (await this.#held))?.stop(graceMs, isSignaled)
   }
 
   /**

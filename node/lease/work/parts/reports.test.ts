@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises'
 import test from 'ava'
 import type { Report, SwarmEvent } from '../../../../protocol/machine.ts'
 import { EndCause } from '../../../../protocol/messages/messages.ts'
@@ -5,7 +6,7 @@ import { RayError, RayErrorCode } from '../../runtime/errors.ts'
 import { LeaseReports } from './reports.ts'
 
 /** The reports of a lease, under a clock that only `pass` moves. */
-function testReports() {
+function testReports(holdEndMs = 0) {
   const sent: Report[] = []
   const events: SwarmEvent[] = []
   const stopping = new AbortController()
@@ -13,6 +14,7 @@ function testReports() {
   const reports = new LeaseReports({
     effect: { lease: 'j-1/2', job: 'j-1', attempt: 2, epoch: 7 },
     signal: stopping.signal,
+    holdEndMs,
     clock: { monoMs: () => now, wallMs: () => now },
     report: (report) => void sent.push(report),
     emit: (event) => void events.push(event)
@@ -71,4 +73,17 @@ test('the duration of a step is written to the event log only if it succeeds', a
   t.is(await reports.timeStep('archive', async () => Promise.resolve(pass(5)).then(() => 'done')), 'done')
   await t.throwsAsync(reports.timeStep('pack', async () => await Promise.reject(new Error('no'))))
   t.deepEqual(events, [{ event: 'span', job: 'j-1', attempt: 2, epoch: 7, step: 'archive', startMono: 0, ms: 5 }])
+})
+
+test('an end that is held back counts only if the lease does not stop meanwhile', async (t) => {
+  const outcome = { cause: EndCause.succeeded, exitCode: 0, signal: '', peer: 'me', detail: '', lastLines: [] }
+  const [running, stopped] = [testReports(1), testReports(1)]
+  for (const { reports } of [running, stopped]) {
+    reports.send({ type: 'programExited', outcome })
+    reports.fail(EndCause.runtimeFailed, new Error('Ray died'))
+  }
+  stopped.stopping.abort()
+  await delay(1)
+  t.like(running.sent, [{ type: 'programExited' }, { type: 'workFailed' }])
+  t.deepEqual(stopped.sent, [])
 })

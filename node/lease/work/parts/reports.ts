@@ -13,6 +13,8 @@ export interface LeaseReportsOptions {
   clock: Clock
   report: ReportTo
   emit: EmitTo
+  /** How long the end of the work is held back, in case the lease stops for the same reason. */
+  holdEndMs?: number
 }
 
 type OfLease<R> = R extends { lease: LeaseKey; epoch: number } ? Omit<R, 'lease' | 'epoch'> : never
@@ -27,6 +29,12 @@ const RAY_CAUSES: Partial<Record<RayErrorCode, EndCause>> = {
   [RayErrorCode.outOfMemory]: EndCause.outOfMemory,
   [RayErrorCode.died]: EndCause.notStarted
 }
+
+/**
+ * Slurm may send SIGTERM to one process after the other, children first. A program that exits on it, even with 0, has neither
+ * succeeded nor failed, which the node learns only from its own signal.
+ */
+export const HOLD_END_MS = process.env['SLURM_JOB_ID'] === undefined ? 0 : 1000
 
 /** Well below the time for which the word counts that something is still being prepared. */
 const SAY_EVERY_MS = 2000
@@ -105,6 +113,11 @@ export class LeaseReports {
 
   #post(report: LeaseReport): void {
     const { lease, epoch } = this.#options.effect
-    this.#options.report({ ...report, lease, epoch } as Report)
+    const { signal, holdEndMs = 0 } = this.#options
+    const post = (): void => this.#options.report({ ...report, lease, epoch } as Report)
+    if (holdEndMs === 0 || (report.type !== 'programExited' && report.type !== 'workFailed')) return post()
+    setTimeout(() => {
+      if (!signal.aborted) post()
+    }, holdEndMs)
   }
 }

@@ -48,10 +48,16 @@ export class LeaseSaving {
   #watching: Promise<void> | undefined
   #isOver = false
   #hasFailed = false
+  #isSignaled = false
   #problems = 0
 
   constructor(options: LeaseSavingOptions) {
     this.#options = options
+  }
+
+  /** After `flush`: whether all processes of the job have just got SIGTERM from outside. */
+  get isSignaled(): boolean {
+    return this.#isSignaled
   }
 
   get #isWanted(): boolean {
@@ -164,13 +170,14 @@ export class LeaseSaving {
    * can come.
    */
   #onLine(line: string): void {
-    const { restored, saved, copies, problem, flushed } = fieldsIn(line) ?? {}
+    const { restored, saved, copies, problem, flushed, signaled } = fieldsIn(line) ?? {}
     if (typeof restored === 'string') {
       this.#restored.resolve(restored)
       this.#options.emit('saving:restored', { what: restored })
     }
     if (restored === null) this.#restored.resolve(undefined)
     if (typeof saved === 'number') this.#options.emit('saving:saved', { files: saved, copies })
+    if (signaled === true) this.#isSignaled = true
     if (flushed === true) this.#flushed.resolve()
     if (typeof problem === 'string') void this.#report(problem)
   }
