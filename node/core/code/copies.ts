@@ -56,6 +56,15 @@ function bundled({ root, isPackage }: Source, content: Content): Content {
   return { ...content, fill }
 }
 
+/** Whether a copy that `useCopy` made, on any machine, still has the files of `source`. */
+export function isCopyOf(source: Source, copy: string): boolean {
+  return (
+    readNote(copy)?.root === source.root &&
+    isUpToDate(files.ownFiles, source, copy, true) &&
+    isUpToDate(files.packageFiles, source, dirname(dirname(copy)), true)
+  )
+}
+
 /** Gives up the copy with this root. What this process has loaded goes on working. */
 export function leaveCopy(root: string): void {
   leave(root)

@@ -1,22 +1,33 @@
 /** One copy of Swarm's files for all allocations. Otherwise each compute node would spend seconds and quota on its own. */
-import { readdir, readFile, rm } from 'node:fs/promises'
+import { randomUUID } from 'node:crypto'
+import { readdir, readFile, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { useCopy } from '../../../core/code/copies.ts'
+import { isCopyOf, useCopy } from '../../../core/code/copies.ts'
+import type { Source } from '../../../core/code/note.ts'
 import { replaceFile } from '../../../core/disk/replace-file.ts'
-import { INSTALLED_IN, IS_PACKAGE, versionLine } from '../../../core/installation.ts'
+import { versionLine } from '../../../core/installation.ts'
+import { MINUTE_MS } from '../../../core/text/duration.ts'
 
 const CURRENT = 'current'
+/** A younger copy may be that of another command, which has not submitted yet. */
+const KEEP_MS = 30 * MINUTE_MS
 
 /** @param isInUse whether allocations may run from earlier copies */
-export async function shareCode(folder: string, isInUse: boolean): Promise<void> {
+export async function shareCode(source: Source, folder: string, isInUse: () => Promise<boolean>): Promise<void> {
   const home = join(folder, 'code')
-  const version = versionLine()
-  // `useCopy` replaces an outdated copy that no process on this host uses.
-  const name = version.replaceAll(/\W+/g, '-')
-  const copy = await useCopy({ root: INSTALLED_IN, isPackage: IS_PACKAGE }, join(home, name), () => version)
-  await replaceFile(join(home, CURRENT), copy)
-  for (const other of isInUse ? [] : await readdir(home))
-    if (other !== name && !other.startsWith(CURRENT)) await rm(join(home, other), { recursive: true, force: true })
+  let copy = await sharedCode(folder).catch(() => undefined)
+  if (copy === undefined || !isCopyOf(source, copy)) {
+    // In a known folder, `useCopy` would replace the outdated copy, since it sees no users on other hosts.
+    copy = await useCopy(source, join(home, randomUUID().slice(0, 8)), versionLine)
+    await replaceFile(join(home, CURRENT), copy)
+  }
+  if (await isInUse()) return
+  for (const name of await readdir(home)) {
+    const other = join(home, name)
+    if (name === CURRENT || copy.startsWith(`${other}/`)) continue
+    const { mtimeMs = Infinity } = (await stat(other).catch(() => undefined)) ?? {}
+    if (Date.now() - mtimeMs > KEEP_MS) await rm(other, { recursive: true, force: true }).catch(() => {})
+  }
 }
 
 export async function sharedCode(folder: string): Promise<string> {

@@ -57,7 +57,8 @@ export class PoolNode {
     // After a crash, its providers look for it at the old port.
     const port = await freePort((await this.#address())?.port ?? 0).catch(() => freePort(0))
     await replaceFile(this.#file, `${JSON.stringify(description, null, 2)}\n`)
-    const own = { SWARM_POOL: this.#file, SWARM_LISTEN: `/ip4/0.0.0.0/tcp/${port}`, TMPDIR: process.env['TMPDIR'] }
+    const { TMPDIR, SWARM_METRICS_PORT } = process.env
+    const own = { SWARM_POOL: this.#file, SWARM_LISTEN: `/ip4/0.0.0.0/tcp/${port}`, TMPDIR, SWARM_METRICS_PORT }
     const started = await startInBackground(this.dataDir, [], { ...slurmEnvironment(process.env), ...settings, ...own })
     await replaceFile(this.#addressFile, JSON.stringify({ host: hostname(), port }))
     return started

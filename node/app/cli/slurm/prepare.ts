@@ -1,9 +1,9 @@
 /** What `swarm slurm start` and `pool` do on the login node before anything is submitted. */
 import { existsSync, realpathSync } from 'node:fs'
-import { basename, dirname, isAbsolute, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { loadConfig, type LoadedConfig } from '../../../core/config/index.ts'
 import { makeFolder } from '../../../core/disk/folder.ts'
-import { COMMANDS_FOLDER } from '../../../core/installation.ts'
+import { COMMANDS_FOLDER, INSTALLED_IN, IS_PACKAGE } from '../../../core/installation.ts'
 import { CONSENT, CONSENT_HINT } from '../../../core/offering/sandbox.ts'
 import { MINUTE_MS } from '../../../core/text/duration.ts'
 import { Allocations } from '../../../jobs/pool/slurm/allocations.ts'
@@ -53,7 +53,7 @@ export function allocationsOf(dataDir: string): Allocations {
 export async function prepare(invocation: Invocation<AllocationFlags>, request: Request): Promise<Prepared> {
   const { flags, output } = invocation
   const { scratch, name = 'slurm' } = flags
-  if (scratch !== undefined && !isAbsolute(scratch))
+  if (scratch !== undefined && !/^[/$]/.test(scratch))
     throw new UsageError('--scratch needs an absolute path', 'name a directory of the compute nodes, like /local')
   const killWait = Number(/^KillWait\s*= (\d+)/m.exec(await slurm('scontrol', ['show', 'config']))?.[1] ?? 30)
   const loaded = await withConsent(invocation)
@@ -75,13 +75,10 @@ export async function prepare(invocation: Invocation<AllocationFlags>, request: 
     await makeFolder(folder, 0o700)
     await setUpIfFresh({ ...loaded.config, offer: true }, output.err)
     await token.write()
-    const listed = await allocations.list()
-    await allocations.removeOldLogs(listed)
+    await allocations.removeOldLogs(await allocations.list())
     output.err.line("preparing Swarm's files for the compute nodes …")
-    await shareCode(
-      folder,
-      listed.some(({ isActive }) => isActive)
-    )
+    const isInUse = async (): Promise<boolean> => (await allocations.list()).some(({ isActive }) => isActive)
+    await shareCode({ root: INSTALLED_IN, isPackage: IS_PACKAGE }, folder, isInUse)
   }
   return { allocations, script, env, longestJob, setUp }
 }

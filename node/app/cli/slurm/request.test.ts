@@ -1,7 +1,9 @@
 import test from 'ava'
 import { resolveConfig } from '../../../core/config/index.ts'
+import { slurmEnvironment } from '../../../jobs/pool/slurm/client.ts'
 import { isHopeless, pendingText } from '../../../jobs/pool/slurm/reasons.ts'
 import { resourceVariables } from './allocation/resources.ts'
+import { localDisk } from './allocation/scratch.ts'
 import { requestOf } from './request.ts'
 import { providerSettings } from './settings.ts'
 
@@ -40,11 +42,13 @@ test("a provider never offers the host's other GPUs", (t) => {
 })
 
 test("providers get the user's restrictions, but not her node's own settings", (t) => {
-  const loaded = resolveConfig({ file: { allow: [], packageIndexes: [], images: 'off', dataHosts: 'off', cpus: 1 } })
+  const loaded = resolveConfig({
+    file: { allow: [], packageIndexes: [], images: 'off', dataHosts: 'off', cpus: 1, metricsPort: 9100 }
+  })
   const { config, sources } = resolveConfig({ env: providerSettings(loaded) })
   for (const key of ['allow', 'packageIndexes', 'images', 'dataHosts'] as const)
     t.deepEqual(config[key], loaded.config[key])
-  t.is(sources.cpus, 'default')
+  t.like(sources, { cpus: 'default', metricsPort: 'default' })
 })
 
 test('a limit that is used up is waited for, and one that a request exceeds is not', (t) => {
@@ -53,4 +57,13 @@ test('a limit that is used up is waited for, and one that a request exceeds is n
     t.regex(pendingText(reason), /used up/)
   }
   for (const reason of ['QOSMaxWallDurationPerJobLimit', 'AssocMaxGRESPerJob', 'QOSMinGRES']) t.true(isHopeless(reason))
+})
+
+test("--scratch may have the compute node's variables", (t) => {
+  t.is(localDisk('/lscratch/$SLURM_JOB_ID', { SLURM_JOB_ID: '7', TMPDIR: '/tmp' }), '/lscratch/7')
+  t.throws(() => localDisk('$LOCAL/swarm', {}), { message: /LOCAL is not set/ })
+})
+
+test("the cluster that a site's module has chosen stays chosen", (t) => {
+  t.deepEqual(slurmEnvironment({ SLURM_CLUSTERS: 'gpu', SLURM_JOB_ID: '7' }), { SLURM_CLUSTERS: 'gpu' })
 })

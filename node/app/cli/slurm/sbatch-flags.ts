@@ -13,7 +13,7 @@ const CLASHES: Record<string, string> = {
   signal: 'providers leave before their time ends without it',
   'export export-file get-user-env': "providers get this shell's variables; export yours before the command",
   'job-name': 'Swarm finds its jobs by their names; use --comment',
-  clusters: "run the command on that cluster's login node",
+  clusters: 'export SLURM_CLUSTERS=NAME instead, which `swarm slurm list` and `stop` need too',
   'output error input open-mode chdir': '`swarm slurm list` shows where the logs are',
   'wrap wait quiet test-only help usage version uid gid': 'leave it out; --dry-run shows what Swarm submits'
 }

@@ -1,5 +1,5 @@
 /** Allocations as `swarm slurm` shows them. */
-import { readFile } from 'node:fs/promises'
+import { readdir, readFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Allocation, Allocations } from '../../../jobs/pool/slurm/allocations.ts'
 import { pauseMs } from '../../../jobs/pool/slurm/backend.ts'
@@ -37,6 +37,8 @@ export async function follow(
   try {
     for (;;) {
       const listed = await allocations.list()
+      // NFS remembers for up to a minute that a file was missing, unless its directory is opened.
+      await readdir(allocations.folder).catch(() => {})
       const find = async (id: string) => listed.find((one) => one.id === id) ?? (await allocations.ended(id))
       const views = await Promise.all(ids.map(async (id) => await viewOf(allocations, await find(id))))
       const waitedMs = performance.now() - startedAt

@@ -8,7 +8,8 @@ const TIMEOUT_MS = 60_000
 /** Those of an enclosing allocation or of the login node, and defaults that would change a command's meaning. */
 const DROPPED =
   /^(?:SWARM|SLURMD?|SBATCH|SQUEUE|SCANCEL|SCONTROL)_|_VISIBLE_DEVICES$|^(?:GPU_DEVICE_ORDINAL|TMPDIR|XDG_RUNTIME_DIR)$/
-const KEPT = /^(?:SLURM_(?:CONF|CONF_SERVER|JWT)|SBATCH_(?:ACCOUNT|PARTITION|QOS|RESERVATION|CONSTRAINT|WCKEY))$/
+const KEPT =
+  /^(?:SLURM_(?:CLUSTERS|CONF|CONF_SERVER|JWT)|SBATCH_(?:ACCOUNT|PARTITION|QOS|RESERVATION|CONSTRAINT|WCKEY))$/
 
 export class SlurmError extends SwarmError {
   constructor(message: string, options?: ErrorOptions) {

@@ -1,8 +1,8 @@
 /** Says why an allocation waits or has failed. */
 
-/** Slurm accepts such jobs, and keeps them pending for good. */
+/** Slurm accepts such jobs, and keeps them pending for good. Without accounting, InvalidAccount can pass by itself. */
 const HOPELESS =
-  /^(?:Partition(?:TimeLimit|Config)|BadConstraints|DependencyNeverSatisfied|Invalid(?:Account|QOS)|\w+NotAllowed|(?:QOS|Assoc)(?:Max\w+Per(?:Job|Node)|Min)\w*)$|requeued.held/
+  /^(?:Partition(?:TimeLimit|Config)|BadConstraints|DependencyNeverSatisfied|InvalidQOS|\w+NotAllowed|(?:QOS|Assoc)(?:Max\w+Per(?:Job|Node)|Min)\w*)$|requeued.held/
 
 const MEANINGS: ReadonlyArray<readonly [RegExp, string]> = [
   [/^PartitionTimeLimit$|MaxWallDuration/, '--time is longer than the cluster allows'],

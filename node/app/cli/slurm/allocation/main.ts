@@ -12,7 +12,7 @@ import { slurm } from '../../../../jobs/pool/slurm/client.ts'
 import { sharedCode } from '../code.ts'
 import { runProvider } from './provider.ts'
 import { resourceVariables } from './resources.ts'
-import { makeDataDir, removeAbandoned, removeDataDir } from './scratch.ts'
+import { localDisk, makeDataDir, removeAbandoned, removeDataDir } from './scratch.ts'
 import { timesOf } from './times.ts'
 
 const { env } = process
@@ -35,7 +35,7 @@ async function provide(stop: AbortSignal): Promise<number> {
   const readyFile = new Allocations(values.folder).readyFile(id)
   // A requeued job keeps its ID.
   await rm(readyFile, { force: true })
-  const disk = values.scratch || env['SLURM_TMPDIR'] || env['TMPDIR'] || '/tmp'
+  const disk = localDisk(values.scratch, env)
   env['TMPDIR'] = disk
   await removeAbandoned(disk)
   const times = timesOf(await leftMs(), Number(values['kill-wait']))

@@ -13,6 +13,16 @@ import { Traces } from '../../../../machine/privileged/process/traces.ts'
 
 const DELETE_MS = 120_000
 
+/** Many sites make a directory for each job, so `--scratch` may have the compute node's variables. @throws SlurmError */
+export function localDisk(given: string, env: NodeJS.ProcessEnv): string {
+  const expanded = given.replaceAll(/\$(?:\w+|\{\w+\})/g, (word) => {
+    const value = env[word.replaceAll(/\W/g, '')]
+    if (!value) throw new SlurmError(`--scratch: ${word} is not set on ${hostname()}`)
+    return value
+  })
+  return expanded || env['SLURM_TMPDIR'] || env['TMPDIR'] || '/tmp'
+}
+
 /** Its name has this process, so that others can tell when it is abandoned. @throws SlurmError */
 export async function makeDataDir(disk: string): Promise<string> {
   try {
