@@ -31,6 +31,9 @@ ENV HOME=/var/lib/swarm \
     SWARM_ENVIRONMENTS_DIR=/var/lib/swarm/environments \
     SWARM_SHUTDOWN_TIMEOUT=10s \
     NVIDIA_DRIVER_CAPABILITIES=compute,utility
+# GKE mounts the driver there, and tells neither the shell nor the linker.
+ENV PATH=$PATH:/usr/local/nvidia/bin \
+    LD_LIBRARY_PATH=/usr/local/nvidia/lib64
 # An image never changes, so a node needs no copy of its own.
 ENV COPY_OF_SWARM=/usr/local/lib/node_modules/swarm
 # It starts as root, so that each job can get a uid of its own.

@@ -1,4 +1,5 @@
 /** Decides what the sandbox of a lease contains. `node/machine/privileged` makes the sandbox. */
+import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import type { PythonEnvironment } from '../environment/python.ts'
 import { sitePackages } from '../environment/layer-names.ts'
@@ -148,6 +149,9 @@ export function readOnlyPaths(environment: PythonEnvironment): string[] {
   return base === '/usr' || base.startsWith('/usr/') ? [environment.path] : [base, environment.path]
 }
 
+/** GKE mounts `nvidia-smi` in a folder of its own. */
+const SYSTEM_PATH = ['/usr/local/bin:/usr/bin:/bin', ...['/usr/local/nvidia/bin'].filter(existsSync)].join(':')
+
 /** The environment of every program that Swarm starts in a sandbox. It has no secrets: Ray's token is in a file. */
 export function sandboxEnvironment(environment: PythonEnvironment, root = ''): Record<string, string> {
   // Only a mount can put the job's venv at the path of the managed environment.
@@ -158,7 +162,7 @@ export function sandboxEnvironment(environment: PythonEnvironment, root = ''): R
     LOGNAME: 'job',
     LANG: 'C.UTF-8',
     TMPDIR: `${root}/tmp`,
-    PATH: `${mounted}${root}${Inside.environment}/bin:/usr/local/bin:/usr/bin:/bin`,
+    PATH: `${mounted}${root}${Inside.environment}/bin:${SYSTEM_PATH}`,
     PYTHONUNBUFFERED: '1',
     // uv's cache and the venv are different mounts, so it would warn that it cannot link.
     UV_LINK_MODE: 'copy',

@@ -62,9 +62,10 @@ async function dockerfileConfig(): Promise<object> {
   const text = (await readFile(join(CLONE, 'Dockerfile'), 'utf8'))
     .replaceAll('/lib/node_modules/', '/')
     .replaceAll('\\\n', '')
+    .replace('$PATH', '/usr/local/bin:/usr/sbin:/usr/bin')
   const all = (word: string): string[] => text.match(new RegExp(`(?<=^${word} ).*`, 'gm')) ?? []
   return {
-    Env: ['PATH=/usr/local/bin:/usr/sbin:/usr/bin', ...all('ENV').flatMap((line) => line.split(/ +/))],
+    Env: all('ENV').flatMap((line) => line.split(/ +/)),
     Entrypoint: JSON.parse(all('ENTRYPOINT').join('')) as unknown,
     Cmd: JSON.parse(all('CMD').join('')) as unknown
   }

@@ -38,6 +38,21 @@ real(`${NEEDS} a job can open the nodes of its own GPU, of which some are made o
   t.is(host.calls().length, 1, 'nothing was missing the second time')
 })
 
+compiling(`${NEEDS} a process sandbox finds a driver that is only mounted, as on GKE`, async (t) => {
+  const host = await startHost(t)
+  await run(['gcc', '-shared', '-x', 'c', '/dev/null', '-o', join(host.libraries, 'libcuda.so.1')])
+  await host.run(['mknod', '-m', '666', '/dev/nvidia-uvm', 'c', '510', '0'])
+  const output = await host.call(
+    new URL('../levels/_provider.ts', import.meta.url),
+    'outputAt',
+    { sandbox: 'process', isRoot: false },
+    { gpus: [{ uuid: 'GPU-1', minor: 1 }] },
+    `python3 -c 'import ctypes; ctypes.CDLL("libcuda.so.1")' && echo $LD_LIBRARY_PATH`,
+    { LD_LIBRARY_PATH: '/own' }
+  )
+  t.is(output, '/own:/usr/local/nvidia/lib64\n')
+})
+
 real(`${NEEDS} without NVIDIA's tool the missing nodes are made all the same`, async (t) => {
   const host = await startHost(t, { 'local/bin/nvidia-modprobe': '' })
   t.regex(await host.sh([{ uuid: 'GPU-1', minor: 1 }], OPEN), MAY_OPEN('nvidia-uvm'))

@@ -111,3 +111,17 @@ export class Provider {
     }
   }
 }
+
+/** The output of a script in the only job of a new provider. */
+export async function outputAt(
+  level: Level,
+  spec: Partial<SandboxSpec>,
+  ...script: Parameters<TestJob['sh']>
+): Promise<string> {
+  const provider = new Provider(level)
+  try {
+    return (await (await provider.job(spec)).sh(...script)).output
+  } finally {
+    await provider.close()
+  }
+}

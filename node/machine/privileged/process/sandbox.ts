@@ -4,6 +4,7 @@ import type { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { checkExists } from '../check.ts'
 import { PrivilegedError } from '../error.ts'
+import { driverLibraries } from '../gpu/gpu-libraries.ts'
 import { prepareNodes } from '../gpu/gpu-nodes.ts'
 import { lastLines } from '../host/command.ts'
 import type { JobName } from '../names.ts'
@@ -39,6 +40,8 @@ export class ProcessSandbox {
   #supervisor: Supervisor | undefined
   #first: SandboxProcess | undefined
   #gpuVariables: Record<string, string> = {}
+  /** Folders of the driver that the linker does not know, as on GKE. Only a mount could give the job another cache. */
+  #driverFolders: string[] = []
   #cpuMs = 0
   #memoryMib = 0
   #nextReadingMs = 0
@@ -159,8 +162,14 @@ export class ProcessSandbox {
 
   async #confine({ memoryMib, pids }: Limits, gpus: readonly GpuDevice[]): Promise<void> {
     const { python, landlock, traces } = this.#shared
-    const { root, uid, readable: read, writable: own } = this.layout
+    const { root, uid, readable, writable: own } = this.layout
     const { paths: use, groups } = await prepareNodes(gpus)
+    // Some systems have no linker cache to list.
+    const nvidia = gpus.some(({ driver }) => driver !== 'amd')
+      ? await driverLibraries().catch(() => undefined)
+      : undefined
+    this.#driverFolders = nvidia?.folders.map(({ folder }) => folder) ?? []
+    const read = [...readable, ...(nvidia?.libraries ?? [])]
     const rules = rulesFor(root, { read, own, use: [...use, ...(this.network?.paths ?? [])] }, uid !== undefined)
     this.#gpuVariables = gpuVariables(gpus)
     this.#supervisor = new Supervisor(python, this.#name)
@@ -171,7 +180,9 @@ export class ProcessSandbox {
   }
 
   async #spawn(program: Program): Promise<SandboxProcess> {
-    const env = { ...this.#gpuVariables, ...this.layout.variables, ...program.env }
+    const env: Record<string, string> = { ...this.#gpuVariables, ...this.layout.variables, ...program.env }
+    if (this.#driverFolders.length > 0)
+      env['LD_LIBRARY_PATH'] = [env['LD_LIBRARY_PATH'], ...this.#driverFolders].filter(Boolean).join(':')
     return await this.supervisor.spawn({ ...program, env: this.network?.environment(env) ?? env })
   }
 
