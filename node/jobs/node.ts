@@ -363,7 +363,7 @@ export interface SwarmNode {
   readonly projects: Pick<ProjectNode, 'view' | 'add' | 'remove'>
   /** Tokens with which fresh machines join as this node's providers. */
   readonly tokens: Pick<TokenNode, 'view' | 'create' | 'revoke'>
-  readonly ownerLink: Pick<OwnerLink, 'refused' | 'view'>
+  readonly ownerLink: Pick<OwnerLink, 'refused' | 'view' | 'whyNoAdmission'>
 
   receipts(query?: ReceiptQuery): AsyncIterable<ReceiptView>
   verifyReceipt(bytes: Uint8Array): ReceiptVerdict

@@ -275,7 +275,7 @@ export function createNodeDouble(): NodeDouble {
       create: () => ({ id: 'token-0a1b2c3d', token: 'swarm-token-1', warnings: [] }),
       revoke: async (id) => ({ token: { id, mine: false, createdAt: 1, expiresAt: 2, machines: [] }, untold: [] })
     },
-    ownerLink: { refused: new Promise(() => {}), view: undefined },
+    ownerLink: { refused: new Promise(() => {}), view: undefined, whyNoAdmission: undefined },
     projects: {
       view: [],
       add: () => 'swarm-project-e30',

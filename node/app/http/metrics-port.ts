@@ -28,5 +28,7 @@ async function answer(node: SwarmNode, path: string): Promise<Answer> {
 
 /** A pause or the end of `--hours` is no fault, and must not hold up a rolling update. */
 function isReady({ ownerLink, provider }: SwarmNode): boolean {
-  return ownerLink.view?.hasJoined !== false && provider.view().settings.runtimeMissing === ''
+  // A pool whose token was revoked keeps running, without an owner.
+  const isAdmitted = ownerLink.view?.hasJoined ?? ownerLink.whyNoAdmission === undefined
+  return isAdmitted && provider.view().settings.runtimeMissing === ''
 }

@@ -29,6 +29,7 @@ test(`${NEEDS} a quota that is used up, an API server that is away, and a revoke
 
   await lab.laptop.ok('token', 'revoke', lab.token)
   await eventually('the refusal', async () => (await cluster.kubectl('logs', 'deploy/quota-pool')).includes('revoked'))
+  await cluster.wait((await lab.pods('pool')).join(), 'condition=Ready=false')
 })
 
 test(`${NEEDS} a pod that is never scheduled`, async (t) => {
