@@ -10,14 +10,16 @@ if (missing.length > 0) throw new Error(`a cluster needs ${missing.join(', ')}: 
 const cluster = await Kubernetes.start()
 const laptop = await (await cluster.laptop()).start()
 const bin = join(cluster.folder, 'bin')
+// Entering a mount namespace resets the working directory.
+const PWD = '"$PWD"'
 const commands = {
-  kubectl: cluster.command('kubectl'),
-  helm: cluster.command('helm'),
+  kubectl: cluster.command('env', '-C', PWD, 'kubectl'),
+  helm: cluster.command('env', '-C', PWD, 'helm'),
   swarm: laptop.command(['swarm'])
 }
 await mkdir(bin)
 for (const [name, argv] of Object.entries(commands)) {
-  const words = argv.map((word) => `'${word.replaceAll("'", "'\\''")}'`)
+  const words = argv.map((word) => (word === PWD ? word : `'${word.replaceAll("'", "'\\''")}'`))
   await writeFile(join(bin, name), `#!/bin/sh\nexec ${words.join(' ')} "$@"\n`, { mode: 0o755 })
 }
 console.log(`export PATH=${bin}:$PATH`)
