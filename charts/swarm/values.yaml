@@ -16,6 +16,8 @@ pool:
   # Durations like 10m. Empty: Swarm's defaults.
   idle: ""
   startTimeout: ""
+  # A claim of 10Gi in cache.storageClassName, which keeps the pool's peer ID when its pod is replaced.
+  persistent: false
   # Kubernetes says only in events why it creates no pod, and RBAC cannot narrow those to one workload.
   readEvents: true
   resources:
@@ -41,7 +43,7 @@ gpus:
   claimed: false
 cpus: 4
 memoryGib: 16
-# Merged into the requests and limits that follow from the size.
+# Lower requests for cpu and memory, and other resources such as ephemeral-storage.
 resources: {}
 
 runtimeClassName: ""
@@ -68,7 +70,7 @@ cache:
   size: 200Gi
   storageClassName: ""
 
-# The address ranges in which pods dial each other directly. Empty: the /16 around each pod's address.
+# The address ranges in which pods dial each other directly. Empty: the /14 around each pod's address.
 podCidrs: []
 
 metrics:

@@ -19,7 +19,16 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- with .Values.gpus }}
 {{- if .count }}
 {{- $why := "set gpus.model and gpus.memory, like A100 and 80GB: a pool advertises its GPUs before it has any" }}
-{{- required $why .model }}:{{ required $why .memory }}:{{ .count }}
+{{- /* Node labels have the size in the name, like NVIDIA-A100-SXM4-80GB. */}}
+{{- $model := regexReplaceAll "(?i)[- ][0-9]+GB" (required $why .model | toString) "" }}
+{{- $memory := required $why .memory | toString }}
+{{- if not (regexMatch "^[A-Za-z][A-Za-z0-9 .-]*$" $model) }}
+{{- fail "set gpus.model to the name of one model, like A100 or RTX4090" }}
+{{- end }}
+{{- if not (regexMatch "(?i)^[1-9][0-9]{0,2}(Gi?B?)?$" $memory) }}
+{{- fail "set gpus.memory to the marketed size in whole GB, like 80GB" }}
+{{- end }}
+{{- $model }}:{{ regexFind "[0-9]+" $memory }}GB:{{ .count }}
 {{- end }}
 {{- end }}
 {{- end }}
@@ -57,7 +66,7 @@ imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
   "SWARM_JOIN_TOKEN_FILE" "/run/secrets/swarm/token"
   "SWARM_SANDBOX" $values.sandbox
   "SWARM_ALLOW" $values.allow
-  "SWARM_LOCAL_NETWORKS" (join "," $values.podCidrs | default "$(POD_IP)/16")
+  "SWARM_LOCAL_NETWORKS" (join "," $values.podCidrs | default "$(POD_IP)/14")
   "SWARM_METRICS_PORT" $values.metrics.port
 ) -}}
 {{- range $name, $_ := $values.env }}

@@ -67,6 +67,22 @@ spec:
             - { name: pool, mountPath: /etc/swarm, readOnly: true }
       volumes:
         {{- include "swarm.tokenVolume" . | nindent 8 }}
-        - { name: cache, emptyDir: {} }
         - { name: pool, configMap: { name: {{ $name }} } }
+{{- if not .Values.pool.persistent }}
+        - { name: cache, emptyDir: {} }
+{{- else }}
+        - { name: cache, persistentVolumeClaim: { claimName: {{ $name }} } }
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: {{ $name }}
+  labels: {{- include "swarm.labels" . | nindent 4 }}
+spec:
+  accessModes: [ReadWriteOnce]
+  resources: { requests: { storage: 10Gi } }
+  {{- with .Values.cache.storageClassName }}
+  storageClassName: {{ quote . }}
+  {{- end }}
+{{- end }}
 {{- end }}

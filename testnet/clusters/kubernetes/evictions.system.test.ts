@@ -3,7 +3,7 @@ import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { output } from '../../rootless/command.ts'
 import { clusterOf, NEEDS, releaseOf, test } from './_test.ts'
-import { eventually, NODE } from './cluster.ts'
+import { eventually, type Kubernetes, NODE } from './cluster.ts'
 import { plainPod } from './images.ts'
 import { type Release, RUN } from './release.ts'
 
@@ -66,9 +66,8 @@ test(`${NEEDS} a busy provider survives an upgrade and a crash of its pool, whic
   await lab.untilNoPods()
 })
 
-test(`${NEEDS} with a persistent cache, a replaced pod is the same node`, async (t) => {
-  const cluster = await clusterOf(t)
-  const path = join(cluster.folder, 'disk')
+async function addDisk(cluster: Kubernetes, name: string): Promise<void> {
+  const path = join(cluster.folder, name)
   mkdirSync(path)
   const nodeSelectorTerms = [{ matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'Exists' }] }]
   const spec = {
@@ -77,7 +76,12 @@ test(`${NEEDS} with a persistent cache, a replaced pod is the same node`, async 
     local: { path },
     nodeAffinity: { required: { nodeSelectorTerms } }
   }
-  await cluster.apply({ apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name: 'disk' }, spec })
+  await cluster.apply({ apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name }, spec })
+}
+
+test(`${NEEDS} with a persistent cache, a replaced pod is the same node`, async (t) => {
+  const cluster = await clusterOf(t)
+  await addDisk(cluster, 'cache')
   const lab = await releaseOf(t, 'kept', { providers: 1, pool: { enabled: false }, cache: { persistent: true } })
   const log = async () => {
     await cluster.wait('pod/kept-0', 'condition=Ready')
@@ -88,4 +92,22 @@ test(`${NEEDS} with a persistent cache, a replaced pod is the same node`, async 
   t.regex(await log(), new RegExp(peer))
   t.notRegex(await log(), /other users/)
   t.like(await lab.run('true'), { code: 0 })
+})
+
+test(`${NEEDS} a persistent pool keeps its peer ID when its token is renewed`, async (t) => {
+  const cluster = await clusterOf(t)
+  await addDisk(cluster, 'pool')
+  const pool = { persistent: true }
+  const lab = await releaseOf(t, 'same', { pool })
+  const peer = async () => {
+    await cluster.kubectl('rollout', 'status', 'deploy/same-pool', '--timeout=5m')
+    return /same +(12D3\w+)/.exec(await cluster.kubectl('logs', 'deploy/same-pool'))?.[1]
+  }
+  const before = (await peer()) ?? 'no peer ID'
+  const { token } = await lab.laptop.json<{ token: string }>('token', 'create', '--mine')
+  await lab.upgrade({ pool, joinToken: token })
+  t.is(await peer(), before)
+  await lab.laptop.ok('token', 'revoke', lab.token)
+  const { code, stderr } = await lab.run('true')
+  t.is(code, 0, stderr)
 })
