@@ -391,7 +391,7 @@ test('a job runs again with other flags, but with no other files of this machine
 test('a program runs with the fields of a job file, and a mistake in them is named', async (t) => {
   const { node, send } = setUp()
   const run = async (job: object) => await send('POST', '/v1/run/job', { folder: '/tmp', job })
-  const running = await run({ command: 'python train.py', maxTime: '2h' })
+  const running = await run({ command: 'python train.py', maxTime: '2h', output: 'out' })
   t.is(running.status, 201)
   t.like(await running.json(), { job: JOB, output: SUBMISSION.output })
   t.like(node.calls.at(-1), ['submit', { command: SUBMISSION.command }])

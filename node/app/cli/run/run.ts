@@ -36,6 +36,7 @@ import { readSubmission, type RunFlags, type Submission } from './submission/sub
 import { printJobGoesOn } from './progress/summary.ts'
 import { watchJob, type WatchOptions } from './progress/watch.ts'
 import { chooseAudience } from './submission/strangers.ts'
+import { withOwnFolder } from '../../../core/disk/own-folder.ts'
 
 /** After Ctrl+C during a submission, the command waits this long for the job's id. The job may already be on its way. */
 const ID_TIMEOUT_MS = 500
@@ -126,7 +127,8 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   const steps = createSteps(err, sinceAt)
   steps.now(firstStep(submission, dir))
   using interrupt = listenForInterrupt()
-  const send = async (): ReturnType<typeof submit> => await submit(client, submission, interrupt.signal)
+  const isDefault = flags.output === undefined || submission.uploadTo !== undefined
+  const send = async (): ReturnType<typeof submit> => await submit(client, submission, isDefault, interrupt.signal)
   const submitted = await withHubNotices(client, submission, steps.note, send).finally(steps.close)
   if (submitted === undefined) {
     err.line('interrupted before the job was submitted; nothing was started')
@@ -140,7 +142,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   if (flags.detach === true) {
     printLeftOut(err, leftOut)
     printRestrictions(err, submitted.restrictedBy)
-    if (output.json) printJson(output, { job, output: submission.output })
+    if (output.json) printJson(output, { job, output: submitted.output })
     else out.line(job)
     printJobGoesOn(err, job)
     return ExitCode.ok
@@ -200,17 +202,29 @@ function firstStep({ image, apt }: Submission, folder: string): string {
 
 /** Older nodes say less. */
 type Submitted = Pick<SubmittedJob, 'job' | 'image' | 'apt' | 'restrictedBy'> & {
+  output: string
   archive: Omit<PackedSource, 'leftOut'> & { leftOut?: string[] }
 }
 
 /** Submits a job. Undefined if the user left before its id was known, in which case the node drops the job. */
-async function submit(client: ApiClient, submission: Submission, left: AbortSignal): Promise<Submitted | undefined> {
+async function submit(
+  client: ApiClient,
+  submission: Submission,
+  isDefaultOutput: boolean,
+  left: AbortSignal
+): Promise<Submitted | undefined> {
   if ('dir' in submission.source && submission.source.dir !== '' && !submission.dryRun)
     await keepOutOfArchives(submission.output, submission.source.dir)
   const timeout = new AbortController()
   left.addEventListener('abort', () => void setTimeout(() => timeout.abort(), ID_TIMEOUT_MS).unref())
+  const post = async (output: string): Promise<Submitted> => ({
+    ...(await answer(client.jobs.$post({ json: { ...submission, output } }, { init: { signal: timeout.signal } }))),
+    output
+  })
   try {
-    return await answer(client.jobs.$post({ json: submission }, { init: { signal: timeout.signal } }))
+    return await (isDefaultOutput && !submission.dryRun
+      ? withOwnFolder(submission.output, post)
+      : post(submission.output))
   } catch (error) {
     if (timeout.signal.aborted) return undefined
     throw error

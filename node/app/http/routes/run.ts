@@ -14,6 +14,7 @@ import { ServiceSubmitSchema } from '../schema/services.ts'
 import { StudySubmitSchema } from '../schema/studies.ts'
 import { accept, check } from '../validate.ts'
 import { refused } from '../../../files/buckets/errors.ts'
+import { withOwnFolder } from '../../../core/disk/own-folder.ts'
 
 export function runRoutes({ node, maker, maps, studies, services }: ApiContext) {
   const describe = async ({ job, folder, alsoFrom, imports, callerPython }: z.output<typeof RunJobSchema>) => {
@@ -26,8 +27,14 @@ export function runRoutes({ node, maker, maps, studies, services }: ApiContext) 
   }
   return new Hono()
     .post('/job', accept('json', RunJobSchema), async (c) => {
-      const { made, notes } = await describe(c.req.valid('json'))
-      return c.json({ ...(await submitJob(node, made, c.req.raw.signal, notes)), output: made.output }, 201)
+      const asked = c.req.valid('json')
+      const { made, notes } = await describe(asked)
+      const submit = async (output: string) => ({
+        ...(await submitJob(node, { ...made, output }, c.req.raw.signal, notes)),
+        output
+      })
+      const isDefault = asked.job.output === undefined || made.uploadTo !== undefined
+      return c.json(await (isDefault ? withOwnFolder(made.output, submit) : submit(made.output)), 201)
     })
     .post('/map', accept('json', RunMapSchema), async (c) => {
       const { inputs, chunk, header, ...asked } = c.req.valid('json')
