@@ -67,5 +67,5 @@ export async function stopProviders({ flags, args, env, output }: Invocation<obj
   if (isAll && !(await allocations.list()).some(({ isActive }) => isActive)) await removeGivenTokens(allocations.folder)
   if (output.json) return printJson(output, { stopped: ids, poolStopped })
   for (const line of reasonsOf(views.filter(({ phase }) => phase === 'failed'))) warn(err, line)
-  err.line(ids.length === 0 ? 'no allocations to end' : `ended ${count(ids.length, 'allocation')}: ${ids.join(', ')}`)
+  err.line(ids.length === 0 ? 'no allocations are left' : `ended ${count(ids.length, 'allocation')}: ${ids.join(', ')}`)
 }

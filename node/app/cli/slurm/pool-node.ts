@@ -6,6 +6,7 @@ import { hostname } from 'node:os'
 import { join } from 'node:path'
 import * as z from 'zod'
 import { replaceFile } from '../../../core/disk/replace-file.ts'
+import { holderOf } from '../../../core/store/holder.ts'
 import { fieldsIn } from '../../../core/text/json.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
 import { slurmEnvironment } from '../../../jobs/pool/slurm/client.ts'
@@ -31,11 +32,15 @@ export class PoolNode {
     this.#addressFile = join(folder, 'pool-address.json')
   }
 
-  /** Undefined if it does not run on this host. */
+  /** Undefined if it does not run on this host. @throws CliError */
   async status(): Promise<NodeStatus | undefined> {
     const socket = socketPath(this.dataDir)
     const init = { signal: AbortSignal.timeout(ANSWER_MS) }
-    return (await isAlive(socket)) ? await answer(apiClient(socket).status.$get({}, { init })) : undefined
+    if (await isAlive(socket)) return await answer(apiClient(socket).status.$get({}, { init }))
+    // With a long path, the socket is in TMPDIR, which sites clean or make for each login.
+    const pid = holderOf(this.dataDir)
+    if (pid === undefined) return undefined
+    throw internalError('ERR_NODE_HANGS', `the pool's node does not answer at ${socket}`, `try again, or: kill ${pid}`)
   }
 
   /** Why a pool that was started has no status. */

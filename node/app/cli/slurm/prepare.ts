@@ -69,7 +69,7 @@ export async function prepare(invocation: Invocation<AllocationFlags>, request: 
   if (!takesOrdinaryJobs(longestMs))
     warn(
       output.err,
-      `with ${minutes}m, providers take only jobs whose limit fits into the time left, at most \`swarm run --max-time ${longestJob}\`; for jobs without a limit, use --time 2h or more`
+      `with ${minutes}m, providers take only jobs whose limit fits into the time left, at most \`swarm run --max-time ${longestJob}\`; for maps and other jobs without a limit, use --time 2h or more`
     )
   const setUp = async (): Promise<void> => {
     await makeFolder(folder, 0o700)

@@ -1,6 +1,6 @@
 /** A provider's directory on a compute node's own disk. */
 import { createHash } from 'node:crypto'
-import { lstat, mkdtemp, readdir, readlink } from 'node:fs/promises'
+import { lstat, mkdtemp, readdir, readlink, rm } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { isAlive } from '../../../../core/disk/file-lock.ts'
@@ -10,6 +10,7 @@ import { SlurmError } from '../../../../jobs/pool/slurm/client.ts'
 import { deleteFolder } from '../../../../machine/privileged/host/remove-folder.ts'
 import { until } from '../../../../machine/privileged/host/wait.ts'
 import { Traces } from '../../../../machine/privileged/process/traces.ts'
+import { socketPath } from '../../../http/socket.ts'
 
 const DELETE_MS = 120_000
 
@@ -61,6 +62,8 @@ export async function removeDataDir(dataDir: string): Promise<void> {
   // They are deleted in the background, which Slurm would end with the allocation.
   await until(() => traces().names().length === 0, DELETE_MS, 100)
   await deleteFolder(dataDir)
+  // With a long path, these are outside of the directory.
+  for (const suffix of ['', '.token']) await rm(socketPath(dataDir) + suffix, { force: true })
 }
 
 /** The disk may be shared with hosts or containers whose processes cannot be seen from here. */
