@@ -36,6 +36,7 @@ const GONE_AFTER = 6
 const FORGOTTEN_AFTER = 60
 export const MAX_MACHINES = 256
 const MAX_ADDRS = 12
+const SILENT_POOL = 'its node does not answer, so its counts may be outdated'
 /** The text has one byte for the length of an address. */
 const MAX_ADDR_BYTES = 255
 const NEW_TOKEN = 'its owner can create a new one with `swarm token create`'
@@ -68,7 +69,19 @@ export class TokenNode {
   }
 
   get view(): TokenView[] {
-    return this.#options.own.view
+    return this.#options.own.view.map((token) => ({
+      ...token,
+      machines: token.machines.map((machine) =>
+        machine.pool !== undefined && this.#isSilent(machine.peer)
+          ? { ...machine, pool: { ...machine.pool, problem: SILENT_POOL, retryInMs: 0 } }
+          : machine
+      )
+    }))
+  }
+
+  #isSilent(peer: PeerId): boolean {
+    const isConnected = this.#options.p2p.peers().some((view) => view.peer === peer && view.connected)
+    return (this.#missed.get(peer) ?? 0) > (isConnected ? 2 : 0)
   }
 
   start(): void {
