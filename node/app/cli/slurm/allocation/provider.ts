@@ -62,7 +62,10 @@ async function watchStart({ dataDir, gpus, onReady }: ProviderOptions, ended: Ab
       throw new SlurmError(
         ["the allocation's GPUs were not found", ...status.warnings, 'try `swarm doctor` under srun'].join('; ')
       )
-    if (status.owner?.hasJoined === true) return void (await onReady(status))
+    if (status.owner?.hasJoined === true) {
+      await onReady(status)
+      return
+    }
     reason = status.warnings[0] ?? notOffered ?? 'it has not joined'
   }
   if (!ended.aborted) throw new SlurmError(`the provider did not become ready: ${reason}`)
