@@ -120,7 +120,10 @@ for (const [end, expected] of ENDS) {
   test(`the end ${end.cause}${end.signal === undefined ? '' : ` by ${end.signal}`} gives ${expected}`, async (t) => {
     const place = makePlace(t)
     const node = await serveDouble(t, place.dataDir)
-    node.onSubmit = () => play(node, outcome(end), '')
+    node.onSubmit = () => {
+      play(node, outcome(end), '')
+      if (end.cause === 'driver-lost') node.state.result?.providers.pop()
+    }
     const { code, stderr } = await swarm(['run', '--', 'python', 'train.py'], { cwd: place.workDir, env: place.env })
     t.is(code, expected)
     t.is(stderr.includes('swarm job result'), end.cause === 'driver-lost')
