@@ -22,6 +22,8 @@ import type { WorkloadHold } from './workload-hold.ts'
 export interface Made<Body> {
   body: Body
   notes: string[]
+  /** Whether a job's result folder is named after the time, and not by the user. */
+  isDefaultOutput?: boolean
 }
 
 /** Makes jobs of the flags of `swarm run`. */

@@ -4,6 +4,8 @@ import type { JobSubmission, SubmittedJob } from '../../jobs/job.ts'
 import { leftOutOfInputs } from '../../workloads/maps/inputs/sources.ts'
 import { resultPaths } from '../../workloads/maps/results/result-folder.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
+import { withOwnFolder } from '../../core/disk/own-folder.ts'
+import type { Made } from './context.ts'
 
 type Uploading = Pick<JobSubmission, 'data' | 'image'>
 
@@ -27,6 +29,16 @@ export async function submitJob(
   const more = [...notes, ...(await leftOutOf(node, asked))]
   const made = await node.submit(asked, signal)
   return { ...made, archive: { ...made.archive, leftOut: [...made.archive.leftOut, ...more] } }
+}
+
+/** Submits a job of the `JobMaker`. */
+export async function submitMade(
+  node: SwarmNode,
+  { body, notes, isDefaultOutput }: Made<JobSubmission>,
+  signal?: AbortSignal
+): Promise<SubmittedJob> {
+  const submit = async (output: string) => await submitJob(node, { ...body, output }, signal, notes)
+  return await (isDefaultOutput === true ? withOwnFolder(body.output, submit) : submit(body.output))
 }
 
 export async function beginWorkload<Asked extends Workload, View extends { leftOut?: string[] | undefined }>(

@@ -19,6 +19,11 @@ export async function withOwnFolder<T>(wanted: string, use: (folder: string) => 
   }
 }
 
+/** Removes a default folder that has stayed empty, as that of a job without a provider. */
+export async function releaseOwnFolder(folder: string): Promise<void> {
+  if (/\/swarm-results\/[^/]+-\d{8}-\d{6}(-\d+)?$/.test(folder)) await rmdir(folder).catch(() => {})
+}
+
 /** Takes it otherwise. */
 async function isTaken(folder: string): Promise<boolean> {
   return await mkdir(folder).then(

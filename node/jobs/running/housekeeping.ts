@@ -1,6 +1,7 @@
 /** Keeps files in step with the state: stores receipts, deletes variables and archives of ended jobs, removes orphans. */
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
+import { releaseOwnFolder } from '../../core/disk/own-folder.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import { archiveOwner } from '../../files/transfer/collector.ts'
 import { isResultOwner, resultOwner } from '../../files/transfer/output-fetcher.ts'
@@ -111,6 +112,8 @@ export class Housekeeping {
     await files.forgetEnv(job)
     await blobs.disown(archiveOwner(job))
     const ended = this.#state.requester.jobs[job]
+    // A dry run has taken no folder, so one with that name is another job's.
+    if (ended?.spec.dryRun !== true) await releaseOwnFolder(files.get(job)?.output ?? '')
     if (ended !== undefined) await endedJobs.store(this.#state, [ended])
   }
 

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { jobDescribed, jobIn } from './without-shell.ts'
+import { jobAgain, jobDescribed, jobIn } from './without-shell.ts'
 
 test('paths of a described job are relative to its folder, which also gets the results', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'swarm-described-'))
@@ -37,4 +37,16 @@ test('a client is told of a file whose packages its job does not get', async (t)
   t.regex(notes.join(), /^setup\.py: add --with \. to install its dependencies/)
   writeFileSync(join(folder, 'train.py'), 'import numpy')
   t.deepEqual((await jobIn(folder, ['python', 'train.py'], {})).notes, notes, 'also the dashboard')
+})
+
+test('a rerun gets a folder of its own, which the next rerun does not inherit, unless the user named one', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'swarm-again-'))
+  t.teardown(() => rmSync(folder, { recursive: true }))
+  const earlier = { job: 'j-1', command: ['true'], variables: [], archive: '', flags: { workingDir: folder } }
+  const view = { name: 'true', output: join(folder, 'swarm-results', 'first') }
+  const { body, isDefaultOutput } = await jobAgain(earlier, view, {})
+  t.true(body.output.startsWith(join(folder, 'swarm-results', 'true-')))
+  t.deepEqual([isDefaultOutput, body.recipe?.flags['output']], [true, undefined])
+  const named = await jobAgain(earlier, view, { output: view.output })
+  t.deepEqual([named.isDefaultOutput, named.body.output], [undefined, view.output])
 })

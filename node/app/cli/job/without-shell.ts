@@ -32,12 +32,13 @@ export async function jobAgain(
   const changed = Object.entries({ ...flagsAgain(earlier).flags, env, envFile, ...change })
   const flags = Object.fromEntries(changed.filter(([, value]) => value !== null)) as RunFlags
   const beside = join(dirname(output), basename(outputFolder(undefined, name, new Date())))
-  const made = await jobOf({ ...flags, output: flags.output ?? beside }, command, {
+  const made = await jobOf(flags, command, {
     variables: fromJobFile,
     secretFiles: jobFile === undefined ? [] : [jobFile],
     jobFile
   })
-  return made.body.uploadTo === undefined ? made : { ...made, body: { ...made.body, output: beside } }
+  if (flags.output !== undefined && made.body.uploadTo === undefined) return made
+  return { ...made, body: { ...made.body, output: beside }, isDefaultOutput: true }
 }
 
 /** A program in a folder that was uploaded. Its results go where a person looks for them. */
@@ -52,7 +53,7 @@ export async function jobIn(
   const output = join(homedir(), 'swarm-results', basename(made.output))
   // The folder is gone when the job runs, so the same flags could not run it again.
   const { recipe: _, ...job } = made
-  return { body: { ...job, output }, notes }
+  return { body: { ...job, output }, notes, isDefaultOutput: true }
 }
 
 /**

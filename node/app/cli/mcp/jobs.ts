@@ -2,6 +2,7 @@
 import { basename, join, resolve } from 'node:path'
 import * as z from 'zod'
 import { unitsPerNode } from '../../../../protocol/market/bid.ts'
+import { withOwnFolder } from '../../../core/disk/own-folder.ts'
 import { given } from '../../../core/given.ts'
 import { reworded } from '../../../jobs/fields/parts.ts'
 import { fileShape } from '../../../jobs/fields/schema.ts'
@@ -99,7 +100,8 @@ export async function run(session: Session, asked: z.output<typeof RunShape>, si
     most = priceMicro
     const submission: Submission = { ...read, needs: { ...read.needs, maxPriceMicroPerGpuHour: priceMicro } }
     const say = (text: string): void => invocation.output.err.line(text)
-    const send = async () => await answer(client.jobs.$post({ json: submission }))
+    const post = async (own: string) => await answer(client.jobs.$post({ json: { ...submission, output: own } }))
+    const send = async () => await withOwnFolder(output, post)
     const { job: name, archive } = await withHubNotices(client, submission, say, send)
     return { name, archive }
   })

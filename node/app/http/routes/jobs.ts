@@ -26,7 +26,7 @@ import {
   WaitQuery
 } from '../schema/jobs.ts'
 import { receiptJson } from '../schema/receipts.ts'
-import { submitJob } from '../left-out.ts'
+import { submitJob, submitMade } from '../left-out.ts'
 import { accept, check } from '../validate.ts'
 import { streamed, streamedEvents } from './streamed.ts'
 
@@ -92,8 +92,8 @@ export function jobRoutes(context: ApiContext) {
     .post('/:job/again', job, accept('json', AgainSchema), async (c) => {
       const { job } = c.req.valid('param')
       const [earlier, view] = await Promise.all([node.submission(job), node.findJob(job)])
-      const { body, notes } = await maker.again(earlier, view, c.req.valid('json').flags)
-      return c.json(await submitJob(node, check(SubmitSchema, body), undefined, notes), 201)
+      const made = await maker.again(earlier, view, c.req.valid('json').flags)
+      return c.json(await submitMade(node, { ...made, body: check(SubmitSchema, made.body) }), 201)
     })
     .post('/:job/confirm', job, accept('json', ConfirmSchema), async (c) => {
       await node.confirm(c.req.valid('param').job, c.req.valid('json').accept)

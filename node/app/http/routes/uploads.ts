@@ -4,7 +4,7 @@ import * as z from 'zod'
 import { given } from '../../../core/given.ts'
 import type { Uploads } from '../../../files/uploads.ts'
 import type { ApiContext, Made } from '../context.ts'
-import { submitJob } from '../left-out.ts'
+import { submitMade } from '../left-out.ts'
 import { AgainSchema, SubmitSchema } from '../schema/jobs.ts'
 import { accept, acceptBytes, check } from '../validate.ts'
 
@@ -31,8 +31,8 @@ export function uploadRoutes({ node, maker, uploads }: ApiContext) {
     make: (dir: string) => Promise<Made<z.input<typeof SubmitSchema>>>,
     signal: AbortSignal
   ) => {
-    const { body, notes } = await make(uploads.folder(id))
-    const submitted = await submitJob(node, check(SubmitSchema, body), signal, notes)
+    const made = await make(uploads.folder(id))
+    const submitted = await submitMade(node, { ...made, body: check(SubmitSchema, made.body) }, signal)
     await uploads.remove(id)
     return submitted
   }
