@@ -27,7 +27,9 @@ export function processesOf(peer: string, fits: (argv: string[]) => boolean, nam
 /** The process `python main.py` of an attempt, without the tools that start it. */
 export function programOf(peer: string, job: string, attempt: number): ProcessId | undefined {
   const isProgram = (argv: string[]): boolean =>
-    basename(argv[0] ?? '').startsWith('python') && argv.at(-1) === 'main.py'
+    basename(argv[0] ?? '').startsWith('python') &&
+    argv.at(-1) === 'main.py' &&
+    !argv.some((word) => word.endsWith('/enter.py'))
   return processesOf(peer, isProgram, jobName(peer, job, attempt))[0]
 }
 
