@@ -12,6 +12,7 @@ import type { JobView } from '../../node/jobs/job.ts'
 import { findParts } from '../../node/machine/privileged/capabilities.ts'
 import type { ProcessId } from '../../node/machine/privileged/host/process-table.ts'
 import { checkHistory, describeViolation, type LogLine } from '../../protocol/checker/checker.ts'
+import { NO_RAY } from '../../protocol/fit/versions.ts'
 import { inventory } from './_inventory.ts'
 import { programOf } from './_processes.ts'
 import { programFolder } from './_programs.ts'
@@ -41,6 +42,8 @@ export interface JobOptions {
   only?: string
   /** The job waits until its plan is confirmed. Default: false. */
   confirm?: boolean
+  /** Starts Ray, which costs each member seconds of CPU time. Default: false. */
+  ray?: boolean
 }
 
 /** An empty list. No testnet reaches PyTorch's index, and a provider that allows it starts pip to ask for a mirror. */
@@ -139,10 +142,11 @@ export class Stage {
     return join(this.dir, 'outputs', String(this.#count++))
   }
 
-  /** Arguments of `swarm run` for a program that needs little CPU and memory. */
-  program(text: string, flags: string[] = []): string[] {
+  /** Arguments of `swarm run` for a program that needs little CPU and memory. A `--ray` in `flags` overrides `ray`. */
+  program(text: string, flags: string[] = [], { ray = false }: Pick<JobOptions, 'ray'> = {}): string[] {
+    const runtime = ray || flags.includes('--ray') ? [] : ['--ray', NO_RAY]
     const places = ['--working-dir', this.folder(text), '--output', this.output()]
-    return ['run', ...flags, '--cpus', '1', '--memory', '800MB', ...places, '--', 'python', 'main.py']
+    return ['run', ...runtime, ...flags, '--cpus', '1', '--memory', '800MB', ...places, '--', 'python', 'main.py']
   }
 
   /** Starts `swarm …args` as the node's user. Timeouts for providers are longer, because the machine may be busy. */
@@ -166,10 +170,10 @@ export class Stage {
 
   /** Submits a program over the API, and resolves with the job's id. */
   async submit(node: NodePlan, text: string, options: JobOptions = {}): Promise<string> {
-    const { nodes = 1, env = {}, needs = {}, waitMs = 0, confirm = false, only } = options
+    const { nodes = 1, env = {}, needs = {}, waitMs = 0, confirm = false, ray = false, only } = options
     const json = {
       name: 'main',
-      needs: { ...NEEDS_LITTLE, nodes, ...needs },
+      needs: { ...NEEDS_LITTLE, nodes, ray: ray ? '' : NO_RAY, ...needs },
       command: ['python', 'main.py'],
       source: { dir: this.folder(text) },
       env,
@@ -358,7 +362,6 @@ const NEEDS_LITTLE = {
   acceptClaimed: false,
   durationMs: 0,
   termMs: 600_000,
-  ray: '',
   python: ''
 }
 

@@ -60,7 +60,7 @@ test.after.always(async () => {
 })
 
 async function run(environment: string, program: string, ...flags: string[]) {
-  const args = stage.program(program, flags)
+  const args = stage.program(program, flags, { ray: true })
   writeFileSync(join(args[args.indexOf('--working-dir') + 1]!, 'environment.yml'), environment)
   return await stage.swarm(stage.requester, ...args)
 }

@@ -40,7 +40,7 @@ for step in range(100000):
 
 test(`${NEEDS} ${NEEDS_BROWSER} the page follows a job, says that a provider was killed, and stops and repeats the job`, async (t) => {
   const { requester } = stage
-  const flags = ['--detach', '--ray', 'none', '--nodes', '2', '--min-nodes', '1', '--per-node', '--name', 'look']
+  const flags = ['--detach', '--nodes', '2', '--min-nodes', '1', '--per-node', '--name', 'look']
   const { stdout } = await stage.swarm(requester, ...stage.program(PROGRAM, flags))
   const job = stdout.trim()
   await stage.waitForProgram(requester, job)
@@ -110,7 +110,7 @@ log(2, loss=0.25)
 test(`${NEEDS} ${NEEDS_BROWSER} logged scalars and errors are shown, and plans are not listed`, async (t) => {
   const { requester } = stage
   const run = async (name: string, end: string, ...flags: string[]) =>
-    await stage.swarm(requester, ...stage.program(TRAINER + end, ['--ray', 'none', '--name', name, ...flags]))
+    await stage.swarm(requester, ...stage.program(TRAINER + end, ['--name', name, ...flags]))
   t.regex((await run('short', 'raise KeyError(7)')).stderr, /step 2 {2}loss 0.25 \| step 1 {2}accuracy NaN/)
   t.notRegex((await run('off', '', '--env', 'SWARM_SCALARS=0')).stderr, /loss 0/)
   await run('only-a-plan', '', '--dry-run')

@@ -69,7 +69,7 @@ it(`${NEEDS} a program that lists its folder of ${FILES} photos sees all of them
   const program = ['--working-dir', stage.folder(TRAINING), '--output', stage.output(), '--', 'python', 'main.py']
   const { code, stdout, stderr } = await stage.swarm(
     stage.requester,
-    ...['run', ...flags, '--data', `photos=${root}`, ...program]
+    ...['run', ...flags, '--ray', 'none', '--data', `photos=${root}`, ...program]
   )
   t.is(code, 0, stderr)
   const bytes = FILES * 2000 + (FILES * (FILES - 1)) / 2

@@ -107,7 +107,8 @@ function makeSet(name: string, files: Record<string, Buffer>): string {
   return root
 }
 
-const flags = ['--cpus', '1', '--memory', '800MB', '-y']
+const withRay = ['--cpus', '1', '--memory', '800MB', '-y']
+const flags = [...withRay, '--ray', 'none']
 
 it(`${NEEDS} two members read a data set as files and by ranges while it arrives, and a second run fetches nothing`, async (t) => {
   const files = { 'a.bin': randomBytes(2 * MIB + 1), 'deep/b.bin': randomBytes(MIB), 'z.bin': randomBytes(2 * MIB) }
@@ -115,9 +116,12 @@ it(`${NEEDS} two members read a data set as files and by ranges while it arrives
   const added = await stage.swarm(stage.requester, 'data', 'add', 'corpus', root, '--json')
   t.like(JSON.parse(added.stdout), { name: 'corpus', path: root, files: 3, sizeBytes: 5 * MIB + 1, state: 'ready' })
   const fetched: number[] = []
-  for (const data of ['corpus', `corpus=${root}`]) {
+  for (const how of [
+    [...withRay, '--data', 'corpus'],
+    [...flags, '--data', `corpus=${root}`]
+  ]) {
     const program = ['--working-dir', stage.folder(READING), '--output', stage.output(), '--', 'python', 'main.py']
-    const args = ['run', '--nodes', '2', '--per-node', ...flags, '--data', data, '--json', ...program]
+    const args = ['run', '--nodes', '2', '--per-node', ...how, '--json', ...program]
     const { code, stdout, stderr } = await stage.swarm(stage.requester, ...args)
     t.is(code, 0, stderr)
     const { job } = JSON.parse(stdout) as { job: string }
@@ -149,7 +153,7 @@ it(`${NEEDS} two members load a model by name, and --forget deletes it from thei
   const cached = (): string[] => stage.providers.flatMap(({ dataDir }) => globSync(join(dataDir, 'blob-cache/*')))
   const before = cached()
   const program = ['--working-dir', stage.folder(BY_NAME), '--output', stage.output(), '--', 'python', 'main.py']
-  const args = ['run', '--nodes', '2', '--per-node', '--ray', 'none', '--forget', ...flags, ...program]
+  const args = ['run', '--nodes', '2', '--per-node', '--forget', ...flags, ...program]
   const { code, stdout, stderr } = await stage.swarm(stage.requester, ...args)
   for (const hub of hubs.splice(0)) hub.kill()
   t.is(code, 0, stderr)

@@ -25,7 +25,8 @@ function start(t: ExecutionContext, args: string[], within: string[] = []): Runn
   return new Running(child)
 }
 
-const run = (text: string, ...flags: string[]): string[] => stage.program(text, ['-y', ...PATIENT_FLAGS, ...flags])
+const run = (text: string, ...flags: string[]): string[] =>
+  stage.program(text, ['-y', ...PATIENT_FLAGS, ...flags], { ray: true })
 
 /** Sets `x` at the prompt of the next process. */
 const SET_X = [

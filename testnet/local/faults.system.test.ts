@@ -93,7 +93,7 @@ it(`${NEEDS} a member that is killed while the gang forms is replaced in a new a
 
 it(`${NEEDS} a job whose provider is killed ends with 123 and the provider's name, and the restarted provider removes what was left`, async (t) => {
   const { requester, testnet } = stage
-  const run = stage.start(requester, stage.program(WAITING, ['--nodes', '2']))
+  const run = stage.start(requester, stage.program(WAITING, ['--nodes', '2'], { ray: true }))
   await run.waitFor('stdout', /ready/)
   const job = await run.job()
   const {
@@ -117,7 +117,8 @@ it(`${NEEDS} a job whose provider is killed ends with 123 and the provider's nam
 
 it(`${NEEDS} a job whose lead is killed ends with 123 and the lead's name`, async (t) => {
   const { requester, testnet } = stage
-  const run = stage.start(requester, stage.program(WAITING, ['--nodes', '2']))
+  // The other member's Ray loses its head, which must not be reported as the cause.
+  const run = stage.start(requester, stage.program(WAITING, ['--nodes', '2'], { ray: true }))
   await run.waitFor('stdout', /ready/)
   const job = await run.job()
   const { lead } = await stage.waitForProgram(requester, job)
@@ -155,7 +156,7 @@ const KINDS: Array<{
 for (const { kind, of, cause, exitCode } of KINDS) {
   it(`${NEEDS} ${kind} is killed: ${cause}, and nothing is left`, async (t) => {
     const { requester } = stage
-    const job = await stage.submit(requester, WAITING)
+    const job = await stage.submit(requester, WAITING, { ray: true })
     const { lead, program } = await stage.waitForProgram(requester, job)
     // The program starts while Ray still does.
     await stage.event(lead, (event) => event.job === job && event['step'] === 'ray', 'Ray is up')

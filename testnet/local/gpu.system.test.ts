@@ -46,13 +46,13 @@ onStage(
     const passed = await stage.event(provider, ({ event }) => event === 'gpu:passed', 'the test of the GPU')
     t.is(passed['cuda'], '13.0')
 
-    const flags = ['--ray', 'none', '--gpus', 'RTX4090', '--env', 'WAIT=1']
+    const flags = ['--gpus', 'RTX4090', '--env', 'WAIT=1']
     const training = stage.start(requester, stage.program(PROGRAM, flags))
     await training.waitFor('stdout', /sees \['\/dev\/nvidia1'\] CUDA 0/)
     machine.set({ utilisationPct: 87, memoryMib: 9000 })
     const job = await training.job()
 
-    const beside = await stage.swarm(requester, ...stage.program(PROGRAM, ['--ray', 'none']))
+    const beside = await stage.swarm(requester, ...stage.program(PROGRAM))
     t.is(beside.code, 0, beside.stderr)
     t.regex(beside.stdout, /sees \[\] CUDA None/, 'a job without GPUs runs beside it and sees none')
 

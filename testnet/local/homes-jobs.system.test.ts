@@ -41,7 +41,7 @@ it(`${NEEDS} homes reach each other directly or over a relay, and another relay 
   const [hard, easy, other] = providers as [NodePlan, NodePlan, NodePlan]
   // Relays are shown only a blank Commit of a restricted job, and have to accept it.
   const only = providers.map((node) => stage.peerOf(node)).join()
-  const job = await stage.submit(requester, WAITING, { nodes: 3, only })
+  const job = await stage.submit(requester, WAITING, { nodes: 3, only, ray: true })
   const { program } = await stage.waitForProgram(requester, job)
   const direct = await waitForWay(job, easy, other, ({ kind }) => kind !== undefined && kind !== 'relay')
   t.is(direct['kind'], 'mapped')

@@ -54,7 +54,11 @@ async function stopServer(): Promise<void> {
 async function run(requirements: string) {
   const file = join(folder, 'requirements.txt')
   writeFileSync(file, requirements)
-  const program = stage.program('import tiny_dep\nprint("value", tiny_dep.value)\n', ['--requirements', file, '--json'])
+  const program = stage.program(
+    'import tiny_dep\nprint("value", tiny_dep.value)\n',
+    ['--requirements', file, '--json'],
+    { ray: true }
+  )
   const ended = await stage.swarm(stage.requester, ...program)
   const { view } = JSON.parse(ended.stdout || '{}') as { view?: { output: string } }
   return { ...ended, log: () => readFileSync(join(view?.output ?? '', 'log.txt'), 'utf8') }

@@ -128,7 +128,10 @@ it(`${NEEDS} a program has no open files of its provider, and an empty stdin`, a
     ['--ray', 'none'],
     ['--nodes', '2', '--per-node']
   ]) {
-    const { code, stdout, stderr } = await stage.swarm(stage.requester, ...stage.program(OPEN_FILES, flags))
+    const { code, stdout, stderr } = await stage.swarm(
+      stage.requester,
+      ...stage.program(OPEN_FILES, flags, { ray: true })
+    )
     t.is(code, 0, stderr)
     const lines = stdout.split('\n').filter((line) => /(open|input): /.test(line))
     t.is(lines.length, flags.length === 2 ? 2 : 4, stdout)
@@ -196,6 +199,8 @@ it(`${NEEDS} after a lost connection the log goes on without gaps or repeats, an
     '1',
     '--memory',
     '800MB',
+    '--ray',
+    'none',
     '--working-dir',
     stage.folder(COUNTING),
     '--output',
@@ -228,7 +233,7 @@ it(`${NEEDS} after a lost connection the log goes on without gaps or repeats, an
   t.deepEqual(lines, [...Array.from({ length: count }, (_, i) => `line ${i}`), `last ${count}`])
   t.deepEqual(readFileSync(join(output, 'log.txt'), 'utf8').trimEnd().split('\n'), lines)
 
-  const second = await stage.submit(requester, WAITING)
+  const second = await stage.submit(requester, WAITING, { ray: true })
   const running = await stage.waitForProgram(requester, second)
   const stopped = await stage.swarm(requester, 'job', 'stop', second)
   t.is(stopped.code, 0, stopped.stderr)
@@ -253,7 +258,7 @@ while True: time.sleep(0.1)
 
 it(`${NEEDS} a program that needs 3 s to save its work after SIGTERM gets them when its job is stopped`, async (t) => {
   const { requester } = stage
-  const job = await stage.submit(requester, SAVING, { needs: { ray: 'none' } })
+  const job = await stage.submit(requester, SAVING)
   const { lead } = await stage.waitForProgram(requester, job)
   t.is((await stage.swarm(requester, 'job', 'stop', job)).code, 0)
   const view = await stage.waitForEnd(requester, job)

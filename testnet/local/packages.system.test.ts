@@ -35,7 +35,8 @@ test.after.always(async () => {
 
 it(`${NEEDS} a job's programs find its packages beside the provider's own files, which stay as they are`, async (t) => {
   const { requester } = stage
-  const run = async (...flags: string[]) => await stage.swarm(requester, ...stage.program(GREETING, flags))
+  const run = async (...flags: string[]) =>
+    await stage.swarm(requester, ...stage.program(GREETING, flags, { ray: true }))
   const first = await run('--apt', 'greet')
   t.is(first.code, 0, first.stderr)
   t.regex(first.stdout, /program: good morning, world\n[^]*worker: good morning, world\n[^]*env: own\n/)

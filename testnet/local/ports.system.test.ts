@@ -69,7 +69,7 @@ async function browse(port: string): Promise<CommandResult> {
 
 it(`${NEEDS} uploads, downloads and WebSockets reach a web server in a job, also on its next provider, and files go in and out`, async (t) => {
   const { requester } = stage
-  const needs = { minNodes: 1, ray: 'none' }
+  const needs = { minNodes: 1 }
   const job = await stage.submit(requester, WEB_SERVER, { needs, waitMs: 60_000 })
   const forward = stage.start(requester, ['job', 'forward', job, '8888'])
   await forward.waitFor('stderr', /the job runs on/)

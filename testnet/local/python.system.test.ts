@@ -64,7 +64,7 @@ async function run(nodes: number, ...flags: string[]) {
   const requirements = join(folder, 'requirements.txt')
   writeFileSync(requirements, 'tiny_dep\n')
   const what = ['--nodes', String(nodes), '--requirements', requirements, ...flags, '--json']
-  const ended = await stage.swarm(stage.requester, ...stage.program(PROGRAM, what))
+  const ended = await stage.swarm(stage.requester, ...stage.program(PROGRAM, what, { ray: true }))
   const result = JSON.parse(ended.stdout || '{}') as { view?: { output: string; members: Array<{ peer: string }> } }
   return { ...ended, view: result.view }
 }

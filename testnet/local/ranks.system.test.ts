@@ -114,7 +114,7 @@ it(`${NEEDS} every provider runs a rank; ranks reach each other by name, and the
 })
 
 it(`${NEEDS} the first rank that fails decides the exit code, and the others are stopped`, async (t) => {
-  const { run } = await perNode('fail')
+  const { run } = await perNode('fail', '--ray', 'none')
   const { code, stderr } = await run.ended
   t.is(code, 5, stderr)
   t.regex(stderr, /the program exited with 5 on \S+  after/)
@@ -168,7 +168,7 @@ it(`${NEEDS} if a rank's provider is killed, the job ends with the provider's na
 })
 
 it(`${NEEDS} out of memory is reported as the cause, both for a child process and for an actor on another provider`, async (t) => {
-  const child = await (await perNode('oom')).run.ended
+  const child = await (await perNode('oom', '--ray', 'none')).run.ended
   t.true(child.code === 1 || child.code === 7, child.stderr)
   t.regex(child.stderr, /the program failed on \S+: out of memory: limit 800 MiB/)
   const args = ['run', '--nodes', '2', '--memory', '800MB', '--working-dir', stage.folder(HUNGRY), '--json']
@@ -216,7 +216,7 @@ it(`${NEEDS} --quiet keeps stdout and stderr apart, with ranks or without, and t
 it(`${NEEDS} no program starts if the setup script fails on another member, however late`, async (t) => {
   const setup = 'if [ $SWARM_NODE_RANK = 1 ]; then sleep 1; echo no compiler; (exit 7); fi; echo fine'
   for (const mode of [[], ['--per-node']]) {
-    const flags = ['--nodes', '2', '--ray', 'none', '--setup', setup, ...mode]
+    const flags = ['--nodes', '2', '--setup', setup, ...mode]
     const { code, stdout, stderr } = await stage.swarm(stage.requester, ...stage.program('print("began")', flags))
     t.is(code, 7, stderr)
     t.regex(stderr, /the setup script failed on \S+: exit code 7/)
@@ -235,7 +235,7 @@ if os.environ['SWARM_NODE_RANK'] == '1': print('closed:', socket.create_connecti
 `
 
 it(`${NEEDS} only the first member can start MPI's daemons on the others`, async (t) => {
-  const flags = ['--nodes', '2', '--per-node', '--ray', 'none', '--quiet', '--env', 'SECRET=theirs']
+  const flags = ['--nodes', '2', '--per-node', '--quiet', '--env', 'SECRET=theirs']
   const { code, stdout, stderr } = await stage.swarm(stage.requester, ...stage.program(LAUNCHING, flags))
   t.is(code, 0, stderr)
   t.regex(stdout, /^from 0 code 7 1 theirs$/m)

@@ -62,7 +62,7 @@ test.after.always(async () => {
 
 it(`${NEEDS} a file that is rewritten twice a second is whole and recent after a provider is replaced`, async (t) => {
   const { requester } = stage
-  const run = stage.start(requester, stage.program(REWRITER, ['--min-nodes', '1', '--ray', 'none']))
+  const run = stage.start(requester, stage.program(REWRITER, ['--min-nodes', '1']))
   const job = await run.job()
   const { lead } = await stage.waitForProgram(requester, job)
   await run.waitFor('stdout', /step 8\n/)

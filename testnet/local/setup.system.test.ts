@@ -52,7 +52,7 @@ ray.init()
 read = ray.remote(num_cpus=0)(lambda: int(open('/work/made').read()))
 print(sorted(ray.get([read.options(scheduling_strategy=On(node['NodeID'], False)).remote() for node in ray.nodes()])))`
   const flags = ['--nodes', '2', '--setup', 'echo $SWARM_NODE_RANK > made']
-  const { stdout, stderr } = await stage.swarm(stage.requester, ...stage.program(program, flags))
+  const { stdout, stderr } = await stage.swarm(stage.requester, ...stage.program(program, flags, { ray: true }))
   t.regex(stdout, /\[0, 1\]/, stderr)
   const ranks = await run(stage.folder(''), [...flags, '--per-node'], 'echo has $(cat made)')
   t.deepEqual(ranks.match(/has \d/g)?.toSorted(), ['has 0', 'has 1'])
@@ -65,7 +65,7 @@ print('found', open('state').read(), flush=True)
 with open('state', 'w') as file: file.write('trained')
 print('written', flush=True)
 time.sleep(600)`
-  const flags = ['--min-nodes', '1', '--ray', 'none', '--setup', 'echo fresh > state']
+  const flags = ['--min-nodes', '1', '--setup', 'echo fresh > state']
   const running = stage.start(stage.requester, stage.program(program, flags))
   const job = await running.job()
   await running.waitFor('stdout', /found fresh[^]*written/)

@@ -32,7 +32,7 @@ test.after.always(async () => {
 
 it(`${NEEDS} files in the storage are still there after the head was killed`, async (t) => {
   const { requester, testnet } = stage
-  const flags = ['--nodes', '2', '--min-nodes', '1', '--cpus', '1', '--memory', '800MB']
+  const flags = ['--nodes', '2', '--min-nodes', '1', '--cpus', '1', '--memory', '800MB', '--ray', 'none']
   const files = ['--working-dir', stage.folder(PROGRAM), '--output', stage.output()]
   const run = stage.start(requester, ['run', ...flags, ...files, '--', 'python', 'main.py'])
   const job = await run.job()
@@ -85,7 +85,7 @@ while True:
 
 it(`${NEEDS} what a program saves while its provider stops is there for the next attempt`, async (t) => {
   const { requester, testnet } = stage
-  const job = await stage.submit(requester, LATE_SAVER, { nodes: 2, needs: { minNodes: 1 } })
+  const job = await stage.submit(requester, LATE_SAVER, { nodes: 2, needs: { minNodes: 1 }, ray: true })
   const { lead } = await stage.waitForProgram(requester, job)
   t.is((await stage.swarm(lead, 'stop', '--force')).code, 0)
   t.like(await stage.waitForEnd(requester, job), { outcome: { cause: 'succeeded' } })

@@ -115,6 +115,8 @@ it(`${NEEDS} if all providers are busy, the exit code is 121; with --wait the pr
     'solo',
     '--memory',
     '800MB',
+    '--ray',
+    'none',
     '--env',
     'CODE=0',
     '--working-dir',
@@ -188,7 +190,8 @@ it(`${NEEDS} jobs with --memory share a machine, and one that exceeds it is evic
 it(`${NEEDS} two jobs on one provider cannot reach each other or the host, and the host cannot reach them`, async (t) => {
   const { requester } = stage
   const needs = { gpus: A100, acceptClaimed: true }
-  const first = await stage.waitForProgram(requester, await stage.submit(requester, WAITING, { needs }))
+  // Ray opens the ports that are probed.
+  const first = await stage.waitForProgram(requester, await stage.submit(requester, WAITING, { needs, ray: true }))
   const inside = `/proc/${first.program.pid}/ns/net`
   const ports = await listeningPorts(inside)
   const addresses = [...(await runIn(inside, ['ip', '-o', 'addr'])).matchAll(/inet6? ((?:100|fd)[0-9a-f.:]+)/g)].map(
@@ -227,7 +230,7 @@ it(`${NEEDS} two jobs on one provider cannot reach each other or the host, and t
 
 it(`${NEEDS} the dashboard starts on request, needs its cookie, accepts only its own Host and Origin, and ends with the job`, async (t) => {
   const { requester } = stage
-  const job = await stage.submit(requester, WAITING)
+  const job = await stage.submit(requester, WAITING, { ray: true })
   const { program } = await stage.waitForProgram(requester, job)
   const asked = await stage.swarm(requester, 'job', 'dashboard', job, '--json')
   t.is(asked.code, 0, asked.stderr)

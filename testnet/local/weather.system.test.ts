@@ -46,7 +46,7 @@ async function relayBetween(node: NodePlan, other: NodePlan): Promise<NodePlan> 
 
 it(`${NEEDS} a log goes on within seconds after new addresses, a lost relay and sleep, and nothing is missing`, async (t) => {
   const { requester, testnet } = stage
-  const run = stage.start(requester, stage.program(COUNTING_WITH_FILE, ['--ray', 'none']))
+  const run = stage.start(requester, stage.program(COUNTING_WITH_FILE))
   await run.waitFor('stdout', /line 1\n/)
   const job = await run.job()
   const { lead, program } = await stage.waitForProgram(requester, job)
