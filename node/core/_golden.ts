@@ -1,7 +1,7 @@
 /**
  * Compares with golden files, which list what users rely on: one flag, field or route per line. A line may never go as long as
- * there are users. Before a release, `WRITE_GOLDEN=1 .ci/run` adds new lines and never removes one. Some compatible
- * changes alter a line, for example if a required field becomes optional. Such a line is changed by hand.
+ * there are users. Before a release, `WRITE_GOLDEN=1 npm run test:all` adds new lines and never removes one. Some
+ * compatible changes alter a line, for example if a required field becomes optional. Such a line is changed by hand.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import type { ExecutionContext } from 'ava'
