@@ -12,7 +12,7 @@ import { bundle, bundleClient } from './bundle.ts'
 import { importsOf } from './imports.ts'
 import { bundleDashboard } from './bundle-dashboard.ts'
 import { prebuildNative } from './native.ts'
-import { ROOT } from './suite.ts'
+import { ROOT } from './root.ts'
 
 const DIST = join(ROOT, 'dist')
 

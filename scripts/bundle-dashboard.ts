@@ -5,7 +5,7 @@
 import { copyFile, mkdir } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { build } from 'esbuild'
-import { ROOT } from './suite.ts'
+import { ROOT } from './root.ts'
 
 const CLIENT = join('node', 'app', 'browser')
 

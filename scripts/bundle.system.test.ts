@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import test from 'ava'
 import { bundle } from './bundle.ts'
-import { ROOT } from './suite.ts'
+import { ROOT } from './root.ts'
 
 const run = promisify(execFile)
 

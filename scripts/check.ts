@@ -11,7 +11,7 @@ import { pythonProblems } from './python-checks.ts'
 import { packagesInstalled } from './setup/packages.mjs'
 import { checkLockfile, readLockfile } from './lockfile.ts'
 import { nativeProblems } from './native.ts'
-import { ROOT } from './suite.ts'
+import { ROOT } from './root.ts'
 
 /** A check. `run` returns a text for each problem. */
 interface Check {

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { createApi } from '../node/app/http/app.ts'
 import type { ApiContext } from '../node/app/http/context.ts'
 import { openApi } from '../node/app/http/openapi.ts'
-import { ROOT } from './suite.ts'
+import { ROOT } from './root.ts'
 
 export const CLIENT_TYPES = 'node/app/client/types.ts'
 

@@ -17,7 +17,7 @@ import { settingOf } from '../node/core/config/setting.ts'
 import { flagLabel } from '../node/app/cli/run/submission/needs.ts'
 import { type Field, JOB_FIELDS, PHASES, SERVICE_FIELDS } from '../node/jobs/fields/table.ts'
 import { prometheusRules } from '../node/jobs/alerts/prometheus-rules.ts'
-import { ROOT } from './suite.ts'
+import { ROOT } from './root.ts'
 
 /** The beginning of `docs/settings.md`. */
 const INTRODUCTION = [

@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { execa } from 'execa'
 import { writeDocuments } from './config-docs.ts'
 import { writeSchemas } from './schemas.ts'
-import { ROOT } from './suite.ts'
+import { ROOT } from './root.ts'
 
 /** The generated files in `FOLDER`. */
 const FILES = ['swarm.js', 'swarm.d.ts']

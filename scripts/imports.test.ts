@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path'
 import test from 'ava'
 import { folderCycles } from './folder-cycles.ts'
 import { checkImports, importsOf, isTestFile, readDeclared, readSources, resolveImport } from './imports.ts'
-import { ROOT } from './suite.ts'
+import { ROOT } from './root.ts'
 
 const declared = { all: new Set(['libp2p', 'uint8arrays', 'ava', 'protobufjs']), dev: new Set(['ava']) }
 

@@ -5,7 +5,7 @@
  */
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
-import { ROOT } from './suite.ts'
+import { ROOT } from './root.ts'
 
 /**
  * Files below `folder` may import only what `may` lists. 'npm:*' is any declared package, and 'node:*' any module of

@@ -5,7 +5,7 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { ROOT } from './suite.ts'
+import { ROOT } from './root.ts'
 
 /** An entry of the lockfile's `packages`, with the fields that are used here. */
 export interface LockEntry {

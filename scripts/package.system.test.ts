@@ -19,7 +19,7 @@ import { join } from 'node:path'
 import test from 'ava'
 import { findEnvironment } from '../node/lease/environment/environment.ts'
 import { whyNot } from '../node/lease/runtime/_cluster.ts'
-import { ROOT } from './suite.ts'
+import { ROOT } from './root.ts'
 
 /** Size limit in bytes. It excludes the package of Node, which has 189 MB. */
 const MAX_SIZE_WITHOUT_NODE = 100e6

@@ -5,7 +5,7 @@ import { rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { execa } from 'execa'
 import { findPython } from '../node/lease/environment/python.ts'
-import { ROOT } from './suite.ts'
+import { ROOT } from './root.ts'
 
 const REQUIREMENTS = join(ROOT, 'scripts', 'python-checks.txt')
 const COMMANDS = [['ruff', 'check', '--quiet', '--output-format', 'concise', '.'], ['mypy']]

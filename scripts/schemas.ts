@@ -11,7 +11,7 @@ import { studyJsonSchema } from '../node/app/cli/tune/study-schema.ts'
 import { scenarioJsonSchema } from '../testnet/experiment/schema.ts'
 import { CLIENT_TYPES, clientTypes } from './client-types.ts'
 import { pythonFields } from './python-fields.ts'
-import { ROOT } from './suite.ts'
+import { ROOT } from './root.ts'
 
 /** The text of each file. */
 const FILES: ReadonlyArray<readonly [string, () => string]> = [

@@ -7,7 +7,7 @@ import { chromium } from 'playwright-core'
 import { createNodeDouble } from '../node/app/http/_node-double.ts'
 import { createShownNode } from '../node/app/dashboard/_shown-node.ts'
 import { LAUNCH, showPage, VIEWS } from '../node/app/dashboard/_shown-dashboard.ts'
-import { ROOT } from './suite.ts'
+import { ROOT } from './root.ts'
 
 const README_VIEWS: Readonly<Record<string, string>> = { home: '', job: 'jobs/j-0000000000000000' }
 /** Curves and names are drawn once the first answers are there. */

@@ -1,7 +1,7 @@
 /** Runs the tests of a tier or a suite, for `npm test` and the like. The last line of the output is `N passed, N failed`. */
-import { addTotals, closingLine } from './tap.ts'
-import { type Failure, findTests, runSuite, type SuiteName, type SuiteResult } from './suite.ts'
-import { tierOf, TIERS } from './tiers.ts'
+import { addTotals, closingLine } from './runner/tap.ts'
+import { type Failure, findTests, runSuite, type SuiteName, type SuiteResult } from './runner/suite.ts'
+import { tierOf, TIERS } from './runner/tiers.ts'
 
 const ALL: SuiteName[] = ['unit', 'python', 'network', 'system']
 const SUITES: Record<string, SuiteName[]> = {

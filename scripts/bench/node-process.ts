@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { ROOT } from '../suite.ts'
+import { ROOT } from '../root.ts'
 
 /** Options of a node. */
 export interface NodeOptions {

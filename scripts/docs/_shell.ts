@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import type { ExecutionContext } from 'ava'
 import { Running } from '../../testnet/local/_running.ts'
 import { inNamespace, testnetEnvironment } from '../../testnet/local/process.ts'
-import { ROOT } from '../suite.ts'
+import { ROOT } from '../root.ts'
 
 /**
  * Makes a folder in which the manual's commands work. Its paths lead to this clone, and results stay in the folder.

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { ROOT } from '../suite.ts'
+import { ROOT } from '../root.ts'
 import { brokenLinks, markdownPages } from './links.ts'
 import { anchors, codeBlocks, linkTargets } from './markdown.ts'
 

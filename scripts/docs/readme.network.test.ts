@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import test from 'ava'
-import { ROOT } from '../suite.ts'
+import { ROOT } from '../root.ts'
 import { commandsOf, readmeBlock } from './readme.ts'
 
 test("the README's command for the simulator runs a scenario and writes a report", async (t) => {

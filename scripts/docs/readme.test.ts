@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { ROOT } from '../suite.ts'
+import { ROOT } from '../root.ts'
 import { commandsOf, readmeBlocks } from './readme.ts'
 
 /** The tests that run the commands of the README. */

@@ -1,7 +1,7 @@
 /** Reads the commands of the README, for the tests that run them. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { ROOT } from '../suite.ts'
+import { ROOT } from '../root.ts'
 import { codeBlocks } from './markdown.ts'
 
 /** The shell blocks of the README, in order. */

@@ -8,7 +8,7 @@ import { JobFileSchema } from '../../node/app/cli/run/job-schema.ts'
 import { StudyFileSchema } from '../../node/jobs/fields/study-file.ts'
 import { OPERATIONS } from '../../node/app/http/operations.ts'
 import { BENCH_GROUPS } from '../bench/registry.ts'
-import { ROOT } from '../suite.ts'
+import { ROOT } from '../root.ts'
 
 /** The first cell of each row in a page's tables. */
 function firstCells(page: string): string[] {

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { NEEDS, test as it } from '../../testnet/local/_stage.ts'
-import { ROOT } from '../suite.ts'
+import { ROOT } from '../root.ts'
 import { clone, shell } from './_shell.ts'
 import { codeBlocks } from './markdown.ts'
 

@@ -12,7 +12,7 @@ import { whyNot } from '../../../node/machine/privileged/_lab.ts'
 import { buildEnvironment } from '../../../testnet/examples/runner/environment.ts'
 import { command } from '../../../testnet/local/command.ts'
 import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local/process.ts'
-import { ROOT } from '../../suite.ts'
+import { ROOT } from '../../root.ts'
 import type { Bench } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet, waitUntilIdle } from '../bench-testnet.ts'
 

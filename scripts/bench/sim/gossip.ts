@@ -10,7 +10,7 @@ import { promisify } from 'node:util'
 import { GossipModel } from '../../../testnet/sim/gossip/model.ts'
 import { Kernel } from '../../../testnet/sim/kernel.ts'
 import { assignRegions, REGION_DELAYS } from '../../../testnet/sim/net/latency.ts'
-import { ROOT } from '../../suite.ts'
+import { ROOT } from '../../root.ts'
 import type { Bench } from '../bench.ts'
 import { loopsPerSecond } from './loop.ts'
 

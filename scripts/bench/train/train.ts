@@ -16,7 +16,7 @@ import { buildEnvironment } from '../../../testnet/examples/runner/environment.t
 import { ExampleNetwork } from '../../../testnet/examples/runner/network.ts'
 import type { NodePlan } from '../../../testnet/local/plan.ts'
 import { Testnet } from '../../../testnet/local/testnet.ts'
-import { ROOT } from '../../suite.ts'
+import { ROOT } from '../../root.ts'
 import type { Bench } from '../bench.ts'
 
 const KILLS = 5

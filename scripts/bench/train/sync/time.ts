@@ -9,7 +9,7 @@ import { HOME_LINKS, type RankReport, trainingArgs } from '../../../../testnet/e
 import { linePlot } from '../../../../testnet/report/line.ts'
 import { type BenchTestnet, startBenchTestnet } from '../../bench-testnet.ts'
 import type { Bench } from '../../bench.ts'
-import { ROOT } from '../../../suite.ts'
+import { ROOT } from '../../../root.ts'
 
 const EXAMPLE = join(ROOT, 'testnet/examples/slow-links')
 const PLOT = 'example-output/slow-links.svg'

@@ -5,7 +5,7 @@
 export default {
   files: ['{proto,protocol,node,testnet,scripts}/**/*.system.test.ts'],
   extensions: ['ts'],
-  require: ['./scripts/ava-worker.ts'],
+  require: ['./scripts/runner/ava-worker.ts'],
   concurrency: 1,
   serial: true,
   // This is long, because on a busy machine a working test can take minutes without any output.

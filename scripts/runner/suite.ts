@@ -5,11 +5,9 @@ import { existsSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { ROOT } from '../root.ts'
 import { type Lane, lanesOf } from './lanes.ts'
 import { readTapLine, skipReason, type Totals } from './tap.ts'
-
-/** Folder of the repository. */
-export const ROOT = join(import.meta.dirname, '..')
 
 /**
  * - `unit`: tests of single parts, in parallel.

@@ -2,9 +2,9 @@ import { execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
+import { ROOT } from '../root.ts'
 import type { SuiteName, SuiteResult } from './suite.ts'
 
-const ROOT = join(import.meta.dirname, '..')
 /**
  * The timeout in AVA's settings. In this test it does not depend on the time: it fires as soon as a test has written
  * the file `hangs-PID`, and only in that test's process.
@@ -31,11 +31,11 @@ function runFiles(files: Record<string, string>, suite: SuiteName = 'unit'): Sui
   try {
     // In a serial run, some files have not started yet when the first is stopped.
     const settings = { serial: suite === 'unit', timeout: `${TIMEOUT}ms` }
-    const ava = { files: ['*.test.js'], require: [join(ROOT, 'scripts', 'ava-worker.ts')], ...settings }
+    const ava = { files: ['*.test.js'], require: [join(import.meta.dirname, 'ava-worker.ts')], ...settings }
     writeFileSync(join(root, 'package.json'), JSON.stringify({ type: 'module', ava }))
     writeFileSync(join(root, 'clock.mjs'), CLOCK)
     for (const [name, text] of Object.entries(files)) writeFileSync(join(root, name), text)
-    const program = `import { runSuite } from ${JSON.stringify(join(ROOT, 'scripts', 'suite.ts'))}
+    const program = `import { runSuite } from ${JSON.stringify(join(import.meta.dirname, 'suite.ts'))}
       const result = await runSuite('${suite}', ${JSON.stringify(Object.keys(files))}, process.cwd())
       console.log(JSON.stringify(result))`
     const env = { ...process.env, NODE_OPTIONS: `--import=${join(root, 'clock.mjs')}` }

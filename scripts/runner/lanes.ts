@@ -81,7 +81,7 @@ function systemLanes(files: string[], root: string): Plan[] {
       return isAlone(text) || LAST_HOOK.test(text) ? 'alone' : 'shared'
     })
     const workers = [...split(shared, shared.length / SYSTEM_FILES), ...oneEach(alone)]
-    return { workers, flags: ['--config', 'scripts/ava.system.config.ts'] }
+    return { workers, flags: ['--config', 'scripts/runner/ava.system.config.ts'] }
   })
 }
 

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { ROOT } from './suite.ts'
+import { ROOT } from '../root.ts'
 import { QUICK, RELEASE, tierOf } from './tiers.ts'
 
 test('every file that a tier names exists', (t) => {
