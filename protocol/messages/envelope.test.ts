@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto'
-import { readFileSync, writeFileSync } from 'node:fs'
-import test from 'ava'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import test, { type ExecutionContext } from 'ava'
 import { concat, fromString, toString } from 'uint8arrays'
+import { fullSample } from './_full-samples.ts'
 import { alice, bob, samples, signedSample } from './_samples.ts'
 import { wire } from '../../proto/wire.ts'
 import { bodyDigest, openEnvelope, type Opened, peekEnvelope, sealEnvelope } from './envelope.ts'
@@ -54,9 +55,17 @@ const withoutBytes = (value: unknown): unknown => without(value, (field) => fiel
 
 const types = Object.keys(samples) as MessageType[]
 const golden = (name: string): URL => new URL(`../../proto/golden/${name}.json`, import.meta.url)
-/** Messages with all fields of today. The files of releases never change: 0.2.0 was released with 0.2.0-hold. */
-const goldenFile = golden('0.3.0')
-const releasedTypes = types.filter((type) => !['syncStatus', 'scalars', 'poolStatus', 'poolDemand'].includes(type))
+/** The files of releases never change: 0.2.0 was released with 0.2.0-hold. */
+const LAST_RELEASE = '0.4.0'
+/** `WRITE_MESSAGES=1` writes today's messages to its file. */
+const NEXT_RELEASE = '0.5.0'
+/** The fields and types that came after the last release. */
+const LATER_FIELDS: string[] = []
+const LATER_TYPES: MessageType[] = []
+
+const typesOf030 = types.filter(
+  (type) => !['syncStatus', 'scalars', 'poolStatus', 'poolDemand', ...LATER_TYPES].includes(type)
+)
 
 for (const type of types) {
   test(`${type} is decoded as it was sent, and is passed on with the same bytes`, (t) => {
@@ -70,21 +79,40 @@ for (const type of types) {
   })
 }
 
+/** Asserts that a golden file has these messages and no others, in both directions. */
+function holdsVectors(t: ExecutionContext, release: string, messages: Array<Signed<Message>>): void {
+  const vectors = JSON.parse(readFileSync(golden(release), 'utf8')) as Record<string, string>
+  t.deepEqual(Object.keys(vectors).sort(), messages.map(({ body }) => body.type).sort())
+  for (const message of messages) {
+    const { type } = message.body
+    const opened = open(fromString(vectors[type] ?? '', 'hex'))
+    t.true(opened.ok, type)
+    if (opened.ok) t.deepEqual(withoutBytes(opened.message), withoutBytes(message), type)
+    t.is(toString(seal(message), 'hex'), vectors[type] ?? '', type)
+  }
+}
+
 test('golden vectors are decoded to the same messages as ever, which are encoded to the same bytes', (t) => {
   if (process.env.WRITE_MESSAGES === '1') {
-    writeFileSync(
-      goldenFile,
-      `${JSON.stringify(Object.fromEntries(releasedTypes.map((type) => [type, toString(seal(signedSample(type)), 'hex')])), null, 2)}\n`
-    )
+    const vectors = Object.fromEntries(types.map((type) => [type, toString(seal(fullSample(type)), 'hex')]))
+    writeFileSync(golden(NEXT_RELEASE), `${JSON.stringify(vectors, null, 2)}\n`)
   }
-  const vectors = JSON.parse(readFileSync(goldenFile, 'utf8')) as Record<string, string>
-  t.deepEqual(Object.keys(vectors).sort(), [...releasedTypes].sort())
-  for (const type of releasedTypes) {
-    const bytes = fromString(vectors[type] ?? '', 'hex')
-    const opened = open(bytes)
-    t.true(opened.ok, type)
-    if (opened.ok) t.deepEqual(withoutBytes(opened.message), withoutBytes(signedSample(type)), type)
-    t.is(toString(seal(signedSample(type)), 'hex'), vectors[type] ?? '', type)
+  holdsVectors(t, existsSync(golden(NEXT_RELEASE)) ? NEXT_RELEASE : LAST_RELEASE, types.map(fullSample))
+  holdsVectors(t, '0.3.0', typesOf030.map(signedSample))
+})
+
+test(`messages of ${LAST_RELEASE} are decoded, and have the same bytes as today's without the later fields`, (t) => {
+  const vectors = JSON.parse(readFileSync(golden(LAST_RELEASE), 'utf8')) as Record<string, string>
+  const released = types.filter((type) => !LATER_TYPES.includes(type))
+  t.deepEqual(
+    decoded(LAST_RELEASE)
+      .map(({ type }) => type)
+      .sort(),
+    released.toSorted()
+  )
+  for (const type of released) {
+    const silent = without(fullSample(type), (field) => LATER_FIELDS.includes(field)) as Signed<Message>
+    t.is(toString(seal(silent), 'hex'), vectors[type] ?? '', type)
   }
 })
 
@@ -123,7 +151,7 @@ test('golden vectors of messages with fewer fields are still decoded, with defau
 })
 
 /** The fields that 0.3.0 has and 0.2.0-hold has not. */
-const LATER_FIELDS = [
+const FIELDS_OF_030 = [
   'codeFrom',
   'codeBelow',
   'resultBytes',
@@ -140,11 +168,11 @@ const LATER_FIELDS = [
   'libc',
   'keptBy'
 ]
-const isLater = (field: string): boolean => LATER_FIELDS.includes(field)
+const isLater = (field: string): boolean => FIELDS_OF_030.includes(field)
 /** The fields that 0.2.0-hold has and 0.2.0-drivers has not. */
 const HOLD_FIELDS = ['holdMs', 'held', 'family', 'speeds', 'speed']
 /** The types that 0.2.0 has. */
-const olderTypes = releasedTypes.filter(
+const olderTypes = typesOf030.filter(
   (type) => !['speedNote', 'unitTime', 'free', 'introduction', 'introductionShown', 'introductionUsed'].includes(type)
 )
 /** The fields that 0.2.0-drivers has and 0.2.0 has not. */

@@ -1,0 +1,90 @@
+/**
+ * The samples with the fields that came after 0.3.0, for the golden vectors. Other tests build on `_samples.ts`, where
+ * these fields would change what a job asks for. The values are arbitrary and must never change.
+ */
+import { alice, bob, signedSample } from './_samples.ts'
+import type { Commit, Message, MessageType, Requirements, Signed, Versions } from './messages.ts'
+import type { SyncState } from './sync.ts'
+
+const sync: SyncState = { started: true, notes: ['5 steps a round'], lost: [alice], left: 1, savedBy: bob }
+
+function fullVersions(versions: Versions): Versions {
+  return {
+    ...versions,
+    pythons: ['3.12', '3.13'],
+    forgets: true,
+    relayCommit: true,
+    features: ['setup', 'volumes'],
+    sandbox: 'userns',
+    lacks: 'wireguard'
+  }
+}
+
+function fullNeeds(needs: Requirements): Requirements {
+  return {
+    ...needs,
+    ...(needs.gpus && { gpus: { ...needs.gpus, compatDrivers: '535,570' } }),
+    forget: true,
+    relayCommit: true,
+    features: ['volumes'],
+    packed: true,
+    sync: 'local',
+    isolation: 'full',
+    archiveSketch: 'YXJjaGl2ZQ',
+    packageSketch: 'cGFja2FnZXM'
+  }
+}
+
+function fullCommit(commit: Commit): Commit {
+  return {
+    ...commit,
+    members: commit.members.map((member) => ({
+      ...member,
+      grant: { ...member.grant, body: { ...member.grant.body, versions: fullVersions(member.grant.body.versions) } },
+      replaces: 0
+    })),
+    relayCommit: signedSample('commit') as Signed<Commit>,
+    amendment: { revision: 2, lost: [{ peer: alice, cause: 'provider-lost', detail: 'silent for 10 s' }] },
+    readsScalars: true
+  }
+}
+
+function full(body: Message): Message {
+  switch (body.type) {
+    case 'resourceAdvert':
+    case 'leaseGrant':
+      return { ...body, versions: fullVersions(body.versions) }
+    case 'bid':
+      return {
+        ...body,
+        versions: fullVersions(body.versions),
+        volumes: [{ name: 'tokens', sizeBytes: 5_000_000_000 }],
+        heldArchiveBytes: 12_000
+      }
+    case 'jobOffer':
+    case 'poolDemand':
+      return { ...body, needs: fullNeeds(body.needs) }
+    case 'award':
+      return { ...body, needs: fullNeeds(body.needs), round: 2 }
+    case 'commit':
+      return fullCommit(body)
+    case 'tunnelOffer':
+    case 'tunnelAnswer':
+      return { ...body, streams: 2 }
+    case 'exited':
+      return { ...body, sync }
+    case 'result':
+      return {
+        ...body,
+        sync,
+        scalars: { number: 3, curves: [{ run: 'runs/a', tag: 'loss', steps: [1, 200], values: [2.5, 0.25] }] }
+      }
+    default:
+      return body
+  }
+}
+
+export function fullSample(type: MessageType): Signed<Message> {
+  const signed = signedSample(type)
+  return { ...signed, body: full(signed.body) }
+}
