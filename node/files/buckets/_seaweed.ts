@@ -3,19 +3,21 @@ import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { type AddressInfo, createServer } from 'node:net'
-import { tmpdir } from 'node:os'
+import { homedir, tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { execa } from 'execa'
 import type { BucketLogin } from './logins.ts'
 
 const START_MS = 120_000
-const PATH = process.env['PATH'] ?? ''
+/** Where `scripts/setup/test-programs.sh` installs both. */
+const INSTALLED = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'swarm-seaweedfs', 'bin')
+const PATH = `${process.env['PATH'] ?? ''}${delimiter}${INSTALLED}`
 const isInstalled = (name: string): boolean => PATH.split(delimiter).some((dir) => existsSync(join(dir, name)))
 
 export const SEAWEED_MISSING: string | undefined = ['weed', 'rclone'].every(isInstalled)
   ? undefined
-  : 'weed (SeaweedFS) and rclone on PATH'
+  : 'SeaweedFS and rclone: scripts/setup/test-programs.sh'
 export const KEYS = { accessKeyId: 'test-key-id', secretAccessKey: 'test/secret+of-the-bucket' }
 
 /** It has the bucket `lab`, which rclone calls `s3:lab`. */
