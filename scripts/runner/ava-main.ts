@@ -6,15 +6,16 @@
  *   fails once and names these tests.
  * - The YAML library of its writer (supertap 3.0.1) throws if a field is undefined. Such fields are now left out.
  *
- * Titles of tests begin with the whole path of their file.
+ * Titles of tests begin with the whole path of their file. Failed hooks and crashes name the first file of their worker.
  *
  * The V8 flags at the end also apply to all workers. Test files run for a second or two, during which V8 collects its
  * small young space many times. With a larger one, forty empty files need 8-25 % less processor time.
  */
 import { appendFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { relative, resolve, sep } from 'node:path'
+import { relative } from 'node:path'
 import { setFlagsFromString } from 'node:v8'
+import { titlePrefix } from './tally.ts'
 
 interface Dumper {
   safeDump: (value: unknown, options?: object) => string
@@ -27,9 +28,17 @@ interface Reporter {
   /** Files about whose end AVA prints nothing more. AVA uses it for files without tests. */
   filesWithMissingAvaImports: Set<string>
   relativeFile: (file: string) => string
-  writeCrash: (event: { logs: string[] }, title: string) => void
+  writeTest: (event: Event, flags: object) => void
+  writeCrash: (event: Partial<Event>, title?: string) => void
   writeTimeout: (event: { period: number; pendingTests: PendingTests }) => void
   writeProcessExit: (event: { testFile: string; stack: string; pendingTests: PendingTests }) => void
+}
+
+interface Event {
+  type: string
+  testFile: string
+  title: string
+  logs: string[]
 }
 
 /** By file: the titles of tests that had not finished. Contains all running files. */
@@ -41,22 +50,30 @@ const WITH_FILE = /^(\S+\.test\.[jt]s): (.*)$/s
 async function fixReporter(): Promise<void> {
   const file = new URL('../lib/reporters/tap.js', import.meta.resolve('ava'))
   const { default: TapReporter } = (await import(file.href)) as { default: { prototype: Reporter } }
-  const { startRun } = TapReporter.prototype
+  const { startRun, writeTest, writeCrash } = TapReporter.prototype
   const pending = (titles: Iterable<string>): string[] => Array.from(titles, (title) => `pending: ${title}`)
 
   TapReporter.prototype.startRun = function (this: Reporter, plan) {
     startRun.call(this, plan)
     this.prefixTitle = (testFile, title) => {
       const [, file, own] = WITH_FILE.exec(title) ?? []
-      if (file === undefined && plan.files.length === 1) return title
-      const place = relative('.', file === undefined ? testFile : resolve(file)).replace(/\.test\.[jt]s$/, '')
-      return [...place.split(sep), own ?? title].join(' › ')
+      return titlePrefix(file ?? relative('.', testFile)) + (own ?? title)
     }
+  }
+
+  TapReporter.prototype.writeTest = function (this: Reporter, event, flags) {
+    if (event.type === 'hook-failed') this.writeCrash(event, `${this.relativeFile(event.testFile)}: ${event.title}`)
+    else writeTest.call(this, event, flags)
+  }
+
+  TapReporter.prototype.writeCrash = function (this: Reporter, event, title) {
+    const { testFile, type } = event
+    writeCrash.call(this, event, title ?? (testFile && `${this.relativeFile(testFile)}: ${type}`))
   }
 
   TapReporter.prototype.writeTimeout = function (this: Reporter, { period, pendingTests }) {
     for (const [testFile, titles] of pendingTests) {
-      // If all tests have finished and the file still runs, it has left something open. suite.ts reports that.
+      // If all tests have finished and the file still runs, it has left something open. tally.ts reports that.
       if (titles.size === 0) continue
       // In a shared worker, later files only wait for their turn.
       const [oldest = ''] = titles
@@ -73,7 +90,7 @@ async function fixReporter(): Promise<void> {
   }
 }
 
-/** Notes a file that AVA has stopped, so that suite.ts does not report it again. ava-worker.ts notes the others. */
+/** Notes a file that AVA has stopped, so that tally.ts does not report it again. ava-worker.ts notes the others. */
 function noteExplained(testFile: string): void {
   const notes = process.env['TEST_FILES_ENDED']
   if (notes !== undefined) appendFileSync(notes, `${testFile}\n`)

@@ -1,7 +1,7 @@
 /**
  * AVA loads this file into each worker, before the test file.
- * - It notes in the file TEST_FILES_ENDED which test files ended by themselves, and after how many ms. If a test file leaves
- *   a socket or timer open, AVA stops it after the idle timeout and prints nothing with --tap. suite.ts then names it.
+ * - It notes in the file TEST_FILES_ENDED which test files ended by themselves. If a test file leaves
+ *   a socket or timer open, AVA stops it after the idle timeout and prints nothing with --tap. tally.ts then names it.
  * - It loads the other test files that share this worker according to TEST_FILES_TOGETHER, see lanes.ts. AVA would start all
  *   their tests at once, and timers would then fire seconds late. So only TEST_FILES_AT_ONCE files run at a time.
  */
@@ -20,11 +20,8 @@ const { refs } = (await import(state.href)) as { refs: { runnerChain: Test } }
 const test = refs.runnerChain
 const first = relative('.', fileURLToPath(test.meta.file))
 
-// A worker's clock began with the process.
-const startMs = performance.now()
 const notes = process.env['TEST_FILES_ENDED']
-if (notes !== undefined)
-  process.on('exit', () => appendFileSync(notes, `${resolve(first)}\t${performance.now() - startMs}\n`))
+if (notes !== undefined) process.on('exit', () => appendFileSync(notes, `${resolve(first)}\n`))
 
 const groups = JSON.parse(process.env['TEST_FILES_TOGETHER'] ?? '[]') as string[][]
 const together = groups.find(([head]) => head === first) ?? []

@@ -1,6 +1,6 @@
 /**
- * Settings of AVA for `*.system.test.ts`: tests that need root, Python, WireGuard or several processes. They run one at
- * a time, because they share the machine. Two such sequences run in parallel, see lanes.ts.
+ * Settings of AVA for `*.system.test.ts`: tests that need root, Python, WireGuard or several processes. A process of AVA
+ * runs one at a time, and lanes.ts decides how many such processes share the machine.
  */
 export default {
   files: ['{proto,protocol,node,testnet,scripts}/**/*.system.test.ts'],

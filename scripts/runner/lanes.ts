@@ -3,25 +3,28 @@
  * anew, which takes more processor time than most test files need. See ava-worker.ts.
  */
 import { existsSync, readFileSync } from 'node:fs'
-import { availableParallelism } from 'node:os'
+import { availableParallelism, totalmem } from 'node:os'
 import { dirname, join } from 'node:path'
+import { secondsOf } from './durations.ts'
 import type { SuiteName } from './suite.ts'
 
-/** One process of AVA. All lanes of a suite run at the same time. */
-export interface Lane {
+/** One process of AVA. */
+export interface AvaRun {
   suite: SuiteName
-  root: string
   /** The files of each worker. */
   workers: string[][]
   /** AVA's flags. */
   flags: string[]
 }
 
-type Plan = Pick<Lane, 'workers' | 'flags'>
-
 const CORES = availableParallelism()
-/** System files in one worker. If a test hangs, those after it do not run. */
-const SYSTEM_FILES = 10
+/** What a testnet with Ray on several providers needs. */
+const LANE_BYTES = 4 * 2 ** 30
+/** Limits for the system files in one worker. If a test hangs, those after it do not run. */
+const WORKER_FILES = 10
+const WORKER_SECONDS = 240
+/** With less time left for starting files, each gets its own worker, so that none starts too late. */
+const SHARING_MS = 3 * WORKER_SECONDS * 1000
 
 /** These would also act on the tests of other files: hooks before or between tests, `only`, and the end or folder of the process. */
 const ALONE = /\.(before|beforeEach|afterEach|only)(\.always)?\(|\bprocess\.(exit|chdir)\(/
@@ -32,25 +35,23 @@ const SERIAL = /\btest\.serial\b/
 const LAST_HOOK = /\.after(\.always)?\(/
 const STARTS = /\bnode:child_process\b/
 const WAITS = /\b(async|await|Promise)\b/
-
-export function lanesOf(suite: SuiteName, files: string[], root: string): Lane[] {
-  const plans = suite === 'system' ? systemLanes(files, root) : sharedLanes(files, root)
-  return plans.filter(({ workers }) => workers.length > 0).map((plan) => ({ suite, root, ...plan }))
-}
+const SHARED_STAGE = /\/_shared-stage\.ts'/
 
 /**
+ * The processes for the unit, Python or network suite, which run at the same time.
+ *
  * The larger a process is, the longer it takes to start a program. So files that start some are apart from the others. Files that
  * wait come before those that calculate, which then keep all cores busy until the end and delay no timer of another file.
  */
-function sharedLanes(files: string[], root: string): Plan[] {
+export function sharedRuns(suite: SuiteName, files: string[], root: string): AvaRun[] {
   const kinds = Object.groupBy(files, (file) => kindOf(join(root, file)))
   const { alone = [], starting = [], waiting = [], calculating = [] } = kinds
-  // Each lane has one worker more than there are cores: while a worker waits for a socket or a child process, another one can use its core.
+  // Each process has one worker more than there are cores: while a worker waits for a socket or a child process, another one can use its core.
   const flags = ['--concurrency', `${CORES + 1}`]
   return [
-    { workers: [...split(starting, CORES), ...oneEach(alone)], flags },
-    { workers: [...split(waiting, CORES + 1), ...split(calculating, CORES)], flags }
-  ]
+    { suite, workers: [...split(starting, CORES), ...oneEach(alone)], flags },
+    { suite, workers: [...split(waiting, CORES + 1), ...split(calculating, CORES)], flags }
+  ].filter(({ workers }) => workers.length > 0)
 }
 
 function kindOf(file: string): 'alone' | 'starting' | 'waiting' | 'calculating' {
@@ -70,19 +71,49 @@ function importsOf(file: string, text: string): string[] {
   return paths.filter((path) => existsSync(path)).map((path) => readFileSync(path, 'utf8'))
 }
 
-/**
- * System tests in `testnet/local` start networks of processes. They take half of the total time but mostly wait. In a shared
- * worker, a file's last hook would leave its processes running until all files have ended.
- */
-function systemLanes(files: string[], root: string): Plan[] {
-  return [...Map.groupBy(files, (file) => file.startsWith('testnet/local/')).values()].map((lane) => {
-    const { alone = [], shared = [] } = Object.groupBy(lane, (file) => {
-      const text = readFileSync(join(root, file), 'utf8')
-      return isAlone(text) || LAST_HOOK.test(text) ? 'alone' : 'shared'
-    })
-    const workers = [...split(shared, shared.length / SYSTEM_FILES), ...oneEach(alone)]
-    return { workers, flags: ['--config', 'scripts/runner/ava.system.config.ts'] }
-  })
+/** How many system files run at once. They wait about a third of their time, so there are more lanes than cores. */
+export function laneCount(cores: number = CORES, bytes: number = usableBytes()): number {
+  return Math.max(1, Math.floor(Math.min(1.5 * cores, bytes / LANE_BYTES)))
+}
+
+function usableBytes(): number {
+  return Math.min(totalmem(), process.constrainedMemory() || Infinity)
+}
+
+/** System files that have not started. A lane takes the next ones whenever it is free. */
+export class SystemQueue {
+  /** The files in their order, each with the kind of worker that it can share. */
+  readonly #waiting: Map<string, string>
+
+  constructor(files: string[], root: string) {
+    this.#waiting = new Map(files.map((file) => [file, workerKind(file, readFileSync(join(root, file), 'utf8'))]))
+  }
+
+  /**
+   * Removes the first file, and later ones that can share its worker.
+   * @param leftMs how long files may still start
+   */
+  take(leftMs: number): AvaRun | undefined {
+    const [firstKind] = this.#waiting.values()
+    if (firstKind === undefined || leftMs <= 0) return undefined
+    const most = leftMs < SHARING_MS ? 1 : WORKER_FILES
+    const files: string[] = []
+    let seconds = 0
+    for (const [file, kind] of this.#waiting) {
+      if (kind !== firstKind) continue
+      seconds += secondsOf(file)
+      if (files.length === most || (files.length > 0 && seconds > WORKER_SECONDS)) break
+      files.push(file)
+      this.#waiting.delete(file)
+    }
+    return { suite: 'system', workers: [files], flags: ['--config', 'scripts/runner/ava.system.config.ts'] }
+  }
+}
+
+/** Files of the same kind can share a worker. There, a file's last hook would leave its processes running until all have ended. */
+function workerKind(file: string, text: string): string {
+  if (isAlone(text) || LAST_HOOK.test(text)) return file
+  return SHARED_STAGE.test(text) ? 'with the shared stage' : 'plain'
 }
 
 function oneEach(files: string[]): string[][] {

@@ -19,8 +19,9 @@ const RESULT = /^(not )?ok \d+ - (.*?)(?: # (SKIP|TODO))?$/
 
 /**
  * Lines of the TAP format: version, plan and summary. The summary is not used, because it counts `test.failing` twice.
+ * AVA's note on its configuration file would stand before each system file.
  */
-const FRAME = /^(TAP version \d+|\d+\.\.\d+|# (tests|pass|skip|todo|fail) \d+|)$/
+const FRAME = /^( *\S Using configuration from .*|TAP version \d+|\d+\.\.\d+|# (tests|pass|skip|todo|fail) \d+|)$/
 
 /** Reads one line, without its line break. */
 export function readTapLine(line: string): TapLine {

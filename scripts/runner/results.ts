@@ -1,0 +1,33 @@
+/** The last result of each test file. With it, a run continues after an interruption or repeats only what failed. */
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { ROOT } from '../root.ts'
+import type { FileResult } from './tally.ts'
+
+export class SavedResults {
+  readonly #dir: string
+
+  constructor(dir: string = join(ROOT, 'node_modules', '.cache', 'test-results')) {
+    this.#dir = dir
+    mkdirSync(dir, { recursive: true })
+  }
+
+  get(file: string): FileResult | undefined {
+    const path = this.#pathOf(file)
+    return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as FileResult) : undefined
+  }
+
+  save(result: FileResult): void {
+    const path = this.#pathOf(result.file)
+    writeFileSync(`${path}.${process.pid}`, JSON.stringify(result))
+    renameSync(`${path}.${process.pid}`, path)
+  }
+
+  forget(files: string[]): void {
+    for (const file of files) rmSync(this.#pathOf(file), { force: true })
+  }
+
+  #pathOf(file: string): string {
+    return join(this.#dir, `${encodeURIComponent(file)}.json`)
+  }
+}

@@ -1,0 +1,120 @@
+/** Assigns the output of one AVA process to its test files. */
+import { readTapLine, skipReason, type Totals } from './tap.ts'
+
+/** What became of one test file. */
+export interface FileResult {
+  file: string
+  /** False if a test of the file failed, or if a failed hook or a crash of its worker may have kept one from running. */
+  ok: boolean
+  totals: Totals
+  /** Titles of skipped tests, which say what they need. */
+  skips: string[]
+  failures: Failure[]
+  ms: number
+}
+
+/** A failed test and the first lines of AVA's output about it. */
+export interface Failure {
+  title: string
+  lines: string[]
+}
+
+/** Enough for a message, a diff and a stack. The complete output is further up, where the test ran. */
+const FAILURE_LINES = 200
+
+const MARKS = { passed: '✓', failed: '✗', skipped: '-', todo: '…' }
+
+/** Counts the results itself, because AVA's summary counts `test.failing` twice and does not mention leaked handles. */
+export class Tally {
+  readonly #workers: FileResult[][]
+  readonly #print: (line: string) => void
+  /** The file that reported last, and when. */
+  #last: { result: FileResult | undefined; atMs: number }
+  /** The failure that further output belongs to. */
+  #failure: Failure | undefined
+
+  /** @param workers the files of each worker */
+  constructor(workers: string[][], startMs: number, print: (line: string) => void) {
+    this.#workers = workers.map((files) => files.map(emptyResult))
+    this.#print = print
+    this.#last = { result: this.#workers[0]?.[0], atMs: startMs }
+  }
+
+  /** Reads and prints a line of `ava --tap`. */
+  read(line: string, nowMs: number): void {
+    const read = readTapLine(line)
+    if (read.type === 'frame') return
+    if (read.type === 'detail') {
+      this.#print(`    ${read.text}`)
+      if (this.#failure !== undefined && this.#failure.lines.length < FAILURE_LINES) this.#failure.lines.push(read.text)
+      return
+    }
+    const { type, title } = read
+    const result = this.#workers.flat().find(({ file }) => title.startsWith(titlePrefix(file)))
+    if (result === undefined) return this.#fail(this.#crashed(title), title)
+    this.#charge(result, nowMs)
+    if (type === 'failed') return this.#fail([result], title)
+    // A test that is skipped without a reason was switched off.
+    if (type === 'skipped' && skipReason(title) === undefined)
+      return this.#fail([result], `${title}: skipped without a reason; its title must say what it needs: [needs root]`)
+    this.#failure = undefined
+    result.totals[type]++
+    if (type === 'skipped') result.skips.push(title)
+    this.#print(`  ${MARKS[type]} ${title}`)
+  }
+
+  /**
+   * Returns the results. If AVA failed although no test did, that counts as a failure.
+   * @param how AVA's exit status, or the signal that ended it
+   * @param ended the first file of each worker that ended by itself, or whose timeout was reported
+   */
+  end(how: number | string, ended: ReadonlySet<string>, nowMs: number): FileResult[] {
+    const results = this.#workers.flat()
+    if (this.#last.result !== undefined) this.#charge(this.#last.result, nowMs)
+    if (how === 0) return results
+    const leaking = this.#workers.filter(([head]) => !ended.has(head?.file ?? '')).flat()
+    if (leaking.length > 0) {
+      const why = 'they could not be loaded, or left a socket, timer, worker or child process open:'
+      this.#fail(leaking, 'files that did not end by themselves', [why, ...leaking.map(({ file }) => file)])
+    } else if (results.every(({ ok }) => ok)) this.#fail(results, `AVA ended with ${how}, but no test failed`)
+    return results
+  }
+
+  /** System tests run one at a time, so the time since the last result belongs to this one. */
+  #charge(result: FileResult, nowMs: number): void {
+    result.ms += nowMs - this.#last.atMs
+    this.#last = { result, atMs: nowMs }
+  }
+
+  /** The files that a crash affects: those of the worker that its title names, or else all. The named file is first. */
+  #crashed(title: string): FileResult[] {
+    const isNamed = ({ file }: FileResult): boolean => title.includes(file)
+    const worker = this.#workers.find((results) => results.some(isNamed)) ?? this.#workers.flat()
+    return [...worker.filter(isNamed), ...worker.filter((result) => !isNamed(result))]
+  }
+
+  /** Counts one failure, for the first of the files that it affects. */
+  #fail(affected: FileResult[], title: string, lines: string[] = []): void {
+    for (const result of affected) result.ok = false
+    this.#failure = { title, lines }
+    const [first] = affected
+    if (first !== undefined) {
+      first.totals.failed++
+      first.failures.push(this.#failure)
+    }
+    this.#print(describeFailure(this.#failure))
+  }
+}
+
+export function describeFailure({ title, lines }: Failure): string {
+  return [`  ${MARKS.failed} ${title}`, ...lines.map((line) => `    ${line}`)].join('\n')
+}
+
+/** How the titles of a file's tests begin; see ava-main.ts. */
+export function titlePrefix(file: string): string {
+  return `${file.replace(/\.test\.[jt]s$/, '').replaceAll('/', ' › ')} › `
+}
+
+function emptyResult(file: string): FileResult {
+  return { file, ok: true, totals: { passed: 0, failed: 0, skipped: 0, todo: 0 }, skips: [], failures: [], ms: 0 }
+}
