@@ -22,6 +22,7 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)))
  *   Python are installed too, and the script does not start without them. With 'what there is', it starts even if they
  *   cannot be installed.
  * - `settings`: reads .env.
+ * - `testPrograms`: installs the other programs that tests use, or names them.
  * - `root`: needs root for network namespaces. That is checked first, since the installation takes minutes.
  */
 const COMMANDS = {
@@ -30,6 +31,8 @@ const COMMANDS = {
   example: { needs: 'provider', run: ['testnet/examples/runner/main.ts'], root: true },
   soak: { needs: 'provider', run: ['testnet/soak/main.ts'], root: true },
   test: { needs: 'what there is', run: ['scripts/test.ts', 'quick'] },
+  'test:all': { needs: 'what there is', run: ['scripts/test.ts', 'all'], testPrograms: true },
+  'test:ci': { needs: 'what there is', run: ['scripts/ci/main.ts'], testPrograms: true },
   'test:slow': { needs: 'what there is', run: ['scripts/test.ts', 'slow'] },
   'test:release': { needs: 'what there is', run: ['scripts/test.ts', 'release'] },
   'test:unit': { needs: 'packages', run: ['scripts/test.ts', 'unit'] },
@@ -71,6 +74,8 @@ async function main(name, args) {
       throw new SetupError('not everything that this needs could be installed; see above')
     say('  ! what needs the missing parts is skipped')
   }
+  if (command.testPrograms === true)
+    spawnSync(join(root, 'scripts', 'setup', 'test-programs.sh'), { stdio: ['ignore', 'inherit', 'inherit'] })
   if (command.run === undefined) return say('  ✓ everything is installed')
   const [target, ...first] = command.run
   const file = join(root, '.env')

@@ -1,0 +1,153 @@
+/** Which system tests cover which code. They start the whole program, so their imports do not tell. */
+import { dirname } from 'node:path'
+import { isIn, suiteOf } from '../runner/suite.ts'
+
+const local = (...names: string[]): string[] => names.map((name) => `testnet/local/${name}.system.test.ts`)
+const rootless = (...names: string[]): string[] => names.map((name) => `testnet/rootless/${name}.system.test.ts`)
+const cli = (...names: string[]): string[] => names.map((name) => `node/app/cli/${name}.system.test.ts`)
+const differential = (name: string): string => `testnet/differential/${name}.system.test.ts`
+
+const PACKAGE = ['scripts/package.system.test.ts', 'scripts/bundle.system.test.ts', ...cli('update/package')]
+const LOSSES = local('faults', 'elastic', 'leaving', 'churn')
+const NAT = local('homes', 'homes-jobs', 'direct', 'phone-call', 'weather', 'homes-lab')
+const PACKAGES = [...local('environment', 'packages', 'project', 'python', 'conda'), differential('packages')]
+const ENGINES = [...local('model-kinds', 'spread-model', 'vllm'), 'testnet/examples/serve']
+const RAY = local('job', 'ray-libraries', 'launchers', 'world')
+
+/** From a directory or file to the tests, or directories of tests, that cover it besides those inside it. */
+export const COVERAGE: Readonly<Record<string, string[]>> = {
+  Dockerfile: rootless('image'),
+  charts: ['testnet/clusters/kubernetes'],
+  'package-lock.json': [...PACKAGE, ...local('released')],
+  'package.json': PACKAGE,
+  proto: local('released'),
+  protocol: [...local('job', 'released'), 'testnet/virtual', 'testnet/sim'],
+  'protocol/map': [...local('map'), differential('map')],
+  'protocol/network': [...local('closed-network'), ...cli('network/network', 'open-network', 'maintainer/maintainer')],
+  'protocol/path': NAT,
+  'protocol/pool': ['testnet/clusters'],
+  'protocol/provider': [...LOSSES, ...local('users', 'hold')],
+  'protocol/requester': [...LOSSES, ...local('users'), ...cli('strangers')],
+
+  'node/app/backup': cli('backup/backup'),
+  'node/app/browser': [...local('dashboard'), 'node/app/client'],
+  'node/app/cli': local('job', 'users'),
+  'node/app/cli/attach': local('attach', 'ports'),
+  'node/app/cli/debug': local('debug'),
+  'node/app/cli/dev': local('dev'),
+  'node/app/cli/dev-sync': local('dev'),
+  'node/app/cli/login-relay': ['testnet/clusters/relay.system.test.ts'],
+  'node/app/cli/map': [...local('map'), differential('map')],
+  'node/app/cli/notebook': local('notebook', 'jupyterlab'),
+  'node/app/cli/run': [...cli('run', 'strangers'), differential('run'), 'testnet/examples'],
+  'node/app/cli/serve': ENGINES,
+  'node/app/cli/slurm': ['testnet/clusters/slurm', 'testnet/clusters/spanning.system.test.ts'],
+  'node/app/cli/start': [...cli('node'), ...rootless('levels', 'tokens'), ...local('leaving')],
+  'node/app/cli/volume': local('volumes'),
+  'node/app/client': ['scripts/package.system.test.ts'],
+  'node/app/dashboard': local('dashboard'),
+  'node/app/doctor': [...cli('own-node/doctor-report'), ...rootless('levels')],
+  'node/app/http': [...cli('commands', 'mcp/mcp'), 'node/app/client', ...local('job')],
+  'node/app/service': cli('own-node/start-to-removal'),
+  'node/app/setup': [...cli('own-node/start-to-removal'), ...rootless('userns'), 'scripts/bootstrap.system.test.ts'],
+
+  'node/core': [...cli('node', 'commands'), 'node/jobs/power-cut.system.test.ts', 'testnet/soak'],
+  'node/core/code': [...cli('update/update'), ...PACKAGE],
+  'node/core/disk': ['node/jobs/failing-disk.system.test.ts'],
+  'node/core/networks': [...local('closed-network'), ...cli('network/network')],
+  'node/core/offering': cli('provider/provider', 'provider/pause'),
+
+  'node/files/archive': [...local('uploads'), differential('run')],
+  'node/files/blob': local('data-files', 'uploads'),
+  'node/files/buckets': cli('run/buckets', 'run/bucket-output'),
+  'node/files/data': [...local('data-files'), ...cli('run/buckets')],
+  'node/files/debian': ['node/lease/image'],
+  'node/files/images': [...local('images'), 'node/lease/image'],
+  'node/files/job-api': [...local('storage', 'map'), ...rootless('features')],
+  'node/files/job-hub': ['testnet/examples/serve/hub-model.system.test.ts', ...rootless('features')],
+  'node/files/models': ['testnet/examples/serve/hub-model.system.test.ts'],
+  'node/files/storage': local('storage', 'elastic', 'leaving'),
+  'node/files/transfer': [...local('uploads', 'attach', 'ports'), 'node/app/cli/job', differential('run')],
+  'node/files/web': [...local('images', 'proxy'), ...cli('run/buckets')],
+
+  'node/jobs': [...local('job', 'users'), ...cli('run', 'receipts'), 'testnet/soak'],
+  'node/jobs/audit': local('forget'),
+  'node/jobs/measuring': cli('providers'),
+  'node/jobs/people': cli('strangers'),
+  'node/jobs/pool': ['testnet/clusters'],
+  'node/jobs/projects': ['testnet/examples/ci'],
+  'node/jobs/running': [...LOSSES, ...local('forget', 'released'), ...rootless('levels')],
+  'node/jobs/tokens': rootless('tokens', 'image'),
+  'node/jobs/volumes': local('volumes'),
+
+  'node/lease': [...local('job'), ...rootless('features')],
+  'node/lease/bandwidth': local('sync'),
+  'node/lease/environment': [...PACKAGES, ...local('setup')],
+  'node/lease/gpus': local('gpu'),
+  'node/lease/image': local('images'),
+  'node/lease/mpi': local('world', 'launchers'),
+  'node/lease/runtime': [...RAY, differential('run')],
+  'node/lease/volumes': local('volumes'),
+  'node/lease/work': [...local('setup', 'conda', 'environment', 'images', 'storage', 'forget'), ...LOSSES],
+
+  'node/machine/egress': rootless('features'),
+  'node/machine/gpu': [...local('gpu'), ...cli('start/gpus'), 'node/app/doctor', 'node/lease/gpus'],
+  'node/machine/privileged': [...local('job'), 'testnet/rootless', 'node/lease'],
+
+  'node/network': [...NAT, ...local('released')],
+  'node/network/login-relay': ['testnet/clusters/relay.system.test.ts'],
+  'node/network/maintainers': cli('maintainer/maintainer', 'open-network'),
+  'node/network/p2p': [...local('closed-network', 'mdns', 'proxy'), ...cli('network/network'), 'testnet/virtual'],
+  'node/network/streams': [...local('streams'), ...rootless('shared-network', 'training')],
+
+  'node/python': [...local('job'), ...rootless('features')],
+  'node/python/_swarm_attach': [...local('attach'), 'node/app/cli/job'],
+  'node/python/_swarm_conda': local('conda'),
+  'node/python/_swarm_debug': local('debug'),
+  'node/python/_swarm_dev': local('dev'),
+  'node/python/_swarm_ray': RAY,
+  'node/python/_swarm_saving': local('storage', 'leaving', 'elastic'),
+  'node/python/_swarm_scalars': ['testnet/scalars'],
+  'node/python/_swarm_setup': local('setup'),
+  'node/python/_swarm_slurm': ['testnet/clusters/slurm'],
+  'node/python/_swarm_sync': [...local('sync'), 'testnet/sync'],
+  'node/python/_swarm_timing': ['testnet/sync/step-times.system.test.ts'],
+  'node/python/swarm': [...local('map', 'storage'), 'testnet/examples'],
+
+  'node/workloads': local('released'),
+  'node/workloads/fine-tuning': local('vllm'),
+  'node/workloads/maps': [...local('map'), differential('map')],
+  'node/workloads/serving': ENGINES,
+  'node/workloads/studies': cli('tune/tune'),
+
+  'scripts/setup': [...PACKAGE, 'scripts/bootstrap.system.test.ts'],
+  'testnet/clusters': [],
+  'testnet/examples': [],
+  'testnet/sim': ['testnet/experiment', 'testnet/cli']
+}
+
+/**
+ * The system tests for changed paths, the closest first: changed tests, those of the table from the deepest
+ * directory upwards, and those beside a changed file. Tests that are equally close keep the order of `changed`.
+ * @param files every test file
+ */
+export function coveringTests(changed: string[], files: string[]): string[] {
+  const system = files.filter((file) => suiteOf(file) === 'system')
+  const code = changed.filter((path) => !path.endsWith('.test.ts') && !path.endsWith('.md'))
+  const rows = code
+    .flatMap((path) => Object.entries(COVERAGE).filter(([covered]) => isIn(path, covered)))
+    .sort(([a], [b]) => depthOf(b) - depthOf(a))
+  const places = new Set(rows.flatMap(([covered, tests]) => [...tests, covered]))
+  const directories = new Set(code.map((path) => dirname(path)))
+  return [
+    ...new Set([
+      ...changed.filter((path) => system.includes(path)),
+      ...[...places].flatMap((place) => system.filter((file) => isIn(file, place))),
+      ...system.filter((file) => directories.has(dirname(file)))
+    ])
+  ]
+}
+
+function depthOf(path: string): number {
+  return path.split('/').length
+}

@@ -1,0 +1,54 @@
+/** `npm run test:ci`: runs the tests that CI chooses for this commit. The last line is `N passed, N failed`. */
+import { Command } from 'commander'
+import { MINUTE_MS } from '../../node/core/text/duration.ts'
+import { ROOT } from '../root.ts'
+import { DURATIONS, longestFirst } from '../runner/durations.ts'
+import { SavedResults } from '../runner/results.ts'
+import { exitOnInterrupt, runFiles } from '../runner/run.ts'
+import { findTests } from '../runner/suite.ts'
+import { section, summary } from '../runner/summary.ts'
+import { readHistory } from './history.ts'
+import { planOf, SHARES } from './plan.ts'
+
+/** On a slow machine the time budget outranks the plan. */
+const LAST_START_MINUTES = 60
+
+const { list = false, started = Date.now() / 1000 } = new Command('npm run test:ci --')
+  .option('--list', 'print which system files would run and why, and run nothing')
+  .option('--started <seconds>', 'when CI began, as `date +%s` prints it', Number)
+  .parse()
+  .opts<{ list?: boolean; started?: number }>()
+const startMs = started * 1000
+
+const history = readHistory(ROOT)
+const { always, share, covering, filling, leftOut, minutes } = planOf(findTests(), history, DURATIONS)
+console.log(
+  `commit ${history.count}: ${always.length} files that always run, and about ${Math.round(minutes)} min in all\n`
+)
+process.stdout.write(
+  section(`share ${(history.count % SHARES) + 1} of ${SHARES}`, share) +
+    section('for recent changes', covering) +
+    section('from the next shares', filling)
+)
+
+if (list) process.stdout.write(section('left out', leftOut))
+else {
+  // If time runs out, the files that only fill it are the first to go.
+  const files = [...longestFirst([...always, ...share, ...covering]), ...filling]
+  const saved = new SavedResults()
+  saved.forget(files)
+  exitOnInterrupt()
+  await runFiles(files, {
+    onResult: (result) => saved.save(result),
+    lastStartMs: startMs + LAST_START_MINUTES * MINUTE_MS
+  })
+  const results = files.flatMap((file) => saved.get(file) ?? [])
+  const late = files.filter((file) => saved.get(file) === undefined)
+  console.log(`CI took ${((Date.now() - startMs) / MINUTE_MS).toFixed(1)} min\n`)
+  console.log(
+    section('left out of this run', leftOut) +
+      section(`not started by minute ${LAST_START_MINUTES}`, late) +
+      summary(results)
+  )
+  process.exitCode = results.length > 0 && results.every(({ ok }) => ok) ? 0 : 1
+}
