@@ -15,7 +15,6 @@ import type { Machine } from './machine.ts'
 import { Site, siteMissing } from './site.ts'
 
 const PROVIDERS = ['full', 'box', 'lab']
-const [HUB_PORT, CONDA_PORT, FORWARDED_PORT] = ['21901', '21902', '21903']
 const PLAIN = ['--ray', 'none', '--memory', '700MB']
 const servers: Running[] = []
 let site: Site | undefined
@@ -44,12 +43,13 @@ ava.before(async (t) => {
   await output(['python3', '-m', 'pip', 'download', '--no-deps', '-d', wheels, ...wanted])
   const minor = await output(['/usr/bin/python3', '-c', 'import sysconfig; print(sysconfig.get_python_version())'])
   makeChannel(join(site.folder, 'conda'), pythonPackages(minor.trim()))
-  await serve('_hub-main.ts', HUB_PORT)
-  await serve('_folder-main.ts', CONDA_PORT, join(site.folder, 'conda'))
+  const [hubPort, condaPort] = [site.ports.take(), site.ports.take()]
+  await serve('_hub-main.ts', String(hubPort))
+  await serve('_folder-main.ts', String(condaPort), join(site.folder, 'conda'))
   const env = {
     ...index,
-    SWARM_MODEL_HUB: `http://127.0.0.1:${HUB_PORT}`,
-    SWARM_CONDA_MIRROR: `http://127.0.0.1:${CONDA_PORT}`
+    SWARM_MODEL_HUB: `http://127.0.0.1:${hubPort}`,
+    SWARM_CONDA_MIRROR: `http://127.0.0.1:${condaPort}`
   }
   const weaker = { env: { ...env, SWARM_SANDBOX: 'process' } }
   desk = await (await site.root('desk', { env: { ...env, SWARM_OFFER: 'false' } })).start()
@@ -160,10 +160,11 @@ print("x is", x)`
     await swarm('ssh', name, '--', 'echo ssh > $SWARM_OUTPUT/made')
     await swarm('job', 'copy', `${name}:$SWARM_OUTPUT/made`, 'back')
     t.is(readFileSync(join(dir, 'back'), 'utf8'), 'ssh\n')
-    const forward = start(command('sh', '-c', `exec swarm job forward ${name} ${FORWARDED_PORT}:8000 2>&1`))
+    const port = String(site?.ports.take())
+    const forward = start(command('sh', '-c', `exec swarm job forward ${name} ${port}:8000 2>&1`))
     t.teardown(() => forward.child.kill())
-    await forward.waitFor('stdout', new RegExp(FORWARDED_PORT))
-    t.is(await (await fetch(`http://127.0.0.1:${FORWARDED_PORT}/note`)).text(), 'hello')
+    await forward.waitFor('stdout', new RegExp(port))
+    t.is(await (await fetch(`http://127.0.0.1:${port}/note`)).text(), 'hello')
     await output(command('sh', '-c', `printf 'x = 5\\nc\\n' | swarm job debug ${name}`))
     t.regex((await running.ended).stdout, /x is 5/)
   }

@@ -1,5 +1,4 @@
 /** Machines on this host's loopback that run the clone's code: as root, as unprivileged users and in containers. */
-import { randomInt } from 'node:crypto'
 import { chmodSync, existsSync, mkdtempSync } from 'node:fs'
 import { mkdir, rm, symlink } from 'node:fs/promises'
 import { basename, join } from 'node:path'
@@ -8,6 +7,7 @@ import { output, type Variables } from './command.ts'
 import { Containerd } from './containerd.ts'
 import { setUpHome } from './home.ts'
 import { Machine, type MachinePlace } from './machine.ts'
+import { PortBlock } from './port-block.ts'
 
 export const CLONE = join(import.meta.dirname, '../..')
 const PORTS_PER_MACHINE = 10
@@ -31,10 +31,10 @@ export class Site {
   readonly folder = mkdtempSync('/var/tmp/site-')
   /** All machines can read it. */
   readonly shared = join(this.folder, 'shared')
+  readonly ports = new PortBlock()
   readonly #code = join(this.folder, 'code')
   readonly #machines: Machine[] = []
   #containerd: Promise<Containerd> | undefined
-  #nextPort = randomInt(220, 320) * 100
 
   constructor() {
     chmodSync(this.folder, 0o755)
@@ -46,7 +46,7 @@ export class Site {
 
   /** The settings of one more node, which keep it on loopback. */
   settings(name: string): Variables {
-    const port = (this.#nextPort += PORTS_PER_MACHINE)
+    const port = this.ports.take(PORTS_PER_MACHINE)
     const installers = Object.entries(process.env).filter(([key]) => /^(PIP_|UV_|SSL_CERT_|NODE_EXTRA_CA)/.test(key))
     return {
       ...(Object.fromEntries(installers) as Variables),
@@ -74,7 +74,8 @@ export class Site {
 
   /** A user without any privilege or subordinate ids. */
   async user(name: string, options: MachineOptions = {}): Promise<Machine> {
-    const place = await this.#place(name, { uid: this.#nextPort, ...options })
+    // The number of a reserved port is also a uid that no other site has.
+    const place = await this.#place(name, { uid: this.ports.take(), ...options })
     // The clone may be in a directory that only root can enter.
     const mount = ['unshare', '-m', 'sh', '-c', 'mount --bind "$0" "$1" && shift && exec "$@"', CLONE, this.#code]
     return this.#add({ ...place, enter: () => [...mount, ...asUser(place.uid)] })
@@ -130,6 +131,7 @@ export class Site {
     await Promise.allSettled(this.#machines.map((machine) => machine.swarm('stop', '--force')))
     await (await this.#containerd)?.close()
     await rm(this.folder, { recursive: true, force: true, maxRetries: 5 })
+    this.ports.close()
   }
 }
 

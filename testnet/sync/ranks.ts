@@ -10,6 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { findEnvironment } from '../../node/lease/environment/environment.ts'
 import { rankVariables } from '../../node/lease/work/rank-variables.ts'
 import { buildEnvironment } from '../examples/runner/environment.ts'
+import { PortBlock } from '../rootless/port-block.ts'
 
 const SWARM_PYTHON = join(import.meta.dirname, '../../node/python')
 const TIMEOUT_MS = 600_000
@@ -76,6 +77,7 @@ export interface Run {
 export class Ranks {
   readonly dir = mkdtempSync(join(tmpdir(), 'swarm-ranks-'))
   readonly #server: ChildProcessByStdio<Writable, Readable, null>
+  readonly #ports = new PortBlock()
   readonly #ranks = new Map<string, Rank>()
 
   /** @param imports all modules that `--sync` hooks into and that the scripts use */
@@ -109,7 +111,7 @@ export class Ranks {
       ...{
         SWARM_SYNC: mode === 'ddp' ? '' : mode,
         MASTER_ADDR: '127.0.0.1',
-        MASTER_PORT: `${randomInt(21_000, 32_000)}`
+        MASTER_PORT: `${this.#ports.take()}`
       },
       ...{ WORLD_SIZE: `${nodes * perNode}`, LOCAL_WORLD_SIZE: `${perNode}`, ...env }
     }
@@ -135,6 +137,7 @@ export class Ranks {
 
   [Symbol.dispose](): void {
     this.#server.stdin.end()
+    this.#ports.close()
     rmSync(this.dir, { recursive: true, force: true })
   }
 
