@@ -15,6 +15,8 @@ function setUpPlace(t: ExecutionContext): ReturnType<typeof makePlace> & { home:
   writeFileSync(join(bin, 'dpkg'), `#!/bin/sh\necho "$@" >> ${log}\n[ "$2" != iproute2 ]\n`)
   chmodSync(join(bin, 'dpkg'), 0o755)
   place.env['PATH'] = `${bin}:${place.env['PATH']}`
+  // The copies of Swarm's files that other tests share have to stay.
+  place.env['XDG_STATE_HOME'] = join(place.dir, 'state')
   return { ...place, home, dpkgCalls: () => (existsSync(log) ? readFileSync(log, 'utf8') : '') }
 }
 

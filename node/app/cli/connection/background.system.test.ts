@@ -6,6 +6,8 @@ import test from 'ava'
 import { openStore } from '../../../core/store/store.ts'
 import { makePlace, serveDouble, start, swarm } from '../_harness.ts'
 
+const LOOPBACK = { SWARM_PROFILE: 'testnet', SWARM_MDNS: 'false', SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0' }
+
 const logOf = (dataDir: string): string =>
   existsSync(join(dataDir, 'node.log')) ? readFileSync(join(dataDir, 'node.log'), 'utf8') : ''
 
@@ -14,7 +16,7 @@ test('a command uses the node that another one is starting, however long that ta
   // The other node holds its data folder first, and answers later.
   const store = await openStore({ dir: dataDir })
   t.teardown(async () => await store.close())
-  const child = start(['data', 'add', 'work', '.'], { cwd: workDir, env: { ...env, SWARM_PROFILE: 'testnet' } })
+  const child = start(['data', 'add', 'work', '.'], { cwd: workDir, env: { ...env, ...LOOPBACK } })
   while (!logOf(dataDir).includes('is in use')) await delay(50)
   const node = await serveDouble(t, dataDir)
   const { code, stderr } = await child.ended
@@ -24,7 +26,7 @@ test('a command uses the node that another one is starting, however long that ta
 
 test('a command waits for a node that is just ending, and then starts another one', async (t) => {
   const { dataDir, workDir, env: own } = makePlace(t)
-  const env = { ...own, SWARM_PROFILE: 'testnet' }
+  const env = { ...own, ...LOOPBACK }
   const store = await openStore({ dir: dataDir })
   const child = start(['data', 'add', 'work', '.'], { cwd: workDir, env })
   while (!logOf(dataDir).includes('is in use')) await delay(50)

@@ -40,7 +40,8 @@ export class Provider {
 
   constructor(level: Level) {
     this.#level = level
-    this.uid = level.isRoot ? 0 : randomInt(54_000, 54_100)
+    // The limit of processes counts all of a user, so tests that run at the same time need different ones.
+    this.uid = level.isRoot ? 0 : randomInt(34_000, 54_000)
     chmodSync(this.folder, 0o755)
     mkdirSync(this.home, 0o700)
     // The clone may be in a directory that only root can enter.
