@@ -1,5 +1,5 @@
 /** Builds the Dockerfile over a base from debootstrap, and runs it as docs/containers.md says. */
-import { copyFileSync, existsSync, readFileSync } from 'node:fs'
+import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import ava from 'ava'
 import { until } from '../local/process.ts'
@@ -17,6 +17,8 @@ async function buildImage(folder: string) {
   const buildah = (...args: string[]) => output(['unshare', '-m', 'buildah', ...storage, ...args])
   const base = join(folder, 'base')
   await output(['debootstrap', '--variant=minbase', 'bookworm', base])
+  // As in Debian's own image, dpkg does not sync each file.
+  writeFileSync(join(base, 'etc/dpkg/dpkg.cfg.d/docker-apt-speedup'), 'force-unsafe-io\n')
   // The host may get its packages from a mirror with a private CA.
   const trusted = '/etc/host.crt'
   copyFileSync('/etc/ssl/certs/ca-certificates.crt', join(base, trusted))

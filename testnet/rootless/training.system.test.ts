@@ -39,7 +39,7 @@ test(`${NEEDS} one job trains on a root provider, in user namespaces and in a co
   await rented.invite(desk)
 
   await desk.write({ 'train.py': TRAIN, 'requirements.txt': 'torch==2.13.0\n' })
-  await desk.ok('run', '-y', '--nodes', '3', '--per-node', '--', 'torchrun', 'train.py')
+  await desk.ok('run', '-y', '--ray', 'none', '--nodes', '3', '--per-node', '--', 'torchrun', 'train.py')
 
   const meanSquare = (1 + 4 + 9) / 3
   const expected = (2 - 2 * (1 - 0.01 * 2 * meanSquare) ** 10).toFixed(9)

@@ -54,7 +54,7 @@ test(`${NEEDS} the node of a user gives jobs requirements, Debian packages, volu
     'src/a.sh': 'python -c "import small; print(small.tag)" > /kept/a; greet >> /kept/a',
     'wanted.txt': 'small'
   })
-  await run('--requirements', 'wanted.txt', '--apt', 'greet', '--', 'sh', '-e', 'src/a.sh')
+  await run('--ray', 'none', '--requirements', 'wanted.txt', '--apt', 'greet', '--', 'sh', '-e', 'src/a.sh')
   const read = 'print(*open("/kept/a").read().split(), open("/etc/greeting").read())'
   t.regex(await run('--image', `${registry.host}/test/tools:1`, '--', 'python3', '-c', read), /py3-none-any apt image/)
 })

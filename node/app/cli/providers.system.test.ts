@@ -38,7 +38,7 @@ onProvider(
     const requester = setUp(t, 'rita', { SWARM_BOOTSTRAP: addrs[0] })
     t.teardown(async () => void (await requester.run('stop')))
     writeFileSync(join(requester.workDir, 'hello.py'), 'print("hello")')
-    const ran = await requester.run('run', '--wait', '1m', 'python', 'hello.py')
+    const ran = await requester.run('run', '--ray', 'none', '--wait', '1m', 'python', 'hello.py')
     t.is(ran.code, 0, ran.stderr)
     const found = await requester.run('providers', '--measure', '--json')
     const { providers } = JSON.parse(found.stdout) as ProviderQueryResult
