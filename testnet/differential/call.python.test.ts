@@ -1,29 +1,6 @@
-/**
- * `@swarm.job` on generated functions and values equals the local call, with a double in place of the node.
- * `DIFFERENTIAL_PYTHONS=python3.11,python3.13` names the Pythons of the client and of the job.
- */
 import test from 'ava'
-import { execa } from 'execa'
-import { callNode } from '../../node/python/_call-node.ts'
-import { seeds } from './_seeds.ts'
-import { generateProject } from './_call-project.ts'
-
-const PYTHONS = process.env['DIFFERENTIAL_PYTHONS']?.split(',') ?? ['python3', 'python3']
+import { compareCalls } from './_call-comparison.ts'
 
 test('a remote call gives what the local call gives', async (t) => {
-  const tries = await Promise.all(
-    PYTHONS.map(async (each) => await execa(each, ['-c', 'import numpy'], { reject: false }))
-  )
-  const hasNumpy = tries.every(({ failed }) => !failed)
-  const node = await callNode(t, PYTHONS)
-  // The last two have reference cycles through a class with an abstract base, and through a dataclass and its subclass.
-  for (const seed of seeds(t, [1, 2, 3, 471032768, 795165193])) {
-    node.write(generateProject(seed, { calls: 3, hasMap: false, hasNumpy }))
-    const local = await node.python(['main.py', 'local'])
-    t.is(local.exitCode, 0, local.stderr)
-    const remote = await node.python(['main.py', 'swarm'])
-    t.is(remote.exitCode, 0, remote.stderr)
-    t.deepEqual(remote.stdout.split('\n'), local.stdout.split('\n'), remote.stderr)
-    t.notRegex(remote.stderr, /a different value|cannot be sent/)
-  }
+  await compareCalls(t, ['python3', 'python3'])
 })

@@ -11,7 +11,7 @@ import { removeNetwork, runExample, startNetwork } from './runner/run.ts'
 
 /**
  * Networks with their examples. Those that lose a provider have one of their own, and only `sharded` needs so much memory.
- * `serve` and `fine-tune-service` are left out: they install more packages, and take longer than a minute.
+ * `serve` and `fine-tune-service` have tests of their own: `serve/hub-model` and `../local/vllm`.
  */
 const SHARED: ReadonlyArray<{ network: Example['network']; names: readonly string[] }> = [
   { network: { providers: 3 }, names: ['train', 'torchrun', 'launchers', 'fine-tune'] },
@@ -19,13 +19,6 @@ const SHARED: ReadonlyArray<{ network: Example['network']; names: readonly strin
   { network: { providers: 3 }, names: ['tune'] },
   { network: { providers: 2, memoryMib: 3000 }, names: ['ray-train'] }
 ]
-
-/**
- * Steps that run by hand, since the tests here take long enough. Their parts have tests of their own: Ray Tune in
- * `ray-libraries.system.test.ts`, a program without memory in `faults.system.test.ts`, and the Trainer of transformers starts
- * its processes by accelerate too.
- */
-const BY_HAND = new Set(['tune gang', 'sharded one', 'launchers accelerate'])
 
 const dir = mkdtempSync(join(tmpdir(), `swarm-examples-${process.pid}-`))
 let running: ExampleNetwork | undefined
@@ -41,11 +34,9 @@ for (const [at, { network, names }] of SHARED.entries()) {
       t.timeout(1_800_000)
       running ??= await start(network, folder)
       const lines: string[] = []
-      const { example, ...rest } = await loadExample(name)
       const report = await runExample({
         name,
-        ...rest,
-        example: { ...example, steps: example.steps.filter((step) => !BY_HAND.has(`${name} ${step.name}`)) },
+        ...(await loadExample(name)),
         dir: join(dir, name),
         output: join(dir, 'output', name),
         runFlags: PATIENT_FLAGS,

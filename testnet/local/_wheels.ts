@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { indexOf } from '../../node/lease/environment/_downloads.ts'
 
 /** Makes packages from their descriptions on stdin. */
 const MAKE = `
@@ -48,7 +49,7 @@ export function makeIndex(folder: string, packages: readonly Package[]): Record<
     script
   ])
   execFileSync('python3', ['-I', '-c', MAKE, folder], { input: JSON.stringify(rows) })
-  return { PIP_CONFIG_FILE: '/dev/null', PIP_NO_INDEX: '1', PIP_FIND_LINKS: folder }
+  return indexOf(folder)
 }
 
 /** Writes a package that builds without setuptools. Only its build tells its dependencies, and records its user's id. */

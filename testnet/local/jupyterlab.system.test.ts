@@ -1,28 +1,29 @@
 /**
  * The real JupyterLab in a real browser, as a person uses it: it goes on elsewhere when its provider is lost, and ends when
- * nobody uses it. This takes minutes, 90 packages and Chromium, so it runs by hand: see `testnet/README.md`.
+ * nobody uses it.
  */
 import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
 import { type Browser, chromium } from 'playwright-core'
+import { DOWNLOAD_MS, downloadWheels, indexOf } from '../../node/lease/environment/_downloads.ts'
 import { TIMEOUT_MS } from './_running.ts'
 import { NEEDS, PATIENT_FLAGS, Stage, test as it } from './_stage.ts'
 import { inNamespace } from './process.ts'
 
 const CHROMIUM = process.env['CHROMIUM'] ?? '/usr/bin/chromium'
-const wheels = process.env['JUPYTERLAB_WHEELS']
-const isMissing = wheels === undefined || !existsSync(CHROMIUM) || NEEDS.includes(':')
-const byHand = isMissing ? test.skip : it
+const isMissing = !existsSync(CHROMIUM) || NEEDS.includes(':')
+const withBrowser = isMissing ? test.skip : it
 
 let folder = ''
 let stage: Stage
 let browser: Browser
-test.before(async () => {
-  if (wheels === undefined || isMissing) return
+test.before(async (t) => {
+  if (isMissing) return
+  t.timeout(DOWNLOAD_MS)
   folder = mkdtempSync(join(tmpdir(), 'swarm-jupyterlab-test-'))
-  const index = { PIP_CONFIG_FILE: '/dev/null', PIP_NO_INDEX: '1', PIP_FIND_LINKS: wheels }
+  const index = indexOf(await downloadWheels('jupyterlab>=4.4,<5'))
   const env = (): Record<string, string> => ({ ...index, SWARM_ENVIRONMENTS_DIR: join(folder, 'environments') })
   stage = await Stage.up({ providers: 2, requesters: 1, seed: 47, memoryMib: 4000, env })
   // The node listens on the loopback of its own namespace, so the browser runs there too.
@@ -45,8 +46,8 @@ const OUTPUT_BYTES = 50_000
 /** JupyterLab drops a cell that is run before this. */
 const KERNEL_READY = 'text=(ipykernel) | Idle'
 
-byHand(
-  `${NEEDS}${isMissing ? ' [needs JUPYTERLAB_WHEELS and Chromium, see testnet/README.md]' : ''} JupyterLab goes on elsewhere with what was typed, and ends when nobody uses it`,
+withBrowser(
+  `${NEEDS} [needs Chromium] JupyterLab goes on elsewhere with what was typed, and ends when nobody uses it`,
   async (t) => {
     t.timeout(10 * TIMEOUT_MS)
     const { requester, testnet } = stage

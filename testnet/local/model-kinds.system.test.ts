@@ -1,35 +1,40 @@
-/**
- * Models that do not chat, by their names alone: one speaks, and another one writes down what it hears. Their packages are
- * large, so this runs by hand: see `testnet/README.md`.
- */
+/** Models that do not chat, by their names alone: one speaks, and another one writes down what it hears. */
 import type { ChildProcess } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { PROGRAMS } from '../../node/app/cli/serve/engines/engine.ts'
+import { whyAway } from '../../node/files/models/_public-hub.ts'
+import { DOWNLOAD_MS, downloadModel, downloadWheels, indexOf } from '../../node/lease/environment/_downloads.ts'
 import { HUB_ENV, startHubs } from './_hubs.ts'
 import { TIMEOUT_MS } from './_running.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
 import { command } from './command.ts'
 import { inNamespace } from './process.ts'
 
-const { ENGINE_WHEELS: wheels = '', MODEL_FOLDERS = '' } = process.env
-const models = MODEL_FOLDERS.split(',').filter(Boolean)
-const isMissing = wheels === '' || models.length !== 3 || NEEDS.includes(':')
-const byHand = isMissing ? test.skip : it
+const WEIGHTS = /\.(json|txt|safetensors)$/
+const MODELS = [
+  ['rhasspy/piper-voices', /en_US-ljspeech-medium/],
+  ['openai/whisper-tiny', WEIGHTS],
+  ['sentence-transformers/all-MiniLM-L6-v2', /^[^/]+\.(json|txt|safetensors)$|^1_Pooling\//]
+] as const
+const away = NEEDS.includes(':') ? '' : await whyAway(MODELS[0][0])
+const withHub = away === '' ? it : test.skip
 const SENTENCE = 'The quick brown fox jumps over the lazy dog.'
 
 let folder = ''
+let models: string[] = []
 let stage: Stage
 let hubs: ChildProcess[] = []
-test.before(async () => {
-  if (isMissing) return
+test.before(async (t) => {
+  if (NEEDS.includes(':') || away !== '') return
+  t.timeout(DOWNLOAD_MS)
+  const wheels = await downloadWheels(...['speech', 'transcription', 'texts'].map(requirementsOf))
+  models = await Promise.all(MODELS.map(async ([model, paths]) => await downloadModel(model, paths)))
   folder = mkdtempSync(join(tmpdir(), 'swarm-kinds-test-'))
   const env = (): Record<string, string> => ({
-    PIP_CONFIG_FILE: '/dev/null',
-    PIP_NO_INDEX: '1',
-    PIP_FIND_LINKS: wheels,
+    ...indexOf(wheels),
     SWARM_ENVIRONMENTS_DIR: join(folder, 'environments'),
     ...HUB_ENV
   })
@@ -42,11 +47,14 @@ test.after.always(async () => {
   if (folder !== '') rmSync(folder, { recursive: true, force: true })
 })
 
+function requirementsOf(server: string): string {
+  return readFileSync(join(PROGRAMS, 'model_servers', `${server}.txt`), 'utf8')
+}
+
 /** The packages of the server for texts. The provider has them in a folder, and so refuses jobs that name PyTorch's index. */
 function withoutIndex(): string {
   const file = join(folder, 'texts.txt')
-  const text = readFileSync(join(PROGRAMS, 'model_servers', 'texts.txt'), 'utf8')
-  writeFileSync(file, text.replace(/^--extra-index-url.*$/m, ''))
+  writeFileSync(file, requirementsOf('texts').replace(/^--extra-index-url.*$/m, ''))
   return file
 }
 
@@ -73,25 +81,22 @@ async function ask(t: ExecutionContext, model: string, path: string, ...question
   return answer
 }
 
-byHand(
-  `${NEEDS}${isMissing ? ' [needs ENGINE_WHEELS and MODEL_FOLDERS, see testnet/README.md]' : ''} models speak, hear and compare texts, each served by its name alone`,
-  async (t) => {
-    t.timeout(5 * TIMEOUT_MS)
-    const [voice = '', whisper = '', texts = ''] = models
-    const json = (body: object): string[] => ['-H', 'content-type: application/json', '-d', JSON.stringify(body)]
-    const spoken = join(folder, 'spoken.mp3')
-    const wish = json({ model: basename(voice), input: SENTENCE, voice: 'alloy' })
-    await ask(t, voice, '/audio/speech', ...wish, '-o', spoken)
-    const form = ['-F', `model=${basename(whisper)}`, '-F', `file=@${spoken}`]
-    const { text } = JSON.parse(await ask(t, whisper, '/audio/transcriptions', ...form)) as { text: string }
-    // Voices say a sentence a little differently each time.
-    t.regex(text, /quick brown .* lazy dog/i)
+withHub(`${NEEDS}${away} models speak, hear and compare texts, each served by its name alone`, async (t) => {
+  t.timeout(5 * TIMEOUT_MS)
+  const [voice = '', whisper = '', texts = ''] = models
+  const json = (body: object): string[] => ['-H', 'content-type: application/json', '-d', JSON.stringify(body)]
+  const spoken = join(folder, 'spoken.mp3')
+  const wish = json({ model: basename(voice), input: SENTENCE, voice: 'alloy' })
+  await ask(t, voice, '/audio/speech', ...wish, '-o', spoken)
+  const form = ['-F', `model=${basename(whisper)}`, '-F', `file=@${spoken}`]
+  const { text } = JSON.parse(await ask(t, whisper, '/audio/transcriptions', ...form)) as { text: string }
+  // Voices say a sentence a little differently each time.
+  t.regex(text, /quick brown .* lazy dog/i)
 
-    const input = ['a cat sleeps', 'a kitten naps', 'shares fell today']
-    const answer = JSON.parse(await ask(t, texts, '/embeddings', ...json({ model: basename(texts), input })))
-    const [cat = [], kitten = [], shares = []] = answer.data.map(({ embedding }: { embedding: number[] }) => embedding)
-    const likeness = (a: number[], b: number[]): number => a.reduce((sum, each, index) => sum + each * b[index]!, 0)
-    t.true(likeness(cat, kitten) > likeness(cat, shares) + 0.3)
-    t.true(answer.usage.total_tokens > 0)
-  }
-)
+  const input = ['a cat sleeps', 'a kitten naps', 'shares fell today']
+  const answer = JSON.parse(await ask(t, texts, '/embeddings', ...json({ model: basename(texts), input })))
+  const [cat = [], kitten = [], shares = []] = answer.data.map(({ embedding }: { embedding: number[] }) => embedding)
+  const likeness = (a: number[], b: number[]): number => a.reduce((sum, each, index) => sum + each * b[index]!, 0)
+  t.true(likeness(cat, kitten) > likeness(cat, shares) + 0.3)
+  t.true(answer.usage.total_tokens > 0)
+})

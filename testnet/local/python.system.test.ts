@@ -3,26 +3,26 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { findEnvironment } from '../../node/lease/environment/environment.ts'
-import { NEEDS as NEEDS_STAGE, Stage, test as onStage } from './_stage.ts'
+import { DOWNLOAD_MS, DOWNLOADS } from '../../node/lease/environment/_downloads.ts'
+import { ensureEnvironment } from '../../node/lease/environment/environment.ts'
+import { NEEDS, Stage, test as it } from './_stage.ts'
 import { makeIndex } from './_wheels.ts'
 
 const [NEW, OLD] = ['3.12', '3.11'] as const
-const lacks: string[] = []
-for (const python of [NEW, OLD])
-  if ((await findEnvironment({ python })) === undefined)
-    lacks.push(`SWARM_PYTHON=${python} npm run setup (of a Python ${python})`)
-const it = lacks.length === 0 ? onStage : test.serial.skip
-const NEEDS = `${NEEDS_STAGE.slice(0, -1)}${lacks.length === 0 ? '' : `; ${lacks.join('; ')}`}]`
 
 const folder = mkdtempSync(join(tmpdir(), 'swarm-python-'))
 let stage: Stage
 
-test.before(async () => {
-  if (NEEDS_STAGE.includes(':') || lacks.length > 0) return
+test.before(async (t) => {
+  if (NEEDS.includes(':')) return
+  t.timeout(DOWNLOAD_MS)
+  // Not in this user's data directory, where the providers of other tests would find a second Python.
+  const options = { dataDir: join(DOWNLOADS, 'swarm'), signal: AbortSignal.timeout(DOWNLOAD_MS) }
+  for (const python of [NEW, OLD]) await ensureEnvironment({ ...options, python })
   const index = makeIndex(join(folder, 'wheels'), [{ name: 'tiny_dep', version: '1.2', text: 'value = 7\n' }])
   const env = (number: number): Record<string, string> => ({
     ...index,
+    XDG_DATA_HOME: DOWNLOADS,
     SWARM_ENVIRONMENTS_DIR: join(folder, 'environments'),
     SWARM_PYTHON: number === 2 ? OLD : NEW
   })

@@ -1,20 +1,16 @@
-/**
- * Jobs whose members use streams. PyTorch is tested if its wheels are there:
- *
- *     pip download -d /tmp/wheels torch
- *     LAUNCHER_WHEELS=/tmp/wheels npm test -- testnet/local/streams.system.test.ts
- */
+/** Jobs whose members use streams. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import type { JobNetwork } from '../../node/jobs/job.ts'
+import { DOWNLOAD_MS, downloadWheels, indexOf } from '../../node/lease/environment/_downloads.ts'
 import { tempFolder } from '../../node/machine/privileged/_lab.ts'
 import { runIn } from '../../node/machine/privileged/host/command.ts'
 import { usedCandidate } from '../../node/network/paths/view.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
 
-const wheels = process.env['LAUNCHER_WHEELS']
-const withTorch = wheels === undefined ? test.skip : it
+/** The version of the examples. */
+const TORCH = 'torch==2.13.0'
 const RANKS = ['--per-node', '--ray', 'none']
 
 /** Each rank sends 8 MB to the next one, which answers after the half-close with the sender's address and a digest. */
@@ -65,11 +61,14 @@ dist.destroy_process_group()
 const environments = tempFolder()
 test.after.always(environments.remove)
 
-async function up(t: ExecutionContext, options: Omit<Parameters<typeof Stage.up>[0], 'requesters'>): Promise<Stage> {
-  const index = { PIP_CONFIG_FILE: '/dev/null', PIP_NO_INDEX: '1', PIP_FIND_LINKS: wheels ?? '' }
+async function up(
+  t: ExecutionContext,
+  options: Omit<Parameters<typeof Stage.up>[0], 'requesters'>,
+  wheels = ''
+): Promise<Stage> {
   const stage = await Stage.up({
     ...{ requesters: 1, seed: 61, memoryMib: 1500, ...options },
-    env: (...node) => ({ ...index, SWARM_ENVIRONMENTS_DIR: environments.path, ...options.env?.(...node) })
+    env: (...node) => ({ ...indexOf(wheels), SWARM_ENVIRONMENTS_DIR: environments.path, ...options.env?.(...node) })
   })
   t.teardown(() => stage.down())
   return stage
@@ -78,7 +77,7 @@ async function up(t: ExecutionContext, options: Omit<Parameters<typeof Stage.up>
 /** Runs a program on all providers. Returns how many directions took which way. */
 async function run(t: ExecutionContext, stage: Stage, program: string, flags: string[] = []) {
   const dir = stage.folder(program)
-  if (program === GLOO) writeFileSync(join(dir, 'requirements.txt'), 'torch')
+  if (program === GLOO) writeFileSync(join(dir, 'requirements.txt'), TORCH)
   const places = ['--nodes', String(stage.providers.length), '--working-dir', dir, '--output', stage.output()]
   const running = stage.start(stage.requester, ['run', ...flags, ...places, '--', 'python', 'main.py'])
   const { code, stdout, stderr } = await running.ended
@@ -123,10 +122,14 @@ it(`${NEEDS} without streams, a job whose providers cannot be joined names UDP`,
   t.regex(stderr, /udp: cannot connect to the other providers/)
 })
 
-withTorch(`${NEEDS} with LAUNCHER_WHEELS: torchrun and Gloo over streams and WireGuard`, async (t) => {
-  t.deepEqual(await run(t, await up(t, MIXED), GLOO, RANKS), { tls: 4, wireguard: 2 })
+it(`${NEEDS} torchrun and Gloo over streams and WireGuard`, async (t) => {
+  t.timeout(DOWNLOAD_MS)
+  const stage = await up(t, MIXED, await downloadWheels(TORCH))
+  t.deepEqual(await run(t, stage, GLOO, RANKS), { tls: 4, wireguard: 2 })
 })
 
-withTorch(`${NEEDS} with LAUNCHER_WHEELS: torchrun and Gloo through a relay`, async (t) => {
-  t.deepEqual(await run(t, await up(t, BLOCKED), GLOO, RANKS), { 'libp2p relay': 2 })
+it(`${NEEDS} torchrun and Gloo through a relay`, async (t) => {
+  t.timeout(DOWNLOAD_MS)
+  const stage = await up(t, BLOCKED, await downloadWheels(TORCH))
+  t.deepEqual(await run(t, stage, GLOO, RANKS), { 'libp2p relay': 2 })
 })

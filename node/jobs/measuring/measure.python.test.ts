@@ -7,12 +7,14 @@ import { duplexPair, type Duplex } from 'node:stream'
 import test, { type ExecutionContext } from 'ava'
 import type { SwarmEvent } from '../../../protocol/machine.ts'
 import { NO_REQUIREMENTS, type UnitOffer } from '../../../protocol/messages/messages.ts'
+import { findEnvironment } from '../../lease/environment/environment.ts'
 import { meterArguments, type RunProgram, serveMeter, talkTo } from '../../lease/gpus/meter.ts'
 import { measure, WrongProductError } from './measure.ts'
 import { MeasuredProviders } from './measured-providers.ts'
 
+const PYTHON = (await findEnvironment())?.python ?? 'python3'
 const hasNumpy =
-  (await once(spawn('python3', ['-c', 'import numpy'], { stdio: 'ignore' }), 'exit').catch(() => [1]))[0] === 0
+  (await once(spawn(PYTHON, ['-c', 'import numpy'], { stdio: 'ignore' }), 'exit').catch(() => [1]))[0] === 0
 const withNumpy = hasNumpy ? test : test.skip
 
 /** Runs the programs without sandboxes. @param change what a provider makes of their answers */
@@ -20,7 +22,7 @@ function provider(t: ExecutionContext, units: number, change = (line: string): s
   const dir = mkdtempSync(join(tmpdir(), 'swarm-measure-'))
   const run: RunProgram = async (unit, place, use) => {
     const logFile = join(dir, String(place))
-    const program = spawn('python3', meterArguments(unit, place), { stdio: ['pipe', openSync(logFile, 'w'), 'ignore'] })
+    const program = spawn(PYTHON, meterArguments(unit, place), { stdio: ['pipe', openSync(logFile, 'w'), 'ignore'] })
     const exited = once(program, 'exit')
     try {
       await talkTo({ stdin: program.stdin, exited } as never, logFile, async ({ say, answer }) => {

@@ -1,7 +1,6 @@
 /**
- * Resolves the requirements of all engines as a provider does. Nothing is installed. With `ALL_PYTHONS=1` it does so for each
- * Python that Swarm supports, and otherwise for the oldest, with which most goes wrong. Skipped where no package index
- * answers, or where it lacks an engine's packages.
+ * Resolves the requirements of all engines as a provider does, for several Pythons. Nothing is installed. Skipped where no
+ * package index answers, or where it lacks an engine's packages.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -19,8 +18,7 @@ import { resolve } from '../../../../lease/environment/packages/resolve.ts'
 import type { BuildSpec } from '../../../../machine/privileged/verbs.ts'
 import { PROGRAMS } from './engine.ts'
 
-const isWhole = process.env['ALL_PYTHONS'] !== undefined
-const PYTHONS = isWhole ? ['3.11', '3.12', '3.13'] : ['3.11']
+const PYTHONS = ['3.11', '3.12', '3.13']
 const RESOLVE_MS = 300_000
 
 /** What starts an engine has to be in one of its wheels. */
@@ -65,8 +63,6 @@ with zipfile.ZipFile(io.BufferedReader(Remote(), 65536)) as wheel:
 const environment = await findEnvironment()
 /** How this machine reaches its index, without what its owner has only for its own Python: further indexes and constraints. */
 const { PIP_EXTRA_INDEX_URL: _, ...env } = environment ? (await pipSettings(environment, process.env)).env : {}
-// uv unpacks all of a wheel on this disk only to read what it needs, which takes minutes for PyTorch.
-if (!isWhole) delete env['PIP_FIND_LINKS']
 const reason = environment === undefined ? '`npm run setup` was not run' : await whyNot('xllamacpp\n', '3.11')
 /** PyTorch for CPUs is only at its own index, unless the owner of this machine has it elsewhere. */
 const withoutTorch = new Map(
