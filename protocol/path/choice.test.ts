@@ -35,6 +35,17 @@ test('a relay in the middle is used only where it is clearly faster', (t) => {
   t.like(choosePath([direct(), relay({ rttMs: 40 })], now, 1_000), { id: 'relay', why: 'faster' })
 })
 
+test('jitter that all paths share keeps a tunnel off a relay that only seems faster, and brings it back', (t) => {
+  const busy = [direct({ rttMs: 39, jitterMs: 90 }), relay({ rttMs: 15, jitterMs: 70 })]
+  const now = using('direct')
+  t.is(choosePath(busy, now, 1_000), now)
+  t.like(choosePath(busy, using('relay'), 1_000), { id: 'direct', why: 'direct' })
+  const steadyRelay = [direct({ rttMs: 39, jitterMs: 90 }), relay({ rttMs: 15, jitterMs: 1 })]
+  t.like(choosePath(steadyRelay, now, 1_000), { id: 'relay', why: 'faster' })
+  const farApart = [direct({ rttMs: 200, jitterMs: 90 }), relay({ rttMs: 15, jitterMs: 70 })]
+  t.like(choosePath(farApart, now, 1_000), { id: 'relay', why: 'faster' })
+})
+
 test('relays nearby do not take turns at being the nearest', (t) => {
   const now = using('relay')
   t.is(choosePath([relay({ rttMs: 2 }), relay({ id: 'other', rttMs: 1 })], now, 1_000), now)

@@ -41,6 +41,8 @@ const LEAST_GAIN_MS = 2
 /** What a relay costs in comparison with a direct path: a share of its round trip, and a fixed part. */
 const RELAY_FACTOR = 1.02
 const RELAY_MS = 2
+/** Jitter up to this share of the round trip is usual for a link, and hardly moves the measured round trip. */
+const LINK_JITTER = 0.5
 /**
  * So much loss can be chance among the few probes that there are. Each percent above it counts like half a round trip
  * more, since TCP slows down as much.
@@ -69,11 +71,12 @@ export function choosePath(
   if (current !== undefined && !isLost && monoMs - current.sinceMono < current.stayMs) return current
   const alive = paths.filter((path) => path !== inUse && path.rttMs !== undefined && !isDead(path, monoMs))
   const sure = alive.filter(({ missed }) => missed === 0)
-  const best = cheapest(sure.length > 0 || !isLost ? sure : alive)
+  const noiseMs = sharedJitterMs(isLost ? alive : [inUse, ...alive])
+  const best = cheapest(sure.length > 0 || !isLost ? sure : alive, noiseMs)
   if (best === undefined) return current
   if (current === undefined) return { id: best.id, sinceMono: monoMs, stayMs: 0, why: 'first' }
-  if (!isLost && !isBetter(best, inUse)) return current
-  const why = isLost ? 'lost' : whyBetter(best, inUse)
+  if (!isLost && !isBetter(best, inUse, noiseMs)) return current
+  const why = isLost ? 'lost' : whyBetter(best, inUse, noiseMs)
   return { id: best.id, sinceMono: monoMs, stayMs: nextStayMs(current, monoMs), why }
 }
 
@@ -82,26 +85,38 @@ export function isDead({ missed, waitingSinceMono }: PathStats, monoMs: number):
   return missed >= DEAD_AFTER_PROBES && monoMs - (waitingSinceMono ?? monoMs) >= DEAD_AFTER_MS
 }
 
-function cheapest(paths: readonly PathStats[]): PathStats | undefined {
+/**
+ * Jitter that all paths have comes from busy machines at their ends. Round trips then differ by so much by chance, so a
+ * relay has to gain more than that.
+ */
+function sharedJitterMs(paths: readonly PathStats[]): number {
+  const known = paths.flatMap(({ jitterMs, rttMs = 0 }) =>
+    jitterMs === undefined ? [] : jitterMs - LINK_JITTER * rttMs
+  )
+  return known.length === 0 ? 0 : Math.max(0, Math.min(...known))
+}
+
+function cheapest(paths: readonly PathStats[], noiseMs: number): PathStats | undefined {
   let best: PathStats | undefined
-  for (const path of paths) if (best === undefined || cost(path) < cost(best)) best = path
+  for (const path of paths) if (best === undefined || cost(path, noiseMs) < cost(best, noiseMs)) best = path
   return best
 }
 
 /** The round trip in ms, with what else speaks against a path. */
-function cost({ rttMs, loss, isRelay }: PathStats): number {
+function cost({ rttMs, loss, isRelay }: PathStats, noiseMs: number): number {
   const trip = (rttMs ?? Number.POSITIVE_INFINITY) * (1 + LOSS_WEIGHT * Math.max(0, loss - NORMAL_LOSS))
-  return isRelay ? RELAY_FACTOR * trip + RELAY_MS : trip
+  return isRelay ? RELAY_FACTOR * trip + RELAY_MS + noiseMs : trip
 }
 
 /** A direct path need not be clearly better than a relay, since what a relay costs is a margin already. */
-function isBetter(path: PathStats, than: PathStats): boolean {
-  if (than.isRelay && !path.isRelay) return cost(path) < cost(than)
-  return cost(path) < Math.min(cost(than) * CLEARLY_BETTER, cost(than) - LEAST_GAIN_MS)
+function isBetter(path: PathStats, than: PathStats, noiseMs: number): boolean {
+  const [own, other] = [cost(path, noiseMs), cost(than, noiseMs)]
+  if (than.isRelay && !path.isRelay) return own < other
+  return own < Math.min(other * CLEARLY_BETTER, other - LEAST_GAIN_MS)
 }
 
-function whyBetter(path: PathStats, than: PathStats): PathReason {
-  if (!isBetter({ ...path, loss: 0 }, { ...than, loss: 0 })) return 'cleaner'
+function whyBetter(path: PathStats, than: PathStats, noiseMs: number): PathReason {
+  if (!isBetter({ ...path, loss: 0 }, { ...than, loss: 0 }, noiseMs)) return 'cleaner'
   return than.isRelay && !path.isRelay ? 'direct' : 'faster'
 }
 

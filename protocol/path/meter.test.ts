@@ -27,6 +27,16 @@ test('one slow answer does not change the round trip, but a line that has become
   t.like(path.stats(at), { missed: 0, loss: 0 })
 })
 
+test('jitter is known from four answers on, and one slow answer in a full window does not count', (t) => {
+  const path = meter()
+  let at = probe(path, 0, [20, 50, 30])
+  t.false('jitterMs' in path.stats(at))
+  at = probe(path, at, [25])
+  t.is(path.stats(at).jitterMs, 30)
+  at = probe(path, at, [400, ...Array(10).fill(20), 23])
+  t.is(path.stats(at).jitterMs, 3)
+})
+
 test('single probes without answer are loss, and many in a row an outage that leaves no trace', (t) => {
   const path = meter()
   let at = probe(path, 0, [20, 20, Infinity, 20, Infinity, 20])

@@ -6,6 +6,8 @@ export interface PathStats {
   isRelay: boolean
   /** Usual round trip of the last answers. Absent: this path has never answered. */
   rttMs?: number
+  /** How much longer than `rttMs` the slow ones among these answers took (90th percentile). Absent: there are too few. */
+  jitterMs?: number
   /** Share of the last probes that got no answer, 0 to 1. The probes of an outage do not count. */
   loss: number
   /** Probes without an answer in time since the last answer. */
@@ -21,6 +23,8 @@ const LOSS_WINDOW = 100
  * and for a busy processor at both ends, but none comes too early.
  */
 const RTT_WINDOW = 12
+/** Fewest answers that show how much the round trip varies. */
+const JITTER_ANSWERS = 4
 /** A path that misses so many probes in a row was cut. They say nothing about its usual loss. */
 const OUTAGE_PROBES = 3
 
@@ -55,6 +59,7 @@ export class PathMeter {
   #open: Probe[] = []
   #rttsMs: number[] = []
   #rttMs: number | undefined
+  #jitterMs: number | undefined
   /** For each probe that was lost, the number of the next one that was answered. */
   #lostBefore: number[] = []
 
@@ -87,7 +92,10 @@ export class PathMeter {
     if (lost < OUTAGE_PROBES) this.#lostBefore.push(...Array.from({ length: lost }, () => number))
     this.#open = [...awaited, ...this.#open.slice(at + 1)]
     this.#rttsMs = [...this.#rttsMs.slice(1 - RTT_WINDOW), monoMs - probe.sentMono]
-    this.#rttMs = this.#rttsMs.toSorted((a, b) => a - b)[this.#rttsMs.length < RTT_WINDOW ? 0 : 1]
+    const sorted = this.#rttsMs.toSorted((a, b) => a - b)
+    this.#rttMs = sorted[sorted.length < RTT_WINDOW ? 0 : 1] as number
+    if (sorted.length >= JITTER_ANSWERS)
+      this.#jitterMs = (sorted[Math.floor(0.9 * sorted.length)] as number) - this.#rttMs
     return true
   }
 
@@ -97,6 +105,7 @@ export class PathMeter {
       id: this.id,
       isRelay: this.isRelay,
       ...(this.#rttMs !== undefined && { rttMs: this.#rttMs }),
+      ...(this.#jitterMs !== undefined && { jitterMs: this.#jitterMs }),
       loss: this.#lostBefore.length / LOSS_WINDOW,
       missed: this.#missed(monoMs),
       ...(first !== undefined && { waitingSinceMono: first.sentMono })
