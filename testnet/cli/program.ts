@@ -12,8 +12,11 @@ import { TestnetError } from '../local/command.ts'
 import type { HomeOptions, NodePlan } from '../local/plan.ts'
 import { defaultTestnetDir } from '../local/state.ts'
 import { inNamespace, testnetEnvironment } from '../local/process.ts'
+import { waitForProviders } from '../local/providers.ts'
 import { Testnet } from '../local/testnet.ts'
 import { addSim } from './sim.ts'
+
+const FIND_PROVIDERS_MS = 120_000
 
 interface Common {
   dir: string
@@ -101,6 +104,9 @@ common(program.command('up').description('start a testnet'))
       },
       ({ node }) => log(`  ${pc.green('✓')} ${node.name} at ${node.address}`)
     )
+    // On a busy machine the adverts are stored seconds after the nodes have connected.
+    const requesters = testnet.nodes.filter(({ role }) => role === 'requester')
+    await waitForProviders(testnet, requesters, FIND_PROVIDERS_MS)
     log(`${testnet.nodes.length} nodes up after ${((performance.now() - started) / 1000).toFixed(1)} s`)
     await printStatus(testnet, options)
     if (options.json !== true) log(nextSteps(testnet))
