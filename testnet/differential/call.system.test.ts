@@ -1,22 +1,13 @@
 /** `@swarm.job` and `swarm.map` on generated functions and values equal the local calls, with real nodes. */
 import { join } from 'node:path'
-import test from 'ava'
 import { execa } from 'execa'
 import { writeFiles } from '../../node/python/_call-node.ts'
 import { clientPath } from '../../node/python/_client-path.ts'
-import { NEEDS, Stage, test as it } from '../local/_stage.ts'
+import { stage } from '../local/_shared-stage.ts'
+import { NEEDS, test as it } from '../local/_stage.ts'
 import { inNamespace, testnetEnvironment } from '../local/process.ts'
 import { generateProject } from './_call-project.ts'
 import { seeds } from './_seeds.ts'
-
-let stage: Stage
-
-test.before(async () => {
-  if (!NEEDS.includes(':')) stage = await Stage.up({ providers: 1, requesters: 1, seed: 48 })
-})
-test.after.always(async () => {
-  await (stage as Stage | undefined)?.down()
-})
 
 async function python(cwd: string, ...args: string[]) {
   const [file = '', ...rest] = inNamespace(stage.requester.namespace, ['python3', ...args])

@@ -3,10 +3,10 @@ import { hash } from 'node:crypto'
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import test from 'ava'
 import { execa } from 'execa'
 import { createRng, type Rng } from '../../protocol/rng.ts'
-import { NEEDS, Stage, test as it } from '../local/_stage.ts'
+import { stage } from '../local/_shared-stage.ts'
+import { NEEDS, test as it } from '../local/_stage.ts'
 import { seeds } from './_seeds.ts'
 
 const PROGRAM = readFileSync(new URL('map_program.py', import.meta.url), 'utf8')
@@ -146,14 +146,6 @@ function resultsIn(output: string): Results {
     failed: explained.map((name) => Number(/\d+/.exec(name)?.[0])).sort((a, b) => a - b)
   }
 }
-
-let stage: Stage
-test.before(async () => {
-  if (!NEEDS.includes(':')) stage = await Stage.up({ providers: 2, requesters: 1, seed: 48 })
-})
-test.after.always(async () => {
-  await (stage as Stage | undefined)?.down()
-})
 
 it(`${NEEDS} a map equals a plain loop over the same program`, async (t) => {
   // A loop that prints and fails, odd names in a shell line, chunks with a header, and a file that stays open.

@@ -1,11 +1,11 @@
 /** `swarm run` of a program that writes, renames, links and deletes at random, against the folder after a local run. */
 import { execFileSync } from 'node:child_process'
-import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import test from 'ava'
 import { createRng } from '../../protocol/rng.ts'
-import { NEEDS, Stage, test as it } from '../local/_stage.ts'
+import { stage } from '../local/_shared-stage.ts'
+import { NEEDS, test as it } from '../local/_stage.ts'
 import { seeds } from './_seeds.ts'
 
 const PROGRAM = readFileSync(new URL('./run_program.py', import.meta.url), 'utf8')
@@ -16,15 +16,6 @@ const [LEFT_BEHIND, DELETED] = ['swarm-left-behind.txt', 'swarm-deleted.txt']
 
 /** What a folder holds, by paths whose bytes are read as Latin-1. */
 type Tree = Record<string, { mode?: string; link?: string }>
-
-let stage: Stage
-
-test.before(async () => {
-  if (!NEEDS.includes(':')) stage = await Stage.up({ providers: 1, requesters: 1, seed: 83 })
-})
-test.after.always(async () => {
-  await (stage as Stage | undefined)?.down()
-})
 
 const treeOf = (cwd: string): Tree =>
   JSON.parse(execFileSync('python3', ['-S', '-c', PROGRAM, 'show'], { cwd, encoding: 'utf8' })) as Tree
@@ -79,7 +70,7 @@ it(`${NEEDS} the upload and the result of a job make the folder that a local run
     const flags = ['--cpus', '1', '--memory', '300MB', '--ray', 'none', '--working-dir', dir, '--output', output]
     const { code, stdout, stderr } = await stage.swarm(stage.requester, 'run', ...flags, '--', 'python', 'main.py')
     t.is(code, 0, stdout + stderr)
-    const result = join(output, stage.providers[0]?.name ?? '')
+    const result = join(output, stage.providers.find(({ name }) => existsSync(join(output, name)))?.name ?? '')
     const [expected, returned, deleted] = [treeOf(local), treeOf(result), linesOf(result, DELETED)]
     // Only pipes and links that lead elsewhere may stay behind, and a note has to name each.
     const notes = linesOf(result, LEFT_BEHIND)

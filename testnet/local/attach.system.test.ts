@@ -7,7 +7,8 @@ import test from 'ava'
 import { findEnvironment } from '../../node/lease/environment/environment.ts'
 import { hasSshPackage } from '../../node/lease/environment/ssh-package.ts'
 import { WAITING } from './_programs.ts'
-import { NEEDS, Stage, test as it } from './_stage.ts'
+import { stage } from './_shared-stage.ts'
+import { NEEDS, test as it } from './_stage.ts'
 import { inNamespace, testnetEnvironment } from './process.ts'
 
 const environment = await findEnvironment()
@@ -18,17 +19,6 @@ const lacks = [
 const ssh = lacks.length === 0 ? it : test.skip
 const hasRsync = spawnSync('rsync', ['--version']).error === undefined
 const NEEDS_SSH = lacks.length === 0 ? NEEDS : `[needs ${lacks.join(', ')}]`
-
-let stage: Stage
-test.before(async () => {
-  if (!NEEDS.includes(':')) stage = await Stage.up({ providers: 2, requesters: 1, seed: 31 })
-})
-test.afterEach.always(async () => {
-  await (stage as Stage | undefined)?.cleanUp()
-})
-test.after.always(async () => {
-  await (stage as Stage | undefined)?.down()
-})
 
 /** Says something to everybody who connects. */
 const SERVING = `
@@ -63,7 +53,7 @@ const exec = async (...args: string[]) => await stage.swarm(stage.requester, 'jo
 
 it(`${NEEDS} a shell is in the sandbox of the job, with its user, variables and memory cap, and ends with the job`, async (t) => {
   const { requester } = stage
-  const job = await stage.submit(requester, WAITING, { nodes: 2, needs: { ray: 'none' }, env: { SECRET: 'sesame' } })
+  const job = await stage.submit(requester, WAITING, { nodes: 2, env: { SECRET: 'sesame' } })
   const { lead, others } = await stage.waitForProgram(requester, job)
   const script = 'id -un; pwd; ls; echo $SECRET $SWARM_JOB; cat /etc/hostname; echo problem >&2; exit 7'
   const { code, stdout, stderr } = await exec(job, '--', 'sh', '-c', script)
@@ -83,6 +73,7 @@ it(`${NEEDS} a shell is in the sandbox of the job, with its user, variables and 
   const sleeping = ['--', 'sh', '-c', 'echo ready; exec sleep 1000']
   const guest = stage.start(requester, ['job', 'exec', job, '--rank', rank, ...sleeping])
   await guest.waitFor('stdout', /ready/)
+  t.teardown(async () => void (await stage.swarm(other!, 'provider', 'set', '--attach')))
   await stage.swarm(other!, 'provider', 'set', '--no-attach')
   t.is((await guest.ended).code, 123, 'who is in has to leave')
   const refused = await exec(job, '--rank', rank, '--', 'true')
@@ -110,7 +101,7 @@ ssh(
   `${NEEDS_SSH} ssh, scp, sftp, rsync and ssh -L reach a job by its name, and leave nothing at the provider`,
   async (t) => {
     const { requester } = stage
-    const job = await stage.submit(requester, SERVING, { needs: { ray: 'none' } })
+    const job = await stage.submit(requester, SERVING)
     await stage.waitForProgram(requester, job)
     const { start, run } = await sshOf(job)
     const command = run('typed', 'ssh', 'main', 'cat; pwd; echo problem >&2; exit 5')
