@@ -73,6 +73,22 @@ test('a manifest and its blob are fetched over one libp2p stream', async (t) => 
   source.close()
 })
 
+test('a stream that has closed before it is handed over is replaced', async (t) => {
+  const blob = large()
+  const { servers, streams, openBlobStream } = await startNetwork(t, [{ data: holding(blob) }])
+  const open: typeof openBlobStream = async (peer, signal) => {
+    const stream = await openBlobStream(peer, signal)
+    if (streams.length === 1) stream.abort(new Error('cut by the test'))
+    return stream
+  }
+  const source = new StreamSource({ peer: servers[0]!.self, scope, isComplete: true, open })
+  const into = new MemoryTarget(blob.manifest)
+  await fetchBlob({ manifest: blob.manifest, sources: [source], into, signal: quiet() }).done
+  t.is(into.written.size, 21)
+  t.is(streams.length, 2)
+  source.close()
+})
+
 test('a blob is fetched over a few HTTP connections that stay open', async (t) => {
   const blob = large()
   const { source, sockets } = await httpSource(t, holding(blob))

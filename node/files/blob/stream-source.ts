@@ -142,6 +142,8 @@ export class StreamSource implements BlobSource {
     }
     this.#connection = connection
     connection.then(({ stream }) => {
+      // libp2p updates its peer store before it returns a stream. On a busy machine, the stream can be closed by then.
+      if (stream.status !== 'open') return forget()
       if (this.#connection === connection) this.#stream = stream
       stream.addEventListener('close', forget)
     }, forget)
