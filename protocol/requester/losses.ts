@@ -5,6 +5,9 @@ import { type Gang, type Job, memberOf } from './job.ts'
 /** The reason for the loss of a member that is replaced. Jobs of older versions know such a member only by this text. */
 export const REPLACED = 'another provider is to take its place'
 
+/** Begins the reason for the loss of a lead that this peer has given up. Other leads report their end themselves. */
+export const GIVEN_UP = 'the lead: '
+
 /** Most peers that a Commit names as holders of the run's storage. */
 const MAX_HOLDERS = 16
 

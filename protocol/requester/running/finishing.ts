@@ -9,6 +9,7 @@ import { restartWhenEnded, loseAttempt } from './recovery.ts'
 import { type Judged, judgeLoss } from '../headway.ts'
 import { endKey, type Gang, gangOf, type Job } from '../job.ts'
 import { JobState, nextJobState } from '../job-states.ts'
+import { GIVEN_UP } from '../losses.ts'
 import { endsAttemptOnly, isFinalFault, isHardFailure, neverStarted } from '../outcome.ts'
 import { outcomeOf } from '../../messages/make.ts'
 import { takeLastReport } from './progress.ts'
@@ -162,7 +163,7 @@ export function loseLead(turn: Turn, id: JobId, cause: EndCause, detail: string)
   const stopped = job.stopAsked ? EndCause.stopped : cause
   const known = job.finish?.cause === EndCause.succeeded ? undefined : (job.finish ?? turn.live(id).inspection?.outcome)
   const outcome = known ?? {
-    ...outcomeOf(stopped, `the lead: ${detail}`, gang.driver),
+    ...outcomeOf(stopped, GIVEN_UP + detail, gang.driver),
     exitCode: job.finish?.exitCode ?? 0
   }
   // A program that succeeded is not run again, even if its outputs are lost.

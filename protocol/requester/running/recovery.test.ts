@@ -57,6 +57,22 @@ test('while a leaving lead and its members may save their work, no other attempt
   t.is(script.job().state, 'waiting')
 })
 
+test('the next attempt waits for what the program of a leaving lead saves, unless the lead falls silent', (t) => {
+  const leaving = (): Script => {
+    const script = running(['p1'])
+    script.receive('p1', finish(script, EndCause.driverLost, 'p1'))
+    for (let count = 1; count <= 14; count++)
+      script.pass(2_000).receive('p1', { type: 'heartbeat', job: JOB, attempt: 1, epoch: 7, count })
+    t.like(script.job(), { state: 'salvaging', attempt: 1 })
+    return script
+  }
+  const saved = leaving()
+  saved.receive('p1', leaseEnd(saved, 'p1', { cause: EndCause.withdrawn }))
+  t.is(saved.job().state, 'waiting')
+  t.is(leaving().restart().job().state, 'salvaging')
+  t.is(leaving().pass(20_000).job().restarts, 1)
+})
+
 test('after the loss of the lead the next attempt begins once the other members have ended', (t) => {
   const script = running(['p1', 'p2'])
   const [left = ''] = others(script)

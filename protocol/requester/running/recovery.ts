@@ -6,7 +6,7 @@ import { outcomeFields, release, retryAttempt } from '../attempt.ts'
 import { endKey, type Gang, gangOf, type Job, memberOf } from '../job.ts'
 import type { Judged } from '../headway.ts'
 import { JobState, nextJobState } from '../job-states.ts'
-import { isReplaced, lostPeers, restartsOf } from '../losses.ts'
+import { GIVEN_UP, lostPeers, restartsOf } from '../losses.ts'
 import type { Turn } from '../turn.ts'
 import { isOriginal } from '../../messages/roster.ts'
 
@@ -71,12 +71,12 @@ export function restartWhenEnded(turn: Turn, job: Job, timeIsOver = false): void
 }
 
 /**
- * Whether a member that is not lost has not ended yet, and was heard a moment ago. A lead that is replaced saves its work
- * before the program starts again.
+ * Whether a member that is not lost has not ended yet, and was heard a moment ago. A lead that leaves or is replaced counts
+ * as lost from the start of its grace period, and the next attempt needs what its program saves in that time.
  */
 function isAwaited(turn: Turn, job: Job, gang: Gang): boolean {
   const { heard } = turn.live(job.job)
-  const isSaving = (peer: PeerId): boolean => peer === gang.driver && isReplaced(gang, peer)
+  const isSaving = (peer: PeerId): boolean => peer === gang.driver && !gang.lost?.[peer]?.detail.startsWith(GIVEN_UP)
   const lost = lostPeers(gang).filter((peer) => !isSaving(peer))
   return gang.members.some(({ peer }) => {
     if (lost.includes(peer) || job.ends[endKey(gang.attempt, peer)] !== undefined) return false
