@@ -18,7 +18,7 @@ const steps = blocks.flatMap(({ language, text }, at) => {
 /** The lines of a text, without what differs from run to run: times, job ids and which provider did what. */
 function linesOf(text: string): string[] {
   return text
-    .replaceAll(/\b[\d.]+ s\b/g, 'TIME')
+    .replaceAll(/\b(\d+ min( \d+ s)?|[\d.]+ s)\b/g, 'TIME')
     .replaceAll(/j-[0-9a-f]{16}/g, 'JOB')
     .replaceAll(/navy-finch|kelp-puffin/g, 'PROVIDER')
     .split('\n')
