@@ -178,3 +178,50 @@ test('behind a relay, a silent peer is slow only while it answers pings', (t) =>
   pass(8, () => pulse.sent(PEER))
   t.deepEqual([relayed.seen.closed, slowAt.at(-1)], [true, 22_000])
 })
+
+/** A peer that was heard through a relay, and a node that sends to it every second. */
+function behindRelay(t: ExecutionContext) {
+  const relayed = fakeConnection(PEER, `/ip4/45.3.0.1/tcp/4101/p2p/${RELAY}/p2p-circuit/p2p/${PEER}`)
+  const relay = fakeConnection(RELAY, `/ip4/45.3.0.1/tcp/4101/p2p/${RELAY}`)
+  const { pulse, pass, slowAt } = watching(t, relayed, relay)
+  pass(1)
+  pulse.heard(PEER)
+  const close = ({ connection }: typeof relay): void => void Object.assign(connection, { status: 'closed' })
+  const send = (seconds: number, each = () => {}): void =>
+    pass(seconds, () => {
+      pulse.sent(PEER)
+      each()
+    })
+  return { relayed, relay, pulse, slowAt, close, send }
+}
+
+test('a peer whose relay has gone counts as slow for a minute, also after its connection has closed', (t) => {
+  const { relayed, relay, pulse, slowAt, close, send } = behindRelay(t)
+  send(6)
+  t.deepEqual(slowAt, [5000, 6000, 7000], 'it is known before a job gives up the member')
+  close(relay)
+  close(relayed)
+  pulse.forget(PEER)
+  send(70)
+  t.deepEqual([slowAt.length, slowAt.at(-1)], [56, 60_000])
+})
+
+test('a peer that is heard again after its relay has gone gets no more time when it falls silent', (t) => {
+  const { relayed, relay, pulse, slowAt, close, send } = behindRelay(t)
+  send(6)
+  close(relay)
+  close(relayed)
+  send(6)
+  pulse.heard(PEER)
+  send(20)
+  t.is(slowAt.at(-1), 13_000)
+})
+
+test('a silent peer whose relay answers is not slow', (t) => {
+  const { relayed, relay, slowAt, close, send } = behindRelay(t)
+  const answer = () => relay.line.dispatchEvent(came(10))
+  send(6, answer)
+  close(relayed)
+  send(30, answer)
+  t.deepEqual(slowAt, [])
+})

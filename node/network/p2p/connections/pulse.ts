@@ -7,7 +7,9 @@
  * hundreds of others stays quiet. The others are watched for a while after something has raised doubt: a peer that is
  * silent although messages go to it, one that connects anew, or this host's own sleep.
  *
- * It also tells a slow peer from one that is gone: a slow one sends no messages, but it or its host still answers.
+ * It also tells a slow peer from one that is gone: a slow one sends no messages, but it or its host still answers. A peer
+ * whose relay has gone counts as slow too: its silence says nothing about it, and on a busy machine a connection through
+ * another relay takes longer than a job would wait.
  */
 import type { Connection, MultiaddrConnection } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
@@ -53,6 +55,8 @@ export type Pulse = ReturnType<typeof createPulse>
 interface Signs {
   heardAt: number
   askedAt: number
+  /** When the first question left that nothing has followed. Unlike `askedAt`, it outlasts a late look. */
+  unansweredSince: number | undefined
   /** How long the last question waited for a sign of life. */
   answerMs: number
   /** When the line last took data that had waited for it. */
@@ -66,9 +70,18 @@ interface Signs {
   watchedUntil: number
 }
 
+/** A relayed connection of a peer that sent messages. */
+interface Circuit {
+  peer: PeerId
+  /** When the peer's last message came while this connection was open. */
+  messageAt: number
+  /** The connections to the relay. */
+  carriers: Connection[]
+}
+
 /**
  * @param protocols connections with a stream of one of these are watched
- * @param onSlow called every second for a peer whose messages are missing although it is there
+ * @param onSlow called every second for a peer whose messages are missing although it is there, or because its relay is not
  */
 export function createPulse(
   node: Pick<SwarmLibp2p, 'getConnections' | 'addEventListener'>,
@@ -80,6 +93,8 @@ export function createPulse(
   const signs = new WeakMap<Connection, Signs>()
   /** When each peer's last message came, and when it was last heard or doubted. */
   const peers = new Map<PeerId, { messageAt: number; checkedAt: number }>()
+  /** They are remembered after they have closed, until the peer is heard again or given up. */
+  const circuits = new Map<Connection, Circuit>()
   let timer: NodeJS.Timeout | undefined
   let lookedAt = 0
 
@@ -88,7 +103,7 @@ export function createPulse(
     if (known !== undefined) return known
     const never = -Infinity
     const fresh: Signs = {
-      ...{ heardAt: monoMs(), askedAt: never, answerMs: 0, watchedUntil: never },
+      ...{ heardAt: monoMs(), askedAt: never, unansweredSince: undefined, answerMs: 0, watchedUntil: never },
       ...{ drainedAt: never, acknowledgedAt: never, busyAt: never, countedFrom: never, bytes: 0 }
     }
     signs.set(connection, fresh)
@@ -99,6 +114,7 @@ export function createPulse(
       const now = monoMs()
       if (fresh.askedAt > fresh.heardAt) fresh.answerMs = now - fresh.askedAt
       fresh.heardAt = now
+      fresh.unansweredSince = undefined
       if (now - fresh.countedFrom > BUSY_ANSWER_MS) Object.assign(fresh, { countedFrom: now, bytes: 0 })
       fresh.bytes += data.byteLength
       if (fresh.bytes > BUSY_BYTES) fresh.busyAt = now
@@ -132,6 +148,7 @@ export function createPulse(
     if (askedAt <= heardAt) {
       if (now - heardAt < LOOK_EVERY_MS) return
       sign.askedAt = now
+      sign.unansweredSince ??= now
       void ask(connection).catch(() => undefined)
       return
     }
@@ -149,6 +166,24 @@ export function createPulse(
     const relays = new Set(relayed.map(({ remoteAddr }) => relayOf(remoteAddr)))
     return relays.size === 0 ? [] : node.getConnections().filter(({ remotePeer }) => relays.has(remotePeer.toString()))
   }
+  const rememberCircuits = (open: readonly Connection[], now: number): void => {
+    for (const connection of open.filter(({ remoteAddr }) => isRelayed(remoteAddr))) {
+      const peer = connection.remotePeer.toString()
+      const messageAt = peers.get(peer)?.messageAt ?? -Infinity
+      if (now - messageAt >= LOST_ALL_MS) continue
+      const carriers = circuits.get(connection)?.carriers ?? carriersOf([connection])
+      if (carriers.length > 0) circuits.set(connection, { peer, messageAt, carriers })
+    }
+  }
+  const reportLostRelays = (now: number): void => {
+    const isSilent = (carrier: Connection): boolean =>
+      carrier.status !== 'open' || now - (signsOf(carrier).unansweredSince ?? now) >= LOOK_EVERY_MS
+    for (const [connection, { peer, messageAt, carriers }] of circuits) {
+      const isBack = (peers.get(peer)?.messageAt ?? -Infinity) - messageAt >= SILENT_MS
+      if (isBack || now - messageAt >= LOST_ALL_MS) circuits.delete(connection)
+      else if (now - messageAt >= SILENT_MS && carriers.every(isSilent)) onSlow(peer)
+    }
+  }
   const look = (): void => {
     const now = monoMs()
     const open = node.getConnections().filter(({ status }) => status === 'open')
@@ -157,6 +192,8 @@ export function createPulse(
       watchAll(open)
     }
     lookedAt = now
+    rememberCircuits(open, now)
+    reportLostRelays(now)
     const watched = open.filter((connection) => {
       const { watchedUntil, askedAt, heardAt } = signsOf(connection)
       const isInDoubt = watchedUntil > now || askedAt > heardAt || now - heardAt > IDLE_MS
