@@ -2,7 +2,8 @@
 import { HubClient } from './hub-client.ts'
 import { PUBLIC_HUB } from './named-hub.ts'
 
-const PROBE_MS = 5000
+/** On a busy machine, a shorter limit would skip tests although the hub answers. */
+const PROBE_MS = 30_000
 
 /** Why a model cannot be had here, as a part of a test's title. Empty if it can. */
 export async function whyAway(model: string): Promise<string> {
