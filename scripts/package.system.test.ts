@@ -4,6 +4,8 @@
  */
 import { execFileSync, spawnSync } from 'node:child_process'
 import {
+  cpSync,
+  existsSync,
   globSync,
   lstatSync,
   mkdirSync,
@@ -87,9 +89,27 @@ function sizeOf(folder: string): number {
     .reduce((sum, name) => sum + lstatSync(join(folder, name)).blocks * 512, 0)
 }
 
+/**
+ * Copies this checkout with its uncommitted changes. Packing writes `dist/` and deletes files of `node_modules`, which
+ * other tests read meanwhile.
+ */
+function copyCheckout(): string {
+  const copy = join(testFolder, 'checkout')
+  const git = (...args: string[]): string => execFileSync('git', args, { cwd: ROOT, encoding: 'utf8', stdio: 'pipe' })
+  git('clone', '--shared', '--no-checkout', ROOT, copy)
+  for (const file of git('ls-files', '-z', '--cached', '--others', '--exclude-standard').split('\0'))
+    if (file !== '' && existsSync(join(ROOT, file))) cpSync(join(ROOT, file), join(copy, file))
+  const [from, to] = [join(ROOT, 'node_modules'), join(copy, 'node_modules')]
+  const packages = readdirSync(from).filter((name) => name !== '.cache')
+  mkdirSync(to)
+  // Hard links need the same file system.
+  execFileSync('sh', ['-c', 'cp -al "$@" 2> /dev/null || cp -a "$@"', 'sh', ...packages, to], { cwd: from })
+  return copy
+}
+
 test.before(() => {
   if (!online) return
-  npm(ROOT, 'pack', '--ignore-scripts=false', '--pack-destination', testFolder)
+  npm(copyCheckout(), 'pack', '--ignore-scripts=false', '--pack-destination', testFolder)
   npm(empty, 'install', '--global', '--ignore-scripts', join(testFolder, `swarm-${version}.tgz`))
 })
 
