@@ -1,12 +1,11 @@
 /** For tests and benchmarks: SeaweedFS with authentication on loopback, and rclone as an independent client. */
-import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { type AddressInfo, createServer } from 'node:net'
 import { homedir, tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { execa } from 'execa'
+import { freePort } from '../../core/_free-port.ts'
 import type { BucketLogin } from './logins.ts'
 
 const START_MS = 120_000
@@ -35,7 +34,7 @@ export async function startSeaweed(): Promise<Seaweed> {
     JSON.stringify({ identities: [{ name: 'test', credentials, actions: ['Admin'] }] })
   )
   const names = ['s3', 'master', 'volume', 'filer'].flatMap((part) => [`${part}.port`, `${part}.port.grpc`])
-  const ports = await freePorts(names.length)
+  const ports = await Promise.all(names.map(freePort))
   const flags = [
     ...['-ip=127.0.0.1', '-ip.bind=127.0.0.1', '-master.telemetry=false', '-s3.port.iceberg=0'],
     ...[`-dir=${dir}`, '-s3', '-s3.config=s3.json', '-volume.max=100', '-master.volumeSizeLimitMB=1024'],
@@ -62,12 +61,4 @@ export async function startSeaweed(): Promise<Seaweed> {
     }
   await stop()
   throw new Error('SeaweedFS did not start')
-}
-
-async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'))
-  await Promise.all(servers.map(async (server) => await once(server, 'listening')))
-  const ports = servers.map((server) => (server.address() as AddressInfo).port)
-  await Promise.all(servers.map(async (server) => await once(server.close(), 'close')))
-  return ports
 }
