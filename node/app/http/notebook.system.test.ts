@@ -11,19 +11,18 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import test from 'ava'
 import { NOTEBOOK_PORT } from '../../jobs/running/requester/notebook.ts'
+import { cachedPackages } from '../../python/_packages.ts'
 import { listenForDashboard, NOTEBOOK_PAGE } from './dashboard-listener.ts'
 
 const run = promisify(execFile)
 const PACKAGE = fileURLToPath(new URL('../../python', import.meta.url))
 const CLIENT = fileURLToPath(new URL('_notebook-client.ts', import.meta.url))
-/** JupyterLab has 90 packages. A machine that needs longer for them skips this test. */
-const INSTALL_MS = 150_000
 const START_MS = 120_000
 
 const folder = await mkdtemp(join(tmpdir(), 'swarm-jupyter-'))
 const python = join(folder, 'venv', 'bin', 'python')
 /** As in a job, the packages are not in the folder of Python. */
-const packages = join(folder, 'packages')
+let packages = ''
 const missing = await install()
 const it = missing === '' ? test : test.skip
 test.after.always(async () => await rm(folder, { recursive: true, force: true }))
@@ -36,12 +35,11 @@ async function install(): Promise<string> {
   })
   if (!isFree) return `port ${NOTEBOOK_PORT} is taken`
   try {
-    await run('python3', ['-m', 'venv', join(folder, 'venv')])
-    const flags = ['-q', '--no-compile', '--only-binary=:all:', '--target', packages]
-    await run(python, ['-m', 'pip', 'install', ...flags, 'jupyterlab>=4.4,<5'], { timeout: INSTALL_MS })
+    await run('python3', ['-m', 'venv', '--without-pip', join(folder, 'venv')])
+    packages = await cachedPackages(['jupyterlab>=4.4,<5'])
     return ''
   } catch (error) {
-    return `JupyterLab could not be installed within ${INSTALL_MS / 1000} s: ${(error as Error).message.split('\n')[0]}`
+    return `JupyterLab could not be installed: ${(error as Error).message.split('\n')[0]}`
   }
 }
 

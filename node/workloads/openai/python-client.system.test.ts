@@ -1,16 +1,12 @@
 /** The official OpenAI client for Python at the address of a service. `serving/openai.test.ts` and `batches/` have the one for Node. */
 import { execFile } from 'node:child_process'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { promisify } from 'node:util'
 import test from 'ava'
+import { cachedPackages } from '../../python/_packages.ts'
 import { setUp } from '../batches/_batches.ts'
 import { openAiEngine, WORDS } from '../serving/_engine.ts'
 
 const run = promisify(execFile)
-/** A machine that needs longer to install the client skips this test. */
-const INSTALL_MS = 90_000
 const CLIENT = `
 import io, json, time, openai
 client = openai.OpenAI(max_retries=0)
@@ -40,19 +36,17 @@ done = [answers, batch.request_counts.completed, batch.usage.total_tokens, liste
 print(json.dumps([said, message.tool_calls[0].function.name, vectors, models, code, done]))
 `
 
-const folder = await mkdtemp(join(tmpdir(), 'swarm-openai-'))
+let folder = ''
 const missing = await install()
 const it = missing === '' ? test : test.skip
-test.after.always(async () => await rm(folder, { recursive: true, force: true }))
 
 /** Why there is no client here, or ''. */
 async function install(): Promise<string> {
   try {
-    const pip = ['-m', 'pip', 'install', '--quiet', '--no-compile', '--only-binary=:all:', '--target', folder]
-    await run('python3', [...pip, 'openai>=2,<4'], { timeout: INSTALL_MS })
+    folder = await cachedPackages(['openai>=2,<4'])
     return ''
   } catch (error) {
-    return `openai could not be installed within ${INSTALL_MS / 1000} s: ${(error as Error).message.split('\n')[0]}`
+    return `openai could not be installed: ${(error as Error).message.split('\n')[0]}`
   }
 }
 
