@@ -1,4 +1,4 @@
-import test, { type ExecutionContext } from 'ava'
+import ava, { type ExecutionContext } from 'ava'
 import type { JobView } from '../jobs/job.ts'
 import type { SwarmNode } from '../jobs/node.ts'
 import { needs } from '../jobs/running/_network.ts'
@@ -7,8 +7,11 @@ import { type MapSubmission, Maps } from './maps/maps.ts'
 import { Steps } from './pipelines/steps.ts'
 import { Services } from './serving/services.ts'
 
+/** One test after the other: with all their 15 nodes in one thread, a job can take a busy machine over a minute. */
+const test = ava.serial
+
 const RULE = /the dataset patients \(only mine\)/
-const job = { needs: { ...needs, nodes: 1 }, command: ['cat'] }
+const job = { needs: { ...needs, nodes: 1 }, command: ['cat'], times: { bidsMs: 30_000 } }
 
 function workloadsOf(t: ExecutionContext, { node, at }: Clinic): { maps: Maps; steps: Steps; services: Services } {
   const shared = { node, dataDir: at('requester'), maxArchiveBytes: () => 1e6 }
@@ -28,7 +31,9 @@ async function nextJob(node: SwarmNode, name: string, known: readonly JobView[] 
     node.jobs().find((view) => view.name === name && !known.some((old) => old.job === view.job))
   const signal = AbortSignal.timeout(60_000)
   if (find() === undefined) for await (const _ of node.events({ signal })) if (find() !== undefined) break
-  return await node.wait(find()!.job, { until: 'running', signal })
+  const next = find()
+  if (next === undefined) throw new Error(`no new job named ${name} within 60 s: ${JSON.stringify(node.jobs())}`)
+  return await node.wait(next.job, { until: 'running', signal })
 }
 
 test("a rule that is added while a map runs moves its workers, and holds for the map's results", async (t) => {
