@@ -89,6 +89,8 @@ export async function testPool(t: ExecutionContext, options: TestPoolOptions = {
     await Promise.allSettled([...cluster.slots.values()].map(async ({ node }) => await node))
   })
   const soon = async (holds: () => boolean): Promise<boolean> => t.true(await until(holds, 30_000, 20), String(holds))
+  // A node's start waits only a few seconds for its owner, and until then `--only mine` allows nobody.
+  await soon(() => pool.ownerLink.view?.hasJoined === true)
   return { network, owner, token, pool, cluster, startPool, machine, soon }
 }
 

@@ -1,8 +1,11 @@
-import test from 'ava'
+import ava from 'ava'
 import { systemClock } from '../../core/clock.ts'
 import { needs } from '../running/_network.ts'
 import { readToken } from '../tokens/token.ts'
 import { gate, listenOf, ONE, testPool, viewOf } from './_pool.ts'
+
+/** One test after the other: with all their nodes in one thread, a busy machine misses the time limits. */
+const test = ava.serial
 
 test('a pool with a new identity finds its provider again, and releases it and a pending one when it stops', async (t) => {
   const { stage, started, end } = gate()
