@@ -3,6 +3,7 @@ import { watch } from 'node:fs'
 import { access, chmod, mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'ava'
+import { within } from '../../core/waiting.ts'
 import { TestNetwork } from './_network.ts'
 
 test('a job that has ended is told to its user, and its flags are kept without its secrets', async (t) => {
@@ -21,8 +22,13 @@ test('a job that has ended is told to its user, and its flags are kept without i
 
   const recipe = { flags: { nodes: '2' } }
   const { job, archive } = await requester.submit(await network.submission(undefined, { recipe, notify: [script] }))
-  const { name, command } = await requester.wait(job)
-  await arrived.promise
+  const [ended] = (await within(120_000, Promise.all([requester.wait(job), arrived.promise]))) ?? []
+  if (ended === undefined) {
+    for await (const event of requester.events({ sinceAt: 0, signal: AbortSignal.abort() }))
+      t.log(JSON.stringify(event))
+    return t.fail(`no notification within 120 s; the job's phase is ${requester.job(job).phase}`)
+  }
+  const { name, command } = ended
   t.is(await readFile(join(told, 'text'), 'utf8'), `succeeded: ${name} (${job}) has succeeded\n`)
   t.deepEqual(await requester.submission(job), {
     ...recipe,
