@@ -74,7 +74,7 @@ test(`${NEEDS} torchrun spans a pod, an allocation and a home, and survives a dr
   await eventually('three providers', async () => /3 match/.test(Object.values(await laptop.swarm('providers')).join()))
 
   await laptop.write({ 'train.py': TRAIN, 'requirements.txt': 'torch==2.13.0\n' })
-  const flags = ['-y', '--nodes', '3', '--min-nodes', '1', '--per-node']
+  const flags = ['-y', '--nodes', '3', '--min-nodes', '1', '--per-node', '--ray', 'none']
   const [program = '', ...args] = laptop.command(['swarm', 'run', ...flags, '--', 'torchrun', 'train.py'])
   const run = execa(program, args, { all: true, stdin: 'ignore', reject: false })
   let log = ''

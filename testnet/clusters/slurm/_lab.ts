@@ -5,19 +5,19 @@ import type { ExecutionContext } from 'ava'
 import type { AllocationView } from '../../../node/app/cli/slurm/views.ts'
 import type { PoolView } from '../../../protocol/pool/types.ts'
 import { until } from '../../local/process.ts'
-import { output } from '../../rootless/command.ts'
+import { output, type Variables } from '../../rootless/command.ts'
 import type { Machine } from '../../rootless/machine.ts'
 import { clusterOf } from './_test.ts'
+import type { SlurmCluster } from './cluster.ts'
 
 export const WAIT_MS = 240_000
 export const GPU_JOB = ['run', '-y', '--gpus', '1', '--accept-claimed']
 
 /** Counts its lives in a file that it writes only at SIGTERM. Its exit code 0 then is no success. */
-export const LIVES = `import os, signal, sys, time
+export const LIVES = `import os, signal, sys
 signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})
 life = int(open('life').read()) + 1 if os.path.exists('life') else 1
 if life < int(sys.argv[1]):
-    time.sleep(8)  # Saving begins some seconds after the start.
     print('life', life, flush=True)
     signal.sigwait({signal.SIGTERM})
     if life == 1 and signal.sigtimedwait({signal.SIGTERM}, 2): os._exit(1)  # A second one would interrupt a handler.
@@ -26,10 +26,15 @@ if life < int(sys.argv[1]):
 print('finished in life', life)`
 
 export async function labOf(t: ExecutionContext) {
-  const cluster = await clusterOf(t)
-  const laptop = await (await cluster.laptop()).start('--no-offer')
+  return await labIn(await clusterOf(t))
+}
+
+/** @param env for both users */
+export async function labIn(cluster: SlurmCluster, env: Variables = {}) {
+  const laptop = await (await cluster.laptop(env)).start('--no-offer')
   const token = (await laptop.ok('token', 'create', '--mine')).trim()
   const student = await cluster.student({
+    ...env,
     SWARM_JOIN_TOKEN: token,
     SWARM_SANDBOX: 'auto',
     SWARM_CLAIM_GPUS: 'A100:80GB:1'
@@ -43,7 +48,15 @@ export async function labOf(t: ExecutionContext) {
     }
   const emptied = () => until('an empty queue', async () => (await sh('sleep 0.5; squeue -h')) === '', WAIT_MS)
   const leftovers = () => cluster.compute.sh('find /tmp /var/tmp /dev/shm -maxdepth 1 -user student -name "swarm*"')
-  return { cluster, laptop, student, token, sh, slurm, emptied, leftovers }
+  // The saver starts some seconds after a program, and then catches SIGTERM, which is 0x4000 in this mask.
+  const saverRuns = () =>
+    until(
+      'the saver',
+      async () =>
+        /^\w+[4-7c-f]\w{3} .*_swarm_saving/m.test(await cluster.compute.sh('sleep 0.5; ps -eww -o caught=,args=')),
+      WAIT_MS
+    )
+  return { cluster, laptop, student, token, sh, slurm, emptied, leftovers, saverRuns }
 }
 
 /** A command whose output is read while it runs. It ends with the cluster. */

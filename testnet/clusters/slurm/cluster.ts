@@ -1,8 +1,9 @@
 /** A real Slurm cluster without a route out: outside ─ login node (NAT) ─ compute node. Its GPUs are only declared. */
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { GIVEN_COPY } from '../../../node/core/code/copies.ts'
 import { until } from '../../local/process.ts'
 import { output, type Variables } from '../../rootless/command.ts'
 import { setUpHome } from '../../rootless/home.ts'
@@ -12,6 +13,9 @@ import { Host, PACKAGES } from './host.ts'
 
 export const ADDRESSES = { outside: '10.81.0.1', login: '10.81.0.2', loginInside: '10.81.1.1', compute: '10.81.1.2' }
 const STUDENT_UID = 47_110
+
+/** What takes long to make in a home and has no state: Python, the compile cache and the code for compute nodes. */
+const CACHES = ['.cache/swarm/node', '.local/share/swarm/environments', '.local/share/swarm/slurm/code']
 
 const SLURM_CONF = `ClusterName=test
 SlurmctldHost=login
@@ -64,8 +68,7 @@ export class SlurmCluster {
     this.compute = compute
   }
 
-  static async start(): Promise<SlurmCluster> {
-    const site = new Site()
+  static async start(site: Site = new Site()): Promise<SlurmCluster> {
     await writeConfiguration(site.folder)
     const host = (name: string) => Host.start(name, site.folder)
     const cluster = new SlurmCluster(site, await host('outside'), await host('login'), await host('compute'))
@@ -114,15 +117,17 @@ export class SlurmCluster {
 
   /** A machine outside of the cluster, which only submits jobs. */
   laptop(env: Variables = {}, name = 'laptop'): Promise<Machine> {
-    return this.#machine(name, this.outside, STUDENT_UID + 1, env)
+    // Bundling the code costs more than it saves a node that runs no jobs.
+    const code = 'SWARM_SANDBOX' in env ? {} : { [GIVEN_COPY]: join(this.site.folder, 'code') }
+    return this.#machine(name, this.outside, STUDENT_UID + 1, { ...code, ...env })
   }
 
   async #machine(name: string, host: Host, uid: number, more: Variables): Promise<Machine> {
     const { folder } = this.site
     const home = join(folder, name, 'home')
     const project = join(folder, name, 'project')
+    if (host === this.login && !existsSync(home)) await setUpHome(home, home)
     for (const path of [home, project]) await mkdir(path, { recursive: true })
-    if (host === this.login) await setUpHome(home, home)
     await output(['chown', '-hR', `${uid}:${uid}`, home, project])
     const settings = this.site.settings(name)
     const SWARM_LISTEN = String(settings['SWARM_LISTEN']).replace('127.0.0.1', '0.0.0.0')
@@ -131,9 +136,28 @@ export class SlurmCluster {
     return new Machine({ name, uid, home, project, env, enter })
   }
 
+  /** Ends the cluster, and leaves its site to the next one with only the caches. */
+  async vacate(): Promise<void> {
+    await this.#endHosts()
+    const caches = ['student', 'laptop'].flatMap((name) => CACHES.map((path) => join(name, 'home', path)))
+    const kept = ['code', ...caches].map((path) => join(this.site.folder, path))
+    await removeExcept(this.site.folder, kept)
+  }
+
   async close(): Promise<void> {
-    for (const host of [this.compute, this.login, this.outside]) await host.close()
+    await this.#endHosts()
     await this.site.close()
+  }
+
+  async #endHosts(): Promise<void> {
+    for (const host of [this.compute, this.login, this.outside]) await host.close()
+  }
+}
+
+async function removeExcept(folder: string, kept: readonly string[]): Promise<void> {
+  for (const path of (await readdir(folder)).map((name) => join(folder, name))) {
+    if (kept.some((each) => each.startsWith(`${path}/`))) await removeExcept(path, kept)
+    else if (!kept.includes(path)) await rm(path, { recursive: true, force: true, maxRetries: 5 })
   }
 }
 

@@ -3,12 +3,13 @@ import { NEEDS, test } from './_test.ts'
 
 for (const [sandbox = '', ...flags] of [['userns'], ['process', '--ray', 'none']]) {
   test(`${NEEDS} in the ${sandbox} sandbox, a job saves and moves at scancel and at preemption`, async (t) => {
-    const { laptop, sh, slurm, leftovers } = await labOf(t)
+    const { laptop, sh, slurm, leftovers, saverRuns } = await labOf(t)
     const start = async () => (await slurm('start', '--sandbox', sandbox)).allocations[0]?.id
     await laptop.write({ 'main.py': LIVES })
     const first = await start()
     const job = begin(laptop, ...GPU_JOB, ...flags, '--min-nodes', '1', '--', 'python', 'main.py', '3')
     await job.prints(/life 1/)
+    await saverRuns()
     await sh(`scancel ${first}`)
     await start()
     t.is((await job.prints(/life 1[^]*life (\d)/))[1], '2')
