@@ -1,6 +1,7 @@
 /** Jobs between homes: the requester and all providers stand behind routers, and two public nodes are all they meet at. */
 import test from 'ava'
 import type { LogEvent } from '../../node/core/events/events.ts'
+import type { LogLine } from '../../protocol/checker/checker.ts'
 import { WAITING } from './_programs.ts'
 import { signalProgram } from './_processes.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
@@ -20,6 +21,15 @@ test.after.always(async () => {
   await (stage as Stage | undefined)?.down()
 })
 
+function isWay(job: string, from: NodePlan, to: NodePlan): (event: LogLine) => boolean {
+  return (event) =>
+    event.event === 'network:path' &&
+    event.job === job &&
+    event['peer'] === stage.peerOf(from) &&
+    event['other'] === stage.peerOf(to) &&
+    event['state'] === 'up'
+}
+
 /** Waits until a member says that it reaches another one in some way. */
 async function waitForWay(
   job: string,
@@ -27,11 +37,9 @@ async function waitForWay(
   to: NodePlan,
   fits: (event: LogEvent) => boolean
 ): Promise<LogEvent> {
-  const isPair = ({ event, peer, other }: LogEvent): boolean =>
-    event === 'network:path' && peer === stage.peerOf(from) && other === stage.peerOf(to)
   return await stage.event(
     stage.requester,
-    (event) => event.job === job && isPair(event) && event['state'] === 'up' && fits(event),
+    (event) => isWay(job, from, to)(event) && fits(event),
     `a way from ${from.name} to ${to.name}`
   )
 }
@@ -45,12 +53,19 @@ it(`${NEEDS} homes reach each other directly or over a relay, and another relay 
   const { program } = await stage.waitForProgram(requester, job)
   const direct = await waitForWay(job, easy, other, ({ kind }) => kind !== undefined && kind !== 'relay')
   t.is(direct['kind'], 'mapped')
-  const relayed = await waitForWay(job, hard, easy, ({ kind }) => kind === 'relay')
+  const first = await waitForWay(job, hard, easy, ({ kind }) => kind === 'relay')
+  // On a busy machine the pair has changed relays by now. An earlier change must not pass for the failover.
+  const relayed = stage.history(requester).findLast(isWay(job, hard, easy)) ?? first
   const relay = stage.byPeer(String(relayed['relay']))
   t.is(relay.role, 'meeting-point')
 
   await testnet.setConnected(relay, false)
-  const later = await waitForWay(job, hard, easy, ({ kind, relay }) => kind === 'relay' && relay !== relayed['relay'])
+  const later = await waitForWay(
+    job,
+    hard,
+    easy,
+    ({ kind, relay, t }) => kind === 'relay' && relay !== relayed['relay'] && t >= relayed.t
+  )
   t.not(later['relay'], relayed['relay'])
   signalProgram(program)
   const { outcome } = await stage.waitForEnd(requester, job)
