@@ -13,7 +13,8 @@ import type { SwarmNode } from './node.ts'
 const START_AT = {
   '0.1.0': Date.UTC(2026, 11, 20, 19, 13, 30),
   '0.2.0': Date.UTC(2026, 11, 22, 1, 43, 30),
-  '0.3.0': Date.UTC(2026, 11, 26, 9, 5, 58)
+  '0.3.0': Date.UTC(2026, 11, 26, 9, 5, 58),
+  '0.4.0': Date.UTC(2026, 11, 29, 2, 12, 44)
 }
 export type Release = keyof typeof START_AT
 
@@ -28,6 +29,15 @@ const WITH_PROJECT_PATH: Record<Release, string[]> = {
     'ann/steps/steps/steps.json',
     'printed/ann-maps-count.json',
     'printed/ann-steps-steps.json'
+  ],
+  '0.4.0': [
+    'ann/maps/squares/map.json',
+    'ann/services/chat/service.json',
+    'ann/steps/steps/steps.json',
+    'ann/studies/rates/study.json',
+    'printed/ann-maps-squares.json',
+    'printed/ann-steps-steps.json',
+    'printed/ann-studies-rates.json'
   ]
 }
 
@@ -35,7 +45,8 @@ const WITH_PROJECT_PATH: Record<Release, string[]> = {
 export async function unpackOld(t: ExecutionContext, release: Release): Promise<string> {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-released-'))
   t.teardown(() => rmSync(dir, { recursive: true, maxRetries: 20 }))
-  await extract({ file: fileURLToPath(new URL(`_golden/data-folders-${release}.tar.gz`, import.meta.url)), cwd: dir })
+  const archive = `_golden/data-folders-${release}.tar.${release < '0.4.0' ? 'gz' : 'zst'}`
+  await extract({ file: fileURLToPath(new URL(archive, import.meta.url)), cwd: dir })
   const project = join(dir, 'project')
   if (release === '0.2.0') {
     mkdirSync(join(project, 'base'), { recursive: true })
@@ -57,8 +68,8 @@ export async function startOld(
   const { config } = loadConfig(
     {
       dataDir,
-      // The nodes of 0.3.0 have their network in config.json.
-      ...(release === '0.3.0' ? {} : { network: 'testnet-ae9e62' }),
+      // Since 0.3.0, the data folders name their network.
+      ...(release >= '0.3.0' ? {} : { network: 'testnet-ae9e62' }),
       profile: 'testnet',
       listen: '/ip4/127.0.0.1/tcp/0',
       mdns: false,

@@ -5,45 +5,17 @@
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import OpenAI from 'openai'
 import { readNetworkText } from '../../core/networks/invitation.ts'
 import { markOf } from '../../core/networks/networks.ts'
 import { isOfNode } from '../../files/archive/node-files.ts'
 import { startOld, unpackOld } from '../../jobs/_released.ts'
-import { answer, apiClient } from './client.ts'
-import type { ApiContext } from './context.ts'
-import { serveApi } from './server.ts'
-import { socketPath } from './socket.ts'
+import { answered, eventually, openOld, printed } from './_released.ts'
+import { answer } from './client.ts'
 
-const printed = (dir: string, name: string): string => readFileSync(join(dir, 'printed', name), 'utf8').trim()
-const answered = (dir: string, name: string) => JSON.parse(printed(dir, `${name}.json`))
-
-async function open(t: ExecutionContext, dir: string, name: string, bootstrap?: string) {
-  const { node, config } = await startOld(t, '0.3.0', join(dir, name), bootstrap)
-  const socket = socketPath(config.dataDir)
-  const server = await serveApi(node, {
-    socket,
-    version: '0.3.0',
-    maker: {} as ApiContext['maker'],
-    shutdown: async () => {},
-    onFault: (error) => t.fail(String(error))
-  })
-  t.teardown(server.close)
-  return { node, client: apiClient(socket), address: node.provider.view().settings.addrs[0] }
-}
-
-/** Asks again until there is an answer, for a minute at most. */
-async function eventually<T>(ask: () => Promise<T | undefined>): Promise<T> {
-  const deadline = AbortSignal.timeout(60_000)
-  for (;;) {
-    const found = await ask()
-    if (found !== undefined) return found
-    deadline.throwIfAborted()
-    await sleep(50)
-  }
-}
+const open = async (t: ExecutionContext, dir: string, name: string, bootstrap?: string) =>
+  await openOld(t, '0.3.0', join(dir, name), bootstrap)
 
 test('a requester of 0.3.0 keeps its map and its pipeline, with their results', async (t) => {
   const dir = await unpackOld(t, '0.3.0')
