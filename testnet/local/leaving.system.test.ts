@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { TIMEOUT_MS } from './_running.ts'
+import { type Running, TIMEOUT_MS } from './_running.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
 import type { NodePlan } from './plan.ts'
 import { logTail, until } from './process.ts'
@@ -53,7 +53,7 @@ it(`${NEEDS} what a program saves at SIGTERM leaves the machine, even while no o
   const { requester, testnet } = stage
   const [first, second] = [testnet.node(0), testnet.node(1)]
   await stage.swarm(second, 'provider', 'pause')
-  const run = stage.start(requester, stage.program(CHAIN, ['--min-nodes', '1', '--ray', 'none']))
+  const run = stage.start(requester, stage.program(CHAIN, ['--min-nodes', '1']))
   await run.waitFor('stdout', /begins at 0/)
   process.kill(testnet.pid(first), 'SIGTERM')
   await until('the shutdown', () => logTail(first).includes('SIGTERM: stopping within 30s') || undefined)
@@ -68,7 +68,7 @@ it(`${NEEDS} what a program saves at SIGTERM leaves the machine, even while no o
 })
 
 it(`${NEEDS} after SIGUSR1, a program that ignores SIGTERM is killed in time for its files to leave`, async (t) => {
-  const args = stage.program(STUBBORN, ['--ray', 'none', '--grace', '5m'])
+  const args = stage.program(STUBBORN, ['--grace', '5m'])
   const run = stage.start(stage.requester, args)
   const { lead } = await stage.waitForProgram(stage.requester, await run.job())
   process.kill(stage.testnet.pid(lead), 'SIGUSR1')
@@ -81,12 +81,23 @@ it(`${NEEDS} after SIGUSR1, a program that ignores SIGTERM is killed in time for
 
 it(`${NEEDS} a node with --for refuses a job that would outlast it, and exits by itself`, async (t) => {
   const provider = stage.testnet.node(0)
-  const node = stage.start(provider, ['start', '--for', '90s'], stage.dir, { SWARM_SHUTDOWN_TIMEOUT: '10s' })
-  await node.waitFor('stderr', /running/)
-  const refused = await stage.swarm(provider, ...stage.program('', ['--ray', 'none', '--max-time', '5m']))
+  for (const node of stage.providers) await stage.testnet.stop(node)
+  const start = (time: string): Running =>
+    stage.start(provider, ['start', '--for', time], stage.dir, { SWARM_SHUTDOWN_TIMEOUT: '10s' })
+  // A busy machine needs a long lifetime for the refusal, and the test waits only for the end of a short one.
+  const begunAt = performance.now()
+  const refusing = start('4m')
+  t.teardown(() => void refusing.child.kill())
+  await refusing.waitFor('stderr', /running/)
+  const startupS = Math.ceil((performance.now() - begunAt) / 1000)
+  const refused = await stage.swarm(provider, ...stage.program('', ['--max-time', '5m']))
   t.not(refused.code, 0)
   t.regex(refused.stderr, /--max-time/)
-  const { code, stderr } = await node.ended
+  refusing.child.kill()
+  await refusing.ended
+
+  // The lifetime includes the node's startup.
+  const { code, stderr } = await start(`${20 + 3 * startupS}s`).ended
   t.is(code, 0, stderr)
   t.regex(stderr, /--for is almost over/)
 })
