@@ -1,13 +1,15 @@
 /** Nodes of earlier releases in one network with nodes of this version. Their code comes from the repository's history. */
 import { createHash } from 'node:crypto'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import { privateKeyToProtobuf } from '@libp2p/crypto/keys'
-import ava from 'ava'
+import ava, { type ExecutionContext } from 'ava'
+import { projectFile, writeProject } from '../../node/files/transfer/upload/_projects.ts'
 import { createIdentity } from '../../node/network/p2p/identity.ts'
+import { sentBytes } from './_sent-bytes.ts'
 import { NEEDS, Stage, test as canRun } from './_stage.ts'
 import type { NodePlan } from './plan.ts'
-import { missingCommits as missing, unpackRelease } from './_releases.ts'
+import { missingCommits as missing, type Release, unpackRelease } from './_releases.ts'
 
 const it = missing.length === 0 ? canRun : ava.skip
 const TITLE =
@@ -140,35 +142,87 @@ it(`${TITLE} nodes of 0.2.0 run jobs with new ones, over relays too, whoever ask
   stage.checkHistory(t)
 })
 
-it(`${TITLE} nodes of 0.3.0 run jobs, maps and pipelines with new ones, whoever asks`, async (t) => {
-  const main = unpackRelease(t, '0.3.0')
-  const [current, released] = [0, 1]
+/** A requester and the provider that it uses. One of them runs a release. */
+interface Pair {
+  stage: Stage
+  from: NodePlan
+  to: NodePlan
+}
+type Check = (t: ExecutionContext, pair: Pair) => Promise<void>
+
+/** Starts a node of the release and a new one, and runs the checks with each of them as the requester. */
+async function bothWays(t: ExecutionContext, release: Release, checks: readonly Check[]): Promise<void> {
+  const main = unpackRelease(t, release)
+  // These files never change, so the node need not copy them before it starts.
+  const inPlace = { COPY_OF_SWARM: join(main, '../../../..') }
   const stage = await Stage.up({
     providers: 2,
     requesters: 0,
-    main: (index) => (index === released ? main : undefined),
-    env: (index) => ({ SWARM_REGION: `region-${index}`, SWARM_PACKAGE_INDEXES: ',' })
+    main: (index) => (index === 1 ? main : undefined),
+    env: (index) => ({ SWARM_REGION: `region-${index}`, SWARM_PACKAGE_INDEXES: ',', ...(index === 1 ? inPlace : {}) })
   })
   t.teardown(() => stage.down())
-  for (const [asking, providing] of [
+  const [current, released] = [stage.testnet.node(0), stage.testnet.node(1)]
+  for (const [from, to] of [
     [current, released],
     [released, current]
   ] as const) {
-    const from = stage.testnet.node(asking)
     await stage.waitForProviders([from])
-    const both = await stage.swarm(from, ...stage.program(ALL_PAIRS, ['--nodes', '2', '--per-node', '--ray', 'none']))
-    t.is(both.code, 0, both.stderr)
-    t.is([...both.stdout.matchAll(/heard 1 others/g)].length, 2, both.stdout)
-
-    const dir = stage.folder('import sys; print(int(sys.argv[1]) ** 2)')
-    const where = ['--region', `region-${providing}`, '--cpus', '1', '--memory', '300MB']
-    const map = await stage.start(from, ['map', ...where, '1..3', '--', 'python', 'main.py', '{}'], dir).ended
-    t.like(map, { code: 0, stdout: '1\n4\n9\n' }, map.stderr)
-
-    writeFileSync(join(dir, 'steps.yaml'), TWO_STEPS)
-    const steps = await stage.start(from, ['run', '-y', '--ray', 'none', ...where, 'steps.yaml'], dir).ended
-    t.is(steps.code, 0, steps.stderr)
-    t.regex(readFileSync(join(dir, 'swarm-results', 'steps', 'read', 'log.txt'), 'utf8'), /from the first step/)
+    for (const check of checks) await check(t, { stage, from, to })
   }
   stage.checkHistory(t)
+}
+
+const smallJobAt = ({ index }: NodePlan): string[] => [
+  '--region',
+  `region-${index}`,
+  '--cpus',
+  '1',
+  '--memory',
+  '300MB'
+]
+
+const jobMapAndPipeline: Check = async (t, { stage, from, to }) => {
+  const both = await stage.swarm(from, ...stage.program(ALL_PAIRS, ['--nodes', '2', '--per-node', '--ray', 'none']))
+  t.is(both.code, 0, both.stderr)
+  t.is([...both.stdout.matchAll(/heard 1 others/g)].length, 2, both.stdout)
+
+  const dir = stage.folder('import sys; print(int(sys.argv[1]) ** 2)')
+  const where = smallJobAt(to)
+  const map = await stage.start(from, ['map', ...where, '1..3', '--', 'python', 'main.py', '{}'], dir).ended
+  t.like(map, { code: 0, stdout: '1\n4\n9\n' }, map.stderr)
+
+  writeFileSync(join(dir, 'steps.yaml'), TWO_STEPS)
+  const steps = await stage.start(from, ['run', '-y', '--ray', 'none', ...where, 'steps.yaml'], dir).ended
+  t.is(steps.code, 0, steps.stderr)
+  t.regex(readFileSync(join(dir, 'swarm-results', 'steps', 'read', 'log.txt'), 'utf8'), /from the first step/)
+}
+
+/** The second job finds what the first left in its volume, and only the file that was edited between them is uploaded. */
+const volumeAndIncrementalUpload: Check = async (t, { stage, from, to }) => {
+  t.is((await stage.swarm(from, 'own', 'add', stage.peerOf(to))).code, 0)
+  const dir = stage.folder('')
+  writeProject(dir, 300)
+  const edited = projectFile(dir, 1)
+  const flags = ['-y', '--quiet', '--ray', 'none', ...smallJobAt(to), '--volume', 'notes:/notes', '-C', dir]
+  const script = `cat ${relative(dir, edited)} >> /notes/all; cat /notes/all`
+  /** Returns how many bytes the requester has sent. */
+  const append = async (line: string, stdout: string): Promise<number> => {
+    writeFileSync(edited, line)
+    const before = sentBytes(from)
+    const job = await stage.swarm(from, 'run', ...flags, '--output', stage.output(), '--', 'sh', '-c', script)
+    t.like(job, { code: 0, stdout }, job.stderr)
+    return sentBytes(from) - before
+  }
+  const whole = await append('one\n', 'one\n')
+  const changes = await append('two\n', 'one\ntwo\n')
+  t.true(changes < whole / 4, `${whole} bytes, then ${changes}`)
+}
+
+it(`${TITLE} nodes of 0.3.0 run jobs, maps and pipelines with new ones, whoever asks`, async (t) => {
+  await bothWays(t, '0.3.0', [jobMapAndPipeline])
+})
+
+it(`${TITLE} nodes of 0.4.0 run jobs, maps and pipelines with new ones, and keep volumes and uploads, whoever asks`, async (t) => {
+  await bothWays(t, '0.4.0', [jobMapAndPipeline, volumeAndIncrementalUpload])
 })
