@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import atexit
 import bdb
 import contextlib
 import json
@@ -97,6 +98,10 @@ class Stop:
         self._connection = waiting.connect(who, f"{frame.f_code.co_filename}:{line}")
         self._reader = threading.Thread(target=self._read, args=[self._connection], name="swarm-debug", daemon=True)
         self._reader.start()
+        if getattr(self._debugger, "monitoring_tracer", None) is not None:
+            # From Python 3.14, a debugger that has seen a thread end prints errors if it still traces at shutdown.
+            atexit.unregister(self._debugger.stop_trace)
+            atexit.register(self._debugger.stop_trace)
         self._send("stopped", who)
 
     def _disconnect(self) -> None:
