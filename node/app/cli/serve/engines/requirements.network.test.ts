@@ -87,7 +87,8 @@ async function lockFor(text: string, python: string): Promise<{ versions: Map<st
     const build = async ({ folder, argv: [file = '', ...args], env: variables }: BuildSpec) => {
       // pip would download everything, only to say in other words what uv has said.
       if (problem !== '') throw new Error(problem)
-      const child = spawn(file, args, { env: { ...variables, BUILD: folder } })
+      const outside = Object.entries(variables).map(([name, value]) => [name, value.replaceAll('/build', folder)])
+      const child = spawn(file, args, { env: Object.fromEntries(outside) })
       const exited = once(child, 'close').then(async ([code]) => {
         report = await readFile(join(folder, 'report.json'), 'utf8').catch(() => '')
         return { code: code as number | null, signal: null, oomKilled: false }
