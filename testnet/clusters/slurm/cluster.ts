@@ -118,7 +118,7 @@ export class SlurmCluster {
   /** A machine outside of the cluster, which only submits jobs. */
   laptop(env: Variables = {}, name = 'laptop'): Promise<Machine> {
     // Bundling the code costs more than it saves a node that runs no jobs.
-    const code = 'SWARM_SANDBOX' in env ? {} : { [GIVEN_COPY]: join(this.site.folder, 'code') }
+    const code: Variables = 'SWARM_SANDBOX' in env ? {} : { [GIVEN_COPY]: join(this.site.folder, 'code') }
     return this.#machine(name, this.outside, STUDENT_UID + 1, { ...code, ...env })
   }
 
