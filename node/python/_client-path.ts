@@ -2,16 +2,16 @@
 import { readFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { parse } from 'smol-toml'
-import { cachedPackages } from './_packages.ts'
+import { downloadPackages } from '../lease/environment/_downloads.ts'
 
 const ROOT = join(import.meta.dirname, '..', '..')
 
 /** Tests that start together share one installation. */
 let installation: Promise<string> | undefined
 
-/** The PYTHONPATH of a program that uses the client. The first call in a clone installs the dependencies. */
+/** The PYTHONPATH of a program that uses the client. The first call on a machine installs the dependencies. */
 export async function clientPath(): Promise<string> {
   const { project } = parse(readFileSync(join(ROOT, 'pyproject.toml'), 'utf8'))
   const { dependencies } = project as { dependencies: string[] }
-  return [import.meta.dirname, await (installation ??= cachedPackages(dependencies))].join(delimiter)
+  return [import.meta.dirname, await (installation ??= downloadPackages(dependencies))].join(delimiter)
 }

@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import test from 'ava'
 import { NOTEBOOK_PORT } from '../../jobs/running/requester/notebook.ts'
-import { cachedPackages } from '../../python/_packages.ts'
+import { downloadPackages } from '../../lease/environment/_downloads.ts'
 import { listenForDashboard, NOTEBOOK_PAGE } from './dashboard-listener.ts'
 
 const run = promisify(execFile)
@@ -21,27 +21,12 @@ const START_MS = 120_000
 
 const folder = await mkdtemp(join(tmpdir(), 'swarm-jupyter-'))
 const python = join(folder, 'venv', 'bin', 'python')
-/** As in a job, the packages are not in the folder of Python. */
-let packages = ''
-const missing = await install()
-const it = missing === '' ? test : test.skip
+const isFree = await new Promise<boolean>((resolve) => {
+  const server = createServer().on('error', () => resolve(false))
+  server.listen(NOTEBOOK_PORT, '127.0.0.1', () => server.close(() => resolve(true)))
+})
+const it = isFree ? test : test.skip
 test.after.always(async () => await rm(folder, { recursive: true, force: true }))
-
-/** Why there is no JupyterLab here, or ''. */
-async function install(): Promise<string> {
-  const isFree = await new Promise<boolean>((resolve) => {
-    const server = createServer().on('error', () => resolve(false))
-    server.listen(NOTEBOOK_PORT, '127.0.0.1', () => server.close(() => resolve(true)))
-  })
-  if (!isFree) return `port ${NOTEBOOK_PORT} is taken`
-  try {
-    await run('python3', ['-m', 'venv', '--without-pip', join(folder, 'venv')])
-    packages = await cachedPackages(['jupyterlab>=4.4,<5'])
-    return ''
-  } catch (error) {
-    return `JupyterLab could not be installed: ${(error as Error).message.split('\n')[0]}`
-  }
-}
 
 const open = async (): Promise<Socket> =>
   await new Promise((resolve, reject) => {
@@ -49,7 +34,10 @@ const open = async (): Promise<Socket> =>
     socket.once('connect', () => resolve(socket)).once('error', reject)
   })
 
-it(`[needs JupyterLab${missing === '' ? '' : `: ${missing}`}] a page opens with its address once, and runs code; the token stays out of the notebook and the log`, async (t) => {
+it(`[needs the free port ${NOTEBOOK_PORT}] a page opens with its address once, and runs code; the token stays out of the notebook and the log`, async (t) => {
+  await run('python3', ['-m', 'venv', '--without-pip', join(folder, 'venv')])
+  // As in a job, the packages are not in the folder of Python.
+  const packages = await downloadPackages(['jupyterlab>=4.4,<5'])
   const [work, home, log] = ['work', 'home', 'log'].map((name) => join(folder, name)) as [string, string, string]
   for (const each of [work, home]) await mkdir(each)
   const program = 'import sys; from swarm import _notebook; sys.exit(_notebook.main())'

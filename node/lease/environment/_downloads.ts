@@ -1,4 +1,4 @@
-/** For tests: wheels, models and Pythons, which are downloaded once into a cache. A failed download fails the test. */
+/** For tests: packages, models and Pythons, which are downloaded once into a cache. A failed download fails the test. */
 import { createHash } from 'node:crypto'
 import { createWriteStream, existsSync } from 'node:fs'
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises'
@@ -62,6 +62,19 @@ export async function downloadWheels(...requirements: string[]): Promise<string>
       await execa(python, download, { cancelSignal })
     }
     await rm(file)
+  })
+}
+
+/** A folder for the PYTHONPATH of `python3` that has these requirements. */
+export async function downloadPackages(requirements: string[]): Promise<string> {
+  const { stdout: version } = await execa('python3', ['--version'])
+  return await cached('packages', [version, requirements], async (folder, cancelSignal) => {
+    // The system's Python may have no pip of its own.
+    const venv = join(folder, '.venv')
+    await execa('python3', ['-m', 'venv', venv], { cancelSignal })
+    const install = ['install', '--quiet', '--no-compile', '--only-binary=:all:', '--target', folder, ...requirements]
+    await execa(join(venv, 'bin', 'pip'), install, { cancelSignal })
+    await rm(venv, { recursive: true })
   })
 }
 

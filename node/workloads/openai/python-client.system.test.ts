@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import test from 'ava'
-import { cachedPackages } from '../../python/_packages.ts'
+import { downloadPackages } from '../../lease/environment/_downloads.ts'
 import { setUp } from '../batches/_batches.ts'
 import { openAiEngine, WORDS } from '../serving/_engine.ts'
 
@@ -36,21 +36,8 @@ done = [answers, batch.request_counts.completed, batch.usage.total_tokens, liste
 print(json.dumps([said, message.tool_calls[0].function.name, vectors, models, code, done]))
 `
 
-let folder = ''
-const missing = await install()
-const it = missing === '' ? test : test.skip
-
-/** Why there is no client here, or ''. */
-async function install(): Promise<string> {
-  try {
-    folder = await cachedPackages(['openai>=2,<4'])
-    return ''
-  } catch (error) {
-    return `openai could not be installed: ${(error as Error).message.split('\n')[0]}`
-  }
-}
-
-it(`[needs openai${missing === '' ? '' : `: ${missing}`}] the official client for Python gets streams, tool calls, embeddings, models, errors and batches`, async (t) => {
+test('the official client for Python gets streams, tool calls, embeddings, models, errors and batches', async (t) => {
+  const folder = await downloadPackages(['openai>=2,<4'])
   const { services } = await setUp(t, openAiEngine())
   const { address, key } = await services.list()
   const client = { OPENAI_BASE_URL: address, OPENAI_API_KEY: key, PYTHONPATH: folder, NO_PROXY: '127.0.0.1' }
