@@ -2,7 +2,7 @@
 import { chmodSync, existsSync, mkdtempSync } from 'node:fs'
 import { mkdir, rm, symlink } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import { defaultDataDir } from '../../node/core/config/paths.ts'
+import { defaultDataDir, stateDir } from '../../node/core/config/paths.ts'
 import { output, type Variables } from './command.ts'
 import { Containerd } from './containerd.ts'
 import { setUpHome } from './home.ts'
@@ -61,12 +61,13 @@ export class Site {
     }
   }
 
-  /** Root on this host, with the environments that it has already. */
+  /** Root on this host, with the environments and the copy of Swarm's files that it has already. */
   async root(name: string, { env }: Pick<MachineOptions, 'env'> = {}): Promise<Machine> {
     const place = await this.#place(name, { uid: 0, isBare: true })
     const own = {
       PATH: `${CLONE}/scripts:${process.env['PATH'] ?? ''}`,
       XDG_DATA_HOME: join(defaultDataDir(), '..'),
+      XDG_STATE_HOME: join(stateDir(), '..'),
       SWARM_DATA_DIR: join(place.home, '.local/share/swarm')
     }
     return this.#add({ ...place, env: { ...place.env, ...own, ...env }, enter: () => [] })
