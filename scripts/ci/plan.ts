@@ -20,7 +20,7 @@ export interface Plan {
   share: string[]
   /** Further files that cover recent changes. */
   covering: string[]
-  /** Files of the next shares, for the time that is left. */
+  /** Short files of the next shares, for the time that is left. */
   filling: string[]
   leftOut: string[]
   /** The expected time of the whole run. */
@@ -55,6 +55,10 @@ export function planOf(files: string[], { count, changed }: History, durations: 
     Infinity
   )
   const covering = take(coveringTests(changed, files), PLANNED_MINUTES)
-  const filling = take(byTurn, PLANNED_MINUTES)
+  // They start last, and a long one would keep one lane busy beyond the planned time.
+  const filling = take(
+    byTurn.filter((file) => tierOf(file, durations) !== 'release'),
+    PLANNED_MINUTES
+  )
   return { always, share, covering, filling, leftOut: [...waiting], minutes }
 }
