@@ -7,6 +7,9 @@ import { JOB } from './_samples.ts'
 import { listenForDashboard } from './dashboard-listener.ts'
 import { createDashboards } from './dashboards.ts'
 
+/** On a busy machine, the server could close an idle connection just as the next `fetch` reuses it. */
+const ENTER = { redirect: 'manual', headers: { connection: 'close' } } as const
+
 interface Answer {
   status: number
   headers: IncomingHttpHeaders
@@ -176,7 +179,7 @@ test('a connection into the job that is there only after the browser has left is
   const listener = await listenForDashboard({ connect: connectLate, close: async () => {} })
   t.teardown(listener.close)
   const url = listener.newUrl()
-  const entered = await fetch(url, { redirect: 'manual' })
+  const entered = await fetch(url, ENTER)
   const cookie = entered.headers.get('set-cookie')?.split(';')[0] ?? ''
   const browser = request(new URL('/', url), { headers: { cookie }, agent: false })
   browser.on('error', () => {}).end()
@@ -197,7 +200,7 @@ test('a dashboard that does not answer is a 502, and the browser asks again', as
   })
   t.teardown(listener.close)
   const url = listener.newUrl()
-  const entered = await fetch(url, { redirect: 'manual' })
+  const entered = await fetch(url, ENTER)
   const cookie = entered.headers.get('set-cookie')?.split(';')[0] ?? ''
   const answer = await fetch(new URL('/', url), { headers: { cookie } })
   t.is(answer.status, 502)

@@ -38,7 +38,8 @@ GPU 00000000:5E:00.0
     const cards = new Gpus({ config: {} as Config, clock: systemClock, resources, jobs })
     t.teardown(async () => await cards.close())
     t.is(cards.settings().units.length, 2)
-    await new Promise<void>((resolve) => cards.subscribe(resolve))
+    // Memory and processes come from two programs, so the first change may be that of the memory alone.
+    await new Promise<void>((resolve) => cards.subscribe(() => cards.settings().withheld?.length && resolve()))
     t.deepEqual(cards.settings(), {
       units: [unit('GPU-bb')],
       withheld: [

@@ -81,25 +81,29 @@ test('a replica that is lost before its answer costs no request, and another one
   t.deepEqual(view.replicas.map(({ job }) => job).sort(), ['j-2', 'j-3'])
 })
 
-test('a request with which a program cannot cope costs only itself, and the program is checked at once', async (t) => {
-  const check = Promise.withResolvers<ServerResponse>()
-  let isCut = false
-  const cutting = engine((_, res, body) => {
-    if (body !== 'too much') return void res.end('hello')
-    isCut = true
-    res.destroy()
-  })
-  const { services, begin, ask } = await setUp(t, (id, submission) => (req, res) => {
-    if (isCut && req.url === '/health') check.resolve(res)
-    else cutting(id, submission)(req, res)
-  })
-  await begin()
-  await until(services, (view) => view.state === 'ready')
-  t.is((await ask('too much', { path: '/chat/any' })).status, 502)
-  const unanswered = await check.promise
-  t.is(await (await ask('hi', { path: '/chat/any' })).text(), 'hello')
-  unanswered.end('ok')
-})
+// The unanswered check times out after 10 s, for which other tests can hold this thread on a busy machine.
+test.serial(
+  'a request with which a program cannot cope costs only itself, and the program is checked at once',
+  async (t) => {
+    const check = Promise.withResolvers<ServerResponse>()
+    let isCut = false
+    const cutting = engine((_, res, body) => {
+      if (body !== 'too much') return void res.end('hello')
+      isCut = true
+      res.destroy()
+    })
+    const { services, begin, ask } = await setUp(t, (id, submission) => (req, res) => {
+      if (isCut && req.url === '/health') check.resolve(res)
+      else cutting(id, submission)(req, res)
+    })
+    await begin()
+    await until(services, (view) => view.state === 'ready')
+    t.is((await ask('too much', { path: '/chat/any' })).status, 502)
+    const unanswered = await check.promise
+    t.is(await (await ask('hi', { path: '/chat/any' })).text(), 'hello')
+    unanswered.end('ok')
+  }
+)
 
 test('while a provider cannot be reached, another one takes its place, and leaves when it is back', async (t) => {
   // Without connections that stay open, the next request notices it.
