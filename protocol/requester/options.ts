@@ -18,6 +18,12 @@ export interface RequesterOptions extends PeerOptions {
    * @default false
    */
   onlyProved?: boolean
+  /**
+   * Restarts a job without waiting for its leaving lead, as release 0.4 did. Only for simulations, whose released traces
+   * have such restarts.
+   * @default false
+   */
+  ignoresLeavingLead?: boolean
 }
 
 /** The options with their defaults. */
@@ -30,6 +36,7 @@ export function createContext(options: RequesterOptions): RequesterContext {
     maxRestarts: MAX_RESTARTS,
     edition: 1,
     onlyProved: false,
+    ignoresLeavingLead: false,
     ...options,
     ranker,
     terms: { ...DEFAULT_TERMS, ...options.terms }

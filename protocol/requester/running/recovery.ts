@@ -6,7 +6,7 @@ import { outcomeFields, release, retryAttempt } from '../attempt.ts'
 import { endKey, type Gang, gangOf, type Job, memberOf } from '../job.ts'
 import type { Judged } from '../headway.ts'
 import { JobState, nextJobState } from '../job-states.ts'
-import { GIVEN_UP, lostPeers, restartsOf } from '../losses.ts'
+import { GIVEN_UP, isReplaced, lostPeers, restartsOf } from '../losses.ts'
 import type { Turn } from '../turn.ts'
 import { isOriginal } from '../../messages/roster.ts'
 
@@ -76,7 +76,9 @@ export function restartWhenEnded(turn: Turn, job: Job, timeIsOver = false): void
  */
 function isAwaited(turn: Turn, job: Job, gang: Gang): boolean {
   const { heard } = turn.live(job.job)
-  const isSaving = (peer: PeerId): boolean => peer === gang.driver && !gang.lost?.[peer]?.detail.startsWith(GIVEN_UP)
+  const isSaving = (peer: PeerId): boolean =>
+    peer === gang.driver &&
+    (turn.context.ignoresLeavingLead ? isReplaced(gang, peer) : !gang.lost?.[peer]?.detail.startsWith(GIVEN_UP))
   const lost = lostPeers(gang).filter((peer) => !isSaving(peer))
   return gang.members.some(({ peer }) => {
     if (lost.includes(peer) || job.ends[endKey(gang.attempt, peer)] !== undefined) return false

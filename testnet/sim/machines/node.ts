@@ -91,7 +91,8 @@ export class MachineNode {
     this.rng = rng
     this.settings = settings
     this.#host = host
-    this.#machine = factory({ ...peer, self })
+    // Waiting would change the traces of released scenarios, which published results rely on.
+    this.#machine = factory({ ...peer, self, ignoresLeavingLead: true })
     const initial = this.#machine.initial()
     this.#driver = this.#drive(standing === undefined ? initial : { ...initial, standing })
     this.#journal = crashes ? new Journal(this.#machine) : undefined
