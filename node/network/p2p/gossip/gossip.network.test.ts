@@ -59,7 +59,9 @@ test.serial('during a flood of 2,000 bad signatures a second few are checked, an
   let sent = 0
   const flood = (async () => {
     for (const start = performance.now(); flooding; await sleep(5)) {
-      for (; flooding && sent < (performance.now() - start) * 2; sent++) {
+      // A busy machine never catches up, and publishing does not yield to timers or sockets. So a burst has a limit.
+      const due = Math.min((performance.now() - start) * 2, sent + 100)
+      for (; flooding && sent < due; sent++) {
         const bad = flooder.seal(offer(`j-bad${sent}`), Date.now(), 60_000)
         bad[bad.length - 1] = (bad.at(-1) as number) ^ 1
         await flooder.p2p.publish([topic], bad)
