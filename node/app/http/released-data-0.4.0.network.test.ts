@@ -44,8 +44,9 @@ test('a requester of 0.4.0 keeps its jobs with their scalars and receipts, and i
 test('a requester of 0.4.0 keeps its restrictions and its audit trail', async (t) => {
   const dir = await unpackOld(t, '0.4.0')
   const ann = await open(t, dir, 'ann')
-  for (const path of ['people', 'people/own', 'privacy', 'audit/names', 'audit/data/patients'])
-    await ann.answersAsBefore(path)
+  for (const path of ['people', 'people/own', 'privacy', 'audit/names']) await ann.answersAsBefore(path)
+  // Why a deletion is open depends on whether the node has tried to reach Olga since its start.
+  await ann.answersAsBefore('audit/data/patients', 'reason')
   const [{ name, path, addedAt, only }] = answered(dir, 'ann-data').sets
   t.like(await answer(ann.client.data.$get()), { sets: [{ name, path, addedAt, only }] })
 })
