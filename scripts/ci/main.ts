@@ -1,5 +1,5 @@
 /** `npm run test:ci`: runs the tests that CI chooses for this commit. The last line is `N passed, N failed`. */
-import { Command } from 'commander'
+import { Command, InvalidArgumentError } from 'commander'
 import { MINUTE_MS } from '../../node/core/text/duration.ts'
 import { ROOT } from '../root.ts'
 import { DURATIONS, longestFirst } from '../runner/durations.ts'
@@ -15,7 +15,7 @@ const LAST_START_MINUTES = 60
 
 const { list = false, started = Date.now() / 1000 } = new Command('npm run test:ci --')
   .option('--list', 'print which system files would run and why, and run nothing')
-  .option('--started <seconds>', 'when CI began, as `date +%s` prints it', Number)
+  .option('--started <seconds>', 'when CI began, as `date +%s` prints it', parseSeconds)
   .parse()
   .opts<{ list?: boolean; started?: number }>()
 const startMs = started * 1000
@@ -51,4 +51,9 @@ else {
       summary(results)
   )
   process.exitCode = results.length > 0 && results.every(({ ok }) => ok) ? 0 : 1
+}
+
+function parseSeconds(text: string): number {
+  if (!/^\d+$/.test(text)) throw new InvalidArgumentError('Expected whole seconds since 1970.')
+  return Number(text)
 }
