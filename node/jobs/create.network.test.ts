@@ -155,10 +155,14 @@ test("if the driver's provider crashes mid-run, the job ends with that cause, an
   const view = await requester.wait(job)
   finish(0)
   t.is(view.outcome?.cause, 'driver-lost')
+  // If its Release is lost in the crash, the other member stays busy for longer than the next job waits.
+  const areFree = () => ['one', 'two'].every((name) => network.nodes.get(name)!.provider.view().leases.length === 0)
+  await until(areFree, 'both providers are free')
   await network.crash('asker')
   const restarted = await network.start('asker', 'requester')
   const next = await restarted.submit(await network.submission(undefined, { dryRun: true }))
-  await restarted.wait(next.job)
+  const { outcome } = await restarted.wait(next.job)
+  t.is(outcome?.cause, 'succeeded', outcome?.detail)
   const planned = (await restarted.story(next.job)).events.find(({ event }) => event === 'job:planned')
   const plan = planned?.plan as Array<{ peer: string; failedAgoMs?: number }>
   t.deepEqual(
