@@ -42,7 +42,7 @@ export async function useCopy(source: Source, home: string, version: () => strin
 }
 
 /**
- * Puts the code of a clone's copy into a few files, which takes a second or two. A package comes with them. Without them a node
+ * Puts the code of a clone's copy into a few files, which takes several seconds. A package comes with them. Without them a node
  * works too, and takes more memory.
  */
 function bundled({ root, isPackage }: Source, content: Content): Content {

@@ -1,16 +1,17 @@
 /** For tests and benchmarks: SeaweedFS with authentication on loopback, and rclone as an independent client. */
 import { existsSync } from 'node:fs'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { homedir, tmpdir } from 'node:os'
+import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { execa } from 'execa'
 import { freePort } from '../../core/_free-port.ts'
+import { cacheFolder } from '../../core/disk/user-folders.ts'
 import type { BucketLogin } from './logins.ts'
 
 const START_MS = 120_000
 /** Where `scripts/setup/test-programs.sh` installs both. */
-const INSTALLED = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'swarm-seaweedfs', 'bin')
+const INSTALLED = join(cacheFolder(), 'swarm-seaweedfs', 'bin')
 const PATH = `${process.env['PATH'] ?? ''}${delimiter}${INSTALLED}`
 const isInstalled = (name: string): boolean => PATH.split(delimiter).some((dir) => existsSync(join(dir, name)))
 

@@ -2,12 +2,12 @@
 import { createHash } from 'node:crypto'
 import { createWriteStream, existsSync } from 'node:fs'
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises'
-import { homedir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { execa } from 'execa'
 import { withFileLock } from '../../core/disk/file-lock.ts'
+import { cacheFolder } from '../../core/disk/user-folders.ts'
 import { HubClient, Repository } from '../../files/models/hub-client.ts'
 import { PUBLIC_HUB } from '../../files/models/named-hub.ts'
 import { findEnvironment } from './environment.ts'
@@ -15,7 +15,7 @@ import { takeIndexes } from './packages/indexes.ts'
 import { findOwnPython, findPython } from './python.ts'
 import { standalonePython } from './standalone.ts'
 
-export const DOWNLOADS: string = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'swarm-downloads')
+export const DOWNLOADS: string = join(cacheFolder(), 'swarm-downloads')
 /** The limit of one download. A test that waits for it needs a timeout above this. */
 export const DOWNLOAD_MS = 20 * 60_000
 
