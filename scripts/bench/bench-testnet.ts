@@ -55,7 +55,7 @@ export async function startBenchTestnet({
   try {
     const more = env?.(base)
     const settings = more === undefined ? options : { ...options, env: () => more }
-    testnet = await Testnet.up({ dir: join(base, 'testnet'), requesters: 1, seed: 1, ...settings })
+    testnet = await Testnet.up({ dir: join(base, 'testnet'), requesters: 1, seed: 1, isTemporary: true, ...settings })
     const requester = testnet.nodes.find(({ role }) => role === 'requester')
     const providers = testnet.nodes.filter(({ role }) => role === 'provider')
     if (requester === undefined) throw new Error('the benchmark testnet has no requester')

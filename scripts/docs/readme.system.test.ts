@@ -35,7 +35,13 @@ it(`${NEEDS} the README's demo trains a model and writes the result`, async (t) 
 it(`${NEEDS} with the README's commands two machines offer GPUs, and a friend runs a script on both`, async (t) => {
   t.timeout(600_000)
   const folder = clone(t)
-  const testnet = await Testnet.up({ dir: join(folder, 'net'), providers: 0, requesters: 3, seed: 5 })
+  const testnet = await Testnet.up({
+    dir: join(folder, 'net'),
+    providers: 0,
+    requesters: 3,
+    seed: 5,
+    isTemporary: true
+  })
   const [one, two, user] = testnet.nodes as [NodePlan, NodePlan, NodePlan]
   t.teardown(async () => {
     for (const { env, namespace } of [user, one, two])

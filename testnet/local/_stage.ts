@@ -76,7 +76,7 @@ export class Stage {
       ...(options.main?.(index, role) === undefined ? NO_INDEXES : {}),
       ...options.env?.(index, role)
     })
-    const whole = { seed: 1, ...options, env, dir: join(dir, 'net') }
+    const whole = { seed: 1, ...options, env, dir: join(dir, 'net'), isTemporary: true }
     prepare(planTestnet(whole).nodes)
     const stage = new Stage(dir, await Testnet.up(whole))
     try {

@@ -32,7 +32,7 @@ function schedule(
 
 test('[needs root] real nodes follow a churn schedule with crash, hang, leave, return and a new identity, and their logs are checked', async (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-churn-'))
-  const testnet = await Testnet.up({ dir: join(dir, 'net'), providers: 3, requesters: 0, seed: 7 })
+  const testnet = await Testnet.up({ dir: join(dir, 'net'), providers: 3, requesters: 0, seed: 7, isTemporary: true })
   t.teardown(async () => {
     await testnet.down()
     rmSync(dir, { recursive: true, force: true })

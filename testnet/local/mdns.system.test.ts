@@ -11,7 +11,14 @@ const test = isRoot ? ava.serial : ava.serial.skip
 
 test('[needs root] nodes of one local network find each other by mDNS, without a bootstrap address', async (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-mdns-'))
-  const testnet = await Testnet.up({ dir, providers: 0, requesters: 2, seed: 1, env: () => ({ SWARM_MDNS: 'true' }) })
+  const testnet = await Testnet.up({
+    dir,
+    providers: 0,
+    requesters: 2,
+    seed: 1,
+    isTemporary: true,
+    env: () => ({ SWARM_MDNS: 'true' })
+  })
   t.teardown(async () => {
     await testnet.down()
     rmSync(dir, { recursive: true, force: true })

@@ -12,6 +12,8 @@ export interface TestnetOptions {
   providers: number
   requesters: number
   seed: number
+  /** Takes the testnet down when this process ends, even if it is killed. Default: false. */
+  isTemporary?: boolean
   /** CPU cores that each provider offers. Default: 1. */
   cpus?: number
   /** Memory that each provider offers. Default: 2,048 MiB, so that several providers fit on a laptop. */

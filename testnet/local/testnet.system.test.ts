@@ -14,7 +14,16 @@ asRoot('[needs root] a node that runs is not started again, and one that was sta
   const dir = join(mkdtempSync(join(tmpdir(), 'swarm-testnet-')), 'net')
   t.teardown(() => rmSync(join(dir, '..'), { recursive: true, force: true }))
   const env = () => ({ SWARM_OFFER: 'false' })
-  const testnet = await Testnet.up({ dir, providers: 1, requesters: 0, seed: 1, cpus: 1, memoryMib: 256, env })
+  const testnet = await Testnet.up({
+    dir,
+    providers: 1,
+    requesters: 0,
+    seed: 1,
+    isTemporary: true,
+    cpus: 1,
+    memoryMib: 256,
+    env
+  })
   t.teardown(async () => await testnet.down())
   const [node] = testnet.nodes
   if (node === undefined) return t.fail()

@@ -23,7 +23,9 @@ import { waitForProviders } from './providers.ts'
 import { inNamespace, killProcess, logTail, startNode, stopProcess, testnetEnvironment, until } from './process.ts'
 import { changeAddress, type Router, setPower, setReachable } from './router.ts'
 import { removeState, readState, type TestnetState, writeState } from './state.ts'
+import { Watchdog } from './watchdog.ts'
 
+const TESTNET_MAIN = fileURLToPath(new URL('../cli/main.ts', import.meta.url))
 const SWEEP_MAIN = fileURLToPath(new URL('sweep-main.ts', import.meta.url))
 
 /** How long nodes may take to start and to find each other. Several start at once, and the machine may be busy. */
@@ -36,6 +38,7 @@ export type UpProgress = (step: { node: NodePlan; status: NodeStatus; router: Ro
 export class Testnet {
   readonly dir: string
   #state: TestnetState
+  #watchdog: Watchdog | undefined
 
   private constructor(dir: string, state: TestnetState) {
     this.dir = dir
@@ -69,6 +72,10 @@ export class Testnet {
     }
     const testnet = new Testnet(options.dir, { plan: planTestnet(options), processes: {} })
     testnet.#save()
+    if (options.isTemporary === true) {
+      testnet.#watchdog = new Watchdog()
+      testnet.#watchdog.add([process.execPath, TESTNET_MAIN, 'down', '--dir', options.dir])
+    }
     try {
       await createNetwork(testnet.#state.plan.network)
       await options.prepare?.(testnet.nodes, testnet.dir)
@@ -273,6 +280,7 @@ export class Testnet {
     for (const node of this.nodes) if (!endedInOrder[node.index] || hasJobFiles(node)) await sweepNode(node)
     await destroyNetwork(this.#state.plan.network)
     removeState(this.dir)
+    this.#watchdog?.close()
   }
 
   /** The nodes that all others join through start first. These are the meeting points, or the first node. */

@@ -3,6 +3,7 @@ import { chmodSync, existsSync, mkdtempSync } from 'node:fs'
 import { mkdir, rm, symlink } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { defaultDataDir, stateDir } from '../../node/core/config/paths.ts'
+import { Watchdog } from '../local/watchdog.ts'
 import { output, type Variables } from './command.ts'
 import { Containerd } from './containerd.ts'
 import { setUpHome } from './home.ts'
@@ -34,10 +35,12 @@ export class Site {
   readonly ports = new PortBlock()
   readonly #code = join(this.folder, 'code')
   readonly #machines: Machine[] = []
+  readonly #watchdog = new Watchdog()
   #containerd: Promise<Containerd> | undefined
 
   constructor() {
     chmodSync(this.folder, 0o755)
+    this.#watchdog.add(['rm', '-rf', this.folder])
   }
 
   containerd(): Promise<Containerd> {
@@ -125,6 +128,7 @@ export class Site {
   #add(place: MachinePlace): Machine {
     const machine = new Machine(place)
     this.#machines.push(machine)
+    this.#watchdog.add(machine.command(['swarm', 'stop', '--force']))
     return machine
   }
 
@@ -132,6 +136,7 @@ export class Site {
     await Promise.allSettled(this.#machines.map((machine) => machine.swarm('stop', '--force')))
     await (await this.#containerd)?.close()
     await rm(this.folder, { recursive: true, force: true, maxRetries: 5 })
+    this.#watchdog.close()
     this.ports.close()
   }
 }

@@ -110,7 +110,7 @@ class ExampleRun {
     await example.prepare?.({ folder, say, signal })
     signal.throwIfAborted()
     const shared = this.#options.testnet
-    const testnet = shared ?? (await startNetwork(example.network, join(dir, 'net')))
+    const testnet = shared ?? (await startNetwork(example.network, join(dir, 'net'), keep))
     const network = new ExampleNetwork(testnet, folder, join(dir, 'scratch'))
     mkdirSync(network.scratch, { recursive: true })
     try {
@@ -251,8 +251,12 @@ class ExampleRun {
 }
 
 /** Starts the network that an example asks for. */
-export async function startNetwork({ seed = 7, ...network }: Example['network'], dir: string): Promise<Testnet> {
-  return await Testnet.up({ ...network, dir, requesters: 1, seed })
+export async function startNetwork(
+  { seed = 7, ...network }: Example['network'],
+  dir: string,
+  keep = false
+): Promise<Testnet> {
+  return await Testnet.up({ ...network, dir, requesters: 1, seed, isTemporary: !keep })
 }
 
 /** Removes a network. @returns what its jobs have left on this machine, which should be nothing */
