@@ -11,9 +11,9 @@ export interface Ran {
 
 const TIMEOUT_MS = 1_800_000
 
-export function run([program = '', ...args]: string[]): Promise<Ran> {
+export function run([program = '', ...args]: string[], timeoutMs: number = TIMEOUT_MS): Promise<Ran> {
   return new Promise((resolve, reject) => {
-    const options = { timeout: TIMEOUT_MS, killSignal: 'SIGKILL', maxBuffer: 2 ** 26 } as const
+    const options = { timeout: timeoutMs, killSignal: 'SIGKILL', maxBuffer: 2 ** 26 } as const
     const child = execFile(program, args, options, (error, stdout, stderr) => {
       if (child.exitCode === null || child.pid === undefined) reject(error ?? new Error(`${program} was killed`))
       else resolve({ code: child.exitCode, stdout, stderr })
@@ -23,8 +23,8 @@ export function run([program = '', ...args]: string[]): Promise<Ran> {
 }
 
 /** The program's stdout. Rejects with all of its output if it fails. */
-export async function output(argv: string[]): Promise<string> {
-  const { code, stdout, stderr } = await run(argv)
+export async function output(argv: string[], timeoutMs?: number): Promise<string> {
+  const { code, stdout, stderr } = await run(argv, timeoutMs)
   if (code !== 0) throw new Error(`${argv.join(' ')} exited with ${code}:\n${stdout}${stderr}`)
   return stdout
 }

@@ -8,13 +8,15 @@ import { assignments, output } from './command.ts'
 import { CGROUP_MOUNT, CLONE } from './site.ts'
 
 const IMAGE = 'localhost/swarm:latest'
+/** On two cores, the build takes half an hour beside other tests. */
+const TIMEOUT_MS = 3_600_000
 const it = ['/usr/bin/buildah', '/usr/sbin/debootstrap'].every(existsSync) ? test : ava.serial.skip
 
 const envFlags = (variables: Record<string, string>) => assignments(variables).flatMap((each) => ['--env', each])
 
 async function buildImage(folder: string) {
   const storage = ['--root', join(folder, 'storage'), '--runroot', join(folder, 'run'), '--storage-driver', 'overlay']
-  const buildah = (...args: string[]) => output(['unshare', '-m', 'buildah', ...storage, ...args])
+  const buildah = (...args: string[]) => output(['unshare', '-m', 'buildah', ...storage, ...args], TIMEOUT_MS)
   const base = join(folder, 'base')
   await output(['debootstrap', '--variant=minbase', 'bookworm', base])
   // As in Debian's own image, dpkg does not sync each file.
@@ -34,7 +36,7 @@ async function buildImage(folder: string) {
 }
 
 it(`${NEEDS} [needs buildah, debootstrap] the image joins with a token, runs a job and stops on SIGTERM`, async (t) => {
-  t.timeout(1_800_000)
+  t.timeout(TIMEOUT_MS)
   const site = siteOf(t)
   const containerd = await site.containerd()
   await output(containerd.ctr('images', 'import', await buildImage(site.folder)))
