@@ -285,13 +285,26 @@ result((model.eval().module.weight - truth).square().sum().item() / 8)`
   }
 })
 
-/** Each script reports a number that must be the one of plain DDP. */
-const HABITS: Record<string, string> = {
-  'weight decay': `
+test("local: Adam's updates of one direction are averaged, even if their lengths differ", async (t, lab) => {
+  const script = `${SLOPE}optimizer.param_groups[0]["lr"] = (0.01, 0.05)[rank]\ntrain(100)\nresult(level())`
+  const env = { OPTIMIZER: 'Adam', SIZE: '8', SWARM_SYNC_STEPS: '5' }
+  for (const level of await lab.results<number>({ mode: 'local', script, env })) near(t, level, 100 * 0.03)
+})
+
+test('both modes apply weight decay as DDP does', async (t, lab) => {
+  const script = `${SLOPE}
 net.weight.data.fill_(1)
 optimizer = torch.optim.AdamW(net.parameters(), 0.01, weight_decay=1)
 train(100, 0)
-result(level())`,
+result(level())`
+  // Decay depends on the weights, so with rounds that follow timing, a rank that runs ahead shifts the result.
+  const env = { SIZE: '8', SWARM_SYNC_STEPS: '5' }
+  for (const mode of ['ddp', 'compressed', 'local'] as const)
+    for (const level of await lab.results<number>({ mode, script, env })) near(t, level, 0.99 ** 100)
+})
+
+/** Each script reports a number that must be the one of plain DDP. */
+const HABITS: Record<string, string> = {
   'a rollback shortly before saving': `
 train(1)
 saved = torch.arange(8.0).sqrt()

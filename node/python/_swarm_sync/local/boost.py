@@ -25,16 +25,17 @@ class Boost:
         self._trust = [1.0] * len(piece.spans)
         self._trend = torch.zeros(piece.size // _STRIDE, dtype=torch.bfloat16, device="cpu")
 
-    def observe(self, total: torch.Tensor, squares: torch.Tensor, providers: int) -> None:
-        """Takes the sum of a round's updates, and the sum of their squares."""
+    def observe(self, total: torch.Tensor, squares: list[torch.Tensor], providers: int) -> None:
+        """Takes the sum of a round's updates, and the squares of each."""
         trend, along = self._trend.to(total.device), torch.zeros_like(total)
         along[::_STRIDE] = total[::_STRIDE] * trend
         self._trend.copy_(_TREND_DECAY * trend + total[::_STRIDE])
-        rows = torch.stack([squares, total.square(), along])
+        rows = torch.stack([total.square(), along, *squares])
         sums = torch.stack([rows[:, each].sum(1) for each in self._ranges]).tolist()
-        for index, (apart, together, progress) in enumerate(sums):
-            # 1 if the providers agree, and √N if their updates are independent.
-            independence = min(providers, max(1, providers * apart / together)) ** 0.5 if together else 1
+        for index, (together, progress, *apart) in enumerate(sums):
+            # 1 if the updates have one direction, although a slow provider's is shorter. √N if they are independent.
+            lengths = sum(each**0.5 for each in apart)
+            independence = min(providers**0.5, max(1, lengths / together**0.5)) if together else 1
             # An update that undoes the recent ones shows that they overshot.
             self._trust[index] = min(1, self._trust[index] + _RECOVERY) if progress >= 0 else 0
             self.factors[index] = 1 + (independence - 1) * self._trust[index]

@@ -71,11 +71,12 @@ class Weights:
         updates = {sender: codec.from_bytes(part).to(piece.device) for sender, part in parts.items()}
         magnitudes = {sender: codec.magnitude(each, piece.size, keep) for sender, each in updates.items()}
         rejected = codec.rejections(magnitudes, _PLAUSIBLE_FACTOR * max(1.0, float(before.abs().max())))
-        total, squares, sent = (torch.zeros_like(before) for _ in range(3))
+        total, sent = torch.zeros_like(before), torch.zeros_like(before)
+        squares = []
         for sender in sorted(updates.keys() - rejected):
             values = codec.decode(updates[sender], piece.size, keep)
             total += values
-            squares += values.square()
+            squares.append(values.square())
             sent = values if sender == own else sent
         self.shared[index] += total.cpu()
         correction = self._base(index).sub_(before)
