@@ -26,6 +26,12 @@ const tool = (version: string) => ({
   }
 })
 
+const SLOW = Array.from({ length: 300 }, (_, at) => ({
+  name: `slow-${at}`,
+  version: '1',
+  files: { [`parts/${at}`]: 'x' }
+}))
+
 test.before(async () => {
   if (NEEDS.includes(':')) return
   const { python, pythonMinor } = (await findEnvironment())!
@@ -33,8 +39,9 @@ test.before(async () => {
   const index = makeIndex(wheels, [{ name: 'tiny', version: '1.0', text: 'value = 7\n' }])
   execFileSync(python, ['-m', 'pip', 'download', '--no-deps', '-d', wheels, RATTLER.split(' ')[0]!], { stdio: 'pipe' })
   const broken = { name: 'broken', version: '1', files: { 'bin/.broken-post-link.sh': 'exit 3' } }
+  const large = { name: 'large', version: '1', depends: SLOW.map(({ name }) => name), files: {} }
   for (const mirror of ['0', '1']) {
-    makeChannel(join(folder, mirror), [...pythonPackages(pythonMinor), tool('0'), tool('1'), broken])
+    makeChannel(join(folder, mirror), [...pythonPackages(pythonMinor), tool('0'), tool('1'), broken, large, ...SLOW])
     // Each mirror lists another version, so members that solved for themselves would differ.
     const file = join(folder, mirror, process.arch === 'arm64' ? 'linux-aarch64' : 'linux-64', 'repodata.json')
     const listed = JSON.parse(readFileSync(file, 'utf8'), (key, value) =>
@@ -99,6 +106,13 @@ it(`${NEEDS} a file without a solution gets its wheels, and the summary says so`
   t.regex(stdout, /value 7/)
   t.regex(stderr, /uses wheels instead of conda-forge.*No candidates were found for tiny/)
   t.regex(stderr, /packages +wheels instead of the conda environment/)
+})
+
+it(`${NEEDS} 300 packages install over a slow link at the first attempt`, async (t) => {
+  const program = 'import os; print("parts", len(os.listdir(os.environ["CONDA_PREFIX"] + "/parts")))'
+  const { stdout, stderr } = await run('dependencies: [python, large]', program, '--ray', 'none')
+  t.regex(stdout, /parts 300/, stderr)
+  t.notRegex(stderr, /attempt 1 failed/)
 })
 
 it(`${NEEDS} a link script that fails ends the job`, async (t) => {

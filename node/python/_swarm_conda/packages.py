@@ -13,6 +13,8 @@ from _swarm_conda import PREFIX, RAY_PYTHON, SCRATCH, Failure, Json
 from _swarm_conda.activation import activated
 
 CHANNEL = f"{os.environ['SWARM_API']}/conda-forge"
+# By default rattler requests all packages at once, and the job API refuses requests that wait for long.
+INSTALL_CONFIG = rattler.Config.from_toml("concurrency.downloads = 16")
 
 
 async def solve(job: Json) -> Json:
@@ -98,7 +100,9 @@ def record_of(fields: Json) -> Any:
 async def install(job: Json) -> Json:
     records = [record_of(each) for each in job["solution"]["records"]]
     try:
-        await rattler.install(records, PREFIX, cache_dir=SCRATCH / "packages", show_progress=False)
+        await rattler.install(
+            records, PREFIX, cache_dir=SCRATCH / "packages", show_progress=False, config=INSTALL_CONFIG
+        )
     except InstallerError as error:
         raise Failure("provider", f"this provider cannot install the conda packages: {error}") from error
     # rattler can run these too, but goes on if one fails.
