@@ -69,7 +69,8 @@ os.environ.pop("PYTHONPATH", None)
 try:
     # On disk, since /tmp is a small part of the job's memory.
     with tempfile.TemporaryDirectory(prefix=".build-", dir=f"{ROOT}/ray", ignore_cleanup_errors=True) as scratch:
-        os.environ["TMPDIR"] = scratch
+        # Files in ~/.cache would keep its volume from being mounted.
+        os.environ.update(TMPDIR=scratch, UV_CACHE_DIR=f"{scratch}/uv")
         install()
 except subprocess.CalledProcessError as failure:
     sys.exit(failure.stderr)

@@ -1,5 +1,6 @@
 /** Volumes through real nodes. */
-import { globSync, readFileSync } from 'node:fs'
+import { globSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import test from 'ava'
 import { answer } from '../../node/app/http/client.ts'
 import { TIMEOUT_MS } from './_running.ts'
@@ -45,6 +46,11 @@ it(`${NEEDS} ~/.cache is kept on her own machine, and not on a stranger's`, asyn
   const own = async (...flags: string[]) => (await run(['--only', 'mine', ...flags], script, stage.providers[0])).stdout
   t.regex(await own(), /runs=1/)
   t.regex(await own('--setup', 'test ! -e ~/.cache/runs'), /runs=2/)
+  // Even a build that fails fills uv's cache.
+  const project = stage.folder('')
+  const system = '[build-system]\nrequires = []\nbuild-backend = "main"\nbackend-path = ["."]\n'
+  writeFileSync(join(project, 'pyproject.toml'), `[project]\nname = "mine"\nversion = "1"\n${system}`)
+  t.regex(await own('-C', project), /runs=3/)
   t.regex(await own('--volume', 'none'), /runs=1/)
   t.regex((await run([], script)).stdout, /runs=1/)
   t.deepEqual(await copiesOf('home-cache'), [])
