@@ -58,3 +58,23 @@ test('with the internet, uv itself installs what only it knows of', (t) => {
   t.deepEqual(typedCommand(['uv', 'run', 'own.py'], folder, true), ['uv', 'run', 'own.py'])
   t.deepEqual(typedCommand(['uv', 'run', 'train.py'], folder, true), ['python', 'train.py'])
 })
+
+test("a runner's task is refused by name, and never becomes the program of that name", (t) => {
+  const cases = [
+    ['pixi run test -q', 'pixi.toml', '[tasks]'],
+    ['pixi run --frozen test', 'pixi.toml', '\ufeff[feature.dev.target.linux-64.tasks]\r'],
+    ['pixi run test', 'pyproject.toml', '[tool.pixi.feature.dev.tasks]'],
+    ['pdm run test', 'pyproject.toml', '[tool.pdm.scripts]'],
+    ['rye run test', 'pyproject.toml', '[tool.rye.scripts]'],
+    ['hatch run test', 'pyproject.toml', '[tool.hatch.envs.default.scripts]'],
+    ['hatch run dev:test', 'hatch.toml', '[envs.dev.scripts]'],
+    ['pipenv run test', 'Pipfile', '[scripts]']
+  ] as const
+  for (const [line, file, table] of cases) {
+    const [folder, words] = [project(t), line.split(' ')]
+    writeFileSync(join(folder, file), `${table}\ntest = "python check.py"\n`)
+    for (const from of [folder, join(folder, 'src')])
+      t.throws(() => typedCommand(words, from), { message: new RegExp(`test' is a ${words[0]} task in .*${file}`) })
+    t.deepEqual(typedCommand([...words.slice(0, 2), 'pytest', 'test'], folder), ['pytest', 'test'])
+  }
+})

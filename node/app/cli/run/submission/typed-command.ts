@@ -3,6 +3,7 @@ import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { isAbsolute, join, relative, resolve } from 'node:path'
 import { Inside } from '../../../../lease/sandbox/spec.ts'
 import { UsageError } from '../../command/errors.ts'
+import { refuseTask } from './runner-tasks.ts'
 
 /** Tools that run a program in the environment of its project, as in `uv run`. A job has these packages already. */
 const RUNNERS = /^(uv|poetry|pdm|pipenv|pixi|rye|hatch|conda|mamba|micromamba)$/
@@ -23,7 +24,7 @@ const OWN_PACKAGES = /^# \/\/\/ script\s*$/m
  * - with `bash -c` before a whole shell line that was typed as one word;
  * - with the places that the files of the working directory have there, where they were named by their path on this machine.
  * @param hasInternet whether the program can reach the internet
- * @throws UsageError for options of a runner that mean something only on this machine
+ * @throws UsageError for a runner's tasks, and for its options that mean something only on this machine
  */
 export function typedCommand(command: readonly string[], folder: string, hasInternet = false): string[] {
   const [line = '', ...others] = command
@@ -67,6 +68,7 @@ function withoutRunner(command: readonly string[], folder: string, hasInternet: 
       `\`${tool} run\` is removed from the command on providers, and ${program === undefined ? 'no program follows it' : `its option ${program} has no meaning there`}`,
       `specify only the program: swarm run … -- python train.py; its packages come from the project's own files, or from --requirements${tool === 'uv' ? '. With --egress internet, uv can install them itself' : ''}`
     )
+  refuseTask(tool, program, resolve(folder))
   return program.endsWith('.py') ? ['python', ...rest] : rest
 }
 
