@@ -89,6 +89,11 @@ const PACKAGES_OF = new Map<string, readonly string[]>([
   ['torchrun', ['torch']]
 ])
 
+/** Common commands that have the name of their package. */
+const COMMANDS =
+  `accelerate black coverage cython deepspeed dvc flake8 gradio gunicorn ipython jupyter mlflow mypy nox papermill
+pytest ruff snakemake streamlit tensorboard tox trl uvicorn vllm wandb`.split(/\s+/)
+
 /** What the name of a package often has beside that of its module. */
 const AFFIXES = /^python-|(-(py|python|cpu|gpu|binary|headless|cu\d+|cuda\d+x))+$/g
 
@@ -104,4 +109,9 @@ export function provides(name: string, use: string): boolean {
 /** The package that brings a module. Of several, the last one in the list. */
 export function packageOf(module: string): string {
   return Object.entries(MODULE_OF).findLast(([, name]) => name === module)?.[0] ?? module
+}
+
+/** The package that brings a command. Undefined if this is not known. */
+export function packageOfCommand(command: string): string | undefined {
+  return COMMANDS.includes(command) ? command : PACKAGES_OF.get(command)?.[0]
 }

@@ -35,6 +35,9 @@ test('programs that providers do not have, and questions that nobody answers, ar
     ['Error: The file "/usr/lib/aspell/en-common.rws" can not be opened for reading.', /install script.*`--image`/],
     ["PermissionError: [Errno 13] Permission denied: '/tmp/cache'", /\$TMPDIR.*--isolation paths/],
     ['run.sh: 1: cannot create /tmp/list: Permission denied', /\$TMPDIR.*--isolation paths/],
+    ['sh: 1: exec: pytest: not found', /: add `--with pytest`$/],
+    ['bash: line 1: torchrun: command not found', /: add `--with torch`$/],
+    ['ImportError: numpy.core.multiarray failed to import', /`--with 'numpy<2'`/],
     ['EOFError: EOF when reading a line', /as an argument or with `--env`/]
   ]
   for (const [line, advice] of cases) t.regex(programAdvice([line]) ?? '', advice, line)

@@ -1,14 +1,16 @@
 /** What helps against errors that many programs end with, found in the last lines that they printed. */
 import { packageWith } from '../../../../files/debian/known-packages.ts'
-import { packageOf } from '../../../../lease/environment/project/python-modules.ts'
+import { packageOf, packageOfCommand } from '../../../../lease/environment/project/python-modules.ts'
 import { reasonIn } from '../../../../core/text/last-words.ts'
 
 /** How an image gets what it lacks. */
 const IN_DOCKERFILE = 'install it in the Dockerfile and build with `--image .`'
 
-/** How a job gets a program or a library that is no package of Python. */
-function fromDebian(file: string): string {
+/** How a job gets a program or a shared library. */
+function howToGet(file: string): string {
   if (/^mpi(run|exec)$/.test(file)) return 'add `--with mpich` or `--with openmpi`'
+  const wheel = packageOfCommand(file)
+  if (wheel !== undefined) return `add \`--with ${wheel}\``
   const name = packageWith(file)
   return name === undefined
     ? 'add the Debian 12 package that provides it with `--apt NAME`, or use a container image that has it with `--image`'
@@ -32,8 +34,8 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
     /^FileNotFoundError: \[Errno 2\] No such file or directory: '([\w.+-]+)'$/,
     (name) =>
       packageWith(name) === undefined
-        ? `if \`${name}\` is a program, providers do not have it: ${fromDebian(name)}. If it is a file, it was not uploaded: check \`.gitignore\` and \`--working-dir\``
-        : `providers have no \`${name}\`: ${fromDebian(name)}`,
+        ? `if \`${name}\` is a program, providers do not have it: ${howToGet(name)}. If it is a file, it was not uploaded: check \`.gitignore\` and \`--working-dir\``
+        : `providers have no \`${name}\`: ${howToGet(name)}`,
     (name) =>
       `if \`${name}\` is a program, the image lacks it: ${IN_DOCKERFILE}. If it is a file, it was not uploaded: check \`.gitignore\` and \`--working-dir\``
   ],
@@ -49,7 +51,7 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
   ],
   [
     /command '([\w.+-]+)' failed: No such file/,
-    (name) => `the build needs \`${name}\`: ${fromDebian(name)}`,
+    (name) => `the build needs \`${name}\`: ${howToGet(name)}`,
     (name) => `the image has no \`${name}\`: ${IN_DOCKERFILE}`
   ],
   [/^exec: (\w+)=.*: not found$/, (name) => `set variables with a flag, such as \`--env ${name}=…\``],
@@ -58,12 +60,12 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
     (name) =>
       /^python3\.\d+$/.test(name)
         ? `the job has another version of Python: add \`--python ${name.slice('python'.length)}\``
-        : `providers have no \`${name}\`: ${fromDebian(name)}`,
+        : `providers have no \`${name}\`: ${howToGet(name)}`,
     (name) => `the image has no \`${name}\`: ${IN_DOCKERFILE}`
   ],
   [
     /\b(lib[\w.+-]+\.so[\d.]*): cannot open shared object file: No such file or directory/,
-    (library) => `providers have no \`${library}\`: ${fromDebian(library)}`,
+    (library) => `providers have no \`${library}\`: ${howToGet(library)}`,
     (library) => `the image has no \`${library}\`: ${IN_DOCKERFILE}`
   ],
   [
@@ -139,6 +141,11 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
   [
     /^ConnectionError: (?:Failed to connect to Ray cluster at|ray client connection timeout)/,
     'Ray has a different address inside a job: call `ray.init()` without an address to connect automatically'
+  ],
+  [
+    /numpy\.core\.(?:multiarray|umath) failed to import|_ARRAY_API not found|compiled using NumPy 1\.x|numpy\.dtype size changed.*Expected 96 from C header, got 88/,
+    "a package was built for NumPy 1: add `--with 'numpy<2'`, or use a newer version of that package",
+    `a package of the image was built for NumPy 1 and needs \`numpy<2\`: ${IN_DOCKERFILE}`
   ],
   [
     /^\w+Error: .*(?:pip install|is not installed|(?:[Ff]ailed|[Uu]nable) to import|[Cc]ould not import)/,

@@ -91,3 +91,19 @@ test('a job that waits says why, who calls and for how long, once however often 
   say('job:offered')
   t.is(printed.length, 2)
 })
+
+test('a pipe gets a line when a long build moves on, and each minute while it does not', (t) => {
+  const notes = (isTerminal: boolean): string[] => {
+    const printed: string[] = []
+    let second = 0
+    const steps = { now: () => {}, note: (text: string) => printed.push(`${second} ${text}`) } as unknown as Steps
+    const show = createProgress({ steps, sink: { isTerminal } as Sink, showPlan: false })
+    for (; second < 100; second += 2) {
+      const line = second < 14 ? 'unpacking torch' : 'installing the project'
+      show({ event: 'job:preparing', t: second * 1000, mono: 0, node: '', line }, jobOf({}))
+    }
+    return printed
+  }
+  t.deepEqual(notes(false), ['10 unpacking torch', '20 installing the project', '80 installing the project'])
+  t.deepEqual(notes(true), [])
+})

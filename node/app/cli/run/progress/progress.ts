@@ -22,6 +22,8 @@ import { scalarsText } from '../../format/scalars.ts'
 
 /** Without a terminal, reports of the program are printed at most this often. */
 const REPORT_INTERVAL_MS = 10_000
+/** An unchanged activity is repeated this often, so that a log shows that the job is alive. */
+const REPEAT_INTERVAL_MS = 60_000
 
 export interface ProgressContext {
   steps: Steps
@@ -46,6 +48,7 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
   let plan: readonly PlanRow[] = []
   const report = createReporter(context.steps, context.sink)
   const showScalars = createScalarPrinter(context.steps, context.sink)
+  const notePreparation = createPreparationPrinter(context.steps, context.sink)
   let relaxedWhy: unknown
   let trouble = ''
   /** What was said about the current wait, without its times. */
@@ -53,6 +56,7 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
   const relayed = new Map<string, string>()
   return (event, view) => {
     showScalars(event)
+    notePreparation(event)
     if (event.event === 'job:progress') return report(event)
     if (event.event === 'network:path') {
       const pair = [String(event.peer), String(event['other'])].sort().join(' ')
@@ -147,6 +151,19 @@ function createScalarPrinter(steps: Steps, sink: Sink): (event: LogEvent) => voi
     latest = latestScalars(isSameSource ? latest : [], (event['curves'] ?? []) as ScalarCurve[])
     if (sink.isTerminal) steps.now(scalarsText(latest))
     else if (event.t - printed.at >= REPORT_INTERVAL_MS) print(event.t)
+  }
+}
+
+/** Without a terminal, prints what providers are preparing. A short preparation prints nothing. */
+function createPreparationPrinter(steps: Steps, sink: Sink): (event: LogEvent) => void {
+  let printed: { at: number; text: string } | undefined
+  return (event) => {
+    if (sink.isTerminal || event.event !== 'job:preparing') return
+    const text = preparingText(plain(String(event['line'])))
+    printed ??= { at: event.t, text: '' }
+    if (event.t - printed.at < (text === printed.text ? REPEAT_INTERVAL_MS : REPORT_INTERVAL_MS)) return
+    printed = { at: event.t, text }
+    steps.note(text)
   }
 }
 
