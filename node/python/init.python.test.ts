@@ -25,8 +25,14 @@ async function run(program: string, ray = RAY): Promise<string> {
   try {
     await mkdir(join(folder, 'ray'))
     await writeFile(join(folder, 'ray/__init__.py'), ray)
-    const PYTHONPATH = [folder, PACKAGE, join(PACKAGE, '_swarm_ray/program')].join(':')
-    const env = { PATH: process.env['PATH'], PYTHONPATH, PYTHONDONTWRITEBYTECODE: '1', RAY_ADDRESS: 'job:1' }
+    const PYTHONPATH = [folder, PACKAGE, join(PACKAGE, '_swarm_startup')].join(':')
+    const env = {
+      PATH: process.env['PATH'],
+      PYTHONPATH,
+      PYTHONDONTWRITEBYTECODE: '1',
+      SWARM_IN_PROGRAM: '1',
+      RAY_ADDRESS: 'job:1'
+    }
     const whole = `import sys\nsys.stderr = sys.stdout\n${program}`
     return (await promisify(execFile)('python3', ['-c', whole], { env })).stdout.trim()
   } finally {
@@ -84,4 +90,13 @@ test('a module of the job named ray, and a missing one, are what they are withou
   const program =
     'import importlib.util as u, ray; print(u.find_spec("ray").origin == ray.__file__, u.find_spec("rayz"))'
   t.is(await run(program), 'True None')
+})
+
+test('another finder may ask all finders, before or after that of Swarm', async (t) => {
+  const finder = `class Other:
+    def find_spec(self, *args):
+        return next(filter(None, (each.find_spec(*args) for each in sys.meta_path if each is not self)), None)`
+  const program = 'import ray; ray.init(num_cpus=8)'
+  for (const at of [0, 1])
+    t.is(await run(`${finder}\nsys.meta_path.insert(${at}, Other())\n${program}`), await run(program))
 })

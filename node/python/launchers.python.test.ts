@@ -39,8 +39,9 @@ async function launch(command: string, { rank = 1, gpus = 2, isPerNode = true, e
         PATH: process.env['PATH'],
         HOME: folder,
         TMPDIR: folder,
-        PYTHONPATH: [folder, PACKAGE, join(PACKAGE, '_swarm_ray/program')].join(':'),
+        PYTHONPATH: [folder, PACKAGE, join(PACKAGE, '_swarm_startup')].join(':'),
         PYTHONDONTWRITEBYTECODE: '1',
+        SWARM_IN_PROGRAM: '1',
         ...(isPerNode && rankVariables({ rank, gpus, addresses: ['100.64.0.1', '100.64.0.2'], isShared: true, env })),
         ...env
       }
@@ -196,4 +197,14 @@ test('without --per-node, a launcher says that it uses one provider', async (t) 
     t.regex(stderr, /^swarm: .*one provider only\. Add --per-node.*\n$/)
   }
   t.is((await launch('a.py', member)).stderr, '')
+})
+
+test('a launcher that cannot get its flags does not start, unless the script has chosen the nodes', async (t) => {
+  const command = 'accelerate launch --config_file a.yaml train.py'
+  await t.throwsAsync(launch(command, { files: { 'a.yaml': 'num_processes: many' } }), {
+    code: 1,
+    message: /swarm: cannot tell the launcher .*many/
+  })
+  t.true((await launch(command, { files: { 'a.yaml': 'num_processes: null' } })).argv.includes('--num_processes'))
+  t.deepEqual((await launch('torchrun train.py', { env: { NNODES: '1:4' } })).argv, ['train.py'])
 })

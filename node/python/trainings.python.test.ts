@@ -33,8 +33,15 @@ async function run(program: string, { rank = 0, env = {} }: { rank?: number; env
       await writeFile(join(folder, file), text)
     }
     const variables = rankVariables({ rank, gpus: 0, addresses: ['100.64.0.1', '100.64.0.2'], isShared: true, env })
-    const PYTHONPATH = [folder, PACKAGE, join(PACKAGE, '_swarm_ray/program')].join(':')
-    const all = { PATH: process.env['PATH'], PYTHONPATH, PYTHONDONTWRITEBYTECODE: '1', ...variables, ...env }
+    const PYTHONPATH = [folder, PACKAGE, join(PACKAGE, '_swarm_startup')].join(':')
+    const all = {
+      PATH: process.env['PATH'],
+      PYTHONPATH,
+      PYTHONDONTWRITEBYTECODE: '1',
+      SWARM_IN_PROGRAM: '1',
+      ...variables,
+      ...env
+    }
     return (await promisify(execFile)('python3', ['-c', program], { env: all })).stderr
   } finally {
     await rm(folder, { recursive: true })
@@ -69,4 +76,23 @@ test('nothing is said if the members train together, if each does its own share,
   const apart = `${TRAIN}\ntorch.distributed.world = 1`
   t.is(await run(apart, { rank: 1 }), '')
   t.is(await run(apart, { env: { WORLD_SIZE: '1' } }), '')
+})
+
+test("the program's own wrapper sees every optimizer", async (t) => {
+  const program = `import sys, torch
+Optimizer = torch.optim.optimizer.Optimizer
+inner, seen = Optimizer.__init__, []
+Optimizer.__init__ = lambda self, parameters: seen.append(inner(self, parameters))
+for _ in range(3): Optimizer([])
+print(len(seen), file=sys.stderr)`
+  t.is(await run(program), '3\n')
+})
+
+test('a hook that only observes cannot fail the program, and a required one stops it with the cause', async (t) => {
+  t.is(await run(`import os; del os.environ["SWARM_NUM_NODES"]\n${TRAIN}`), '')
+  // The stand-in lacks what `--sync` patches.
+  await t.throwsAsync(run('try: import torch\nexcept Exception: pass', { env: { SWARM_SYNC: 'local' } }), {
+    code: 1,
+    message: /swarm: cannot adapt torch to this job: \w+Error/
+  })
 })

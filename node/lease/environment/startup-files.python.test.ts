@@ -3,7 +3,9 @@ import { execFileSync } from 'node:child_process'
 import { chmodSync, cpSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { driverSpec } from '../runtime/driver.ts'
 import { sandboxEnvironment } from '../sandbox/spec.ts'
+import { rankVariables } from '../work/rank-variables.ts'
 import { projectFolder } from './project/_project.ts'
 import { findPython, type PythonEnvironment } from './python.ts'
 import { addStartupFiles, MANAGED_ONLY } from './startup-files.ts'
@@ -13,10 +15,12 @@ const { executable, minor: pythonMinor, basePrefix } = await findPython()
 const SITE = `lib/python${pythonMinor}/site-packages`
 const SOURCES = [
   '_swarm_hooks/__init__.py',
+  '_swarm_hooks/finder.py',
+  '_swarm_hooks/program.py',
   '_swarm_site.py',
   '_swarm_startup/__init__.py',
   '_swarm_startup/sitecustomize.py',
-  '_swarm_ray/program/sitecustomize.py'
+  '_swarm_ray/launchers.py'
 ]
 
 const FILES = {
@@ -55,8 +59,11 @@ async function setUp(t: ExecutionContext) {
   rmSync(join(root, 'env'), { recursive: true })
   symlinkSync(join(root, 'managed'), join(root, 'env'))
   await addStartupFiles({ path: join(root, 'managed'), pythonMinor, basePrefix }, join(root, 'swarm'))
-  const { PYTHONPATH: inside } = sandboxEnvironment({ path: join(root, 'managed'), pythonMinor } as PythonEnvironment)
-  const PYTHONPATH = `${inside}:/swarm/_swarm_ray/program`.replace(/(?<=^|:)\//g, `${root}/`)
+  const { PYTHONPATH: inside = '' } = sandboxEnvironment({
+    path: join(root, 'managed'),
+    pythonMinor
+  } as PythonEnvironment)
+  const PYTHONPATH = inside.replace(/(?<=^|:)\//g, `${root}/`)
   return { root, job, local, venv, PYTHONPATH }
 }
 
@@ -70,6 +77,18 @@ test('packages and their .pth files work as in a venv, whatever the variables an
   const own = { PYTHONPATH: `${root}/own` }
   t.is(job(['-c', LOOK], own), local(['-c', LOOK], own))
   t.notThrows(() => job(['-I', '-c', 'import sdk']))
+})
+
+test('a launcher learns of the other providers once, whatever PYTHONPATH is', async (t) => {
+  const { root, job, PYTHONPATH } = await setUp(t)
+  const argv = [join(root, 'accelerate'), 'launch', 'train.py']
+  writeFileSync(join(root, 'accelerate'), 'import sys; print(sys.argv.count("--num_machines"))')
+  writeFileSync(join(root, 'own/sitecustomize.py'), '')
+  const own = rankVariables({ rank: 1, gpus: 0, addresses: ['100.64.0.1', '100.64.0.2'], isShared: true, env: {} })
+  const { env } = driverSpec({ argv, env: {}, own, headAddress: '100.64.0.1', logFile: '' }, { PYTHONPATH }, {})
+  for (const path of [PYTHONPATH, '.', '', `${root}/own:${PYTHONPATH}`])
+    t.is(job(argv, { ...env, PYTHONPATH: path }), '1\n', path)
+  t.is(job(['-I', ...argv], env), '1\n')
 })
 
 test("Ray's agents start the job's Python, and Swarm's own programs do not", async (t) => {

@@ -22,8 +22,7 @@ test('variables that could break Ray or run code in it reach actors through the 
   const options = { argv: ['python', 'a.py'], env, headAddress: '100.64.255.1', logFile: '/l' }
   const spec = driverSpec(options, { PATH: '/usr/bin', HOME: '/ray' }, ambient)
   t.like(spec, { cwd: '/work', stdout: '/l', argv: ['python', 'a.py'] })
-  const PYTHONPATH = '/work/lib:/swarm/_swarm_ray/program'
-  t.like(spec.env, { ...env, PYTHONPATH, HOME: '/ray', RAY_ADDRESS: '100.64.255.1:20001', SWARM_OUTPUT: '/ray/output' })
+  t.like(spec.env, { ...env, HOME: '/ray', RAY_ADDRESS: '100.64.255.1:20001', SWARM_OUTPUT: '/ray/output' })
   const { SECRET, LR, ...rest } = env
   t.deepEqual(JSON.parse(spec.env['RAY_JOB_CONFIG_JSON_ENV_VAR'] ?? ''), { runtime_env: { env_vars: rest } })
   t.truthy(SECRET && LR)

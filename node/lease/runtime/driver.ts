@@ -97,8 +97,6 @@ const RAY_OUT_OF_MEMORY = /\bray\.exceptions\.OutOfMemoryError\b|`RAY_memory_usa
 const RAY_STARVED_MEMBER = /`ray logs raylet\.out -ip ([0-9a-f.:]+)`/
 const IN_SANDBOX = /^\/(work|data|ray|env|swarm)(\/|$)/
 const HELD_SCRIPT = `${Inside.swarm}/swarm/_held.py`
-/** Has what Python runs first in the program alone, so that `ray.init` also works as on a machine of its own. */
-const PROGRAM_MODULES = `${Inside.swarm}/_swarm_ray/program`
 
 /**
  * Variables of the program alone. With Ray's defaults, `ray.init` would try a wrong address such as `127.0.0.1:6379` for
@@ -156,7 +154,8 @@ export function driverSpec(
       ...options.own,
       ...own,
       ...(Object.keys(config).length === 0 ? {} : { RAY_JOB_CONFIG_JSON_ENV_VAR: JSON.stringify(config) }),
-      PYTHONPATH: [own['PYTHONPATH'] ?? base['PYTHONPATH'] ?? [], root + PROGRAM_MODULES].flat().join(':'),
+      // Turns on the hooks of `_swarm_hooks/program.py`.
+      SWARM_IN_PROGRAM: '1',
       RAY_ADDRESS: hostPort(options.headAddress, RayPort.gcs),
       RAY_AUTH_MODE: 'token',
       RAY_AUTH_TOKEN_PATH: root + Inside.token,

@@ -8,10 +8,12 @@ import functools
 import os
 import re
 import sys
-import tempfile
+
+from _swarm_hooks.finder import stop
 
 # The first release whose launcher can do without SSH.
 _DEEPSPEED_WITHOUT_SSH = (0, 14, 5)
+_PLACE = ("NODE_RANK", "MASTER_ADDR", "MASTER_PORT")
 _THIS_MACHINE = ("localhost", "127.", "[::1]")
 # Set to MASTER_PORT once this process or a parent of it has joined a process group there.
 _USED_PORT = "SWARM_USED_MASTER_PORT"
@@ -22,7 +24,7 @@ def prepare(argv, words=()):
     try:
         _prepare(argv, _name(argv, words))
     except Exception as error:
-        _say(f"could not adjust the launcher's flags: {error!r}")
+        stop(f"cannot tell the launcher about the other providers: {error!r}. Check its flags and its config file")
 
 
 def prepare_embedded_accelerate(module):
@@ -89,8 +91,9 @@ def _prepare(argv, name):
         if "SWARM_MPI_HOSTS" in os.environ:
             print(f"swarm: {name} starts workers on one provider only. Add --per-node to use all", file=sys.stderr)
         return
-    nodes = int(os.environ["NNODES"])
-    if nodes < 2:
+    # A script that sets NNODES itself, to a range or without Swarm's other variables, also passes its own flags.
+    nodes = int(os.environ["NNODES"]) if os.environ.get("NNODES", "").isdecimal() else 1
+    if nodes < 2 or (launcher is not _torchrun and not all(name in os.environ for name in _PLACE)):
         return
     _avoid_used_port()
     flags = launcher(_given(argv[first:]), nodes, int(os.environ["SWARM_GPUS_PER_NODE"]))
@@ -115,7 +118,7 @@ def _given(words):
 
 def _place(*names):
     """The values of this member's rank and of the address and port of rank 0, each behind the launcher's flag."""
-    values = (os.environ[name] for name in ("NODE_RANK", "MASTER_ADDR", "MASTER_PORT"))
+    values = (os.environ[name] for name in _PLACE)
     return [word for pair in zip(names, values) for word in pair]
 
 
@@ -146,7 +149,7 @@ def _accelerate_config(file):
     for each in filter(os.path.isfile, files):
         with open(each, encoding="utf-8") as text:
             fields = r"""^[\s{"']*(num_machines|num_processes|distributed_type)["']?\s*:\s*["']?(\w+)"""
-            return dict(re.findall(fields, text.read(), re.MULTILINE))
+            return {name: value for name, value in re.findall(fields, text.read(), re.MULTILINE) if value != "null"}
     return {}
 
 
@@ -154,6 +157,7 @@ def _deepspeed(given, nodes, gpus):
     """By default its launcher starts all processes by SSH. Here each member starts its own."""
     if given.keys() & {"include", "i", "exclude", "e", "launcher", "no_ssh"} or given.get("num_nodes") == "1":
         return []
+    import tempfile
     from importlib.metadata import version
 
     have = version("deepspeed")

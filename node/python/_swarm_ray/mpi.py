@@ -8,6 +8,8 @@ import sys
 import traceback
 from typing import NamedTuple
 
+from _swarm_hooks.finder import stop
+
 _OPEN_MPI = tuple(f"OMPI_COMM_WORLD_{name}" for name in ("RANK", "SIZE", "LOCAL_RANK", "LOCAL_SIZE"))
 _MPICH = ("PMI_RANK", "PMI_SIZE", "MPI_LOCALRANKID", "MPI_LOCALNRANKS")
 _TORCH = ("RANK", "WORLD_SIZE", "LOCAL_RANK", "LOCAL_WORLD_SIZE")
@@ -41,10 +43,7 @@ def prepare() -> None:
     if own.local_size == own.size > 1:
         nodes = len(os.environ["SWARM_MPI_HOSTS"].split(","))
         advice = "Remove its host and mapping flags. If this is intended, pass --env SWARM_MPI=local"
-        sys.stderr.write(f"swarm: mpirun put all MPI processes on 1 of the {nodes} providers. {advice}\n")
-        sys.stderr.flush()
-        # Python is still starting, and would report SystemExit as a fatal error of its own.
-        os._exit(1)
+        stop(f"mpirun put all MPI processes on 1 of the {nodes} providers. {advice}")
 
 
 def report_missing_launcher() -> None:
@@ -62,7 +61,7 @@ def report_missing_launcher() -> None:
 
 def _is_required_by_program() -> bool:
     """False for the import of a library, and for an optional one inside `try`."""
-    own = ("<frozen", os.path.dirname(__file__))
+    own = ("<frozen", os.path.join(os.path.dirname(os.path.dirname(__file__)), "_swarm_"))
     frames = (frame for frame in reversed(traceback.extract_stack()) if not frame.filename.startswith(own))
     path, line = next(((frame.filename, frame.lineno) for frame in frames), ("", 0))
     if not os.path.isfile(path) or {"site-packages", "dist-packages"} & set(path.split(os.sep)):

@@ -4,6 +4,7 @@ Programs that use no such library do their own share on purpose, so nothing is s
 """
 
 import atexit
+import contextlib
 import functools
 import os
 import sys
@@ -22,12 +23,17 @@ def watch(module):
         return
     optimizer = module.Optimizer
     original = optimizer.__init__
+    is_first = True
 
+    # It stays in place, since the program may have wrapped it in turn.
     @functools.wraps(original)
     def __init__(self, *args, **settings):
-        optimizer.__init__ = original
+        nonlocal is_first
         original(self, *args, **settings)
-        _Watch().start()
+        if is_first:
+            is_first = False
+            with contextlib.suppress(Exception):
+                _Watch().start()
 
     optimizer.__init__ = __init__
 

@@ -1,4 +1,4 @@
-"""What Swarm's `sitecustomize` modules share. Any Python of a job may run this, including an old one."""
+"""Chains Swarm's `sitecustomize` to the next one. Any Python of a job may run this, including an old one."""
 
 import os
 import sys

@@ -1,0 +1,65 @@
+"""Hooks for the job's program and its child processes. Ray's workers do without them."""
+
+import os
+import sys
+
+from _swarm_hooks.finder import lazy, observe, require
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Any
+
+
+def install() -> None:
+    env = os.environ
+    has_mpi = "SWARM_MPI_HOSTS" in env
+    in_mpi = has_mpi and ("PMI_RANK" in env or "OMPI_COMM_WORLD_RANK" in env)
+    is_per_node = "SWARM_NODE_RANK" in env
+    # Set if all members should join one training run, see `node/lease/work/rank-variables.ts`.
+    is_joint = "NNODES" in env
+
+    require("ray", _replace_init)
+    if has_mpi or is_per_node:
+        require("jax._src.clusters", lazy("_swarm_ray.jax_cluster", "register"))
+    if in_mpi:
+        from _swarm_ray import mpi
+
+        mpi.prepare()
+    elif has_mpi:
+        require("mpi4py.MPI", _report_missing_mpirun)
+    if is_joint or (has_mpi and not is_per_node and not in_mpi):
+        from _swarm_ray import launchers
+
+        # While it starts, Python 3.7 has no `argv`. `orig_argv` came with 3.10.
+        launchers.prepare(getattr(sys, "argv", [""]), getattr(sys, "orig_argv", ()))
+        require("accelerate.commands.launch", launchers.prepare_embedded_accelerate)
+    if is_joint:
+        observe("torch.optim.optimizer", lazy("_swarm_ray.trainings", "watch"))
+        require("torch.distributed.distributed_c10d", lazy("_swarm_ray.launchers", "note_process_group"))
+    if is_joint and env.get("SWARM_SYNC"):
+        from _swarm_sync import import_hooks
+
+        for name, hook in import_hooks(env["SWARM_SYNC"]).items():
+            require(name, hook)
+    if (is_joint or in_mpi) and "SWARM_API" in env and env.get("SWARM_STEP_TIMES") != "0":
+        observe("torch", _time_steps)
+
+
+def _replace_init(ray: "Any") -> None:
+    # A module of the job may have the same name.
+    if hasattr(ray, "init") and hasattr(ray, "cluster_resources"):
+        from _swarm_ray.init import in_job
+
+        ray.init = in_job(ray)
+
+
+def _report_missing_mpirun(_: object) -> None:
+    from _swarm_ray import mpi
+
+    mpi.report_missing_launcher()
+
+
+def _time_steps(_: object) -> None:
+    from _swarm_timing import hooks
+
+    hooks.install()
