@@ -199,6 +199,14 @@ test('without --per-node, a launcher says that it uses one provider', async (t) 
   t.is((await launch('a.py', member)).stderr, '')
 })
 
+test('DeepSpeed gets its flags if its version is unknown', async (t) => {
+  t.true(
+    (await launch('deepspeed train.py', { env: { PYTHONPATH: `${PACKAGE}:${PACKAGE}/_swarm_startup` } })).argv.includes(
+      '--no_ssh'
+    )
+  )
+})
+
 test('a launcher that cannot get its flags does not start, unless the script has chosen the nodes', async (t) => {
   const command = 'accelerate launch --config_file a.yaml train.py'
   await t.throwsAsync(launch(command, { files: { 'a.yaml': 'num_processes: many' } }), {

@@ -34,12 +34,14 @@ def _check(folder: object) -> None:
 class _Scandir:
     """Unlike a function, it does not become a method in the classes of older `pathlib`s."""
 
-    __name__ = "scandir"
-    __wrapped__ = os.scandir
+    _original = os.scandir
+
+    def __init__(self) -> None:
+        self.__name__ = self.__qualname__ = "scandir"
 
     def __call__(self, path: "Any" = None) -> "Any":
         _check(path)
-        return _Scandir.__wrapped__(path)
+        return _Scandir._original(path)
 
 
 def _checked(search: "Any") -> "Any":

@@ -158,10 +158,11 @@ def _deepspeed(given, nodes, gpus):
     if given.keys() & {"include", "i", "exclude", "e", "launcher", "no_ssh"} or given.get("num_nodes") == "1":
         return []
     import tempfile
-    from importlib.metadata import version
+    from importlib.metadata import distributions
 
-    have = version("deepspeed")
-    if tuple(map(int, re.findall(r"\d+", have)[:3])) < _DEEPSPEED_WITHOUT_SSH:
+    # Python is still starting, so an editable installation may not be on its path. An old one rejects the flags.
+    have = next((each.version for each in distributions(name="deepspeed")), None)
+    if have and tuple(map(int, re.findall(r"\d+", have)[:3])) < _DEEPSPEED_WITHOUT_SSH:
         _say(f"DeepSpeed {have} trains separately on each provider. Use `torchrun` instead of `deepspeed`")
         return []
     with tempfile.NamedTemporaryFile("w", prefix="swarm-hostfile-", delete=False) as file:
