@@ -56,7 +56,6 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
   const relayed = new Map<string, string>()
   return (event, view) => {
     showScalars(event)
-    notePreparation(event)
     if (event.event === 'job:progress') return report(event)
     if (event.event === 'network:path') {
       const pair = [String(event.peer), String(event['other'])].sort().join(' ')
@@ -68,7 +67,7 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
       // A provider repeats what it is doing every few seconds.
       const line = plain(String(event['line']))
       if (line !== trouble) context.steps.note(context.sink.colors.yellow((trouble = line)))
-    }
+    } else notePreparation(event)
     if (event.event === 'job:relaxed') {
       relaxedWhy = event['why']
       return context.steps.note(context.sink.colors.yellow(relaxedText(event)))

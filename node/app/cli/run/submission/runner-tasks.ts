@@ -22,7 +22,7 @@ const TASK_TABLES: Readonly<Record<string, TaskTables>> = {
 
 /**
  * Providers do not have these tools, and without them the task `test` would run `/usr/bin/test`.
- * @param folder like the tools, the search goes up from here
+ * @param folder like the tools, the search goes up from here to the nearest file that configures the tool
  * @throws UsageError if `word` names a task
  */
 export function refuseTask(tool: string, word: string, folder: string): void {
@@ -31,8 +31,10 @@ export function refuseTask(tool: string, word: string, folder: string): void {
   // Hatch takes `ENVIRONMENT:TASK`.
   const name = tool === 'hatch' ? word.slice(word.indexOf(':') + 1) : word
   const places = { ...(file !== undefined && { [file]: [] }), 'pyproject.toml': ['tool', tool] }
+  let isTop = dirname(folder) === folder || existsSync(join(folder, '.git'))
   for (const [place, prefix] of Object.entries(places)) {
     const content = readToml(join(folder, place))
+    isTop ||= valuesAt(content, prefix)[0] !== undefined
     const [task] = tables.flatMap((table) => valuesAt(content, [...prefix, ...table.split('.'), name]))
     if (task !== undefined)
       throw new UsageError(
@@ -40,7 +42,7 @@ export function refuseTask(tool: string, word: string, folder: string): void {
         `pass its command instead, with its variables and the tasks that it depends on. It is defined as ${JSON.stringify(task)}`
       )
   }
-  if (dirname(folder) !== folder && !existsSync(join(folder, '.git'))) refuseTask(tool, word, dirname(folder))
+  if (!isTop) refuseTask(tool, word, dirname(folder))
 }
 
 function readToml(path: string): unknown {

@@ -76,5 +76,7 @@ test("a runner's task is refused by name, and never becomes the program of that 
     for (const from of [folder, join(folder, 'src')])
       t.throws(() => typedCommand(words, from), { message: new RegExp(`test' is a ${words[0]} task in .*${file}`) })
     t.deepEqual(typedCommand([...words.slice(0, 2), 'pytest', 'test'], folder), ['pytest', 'test'])
+    writeFileSync(join(folder, 'src', file), `${table}\n`)
+    t.notThrows(() => typedCommand(words, join(folder, 'src')), 'a nested project has its own tasks')
   }
 })
