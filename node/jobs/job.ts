@@ -67,6 +67,12 @@ export interface JobSubmission extends PartOf<'job'> {
         conda?: CondaSpec | undefined
         /** The project has a conda environment, which these packages replace. */
         lostConda?: boolean | undefined
+        /** Set if the program does not need Ray: the providers' own packages that it may import. */
+        raylessImports?: string[] | undefined
+        /** The job runs without these packages if they cannot be installed. */
+        isOptional?: boolean | undefined
+        /** How they differ from what the project declares, for the job's summary. */
+        changes?: string[] | undefined
       }
     | undefined
   /** Folders of the working directory in which Python looks for modules, after those of the variable PYTHONPATH. */

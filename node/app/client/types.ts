@@ -367,6 +367,9 @@ export interface ProgramJob {
             }
           | undefined
         lostConda?: boolean | undefined
+        raylessImports?: Array<string> | undefined
+        isOptional?: boolean | undefined
+        changes?: Array<string> | undefined
         otherPythons?: Array<string> | undefined
       }
     | undefined
@@ -1713,6 +1716,9 @@ export interface Operations {
                 }
               | undefined
             lostConda?: boolean | undefined
+            raylessImports?: Array<string> | undefined
+            isOptional?: boolean | undefined
+            changes?: Array<string> | undefined
             otherPythons?: Array<string> | undefined
           }
         | undefined
@@ -2775,6 +2781,9 @@ export interface Operations {
                     }
                   | undefined
                 lostConda?: boolean | undefined
+                raylessImports?: Array<string> | undefined
+                isOptional?: boolean | undefined
+                changes?: Array<string> | undefined
                 otherPythons?: Array<string> | undefined
               }
             | undefined

@@ -87,6 +87,8 @@ export interface JobRecord {
   installsProject?: true
   /** It was submitted with wheels in place of its conda environment. */
   lostConda?: true
+  /** How the packages that it was submitted with differ from those of its project. */
+  packageChanges?: string[]
   /** How to ask for the same again. Absent if the job was not submitted by the command line. */
   recipe?: JobRecipe
   /** The attempt whose log is at the end of the log file. */

@@ -92,6 +92,7 @@ function plannedChanges(job: Job, record: JobRecord | undefined): string[] | und
   const changes = [
     (job.lostConda ?? record?.lostConda) &&
       'wheels instead of the conda environment, without its own Python, programs and variables',
+    ...(record?.packageChanges ?? []),
     pythonChange(job),
     record?.installsProject && projectChange(job)
   ].filter((change) => typeof change === 'string')

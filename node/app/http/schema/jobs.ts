@@ -108,6 +108,9 @@ const SubmitFields = z.object({
       python: PythonVersion.optional(),
       conda: CondaSpec.refine((spec) => !isTooLarge(spec), 'is too large').optional(),
       lostConda: z.boolean().optional(),
+      raylessImports: z.array(z.string().regex(/^[a-z0-9-]+$/)).optional(),
+      isOptional: z.boolean().optional(),
+      changes: z.array(z.string()).optional(),
       otherPythons: z.array(PythonVersion).max(8).optional()
     })
     .optional(),

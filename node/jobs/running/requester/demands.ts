@@ -18,6 +18,7 @@ import type { JobData } from '../../../files/data/own-sets.ts'
 import { LayerError, LayerErrorCode } from '../../../lease/environment/errors.ts'
 import { type CudaNeed, cudaNeed, cudaReason, withCuda } from '../../../lease/environment/packages/cuda.ts'
 import { cudaOfIndex, takeIndexes } from '../../../lease/environment/packages/indexes.ts'
+import { markedRayless } from '../../../lease/environment/packages/ray-use.ts'
 import { readRequirementsFile } from '../../../lease/environment/packages/requirements-file.ts'
 import { parseRequirements, pinnedRay } from '../../../lease/environment/packages/requirements.ts'
 import { parseVolumes } from '../../../lease/volumes/spec.ts'
@@ -71,11 +72,14 @@ export async function packWishes(
       'a job cannot have both a requirements file and a conda environment'
     )
   const named = requirements === undefined ? '' : await readRequirementsFile(requirements)
-  const { text = '', python, otherPythons = [] } = packages ?? {}
-  const packed =
-    text === ''
-      ? await packRequirements(named, join(into, 'requirements.txt'), secret)
-      : await packRequirements(withWish(named, takeSendLines(text).text), join(into, 'with-packages.txt'), secret)
+  const { text = '', python, otherPythons = [], raylessImports } = packages ?? {}
+  const all = text === '' ? named : withWish(named, takeSendLines(text).text)
+  const marked = raylessImports === undefined || needs.ray !== '' ? all : markedRayless(all, raylessImports)
+  const packed = await packRequirements(
+    marked,
+    join(into, text === '' ? 'requirements.txt' : 'with-packages.txt'),
+    secret
+  )
   if (python === undefined || needs.python !== '') return [{ packed }]
   return [{ packed, python }, ...otherPythons.map((other) => ({ packed, python: other })), { packed }]
 }

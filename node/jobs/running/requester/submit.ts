@@ -138,6 +138,7 @@ async function packAndKeep(
       ...marks,
       ...(PROJECT_VARIABLE in variables ? { installsProject: true as const } : {}),
       ...(submission.packages?.lostConda === true ? { lostConda: true as const } : {}),
+      ...given({ packageChanges: submission.packages?.changes }),
       logAttempt: 0,
       unpacked: []
     }

@@ -36,8 +36,6 @@ export interface LayerStamp {
   sketch?: string
   /** Whether it has other versions of packages of Ray's own environment. */
   replacesRayPackages?: boolean
-  /** Set if it was built for a job without Ray, and so nobody knows whether Ray runs with it. */
-  isAlone?: true
   /** When it was last used, wall clock in ms. */
   usedAt: number
 }

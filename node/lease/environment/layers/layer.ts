@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
-import { type Base, entriesBeyondBase, entriesForPython } from '../packages/base.ts'
+import { type Base, entriesForPython, isInBase } from '../packages/base.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { explainPip } from '../packages/explain.ts'
 import { type PipHost, withFolder } from '../packages/pip.ts'
@@ -54,8 +54,6 @@ export interface LayerBuild extends WheelWant {
   target: string
   /** Whether the lock came from another provider, whose index may have more packages. */
   isForeign: boolean
-  /** Whether it is for a job without Ray, which may have packages with which Ray does not run. */
-  withoutRay: boolean
 }
 
 export interface BuiltLayer {
@@ -73,7 +71,7 @@ type Draft = BuiltLayer & { prefix: string }
 export async function buildLayer(host: PipHost, build: LayerBuild): Promise<BuiltLayer> {
   const { folder, target, maxBytes } = build
   const entries = await entriesForPython(build.lock, host.environment)
-  const lock = await entriesBeyondBase(entries, build.base, host.environment, build)
+  const lock = entries.filter((entry) => !isInBase(entry, build.base))
   return await withFolder(folder, async () => {
     const tooLargeOrDone = new AbortController()
     const watching = watchSize(host, folder, maxBytes, tooLargeOrDone)

@@ -6,7 +6,7 @@
  */
 import { join } from 'node:path'
 import type { Digest } from '../../../../protocol/messages/messages.ts'
-import { type Base, entriesBeyondBase, entriesForPython, isInBase, readBase } from '../packages/base.ts'
+import { type Base, isInBase, readBase } from '../packages/base.ts'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import { MAX_SKETCH_CHARS, type ReusableEnvironment } from '../../../../protocol/fit/package-sketch.ts'
 import { given } from '../../../core/given.ts'
@@ -17,7 +17,7 @@ import { withFileLock } from '../../../core/disk/file-lock.ts'
 import { withIndexes } from '../packages/indexes.ts'
 import { buildLayer, type LayerWant } from './layer.ts'
 import { LayerIndex } from './layer-index.ts'
-import { digestOfText, layersFolder, layerTag, readPackagesId } from '../layer-names.ts'
+import { digestOfText, layersFolder, layerTag } from '../layer-names.ts'
 import { estimate, toRemove, usedBytes } from './layer-policy.ts'
 import { PackageLocks } from './package-locks.ts'
 import { PackageStore } from './package-store.ts'
@@ -158,9 +158,7 @@ export class Layers {
         this.#timer.run('build', emit, ended, async () => await this.#buildInTurn(key, want, emit, ended))
       if (!wasBuilt) await this.#building.join(key, build, signal)
       await this.#index.touch(key)
-      const { replacesRayPackages = false, isAlone = false } = (await this.#index.stamp(key)) ?? {}
-      const { withoutRay } = readPackagesId(want.requirements)
-      if (isAlone && !withoutRay) await this.#checkRay(want)
+      const { replacesRayPackages = false } = (await this.#index.stamp(key)) ?? {}
       const path = this.#index.path(key)
       const replaced = await replacedPaths(this.#options.environment, path)
       return { path, replaced, wasBuilt, replacesRayPackages, release }
@@ -190,7 +188,6 @@ export class Layers {
   async #build(key: string, want: LayerWant, emit: EmitStep, ended: AbortSignal): Promise<void> {
     const { wallMs, maxBytes } = this.#options
     const lock = parseLock(want.lock)
-    const { withoutRay } = readPackagesId(want.requirements)
     const base = await this.#readBase()
     const startedAt = wallMs()
     emit('environment:building', { packages: lock.length, lock: digestOfText(want.lock) })
@@ -208,7 +205,6 @@ export class Layers {
       packages: store,
       members: want.members,
       isForeign: want.isForeign,
-      withoutRay,
       signal,
       onProgress: (line: string) => emit('environment:progress', { line })
     }
@@ -228,7 +224,7 @@ export class Layers {
         replacesRayPackages
       }
       const sketch = built.packages.length > 0 ? want.packageSketch?.slice(0, MAX_SKETCH_CHARS) : undefined
-      await this.#index.writeStamp({ ...stamp, ...given({ sketch }), ...(withoutRay ? { isAlone: true } : {}) })
+      await this.#index.writeStamp({ ...stamp, ...given({ sketch }) })
       emit('environment:built', { sizeBytes, ms })
       await this.#evict(key, emit)
     } finally {
@@ -241,13 +237,6 @@ export class Layers {
 
   async #sweep(): Promise<void> {
     if ((await this.#index.orphans()).length > 0) await this.#exclusively(async () => await this.#index.sweep())
-  }
-
-  /** @throws LayerError clash if Ray does not run with the packages of a lock */
-  async #checkRay({ lock, isForeign }: LayerWant): Promise<void> {
-    const { environment } = this.#options
-    const entries = await entriesForPython(parseLock(lock), environment)
-    await entriesBeyondBase(entries, await this.#readBase(), environment, { isForeign })
   }
 
   /** Removes the least recently used environments until all fit. Those in use stay, and so does the one that was just built. */

@@ -6,7 +6,7 @@ import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
 import type { Digest } from '../../../../protocol/messages/messages.ts'
 import { allowedIndex, type IndexNeeds, indexesOf } from '../../../../protocol/fit/indexes.ts'
-import type { Base } from '../packages/base.ts'
+import { type Base, checkRay } from '../packages/base.ts'
 import { BuildQueue } from './build-queue.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { withIndexes } from '../packages/indexes.ts'
@@ -14,7 +14,8 @@ import type { KnownLock, LayerIndex } from './layer-index.ts'
 import type { LayersOptions } from './layers.ts'
 import { digestOfText, readPackagesId } from '../layer-names.ts'
 import { type PipHost, withFolder } from '../packages/pip.ts'
-import { formatLock, type LockEntry, parseRequirements, pinnedLock } from '../packages/requirements.ts'
+import { raylessImports } from '../packages/ray-use.ts'
+import { formatLock, type LockEntry, parseLock, parseRequirements, pinnedLock } from '../packages/requirements.ts'
 import { NO_WHEEL, resolve } from '../packages/resolve.ts'
 import { unlessSilent } from '../packages/silent-index.ts'
 import type { SourceBuilder } from '../packages/source-builder.ts'
@@ -76,6 +77,8 @@ export class PackageLocks {
   async find(file: RequirementsFile, emit: EmitStep, signal: AbortSignal): Promise<string> {
     const pinned = this.pinned(file.text)
     if (pinned !== undefined) {
+      if (!readPackagesId(file.digest).withoutRay && raylessImports(file.text) === undefined)
+        await checkRay(parseLock(pinned), await this.#options.base(), this.#options.environment)
       await this.remember(file.digest, pinned, true)
       return pinned
     }
@@ -130,6 +133,7 @@ export class PackageLocks {
     const run = {
       ...{ folder, signal, wish, builder, mirrors: this.#mirrors(indexes), onProgress: () => {} },
       withoutRay: readPackagesId(digest).withoutRay,
+      raylessImports: raylessImports(text),
       onChanged: (found: string[]) => void (changes = found)
     }
     await builder.supply(asked ?? {})
@@ -232,7 +236,8 @@ export class PackageLocks {
       wish: wishIn(asked),
       mirrors: this.#mirrors(indexes),
       onChanged,
-      withoutRay
+      withoutRay,
+      raylessImports: raylessImports(asked)
     }
     const work = async (): Promise<LockEntry[]> =>
       await withFolder(folder, async () => {

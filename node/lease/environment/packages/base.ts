@@ -1,4 +1,4 @@
-/** Reads which packages the managed environment has. The environment of every job has to fit them. */
+/** Reads which packages the managed environment has. A job that uses Ray has to fit them. */
 import { askPython, type PythonEnvironment } from '../python.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { lockedPackage } from './locked.ts'
@@ -61,7 +61,7 @@ export async function readBase(environment: PythonEnvironment): Promise<Base> {
  */
 export async function entriesForPython(
   lock: readonly LockEntry[],
-  { python }: PythonEnvironment
+  { python }: Pick<PythonEnvironment, 'python'>
 ): Promise<LockEntry[]> {
   const markers = new Set(lock.map(({ marker }) => marker).filter((marker) => marker !== ''))
   if (markers.size === 0) return [...lock]
@@ -82,42 +82,34 @@ export function constraintsOf(base: Base): string {
 }
 
 /**
- * The entries of a lock that the base does not have already. A job may bring another version of a package of the base,
- * if Ray runs with it: the job's processes then find that version first. This is checked here because a file that is its
- * own lock was never resolved with Ray, and because the bases of two providers can differ.
- * @param isForeign whether the lock came from another provider. A clash is then a problem of this host alone.
- * @param withoutRay whether the job has no Ray, so that nothing can clash with it
+ * Refuses a lock with which Ray does not run. It is for a file that is its own lock, and so was never resolved with Ray.
  * @throws LayerError clash
  */
-export async function entriesBeyondBase(
+export async function checkRay(
   lock: readonly LockEntry[],
   base: Base,
-  { python }: Pick<PythonEnvironment, 'python'>,
-  { isForeign = false, withoutRay = false }: { isForeign?: boolean; withoutRay?: boolean } = {}
-): Promise<LockEntry[]> {
-  const added = lock.filter((entry) => !isInBase(entry, base))
-  if (withoutRay) return added
-  const replacing = added.filter(({ name }) => base.has(name))
+  environment: Pick<PythonEnvironment, 'python'>
+): Promise<void> {
+  const differing = lock.filter((entry) => base.has(entry.name) && !isInBase(entry, base))
+  const replacing = await entriesForPython(differing, environment)
   const ray = replacing.find(({ name }) => name === 'ray')
   if (ray !== undefined && ray.version === base.get('ray'))
     throw new LayerError(
       LayerErrorCode.clash,
-      `requirements: ray==${ray.version} is a different build from the provider's Ray: remove it, or use --ray none`,
-      { isFinal: !isForeign }
+      `requirements: ray==${ray.version} is a different build from the provider's Ray: remove it, or use --ray none`
     )
-  if (ray !== undefined) throw clash(ray, `ray==${base.get('ray')}, which Ray's own environment has`, base, isForeign)
-  if (replacing.length === 0) return added
+  if (ray !== undefined) throw clash(ray, `ray==${base.get('ray')}, which Ray's own environment has`, base)
+  if (replacing.length === 0) return
   const asked = replacing.map(({ name, version }) => `${name}==${version}`)
-  const refused = new Map(Object.entries(await askPython<Record<string, string>>(python, ASK_RAY, ...asked)))
-  const first = replacing.find(({ name }) => refused.has(name))
-  if (first === undefined) return added
-  throw clash(first, `Ray ${base.get('ray')}, which needs ${first.name}${refused.get(first.name)}`, base, isForeign)
+  const refused = await askPython<Record<string, string>>(environment.python, ASK_RAY, ...asked)
+  const first = replacing.find(({ name }) => name in refused)
+  if (first !== undefined)
+    throw clash(first, `Ray ${base.get('ray')}, which needs ${first.name}${refused[first.name]}`, base)
 }
 
-function clash({ name, version }: LockEntry, by: string, base: Base, isForeign: boolean): LayerError {
+function clash({ name, version }: LockEntry, by: string, base: Base): LayerError {
   return new LayerError(
     LayerErrorCode.clash,
-    `requirements: ${name}==${version} conflicts with ${by}; remove it or pin ${base.get(name)}; ${WITHOUT_RAY_ADVICE}`,
-    { isFinal: !isForeign }
+    `requirements: ${name}==${version} conflicts with ${by}; remove it or pin ${base.get(name)}; ${WITHOUT_RAY_ADVICE}`
   )
 }

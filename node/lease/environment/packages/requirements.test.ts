@@ -1,5 +1,5 @@
 import test from 'ava'
-import { constraintsOf, entriesBeyondBase } from './base.ts'
+import { checkRay, constraintsOf, isInBase } from './base.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { lockedPackage } from './locked.ts'
 import {
@@ -142,18 +142,15 @@ test('a lock must not have another version of Ray, and what the base has already
     ['ray', '2.60.0']
   ])
   const entry = (name: string, version: string) => ({ name, version, marker: '', hashes: [A] })
-  const beyond = async (lock: LockEntry[], isForeign?: boolean) =>
-    await entriesBeyondBase(lock, base, { python: '/nowhere' }, { isForeign })
+  const check = async (lock: LockEntry[]) => await checkRay(lock, base, { python: '/nowhere' })
   t.is(constraintsOf(base), 'numpy==2.4.6\nray==2.60.0\n')
   const numpy = { ...entry('numpy', '2.4.6'), hashes: lockedPackage('numpy')?.hashes.slice(0, 1) ?? [] }
-  t.deepEqual(await beyond([numpy, entry('torch', '2')]), [entry('torch', '2')])
-  const rebuilt = [entry('numpy', '2.4.6')]
-  t.deepEqual(await entriesBeyondBase(rebuilt, base, { python: '/nowhere' }, { withoutRay: true }), rebuilt)
-  await t.throwsAsync(beyond([entry('ray', '2.60.0')]), { message: /ray==2\.60\.0 is a different build/ })
-  const clash = await t.throwsAsync(beyond([entry('ray', '2.50.0')]), { instanceOf: LayerError })
+  t.true(isInBase(numpy, base))
+  t.false(isInBase(entry('numpy', '2.4.6'), base), 'a rebuild')
+  await check([numpy, entry('torch', '2')])
+  await t.throwsAsync(check([entry('ray', '2.60.0')]), { message: /ray==2\.60\.0 is a different build/ })
+  const clash = await t.throwsAsync(check([entry('ray', '2.50.0')]), { instanceOf: LayerError })
   t.is(clash?.code, LayerErrorCode.clash)
   t.true(clash?.isFinal)
   t.regex(clash?.message ?? '', /ray==2\.50\.0 conflicts with ray==2\.60\.0/)
-  const theirs = await t.throwsAsync(beyond([entry('ray', '2.50.0')], true), { instanceOf: LayerError })
-  t.false(theirs?.isFinal, 'the provider that made the lock has another base')
 })

@@ -42,10 +42,22 @@ type Run = Pick<PipRun, 'folder' | 'signal'> & {
   mirrors?: ReadonlyMap<string, string>
   /** Whether the job has no Ray, and so may have any versions of its packages. */
   withoutRay?: boolean
+  /** Set if the program does not need Ray: the packages of the base that it may import. */
+  raylessImports?: readonly string[] | undefined
   /** Told how the packages differ from those that were asked for. */
   onChanged?: (changes: string[]) => void
   /** Resolves in the job's sandbox, with source packages. Default: only wheels count. */
   builder?: SourceBuilder
+}
+
+/** One question to uv. */
+interface Query {
+  flags: string
+  /** Versions to which uv has to keep. */
+  pins: string
+  withoutRay: boolean
+  /** No dependencies are added. */
+  isExact?: boolean | undefined
 }
 
 /**
@@ -145,39 +157,61 @@ class Resolver {
     )
   }
 
+  /** Ray has a say only if the program or one of its packages needs it. */
   async #compile(requirements: readonly PinnedRequirement[], flags: string, pins = ''): Promise<UvEnd<LockEntry[]>> {
-    const { builder, withoutRay = false, wish } = this.#run
-    if (builder === undefined) return await this.#compileWheels(requirements, flags, pins)
-    const chosen = await this.#choosePinned(requirements, flags)
+    const { withoutRay = false, raylessImports, wish } = this.#run
+    const withRay = { flags, pins, withoutRay: false }
+    if (!withoutRay && raylessImports === undefined) return await this.#compileOnce(requirements, withRay)
+    const alone = await this.#compileOnce(requirements, { flags, pins, withoutRay: true, isExact: wish?.isExact })
+    if (withoutRay || 'output' in alone) return alone
+    if (alone.result.some(({ name }) => name === 'ray')) return await this.#compileOnce(requirements, withRay)
+    const undeclared = this.#undeclaredImports(alone.result)
+    if (undeclared.length === 0) return alone
+    const beside = { flags, pins: pinsOf(alone.result), withoutRay: true }
+    const all = await this.#compileOnce([...requirements, ...undeclared], beside)
+    return 'result' in all ? all : alone
+  }
+
+  /** Imported packages of the base that a lock lacks. If it replaces their dependencies, they may need other versions. */
+  #undeclaredImports(lock: readonly LockEntry[]): Requirement[] {
+    if (lock.every(({ name, version }) => (this.#base.get(name) ?? version) === version)) return []
+    return (this.#run.raylessImports ?? [])
+      .filter((name) => this.#base.has(name) && !lock.some((entry) => entry.name === name))
+      .flatMap((name) => parseRequirements(name === 'ray' ? `ray[default]==${this.#base.get(name)}` : name))
+  }
+
+  async #compileOnce(requirements: readonly PinnedRequirement[], query: Query): Promise<UvEnd<LockEntry[]>> {
+    const { builder, wish } = this.#run
+    if (builder === undefined) return await this.#compileWheels(requirements, query)
+    const chosen = await this.#choosePinned(requirements, query)
     if ('output' in chosen) return chosen
     const { constraints = [] } = await this.#host.settings()
     const limits = await Promise.all(constraints.map(async (file) => constraintsIn(await readFile(file, 'utf8'))))
-    const files = uvFiles(requirements, this.#base, wish, `${limits.join('')}${pinsOf(chosen.result)}`)
+    const files = uvFiles(requirements, this.#base, wish, `${limits.join('')}${query.pins}${pinsOf(chosen.result)}`)
     const isOwnLock = wish === undefined && pinnedLock(requirements) !== undefined
-    const end = await builder.compile(files, withoutRay, isOwnLock ? ' --no-deps' : '')
+    const end = await builder.compile(files, query.withoutRay, isOwnLock || query.isExact ? ' --no-deps' : '')
     if ('output' in end) return end
     return { result: end.result.map((entry) => chosen.result.find(({ name }) => name === entry.name) ?? entry) }
   }
 
   /** The sandbox sees all indexes as one, so packages that are pinned to one of them are chosen outside it. */
-  async #choosePinned(requirements: readonly PinnedRequirement[], flags: string): Promise<UvEnd<LockEntry[]>> {
+  async #choosePinned(requirements: readonly PinnedRequirement[], query: Query): Promise<UvEnd<LockEntry[]>> {
     const names = new Set(requirements.flatMap(({ name, index }) => (index === undefined ? [] : name)))
     if (names.size === 0) return { result: [] }
     const lines = requirements.filter(({ name }) => names.has(name))
     // They must fit each other, as torchvision fits one torch. A dependency without a wheel would hold them back.
-    const together = await this.#compileWheels(lines, flags, '')
+    const together = await this.#compileWheels(lines, query)
     const toBuild = [...this.#unbuilt.keys()].filter((name) => !names.has(name))
     for (const name of toBuild) this.#unbuilt.delete(name)
-    if ('output' in together || toBuild.length > 0) return await this.#compileWheels(lines, `${flags} --no-deps`, '')
+    if ('output' in together || toBuild.length > 0) return await this.#compileWheels(lines, { ...query, isExact: true })
     return { result: together.result.filter(({ name }) => names.has(name)) }
   }
 
   async #compileWheels(
     requirements: readonly PinnedRequirement[],
-    flags: string,
-    pins: string
+    { flags, pins, withoutRay, isExact }: Query
   ): Promise<UvEnd<LockEntry[]>> {
-    const { folder: parent, signal, wish, mirrors, withoutRay = false } = this.#run
+    const { folder: parent, signal, wish, mirrors } = this.#run
     const { env, ...settings } = await this.#host.settings()
     const { constraints = [] } = settings
     const local = await listLocalWheels(withoutExplicit(env, wish?.explicit, mirrors))
@@ -192,6 +226,7 @@ class Resolver {
     }
     const inputs = [
       pinning === undefined ? '' : ' $BUILD/pyproject.toml',
+      isExact === true ? ' --no-deps' : '',
       files['overrides.txt'] === '' ? '' : ' --overrides $BUILD/overrides.txt'
     ]
     const script = resolveWheels(
@@ -246,10 +281,11 @@ class Resolver {
   }
 
   async #askPip(requirements: readonly Requirement[]): Promise<LockEntry[]> {
-    const { folder, signal, withoutRay = false } = this.#run
+    const { folder, signal, withoutRay = false, raylessImports } = this.#run
     const { constraints = [] } = await this.#host.settings()
     const script = [PIP_RESOLVE, ...constraints.map((file) => `-c ${quoted(file)}`)].join(' ')
-    const files = filesFor(requirements, withoutRay ? '' : constraintsOf(this.#base))
+    const held = raylessImports === undefined ? constraintsOf(this.#base) : `ray==${this.#base.get('ray')}\n`
+    const files = filesFor(requirements, withoutRay ? '' : held)
     const { code, output } = await runPip(this.#host, { folder, signal, files, script })
     if (code !== 0) throw await this.#explain(pipProblem(output), requirements)
     return parseReport(await readFile(join(folder, REPORT), 'utf8'))

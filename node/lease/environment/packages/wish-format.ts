@@ -49,6 +49,8 @@ const Terms = z.object({
   explicit: z.array(z.string()).optional(),
   /** The versions are those of a lock, and are never replaced. */
   isLocked: z.boolean().optional(),
+  /** The lines are all that is installed, whatever their packages depend on. */
+  isExact: z.boolean().optional(),
   /** Providers that build source packages install these. For others they are `absent`, `uploaded` or bound to a source. */
   supplied: z.array(Supplied).max(500).optional(),
   /** Only providers that build source packages can run the job. */
