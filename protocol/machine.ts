@@ -64,6 +64,8 @@ export interface JobSpec {
   driverReason?: string
   /** What the job asks for, one after the other, if it cannot start with what stands above. Default: it ends then. */
   otherwise?: Demands[]
+  /** Set on the fallback of a job that may run without its project's packages. */
+  withoutPackages?: true
   /** Data sets that the members fetch while the job runs. Default: none. */
   data?: Dataset[]
   /** The image in which the program runs. Its list of files is `needs.image.list`. Default: none. */
@@ -119,7 +121,7 @@ export interface Contacts {
 export type Relation = 'mine' | 'friend' | 'stranger'
 
 /** What a job asks for, with the packages that it brings. */
-export type Demands = Pick<JobSpec, 'needs' | 'requirements' | 'driverReason'>
+export type Demands = Pick<JobSpec, 'needs' | 'requirements' | 'driverReason' | 'withoutPackages'>
 
 /** How long phases of one job may take, in ms, as a person set them. A missing value means the requester's default. */
 export interface JobTimes {

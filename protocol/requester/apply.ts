@@ -122,7 +122,7 @@ function applyJob(job: Job, record: RequesterDurable): Job {
         ...(record.restart === true ? begunAnew(job) : {})
       }
     case 'requester/relaxed':
-      return relaxed(job, record.attempt)
+      return relaxed(job, record)
     case 'requester/stopAsked':
       return { ...job, stopAsked: true }
     case 'requester/finished':

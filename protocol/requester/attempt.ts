@@ -12,7 +12,7 @@ import { type Exclusion, gangOf, type Job, memberOf } from './job.ts'
 import { JobState } from './job-states.ts'
 import { lastStarted } from './losses.ts'
 import { outcomeOf } from '../messages/make.ts'
-import { relax, relaxUnsolved } from './relax.ts'
+import { dropPackages, relax, relaxUnsolved } from './relax.ts'
 import type { Turn } from './turn.ts'
 
 /** What became of an attempt. `counted` is false if providers were only busy. */
@@ -96,9 +96,10 @@ export function retryAttempt(turn: Turn, id: JobId, retry: Retry): void {
     funnel,
     ...(retry.busy === undefined ? {} : { busy: retry.busy })
   })
+  if (failure?.cause === EndCause.environmentFailed && dropPackages(turn, id, failure.detail)) return
   if (relaxUnsolved(turn, id, failure?.detail ?? '') || failures < MAX_FAILED_ATTEMPTS) return
   const last = turn.job(id).lastFailure ?? outcomeOf(EndCause.noProvider, '')
-  if (relax(turn, id, last.detail)) return
+  if (relax(turn, id, last.detail, funnel)) return
   endJob(turn, id, {
     ...last,
     ...lossOf(job),

@@ -174,6 +174,8 @@ export interface Job {
   projectPython?: string
   /** Set once the job takes wheels in place of its conda environment. */
   lostConda?: true
+  /** Why the job runs without its project's packages. */
+  lostPackages?: string
   /** How many members the current attempt was planned with. Default: as many as the job asks for. */
   chosen?: number
   stopAsked: boolean

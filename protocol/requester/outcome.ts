@@ -25,10 +25,17 @@ export function neverStarted({ cause }: Outcome): boolean {
  * Whether every other attempt would fail in the same way, because the fault is in what the job brought. A peer that
  * blames something that the job did not bring is not believed.
  */
-export function isFinalFault(cause: EndCause, { requirements, image, data = [], needs }: JobSpec): boolean {
+export function isFinalFault(cause: EndCause, spec: JobSpec): boolean {
+  const { requirements, image, data = [], needs } = spec
+  if (cause === EndCause.environmentFailed && hasOptionalPackages(spec)) return false
   if (cause === EndCause.environmentFailed)
     return requirements !== undefined || image !== undefined || (needs.features ?? []).length > 0
   return cause === EndCause.dataFailed && data.length > 0
+}
+
+/** Whether the job goes on without its packages if they cannot be installed. */
+export function hasOptionalPackages({ requirements, otherwise = [] }: JobSpec): boolean {
+  return requirements !== undefined && otherwise.some(({ withoutPackages }) => withoutPackages)
 }
 
 /** Whether the cause says that this provider cannot run the job. Then it is not asked again. */

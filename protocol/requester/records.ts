@@ -60,7 +60,7 @@ export type RequesterDurable =
       busy?: PeerId[]
     }
   /** The job could not start with what it asked for. From now on it asks for the next of `JobSpec.otherwise`. */
-  | { type: 'requester/relaxed'; job: JobId; attempt: number }
+  | { type: 'requester/relaxed'; job: JobId; attempt: number; lostPackages?: string }
   | { type: 'requester/stopAsked'; job: JobId }
   | ({ type: 'requester/finished'; job: JobId; attempt: number; outcome: Outcome } & Judged)
   /** With `again`, another attempt follows. With `replaced`, the outcome's peer is there and gives its place to another. */

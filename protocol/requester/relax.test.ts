@@ -41,6 +41,27 @@ test('a job whose packages cannot be installed ends, and does not run without th
   }
 })
 
+const optional = (): JobSpec => ({
+  ...wishing(),
+  otherwise: [...(wishing().otherwise ?? []), { needs: needsOf({ python: '3.11' }), withoutPackages: true }]
+})
+
+test('a job with optional packages runs without them if they fail, with its Python and on the same provider', (t) => {
+  const script = new Script().offered(['p1'], optional())
+  script.grant('p1').lease('p1')
+  script.receive('p1', leaseEnd(script, 'p1', { cause: EndCause.environmentFailed, detail: 'no torch' }))
+  script.restart()
+  runAgain(script, ['p1'])
+  const spec = { requirements: undefined, needs: { python: '3.11' } }
+  t.like(script.job(), { state: 'running', lostPackages: 'no torch', spec })
+})
+
+test('optional packages are not given up just because the network has no provider', (t) => {
+  const script = new Script().offered([], optional())
+  for (let round = 0; round < 20 && script.job().state !== 'ended'; round++) script.candidates([]).pass(60_000)
+  t.like(script.job(), { outcome: { cause: EndCause.noProvider }, lostPackages: undefined })
+})
+
 test('a job for whose Python there is no provider asks again for any, with its packages', (t) => {
   const script = new Script().offered([], wishing())
   script.candidates(['p1'])

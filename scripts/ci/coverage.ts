@@ -10,7 +10,10 @@ const differential = (name: string): string => `testnet/differential/${name}.sys
 const PACKAGE = ['scripts/package.system.test.ts', 'scripts/bundle.system.test.ts', ...cli('update/package')]
 const LOSSES = local('faults', 'elastic', 'leaving', 'churn')
 const NAT = local('homes', 'homes-jobs', 'direct', 'phone-call', 'weather', 'homes-lab')
-const PACKAGES = [...local('environment', 'packages', 'project', 'python', 'conda'), differential('packages')]
+const PACKAGES = [
+  ...local('environment', 'packages', 'project', 'python', 'conda'),
+  ...['packages', 'installers'].map(differential)
+]
 const ENGINES = [...local('model-kinds', 'spread-model', 'vllm'), 'testnet/examples/serve']
 const RAY = local('job', 'ray-libraries', 'launchers', 'world')
 

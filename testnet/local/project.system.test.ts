@@ -16,6 +16,7 @@ test.before(async () => {
   if (NEEDS.includes(':')) return
   const index = makeIndex(join(folder, 'wheels'), [
     { name: 'tiny_dep', version: '1.2', text: 'value = 7\n' },
+    { name: 'packaging', version: '1.0', text: 'value = 1\n' },
     { name: 'tiny_source', version: '1.0' }
   ])
   const environments = { ...index, SWARM_ENVIRONMENTS_DIR: join(folder, 'environments') }
@@ -47,11 +48,11 @@ const KIT = `def value():
         return None
 `
 
-async function run(flags: string[] = [], program = PROGRAM) {
+async function run(flags: string[] = [], program = PROGRAM, requirements = 'tiny_dep==1.1\ntiny_source\n-e .\n') {
   const dir = stage.folder(program)
   mkdirSync(join(dir, 'src', 'kit'), { recursive: true })
   writeFileSync(join(dir, 'src', 'kit', '__init__.py'), KIT)
-  writeFileSync(join(dir, 'requirements.txt'), 'tiny_dep==1.1\ntiny_source\n-e .\n')
+  writeFileSync(join(dir, 'requirements.txt'), requirements)
   const output = stage.output()
   const what = ['--cpus', '1', '--memory', '800MB', '--working-dir', dir, '--output', output, ...flags]
   const ended = await stage.swarm(stage.requester, 'run', ...what, '--', 'python', 'main.py')
@@ -82,6 +83,20 @@ it(`${NEEDS} a job does not run without packages that its program needs, unless 
   t.is(without.code, 0, without.stderr)
   t.notRegex(without.stderr, /packages/)
   t.regex(without.log(), /^program None$/m)
+})
+
+it(`${NEEDS} a version with which Ray does not run is installed for a program that does not import Ray`, async (t) => {
+  const ended = await run(['--json'], 'import packaging\nprint("has", packaging.value)', 'packaging==1.0')
+  t.is(ended.code, 0, ended.stderr)
+  t.like(JSON.parse(ended.stdout), { result: { packageChanges: undefined } })
+  t.regex(ended.log(), /^has 1$/m)
+})
+
+it(`${NEEDS} a program that imports only what providers have runs if its packages fail, and the summary says so`, async (t) => {
+  const ended = await run(['--ray', 'none'], 'import six\nprint("ran")', 'six\ntiny_dep')
+  t.is(ended.code, 0, ended.stderr)
+  t.regex(ended.stderr, /^packages +none of the project's packages: .*six/m)
+  t.regex(ended.log(), /^ran$/m)
 })
 
 it(`${NEEDS} all examples of the page on Python run in one program, and say what the page says`, async (t) => {

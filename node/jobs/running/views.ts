@@ -93,6 +93,7 @@ function plannedChanges(job: Job, record: JobRecord | undefined): string[] | und
     (job.lostConda ?? record?.lostConda) &&
       'wheels instead of the conda environment, without its own Python, programs and variables',
     ...(record?.packageChanges ?? []),
+    job.lostPackages !== undefined && `none of the project's packages: ${job.lostPackages.split('\n', 1)[0]}`,
     pythonChange(job),
     record?.installsProject && projectChange(job)
   ].filter((change) => typeof change === 'string')

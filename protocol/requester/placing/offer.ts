@@ -240,7 +240,7 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
     `${fewestNodes(job)} needed: ${describeFunnel(funnel)}${whyFewer(turn, job)}`
   )
   // A busy provider fits the job as it is.
-  if (busy.length === 0 && relax(turn, id, job.lastFailure?.detail ?? none.detail))
+  if (busy.length === 0 && relax(turn, id, job.lastFailure?.detail ?? none.detail, funnel))
     return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: 1, funnel })
   // Providers that fit can be away for a while: one may be restarting, or testing its GPUs.
   const isPatient = leftMs > 0 && (silent > 0 || hasFitting(job))

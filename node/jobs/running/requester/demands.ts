@@ -1,4 +1,4 @@
-/** What a job asks of its providers, with its packages. It may do without its project's Python, but not without them. */
+/** What a job asks of its providers, with its packages. */
 import { createHmac } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -177,5 +177,10 @@ export function demandsOf(
     }
   }
   const [first, ...others] = wishes
-  return withConda([demands(first), ...others.map(demands)], submission.packages?.conda)
+  const { conda, isOptional } = submission.packages ?? {}
+  const bare = isOptional === true && first.packed !== undefined && submission.requirements === undefined ? wishes : []
+  return [
+    ...withConda([demands(first), ...others.map(demands)], conda),
+    ...bare.map((wish): Demands => ({ ...demands({ ...wish, packed: undefined }), withoutPackages: true }))
+  ]
 }

@@ -24,7 +24,7 @@ test('another version keeps the extras and the index of the project’s line', a
 test('an added package is installed where the project’s marker is false, from the project’s source', async (t) => {
   for (const additions of [
     { added: ['lab'] },
-    { script: { name: 'a.py', dependencies: ['lab'], python: undefined, problem: undefined } }
+    { script: { name: 'a.py', path: 'a.py', dependencies: ['lab'], python: undefined, problem: undefined } }
   ]) {
     const lines = async (text: string) => (await packagesOf(t, text, additions)).map(({ line }) => line)
     t.deepEqual(await lines(`lab<2; ${OLD}`), [`lab<2; ${OLD}`, 'lab'])

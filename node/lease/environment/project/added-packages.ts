@@ -45,6 +45,7 @@ export async function withAdditions(
     .map((each) => (has(replacing, each) ? inPlaceOf(linesFor([...listed, ...missing], each), each) : each))
   return {
     ...project,
+    isExact: false,
     packages: [...kept, ...further].map((each) => (has(asked, each) ? { ...each, isRequested: true } : each)),
     options: [...project.options, ...(missing.length > 0 ? inline.options : []), ...own.options],
     overrides: (project.overrides ?? []).filter((line) => !replacing.some(({ name }) => name === nameIn(line)))

@@ -71,6 +71,10 @@ export interface ProjectFile {
   isLocked?: boolean
   /** All dependencies of the packages are among them. */
   isComplete?: boolean
+  /** Providers install these packages alone, without looking at their dependencies. */
+  isExact?: boolean
+  /** uv would write the lock again. */
+  isStale?: boolean
   indexUses?: IndexUse[]
   /** What could not be fetched. */
   notes?: string[]
@@ -80,8 +84,10 @@ export interface ProjectFile {
   overrides?: string[]
   /** Indexes of PyTorch that any package may come from, and not only those that are pinned to them. */
   searched?: string[]
-  /** Settings that decide about versions, and that providers do not follow. */
-  ignored?: string[]
+  /** How the packages may differ from those that the project's own tool installs, for the job's summary. */
+  changes?: string[]
+  /** Another file from which some of the packages come. */
+  alsoFrom?: string
   /** Programs that are no Python packages. */
   programs?: string[]
   /** The extras and groups that are taken, like `extra plots`. */

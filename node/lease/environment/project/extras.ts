@@ -6,12 +6,24 @@ import { provides } from './python-modules.ts'
 /** Most extras for development list setuptools or pip, so importing them selects none. */
 const OF_INSTALLERS = /^(distutils|pip|pkg_resources|setuptools)$/
 
+/** Sets with such names are alternatives, also in projects whose tool cannot declare a conflict. */
+const FOR_HARDWARE = /(^|[-_])(cpu|gpu|tpu|xpu|cu\d+|cuda\d*|rocm\d*)($|[-_])/
+
 /** What the user and the program ask of a project. */
 export interface Wanted {
   extras: readonly string[]
   groups: readonly string[]
   /** Modules and commands that the command's own code uses, and that providers lack. */
   uses: readonly string[]
+  runner?: Runner | undefined
+  /** The user's variables. With them, uv is asked about its files. */
+  env?: NodeJS.ProcessEnv | undefined
+}
+
+/** The tool in front of the typed command, as in `uv run --no-dev`. */
+export interface Runner {
+  tool: string
+  switches: string[]
 }
 
 /** An extra or a group. */
@@ -22,12 +34,14 @@ export interface PackageSet {
   direct: readonly string[]
   /** All packages that it installs, as far as they are known. */
   all: ReadonlySet<string>
+  /** The labels of the sets that cannot be installed with it. */
+  conflicts?: readonly string[]
 }
 
 /**
  * The sets that are asked for, and for each import that is still missing the smallest one that has it.
  * @param main the packages that are installed in any case
- * @throws LayerError requirements, if the project lacks one that is asked for
+ * @throws LayerError requirements, if the project lacks one that is asked for, or only the user can choose
  */
 export function chooseSets<S extends PackageSet>(sets: readonly S[], main: ReadonlySet<string>, wanted: Wanted): S[] {
   const asked = [
@@ -42,7 +56,11 @@ export function chooseSets<S extends PackageSet>(sets: readonly S[], main: Reado
   const smallest = new Map(
     missing.flatMap((use) => {
       const set = bySize.find(({ direct }) => has(direct, use)) ?? bySize.find(({ all }) => has(all, use))
-      return set === undefined ? [] : [[use, set] as const]
+      if (set === undefined) return []
+      const rivals = sets.filter((each) => has(each.all, use) && areAlternatives(set, each))
+      if (rivals.length > 0)
+        throw refusal(`the project has several builds of ${use}: add ${flagsOf([set, ...rivals]).join(' or ')}`)
+      return [[use, set] as const]
     })
   )
   // A larger set that one import needs may serve the others too.
@@ -51,7 +69,26 @@ export function chooseSets<S extends PackageSet>(sets: readonly S[], main: Reado
     const others = found.filter((each) => each !== set)
     if ([...smallest.keys()].every((use) => isIn(others, use))) found = others
   }
-  return [...new Set([...asked, ...found])]
+  const chosen = [...new Set([...asked, ...found])]
+  const clashing = chosen.filter((set) => chosen.some((other) => isConflict(set, other)))
+  if (clashing.length > 0) throw refusal(`the project declares that ${flagsOf(clashing).join(' and ')} conflict`)
+  return chosen
+}
+
+function isConflict(set: PackageSet, other: PackageSet): boolean {
+  return set !== other && set.conflicts?.includes(normalName(setLabel(other))) === true
+}
+
+function areAlternatives(set: PackageSet, other: PackageSet): boolean {
+  return isConflict(set, other) || (set !== other && [set, other].every(({ name }) => FOR_HARDWARE.test(name)))
+}
+
+function flagsOf(sets: readonly PackageSet[]): string[] {
+  return sets.map((set) => `--${setLabel(set)}`)
+}
+
+function refusal(message: string): LayerError {
+  return new LayerError(LayerErrorCode.requirements, message)
 }
 
 export function setLabel({ kind, name }: Pick<PackageSet, 'kind' | 'name'>): string {
@@ -63,5 +100,5 @@ function setCalled<S extends PackageSet>(sets: readonly S[], kind: S['kind'], na
   const found = ofKind.find((set) => normalName(set.name) === normalName(name))
   if (found !== undefined) return found
   const there = ofKind.length === 0 ? 'none' : ofKind.map((set) => set.name).join(', ')
-  throw new LayerError(LayerErrorCode.requirements, `the project has no ${kind} '${name}'; it has ${there}`)
+  throw refusal(`the project has no ${kind} '${name}'; it has ${there}`)
 }

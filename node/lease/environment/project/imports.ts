@@ -1,6 +1,6 @@
 /**
- * Finds out which modules a program imports that providers do not have. A program that needs none of them should not wait
- * for packages that only lie beside it. In doubt it needs them.
+ * Finds out which modules a program imports. That selects extras, shows whether it needs Ray, and tells which packages it
+ * cannot do without if some fail to install.
  */
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, extname, join, resolve } from 'node:path'
@@ -16,6 +16,10 @@ export interface ProgramNeeds {
   firmImports: ReadonlySet<string>
   /** The same without those in the functions of its modules. */
   eagerImports: ReadonlySet<string>
+  /** All modules that it imports from outside its folder, with those of the standard library. */
+  outside: ReadonlySet<string>
+  /** Its code may load more than the imports that were found. */
+  isDynamic: boolean
   /** The file that it starts computes the names of modules, so it may import any package. */
   importsByName: boolean
   /** A command starts code that cannot be seen, as `make train` or `python $SCRIPT` does. */
@@ -54,6 +58,9 @@ const COMPUTED_PROGRAM = /\$\w[\w."-]*\.(py|sh)\b/
 const INSTALLS = /\b(pip3?|uv|poetry|conda|mamba|pipenv)\s+(install|sync|pip|run|env|create)\b/
 /** What starts other files of the folder, so that their imports count too. */
 const LOADS_MORE = /\b(import_module|__import__|runpy|exec|subprocess|os\.system|os\.exec\w+)\b/
+/** What can run the code of any package, without an import that names it. */
+const RUNS_CODE =
+  /\b(__import__|eval|exec([lv]p?e?)?|system|popen|(posix_)?spawn\w*|allow_pickle|cloudpickle|breakpoint)\b/
 const IMPORT =
   /^[ \t]*(?:(?:try|else|finally|if [^:\n]*)[ \t]*:[ \t]*)?(?:from[ \t]+([.\w]+)[ \t]+import[ \t]+(\([^)]*\)|[^\n#;]+)|import[ \t]+([^\n#;]+))/gm
 const NAMED_IMPORT = /\b(?:import_module|__import__)\(\s*(?:["']([\w.]+)["']\s*[,)])?/g
@@ -105,6 +112,8 @@ class Search implements ProgramNeeds {
   /** Names of programs that may not be where the command says, as in `cd scripts && python train.py`. */
   readonly elsewhere = new Set<string>()
   readonly roots: readonly string[]
+  readonly outside = new Set<string>()
+  isDynamic = false
   importsByName = false
   startsUnseen = false
   changesPath = false
@@ -164,8 +173,12 @@ class Search implements ProgramNeeds {
     if (before !== undefined && REACHES.indexOf(before) <= REACHES.indexOf(this.reach)) return
     this.#reaches.set(path, this.reach)
     this.files.add(path)
-    if (!isFile(path) || statSync(path).size > MAX_FILE_BYTES) return
+    if (!isFile(path)) return
     const ending = extname(path)
+    if (statSync(path).size > MAX_FILE_BYTES) {
+      this.isDynamic ||= ending === '.py'
+      return
+    }
     if (ending !== '.py' && ending !== '.sh' && ending !== '' && !isScript) return
     const text = readFileSync(path, 'utf8').replace(/^\uFEFF/, '')
     if (ending === '.py' || /^#!.*python/.test(text)) this.#code(text, dirname(path))
@@ -200,6 +213,8 @@ class Search implements ProgramNeeds {
         else if (from.startsWith('.')) this.#relative(from, members, folder)
         else this.#module(from, folder, namesIn(members))
       })
+    const rest = bare.replaceAll(IMPORT, '').replaceAll(/^\s*#.*/gm, '')
+    if (RUNS_CODE.test(bare) || /\bimport\s/.test(rest) || /\bimport\b.*\\\r?\n/.test(bare)) this.isDynamic = true
     if (!LOADS_MORE.test(bare)) return
     this.loadsMore = true
     for (const [, name] of bare.matchAll(NAMED_IMPORT)) {
@@ -234,6 +249,7 @@ class Search implements ProgramNeeds {
     const roots = [folder, this.#dir, join(this.#dir, 'src'), ...this.roots]
     const root = roots.find((each) => isModule(join(each, top)) || paths.some((path) => isInFolder(each, path)))
     if (root !== undefined && root === roots[2] && root !== folder) this.usesSrc = true
+    if (root === undefined) this.outside.add(top)
     if (root === undefined && (BASE_MODULES.has(top) || REMOVED_MODULES.has(top) || !KNOWN_MODULES.has(top)))
       this.#note(top)
     if (root !== undefined) for (const path of new Set(paths.flatMap(withParents))) this.#follow(join(root, path))

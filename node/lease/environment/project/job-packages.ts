@@ -27,17 +27,39 @@ export interface JobPackages {
   sent: string[]
 }
 
-/**
- * Undefined if the program needs nothing that providers lack.
- * @param wantsAll whether all packages are installed, whatever the program is seen to import
- * @throws LayerError requirements
- */
-export function jobPackages(
-  file: ProjectFile,
-  dir: string,
-  needs: ProgramNeeds,
-  wantsAll: boolean
-): JobPackages | undefined {
+/** Whether providers have the packages that the program is seen to use, as the project declares them. Ray is not compared. */
+export function isServedByBase(file: ProjectFile, needs: ProgramNeeds): boolean {
+  const { packages } = file
+  const providing = (uses: Iterable<string>): Declared[] =>
+    packages.filter(({ name }) => name !== OWN_PACKAGE && [...uses].some((use) => provides(name, use)))
+  if (providing(needs.commands).length > 0 || limitedImports(file, needs).size > 0) return false
+  const imported = providing(needs.imports)
+  const reached = withDependencies(namesOf(imported), packages)
+  const compared = withDependencies(namesOf(imported.filter(({ name }) => name !== 'ray')), packages)
+  const importsBase = [...needs.imports].some((module) => module !== 'swarm' && BASE_MODULES.has(module))
+  return packages.every((each) => {
+    if (each.problem === undefined && !isOwnRay(each, packages)) return !compared.has(each.name) || isInBase(each)
+    if (reached.has(each.name)) return false
+    // Without a lock, only a provider can tell whether an import depends on a package of which the project has a fork.
+    if (importsBase && each.needs === undefined && isFork(each)) return false
+    return each.isGuess !== true || each.folder === '.' || !importsUndeclared(packages, needs)
+  })
+}
+
+/** Whether the program imports one of the providers' packages that the project does not name. */
+function importsUndeclared(packages: readonly Declared[], { imports }: ProgramNeeds): boolean {
+  return [...imports].some(
+    (module) => module !== 'swarm' && BASE_MODULES.has(module) && !packages.some(({ name }) => provides(name, module))
+  )
+}
+
+/** Whether the project declares another version of Ray than providers have. */
+export function hasOtherRay({ packages }: ProjectFile): boolean {
+  return packages.some((each) => each.name === 'ray' && !isInBase({ ...each, indexes: undefined }))
+}
+
+/** @throws LayerError requirements */
+export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds): JobPackages {
   const limited = limitedImports(file, needs)
   const unlisted = [...limited].filter((name) => !file.packages.some((each) => each.name === name))
   const declared = [...file.packages, ...unlisted.map((name): Declared => ({ name, line: name }))].flatMap((each) =>
@@ -50,7 +72,7 @@ export function jobPackages(
   const foreign = named.filter(({ name, problem }) => problem !== undefined && !uploaded.has(name))
   const barred = new Set([...namesOf(foreign), ...uploaded])
   const uses = [...needs.imports, ...needs.commands]
-  const isUsed = (each: Declared, among = uses): boolean =>
+  const isUsed = (each: Declared, among: string[]): boolean =>
     among.some((use) => provides(each.name, use) || modulesOf(each, dir).includes(use))
   // A package that brings back a module may not install on a Python that still has it, and is then skipped.
   const firmUses = uses.filter((use) => !REMOVED_MODULES.has(use))
@@ -74,30 +96,20 @@ export function jobPackages(
     isRequested === true ||
     (own?.kind === 'project' ? importsMore : isGuess === true || (needed.has(name) && !uploaded.has(name)))
   // Every provider has one version of Ray, and the program runs with that. Other lines of a lock bring what it needs.
-  const installable = declared.flatMap((each) => {
+  const taken = declared.flatMap((each) => {
     if (each.line === '' || each.problem !== undefined || (barred.has(each.name) && !supplied.has(each.name))) return []
     if (each.name !== 'ray') return each
     const line = each.line.replace(/\s*[(=<>~!;].*$/, '')
     return each.line.includes('--hash') ? [] : { ...each, line, indexes: needed.has('ray') ? each.indexes : undefined }
   })
-  const isCommand = ({ name }: Declared): boolean => [...needs.commands].some((use) => provides(name, use))
-  const isAll = wantsAll || declared.some(isCommand) || supplied.size > 0
-  // Otherwise the program imports only packages that providers have, perhaps in another version.
-  const ofBase = [...needs.imports].filter((module) => module !== 'swarm' && BASE_MODULES.has(module))
-  // Without a lock, only a provider can tell whether these depend on a package of which the project has a fork.
-  const mayUseFork = ofBase.length > 0 && foreign.some((each) => each.needs === undefined && isFork(each))
-  const reached = withDependencies(namesOf(declared.filter((each) => each.name !== 'ray' && isUsed(each))), declared)
-  const differing = installable.filter(
-    (each) => (isUsed(each) || reached.has(each.name)) && (mayUseFork || limited.has(each.name) || !isInBase(each))
-  )
-  const some = withDependencies(namesOf(differing), declared)
-  const taken = installable.filter(({ name }) => isAll || some.has(name))
-  const isUndeclared = (module: string): boolean => !declared.some(({ name }) => provides(name, module))
-  if (taken.length > 0 || mayUseFork || ofBase.some(isUndeclared)) refuseUnnamed(foreign)
+  if (taken.length > 0 || importsUndeclared(declared, needs)) refuseUnnamed(foreign)
   const ray = declared.find(({ name }) => name === 'ray' && !barred.has(name))
-  // Nothing is installed for it, but the provider reports the version that it has instead.
-  const hasOtherRay = ray !== undefined && needed.has('ray') && !isInBase({ ...ray, indexes: undefined })
-  if (!isAll && taken.length === 0 && !mayUseFork && !hasOtherRay) return undefined
+  // The provider's Ray replaces the locked one, so the packages that only Ray needs may give way to it.
+  const besideRay = withDependencies(
+    namesOf(used),
+    declared.filter(({ name }) => name !== 'ray')
+  )
+  const isKept = (name: string): boolean => (lockedPackage(name) === undefined ? needed : besideRay).has(name)
   const depended = namesOf(declared.filter(({ isMention }) => isMention !== true))
   const missing = [...namesOf(foreign)].filter((name) => depended.has(name))
   const absent = missing.filter((name) => NAME.test(name))
@@ -107,13 +119,14 @@ export function jobPackages(
   const { overrides = [] } = file
   const sdists = taken.flatMap(({ name, sdistHash: sha256 }) => (sha256 ? { name, sha256 } : []))
   const terms: Terms = {
-    needed: [...namesOf(taken)].filter((name) => needed.has(name)),
+    needed: [...namesOf(taken)].filter(isKept),
     ...(absent.length === 0 ? {} : { absent }),
     ...(uploaded.size === 0 ? {} : { uploaded: [...uploaded].filter((name) => NAME.test(name) && name !== 'ray') }),
     ...(ray === undefined ? {} : { ray: rangeIn(ray.line).slice(0, 100) }),
     ...(overrides.length === 0 ? {} : { overrides }),
     ...(explicit.length === 0 ? {} : { explicit: explicit.map(indexId) }),
     ...(file.isLocked === true ? { isLocked: true } : {}),
+    ...(file.isExact === true ? { isExact: true } : {}),
     ...(supplied.size > 0 || taken.some(({ indexes }) => indexes?.isFetched) ? suppliedTerms(declared, isNeeded) : {}),
     ...(sdists.length === 0 ? {} : { sdists }),
     sources: bound.map(([, group]) => sourceOf(group[0]?.indexes ?? {}, group.flatMap(boundLines).length))
@@ -131,7 +144,7 @@ export function jobPackages(
       )
     ])
   ]
-  const count = new Set([...namesOf(hasOtherRay ? [...taken, ray] : taken), ...supplied]).size
+  const count = new Set([...namesOf(ray === undefined ? taken : [...taken, ray]), ...supplied]).size
   const sent = [...namesOf(declared.filter(({ sentFrom }) => sentFrom !== undefined))]
   return {
     text: `${lines.join('\n')}\n`,

@@ -52,7 +52,7 @@ export interface Lock {
 }
 
 /** An extra or a group. */
-export interface LockedSet extends Pick<PackageSet, 'kind' | 'name'> {
+export interface LockedSet extends Pick<PackageSet, 'kind' | 'name' | 'conflicts'> {
   needs: readonly Need[]
   /** What the lock's markers call it. */
   inMarkers?: string
@@ -77,22 +77,30 @@ export function packagesOf(lock: Lock, wanted: Wanted): ProjectFile {
     all: namesOf(graphOf([set]))
   }))
   const chosen = chooseSets(sets, namesOf(graphOf([])), wanted)
-  const rows = [...graphOf(chosen)]
-  const declare = (hashesAll: boolean): Declared[] =>
-    rows.map(([each, { on, needs }]) => ({
-      ...declared(each, markerOf([...on], machines), hashesAll),
-      needs: [...needs]
-    }))
-  const packages = declare(true)
-  const isLarge = packages.reduce((sum, { line }) => sum + line.length, 0) > MAX_REQUIREMENTS_BYTES * 0.75
+  const rows = [...graphOf(chosen)].map(([locked, { on, needs }]) => ({
+    locked,
+    marker: markerOf([...on], machines),
+    needs: [...needs]
+  }))
   return {
-    packages: isLarge ? declare(false) : packages,
-    options: rows.flatMap(([{ index }]) => pytorchOptions(index)),
+    packages: declaredOf(rows),
+    options: rows.flatMap(({ locked }) => pytorchOptions(locked.index)),
     isLocked: true,
     isComplete: true,
     chosen: chosen.map(setLabel),
     python: pythonWithin(lock.python)
   }
+}
+
+/** The lines of locked packages. In a large lock, those of PyPI have no hashes, so that providers accept its size. */
+export function declaredOf(
+  rows: ReadonlyArray<{ locked: LockedPackage; marker: string; needs?: string[] }>
+): Declared[] {
+  const declare = (hashesAll: boolean): Declared[] =>
+    rows.map(({ locked, marker, needs = [] }) => ({ ...declared(locked, marker, hashesAll), needs }))
+  const packages = declare(true)
+  const isLarge = packages.reduce((sum, { line }) => sum + line.length, 0) > MAX_REQUIREMENTS_BYTES * 0.75
+  return isLarge ? declare(false) : packages
 }
 
 /**
@@ -159,7 +167,12 @@ function choose(
   return fitting.find(({ version }) => accepts === undefined || satisfies(version, accepts)) ?? fitting[0]
 }
 
-function isForLinux({ name }: { name: string }): boolean {
+/** The name of a file that a lock gives by its URL or path. */
+export function fileNameOf({ url = '', path = url }: { url?: string | undefined; path?: string | undefined }): string {
+  return decodeURIComponent(path.replace(/[?#].*$/, '').replace(/^.*\//, ''))
+}
+
+export function isForLinux({ name }: { name: string }): boolean {
   return name.endsWith('any.whl') || /[-.](many)?linux[^-]*(x86_64|aarch64)\.whl$/.test(name)
 }
 

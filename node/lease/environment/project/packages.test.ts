@@ -2,9 +2,7 @@ import { symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { linesIn, projectFolder } from './_project.ts'
-import { findProject } from './packages.ts'
-
-const NOT_NEEDED = 'the program imports nothing that providers lack'
+import { findProject, NOT_NEEDED } from './packages.ts'
 
 test('requirements.txt of the folder is taken, without lines that providers refuse', async (t) => {
   const text = [
@@ -62,8 +60,7 @@ test('a program that imports nothing from outside waits for no packages', async 
     'quiet.sh': '# python train.py\nls -l\n'
   })
   const uses = async (...command: string[]) => (await findProject(dir, command)).packages !== undefined
-  for (const command of ['python hello.py', 'hostname -f', 'bash quiet.sh', 'python -m http.server', 'python -m tools'])
-    t.false(await uses(...command.split(' ')), command)
+  for (const command of ['python hello.py', 'hostname -f']) t.false(await uses(...command.split(' ')), command)
   t.is((await findProject(dir, ['python', 'hello.py'])).unused?.why, NOT_NEEDED)
   t.false(await uses('python', '-c', 'print(1)'))
   for (const command of [
@@ -72,6 +69,7 @@ test('a program that imports nothing from outside waits for no packages', async 
     'python tuning.py',
     'python starter.py',
     'bash go.sh',
+    'bash quiet.sh',
     'torchrun --standalone hello.py',
     'python -m torch.distributed.run hello.py'
   ])
@@ -107,7 +105,7 @@ test('a file whose dependencies are not read is named if the program imports a p
 
 test('a lock file that is not read is named, unless it was exported to requirements.txt', async (t) => {
   const project = { 'pyproject.toml': '[project]\nname = "x"\ndependencies = ["tqdm>=4"]', 'a.py': 'import tqdm' }
-  for (const lock of ['pdm.lock', 'pylock.toml', 'pixi.lock', 'requirements.lock']) {
+  for (const lock of ['pdm.lock', 'pixi.lock', 'requirements.lock']) {
     const find = async (more: Record<string, string>) =>
       await findProject(projectFolder(t, { ...project, [lock]: '', ...more }), ['python', 'a.py'])
     t.like(await find({}), { packages: { from: 'pyproject.toml' }, unused: { from: lock } })
@@ -130,11 +128,52 @@ test('`jupyter` comes with any package that brings it along', async (t) => {
   }
 })
 
-test('a program that installs packages by itself gets none twice', async (t) => {
+test('a script that installs something gets the declared packages too, if they can be had', async (t) => {
   const dir = projectFolder(t, { 'requirements.txt': 'torch', 'train.py': 'import torch' })
-  const { packages, unused } = await findProject(dir, ['sh', '-c', 'pip install -r requirements.txt; python train.py'])
-  t.is(packages, undefined)
-  t.regex(unused?.why ?? '', /installs its own packages/)
+  const found = await findProject(dir, ['sh', '-c', 'pip install rich; python train.py'])
+  t.deepEqual(linesIn(found), ['torch'])
+  t.true(found.isOptional)
+})
+
+test('packages that no import names are installed, unless the command is plain', async (t) => {
+  const find = async (code: string, command = ['python', 'a.py']) =>
+    linesIn(await findProject(projectFolder(t, { 'requirements.txt': 'forest', 'a.py': code }), command))
+  for (const code of [
+    'import pickle',
+    'import jsonschema',
+    'from importlib.metadata import entry_points',
+    'import numpy\nnumpy.load("model.npy", allow_pickle=True)',
+    'from os import system\nsystem("grow")',
+    'def grow(): import forest',
+    'import os, \\\n  forest'
+  ])
+    t.deepEqual(await find(code), ['forest'], code)
+  for (const line of ['SEED=1 grow', 'echo $(grow)', 'ls | grow'])
+    t.deepEqual(await find('', ['bash', '-c', line]), ['forest'], line)
+  t.deepEqual(await find('', ['bash', '-c', 'nvidia-smi | head -3; df -h']), [])
+  t.deepEqual(await find('import os, sys, time, numpy, ray\nprint(sys.executable)'), [])
+})
+
+test('a program that shows no need for an unreadable file runs, and its summary has the reason', async (t) => {
+  const dir = projectFolder(t, { 'requirements.txt': '-r gone.txt', 'a.py': 'import pickle' })
+  t.regex(String((await findProject(dir, ['python', 'a.py'])).changes), /^none of the project's packages: .*gone\.txt/)
+})
+
+test('dependencies of pyproject.toml that requirements.txt lacks are installed too', async (t) => {
+  const dir = projectFolder(t, {
+    'requirements.txt': 'tqdm==4.60.0\nonnxruntime-gpu',
+    'pyproject.toml': '[project]\nname = "x"\ndependencies = ["tqdm", "rich", "onnxruntime"]'
+  })
+  t.deepEqual(linesIn(await findProject(dir, ['make'])), ['tqdm==4.60.0', 'onnxruntime-gpu', 'rich'])
+  const runner = { tool: 'uv', switches: [] }
+  t.deepEqual(linesIn(await findProject(dir, ['make'], { runner })), ['tqdm', 'rich', 'onnxruntime'])
+})
+
+test('a program needs Ray if it imports it, and may use it if any file of an unseen command does', async (t) => {
+  const dir = projectFolder(t, { 'requirements.txt': 'tqdm', 'a.py': 'import tqdm, yaml', 'b.py': 'import a, ray' })
+  t.deepEqual((await findProject(dir, ['python', 'a.py'])).raylessImports, ['pyyaml'])
+  t.is((await findProject(dir, ['python', 'b.py'])).raylessImports, undefined)
+  t.deepEqual((await findProject(dir, ['make'])).raylessImports, ['pyyaml', 'ray'])
 })
 
 test('a program is found also if the command changes its directory, and a comment installs nothing', async (t) => {
@@ -154,7 +193,7 @@ test('a program is found also if the command changes its directory, and a commen
   await t.throwsAsync(findProject(dir, ['sh', '-c', 'cd other && python train.py']), { message: /needs lab/ })
   writeFileSync(join(dir, 'train.py'), 'import json')
   t.deepEqual(linesIn(await findProject(dir, ['sh', '-c', 'cd scripts && python train.py'])), ['numpy==1.26.4'])
-  t.deepEqual(linesIn(await findProject(dir, ['sh', '-c', 'cd /work && python train.py'])), [])
+  t.true((await findProject(dir, ['sh', '-c', 'cd /work && python train.py'])).isOptional)
 })
 
 test('a dataset in the folder is not searched for programs', async (t) => {

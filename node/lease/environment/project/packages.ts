@@ -2,9 +2,8 @@
  * Finds the packages of a project as it lies in its folder: in the lock of uv or Poetry, in `requirements.txt`, or in what
  * else people keep there. Providers get one text, as if it was a requirements file.
  */
-import { existsSync, readdirSync, statSync } from 'node:fs'
-import { readdir, readFile } from 'node:fs/promises'
-import { dirname, join, relative } from 'node:path'
+import { readdir } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
 import { given } from '../../../core/given.ts'
 import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
@@ -12,8 +11,11 @@ import type { Additions } from './added-packages.ts'
 import type { ProjectFile, Reader } from './declared.ts'
 import type { Wanted } from './extras.ts'
 import { type ProgramNeeds, programNeeds } from './imports.ts'
-import { BASE_MODULES, KNOWN_MODULES, provides, UNLOCKED_MODULES } from './python-modules.ts'
+import { isPlainCommand } from './plain-command.ts'
+import { declaresNothing, type FileReader, projectFiles, unreadFile, whyUnread } from './project-files.ts'
+import { KNOWN_MODULES, provides, UNLOCKED_MODULES } from './python-modules.ts'
 import { pinnedPython } from './python-version.ts'
+import { refuseHidden, usesSrc } from './src-layout.ts'
 import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts'
 
 /** Packages that a folder brings. */
@@ -42,6 +44,12 @@ export interface FoundProject {
   packages?: ProjectPackages
   /** What of the file providers cannot install, and the program does not import. */
   leftOut: string[]
+  /** The job runs without the packages if they cannot be installed. */
+  isOptional?: boolean
+  /** Set if the program does not need Ray: the providers' own packages that it may import. */
+  raylessImports?: string[]
+  /** How the packages may differ from those that the project declares. */
+  changes?: string[]
   /** What could not be fetched. */
   unfetched?: string[]
   /** The program imports modules below `src`. */
@@ -60,38 +68,16 @@ export interface FoundProject {
   condaLines?: string[]
 }
 
-/** The files, the exact ones first. A reader is only loaded for its file, so that programs without any start no later. */
-const READERS: ReadonlyArray<readonly [name: string, load: () => Promise<Reader>]> = [
-  ['uv.lock', async () => (await import('./uv-lock.ts')).readUvLock],
-  ['poetry.lock', async () => (await import('./poetry-lock.ts')).readPoetryLock],
-  ['requirements.txt', async () => (await import('./pip-lines.ts')).readRequirementsTxt],
-  ['environment.yml', async () => (await import('./conda.ts')).readEnvironmentYml],
-  ['environment.yaml', async () => (await import('./conda.ts')).readEnvironmentYml],
-  ['pyproject.toml', async () => (await import('./pyproject.ts')).readPyproject],
-  ['setup.py', async () => (await import('./pip-lines.ts')).readSetupPy]
-]
-
 /** Takes the place of a project's file if only added packages are installed. */
-const NO_FILE: (typeof READERS)[number] = ['', async () => async () => ({ packages: [], options: [] })]
+const NO_FILE: FileReader = ['', async () => async () => ({ packages: [], options: [] })]
 
-/** Files that can declare packages and have no reader, each with the text that does so. */
-const UNREAD: ReadonlyArray<readonly [name: string, declares: RegExp]> = [
-  ['setup.py', /\binstall_requires\b/],
-  ['setup.cfg', /^install_requires\b/m],
-  ['Pipfile', /^\[packages\]/m],
-  ['pixi.toml', /^\[(pypi-)?dependencies\]/m]
-]
-/** Lock files without a reader. A `requirements.txt` beside one is taken for its export. */
-const UNREAD_LOCKS = ['pdm.lock', 'pylock.toml', 'pixi.lock', 'requirements.lock', 'conda-lock.yml']
-export const NOT_NEEDED = 'the program imports nothing that providers lack'
+export const NOT_NEEDED = 'the command needs none of its packages'
 const UNREAD_WHY = 'Swarm does not read its dependencies; requirements.txt must list those that the program needs'
-const IGNORED_WHY = 'the job can get newer versions; run uv lock to keep yours'
-
-/** The files that have extras and groups. */
-const HAS_SETS = /\.(lock|toml|py)$/
 
 /** How `findProject` looks. */
-export interface ProjectOptions extends Additions, Partial<Pick<Wanted, 'extras' | 'groups'>> {
+export interface ProjectOptions extends Additions, Partial<Pick<Wanted, 'extras' | 'groups' | 'runner'>> {
+  /** The job has a requirements file that the user has named. */
+  hasRequirements?: boolean
   /** False if the user has said which ones, or none. */
   wantsPackages?: boolean
   /** Whether the program may import anything that is there, as a notebook does. */
@@ -108,14 +94,24 @@ export interface ProjectOptions extends Additions, Partial<Pick<Wanted, 'extras'
   named?: { from: string; file: ProjectFile } | undefined
 }
 
+interface Program {
+  needs: ProgramNeeds
+  /** See `isPlainCommand`. */
+  isPlain: boolean
+  /** `uv run` stays in the command, and makes its own environment. */
+  runsUv: boolean
+}
+
 /** What a program needs of which nobody knows what it will import. */
 const ANY: ProgramNeeds = {
   modules: new Set(['']),
   imports: new Set(),
   firmImports: new Set(),
   eagerImports: new Set(),
+  outside: new Set(),
+  isDynamic: true,
   importsByName: false,
-  startsUnseen: false,
+  startsUnseen: true,
   changesPath: false,
   roots: [],
   commands: new Set(),
@@ -138,7 +134,7 @@ const INTERPRETERS = /^(python[\d.]*|bash|sh)$/
  */
 export async function findProject(
   dir: string,
-  given: readonly string[],
+  command: readonly string[],
   options: ProjectOptions = {}
 ): Promise<FoundProject> {
   const {
@@ -152,32 +148,36 @@ export async function findProject(
   } = options
   const names = new Set(await readdir(dir).catch(() => []))
   const asksSets = extras.length + groups.length > 0
-  const there = READERS.filter(([name]) => wantsPackages && names.has(name) && (!asksSets || HAS_SETS.test(name)))
-  const { named } = options
+  const { named, runner, env } = options
+  const asked = { extras, groups, runner, env }
+  const there = wantsPackages ? await projectFiles(dir, names, asked) : []
   if (named !== undefined) there.unshift([named.from, async () => async () => named.file])
   if (asksSets && there.length === 0) throw refusal(`extras and groups need a pyproject.toml, and ${dir} has none`)
   const unread = wantsPackages ? await unreadFile(dir, names) : undefined
   if (
     there.length + originsOf(options).length === 0 &&
     unread === undefined &&
+    options.hasRequirements !== true &&
     !names.has('src') &&
     !names.has('pyproject.toml')
   )
     return { leftOut: [] }
-  const mayBeScript = names.has('pyproject.toml') && !INTERPRETERS.test(given[0] ?? '')
-  const script = mayBeScript ? (await import('./pyproject.ts')).scriptOf(dir, given) : undefined
+  const mayBeScript = names.has('pyproject.toml') && !INTERPRETERS.test(command[0] ?? '')
+  const script = mayBeScript ? (await import('./pyproject.ts')).scriptOf(dir, command) : undefined
   const listFiles = async (): Promise<string[]> => await filesOf(dir, without)
-  const needs = isOpen ? ANY : await programNeeds(dir, script ?? given, listFiles, pythonPath)
+  const needs = isOpen ? ANY : await programNeeds(dir, script ?? command, listFiles, pythonPath)
   if (wantsPackages && needs.usesSrc && names.has('src')) refuseHidden(dir, needs)
   const used = options.setup === undefined ? needs : { ...needs, startsUnseen: true }
-  const found = await findPackages(dir, await withWorkspaceLock(dir, there), used, { extras, groups }, options)
-  const mayDiffer = (needs.imports.size > 0 || needs.startsUnseen) && !needs.installs
-  // What a test runner imports cannot be seen from its command. An image or the program itself may install the project.
-  const mayUseSrc = (needs.startsUnseen || needs.imports.has('pytest')) && !needs.installs && !isInImage
-  const hasSrc = statSync(join(dir, 'src'), { throwIfNoEntry: false })?.isDirectory() === true
-  const usesSrc = hasSrc && (needs.usesSrc || (mayUseSrc && (await hasSrcLayout(dir, names))))
+  const isPlain = !isOpen && options.setup === undefined && isPlainCommand(dir, script ?? command, needs)
+  const runsUv = command[0] === 'uv' && command[1] === 'run'
+  const found = await findPackages(dir, there, { needs: used, isPlain, runsUv }, asked, options)
+  const rayless =
+    found.packages !== undefined || options.hasRequirements
+      ? await (await import('./base-imports.ts')).raylessImports(dir, used, listFiles)
+      : undefined
+  const mayDiffer = (needs.imports.size > 0 || !isPlain) && !needs.installs
   const isLocked =
-    found.packages?.from.endsWith('.lock') === true || (found.packages?.isDynamic && unread?.startsWith('setup.'))
+    found.packages?.from.includes('lock') === true || (found.packages?.isDynamic && unread?.startsWith('setup.'))
   return {
     ...found,
     ...(unread !== undefined && mayDiffer && !isLocked
@@ -188,115 +188,116 @@ export async function findProject(
           }
         }
       : {}),
-    ...(usesSrc && !hidesModules(join(dir, 'src')) ? { usesSrc: true } : {}),
-    ...(script === undefined ? {} : { command: script })
+    ...((await usesSrc(dir, needs, isInImage)) ? { usesSrc: true } : {}),
+    ...given({ command: script, raylessImports: rayless })
   }
 }
 
-/** Whether the project can be installed, and `src` holds its packages without being one itself. */
-async function hasSrcLayout(dir: string, names: ReadonlySet<string>): Promise<boolean> {
-  const pyproject = await readFile(join(dir, 'pyproject.toml'), 'utf8').catch(() => '')
-  if (!names.has('setup.py') && !/^\[(project|build-system|tool\.poetry)\]/m.test(pyproject)) return false
-  const entries = await readdir(join(dir, 'src')).catch(() => [])
-  return entries.length > 0 && !entries.some((name) => name.endsWith('.py'))
-}
-
-async function unreadFile(dir: string, names: ReadonlySet<string>): Promise<string | undefined> {
-  for (const [name, declares] of UNREAD)
-    if (declares.test(await readFile(join(dir, name), 'utf8').catch(() => ''))) return name
-  return names.has('requirements.txt') ? undefined : UNREAD_LOCKS.find((name) => names.has(name))
-}
-
-/** A member of a uv workspace has its versions in the lock at the root. That takes the place of its `pyproject.toml`. */
-async function withWorkspaceLock(dir: string, there: typeof READERS): Promise<typeof READERS> {
-  if (!there.some(([name]) => name === 'pyproject.toml') || there[0]?.[0] === 'uv.lock') return there
-  // The reader of `pyproject.toml` reports a file above it that cannot be read.
-  const [root] = await import('./sources.ts').then(({ workspaceAbove }) => workspaceAbove(dir)).catch(() => [])
-  if (root === undefined || !existsSync(join(root, 'uv.lock'))) return there
-  const read: Reader = async (path, wanted) => await (await import('./uv-lock.ts')).readUvLock(path, wanted, dir)
-  return [
-    ...there.filter(([name]) => !/\.(toml|py)$/.test(name)),
-    [join(relative(dir, root), 'uv.lock'), async () => read]
-  ]
-}
-
+/** Installs all that the first file with packages declares, or nothing for a plain command. */
 async function findPackages(
   dir: string,
-  there: typeof READERS,
-  needs: ProgramNeeds,
-  asked: Pick<Wanted, 'extras' | 'groups'>,
-  additions: ProjectOptions
+  there: readonly FileReader[],
+  program: Program,
+  asked: Omit<Wanted, 'uses'>,
+  options: ProjectOptions
 ): Promise<FoundProject> {
-  const origins = originsOf(additions)
-  const readers = origins.length === 0 ? there : [...there, NO_FILE]
-  const [first] = readers
-  if (first === undefined) return { leftOut: [] }
-  const asksSets = asked.extras.length + asked.groups.length + origins.length > 0 || additions.named !== undefined
-  if (needs.installs && !asksSets)
-    return { leftOut: [], unused: { from: first[0], why: 'the program installs its own packages' } }
-  const wantsAll = asksSets || needs.modules.size > 0 || needs.importsByName || needs.startsUnseen
-  const commands = [...needs.commands].filter((command) => !INTERPRETERS.test(command))
-  if (!wantsAll && commands.length + needs.imports.size === 0) return notNeeded(first[0])
-  const { suppliedPackages } = await import('./supplied-packages.ts')
-  for (const [from, load] of readers) {
-    const read = await load()
-    // Only a lock tells whether the main dependencies bring a package such as NumPy along.
-    const isLock = from.endsWith('.lock')
-    const counts = (module: string): boolean =>
-      isLock ? !/^(ray|swarm)$/.test(module) : UNLOCKED_MODULES.has(module) || !KNOWN_MODULES.has(module)
-    const uses = [...[...needs.firmImports].filter(counts), ...commands]
-    // The next file need not say the same about sources.
-    const file = await readWanted(read, join(dir, from), { ...asked, uses }, needs).catch(whyUnread)
-    if (typeof file === 'string') {
-      if (wantsAll || needs.imports.size > 0) throw refusal(`${from} cannot be used: ${file}`)
-      return { leftOut: [], unused: { from, why: file } }
-    }
-    if (from !== '' && file.packages.every(({ folder, origin }) => folder === '.' && origin === undefined)) continue
-    const all =
-      origins.length === 0 ? file : await (await import('./added-packages.ts')).withAdditions(file, dir, additions)
-    const found = await suppliedPackages(all, dir, needs, wantsAll, additions)
-    const [setting] = file.ignored ?? []
-    const ignored = setting === undefined ? {} : { unused: { from: `uv's ${setting}`, why: IGNORED_WHY } }
-    if (found === undefined) return { ...notNeeded(from), ...(needs.imports.size > 0 ? ignored : {}) }
-    const { text, count, leftOut, sent, isDynamic, unfetched } = found
-    if (count === 0) return { leftOut, ...given({ unfetched }) }
-    if (Buffer.byteLength(text) > MAX_BYTES || text.split('\n').length > MAX_LINES)
-      throw refusal(`${from} has more packages than providers accept: at most ${MAX_LINES}, in ${MAX_BYTES} bytes`)
-    const python =
-      from === ''
-        ? undefined
-        : ((await pinnedPython(dir)) ?? (await pinnedPython(dirname(join(dir, from)))) ?? file.python)
-    const { chosen = [] } = file
-    const alsoFrom = from === '' ? origins.slice(1) : origins
-    const isSized = from.endsWith('uv.lock') && origins.length === 0
-    const downloadBytes = isSized ? (await import('./download-size.ts')).lockedBytes(join(dir, from), text) : undefined
-    return {
-      packages: {
-        from: from || String(origins[0]),
-        text,
-        count,
-        ...given({ sent: sent.length === 0 ? undefined : sent, isDynamic }),
-        ...(downloadBytes === undefined ? {} : { downloadBytes }),
-        ...(chosen.length === 0 ? {} : { chosen }),
-        ...(alsoFrom.length === 0 ? {} : { alsoFrom }),
-        ...(python === undefined ? {} : { python })
-      },
-      leftOut,
-      ...given({ unfetched }),
-      ...ignored
+  const { needs, isPlain } = program
+  const origins = originsOf(options)
+  const isAsked = asked.extras.length + asked.groups.length + origins.length > 0 || options.named !== undefined
+  const showsNoUse = !isAsked && needs.modules.size === 0 && !needs.importsByName && !needs.startsUnseen
+  const installsItself = !isAsked && needs.installs
+  for (const [from, load] of origins.length === 0 ? there : [...there, NO_FILE]) {
+    if (program.runsUv && !isAsked) return { leftOut: [], unused: { from, why: 'uv installs the packages in the job' } }
+    if (isPlain && !isAsked && needs.imports.size === 0) return notNeeded(from)
+    // Up to 0.4.0 such programs ran without their packages, so a failed installation must not stop them.
+    let isOptional = installsItself || (showsNoUse && needs.imports.size === 0)
+    try {
+      const file = await readWanted(await load(), dir, from, asked, needs)
+      if (from !== '' && declaresNothing(file.packages)) continue
+      const { hasOtherRay, isServedByBase } = await import('./job-packages.ts')
+      const isServed = showsNoUse && isServedByBase(file, needs)
+      const isInDoubt = isDynamic(file) || file.isStale || (needs.imports.has('ray') && hasOtherRay(file))
+      if (isPlain && isServed && !isInDoubt) return notNeeded(from)
+      const isRefused = file.isStale === true && asked.runner?.switches.includes('--locked') === true
+      isOptional = !isRefused && (installsItself || isServed)
+      if (isRefused) throw refusal(String(file.changes?.[0]))
+      return { ...(await allPackages(file, from, dir, needs, options)), ...(isOptional && { isOptional }) }
+    } catch (error) {
+      if (!isOptional || !(error instanceof LayerError)) throw error
+      return { leftOut: [], changes: [`none of the project's packages: ${error.message}`] }
     }
   }
   return { leftOut: [] }
 }
 
-/** A function that may never be called is no reason to fetch an optional package from git or a URL. */
-async function readWanted(read: Reader, path: string, wanted: Wanted, needs: ProgramNeeds): Promise<ProjectFile> {
-  const file = await read(path, wanted)
-  const remote = file.packages.filter(({ origin }) => origin?.git ?? origin?.url)
-  const uses = wanted.uses.filter(
-    (use) => needs.eagerImports.has(use) || needs.commands.has(use) || !remote.some(({ name }) => provides(name, use))
-  )
-  return uses.length === wanted.uses.length ? file : await read(path, { ...wanted, uses })
+/** The packages of a file and the added ones, with what the requester supplies. */
+async function allPackages(
+  file: ProjectFile,
+  from: string,
+  dir: string,
+  needs: ProgramNeeds,
+  options: ProjectOptions
+): Promise<FoundProject> {
+  const { env, without } = options
+  const origins = originsOf(options)
+  let all = origins.length === 0 ? file : await (await import('./added-packages.ts')).withAdditions(file, dir, options)
+  const fetches =
+    env !== undefined && all.packages.some(({ origin, indexes }) => origin ?? indexes?.pinned ?? indexes?.main)
+  if (fetches) all = await (await import('./supplier.ts')).supply(all, dir, { env, without })
+  const { text, count, leftOut, sent } = (await import('./job-packages.ts')).jobPackages(all, dir, needs)
+  const found = { leftOut, ...given({ unfetched: unlessEmpty(all.notes), changes: unlessEmpty(all.changes) }) }
+  if (count === 0) return found
+  if (Buffer.byteLength(text) > MAX_BYTES || text.split('\n').length > MAX_LINES)
+    throw refusal(`${from} has more packages than providers accept: at most ${MAX_LINES}, in ${MAX_BYTES} bytes`)
+  const path = join(dir, from)
+  const [first = '', ...alsoFrom] = [from || [], file.alsoFrom ?? [], origins].flat()
+  const isSized = from.endsWith('uv.lock') && origins.length === 0
+  const details = given({
+    sent: unlessEmpty(sent),
+    isDynamic: (fetches && isDynamic(all)) || undefined,
+    downloadBytes: isSized ? (await import('./download-size.ts')).lockedBytes(path, text) : undefined,
+    chosen: unlessEmpty(file.chosen),
+    alsoFrom: unlessEmpty(alsoFrom),
+    python: from === '' ? undefined : ((await pinnedPython(dir)) ?? (await pinnedPython(dirname(path))) ?? file.python)
+  })
+  return { ...found, packages: { from: first, text, count, ...details } }
+}
+
+function unlessEmpty(texts: readonly string[] = []): string[] | undefined {
+  return texts.length === 0 ? undefined : [...new Set(texts)]
+}
+
+/** Whether only the project's build can tell its dependencies. */
+function isDynamic({ packages }: ProjectFile): boolean {
+  return packages.some(({ origin }) => origin?.path === '.')
+}
+
+/** Reads a file, with the extras that the program's imports and commands need. */
+async function readWanted(
+  read: Reader,
+  dir: string,
+  from: string,
+  asked: Omit<Wanted, 'uses'>,
+  needs: ProgramNeeds
+): Promise<ProjectFile> {
+  // Only a lock tells whether the main dependencies bring a package such as NumPy along.
+  const counts = (module: string): boolean =>
+    from.endsWith('.lock') ? !/^(ray|swarm)$/.test(module) : UNLOCKED_MODULES.has(module) || !KNOWN_MODULES.has(module)
+  const uses = [
+    ...[...needs.firmImports].filter(counts),
+    ...[...needs.commands].filter((word) => !INTERPRETERS.test(word))
+  ]
+  try {
+    const file = await read(join(dir, from), { ...asked, uses })
+    // A function that may never be called is no reason to fetch an optional package from git or a URL.
+    const remote = file.packages.filter(({ origin }) => origin?.git ?? origin?.url)
+    const sure = uses.filter(
+      (use) => needs.eagerImports.has(use) || needs.commands.has(use) || !remote.some(({ name }) => provides(name, use))
+    )
+    return sure.length === uses.length ? file : await read(join(dir, from), { ...asked, uses: sure })
+  } catch (error) {
+    throw refusal(`${from} cannot be used: ${whyUnread(error)}`)
+  }
 }
 
 /** Where packages come from besides the project's files. */
@@ -311,26 +312,6 @@ function refusal(message: string): LayerError {
 /** Many projects have a `pyproject.toml` for other reasons than packages, so nothing is said of that. */
 function notNeeded(from: string): FoundProject {
   return { leftOut: [], ...(from === 'pyproject.toml' ? {} : { unused: { from, why: NOT_NEEDED } }) }
-}
-
-function whyUnread(error: unknown): string {
-  if ((error as Error).name === 'ZodError') return 'it has an unexpected format'
-  return ((error as Error).message.split('\n')[0] ?? '').trim()
-}
-
-/** Whether a folder has modules with the names of those that Ray and Python need. Python would then find these first. */
-function hidesModules(folder: string): boolean {
-  return readdirSync(folder).some((name) => KNOWN_MODULES.has(name.replace(/\.py$/, '')))
-}
-
-/** The project may itself be a package that providers have. Python would take theirs, unless the user puts `src` first. */
-function refuseHidden(dir: string, { files, roots }: ProgramNeeds): void {
-  const src = join(dir, 'src')
-  const isImported = (name: string): boolean =>
-    [`${name}.py`, `${name}/__init__.py`].some((file) => files.has(join(src, file)) && existsSync(join(src, file)))
-  const hidden = roots.includes(src) ? undefined : [...BASE_MODULES].find(isImported)
-  if (hidden !== undefined)
-    throw refusal(`the program needs src/${hidden}, and providers have another ${hidden}: add -e PYTHONPATH=src`)
 }
 
 export async function filesOf(dir: string, without: readonly string[]): Promise<string[]> {

@@ -120,6 +120,7 @@ export async function readPipLines(
       const project = await readPyproject(join(dir, 'pyproject.toml'), { ...wanted, extras, uses: [] })
       file.packages.push(...project.packages)
       file.options.push(...project.options)
+      file.changes = project.changes ?? []
       indexUses.push(...(project.indexUses ?? []))
     } else if (own !== null && hasSetupDependencies(dir)) file.packages.push(askedAs(dynamicProject(dir, []), line))
     else if (own !== null) file.packages.push({ ...dynamicProject(dir, []), origin: undefined })

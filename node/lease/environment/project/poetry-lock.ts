@@ -9,7 +9,7 @@ import { FROM_GIT, FROM_URL, itself, local, type ProjectFile } from './declared.
 import type { Wanted } from './extras.ts'
 import { type LockedPackage, type Need, packagesOf, refuseStale } from './lock-graph.ts'
 import { type PoetryConstraint, PoetryTable, rangeOf } from './poetry-constraints.ts'
-import { needsWith, projectNeeds } from './pyproject.ts'
+import { defaultGroups, needsWith, projectNeeds } from './pyproject.ts'
 import { Sources } from './sources.ts'
 
 const File = z.looseObject({ file: z.string(), hash: z.string().default('') })
@@ -53,7 +53,9 @@ export async function readPoetryLock(path: string, wanted: Wanted): Promise<Proj
   const packages = rows.map((row) => lockedOf(row, row.files ?? metadata?.files[row.name] ?? []))
   const python = rangeOf(metadata?.['python-versions'] ?? '*')
   const sets = own?.sets.map((set) => (set.kind === 'extra' ? { ...set, inMarkers: normalName(set.name) } : set)) ?? []
-  const file = packagesOf({ packages, needs, sets, python }, wanted)
+  const all = sets.flatMap(({ kind, name }) => (kind === 'group' ? name : []))
+  const groups = own && wanted.runner?.tool === 'poetry' ? defaultGroups(project, all, wanted.runner) : []
+  const file = packagesOf({ packages, needs, sets, python }, { ...wanted, groups: [...wanted.groups, ...groups] })
   refuseStale(packages, own === undefined ? needs : needsWith(own, file.chosen), 'poetry lock')
   const { indexUses } = new Sources(dirname(path))
   return { ...file, indexUses, packages: [...file.packages, ...(own?.name === undefined ? [] : [itself(own.name)])] }

@@ -2,13 +2,11 @@
 import { rm, writeFile } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { execa } from 'execa'
-import { findEnvironment } from '../environment.ts'
 import { parseRequirements } from '../packages/requirements.ts'
-import { reasonOf, whyNoUv } from '../packages/uv.ts'
 import { indexId } from '../packages/wish-format.ts'
 import { type Declared, hashesIn, type IndexUse, isVendor, type ProjectFile } from './declared.ts'
 import { checkHash, download, openServer, withLogin } from './downloads.ts'
+import { runUv } from './local-uv.ts'
 import { pinnedPython } from './python-version.ts'
 import type { SourceStore } from './source-store.ts'
 
@@ -115,15 +113,13 @@ export class PrivateIndexes {
     indexes: readonly IndexUse[],
     ...flags: string[]
   ): Promise<Array<Record<'name' | 'version' | 'from', string>>> {
-    const managed = await findEnvironment()
-    const uv = managed === undefined || whyNoUv(managed) !== undefined ? 'uv' : join(managed.path, 'bin', 'uv')
     const having = (role: IndexUse['role']): string[] =>
       indexes.flatMap((each) => (each.role === role ? this.#address(each) : []))
     const defaults = having('default')
     const usual = this.#env['UV_DEFAULT_INDEX'] ?? this.#env['UV_INDEX_URL'] ?? this.#env['PIP_INDEX_URL']
     // Other users of this machine can read arguments, but not variables.
     const env = {
-      ...{ ...this.#env, UV_INDEX_URL: undefined, UV_EXTRA_INDEX_URL: undefined, UV_NO_WRAP: '1' },
+      ...{ ...this.#env, UV_INDEX_URL: undefined, UV_EXTRA_INDEX_URL: undefined },
       UV_DEFAULT_INDEX: defaults.at(-1) ?? usual,
       UV_INDEX: [...having('first'), ...defaults.slice(0, -1)].join(' ') || undefined,
       UV_FIND_LINKS: having('links').join() || undefined
@@ -136,17 +132,9 @@ export class PrivateIndexes {
     )
     await writeFile(join(cwd, 'overrides.txt'), overrides.join('\n'))
     const python = (await pinnedPython(this.#dir)) ?? this.#file.python ?? '3.11'
-    const words = `pip compile - -c limits.txt --overrides overrides.txt --no-config --no-sources --no-header --no-annotate --emit-index-annotation --color never --python-platform linux --python-version ${python}`
-    const end = await execa(uv, [...words.split(' '), ...flags], {
-      cwd,
-      env,
-      extendEnv: false,
-      input: lines.join('\n'),
-      timeout: TIMEOUT_MS,
-      reject: false
-    })
-    if (end.code === 'ENOENT') throw new Error('without a lock file, this machine needs uv: pip install uv')
-    if (end.failed) throw new Error(reasonOf(end.stderr))
+    const words = `pip compile - -c limits.txt --overrides overrides.txt --no-config --no-sources --no-header --no-annotate --emit-index-annotation --python-platform linux --python-version ${python}`
+    const end = await runUv([...words.split(' '), ...flags], { cwd, env, input: lines.join('\n') })
+    if (end.problem !== undefined) throw new Error(end.problem)
     const pins = end.stdout.matchAll(/^([\w.-]+)==(\S+).*\n\s+# from (\S+)/gm)
     return [...pins].map(([, name = '', version = '', from = '']) => ({ name, version, from }))
   }

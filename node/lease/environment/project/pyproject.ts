@@ -7,12 +7,13 @@ import { readTextFile } from '../../../core/disk/text-file.ts'
 import { logicalLines, normalName } from '../packages/requirements.ts'
 import { excluding } from '../packages/wish-format.ts'
 import { type Declared, isVendor, itself, type ProjectFile } from './declared.ts'
-import { chooseSets, setLabel, type Wanted } from './extras.ts'
+import { chooseSets, type Runner, setLabel, type Wanted } from './extras.ts'
 import type { LockedSet, Need } from './lock-graph.ts'
 import { pythonWithin } from './python-version.ts'
 import { declaredBy, dynamicProject, hasSetupDependencies } from './pip-lines.ts'
 import { type PoetryConstraint, PoetryTable, rangeOf } from './poetry-constraints.ts'
 import { type PackageSource, Sources } from './sources.ts'
+import { Conflicts, conflictsOf } from './uv-conflicts.ts'
 
 const Texts = z.array(z.string()).default([])
 const Lines = z
@@ -41,7 +42,8 @@ const Pyproject = z.looseObject({
           'constraint-dependencies': Texts,
           'override-dependencies': z.array(z.unknown()).default([]),
           'exclude-dependencies': z.array(z.unknown()).default([]),
-          'default-groups': z.union([z.literal('all'), z.array(z.string())]).default([])
+          'default-groups': z.union([z.literal('all'), z.array(z.string())]).optional(),
+          conflicts: Conflicts
         })
         .optional(),
       setuptools: z.looseObject({ dynamic: z.looseObject({ dependencies: InFiles.optional() }).optional() }).optional(),
@@ -129,7 +131,12 @@ export function projectNeeds(path: string): ProjectNeeds {
     needs: [...written, ...ofTable(table, ({ optional }, key) => !optional && isOwn(normalName(key)))],
     sets: [...Map.groupBy(parts, ([kind, key]) => `${kind} ${key}`).values()].map((same) => {
       const [[kind, key]] = same as [(typeof parts)[number]]
-      return { kind, name: key, needs: same.flatMap(([, , needs]) => needs) }
+      return {
+        kind,
+        name: key,
+        needs: same.flatMap(([, , needs]) => needs),
+        conflicts: conflictsOf({ kind, name: key }, uv?.conflicts)
+      }
     }),
     // Poetry writes `^3.11` into both tables.
     python: rangeOf(project?.['requires-python'] ?? python?.[0]?.version ?? '*')
@@ -142,11 +149,18 @@ export function needsWith({ needs, sets }: ProjectNeeds, chosen: readonly string
   return [...needs, ...taken.flatMap((set): Dependency[] => set.needs)]
 }
 
-/** The groups that `uv sync --no-dev` installs. @param all the project's groups */
-export function defaultGroups(path: string, all: readonly string[]): string[] {
-  const named = readProject(path).tool?.uv?.['default-groups'] ?? []
+/**
+ * The groups that the runner installs by default. Without one, those of `uv sync --no-dev`.
+ * @param all the project's groups
+ */
+export function defaultGroups(path: string, all: readonly string[], runner?: Runner): string[] {
+  const { uv, poetry } = readProject(path).tool ?? {}
+  if (runner?.tool === 'poetry' || runner?.tool === 'pdm')
+    return all.filter((name) => entryOf(poetry?.group ?? {}, name)?.['optional'] !== true)
+  const named = uv?.['default-groups'] ?? ['dev']
+  const hasDev = runner?.tool === 'uv' && !runner.switches.includes('--no-dev')
   const isDefault = (name: string): boolean => named === 'all' || named.map(normalName).includes(normalName(name))
-  return all.filter((name) => name !== 'dev' && isDefault(name))
+  return all.filter((name) => (hasDev || name !== 'dev') && isDefault(name))
 }
 
 /** Builds take their requirements from the provider's index, where a namesake could stand in for one with a source. */
@@ -178,7 +192,8 @@ export async function readPyproject(path: string, wanted: Wanted): Promise<Proje
   const namesOf = (some: readonly Need[]): string[] => some.map((each) => each.name)
   const groups = defaultGroups(
     path,
-    sets.flatMap((set) => (set.kind === 'group' ? set.name : []))
+    sets.flatMap((set) => (set.kind === 'group' ? set.name : [])),
+    wanted.runner
   )
   const isDynamic = hasDynamicNeeds(path, wanted)
   const builtExtras = isDynamic
@@ -220,7 +235,7 @@ export async function readPyproject(path: string, wanted: Wanted): Promise<Proje
   const bound = new Set(
     [...packages, ...mentioned].flatMap((each) => ((each.problem ?? each.indexes) === undefined ? [] : each.name))
   )
-  return {
+  const file = {
     packages: [...packages, ...mentioned, ...sources.foreign(chosen), ...own],
     indexUses: sources.indexUses,
     options: [...sources.options, ...constraints.flatMap((line) => (/[@[]/.test(line) ? [] : `-c ${line}`))],
@@ -228,10 +243,13 @@ export async function readPyproject(path: string, wanted: Wanted): Promise<Proje
       bound.has(each.name) || each.name === 'ray' || each.line.includes('@') ? [] : each.line
     ),
     searched: sources.searched,
-    ignored: [...sources.ignored],
+    changes: [...sources.changes],
     chosen,
     python: pythonWithin(python)
   }
+  const { env } = wanted
+  if (sources.resolverSettings.size === 0 || env === undefined) return file
+  return await (await import('./uv-project.ts')).withUvVersions(file, [...sources.resolverSettings], { cwd: dir, env })
 }
 
 /**

@@ -14,6 +14,7 @@ const Metadata = z.looseObject({
 
 export interface ScriptMetadata {
   name: string
+  path: string
   dependencies: string[]
   python: string | undefined
   /** Why `dependencies` alone would give other packages than uv installs. */
@@ -31,8 +32,8 @@ export async function readScriptMetadata(path: string): Promise<ScriptMetadata |
     const { dependencies, 'requires-python': python, tool } = Metadata.parse(parse(block.replaceAll(/^# ?/gm, '')))
     const [setting] = Object.keys(tool.uv)
     const unread = existsSync(`${path}.lock`) ? `${name}.lock` : setting && `tool.uv.${setting} in ${name}`
-    const problem = unread && `Swarm does not read ${unread}; export it with \`uv export --script ${name} -o FILE\``
-    return { name, dependencies, python, problem }
+    const problem = unread && `only uv reads ${unread}: start the script with \`uv run ${name}\``
+    return { name, path, dependencies, python, problem }
   } catch (cause) {
     throw new LayerError(LayerErrorCode.requirements, `the \`# /// script\` block of ${name} is not valid`, { cause })
   }

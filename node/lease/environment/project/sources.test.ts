@@ -95,7 +95,6 @@ test('providers learn of another version of Ray also if the program imports noth
     (await findProject(projectFolder(t, { ...withTqdm(line), 'a.py': 'import ray' }), RUN)).packages
   const other = await find('ray[default]==2.40.0')
   t.like(wishIn(withWish('', other?.text ?? '')), { ray: '==2.40.0' })
-  t.notRegex(other?.text ?? '', /tqdm/)
   t.is(await find(`ray==${lockedPackage('ray')?.version}`), undefined)
 })
 
@@ -125,17 +124,6 @@ test('the overrides of uv hold without a lock, and give dependencies their index
     overrides: ['tqdm==1.0', 'rich<13'],
     sources: [{ pinned: indexId(LAB) }]
   })
-})
-
-test('a setting of uv that chooses older versions is named if there is no lock', async (t) => {
-  const unused = async (files: Record<string, string>): Promise<string | undefined> =>
-    (await findProject(projectFolder(t, { 'a.py': 'import tqdm', ...files }), RUN)).unused?.from
-  const limit = 'exclude-newer = "2024-01-01"'
-  const limited = { 'pyproject.toml': project('"tqdm"', `[tool.uv]\n${limit}`) }
-  t.is(await unused(limited), "uv's exclude-newer")
-  t.is(await unused({ 'pyproject.toml': project('"tqdm"'), 'uv.toml': limit }), "uv's exclude-newer")
-  t.is(await unused({ 'pyproject.toml': project('"tqdm"', '[tool.uv]\nresolution = "lowest"') }), "uv's resolution")
-  t.is(await unused({ 'pyproject.toml': project('"tqdm"', '[tool.uv]\nresolution = "highest"') }), undefined)
 })
 
 test('a package of a private index keeps its index, whose address providers do not learn', async (t) => {
@@ -249,8 +237,9 @@ test('a package that the program finds in the upload is used from there, whateve
 test('a package that providers have is not taken for the project’s own version or copy of it', async (t) => {
   const find = async (line: string) =>
     await findProject(projectFolder(t, { 'requirements.txt': `torch\n${line}`, 'a.py': 'import requests' }), RUN)
-  t.deepEqual(linesIn(await find('requests==2.20.0')), ['requests==2.20.0'])
-  t.deepEqual(linesIn(await find('requests>=2')), [])
+  t.deepEqual(linesIn(await find('requests==2.20.0')), ['torch', 'requests==2.20.0'])
+  t.falsy((await find('requests==2.20.0')).isOptional)
+  t.true((await find('requests>=2')).isOptional)
   await t.throwsAsync(find('git+https://git.example/requests.git'), { message: /needs requests / })
 })
 

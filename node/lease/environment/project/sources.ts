@@ -71,6 +71,8 @@ const Settings = z.looseObject({
 })
 type Settings = z.infer<typeof Settings>
 
+const FOR_RESOLVER = /^(exclude-newer|resolution|prerelease|fork-strategy|dependency-metadata)/
+const FOR_BUILDS = /^(no-binary|no-build-isolation|config-settings|extra-build-|build-constraint)/
 const TORCH = /^torch(vision|audio)?$/
 
 /** The sources of a project, with those that it inherits from its workspace. */
@@ -80,7 +82,9 @@ export class Sources {
   /** Those of them that any package may come from. */
   readonly searched: string[] = []
   /** Settings of uv that choose other versions than providers do. */
-  readonly ignored = new Set<string>()
+  readonly resolverSettings = new Set<string>()
+  /** Settings that nothing follows, for the job's summary. */
+  readonly changes = new Set<string>()
   readonly indexUses: IndexUse[] = []
   readonly #byName = new Map<string, PackageSource[]>()
   readonly #urls = new Map<string, string>()
@@ -214,8 +218,10 @@ export class Sources {
     // uv takes a package from the first index that has it, and asks the default index last.
     for (const url of [settings['index-url'] ?? [], settings['extra-index-url']].flat()) add('main', url)
     for (const url of settings['find-links']) add('extra', url)
-    for (const key of ['exclude-newer', 'exclude-newer-package', 'resolution'])
-      if (settings[key] !== undefined && settings[key] !== 'highest') this.ignored.add(key)
+    for (const key of Object.keys(settings)) {
+      if (FOR_RESOLVER.test(key) && settings[key] !== 'highest') this.resolverSettings.add(key)
+      if (FOR_BUILDS.test(key)) this.changes.add(`packages are built without uv's ${key}`)
+    }
   }
 }
 

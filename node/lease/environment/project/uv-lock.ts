@@ -1,4 +1,7 @@
-/** Reads `uv.lock`. `uv run` installs the same packages, for all systems from one file. */
+/**
+ * Reads `uv.lock`. Its graph shows which extras the program's imports need. uv then exports the packages, and the graph
+ * stands in for it on a machine without uv.
+ */
 import { existsSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { parse as parseToml } from 'smol-toml'
@@ -8,9 +11,11 @@ import { normalName } from '../packages/requirements.ts'
 import { excluding } from '../packages/wish-format.ts'
 import { type Declared, FROM_GIT, FROM_URL, itself, local, type ProjectFile, pytorchOptions } from './declared.ts'
 import type { Wanted } from './extras.ts'
-import { type LockedPackage, type LockedSet, type Need, packagesOf, refuseStale } from './lock-graph.ts'
+import { fileNameOf, type LockedPackage, type LockedSet, type Need, packagesOf, refuseStale } from './lock-graph.ts'
+import { Conflicts, conflictsOf } from './uv-conflicts.ts'
 import { defaultGroups, needsWith, projectNeeds } from './pyproject.ts'
 import { Sources } from './sources.ts'
+import { withUvExport } from './uv-project.ts'
 
 const Dependency = z.looseObject({
   name: z.string(),
@@ -39,6 +44,7 @@ const Package = z.looseObject({
   sdist: File.optional()
 })
 const UvLock = z.looseObject({
+  conflicts: Conflicts,
   'requires-python': z.string().optional(),
   manifest: z
     .looseObject({
@@ -77,19 +83,22 @@ export async function readUvLock(path: string, wanted: Wanted, dir = dirname(pat
   const groups = sets.flatMap(({ kind, name }) => (kind === 'group' ? name : []))
   const locked = lock.package.map((row) => lockedOf(row, fromDir))
   const overruled = [...lock.manifest.overrides.map(({ name }) => name), ...lock.manifest.excludes]
-  const file = packagesOf(
+  const own = hasProject ? projectNeeds(project) : undefined
+  const read = packagesOf(
     {
       packages: locked,
       needs:
         top.length > 0 ? top.flatMap((each) => each.dependencies.map(needOf)) : roots.map(({ name }) => ({ name })),
-      sets,
+      sets: sets.map((set) => ({ ...set, conflicts: conflictsOf(set, lock.conflicts) })),
       python: lock['requires-python']
     },
-    { ...wanted, groups: [...wanted.groups, ...(hasProject ? defaultGroups(project, groups) : [])] }
+    { ...wanted, groups: [...wanted.groups, ...(hasProject ? defaultGroups(project, groups, wanted.runner) : [])] }
   )
-  const asked = hasProject ? needsWith(projectNeeds(project), file.chosen) : []
+  const asked = own === undefined ? [] : needsWith(own, read.chosen)
   const binding = asked.filter(({ name }) => !overruled.includes(name))
   refuseStale(locked, binding, 'uv lock')
+  const { env } = wanted
+  const file = env && hasProject ? await withUvExport(read, lock['requires-python'], { cwd: dir, env }) : read
   // `uv run` would renew a lock that is older than a package's source.
   const sources = hasProject ? new Sources(dir) : undefined
   const packages = file.packages.flatMap((each) => sources?.replace(each, file.chosen ?? []) ?? each)
@@ -105,6 +114,7 @@ export async function readUvLock(path: string, wanted: Wanted, dir = dirname(pat
   return {
     ...file,
     options,
+    changes: [...(file.changes ?? []), ...(sources?.changes ?? [])],
     indexUses: sources?.indexUses ?? [],
     packages: all,
     overrides: [...names].flatMap((name) => overridesOf(name, all))
@@ -162,14 +172,9 @@ function fromOf(row: Package, fromDir: (folder: string) => string): LockedPackag
 function lockedOf(row: Package, fromDir: (folder: string) => string): LockedPackage {
   const { name, version, source, dependencies, wheels, sdist } = row
   const { registry } = source
-  const files = [...wheels, ...(sdist === undefined ? [] : [sdist])].map(({ url = '', path = url, hash = '' }) => ({
-    name: decodeURIComponent(
-      path
-        .replace(/[?#].*$/, '')
-        .split('/')
-        .at(-1) ?? ''
-    ),
-    sha256: /^sha256:([0-9a-f]{64})$/.exec(hash)?.[1] ?? ''
+  const files = [...wheels, ...(sdist === undefined ? [] : [sdist])].map((file) => ({
+    name: fileNameOf(file),
+    sha256: /^sha256:([0-9a-f]{64})$/.exec(file.hash ?? '')?.[1] ?? ''
   }))
   const ofExtras = Object.entries(row['optional-dependencies']).flatMap(([ofExtra, group]) =>
     group.map((each) => ({ ...needOf(each), ofExtra }))

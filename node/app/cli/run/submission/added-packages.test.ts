@@ -48,7 +48,7 @@ test("inline metadata replaces the project's packages for uv run, and completes 
 
 test('inline metadata that cannot be followed is rejected', async (t) => {
   const sourced = script('dependencies = ["lab"]', '[tool.uv.sources]', 'lab = { path = "lab" }')
-  await t.throwsAsync(submitted(t, sourced, 'uv run a.py'), { message: /tool\.uv\.sources.*uv export --script/ })
+  await t.throwsAsync(submitted(t, sourced, 'python a.py'), { message: /tool\.uv\.sources.*uv run a\.py/ })
   await t.throwsAsync(submitted(t, script('dependencies = [six]'), 'uv run a.py'), { message: /is not valid/ })
 })
 

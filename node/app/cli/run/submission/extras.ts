@@ -11,7 +11,7 @@ import { PHASES } from '../../../../jobs/fields/table.ts'
 import { UsageError } from '../../command/errors.ts'
 import { type LabelOf, flagLabel, readPart } from './needs.ts'
 import { readAs } from './values.ts'
-import { condaRunName, readsScriptMetadata } from './typed-command.ts'
+import { condaRunName, readsScriptMetadata, runnerOf } from './typed-command.ts'
 import { checkDataUrl, isUrl } from '../../../../files/buckets/address.ts'
 
 /** A part of the submission to the node. Paths are absolute. */
@@ -26,6 +26,7 @@ export interface Extras extends PartOf<'job'> {
 export interface PackageChoice {
   /** Set if the project's files are read. */
   sets?: PackageSets | undefined
+  runner?: ReturnType<typeof runnerOf>
   /** The lines of `--with`. */
   added?: string[] | undefined
   /** Set if a script's inline metadata replaces the project's files, as for `uv run`. */
@@ -47,7 +48,9 @@ export function readExtras(flags: FieldFlags, label: LabelOf = flagLabel, typed:
   const [prefersScript, condaName] = [readsScriptMetadata(typed), condaRunName(typed)]
   const { requirements } = flags
   const added = readAdded(flags, label('with'))
+  const runner = runnerOf(typed)
   const choice = {
+    ...(runner && { runner }),
     ...(added.length > 0 && { added }),
     ...(prefersScript && { prefersScript }),
     ...(condaName !== undefined && { condaName })

@@ -69,7 +69,7 @@ async function withWheels<T extends ProjectFields>(
 ): Promise<{ job: T; project: FoundProject; notes: string[] }> {
   if (dir === undefined || dir === '') return { job, project: { leftOut: [] }, notes: [] }
   const { findProject, NOT_NEEDED } = await import('../../../../lease/environment/project/packages.ts')
-  const { sets, added, prefersScript } = (job.packages as Extras['packages']) ?? {}
+  const { sets, added, prefersScript, runner } = (job.packages as Extras['packages']) ?? {}
   const isReplaced = job.image !== undefined || (job.requirements !== undefined && !isOpen)
   if (isReplaced && sets !== undefined && sets.extras.length + sets.groups.length > 0)
     throw new UsageError(
@@ -84,19 +84,23 @@ async function withWheels<T extends ProjectFields>(
   if (job.source !== undefined && 'dir' in job.source) without.push(...(job.source.without ?? []))
   const isInImage = job.image !== undefined
   const options = { wantsPackages, isOpen, isInImage, without, pythonPath: job.env?.['PYTHONPATH'], ...sets }
-  const named =
-    job.requirements === undefined || isInImage ? undefined : await namedFile(job.requirements, dir).catch(asUsageError)
+  const requirements = isInImage ? undefined : job.requirements
+  const named = requirements === undefined ? undefined : await namedFile(requirements, dir).catch(asUsageError)
+  const exported = isScriptAlone && script?.problem !== undefined ? await exportedScript(script, dir) : undefined
   const project = await findProject(dir, job.command, {
     ...options,
     added,
-    script,
+    runner,
+    script: exported === undefined ? script : undefined,
     setup: job.setup,
-    named,
+    named: named ?? exported,
+    hasRequirements: requirements !== undefined,
     env: process.env
   }).catch(asUsageError)
-  const { packages, usesSrc, command, unused } = project
+  const { packages, usesSrc, command, unused, isOptional, raylessImports } = project
+  const changes = project.changes?.map(plain)
   const notes = unused === undefined || unused.why === NOT_NEEDED ? [] : [`${unused.from}: ${unused.why}`]
-  notes.push(...(project.unfetched ?? []).map(plain))
+  notes.push(...(project.unfetched ?? []).map(plain), ...(changes ?? []))
   const { projectPython, scriptPython } = await import('../../../../lease/environment/project/python-version.ts')
   const ofProject = detects ? await projectPython(dir) : undefined
   const isOwnPython = prefersScript === true || ofProject?.python === undefined
@@ -120,9 +124,13 @@ async function withWheels<T extends ProjectFields>(
   const found = given({
     project: own.project,
     packages:
-      (packages ?? job.packages ?? python) === undefined
+      (packages ?? job.packages ?? python ?? changes ?? raylessImports) === undefined
         ? undefined
-        : { text: packages?.text ?? job.packages?.text ?? '', ...versions },
+        : {
+            text: packages?.text ?? job.packages?.text ?? '',
+            ...versions,
+            ...given({ isOptional, raylessImports, changes })
+          },
     modulesIn: usesSrc && ['src'],
     command
   })
@@ -138,6 +146,14 @@ async function namedFile(path: string, dir: string): Promise<ProjectOptions['nam
   const { readNamedFile } = await import('../../../../lease/environment/project/named-file.ts')
   const file = await readNamedFile(path, dir, process.env)
   return file && { from: basename(path), file }
+}
+
+async function exportedScript({ name, path }: ScriptMetadata, cwd: string): Promise<ProjectOptions['named']> {
+  const { exportScript } = await import('../../../../lease/environment/project/uv-project.ts')
+  const file = await exportScript(path, { cwd, env: process.env }).catch((cause: Error) => {
+    throw new UsageError(plain(`uv cannot export the packages of ${name}: ${cause.message}`), OTHER_WAYS, { cause })
+  })
+  return { from: name, file }
 }
 
 function asUsageError(cause: unknown): never {
@@ -163,6 +179,7 @@ export function packageLines({
   condaLines = [],
   leftOut,
   unfetched = [],
+  changes = [],
   unused,
   unmetPython,
   cpuBuilds = []
@@ -186,7 +203,7 @@ export function packageLines({
           `this job has no GPUs, but torch usually downloads about 3 GB of CUDA; for a CPU build, add --with ${cpuBuilds.join()}`
         ]),
     ...(packages?.sent === undefined ? [] : [`sending ${plain(listed(packages.sent))} from this machine with the job`]),
-    ...unfetched.map(plain),
+    ...[...unfetched, ...changes].map(plain),
     ...(leftOut.length === 0 ? [] : [`skipped, because providers cannot install them: ${names}`]),
     ...(notInstalled === undefined ? [] : [`the project itself is not installed: ${plain(notInstalled)}`]),
     ...(unused === undefined ? [] : [`${unused.from} is not used: ${plain(unused.why)}`]),

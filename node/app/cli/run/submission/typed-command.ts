@@ -1,6 +1,7 @@
 /** Reads a command as people type it at home, and makes of it what runs at a provider. */
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { isAbsolute, join, relative, resolve } from 'node:path'
+import type { Runner } from '../../../../lease/environment/project/extras.ts'
 import { Inside } from '../../../../lease/sandbox/spec.ts'
 import { UsageError } from '../../command/errors.ts'
 import { refuseTask } from './runner-tasks.ts'
@@ -39,6 +40,18 @@ export function readsScriptMetadata([tool = '', verb, ...rest]: readonly string[
     verb === 'run' &&
     rest.find((word) => !word.startsWith('-'))?.endsWith('.py') === true
   )
+}
+
+/** The runner of a Python project in front of a command. */
+export function runnerOf([tool = '', verb, ...rest]: readonly string[]): Runner | undefined {
+  if (verb !== 'run' || !/^(uv|poetry|pdm)$/.test(tool)) return undefined
+  return {
+    tool,
+    switches: rest.slice(
+      0,
+      rest.findIndex((word) => !SWITCHES.test(word))
+    )
+  }
 }
 
 /** The environment that `conda run` and its like name, or '' if they name none. Undefined for other commands. */

@@ -1,0 +1,37 @@
+/** Finds which of the providers' own packages a program imports. */
+import { readFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { lockedPackage } from '../packages/locked.ts'
+import { normalName } from '../packages/requirements.ts'
+import type { ProgramNeeds } from './imports.ts'
+import { BASE_MODULES, packageOf } from './python-modules.ts'
+
+const MAX_FILES = 2_000
+const MAX_FILE_BYTES = 2 ** 20
+
+/**
+ * Undefined if the program needs Ray. Otherwise the providers' packages that it may import.
+ * @param listFiles the uploaded files. All of them count if the command does not show which ones run.
+ */
+export async function raylessImports(
+  dir: string,
+  { firmImports, imports, commands, startsUnseen }: ProgramNeeds,
+  listFiles: () => Promise<string[]>
+): Promise<string[] | undefined> {
+  if (firmImports.has('ray') || commands.has('ray')) return undefined
+  const files = startsUnseen ? (await listFiles()).filter((file) => /\.(py|ipynb)$/.test(file)) : []
+  const modules = new Set([...imports, ...files.slice(0, MAX_FILES).flatMap((file) => importsIn(join(dir, file)))])
+  // NumPy has no dependencies that a project could replace.
+  return [...BASE_MODULES]
+    .filter((module) => modules.has(module))
+    .map((module) => normalName(packageOf(module)))
+    .filter((name) => name !== 'numpy' && lockedPackage(name) !== undefined)
+    .sort()
+}
+
+function importsIn(file: string): string[] {
+  if (statSync(file).size > MAX_FILE_BYTES) return []
+  return [...readFileSync(file, 'latin1').matchAll(/^[ \t"]*(?:from (\w+)|import (.*))/gm)].flatMap(
+    ([, from, list]) => from ?? list?.match(/\w+/g) ?? []
+  )
+}

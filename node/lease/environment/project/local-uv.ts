@@ -1,0 +1,36 @@
+/** Runs uv on the requester's machine: the pinned one if this machine is set up as a provider, or else the user's. */
+import { delimiter, join } from 'node:path'
+import { execa } from 'execa'
+import { findEnvironment } from '../environment.ts'
+import { reasonOf, whyNoUv } from '../packages/uv.ts'
+
+const TIMEOUT_MS = 5 * 60_000
+
+export interface UvRun {
+  cwd: string
+  /** The user's variables. */
+  env: NodeJS.ProcessEnv
+  input?: string
+}
+
+/** `problem` is set if uv has failed, or is missing. It contains no URL. */
+export async function runUv(
+  args: readonly string[],
+  { env, ...options }: UvRun
+): Promise<{ stdout: string; stderr: string; problem?: string }> {
+  const managed = await findEnvironment()
+  const bin = managed === undefined || whyNoUv(managed) !== undefined ? undefined : join(managed.path, 'bin')
+  const run = async (...path: Array<string | undefined>) =>
+    await execa('uv', [...args, '--color=never', '--no-python-downloads'], {
+      ...options,
+      env: { ...env, PATH: path.filter(Boolean).join(delimiter), UV_NO_WRAP: '1', UV_FROZEN: '0', UV_LOCKED: '0' },
+      extendEnv: false,
+      timeout: TIMEOUT_MS,
+      reject: false
+    })
+  let end = await run(bin, env['PATH'])
+  if (end.stderr?.includes('Required uv version')) end = await run(env['PATH'], bin)
+  const { stdout = '', stderr = '' } = end
+  if (!end.failed) return { stdout, stderr }
+  return { stdout, stderr, problem: end.code === 'ENOENT' ? 'this machine needs uv: pip install uv' : reasonOf(stderr) }
+}

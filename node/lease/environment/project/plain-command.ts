@@ -1,0 +1,29 @@
+/** Recognises the few commands that plainly need none of a project's packages. In doubt a command is not plain. */
+import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
+import type { ProgramNeeds } from './imports.ts'
+
+const TOOLS = new Set(
+  'cat date df du echo false free grep head hostname id ls lscpu nproc nvidia-smi printenv ps pwd sleep tail true uname wc whoami'.split(
+    ' '
+  )
+)
+
+/** Modules that neither load other code by name nor start programs, but for the functions in `ProgramNeeds.isDynamic`. */
+const HARMLESS = new Set(
+  `__future__ argparse base64 collections contextlib csv dataclasses datetime enum functools glob hashlib io itertools json
+math os pathlib platform random re signal socket statistics string struct sys tempfile textwrap threading time typing uuid
+numpy ray swarm`.split(/\s+/)
+)
+
+/** The caller still has to compare the versions of NumPy and Ray. */
+export function isPlainCommand(dir: string, command: readonly string[], needs: ProgramNeeds): boolean {
+  const [program = '', first = '', second = ''] = command.filter((word) => word !== '-u')
+  if (/^(ba)?sh$/.test(program) && first === '-c')
+    return !/[`(]/.test(second) && second.split(/[\n;&|]+/).every((part) => TOOLS.has(/\S+/.exec(part)?.[0] ?? 'true'))
+  if (!/^python[\d.]*$/.test(program)) return TOOLS.has(program)
+  const isRead = first === '-c' || (first.endsWith('.py') && existsSync(resolve(dir, first)))
+  return (
+    isRead && !needs.isDynamic && needs.modules.size === 0 && [...needs.outside].every((module) => HARMLESS.has(module))
+  )
+}

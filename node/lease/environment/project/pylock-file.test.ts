@@ -1,0 +1,41 @@
+import test, { type ExecutionContext } from 'ava'
+import { stringify } from 'smol-toml'
+import { PUBLIC_INDEX } from '../packages/uv.ts'
+import { linesIn, projectFolder } from './_project.ts'
+import { findProject, type ProjectOptions } from './packages.ts'
+
+const sha256 = 'a'.repeat(64)
+const row = (name: string, more: object = {}, tag = 'py3-none-any') => ({
+  ...{ name, version: '1', index: PUBLIC_INDEX, wheels: [{ name: `${name}-1-${tag}.whl`, hashes: { sha256 } }] },
+  ...more
+})
+
+async function find(t: ExecutionContext, lock: object, options?: ProjectOptions) {
+  const dir = projectFolder(t, { 'pylock.toml': stringify({ 'lock-version': '1.0', ...lock }) })
+  return await findProject(dir, ['make'], options)
+}
+
+test('markers select the packages of Linux, of the default groups, and of the extras that are asked for', async (t) => {
+  const lock = {
+    extras: ['plots'],
+    'dependency-groups': ['default', 'test'],
+    'default-groups': ['default'],
+    packages: [
+      row('ant', { marker: '"default" in dependency_groups' }),
+      row('bee', { marker: '"test" in dependency_groups or "plots" in extras' }),
+      row('cat', { marker: 'sys_platform == "win32"' })
+    ]
+  }
+  const [ant, bee] = ['ant', 'bee'].map((name) => `${name}==1 --hash=sha256:${sha256}`)
+  t.deepEqual(linesIn(await find(t, lock)), [ant])
+  t.deepEqual(linesIn(await find(t, lock, { extras: ['plots'] })), [ant, bee])
+  await t.throwsAsync(find(t, lock, { extras: ['plot'] }), { message: /no extra 'plot'/ })
+})
+
+test('a lock with the wheels of one Python asks for it, and one for another system is reported', async (t) => {
+  const linux = await find(t, { packages: [row('ant', {}, 'cp313-cp313-manylinux_2_28_x86_64')] })
+  t.like(linux, { packages: { python: '3.13' }, changes: undefined })
+  const mac = await find(t, { packages: [row('ant', {}, 'cp313-cp313-macosx_14_0_arm64')] })
+  t.deepEqual(linesIn(mac), ['ant==1'])
+  t.regex(String(mac.changes), /another system/)
+})

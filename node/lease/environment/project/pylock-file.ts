@@ -1,0 +1,131 @@
+/** Reads `pylock.toml` (PEP 751): a project's own, or one that uv exports. */
+import { existsSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { parse as parseToml } from 'smol-toml'
+import * as z from 'zod'
+import { readTextFile } from '../../../core/disk/text-file.ts'
+import { normalName } from '../packages/requirements.ts'
+import { FROM_GIT, FROM_URL, itself, local, type ProjectFile, pytorchOptions } from './declared.ts'
+import { setLabel, type Wanted } from './extras.ts'
+import { declaredOf, fileNameOf, isForLinux, type LockedPackage } from './lock-graph.ts'
+import { holds, type Machine, MACHINES, markerOf } from './machines.ts'
+import { acceptsPython } from './python-version.ts'
+
+const Place = z.looseObject({
+  url: z.string().optional(),
+  path: z.string().optional(),
+  subdirectory: z.string().optional()
+})
+const File = Place.extend({
+  name: z.string().optional(),
+  hashes: z.looseObject({ sha256: z.string().default('') }).prefault({})
+})
+const Package = z.looseObject({
+  name: z.string().transform(normalName),
+  version: z.string().default(''),
+  marker: z.string().default(''),
+  index: z.string().optional(),
+  vcs: Place.extend({ type: z.literal('git'), 'commit-id': z.string() }).optional(),
+  directory: Place.optional(),
+  archive: File.optional(),
+  sdist: File.optional(),
+  wheels: z.array(File).default([])
+})
+type Package = z.infer<typeof Package>
+const Names = z.array(z.string().transform(normalName)).default([])
+const Pylock = z.looseObject({
+  'lock-version': z.string().startsWith('1.'),
+  'requires-python': z.string().optional(),
+  extras: Names,
+  'dependency-groups': Names,
+  'default-groups': Names,
+  packages: z.array(Package).default([])
+})
+
+/** Providers accept requirements of 500 characters. */
+const MAX_MARKER_CHARS = 400
+const SET_MARKER = /["']([^"']+)["']\s*(not\s+)?in\s+(extras|dependency_groups)\b/g
+
+export async function readPylock(path: string, wanted: Wanted): Promise<ProjectFile> {
+  const file = packagesOfPylock(readTextFile(path), wanted)
+  const asked = [...wanted.extras.map((name) => ['extra', name]), ...wanted.groups.map((name) => ['group', name])]
+  const [kind, name] = asked.find((set) => !file.chosen?.includes(normalName(set.join(' ')))) ?? []
+  if (name === undefined || existsSync(join(dirname(path), 'pyproject.toml'))) return file
+  throw new Error(`it has no ${kind} '${name}'`)
+}
+
+/** Extras and groups that the lock lacks are left to `pyproject.toml`. */
+export function packagesOfPylock(text: string, wanted: Wanted): ProjectFile {
+  const lock = Pylock.parse(parseToml(text))
+  const extras = lock.extras.filter((name) => wanted.extras.map(normalName).includes(name))
+  const groups = lock['dependency-groups'].filter(
+    (name) => wanted.runner?.tool === 'pdm' || wanted.groups.map(normalName).includes(name)
+  )
+  const allowed = MACHINES.filter(({ python }) => acceptsPython(lock['requires-python'], python))
+  const machines = allowed.length === 0 ? MACHINES : allowed
+  const rows = lock.packages.flatMap((row) => {
+    const marker = withSets(row.marker, extras, [...lock['default-groups'], ...groups])
+    const on = machines.filter((machine) => marker === '' || holds(marker, machine))
+    // Only the provider knows its patch release of Python, so such markers go there as they are.
+    const isKept = /["']3\.\d+\.\d/.test(marker) && marker.length <= MAX_MARKER_CHARS
+    return on.length === 0 ? [] : { locked: lockedOf(row), marker: isKept ? marker : markerOf(on, machines), on }
+  })
+  // `pip lock` lists the wheels of one Python and one system, without saying which.
+  const fitting = machines.filter((each) => rows.every(({ locked, on }) => !on.includes(each) || hasFile(locked, each)))
+  return {
+    packages: declaredOf(rows),
+    options: rows.flatMap(({ locked }) => pytorchOptions(locked.index)),
+    isLocked: true,
+    isComplete: true,
+    isExact: fitting.length > 0,
+    changes: fitting.length > 0 ? [] : ['the lock is for another system or Python, so only its versions are used'],
+    chosen: [
+      ...extras.map((name) => setLabel({ kind: 'extra', name })),
+      ...groups.map((name) => setLabel({ kind: 'group', name }))
+    ],
+    python: fitting.length === MACHINES.length ? undefined : fitting[0]?.python
+  }
+}
+
+/** Replaces tests such as `'dev' in dependency_groups`, which requirements cannot have, with their result on Linux. */
+function withSets(marker: string, extras: readonly string[], groups: readonly string[]): string {
+  return marker.replaceAll(SET_MARKER, (_, name: string, not: string | undefined, kind: string) => {
+    const isIn = (kind === 'extras' ? extras : groups).includes(normalName(name))
+    return `os_name ${isIn === (not === undefined) ? '==' : '!='} "posix"`
+  })
+}
+
+function hasFile({ from, files }: LockedPackage, { python }: Machine): boolean {
+  const fits = new RegExp(`-(none|abi3|cp${python.replace('.', '')})-`)
+  return (
+    from !== undefined ||
+    files.some((file) => !file.name.endsWith('.whl') || (isForLinux(file) && fits.test(file.name)))
+  )
+}
+
+function lockedOf(row: Package): LockedPackage {
+  const { name, version, wheels, sdist, archive } = row
+  const files = [...wheels, sdist, archive].filter((file) => file !== undefined)
+  return {
+    name,
+    version,
+    needs: [],
+    files: files.map((file) => ({ name: file.name ?? fileNameOf(file), sha256: file.hashes.sha256 })),
+    from: fromOf(row),
+    index: row.index ?? indexOf(files[0]?.path ?? files[0]?.url ?? '')
+  }
+}
+
+/** Some tools name no index. A file that is not PyPI's is then bound to the place where it is. */
+function indexOf(file: string): string | undefined {
+  if (file === '' || URL.parse(file)?.hostname.endsWith('.pythonhosted.org')) return undefined
+  return file.replace(/\/?[^/]*$/, '') || '.'
+}
+
+function fromOf({ name, vcs, directory, archive }: Package): LockedPackage['from'] {
+  const { url, path, subdirectory } = vcs ?? directory ?? archive ?? {}
+  if (vcs !== undefined) return { problem: FROM_GIT, origin: { git: url ?? path, ref: vcs['commit-id'], subdirectory } }
+  if (path === undefined) return url === undefined ? undefined : { problem: FROM_URL, origin: { url, subdirectory } }
+  const folder = subdirectory === undefined ? path : `${path}/${subdirectory}`
+  return /^\.?\/?$/.test(folder) ? itself(name) : local(name, folder)
+}

@@ -1,0 +1,87 @@
+/** Asks uv what a project or a script installs. None of these commands writes to the user's files. */
+import { existsSync } from 'node:fs'
+import { basename } from 'node:path'
+import { DEFAULT_PYTHON } from '../versions.ts'
+import type { ProjectFile } from './declared.ts'
+import { safeReason } from './downloads.ts'
+import type { Wanted } from './extras.ts'
+import { runUv, type UvRun } from './local-uv.ts'
+import { holds, MACHINES } from './machines.ts'
+import { packagesOfPylock } from './pylock-file.ts'
+
+const EXPORT = ['export', '--format=pylock.toml']
+const NO_SETS: Wanted = { extras: [], groups: [], uses: [] }
+/** uv says only in its verbose log why it does not accept a lock. */
+const STALE = /(?:Resolving despite|Ignoring) existing lockfile:? (.*)/
+
+/**
+ * Replaces the packages that Swarm has read from `uv.lock` with those that uv exports. They stay if uv cannot.
+ * @param python the lock's `requires-python`
+ */
+export async function withUvExport(file: ProjectFile, python: string | undefined, run: UvRun): Promise<ProjectFile> {
+  const [{ stdout, problem }, doubt] = await Promise.all([
+    runUv([...EXPORT, '--frozen', '--no-emit-project', '--no-default-groups', ...setFlags(file)], run),
+    // Any Python of the range can check the lock, and this machine may lack that of `.python-version`.
+    checkLock('uv.lock', python === undefined ? [] : [`--python=${python}`], run)
+  ])
+  if (problem !== undefined) return { ...file, changes: [unchecked('uv.lock', problem)] }
+  const read = Map.groupBy(file.packages, ({ name }) => name)
+  const exported = packagesOfPylock(stdout, NO_SETS).packages.map((each) => ({
+    ...each,
+    needs: read.get(each.name)?.flatMap(({ needs = [] }) => needs) ?? []
+  }))
+  // uv exports no virtual members. They are kept so that no namesake from an index takes their place.
+  const virtual = file.packages.filter(({ folder, origin }) => folder !== undefined && origin === undefined)
+  return { ...file, packages: [...exported, ...virtual], isExact: doubt.isStale !== true, ...doubt }
+}
+
+/** The packages of a script that has `tool.uv` settings or its own lock. */
+export async function exportScript(path: string, run: UvRun): Promise<ProjectFile> {
+  const script = `--script=${path}`
+  const isLocked = existsSync(`${path}.lock`)
+  const { stdout, problem } = await runUv([...EXPORT, script, ...(isLocked ? ['--frozen'] : [])], run)
+  if (problem !== undefined) throw new Error(problem)
+  const doubt = isLocked ? await checkLock(`${basename(path)}.lock`, [script], run) : {}
+  return { ...packagesOfPylock(stdout, NO_SETS), ...doubt }
+}
+
+/**
+ * Adds the versions that uv chooses for a project without a lock, as constraints.
+ * @param settings those of uv that providers would not follow, such as `exclude-newer`
+ */
+export async function withUvVersions(file: ProjectFile, settings: readonly string[], run: UvRun): Promise<ProjectFile> {
+  const compile = [
+    'pip',
+    'compile',
+    'pyproject.toml',
+    '--universal',
+    `--python-version=${file.python ?? DEFAULT_PYTHON}`
+  ]
+  const { stdout, problem } = await runUv(
+    [...compile, '--no-generate-hashes', '--strip-extras', ...setFlags(file)],
+    run
+  )
+  if (problem !== undefined)
+    return { ...file, changes: [...(file.changes ?? []), `versions without uv's ${settings.join(', ')}: ${problem}`] }
+  const pins = [...stdout.matchAll(/^[\w.-]+==\S+(?: ; ([^#\n]*))?/gm)].flatMap(([line, marker]) =>
+    marker === undefined || MACHINES.some((machine) => holds(marker, machine)) ? `-c ${line}` : []
+  )
+  return { ...file, options: [...file.options, ...pins] }
+}
+
+/** Needs no network, and runs no code of the project. */
+async function checkLock(name: string, flags: string[], run: UvRun): Promise<Pick<ProjectFile, 'changes' | 'isStale'>> {
+  const { stderr, problem } = await runUv(['lock', '--check', '--offline', '--no-build', '--verbose', ...flags], run)
+  if (problem === undefined) return {}
+  const reason = STALE.exec(stderr)?.[1]
+  if (reason === undefined) return { changes: [unchecked(name, problem)] }
+  return { isStale: true, changes: [`${name} is out of date, run \`uv lock\`: ${safeReason(new Error(reason))}`] }
+}
+
+function unchecked(name: string, why: string): string {
+  return `${name} was installed without checking that it is up to date: ${why}`
+}
+
+function setFlags({ chosen = [] }: ProjectFile): string[] {
+  return chosen.map((label) => `--${label.replace(' ', '=')}`)
+}
