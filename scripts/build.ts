@@ -23,6 +23,7 @@ const DIST = join(ROOT, 'dist')
 const COPIED_FILES = [
   'proto/gen/swarm.js',
   'node/**/*.{py,json,mjs}',
+  'node/python/_swarm_bin/*',
   'node/machine/privileged/shared-network/native/*.{c,h}',
   'node/lease/environment/python-lock.txt',
   'node/workloads/fine-tuning/program/requirements.txt',

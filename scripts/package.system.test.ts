@@ -135,6 +135,7 @@ withPackage(
       'testnet/scenarios/**/*.{yaml,ts}',
       'testnet/examples/*/*.{py,yaml,txt,md}',
       'node/**/*.py',
+      'node/python/_swarm_bin/*',
       '{node,testnet}/**/*.schema.json'
     ]) {
       const wanted = files(pattern, ROOT)

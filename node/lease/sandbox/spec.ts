@@ -156,13 +156,14 @@ const SYSTEM_PATH = ['/usr/local/bin:/usr/bin:/bin', ...['/usr/local/nvidia/bin'
 export function sandboxEnvironment(environment: PythonEnvironment, root = ''): Record<string, string> {
   // Only a mount can put the job's venv at the path of the managed environment.
   const mounted = root === '' ? `${environment.path}/bin:` : ''
+  const venv = `${mounted}${root}${Inside.environment}/bin`
   return {
     HOME: root + Inside.ray,
     USER: 'job',
     LOGNAME: 'job',
     LANG: 'C.UTF-8',
     TMPDIR: `${root}/tmp`,
-    PATH: `${mounted}${root}${Inside.environment}/bin:${SYSTEM_PATH}`,
+    PATH: `${root}${Inside.swarm}/_swarm_bin:${venv}:${root}${Inside.ray}/.local/bin:${SYSTEM_PATH}`,
     PYTHONUNBUFFERED: '1',
     // uv's cache and the venv are different mounts, so it would warn that it cannot link.
     UV_LINK_MODE: 'copy',

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import test from 'ava'
 import { whyNot } from '../../machine/privileged/_lab.ts'
@@ -27,7 +27,10 @@ python -c 'import sys, numpy; print(open(sys.prefix + "/share/table.txt").read()
 pip install --quiet --no-index --disable-pip-version-check /work/idna-3.1-*.whl
 look python
 test ! -e /env/share/table.txt
-uv pip install --quiet --no-index /work/idna-3.2-*.whl
+uv() { sh /work/uv "$@"; }
+uv venv --quiet /work/.venv
+uv pip install --system --quiet --no-index /work/idna-3.2-*.whl
+uv pip install --directory /work --quiet --no-index /work/idna-3.1-*.whl
 look python
 rm -r /env/bin
 look /runtime/bin/python | cut -d ' ' -f 2
@@ -58,7 +61,12 @@ for (const kind of ['an overlay', 'links'])
     const wheels = ['3.1', '3.2'].map((version) => ({ name: 'idna', version, sizeBytes: 1 }))
     const { name, names } = await sandboxes.create(
       { argv: ['/bin/sleep', '300'], readOnly: readOnlyPaths(managed), venv: managed.path },
-      { fill: (folder) => void makeWheels(folder, wheels) }
+      {
+        fill: (folder) => {
+          makeWheels(folder, wheels)
+          copyFileSync(new URL('../../python/_swarm_bin/uv', import.meta.url), join(folder, 'uv'))
+        }
+      }
     )
     // No overlay can be mounted without this directory.
     if (kind === 'links') writeFileSync(join(names.folder, 'env-scratch'), '')
