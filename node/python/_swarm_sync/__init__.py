@@ -5,9 +5,10 @@ Every Python of the job imports this file, so it must not import torch.
 
 from __future__ import annotations
 
-import importlib
 from collections.abc import Callable
 from types import ModuleType
+
+from _swarm_hooks.finder import lazy
 
 _COMMON = {
     "torch": "ddp:install",
@@ -26,9 +27,5 @@ _LOCAL = {
 
 def import_hooks(mode: str) -> dict[str, Callable[[ModuleType], None]]:
     """What to call after each module has been imported."""
-
-    def hook(target: str) -> Callable[[ModuleType], None]:
-        file, function = target.split(":")
-        return lambda module: getattr(importlib.import_module(f"{__name__}.{file}"), function)(module)
-
-    return {name: hook(target) for name, target in {**_COMMON, **(_LOCAL if mode == "local" else {})}.items()}
+    targets = {**_COMMON, **(_LOCAL if mode == "local" else {})}
+    return {name: lazy(*f"{__name__}.{target}".split(":")) for name, target in targets.items()}

@@ -13,6 +13,8 @@ import torch.distributed as dist
 from torch.nn.parallel import DistributedDataParallel
 from torch.optim.optimizer import register_optimizer_step_pre_hook
 
+from _swarm_hooks.finder import stop
+
 from . import compressed, refusals
 from .local import hooks as local
 from .notices import MODE, refuse
@@ -22,7 +24,7 @@ from .patching import around, by_name
 
 def install(_: ModuleType) -> None:
     if "init_sync" not in inspect.signature(DistributedDataParallel.__init__).parameters:
-        refuse(f"torch {torch.__version__}", "Use torch 2.6 or newer")
+        stop(f"--sync {MODE} does not work with torch {torch.__version__}. Use torch 2.6 or newer")
     build = local.install() if MODE == "local" else compressed.install()
     without_ddp = register_optimizer_step_pre_hook(_refuse_without_ddp)
 
