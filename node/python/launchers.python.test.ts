@@ -207,12 +207,32 @@ test('DeepSpeed gets its flags if its version is unknown', async (t) => {
   )
 })
 
-test('a launcher that cannot get its flags does not start, unless the script has chosen the nodes', async (t) => {
+test('a launcher that cannot get its flags does not start', async (t) => {
   const command = 'accelerate launch --config_file a.yaml train.py'
   await t.throwsAsync(launch(command, { files: { 'a.yaml': 'num_processes: many' } }), {
     code: 1,
     message: /swarm: cannot tell the launcher .*many/
   })
   t.true((await launch(command, { files: { 'a.yaml': 'num_processes: null' } })).argv.includes('--num_processes'))
+})
+
+test('a script that sets NNODES to a range, or clears a rank variable, still starts one training run', async (t) => {
+  const command = 'accelerate launch train.py'
+  const { argv } = await launch(command)
+  t.deepEqual((await launch(command, { env: { NNODES: '1:4' } })).argv, argv)
+  t.deepEqual((await launch(command, { env: { NODE_RANK: '' } })).argv, argv)
   t.deepEqual((await launch('torchrun train.py', { env: { NNODES: '1:4' } })).argv, ['train.py'])
+  const env = { NODE_RANK: '', PET_NODE_RANK: '' }
+  await t.throwsAsync(launch(command, { env }), { code: 1, message: /NODE_RANK was unset.*--machine_rank/ })
+  await t.notThrowsAsync(launch('accelerate launch --machine_rank 1 train.py', { env }))
+  const inSetup = { isPerNode: false, env: { NNODES: '2', SWARM_NODE_RANK: '0' } }
+  t.regex((await launch(command, inSetup)).stderr, /accelerate gets no flags/)
+})
+
+test('a module gets its flags in any spelling, also without what Python 3.7 lacks', async (t) => {
+  const modules = { 'deepspeed/__init__.py': '', 'deepspeed/launcher/runner.py': SHOW }
+  const old = 'import sys; del sys.orig_argv; sys.modules["importlib.metadata"] = None; import _swarm_hooks'
+  for (const files of [modules, { ...modules, 'sitecustomize.py': old }])
+    for (const option of ['-m ', '-um ', '-m'])
+      t.is((await launch(`${option}deepspeed.launcher.runner train.py -m x`, { files })).argv[0], '--no_ssh')
 })

@@ -3,7 +3,9 @@ import { execFileSync } from 'node:child_process'
 import { chmodSync, cpSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import type { ImageSettings } from '../image/settings.ts'
 import { driverSpec } from '../runtime/driver.ts'
+import { imageProgram } from '../runtime/image-program.ts'
 import { sandboxEnvironment } from '../sandbox/spec.ts'
 import { rankVariables } from '../work/rank-variables.ts'
 import { projectFolder } from './project/_project.ts'
@@ -16,6 +18,7 @@ const SITE = `lib/python${pythonMinor}/site-packages`
 const SOURCES = [
   '_swarm_hooks/__init__.py',
   '_swarm_hooks/finder.py',
+  '_swarm_hooks/image/sitecustomize.py',
   '_swarm_hooks/program.py',
   '_swarm_site.py',
   '_swarm_startup/__init__.py',
@@ -80,15 +83,23 @@ test('packages and their .pth files work as in a venv, whatever the variables an
 })
 
 test('a launcher learns of the other providers once, whatever PYTHONPATH is', async (t) => {
-  const { root, job, PYTHONPATH } = await setUp(t)
+  const { root, job, local, PYTHONPATH } = await setUp(t)
   const argv = [join(root, 'accelerate'), 'launch', 'train.py']
   writeFileSync(join(root, 'accelerate'), 'import sys; print(sys.argv.count("--num_machines"))')
   writeFileSync(join(root, 'own/sitecustomize.py'), '')
   const own = rankVariables({ rank: 1, gpus: 0, addresses: ['100.64.0.1', '100.64.0.2'], isShared: true, env: {} })
-  const { env } = driverSpec({ argv, env: {}, own, headAddress: '100.64.0.1', logFile: '' }, { PYTHONPATH }, {})
+  const options = { argv, env: {}, own, headAddress: '100.64.0.1', logFile: '' }
+  const { env } = driverSpec(options, { PYTHONPATH }, {})
   for (const path of [PYTHONPATH, '.', '', `${root}/own:${PYTHONPATH}`])
     t.is(job(argv, { ...env, PYTHONPATH: path }), '1\n', path)
   t.is(job(['-I', ...argv], env), '1\n')
+  const image = { variables: {}, user: {}, entrypoint: [] } as unknown as ImageSettings
+  const { PYTHONPATH: hooks = '', ...inImage } = imageProgram(image, options, { hasGpus: false }).env
+  t.is(
+    local(argv, { ...inImage, PYTHONPATH: hooks.replace(/(?<=^|:)\//g, `${root}/`) }),
+    '1\n',
+    'in an image without Ray'
+  )
 })
 
 test("Ray's agents start the job's Python, and Swarm's own programs do not", async (t) => {

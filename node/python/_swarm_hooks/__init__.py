@@ -47,9 +47,16 @@ def _install() -> None:
             from _swarm_hooks import program
 
             program.install()
+        elif "NNODES" in os.environ and "SWARM_GPUS_PER_NODE" in os.environ:
+            # In an image without Ray, where the program may start a Ray of its own.
+            from _swarm_hooks import program
+
+            program.install_for_launchers()
     except Exception as error:
         stop(f"cannot prepare Python for this job: {error!r}")
 
 
 if sys.hexversion >= 0x03070000:
     _install()
+elif "SWARM_IN_PROGRAM" in os.environ and "NNODES" in os.environ and os.environ.get("SWARM_NODE_RANK") == "0":
+    sys.stderr.write("swarm: before Python 3.7, accelerate and deepspeed get no multi-node flags, and --sync is off\n")

@@ -28,14 +28,7 @@ def install() -> None:
     elif has_mpi:
         require("mpi4py.MPI", _report_missing_mpirun)
     if is_joint or (has_mpi and not is_per_node and not in_mpi):
-        from _swarm_ray import launchers
-
-        # While it starts, Python 3.7 has no `argv`. `orig_argv` came with 3.10.
-        launchers.prepare(getattr(sys, "argv", [""]), getattr(sys, "orig_argv", ()))
-        require("accelerate.commands.launch", launchers.prepare_embedded_accelerate)
-    if is_joint:
-        observe("torch.optim.optimizer", lazy("_swarm_ray.trainings", "watch"))
-        require("torch.distributed.distributed_c10d", lazy("_swarm_ray.launchers", "note_process_group"))
+        install_for_launchers()
     if is_joint and env.get("SWARM_SYNC"):
         from _swarm_sync import import_hooks
 
@@ -43,6 +36,19 @@ def install() -> None:
             require(name, hook)
     if (is_joint or in_mpi) and "SWARM_API" in env and env.get("SWARM_STEP_TIMES") != "0":
         observe("torch", _time_steps)
+
+
+def install_for_launchers() -> None:
+    from _swarm_ray import launchers
+
+    # Read first, since a launcher for one machine removes it.
+    is_joint = "NNODES" in os.environ
+    # An embedded Python 3.7 has no `argv`.
+    launchers.prepare(getattr(sys, "argv", [""]))
+    require("accelerate.commands.launch", launchers.prepare_embedded_accelerate)
+    if is_joint:
+        observe("torch.optim.optimizer", lazy("_swarm_ray.trainings", "watch"))
+        require("torch.distributed.distributed_c10d", launchers.note_process_group)
 
 
 def _replace_init(ray: "Any") -> None:

@@ -19,10 +19,10 @@ _THIS_MACHINE = ("localhost", "127.", "[::1]")
 _USED_PORT = "SWARM_USED_MASTER_PORT"
 
 
-def prepare(argv, words=()):
-    """Adds flags to `argv` if the program is a launcher. `words` is how Python was started, which names a module."""
+def prepare(argv):
+    """Adds flags to `argv` if the program is a launcher."""
     try:
-        _prepare(argv, _name(argv, words))
+        _prepare(argv, _name(argv))
     except Exception as error:
         stop(f"cannot tell the launcher about the other providers: {error!r}. Check its flags and its config file")
 
@@ -76,10 +76,16 @@ def _avoid_used_port():
         os.environ["MASTER_PORT"] = os.environ["PET_MASTER_PORT"] = str(int(port) + 1)
 
 
-def _name(argv, words):
+def _name(argv):
     if argv[0] != "-m":
         return os.path.basename(argv[0])
-    return words[words.index("-m") + 1] if "-m" in words else ""
+    # `orig_argv` came with Python 3.10.
+    words = getattr(sys, "orig_argv", None)
+    if words is None:
+        with open("/proc/self/cmdline", "rb") as file:
+            words = os.fsdecode(file.read()).split("\0")[:-1]
+    # The module stands before its arguments, and may be joined to the option, as in `-umtorch.distributed.run`.
+    return re.sub(r"^-\w*?m", "", words[-len(argv)])
 
 
 def _prepare(argv, name):
@@ -91,15 +97,23 @@ def _prepare(argv, name):
         if "SWARM_MPI_HOSTS" in os.environ:
             print(f"swarm: {name} starts workers on one provider only. Add --per-node to use all", file=sys.stderr)
         return
-    # A script that sets NNODES itself, to a range or without Swarm's other variables, also passes its own flags.
-    nodes = int(os.environ["NNODES"]) if os.environ.get("NNODES", "").isdecimal() else 1
-    if nodes < 2 or (launcher is not _torchrun and not all(name in os.environ for name in _PLACE)):
+    nodes = _node_count()
+    if nodes < 2:
+        return
+    if "SWARM_GPUS_PER_NODE" not in os.environ:
+        _say(f"{name} gets no flags for the other providers: NNODES is set, but not the variables of --per-node")
         return
     _avoid_used_port()
     flags = launcher(_given(argv[first:]), nodes, int(os.environ["SWARM_GPUS_PER_NODE"]))
     argv[first:first] = flags
     if flags and launcher is not _torchrun:
         _say(f"{' '.join([name, *argv[1:first]])} also gets {' '.join(flags)}")
+
+
+def _node_count():
+    """A script may have set a range such as `1:4` for torchrun."""
+    counts = (os.environ.get(name, "") for name in ("NNODES", "PET_NNODES", "SWARM_NUM_NODES"))
+    return int(next(filter(str.isdecimal, counts))) if "NNODES" in os.environ else 1
 
 
 def _given(words):
@@ -116,15 +130,21 @@ def _given(words):
     return given
 
 
-def _place(*names):
+def _place(given, *flags):
     """The values of this member's rank and of the address and port of rank 0, each behind the launcher's flag."""
-    values = (os.environ[name] for name in _PLACE)
-    return [word for pair in zip(names, values) for word in pair]
+    words = []
+    for flag, name in zip(flags, _PLACE):
+        value = os.environ.get(name) or os.environ.get(f"PET_{name}")
+        if value:
+            words += [flag, value]
+        elif flag[2:] not in given:
+            stop(f"cannot tell the launcher about the other providers: {name} was unset. Keep it, or pass {flag}")
+    return words
 
 
 def _accelerate(given, nodes, gpus):
     """Rank and address are never the user's, not even in a file: they are known only now."""
-    flags = _place("--machine_rank", "--main_process_ip", "--main_process_port")
+    flags = _place(given, "--machine_rank", "--main_process_ip", "--main_process_port")
     config = _accelerate_config(given.get("config_file"))
     machines, processes = (int(given.get(name) or config.get(name, 0)) for name in ("num_machines", "num_processes"))
     own = max(1, gpus)
@@ -158,16 +178,25 @@ def _deepspeed(given, nodes, gpus):
     if given.keys() & {"include", "i", "exclude", "e", "launcher", "no_ssh"} or given.get("num_nodes") == "1":
         return []
     import tempfile
-    from importlib.metadata import distributions
 
-    # Python is still starting, so an editable installation may not be on its path. An old one rejects the flags.
-    have = next((each.version for each in distributions(name="deepspeed")), None)
+    # An old release whose version is unknown rejects the flags.
+    have = _deepspeed_version()
     if have and tuple(map(int, re.findall(r"\d+", have)[:3])) < _DEEPSPEED_WITHOUT_SSH:
         _say(f"DeepSpeed {have} trains separately on each provider. Use `torchrun` instead of `deepspeed`")
         return []
     with tempfile.NamedTemporaryFile("w", prefix="swarm-hostfile-", delete=False) as file:
         file.writelines(f"rank{rank} slots={max(1, gpus)}\n" for rank in range(nodes))
-    return ["--no_ssh", "--hostfile", file.name, *_place("--node_rank", "--master_addr", "--master_port")]
+    return ["--no_ssh", "--hostfile", file.name, *_place(given, "--node_rank", "--master_addr", "--master_port")]
+
+
+def _deepspeed_version():
+    """None for an editable installation that is not on the path yet, since Python is still starting."""
+    try:
+        from importlib.metadata import distributions
+    except ImportError:
+        # Python 3.7
+        return None
+    return next((each.version for each in distributions(name="deepspeed")), None)
 
 
 def _torchrun(given, nodes, gpus):
