@@ -1,7 +1,7 @@
 /** Finds the tasks that a project defines for `pixi run`, `pdm run` and the like. */
 import { existsSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
-import { parse as parseToml } from 'smol-toml'
 import { readTextFile } from '../../../../core/disk/text-file.ts'
 import { UsageError } from '../../command/errors.ts'
 
@@ -20,12 +20,20 @@ const TASK_TABLES: Readonly<Record<string, TaskTables>> = {
   rye: { tables: ['scripts'] }
 }
 
+const POETRY_SCRIPTS = ['project.scripts', 'tool.poetry.scripts']
+const OTHER_ENTRY_POINTS = ['project.gui-scripts', 'tool.poetry.plugins.console_scripts']
+/** Names that Swarm takes for an interpreter or its file, whatever the project says. */
+const RESERVED = /^(python[\d.]*|bash|sh|.*\.py)$/
+/** The commands of Ray, which every job has. */
+const RAY_COMMANDS = /^(ray|serve|tune)$/
+
 /**
  * Providers do not have these tools, and without them the task `test` would run `/usr/bin/test`.
  * @param folder like the tools, the search goes up from here to the nearest file that configures the tool
  * @throws UsageError if `word` names a task
  */
 export function refuseTask(tool: string, word: string, folder: string): void {
+  if (tool === 'poetry') refusePoetryScript(word, folder)
   const { file, tables = [] } = TASK_TABLES[tool] ?? {}
   if (tables.length === 0) return
   // Hatch takes `ENVIRONMENT:TASK`.
@@ -45,9 +53,41 @@ export function refuseTask(tool: string, word: string, folder: string): void {
   if (!isTop) refuseTask(tool, word, dirname(folder))
 }
 
+/**
+ * Swarm itself calls a script of the form `module:function`. Other forms exist only once the project is installed, and a
+ * job also runs after a failed installation.
+ */
+function refusePoetryScript(name: string, workingDir: string): void {
+  let folder = workingDir
+  while (!existsSync(join(folder, 'pyproject.toml')) && dirname(folder) !== folder) folder = dirname(folder)
+  const path = join(folder, 'pyproject.toml')
+  const content = readToml(path)
+  const find = (tables: string[]): unknown =>
+    tables.flatMap((table) => valuesAt(content, [...table.split('.'), name]))[0]
+  const script = find(POETRY_SCRIPTS)
+  if ((script ?? find(OTHER_ENTRY_POINTS)) === undefined) return
+  const what = `'${name}' is a Poetry script in ${path}`
+  if (folder !== workingDir) throw new UsageError(`${what}, which is not uploaded`, `add --working-dir ${folder}`)
+  if (RESERVED.test(name))
+    throw new UsageError(`${what}, but providers would run another program of that name`, 'rename the script')
+  if (typeof script === 'string' && /^[\w.]+:[\w.]+$/.test(script)) return
+  const isPackage = valuesAt(content, ['tool', 'poetry', 'package-mode'])[0] !== false
+  // Poetry's build backend skips the old form `{ callable = … }`.
+  const isInstalled = isPackage && valuesAt(script, ['callable']).length === 0
+  const hasNamesake = RAY_COMMANDS.test(name) || ['/usr/bin', '/bin'].some((bin) => existsSync(join(bin, name)))
+  if (!isInstalled || hasNamesake)
+    throw new UsageError(
+      `${what}, and in this form providers ${isInstalled ? 'could run another program of that name' : 'do not install it'}`,
+      `write it as ${name} = "module:function" in the project's scripts, or pass its command instead`
+    )
+}
+
 function readToml(path: string): unknown {
+  if (!existsSync(path)) return undefined
+  // An import would add 8 ms to every `swarm run`.
+  const { parse } = createRequire(import.meta.url)('smol-toml') as typeof import('smol-toml')
   try {
-    return existsSync(path) ? parseToml(readTextFile(path)) : undefined
+    return parse(readTextFile(path))
   } catch (error) {
     throw new UsageError(`cannot read ${path}: ${(error as Error).message.split('\n')[0]}`, 'correct the file')
   }
