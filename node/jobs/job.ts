@@ -264,6 +264,8 @@ export interface JobView {
   endedAt: number | undefined
   nodes: number
   command: string[]
+  /** The command as it was typed, such as `uv run train.py`. Absent if providers run it unchanged. */
+  typedCommand?: string[] | undefined
   /** What it asks of each provider, with `gpus` as in `--gpus`. 0 means any amount. Absent in jobs of older versions. */
   requested?: { gpus?: string; cpus: number; memoryMib: number }
   dryRun?: true

@@ -458,6 +458,7 @@ export interface JobState {
   image?: string | undefined
   apt?: string | undefined
   preparing?: string | undefined
+  typedCommand?: Array<string> | undefined
   packageChanges?: Array<string> | undefined
   restrictedBy?: Array<string> | undefined
   noLongerAllowed?: Array<string> | undefined
@@ -1752,6 +1753,7 @@ export interface Operations {
             flags: Record<string, string | boolean | Array<string>>
             jobFile?: string | undefined
             command?: Array<string> | undefined
+            typedCommand?: Array<string> | undefined
           }
         | undefined
       notify?: Array<string> | undefined
@@ -1819,6 +1821,7 @@ export interface Operations {
       flags: Record<string, string | boolean | Array<string>>
       jobFile?: string | undefined
       command: Array<string>
+      typedCommand?: Array<string> | undefined
       job: string
       variables: Array<string>
       archive: string

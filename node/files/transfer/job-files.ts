@@ -25,6 +25,8 @@ export interface JobRecipe {
   jobFile?: string | undefined
   /** The command as typed, if it begins with a runner such as `uv run`, which decides about the packages. */
   command?: string[] | undefined
+  /** For `JobView.typedCommand`. */
+  typedCommand?: string[] | undefined
 }
 
 /** One provider's output, and the folder that it was unpacked into. */

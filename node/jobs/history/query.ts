@@ -18,7 +18,10 @@ export function matchesQuery(view: JobView, { states, sinceAt, name, text, id, p
     (sinceAt === undefined || view.submittedAt >= sinceAt) &&
     (name === undefined || view.name === name) &&
     (id === undefined || view.job.startsWith(id)) &&
-    (text === undefined || `${view.name}\n${view.command.join(' ')}`.toLowerCase().includes(text.toLowerCase()))
+    (text === undefined ||
+      `${view.name}\n${view.command.join(' ')}\n${view.typedCommand?.join(' ') ?? ''}`
+        .toLowerCase()
+        .includes(text.toLowerCase()))
   )
 }
 

@@ -52,6 +52,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     ...(job.spec.dryRun && { dryRun: true }),
     ...systemOf(job.spec),
     ...given({
+      typedCommand: record?.recipe?.typedCommand,
       packageChanges: plannedChanges(job, record),
       restrictedBy: job.spec.only?.map(({ label }) => label)
     }),

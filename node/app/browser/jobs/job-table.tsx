@@ -22,7 +22,7 @@ export function JobTable({ label, jobs }: { label: string; jobs: readonly JobVie
           <a href={`#/jobs/${job.job}`}>
             <Theirs>{job.name}</Theirs>
           </a>
-          <Excerpt text={commandText(job.command)} isCode />
+          <Excerpt text={commandText(job.typedCommand ?? job.command)} isCode />
         </>,
         <>
           <JobState job={job} />

@@ -156,7 +156,7 @@ function About({ view }: { view: JobView }): JSX.Element {
     <Card title="Details">
       <Facts
         of={{
-          Command: <code>{commandText(command)}</code>,
+          Command: <code>{commandText(view.typedCommand ?? command)}</code>,
           ...(requested && { Requested: requestText(nodes, requested) }),
           Results: <code>{output}</code>,
           Submitted: `${dateTime(submittedAt)}${attempt > 1 ? `, attempt ${attempt}` : ''}`,

@@ -65,7 +65,11 @@ export async function listJobs(invocation: Invocation<ListFlags>): Promise<void>
       leaveOut: 3,
       cell: ({ startedAt, endedAt = Date.now() }) => (startedAt === undefined ? '' : duration(endedAt - startedAt))
     },
-    { head: 'COMMAND', least: 12, cell: ({ command }) => command.map((word) => shellWord(plain(word))).join(' ') }
+    {
+      head: 'COMMAND',
+      least: 12,
+      cell: (job) => (job.typedCommand ?? job.command).map((word) => shellWord(plain(word))).join(' ')
+    }
   ])
   const waits = Map.groupBy(page.jobs, ({ waiting }) => (poolWaitText(waiting) === '' ? undefined : waiting?.why))
   for (const [why, jobs] of waits)

@@ -107,7 +107,7 @@ function summary(sink: Sink, { view, receipts, events, idle }: Story, flags: str
     job: `${view.job}  ${plain(view.name)}`,
     state: `${stateOf(sink, view)}${outcome === undefined ? '' : `  ${outcomeText(view, outcome)}`}`,
     sandbox: held.join('\n'),
-    command: view.command.map(plain).join(' '),
+    command: (view.typedCommand ?? view.command).map(plain).join(' '),
     image: plain(view.image ?? ''),
     packages: plain(view.apt ?? ''),
     differences: view.packageChanges?.map(plain).join('\n') ?? '',

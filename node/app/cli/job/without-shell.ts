@@ -94,5 +94,6 @@ export async function jobOf(
   const seen = code === undefined ? read : { ...read, command: ['python', '-c', code] }
   const found = await withProject(seen, 'dir' in read.source ? read.source.dir : undefined)
   const job = code === undefined ? found.job : { ...found.job, command: read.command }
-  return { body: { ...job, recipe: recipeOf(flags, command, read, given.jobFile) }, notes: found.notes }
+  const recipe = recipeOf(flags, command, { ...read, command: job.command }, given.jobFile)
+  return { body: { ...job, recipe }, notes: found.notes }
 }

@@ -120,7 +120,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
     ...asked,
     ...marks,
     ...chosen,
-    recipe: recipeOf({ ...flags, ...chosen }, args, read, given.jobFile)
+    recipe: recipeOf({ ...flags, ...chosen }, args, { ...read, command: asked.command }, given.jobFile)
   }
   const { out, err } = output
   const sinceAt = Date.now()

@@ -85,7 +85,8 @@ const RecipeSchema = z.object({
     )
     .refine((flags) => Object.keys(flags).length <= 64, 'must have at most 64 flags'),
   jobFile: AbsolutePath.optional(),
-  command: z.array(z.string()).max(1024).optional()
+  command: z.array(z.string()).max(1024).optional(),
+  typedCommand: z.array(z.string()).max(1024).optional()
 })
 
 const UploadTo = z.object({ url: BucketUrl })
@@ -247,7 +248,7 @@ export const JobSchema: z.ZodType<Omit<JobView, Absent> & Partial<Pick<JobView, 
   endedAt: Count.optional(),
   command: z.array(z.string()),
   ...all(z.string().optional(), 'image', 'apt', 'preparing'),
-  ...all(z.array(z.string()).optional(), 'packageChanges', 'restrictedBy', 'noLongerAllowed'),
+  ...all(z.array(z.string()).optional(), 'typedCommand', 'packageChanges', 'restrictedBy', 'noLongerAllowed'),
   sync: z.object({ mode: z.enum(SYNC_MODES), started: z.boolean(), notes: z.array(z.string()) }).optional(),
   requested: z.object({ gpus: z.string().optional(), cpus: z.number(), memoryMib: z.number() }).optional(),
   dryRun: z.literal(true).optional(),

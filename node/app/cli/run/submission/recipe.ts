@@ -1,5 +1,6 @@
 /** What is kept of the flags of `swarm run`, so that `swarm job again` can use them once more. */
 import { resolve } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import type { JobRecipe } from '../../../../files/transfer/job-files.ts'
 import { given } from '../../../../core/given.ts'
 import { parseTarget } from '../../../../core/notify/target.ts'
@@ -42,8 +43,9 @@ export function recipeOf(flags: RunFlags, typed: string[], submission: Submissio
     envFile: (flags.envFile ?? []).map((file) => resolve(file))
   }
   const command = typed[1] === 'run' ? typed : undefined
+  const typedCommand = isDeepStrictEqual(typed, submission.command) ? undefined : typed
   return {
     flags: given({ ...Object.fromEntries(kept), ...given(paths) }) as JobRecipe['flags'],
-    ...given({ jobFile, command })
+    ...given({ jobFile, command, typedCommand })
   }
 }
