@@ -2,7 +2,7 @@ import test from 'ava'
 import type { JobSpec } from '../machine.ts'
 import { EndCause, RefusalCode } from '../messages/messages.ts'
 import { finish, leadOf, leaseEnd, peersOf, refusal } from './_messages.ts'
-import { bidOf, needsOf, Script, specOf } from './_script.ts'
+import { bidOf, needsOf, Script, specOf, versions } from './_script.ts'
 import { isRuledOut } from './placing/plan.ts'
 
 const requirements = { sha256: 'a'.repeat(64), sizeBytes: 9 }
@@ -148,4 +148,28 @@ test('a job takes its wheels if no provider installs conda environments', (t) =>
   t.like(job.event('job:relaxed'), { conda: false })
   runAgain(job, ['p1'])
   t.like(job.job(), { state: 'running', lostConda: true, projectPython: undefined, spec: { requirements } })
+})
+
+test('the reason for wheels is the failed installation, not that its provider is busy cleaning up', (t) => {
+  for (const cleanupMs of [5_000, Infinity]) {
+    const over = { versions: { ...versions, features: ['conda'] } }
+    const script = new Script().offered([], specOf({ otherwise: [{ needs: needsOf() }] }, { features: ['conda'] }))
+    const bid = (): Script => script.candidates(['p1']).receive('p1', bidOf({ ...over, attempt: script.job().attempt }))
+    bid()
+    for (let step = 0; step < 1000 && script.job().state !== 'awarding'; step++) script.pass(10)
+    script.grant('p1', 7, over).lease('p1')
+    const end = leaseEnd(script, 'p1', { cause: EndCause.preparing, detail: 'no download' })
+    const failed = finish(script, EndCause.notStarted, 'p1')
+    script.receive('p1', { ...failed, outcome: { ...failed.outcome, detail: 'no download' } })
+    const busy = refusal(RefusalCode.busy, { of: 'award', field: 'attempt', retryAfterMs: 2_000, final: false })
+    for (let ms = 0; ms < 120_000 && script.event('job:relaxed') === undefined; ms += 50) {
+      if (ms === cleanupMs) script.receive('p1', end)
+      if (script.job().state === 'offered') bid()
+      if (script.job().state === 'awarding') script.receive('p1', { ...busy, attempt: script.job().attempt })
+      script.pass(50)
+    }
+    t.truthy(script.event('job:refused'))
+    t.like(script.event('job:relaxed'), { conda: false, why: 'no download' })
+    t.like(script.event('job:attempt-failed'), { detail: 'no download' })
+  }
 })

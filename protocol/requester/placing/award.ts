@@ -1,6 +1,7 @@
 /** Awards and grants: from a plan to the holds of a whole gang. */
 import { neighboursOf } from '../../fit/slots.ts'
-import { GOSSIP_GRACE_MS, GRANT_GRACE_MS } from '../../limits.ts'
+import { ENDING_SOON_MS, GOSSIP_GRACE_MS, GRANT_GRACE_MS } from '../../limits.ts'
+import { backoffMs } from '../../market/backoff.ts'
 import { bidFault } from '../../market/bid.ts'
 import { isTie } from '../../market/ranker.ts'
 import { sharedPython, versionGroups } from '../../fit/versions.ts'
@@ -166,6 +167,13 @@ function noteRefusal(
   if (left.length >= fewestNodes(job)) return commitWhenReady(turn, job, false)
   const codes = Object.values(refusals).map((one) => one.code)
   const counted = codes.some((one) => !BUSY_CODES.includes(one)) || !mayWait(turn, job)
+  // A provider reports a failed start at once, and ends the lease only after its cleanup. Until then it bids with its
+  // other units and refuses the Award, which must not hide why the start failed.
+  if (job.lastFailure?.cause === EndCause.notStarted && code === RefusalCode.busy && answer.field === 'attempt') {
+    release(turn, job, job.awards, EndCause.released)
+    const waitMs = ENDING_SOON_MS + backoffMs(job.failures, turn.at.rng)
+    return retryAttempt(turn, job.job, { failure: undefined, counted, waitMs, funnel: job.funnel })
+  }
   const detail = `${Object.keys(refusals).length} of ${job.awards.length} awarded providers refused (${codes.join(', ')})`
   fail(turn, job, Object.keys(refusals), outcomeOf(EndCause.noProvider, detail), counted)
 }
