@@ -1,5 +1,6 @@
-/** `environment.yml` is installed with the real rattler, from channels that the test makes. */
+/** `environment.yml` and `pixi.lock` are installed with the real rattler, from channels that the test makes. */
 import { type ChildProcess, execFileSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -36,7 +37,10 @@ test.before(async () => {
   if (NEEDS.includes(':')) return
   const { python, pythonMinor } = (await findEnvironment())!
   const wheels = join(folder, 'wheels')
-  const index = makeIndex(wheels, [{ name: 'tiny', version: '1.0', text: 'value = 7\n' }])
+  const index = makeIndex(wheels, [
+    { name: 'tiny', version: '1.0', text: 'value = 7\n' },
+    { name: 'tiny', version: '0.9', text: 'value = 6\n' }
+  ])
   execFileSync(python, ['-m', 'pip', 'download', '--no-deps', '-d', wheels, RATTLER.split(' ')[0]!], { stdio: 'pipe' })
   const broken = { name: 'broken', version: '1', files: { 'bin/.broken-post-link.sh': 'exit 3' } }
   const large = { name: 'large', version: '1', depends: SLOW.map(({ name }) => name), files: {} }
@@ -144,4 +148,31 @@ for script in ${JSON.stringify(scripts)}:
 it(`${NEEDS} --json names a fallback to wheels that precedes the submission`, async (t) => {
   const { stdout } = await run('dependencies: ["bioconda::samtools"]', '', '--ray', 'none', '--json')
   t.regex(stdout, /wheels instead of the conda environment/)
+})
+
+it(`${NEEDS} both members install pixi.lock as written, and the summary says that it is out of date`, async (t) => {
+  const subdir = process.arch === 'arm64' ? 'linux-aarch64' : 'linux-64'
+  const sha256 = createHash('sha256')
+    .update(readFileSync(join(folder, 'wheels/tiny-0.9-py3-none-any.whl')))
+    .digest('hex')
+  const pypi = `https://files.example/packages/00/00/${'0'.repeat(60)}/tiny-0.9-py3-none-any.whl`
+  const conda = [`python-${(await findEnvironment())!.pythonMinor}.0`, 'tool-0'].map((name) => ({
+    conda: `https://conda.example/conda-forge/${subdir}/${name}-0.tar.bz2`
+  }))
+  const lock = {
+    version: 6,
+    environments: { default: { channels: [], packages: { [subdir]: [...conda, { pypi }] } } },
+    packages: [...conda, { pypi, name: 'tiny', version: '0.9', sha256 }]
+  }
+  const manifest = `dependencies = { python = "*", tool = "*" }
+pypi-dependencies = { tiny = ">=1" }
+activation = { scripts = ["on.sh"], env = { A = "$PIXI_PROJECT_ROOT/$C", B = "file" } }`
+  const program = 'import os, tiny; os.system(f"echo seen {tiny.value} $(tool) $A $B")'
+  const args = stage.program(program, ['--nodes', '2', '--per-node', '--ray', 'none', '-e', 'B=flag'], { ray: true })
+  const files = { 'pixi.lock': JSON.stringify(lock), 'pixi.toml': manifest, 'on.sh': 'export C=script' }
+  for (const [name, text] of Object.entries(files))
+    writeFileSync(join(args[args.indexOf('--working-dir') + 1]!, name), text)
+  const { stdout, stderr } = await stage.swarm(stage.requester, ...args)
+  t.deepEqual(stdout.match(/seen .*/g), Array(2).fill('seen 6 v0 job /ray/conda/tool /work/script flag'), stderr)
+  t.regex(stderr, /packages +those of pixi.lock, which is out of date \(it lacks tiny>=1\)/)
 })

@@ -358,6 +358,12 @@ export interface ProgramJob {
         conda?:
           | {
               name?: string | undefined
+              lock?:
+                | {
+                    path: string
+                    python?: string | undefined
+                  }
+                | undefined
               specs: Array<string>
               pip: Array<string>
               variables: Record<string, string>
@@ -1708,6 +1714,12 @@ export interface Operations {
             conda?:
               | {
                   name?: string | undefined
+                  lock?:
+                    | {
+                        path: string
+                        python?: string | undefined
+                      }
+                    | undefined
                   specs: Array<string>
                   pip: Array<string>
                   variables: Record<string, string>
@@ -2775,6 +2787,12 @@ export interface Operations {
                 conda?:
                   | {
                       name?: string | undefined
+                      lock?:
+                        | {
+                            path: string
+                            python?: string | undefined
+                          }
+                        | undefined
                       specs: Array<string>
                       pip: Array<string>
                       variables: Record<string, string>

@@ -1,4 +1,4 @@
-"""Runs one phase of the installation. Usage: main.py solve|install|pip|activate"""
+"""Runs one phase of the installation. Usage: main.py solve|install|pypi|pip|activate"""
 
 import asyncio
 import json
@@ -32,10 +32,30 @@ def load_rattler(requirement: str) -> None:
     sys.path.append(str(folder))
 
 
+def install_locked(job: Json) -> Json:
+    """Installs the PyPI packages of `pixi.lock` with uv, as pixi does."""
+    solution = job["solution"]
+    env = {**activated(job), "TMPDIR": str(SCRATCH)}
+    uv = [f"{sys.prefix}/bin/uv", "pip", "install", "--quiet", "--no-config", "--no-cache", "--no-deps"]
+    uv += ["--python", str(PYTHON), *(f"--no-build-isolation-package={name}" for name in solution["unisolated"])]
+    local = [("-e " if Path(each).is_dir() else "") + Path(each).as_uri() for each in solution["local"]]
+    for lines, flags in ((solution["pypi"], ["--require-hashes"]), (local, [])):
+        if not lines:
+            continue
+        command = [*uv, *flags, "-r", "-"]
+        done = subprocess.run(command, input="\n".join(lines), env=env, stderr=subprocess.PIPE, errors="replace")
+        print(done.stderr, end="")
+        if done.returncode != 0:
+            raise Failure("packages", f"uv: {done.stderr}")
+    return {}
+
+
 def install_pip_section(job: Json) -> Json:
     """Uses the environment's own pip, as conda does. Returns the versions that it chose."""
     env = {**activated(job), "TMPDIR": str(SCRATCH)}
-    pip = [str(PYTHON), "-m", "pip", "--no-input", "--no-cache-dir"]
+    # Most of pixi's environments have no pip.
+    pip = [sys.executable, "-m", "pip", "--python", str(PYTHON)] if "lock" in job else [str(PYTHON), "-m", "pip"]
+    pip += ["--no-input", "--no-cache-dir"]
 
     def installed() -> set[str]:
         listing = [*pip, "list", "--format=freeze", "--exclude-editable"]
@@ -62,15 +82,22 @@ def install_pip_section(job: Json) -> Json:
 
 def run(phase: str, job: Json) -> Json:
     SCRATCH.mkdir(exist_ok=True)
+    if phase == "pypi":
+        return install_locked(job)
     if phase == "pip":
         return install_pip_section(job)
     if phase == "activate":
-        result: Json = {"variables": program_variables(job), "changes": [], "notes": []}
+        changes = job["solution"].get("changes", [])
+        result: Json = {"variables": program_variables(job), "changes": changes, "notes": []}
         if PYTHON.exists():
             join_cluster(job, result)
         shutil.rmtree(SCRATCH)
         return result
     load_rattler(job["rattler"])
+    if phase == "solve" and "lock" in job:
+        from _swarm_conda.pixi import read_lock
+
+        return read_lock(job)
     from _swarm_conda import packages
 
     return asyncio.run(packages.solve(job) if phase == "solve" else packages.install(job))

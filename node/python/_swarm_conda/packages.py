@@ -81,7 +81,7 @@ def check_machine(records: list[Json]) -> None:
     for record in records:
         for spec in record.get("depends", []) + record.get("constrains", []):
             name = re.match(r"__\w+", spec)
-            if name is None or (name[0] not in own and spec not in record["depends"]):
+            if name is None or (name[0] not in own and spec not in record.get("depends", [])):
                 continue
             have = own.get(name[0])
             if have is None or not rattler.MatchSpec(spec).matches(
@@ -118,7 +118,7 @@ def run_link_script(job: Json, record: Any) -> None:
         return
     about = {"PKG_NAME": name, "PKG_VERSION": str(record.version), "PKG_BUILDNUM": str(record.build_number)}
     code = subprocess.run(
-        ["bash", script], cwd=PREFIX, env={**activated(job), **about, "PREFIX": str(PREFIX)}
+        ["bash", script], cwd=PREFIX, env={**activated(job, with_project=False), **about, "PREFIX": str(PREFIX)}
     ).returncode
     if code != 0:
         raise Failure(

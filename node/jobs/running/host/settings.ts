@@ -76,7 +76,7 @@ export function hostSettings(
         Feature.urls,
         ...(meshModeOf(config, host).streams === 'never' ? [] : [Feature.streams]),
         ...(config.volumeMib > 0 && canMount(host) ? [Feature.volumes] : []),
-        ...(condaAccess(config) ? [Feature.conda] : []),
+        ...(condaAccess(config) ? [Feature.conda, Feature.pixi] : []),
         ...(config.build ? [Feature.setup, Feature.sourceBuilds] : [])
       ],
       relayCommit: true,

@@ -52,14 +52,10 @@ export async function readCondaProject(
   const { channels = ['defaults'], dependencies = [], variables = {} } = data
   const named = dependencies.filter((each) => typeof each === 'string')
   const replaced = channels.filter((channel) => channel !== 'nodefaults' && !CONDA_FORGE.test(channel))
-  const needed = [
+  checkChannels([
     ...replaced.filter((channel) => !PUBLIC_CHANNEL.test(channel)),
     ...named.flatMap((spec) => OWN_CHANNEL.exec(spec)?.slice(1).find(Boolean) ?? [])
-  ].filter((channel) => !CONDA_FORGE.test(channel))
-  if (needed.length > 0)
-    throw new Error(
-      `it needs the channel ${[...new Set(needed.map(channelName))].join(', ')}, and providers have only conda-forge`
-    )
+  ])
   const specs = named.map((spec) => spec.replace(/^.*::/, '').trim())
   const section = dependencies.flatMap((each) => (typeof each === 'string' ? [] : (each.pip ?? [])))
   const pip = await pipLines(section, dirname(path), options)
@@ -73,12 +69,21 @@ export async function readCondaProject(
   return { spec, python: pythonWithin(condaPython(path)) }
 }
 
+/** @throws Error if one of them is not conda-forge */
+export function checkChannels(channels: readonly string[]): void {
+  const needed = channels.filter((channel) => !CONDA_FORGE.test(channel))
+  if (needed.length > 0)
+    throw new Error(
+      `it needs the channel ${[...new Set(needed.map(channelName))].join(', ')}, and providers have only conda-forge`
+    )
+}
+
 /** A URL can hold a password or a token. */
 function channelName(channel: string): string {
   return channel.replace(/\/\/.*@/, '//').replace(/\/t\/[^/]+|\?.*/g, '')
 }
 
-async function pipLines(section: readonly string[], folder: string, options: CondaOptions): Promise<string[]> {
+export async function pipLines(section: readonly string[], folder: string, options: CondaOptions): Promise<string[]> {
   const text = (await Promise.all(section.map(async (line) => await withIncluded(line, folder)))).join('\n')
   const own = await readPipLines(text, folder, { extras: [], groups: [], uses: [] }, { isForPip: true })
   // The file's paths start from its own directory, and those of `--with` from the working directory.

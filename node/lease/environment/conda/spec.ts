@@ -9,6 +9,8 @@ export const MAX_SPEC_BYTES = 100_000
 export const CondaSpec = z.object({
   /** The name by which the job's scripts activate the environment. */
   name: z.string().optional(),
+  /** A `pixi.lock` in the upload, which replaces `specs`, and its minor version of Python. */
+  lock: z.object({ path: z.string(), python: z.string().optional() }).optional(),
   /** Match specs without a channel, such as `numpy=1.26`. */
   specs: z.array(z.string()),
   /** Lines of a requirements file. Those that begin with `-c ` are constraints. */

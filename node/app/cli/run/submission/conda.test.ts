@@ -101,3 +101,46 @@ test('conda run selects the conda file of that name over requirements.txt', asyn
   t.like(await packages('jq'), { conda: undefined, lostConda: true })
   await t.throwsAsync(packages('conda run -n other jq'), { message: /'other', but environment.yml describes 'demo'/ })
 })
+
+const PYTHON = { conda: 'https://conda.example/conda-forge/linux-64/python-3.12.1-0.conda' }
+
+function pixiFiles(packages: object[] = [PYTHON], platform = 'linux-64'): Record<string, string> {
+  const lock = { version: 6, environments: { default: { packages: { [platform]: packages } } }, packages }
+  return { 'pixi.toml': '', 'pixi.lock': JSON.stringify(lock) }
+}
+
+test('pixi run selects pixi.lock over other files, and a lock that is not used is named', async (t) => {
+  const dir = folder(t, 'dependencies: [jq]', pixiFiles())
+  const run = async (tool?: string, at = dir) => {
+    const packages = { text: '', sets: { extras: [], groups: [] }, runner: tool && { tool, switches: [] } }
+    return await findConda({ command: ['jq'], packages }, at)
+  }
+  t.regex(String((await run())?.differences), /comes before pixi.lock/)
+  writeFileSync(join(dir, 'uv.lock'), '')
+  t.like(await run('pixi'), { spec: { lock: { path: 'pixi.lock', python: '3.12' } } })
+  rmSync(join(dir, 'environment.yml'))
+  t.regex(String((await run())?.differences), /uv.lock comes first/)
+  t.is(await run('uv'), undefined)
+  t.regex(String((await run('pixi', join(dir, 'below')))?.differences), /outside the working directory/)
+  rmSync(join(dir, 'pixi.lock'))
+  t.regex(String((await run('pixi'))?.differences), /run `pixi lock`/)
+})
+
+test('a pixi.lock that cannot be installed as written is refused with the cause', async (t) => {
+  for (const [files, message] of [
+    [pixiFiles([PYTHON], 'osx-arm64'), /no packages for Linux/],
+    [
+      pixiFiles([{ conda: 'https://conda.example/t/secret/bio/noarch/a-1-0.conda' }]),
+      /channel https:..conda.example.bio,/
+    ],
+    [pixiFiles([{ conda: './lib' }]), /only pixi can build/],
+    [pixiFiles([{ pypi: 'git+https://git.example/a', name: 'a' }]), /a comes from git/],
+    [pixiFiles([{ pypi: '../a', name: 'a' }]), /a is in ..\/a, which is not uploaded/],
+    [{ ...pixiFiles(), '.gitignore': '*.lock' }, /pixi.lock is not uploaded/],
+    [pixiFiles(), /Python 3.12, and --python asks for 3.11/]
+  ] as const) {
+    const dir = folder(t, '', files)
+    const job = { command: ['jq'], requirements: join(dir, 'pixi.lock'), needs: { python: '3.11' } }
+    await t.throwsAsync(findConda(job, dir), { message })
+  }
+})

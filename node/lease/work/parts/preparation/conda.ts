@@ -1,6 +1,6 @@
 /**
  * Installs a job's conda environment inside its sandbox, with `node/python/_swarm_conda`. The lead solves it, and the
- * other members install the lead's solution.
+ * other members install the lead's solution. With a `pixi.lock`, each member takes the solution from there.
  */
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -24,6 +24,7 @@ import type { LeasePreparation } from './preparation.ts'
 const PHASES = {
   solve: 'solving the conda environment',
   install: 'installing conda packages',
+  pypi: 'installing the PyPI packages of pixi.lock',
   pip: 'installing the pip section of the conda environment',
   activate: 'activating the conda environment'
 } as const
@@ -65,14 +66,21 @@ export class LeaseConda {
     conda.url ??= await condaForgeUrl(join(this.#options.folder, 'rattler'), deadline)
     const channel = new CondaChannel({ ...conda, url: conda.url })
     door.own.add(channel)
-    const job = { ...spec, env, rattler: RATTLER, hasRay: effect.withoutRay !== true, members: network.members.length }
+    const job: Input = {
+      ...spec,
+      env,
+      rattler: RATTLER,
+      hasRay: effect.withoutRay !== true,
+      members: network.members.length
+    }
     try {
-      const solution = await this.#runAfterLead('solve', job, channel)
-      await this.#run('install', { ...job, solution }, channel)
+      job['solution'] = await this.#runAfterLead('solve', job, channel)
+      await this.#run('install', job, channel)
     } finally {
       channel.close()
     }
-    if (spec.pip.length > 0) await this.#runAfterLead('pip', job)
+    if (spec.lock !== undefined) await this.#run('pypi', job)
+    if (spec.pip.some((line) => !line.startsWith('--'))) await this.#runAfterLead('pip', job)
     const { variables, changes, notes } = Activation.parse(await this.#run('activate', job))
     program.activate(variables)
     if (info()?.driver !== self) return
