@@ -44,7 +44,7 @@ export function readsScriptMetadata([tool = '', verb, ...rest]: readonly string[
 
 /** The runner of a Python project in front of a command. */
 export function runnerOf([tool = '', verb, ...rest]: readonly string[]): Runner | undefined {
-  if (verb !== 'run' || !/^(uv|poetry|pdm)$/.test(tool)) return undefined
+  if (verb !== 'run' || !/^(uv|poetry|pdm|pixi)$/.test(tool)) return undefined
   return {
     tool,
     switches: rest.slice(
