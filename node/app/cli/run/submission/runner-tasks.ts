@@ -1,7 +1,7 @@
 /** Finds the tasks that a project defines for `pixi run`, `pdm run` and the like. */
 import { existsSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
+import { parse } from 'smol-toml'
 import { readTextFile } from '../../../../core/disk/text-file.ts'
 import { UsageError } from '../../command/errors.ts'
 
@@ -84,8 +84,6 @@ function refusePoetryScript(name: string, workingDir: string): void {
 
 function readToml(path: string): unknown {
   if (!existsSync(path)) return undefined
-  // An import would add 8 ms to every `swarm run`.
-  const { parse } = createRequire(import.meta.url)('smol-toml') as typeof import('smol-toml')
   try {
     return parse(readTextFile(path))
   } catch (error) {
