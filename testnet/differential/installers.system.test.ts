@@ -9,12 +9,14 @@ import { downloadPackages } from '../../node/lease/environment/_downloads.ts'
 import { makeWheels, serveIndex } from '../../node/lease/environment/_index.ts'
 import { sitePackages } from '../../node/lease/environment/layer-names.ts'
 import type { ProjectOptions } from '../../node/lease/environment/project/packages.ts'
+import { hasContentHash } from '../../node/lease/environment/project/poetry-hash.ts'
 import { createRng, type Rng } from '../../protocol/rng.ts'
 import { environment, installedIn, it, NEEDS, swarmInstall } from './_installed.ts'
 import { type Package, pick, randomPackages, wheelsOf } from './_python-projects.ts'
 import { seeds } from './_seeds.ts'
 
 interface Trial {
+  t: ExecutionContext
   rng: Rng
   dir: string
   venv: string
@@ -42,7 +44,7 @@ const withPip: Installer = async ({ dir, venv, packages, env }) => {
   return {}
 }
 
-const withPoetry: Installer = async ({ rng, dir, venv, packages, env }) => {
+const withPoetry: Installer = async ({ t, rng, dir, venv, packages, env }) => {
   const tableOf = (wanted: Package['part'], optional = false): object =>
     Object.fromEntries(
       packages.flatMap(({ name, part, clause }) => {
@@ -75,6 +77,14 @@ const withPoetry: Installer = async ({ rng, dir, venv, packages, env }) => {
   const flags = [...extras.map((name) => `--extras=${name}`), ...groups.map((name) => `--with=${name}`)]
   const own = { PYTHONPATH: await downloadPackages(['poetry==2.5.3']), VIRTUAL_ENV: venv, POETRY_KEYRING_ENABLED: '0' }
   await execa('python3', ['-m', 'poetry', 'install', ...flags], { cwd: dir, env: { ...env, ...own }, extendEnv: false })
+  const file = join(dir, 'pyproject.toml')
+  const changed = join(dir, '..', 'changed.toml')
+  writeFileSync(changed, readFileSync(file, 'utf8').replace('3.11', '3.12'))
+  const [, hash = ''] = /content-hash = "(\w+)"/.exec(readFileSync(join(dir, 'poetry.lock'), 'utf8')) ?? []
+  t.deepEqual(
+    [file, changed].map((path) => hasContentHash(path, hash)),
+    [true, false]
+  )
   // Without its sources the lock is one of PyPI.
   const lock = join(dir, 'poetry.lock')
   if (rng.below(2) === 0)
@@ -98,7 +108,7 @@ async function compare(t: ExecutionContext, seed: number, install: Installer): P
   writeFileSync(join(dir, 'main.py'), 'import pickle\n')
   await execa(environment!.python, ['-m', 'venv', '--without-pip', venv])
   const env = { PATH: process.env['PATH'] ?? '', HOME: root, ...settings }
-  const asked = await install({ rng, dir, venv, packages, env })
+  const asked = await install({ t, rng, dir, venv, packages, env })
   const installed = installedIn(join(venv, sitePackages(environment!)))
   t.true('ant' in installed)
   t.deepEqual(await swarmInstall(root, dir, asked, settings, env), { installed, named: [] }, `seed ${seed}`)

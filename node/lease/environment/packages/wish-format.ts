@@ -101,7 +101,9 @@ export function wishIn(text: string): Wish | undefined {
   if (start === undefined) return undefined
   const rows = text.split('\n')
   const at = rows.findIndex((row) => row.startsWith(TERMS))
-  return { ...termsIn(rows[at] ?? ''), first: at < 0 ? Number(start) : at + 2, start: Number(start) }
+  // Lines before the project's, such as a notebook's server, need their dependencies.
+  const beside = at > 0 && { isExact: false }
+  return { ...termsIn(rows[at] ?? ''), ...beside, first: at < 0 ? Number(start) : at + 2, start: Number(start) }
 }
 
 function termsIn(row: string): Terms {

@@ -101,5 +101,9 @@ for (const [module, line] of [
   })
 
 test('nothing is installed for such a module if it is not imported', async (t) => {
-  t.deepEqual(await lines(t, { 'requirements.txt': 'numpy\nsetuptools==80.9.0\nlegacy-cgi' }), [])
+  t.deepEqual(await lines(t, { 'requirements.txt': 'numpy\nsetuptools\nlegacy-cgi' }), [])
+})
+
+test('an old package may hold NumPy back, so a script that imports only NumPy gets all', async (t) => {
+  t.deepEqual(await lines(t, { 'requirements.txt': 'numpy\nscipy==1.11.4' }), ['numpy', 'scipy==1.11.4'])
 })

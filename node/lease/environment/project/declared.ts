@@ -86,8 +86,8 @@ export interface ProjectFile {
   searched?: string[]
   /** How the packages may differ from those that the project's own tool installs, for the job's summary. */
   changes?: string[]
-  /** Another file from which some of the packages come. */
-  alsoFrom?: string
+  /** Other files from which some of the packages come. */
+  alsoFrom?: string[]
   /** Programs that are no Python packages. */
   programs?: string[]
   /** The extras and groups that are taken, like `extra plots`. */

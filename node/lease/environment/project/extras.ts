@@ -80,7 +80,8 @@ function isConflict(set: PackageSet, other: PackageSet): boolean {
 }
 
 function areAlternatives(set: PackageSet, other: PackageSet): boolean {
-  return isConflict(set, other) || (set !== other && [set, other].every(({ name }) => FOR_HARDWARE.test(name)))
+  const [one, another] = [set, other].map(({ name }) => FOR_HARDWARE.exec(name)?.[2])
+  return isConflict(set, other) || (one !== undefined && another !== undefined && one !== another)
 }
 
 function flagsOf(sets: readonly PackageSet[]): string[] {

@@ -53,9 +53,15 @@ function importsUndeclared(packages: readonly Declared[], { imports }: ProgramNe
   )
 }
 
-/** Whether the project declares another version of Ray than providers have. */
-export function hasOtherRay({ packages }: ProjectFile): boolean {
-  return packages.some((each) => each.name === 'ray' && !isInBase({ ...each, indexes: undefined }))
+/** Whether the project's Ray or NumPy may differ from that of providers, although `isServedByBase` holds. */
+export function mayHaveOtherVersions({ packages, isComplete }: ProjectFile, { imports }: ProgramNeeds): boolean {
+  if (imports.has('ray') && packages.some((each) => each.name === 'ray' && !isInBase({ ...each, indexes: undefined })))
+    return true
+  if (!imports.has('numpy') || isComplete === true) return false
+  // An old release of a package such as SciPy holds NumPy back.
+  const capped = packages.filter((each) => /==|<|~=/.test(rangeIn(each.line)))
+  const isPinned = capped.some(({ name, line }) => name === 'numpy' && rangeIn(line).includes('=='))
+  return !isPinned && capped.some(({ name }) => lockedPackage(name) === undefined)
 }
 
 /** @throws LayerError requirements */

@@ -159,14 +159,35 @@ test('a program that shows no need for an unreadable file runs, and its summary 
   t.regex(String((await findProject(dir, ['python', 'a.py'])).changes), /^none of the project's packages: .*gone\.txt/)
 })
 
-test('dependencies of pyproject.toml that requirements.txt lacks are installed too', async (t) => {
+test('what pyproject.toml declares beyond requirements.txt is installed too, and a contradiction is reported', async (t) => {
   const dir = projectFolder(t, {
-    'requirements.txt': 'tqdm==4.60.0\nonnxruntime-gpu',
-    'pyproject.toml': '[project]\nname = "x"\ndependencies = ["tqdm", "rich", "onnxruntime"]'
+    'requirements.txt': 'tqdm==4.60.0\nonnxruntime-gpu\njsonschema==4.20.0\npsycopg-binary\nrich',
+    'pyproject.toml':
+      '[project]\nname = "x"\ndependencies = ["tqdm>=4.66", "onnxruntime", "jsonschema[format]", "psycopg", "rich<14"]'
   })
-  t.deepEqual(linesIn(await findProject(dir, ['make'])), ['tqdm==4.60.0', 'onnxruntime-gpu', 'rich'])
-  const runner = { tool: 'uv', switches: [] }
-  t.deepEqual(linesIn(await findProject(dir, ['make'], { runner })), ['tqdm', 'rich', 'onnxruntime'])
+  const found = await findProject(dir, ['make'])
+  t.deepEqual(linesIn(found).slice(5), ['jsonschema[format]==4.20.0', 'psycopg', 'rich<14'])
+  t.deepEqual(found.changes, ['tqdm 4.60.0, although pyproject.toml asks for >=4.66'])
+})
+
+test('without a lock, a workspace root constrains its members, and stands for all if it is no project', async (t) => {
+  const dir = projectFolder(t, {
+    'pyproject.toml': '[tool.uv]\nworkspace.members = ["app"]\nconstraint-dependencies = ["tqdm<4"]',
+    'app/pyproject.toml': '[project]\nname = "app"\ndependencies = ["tqdm"]'
+  })
+  t.deepEqual(linesIn(await findProject(join(dir, 'app'), ['make'])), ['-c tqdm<4', 'tqdm'])
+  t.regex(String((await findProject(dir, ['make'], { env: { HOME: dir } })).packages?.text), /"editable","path":"app"/)
+})
+
+test('extras for different hardware are not chosen by size', async (t) => {
+  const find = async (extras: string) =>
+    await findProject(projectFolder(t, { 'pyproject.toml': `[project.optional-dependencies]\n${extras}` }), [
+      'python',
+      '-c',
+      'import jax'
+    ])
+  await t.throwsAsync(find('cpu = ["jax"]\ncuda12 = ["jax[cuda12]"]'), { message: /--extra cpu or --extra cuda12/ })
+  t.deepEqual(linesIn(await find('gpu = ["jax"]\ndev-gpu = ["jax", "ruff"]')), ['jax'])
 })
 
 test('a program needs Ray if it imports it, and may use it if any file of an unseen command does', async (t) => {

@@ -12,7 +12,8 @@ import type { ProjectFile, Reader } from './declared.ts'
 import type { Wanted } from './extras.ts'
 import { type ProgramNeeds, programNeeds } from './imports.ts'
 import { isPlainCommand } from './plain-command.ts'
-import { declaresNothing, type FileReader, projectFiles, unreadFile, whyUnread } from './project-files.ts'
+import { declaresNothing } from './merged-files.ts'
+import { type FileReader, projectFiles, unreadFile, whyUnread } from './project-files.ts'
 import { KNOWN_MODULES, provides, UNLOCKED_MODULES } from './python-modules.ts'
 import { pinnedPython } from './python-version.ts'
 import { refuseHidden, usesSrc } from './src-layout.ts'
@@ -72,7 +73,8 @@ export interface FoundProject {
 const NO_FILE: FileReader = ['', async () => async () => ({ packages: [], options: [] })]
 
 export const NOT_NEEDED = 'the command needs none of its packages'
-const UNREAD_WHY = 'Swarm does not read its dependencies; requirements.txt must list those that the program needs'
+export const UNREAD_WHY =
+  'Swarm does not read its dependencies; requirements.txt must list those that the program needs'
 
 /** How `findProject` looks. */
 export interface ProjectOptions extends Additions, Partial<Pick<Wanted, 'extras' | 'groups' | 'runner'>> {
@@ -214,9 +216,9 @@ async function findPackages(
     try {
       const file = await readWanted(await load(), dir, from, asked, needs)
       if (from !== '' && declaresNothing(file.packages)) continue
-      const { hasOtherRay, isServedByBase } = await import('./job-packages.ts')
+      const { isServedByBase, mayHaveOtherVersions } = await import('./job-packages.ts')
       const isServed = showsNoUse && isServedByBase(file, needs)
-      const isInDoubt = isDynamic(file) || file.isStale || (needs.imports.has('ray') && hasOtherRay(file))
+      const isInDoubt = isDynamic(file) || file.isStale || mayHaveOtherVersions(file, needs)
       if (isPlain && isServed && !isInDoubt) return notNeeded(from)
       const isRefused = file.isStale === true && asked.runner?.switches.includes('--locked') === true
       isOptional = !isRefused && (installsItself || isServed)

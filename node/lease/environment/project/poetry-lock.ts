@@ -9,6 +9,7 @@ import { FROM_GIT, FROM_URL, itself, local, type ProjectFile } from './declared.
 import type { Wanted } from './extras.ts'
 import { type LockedPackage, type Need, packagesOf, refuseStale } from './lock-graph.ts'
 import { type PoetryConstraint, PoetryTable, rangeOf } from './poetry-constraints.ts'
+import { hasContentHash } from './poetry-hash.ts'
 import { defaultGroups, needsWith, projectNeeds } from './pyproject.ts'
 import { Sources } from './sources.ts'
 
@@ -37,7 +38,11 @@ const Package = z.looseObject({
 const PoetryLock = z.looseObject({
   package: z.array(Package).default([]),
   metadata: z
-    .looseObject({ 'python-versions': z.string().default('*'), files: z.record(z.string(), z.array(File)).default({}) })
+    .looseObject({
+      'content-hash': z.string().optional(),
+      'python-versions': z.string().default('*'),
+      files: z.record(z.string(), z.array(File)).default({})
+    })
     .optional()
 })
 
@@ -56,7 +61,11 @@ export async function readPoetryLock(path: string, wanted: Wanted): Promise<Proj
   const all = sets.flatMap(({ kind, name }) => (kind === 'group' ? name : []))
   const groups = own && wanted.runner?.tool === 'poetry' ? defaultGroups(project, all, wanted.runner) : []
   const file = packagesOf({ packages, needs, sets, python }, { ...wanted, groups: [...wanted.groups, ...groups] })
-  refuseStale(packages, own === undefined ? needs : needsWith(own, file.chosen), 'poetry lock')
+  const binding = file.chosen?.filter((label) => !groups.some((name) => label === `group ${name}`))
+  refuseStale(packages, own === undefined ? needs : needsWith(own, binding), 'poetry lock')
+  const hash = metadata?.['content-hash']
+  if (own !== undefined && hash !== undefined && !hasContentHash(project, hash))
+    file.changes = ['poetry.lock is out of date, run `poetry lock`: pyproject.toml has changed']
   const { indexUses } = new Sources(dirname(path))
   return { ...file, indexUses, packages: [...file.packages, ...(own?.name === undefined ? [] : [itself(own.name)])] }
 }

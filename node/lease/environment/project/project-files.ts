@@ -2,19 +2,25 @@
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
-import type { Declared, ProjectFile, Reader } from './declared.ts'
+import type { Reader } from './declared.ts'
 import type { Wanted } from './extras.ts'
-import { provides, withoutAffixes } from './python-modules.ts'
+import { declaresNothing, mergeFiles } from './merged-files.ts'
+import { provides } from './python-modules.ts'
 
 /** A reader is only loaded for its file, so that programs without any start no later. */
 export type FileReader = readonly [name: string, load: () => Promise<Reader>]
+
+const OWN_FILES = ['pyproject.toml', 'setup.py']
 
 /** The exact ones first. */
 const READERS: readonly FileReader[] = [
   ['uv.lock', async () => (await import('./uv-lock.ts')).readUvLock],
   ['poetry.lock', async () => (await import('./poetry-lock.ts')).readPoetryLock],
-  ['pylock.toml', async () => withOwnDependencies((await import('./pylock-file.ts')).readPylock)],
-  ['requirements.txt', async () => withOwnDependencies((await import('./pip-lines.ts')).readRequirementsTxt)],
+  [
+    'pylock.toml',
+    async () => withOthers((await import('./pylock-file.ts')).readPylock, ['requirements.txt', ...OWN_FILES])
+  ],
+  ['requirements.txt', async () => withOthers((await import('./pip-lines.ts')).readRequirementsTxt, OWN_FILES)],
   ['environment.yml', async () => (await import('./conda.ts')).readEnvironmentYml],
   ['environment.yaml', async () => (await import('./conda.ts')).readEnvironmentYml],
   ['pyproject.toml', async () => (await import('./pyproject.ts')).readPyproject],
@@ -38,21 +44,12 @@ const UNREAD_LOCKS = ['pdm.lock', 'pixi.lock', 'requirements.lock', 'conda-lock.
 export async function projectFiles(
   dir: string,
   names: ReadonlySet<string>,
-  { extras, groups, runner }: Omit<Wanted, 'uses'>
+  wanted: Omit<Wanted, 'uses'>
 ): Promise<FileReader[]> {
-  const asksSets = extras.length + groups.length > 0
-  const there = READERS.filter(([name]) => names.has(name) && (!asksSets || HAS_SETS.test(name)))
-  const all = await withWorkspaceLock(dir, there)
-  if (runner?.tool !== 'uv' && runner?.tool !== 'poetry') return all
-  // `uv run` reads its own files, whatever else the folder has.
-  const declares = /^(dependencies\s*=\s*\[\s*[^\s\]]|\[tool\.poetry\.dependencies)/m.test(
-    await textOf(dir, 'pyproject.toml')
-  )
-  const isOwn = ([name]: FileReader): boolean =>
-    name.endsWith(`${runner.tool}.lock`) || (name === 'pyproject.toml' && declares)
-  const isLock = ([name]: FileReader): boolean => name.includes('lock')
-  const rank = (each: FileReader): number => 2 * Number(isLock(each)) + Number(isOwn(each))
-  return all.toSorted((a, b) => rank(b) - rank(a))
+  const all = await withWorkspaceLock(dir, filesAmong(names, wanted))
+  // `poetry run` uses its own lock, whatever else the folder has.
+  const isOwn = ([name]: FileReader): number => Number(name.endsWith(`${wanted.runner?.tool}.lock`))
+  return all.toSorted((a, b) => isOwn(b) - isOwn(a))
 }
 
 export async function unreadFile(dir: string, names: ReadonlySet<string>): Promise<string | undefined> {
@@ -63,10 +60,6 @@ export async function unreadFile(dir: string, names: ReadonlySet<string>): Promi
 export function whyUnread(error: unknown): string {
   if ((error as Error).name === 'ZodError') return 'it has an unexpected format'
   return ((error as Error).message.split('\n')[0] ?? '').trim()
-}
-
-export function declaresNothing(packages: readonly Declared[]): boolean {
-  return packages.every(({ folder, origin }) => folder === '.' && origin === undefined)
 }
 
 /** A member of a uv workspace has its versions in the lock at the root. That takes the place of its `pyproject.toml`. */
@@ -82,40 +75,36 @@ async function withWorkspaceLock(dir: string, there: FileReader[]): Promise<File
   ]
 }
 
-/** Adds the dependencies of `pyproject.toml` or `setup.py` that a list of packages lacks. The list's versions win. */
-function withOwnDependencies(readList: Reader): Reader {
+/** Adds to a list of packages what the first of some other files declares. */
+function withOthers(readList: Reader, others: readonly string[]): Reader {
   return async (path, wanted) => {
     const [list, dir] = [await readList(path, wanted), dirname(path)]
-    const [from, load] = READERS.find(([name]) => /^(pyproject|setup)/.test(name) && existsSync(join(dir, name))) ?? []
-    if (from === undefined || load === undefined || declaresNothing(list.packages)) return list
+    const there = filesAmong(new Set(others.filter((name) => existsSync(join(dir, name)))), wanted)
+    const [from, load] = there[0] ?? []
+    // With `-e .`, the list has the project's dependencies already.
+    const hasOwn =
+      list.isComplete !== true && wanted.runner === undefined && list.packages.some(({ folder }) => folder === '.')
+    if (from === undefined || load === undefined || hasOwn || declaresNothing(list.packages)) return list
     const isListed = (use: string): boolean => list.packages.some(({ name }) => provides(name, use))
     const uses = list.isComplete ? wanted.uses.filter((use) => !isListed(use)) : []
-    const own = await (await load())(join(dir, from), { ...wanted, uses, env: undefined }).catch((error: unknown) => {
+    try {
+      const other = await (await load())(join(dir, from), { ...wanted, uses, env: undefined })
+      // Asking the project's build takes seconds in every job.
+      const skipsBuild = list.isComplete || (await textOf(dir, 'setup.py')).includes('requirements.txt')
+      return mergeFiles(
+        list,
+        { ...other, packages: other.packages.filter(({ folder }) => !skipsBuild || folder !== '.') },
+        from
+      )
+    } catch (error) {
       if (wanted.extras.length + wanted.groups.length > 0) throw error
-      return whyUnread(error)
-    })
-    if (typeof own === 'string') return { ...list, changes: [`no dependencies of ${from}: ${own}`] }
-    // Asking the build takes seconds in every job.
-    const buildAddsNothing = list.isComplete || (await textOf(dir, 'setup.py')).includes('requirements.txt')
-    const further = own.packages.filter(
-      (each) => each.isMention !== true && !(each.folder === '.' && buildAddsNothing) && !isCovered(each, list)
-    )
-    if (declaresNothing(further)) return list
-    return {
-      ...list,
-      packages: [...list.packages, ...further],
-      options: [...list.options, ...own.options],
-      indexUses: [...(list.indexUses ?? []), ...(own.indexUses ?? [])],
-      chosen: [...new Set([...(list.chosen ?? []), ...(own.chosen ?? [])])],
-      isExact: false,
-      alsoFrom: from
+      return { ...list, changes: [...(list.changes ?? []), `no dependencies of ${from}: ${whyUnread(error)}`] }
     }
   }
 }
 
-/** A list can name another build of a dependency, such as `onnxruntime-gpu`. Installing both would mix their files. */
-function isCovered({ name }: Declared, { packages }: ProjectFile): boolean {
-  return packages.some((each) => each.isMention !== true && withoutAffixes(each.name) === withoutAffixes(name))
+function filesAmong(names: ReadonlySet<string>, { extras, groups }: Omit<Wanted, 'uses'>): FileReader[] {
+  return READERS.filter(([name]) => names.has(name) && (extras.length + groups.length === 0 || HAS_SETS.test(name)))
 }
 
 async function textOf(dir: string, name: string): Promise<string> {

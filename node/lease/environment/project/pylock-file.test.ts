@@ -1,6 +1,7 @@
 import test, { type ExecutionContext } from 'ava'
 import { stringify } from 'smol-toml'
 import { PUBLIC_INDEX } from '../packages/uv.ts'
+import { wishIn, withWish } from '../packages/wish-format.ts'
 import { linesIn, projectFolder } from './_project.ts'
 import { findProject, type ProjectOptions } from './packages.ts'
 
@@ -10,9 +11,9 @@ const row = (name: string, more: object = {}, tag = 'py3-none-any') => ({
   ...more
 })
 
-async function find(t: ExecutionContext, lock: object, options?: ProjectOptions) {
+async function find(t: ExecutionContext, lock: object, options?: ProjectOptions, command = 'make') {
   const dir = projectFolder(t, { 'pylock.toml': stringify({ 'lock-version': '1.0', ...lock }) })
-  return await findProject(dir, ['make'], options)
+  return await findProject(dir, [command], options)
 }
 
 test('markers select the packages of Linux, of the default groups, and of the extras that are asked for', async (t) => {
@@ -29,6 +30,7 @@ test('markers select the packages of Linux, of the default groups, and of the ex
   const [ant, bee] = ['ant', 'bee'].map((name) => `${name}==1 --hash=sha256:${sha256}`)
   t.deepEqual(linesIn(await find(t, lock)), [ant])
   t.deepEqual(linesIn(await find(t, lock, { extras: ['plots'] })), [ant, bee])
+  t.deepEqual(linesIn(await find(t, lock, {}, 'bee')), [ant, bee])
   await t.throwsAsync(find(t, lock, { extras: ['plot'] }), { message: /no extra 'plot'/ })
 })
 
@@ -38,4 +40,10 @@ test('a lock with the wheels of one Python asks for it, and one for another syst
   const mac = await find(t, { packages: [row('ant', {}, 'cp313-cp313-macosx_14_0_arm64')] })
   t.deepEqual(linesIn(mac), ['ant==1'])
   t.regex(String(mac.changes), /another system/)
+})
+
+test('providers add no dependencies to a lock, unless the job has further requirements', async (t) => {
+  const text = (await find(t, { packages: [row('ant')] })).packages?.text ?? ''
+  t.true(wishIn(withWish('', text))?.isExact)
+  t.false(wishIn(withWish('jupyterlab', text))?.isExact)
 })

@@ -6,7 +6,7 @@ import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
 import { FROM_GIT, FROM_URL, itself, local, type ProjectFile, pytorchOptions } from './declared.ts'
-import { setLabel, type Wanted } from './extras.ts'
+import { chooseSets, type PackageSet, setLabel, type Wanted } from './extras.ts'
 import { declaredOf, fileNameOf, isForLinux, type LockedPackage } from './lock-graph.ts'
 import { holds, type Machine, MACHINES, markerOf } from './machines.ts'
 import { acceptsPython } from './python-version.ts'
@@ -41,7 +41,10 @@ const Pylock = z.looseObject({
   'default-groups': Names,
   packages: z.array(Package).default([])
 })
+type Pylock = z.infer<typeof Pylock>
 
+/** Where PyPI and its mirrors keep files. */
+const PYPI_FILE = /\/packages\/[0-9a-f]{2}\/[0-9a-f]{2}\/[0-9a-f]{60}\//
 /** Providers accept requirements of 500 characters. */
 const MAX_MARKER_CHARS = 400
 const SET_MARKER = /["']([^"']+)["']\s*(not\s+)?in\s+(extras|dependency_groups)\b/g
@@ -57,14 +60,11 @@ export async function readPylock(path: string, wanted: Wanted): Promise<ProjectF
 /** Extras and groups that the lock lacks are left to `pyproject.toml`. */
 export function packagesOfPylock(text: string, wanted: Wanted): ProjectFile {
   const lock = Pylock.parse(parseToml(text))
-  const extras = lock.extras.filter((name) => wanted.extras.map(normalName).includes(name))
-  const groups = lock['dependency-groups'].filter(
-    (name) => wanted.runner?.tool === 'pdm' || wanted.groups.map(normalName).includes(name)
-  )
+  const chosen = chosenSets(lock, wanted)
   const allowed = MACHINES.filter(({ python }) => acceptsPython(lock['requires-python'], python))
   const machines = allowed.length === 0 ? MACHINES : allowed
   const rows = lock.packages.flatMap((row) => {
-    const marker = withSets(row.marker, extras, [...lock['default-groups'], ...groups])
+    const marker = withSets(row.marker, lock, chosen)
     const on = machines.filter((machine) => marker === '' || holds(marker, machine))
     // Only the provider knows its patch release of Python, so such markers go there as they are.
     const isKept = /["']3\.\d+\.\d/.test(marker) && marker.length <= MAX_MARKER_CHARS
@@ -79,18 +79,33 @@ export function packagesOfPylock(text: string, wanted: Wanted): ProjectFile {
     isComplete: true,
     isExact: fitting.length > 0,
     changes: fitting.length > 0 ? [] : ['the lock is for another system or Python, so only its versions are used'],
-    chosen: [
-      ...extras.map((name) => setLabel({ kind: 'extra', name })),
-      ...groups.map((name) => setLabel({ kind: 'group', name }))
-    ],
+    chosen,
     python: fitting.length === MACHINES.length ? undefined : fitting[0]?.python
   }
 }
 
+/** The labels of the lock's extras and groups that are installed, besides its default groups. */
+function chosenSets(lock: Pylock, wanted: Wanted): string[] {
+  const namesWith = (...chosen: string[]): Set<string> => {
+    const isOn = ({ marker }: Package): boolean =>
+      marker === '' || MACHINES.some((machine) => holds(withSets(marker, lock, chosen), machine))
+    return new Set(lock.packages.filter(isOn).map(({ name }) => name))
+  }
+  const setsOf = (kind: PackageSet['kind'], names: string[]): PackageSet[] =>
+    names.map((name) => ({ kind, name, direct: [], all: namesWith(setLabel({ kind, name })) }))
+  const { extras, 'dependency-groups': groups } = lock
+  return chooseSets([...setsOf('extra', extras), ...setsOf('group', groups)], namesWith(), {
+    uses: wanted.uses,
+    extras: wanted.extras.filter((name) => extras.includes(normalName(name))),
+    groups: wanted.runner?.tool === 'pdm' ? groups : wanted.groups.filter((name) => groups.includes(normalName(name)))
+  }).map(setLabel)
+}
+
 /** Replaces tests such as `'dev' in dependency_groups`, which requirements cannot have, with their result on Linux. */
-function withSets(marker: string, extras: readonly string[], groups: readonly string[]): string {
+function withSets(marker: string, lock: Pylock, chosen: readonly string[]): string {
+  const labels = [...chosen, ...lock['default-groups'].map((name) => setLabel({ kind: 'group', name }))]
   return marker.replaceAll(SET_MARKER, (_, name: string, not: string | undefined, kind: string) => {
-    const isIn = (kind === 'extras' ? extras : groups).includes(normalName(name))
+    const isIn = labels.includes(setLabel({ kind: kind === 'extras' ? 'extra' : 'group', name: normalName(name) }))
     return `os_name ${isIn === (not === undefined) ? '==' : '!='} "posix"`
   })
 }
@@ -118,7 +133,7 @@ function lockedOf(row: Package): LockedPackage {
 
 /** Some tools name no index. A file that is not PyPI's is then bound to the place where it is. */
 function indexOf(file: string): string | undefined {
-  if (file === '' || URL.parse(file)?.hostname.endsWith('.pythonhosted.org')) return undefined
+  if (file === '' || PYPI_FILE.test(file)) return undefined
   return file.replace(/\/?[^/]*$/, '') || '.'
 }
 

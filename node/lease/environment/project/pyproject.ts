@@ -12,7 +12,7 @@ import type { LockedSet, Need } from './lock-graph.ts'
 import { pythonWithin } from './python-version.ts'
 import { declaredBy, dynamicProject, hasSetupDependencies } from './pip-lines.ts'
 import { type PoetryConstraint, PoetryTable, rangeOf } from './poetry-constraints.ts'
-import { type PackageSource, Sources } from './sources.ts'
+import { type PackageSource, Sources, workspaceAbove } from './sources.ts'
 import { Conflicts, conflictsOf } from './uv-conflicts.ts'
 
 const Texts = z.array(z.string()).default([])
@@ -46,6 +46,7 @@ const Pyproject = z.looseObject({
           conflicts: Conflicts
         })
         .optional(),
+      pdm: z.looseObject({ 'dev-dependencies': z.record(z.string(), Texts).default({}) }).optional(),
       setuptools: z.looseObject({ dynamic: z.looseObject({ dependencies: InFiles.optional() }).optional() }).optional(),
       poetry: z
         .looseObject({
@@ -83,7 +84,7 @@ function readProject(path: string): z.infer<typeof Pyproject> {
 
 export function projectNeeds(path: string): ProjectNeeds {
   const { project, tool, 'dependency-groups': groups } = readProject(path)
-  const { poetry, setuptools, uv } = tool ?? {}
+  const { pdm, poetry, setuptools, uv } = tool ?? {}
   const { python, ...table } = poetry?.dependencies ?? {}
   const called = project?.name ?? poetry?.name
   const name = called === undefined ? undefined : normalName(called)
@@ -111,6 +112,14 @@ export function projectNeeds(path: string): ProjectNeeds {
     ...Object.entries(extras).map(([key, lines]) => ['extra', key, expand(lines)] as const),
     ...Object.entries(poetry?.extras ?? {}).map(([key, names]) => ['extra', key, ofExtra(names)] as const),
     ...Object.entries(groups).map(([key, lines]) => ['group', key, expand(lines)] as const),
+    ...Object.entries(pdm?.['dev-dependencies'] ?? {}).map(
+      ([key, lines]) =>
+        [
+          'group',
+          key,
+          expand(lines.map((line) => line.replace(/^-e\s+/, '').replace('file:///${PROJECT_ROOT}', '.')))
+        ] as const
+    ),
     ...Object.entries(poetry?.group ?? {}).map(([key, each]) => ['group', key, ofTable(each.dependencies)] as const)
   ]
   const dev = [...expand(uv?.['dev-dependencies']), ...ofTable(poetry?.['dev-dependencies'] ?? {})]
@@ -213,7 +222,10 @@ export async function readPyproject(path: string, wanted: Wanted): Promise<Proje
   const sources = new Sources(dir)
   const place = ({ line, entry }: Dependency): Declared[] =>
     declaredBy(line, dir).flatMap((each) => sources.place(each, chosen, entry))
-  const { uv } = readProject(path).tool ?? {}
+  // In a workspace, uv reads these settings from its root.
+  const { uv } = readProject(join(workspaceAbove(dir)[0] ?? dir, 'pyproject.toml')).tool ?? {}
+  // A root that is no project stands for all its members.
+  if (name === undefined) needs.push(...sources.members.map(needOf))
   const constraints = uv?.['constraint-dependencies'] ?? []
   const excluded = (uv?.['exclude-dependencies'] ?? []).flatMap((each) =>
     typeof each === 'string' ? excluding(each) : []

@@ -97,17 +97,13 @@ pytest ruff snakemake streamlit tensorboard tox trl uvicorn vllm wandb`.split(/\
 /** What the name of a package often has beside that of its module. */
 const AFFIXES = /^python-|(-(py|python|cpu|gpu|binary|headless|cu\d+|cuda\d+x))+$/g
 
-export function withoutAffixes(name: string): string {
-  return name.replaceAll(AFFIXES, '')
-}
-
 /** Whether a package brings a module or a command, as far as their names tell. @param name normalised */
 export function provides(name: string, use: string): boolean {
   if (MODULE_OF[name] === use || PACKAGES_OF.get(use)?.includes(name) === true) return true
   // Such as `standard-imghdr`, `pyasyncore` and `crypt-r`.
   if (REMOVED_MODULES.has(use) && name.split('-').some((part) => part === use || part === `py${use}`)) return true
   const word = normalName(use.replace(/^ray\..*/, 'ray')).replaceAll('-', '')
-  return [name, withoutAffixes(name)].some((each) => each.replaceAll('-', '') === word)
+  return [name, name.replaceAll(AFFIXES, '')].some((each) => each.replaceAll('-', '') === word)
 }
 
 /** The package that brings a module. Of several, the last one in the list. */

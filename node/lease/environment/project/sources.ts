@@ -124,6 +124,11 @@ export class Sources {
     }
   }
 
+  /** The names of the workspace's members. */
+  get members(): string[] {
+    return [...this.#members.keys()].filter((name) => name !== '')
+  }
+
   /**
    * A package with its source. There are several if machines have different sources.
    * @param chosen the extras and groups that are installed, like `extra cpu`

@@ -94,7 +94,14 @@ export async function readUvLock(path: string, wanted: Wanted, dir = dirname(pat
     },
     { ...wanted, groups: [...wanted.groups, ...(hasProject ? defaultGroups(project, groups, wanted.runner) : [])] }
   )
-  const asked = own === undefined ? [] : needsWith(own, read.chosen)
+  // A stale `dev` group stops no job. uv's check reports it.
+  const asked =
+    own === undefined
+      ? []
+      : needsWith(
+          own,
+          read.chosen?.filter((label) => label !== 'group dev')
+        )
   const binding = asked.filter(({ name }) => !overruled.includes(name))
   refuseStale(locked, binding, 'uv lock')
   const { env } = wanted

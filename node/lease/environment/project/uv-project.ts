@@ -1,4 +1,4 @@
-/** Asks uv what a project or a script installs. None of these commands writes to the user's files. */
+/** Asks uv what a project or a script installs. None of these commands writes a lock. */
 import { existsSync } from 'node:fs'
 import { basename } from 'node:path'
 import { DEFAULT_PYTHON } from '../versions.ts'
@@ -10,6 +10,8 @@ import { holds, MACHINES } from './machines.ts'
 import { packagesOfPylock } from './pylock-file.ts'
 
 const EXPORT = ['export', '--format=pylock.toml']
+/** Online, uv would download every file for which the lock has no hash. */
+const FROZEN = ['--frozen', '--offline']
 const NO_SETS: Wanted = { extras: [], groups: [], uses: [] }
 /** uv says only in its verbose log why it does not accept a lock. */
 const STALE = /(?:Resolving despite|Ignoring) existing lockfile:? (.*)/
@@ -20,11 +22,11 @@ const STALE = /(?:Resolving despite|Ignoring) existing lockfile:? (.*)/
  */
 export async function withUvExport(file: ProjectFile, python: string | undefined, run: UvRun): Promise<ProjectFile> {
   const [{ stdout, problem }, doubt] = await Promise.all([
-    runUv([...EXPORT, '--frozen', '--no-emit-project', '--no-default-groups', ...setFlags(file)], run),
+    runUv([...EXPORT, ...FROZEN, '--no-emit-project', '--no-default-groups', ...setFlags(file)], run),
     // Any Python of the range can check the lock, and this machine may lack that of `.python-version`.
     checkLock('uv.lock', python === undefined ? [] : [`--python=${python}`], run)
   ])
-  if (problem !== undefined) return { ...file, changes: [unchecked('uv.lock', problem)] }
+  if (problem !== undefined) return { ...file, ...doubt }
   const read = Map.groupBy(file.packages, ({ name }) => name)
   const exported = packagesOfPylock(stdout, NO_SETS).packages.map((each) => ({
     ...each,
@@ -39,7 +41,7 @@ export async function withUvExport(file: ProjectFile, python: string | undefined
 export async function exportScript(path: string, run: UvRun): Promise<ProjectFile> {
   const script = `--script=${path}`
   const isLocked = existsSync(`${path}.lock`)
-  const { stdout, problem } = await runUv([...EXPORT, script, ...(isLocked ? ['--frozen'] : [])], run)
+  const { stdout, problem } = await runUv([...EXPORT, script, ...(isLocked ? FROZEN : [])], run)
   if (problem !== undefined) throw new Error(problem)
   const doubt = isLocked ? await checkLock(`${basename(path)}.lock`, [script], run) : {}
   return { ...packagesOfPylock(stdout, NO_SETS), ...doubt }
@@ -69,17 +71,14 @@ export async function withUvVersions(file: ProjectFile, settings: readonly strin
   return { ...file, options: [...file.options, ...pins] }
 }
 
-/** Needs no network, and runs no code of the project. */
+/** Without the network and the user's cache, uv gets no backend with which it would build in the project. */
 async function checkLock(name: string, flags: string[], run: UvRun): Promise<Pick<ProjectFile, 'changes' | 'isStale'>> {
-  const { stderr, problem } = await runUv(['lock', '--check', '--offline', '--no-build', '--verbose', ...flags], run)
+  const { stderr, problem } = await runUv(['lock', '--check', '--offline', '--no-cache', '--verbose', ...flags], run)
   if (problem === undefined) return {}
   const reason = STALE.exec(stderr)?.[1]
-  if (reason === undefined) return { changes: [unchecked(name, problem)] }
+  if (reason === undefined)
+    return { changes: [`${name} was installed without checking that it is up to date: ${problem}`] }
   return { isStale: true, changes: [`${name} is out of date, run \`uv lock\`: ${safeReason(new Error(reason))}`] }
-}
-
-function unchecked(name: string, why: string): string {
-  return `${name} was installed without checking that it is up to date: ${why}`
 }
 
 function setFlags({ chosen = [] }: ProjectFile): string[] {

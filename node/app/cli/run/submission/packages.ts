@@ -56,7 +56,9 @@ export async function withProject<T extends ProjectFields>(
       project: { ...found.project, condaLines: notes },
       notes: [...found.notes, ...notes]
     }
-  const packages = { ...(spec.isRequired ? { text: '', python } : { text: '', ...found.job.packages }), conda: spec }
+  // How the wheels differ from the project says nothing about its conda environment.
+  const { changes: _, ...wheels } = found.job.packages ?? { text: '' }
+  const packages = { ...(spec.isRequired ? { text: '', python } : wheels), conda: spec }
   const { notInstalled } = found.project
   const project = { ...given({ notInstalled }), leftOut: [], condaLines: [condaLine(from, spec), ...notes] }
   return { job: { ...found.job, requirements: undefined, packages }, project, notes }
@@ -68,7 +70,7 @@ async function withWheels<T extends ProjectFields>(
   isOpen: boolean
 ): Promise<{ job: T; project: FoundProject; notes: string[] }> {
   if (dir === undefined || dir === '') return { job, project: { leftOut: [] }, notes: [] }
-  const { findProject, NOT_NEEDED } = await import('../../../../lease/environment/project/packages.ts')
+  const { findProject, NOT_NEEDED, UNREAD_WHY } = await import('../../../../lease/environment/project/packages.ts')
   const { sets, added, prefersScript, runner } = (job.packages as Extras['packages']) ?? {}
   const isReplaced = job.image !== undefined || (job.requirements !== undefined && !isOpen)
   if (isReplaced && sets !== undefined && sets.extras.length + sets.groups.length > 0)
@@ -98,9 +100,11 @@ async function withWheels<T extends ProjectFields>(
     env: process.env
   }).catch(asUsageError)
   const { packages, usesSrc, command, unused, isOptional, raylessImports } = project
-  const changes = project.changes?.map(plain)
+  const unread = unused?.why === UNREAD_WHY ? [`${unused.from} was not read`] : []
+  const differences = (project.changes ?? []).map(plain)
+  const changes = differences.length + unread.length === 0 ? undefined : [...differences, ...unread]
   const notes = unused === undefined || unused.why === NOT_NEEDED ? [] : [`${unused.from}: ${unused.why}`]
-  notes.push(...(project.unfetched ?? []).map(plain), ...(changes ?? []))
+  notes.push(...(project.unfetched ?? []).map(plain), ...differences)
   const { projectPython, scriptPython } = await import('../../../../lease/environment/project/python-version.ts')
   const ofProject = detects ? await projectPython(dir) : undefined
   const isOwnPython = prefersScript === true || ofProject?.python === undefined
