@@ -9,5 +9,9 @@ export const DATA_BENCHES: Entry[] = [
   {
     names: ['environment_cold_over_pip', 'environment_second_over_cold'],
     load: async () => (await import('./environment-build.ts')).bench
+  },
+  {
+    names: ['lock_first_over_uv', 'lock_imported_over_uv', 'lock_repeat_more_s'],
+    load: async () => (await import('./environment-lock.ts')).bench
   }
 ]

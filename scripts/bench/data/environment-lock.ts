@@ -1,0 +1,103 @@
+/**
+ * A project whose `uv.lock` has about 100 packages, one of them without a wheel, from this machine's package index. Times
+ * run from the typed command to the program's first line. `lock_first_over_uv`: the first `swarm run` on a new provider,
+ * divided by `uv run` without a cache. `lock_imported_over_uv`: the same until the program's imports are done, which
+ * counts the bytecode that uv leaves to them. `lock_repeat_more_s`: a repeated job, less a job without packages.
+ */
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { execa } from 'execa'
+import { pipSettings } from '../../../node/lease/environment/packages/pip-settings.ts'
+import { uvEnvironment } from '../../../node/lease/environment/packages/uv.ts'
+import { cliMain, testnetEnvironment } from '../../../testnet/local/process.ts'
+import type { Bench } from '../bench.ts'
+import { startNode, tempFolders } from '../node-process.ts'
+import { managedEnvironment, missingForBuilds } from './environment-fixture.ts'
+
+const ROUNDS = 3
+const PAIRS = 3
+const TIMEOUT_MS = 15 * 60_000
+/** This version of Hydra needs an `antlr4-python3-runtime` that has no wheel. */
+const DEPENDENCIES =
+  'hydra-core==1.3.2 datasets fastapi ipykernel matplotlib optuna pandas pytest rich scikit-learn seaborn sphinx uvicorn'
+const IMPORTS = 'hydra, matplotlib.figure, pandas, sklearn.linear_model'
+const SWARM_RUN = [process.execPath, cliMain, 'run', '--yes', '--cpus', '1', '--memory', '2GB', '--']
+
+type Variables = Record<string, string>
+
+export const bench: Bench = {
+  figures: [
+    { name: 'lock_first_over_uv', unit: 'ratio', goal: 2, better: 'less' },
+    { name: 'lock_imported_over_uv', unit: 'ratio', better: 'less' },
+    { name: 'lock_repeat_more_s', unit: 's', goal: 1, better: 'less' }
+  ],
+  missing: missingForBuilds,
+  run: async (report) => {
+    const { folder, remove } = tempFolders()
+    using _ = { [Symbol.dispose]: remove }
+    const environment = await managedEnvironment()
+    const uv = join(environment.path, 'bin', 'uv')
+    // Further indexes of this machine would be private ones in the lock.
+    const { UV_INDEX, UV_FIND_LINKS, ...index } = uvEnvironment((await pipSettings(environment, process.env)).env)
+    const forUv = { ...index, UV_PYTHON: environment.python, UV_PROJECT_ENVIRONMENT: folder('round/venv') }
+    const project = writeProgram(folder('project'), IMPORTS)
+    const plain = writeProgram(folder('plain'), 'os')
+    writeFileSync(join(project, 'pyproject.toml'), pyproject(environment.pythonMinor))
+    const locked = await execa(uv, ['lock', '--no-cache'], { cwd: project, env: forUv, timeout: TIMEOUT_MS })
+    report(locked.stderr.split('\n').at(-1) ?? '')
+    const [first, imported, repeated]: [number[], number[], number[]] = [[], [], []]
+    for (let round = 1; round <= ROUNDS; round++) {
+      const local = await timed([uv, 'run', '--frozen', '--cache-dir', folder('round/uv')], project, forUv)
+      const dataDir = folder('round/node')
+      const flags = ['--environments-dir', folder('round/environments'), '--no-map-ports', '--no-public-dht']
+      const node = await startNode({ dataDir, flags })
+      try {
+        const job = async (dir: string): Promise<Times> => await timed(SWARM_RUN, dir, { SWARM_DATA_DIR: dataDir })
+        await job(plain)
+        const cold = await job(project)
+        first.push(cold.startedS / local.startedS)
+        imported.push(cold.importedS / local.importedS)
+        report(`round ${round} of ${ROUNDS}: first job ${shown(cold)}, uv ${shown(local)}`)
+        for (let pair = 0; pair < PAIRS; pair++) {
+          const [warm, without] = [await job(project), await job(plain)]
+          repeated.push(warm.startedS - without.startedS)
+          report(`repeated job ${shown(warm)}, without packages ${without.startedS.toFixed(1)} s`)
+        }
+      } finally {
+        await node.stop()
+      }
+      rmSync(folder('round'), { recursive: true })
+    }
+    return { lock_first_over_uv: first, lock_imported_over_uv: imported, lock_repeat_more_s: repeated }
+  }
+}
+
+function pyproject(python: string): string {
+  const dependencies = JSON.stringify(DEPENDENCIES.split(' '))
+  return `[project]\nname = "bench"\nversion = "1"\nrequires-python = "==${python}.*"\ndependencies = ${dependencies}\n`
+}
+
+function writeProgram(dir: string, imports: string): string {
+  mkdirSync(dir)
+  const program = `import time\nstarted = time.time()\nimport ${imports}\nprint("times", started, time.time())\n`
+  writeFileSync(join(dir, 'main.py'), program)
+  return dir
+}
+
+interface Times {
+  startedS: number
+  importedS: number
+}
+
+async function timed([file = '', ...args]: string[], cwd: string, env: Variables): Promise<Times> {
+  const options = { cwd, env: testnetEnvironment(env), extendEnv: false, timeout: TIMEOUT_MS }
+  const typedS = Date.now() / 1000
+  const { stdout } = await execa(file, [...args, 'python', 'main.py'], options)
+  const [, started, imported] = /^times (\S+) (\S+)$/m.exec(stdout) ?? []
+  if (started === undefined) throw new Error(`the program printed no times: ${stdout}`)
+  return { startedS: Number(started) - typedS, importedS: Number(imported) - typedS }
+}
+
+function shown({ startedS, importedS }: Times): string {
+  return `${startedS.toFixed(1)} s (${importedS.toFixed(1)} s with imports)`
+}
