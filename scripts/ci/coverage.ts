@@ -11,7 +11,7 @@ const PACKAGE = ['scripts/package.system.test.ts', 'scripts/bundle.system.test.t
 const LOSSES = local('faults', 'elastic', 'leaving', 'churn')
 const NAT = local('homes', 'homes-jobs', 'direct', 'phone-call', 'weather', 'homes-lab')
 const PACKAGES = [
-  ...local('environment', 'packages', 'project', 'python', 'conda'),
+  ...local('environment', 'packages', 'project', 'python', 'conda', 'source-builds'),
   ...['packages', 'installers'].map(differential)
 ]
 const ENGINES = [...local('model-kinds', 'spread-model', 'vllm'), 'testnet/examples/serve']

@@ -1,6 +1,6 @@
 /** Gives the builder of source packages the job's sandbox. */
 import { readFile, stat } from 'node:fs/promises'
-import { SourceBuilder } from '../environment/packages/source-builder.ts'
+import { SourceBuilder, type WheelCache } from '../environment/packages/source-builder.ts'
 import { indexVariables } from '../sandbox/index-variables.ts'
 import { Inside } from '../sandbox/spec.ts'
 import type { DriverExit } from './driver.ts'
@@ -22,19 +22,24 @@ export class LeaseSourceBuilds {
   readonly builder: SourceBuilder
   /** What this member builds once the shared wheels are there. */
   lines: readonly string[] = []
+  /** The progress line of the command that is running. */
+  doing: string | undefined
   readonly #opened = Promise.withResolvers<unknown>()
 
-  constructor(preparation: Preparation, signal: AbortSignal, root = '') {
+  constructor(preparation: Preparation, cache: WheelCache, signal: AbortSignal, root = '') {
     this.#opened.promise.catch(() => {})
     signal.addEventListener('abort', () => this.#opened.reject(signal.reason), { once: true })
     this.builder = new SourceBuilder({
       workDir: root + Inside.work,
       // On disk, since /tmp is a small part of the job's memory.
       scratchDir: `${root}${Inside.ray}/.swarm-builds`,
+      cache,
       run: async (doing, script, args) => {
         await this.#opened.promise
         const argv = ['/bin/sh', '-c', script, `${root}${Inside.runtime}/bin/python`, ...args]
+        this.doing = doing
         const { code, summary, lastLines, logFile } = await preparation.tryRun({ doing, argv, env: indexVariables() })
+        this.doing = undefined
         const isLong = (await stat(logFile)).size > MAX_OUTPUT_BYTES
         const output = isLong ? lastLines.join('\n') : await readFile(logFile, 'utf8')
         return { code, output: code === 0 || code === 1 ? output : `${output}\n${summary}` }

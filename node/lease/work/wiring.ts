@@ -23,6 +23,7 @@ import { LeaseImage } from './parts/image.ts'
 import { LeaseMpi } from '../mpi/launch.ts'
 import { LeaseNetwork } from './parts/network.ts'
 import { LeasePorts } from './parts/ports.ts'
+import { BuildCache } from './parts/preparation/build-cache.ts'
 import { LeasePreparation } from './parts/preparation/preparation.ts'
 import { LeaseProgram } from './parts/program.ts'
 import { LeaseProject } from './parts/preparation/project.ts'
@@ -143,7 +144,8 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   )
   door.own.add(stepTimes.route)
   door.mesh.add(stepTimes.meshRoute)
-  const sources = new LeaseSourceBuilds(preparation, signals.signal, context.root)
+  const buildCache = new BuildCache({ ...context, program })
+  const sources = new LeaseSourceBuilds(preparation, buildCache, signals.signal, context.root)
   addHub(context, { door, data, network, program, reports })
   let installing: Promise<OtherPython | undefined> | undefined
   const python = (): Promise<OtherPython | undefined> => (installing ??= leasePython(context))
@@ -168,6 +170,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     environment: new LeaseEnvironment({
       ...context,
       sources,
+      buildCache,
       layers: options.layers,
       python,
       onNote: (line) => files.notes.push(line)

@@ -37,8 +37,9 @@ export const bench: Bench = {
     using _ = { [Symbol.dispose]: remove }
     const environment = await managedEnvironment()
     const uv = join(environment.path, 'bin', 'uv')
+    const { env: pip } = await pipSettings(environment, process.env)
     // Further indexes of this machine would be private ones in the lock.
-    const { UV_INDEX, UV_FIND_LINKS, ...index } = uvEnvironment((await pipSettings(environment, process.env)).env)
+    const { UV_INDEX: _extra, UV_FIND_LINKS: _links, ...index } = uvEnvironment(pip)
     const forUv = { ...index, UV_PYTHON: environment.python, UV_PROJECT_ENVIRONMENT: folder('round/venv') }
     const project = writeProgram(folder('project'), IMPORTS)
     const plain = writeProgram(folder('plain'), 'os')
@@ -93,7 +94,7 @@ async function timed([file = '', ...args]: string[], cwd: string, env: Variables
   const options = { cwd, env: testnetEnvironment(env), extendEnv: false, timeout: TIMEOUT_MS }
   const typedS = Date.now() / 1000
   const { stdout } = await execa(file, [...args, 'python', 'main.py'], options)
-  const [, started, imported] = /^times (\S+) (\S+)$/m.exec(stdout) ?? []
+  const [, started, imported] = /times (\S+) (\S+)$/m.exec(stdout) ?? []
   if (started === undefined) throw new Error(`the program printed no times: ${stdout}`)
   return { startedS: Number(started) - typedS, importedS: Number(imported) - typedS }
 }

@@ -114,7 +114,7 @@ export class PackageLocks {
   }
 
   /**
-   * Resolves a file with source packages. The job's code has a say in the result, so it is not remembered.
+   * Resolves a file with source packages. The job's code has a say in the result, so other requesters must not get it.
    * @returns `lock` as `splitLock` reads it
    */
   async findWithBuilds(

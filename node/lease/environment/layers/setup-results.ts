@@ -1,6 +1,6 @@
 /**
- * The results of setup scripts. Each is one file for one requester, which the node never unpacks. They are entries of
- * the cache of environments, and so share its limit and its order of eviction.
+ * The results of setup scripts and source builds. Each is one file for one requester, which the node never unpacks. They
+ * are entries of the cache of environments, and so share its limit and its order of eviction.
  */
 import { randomUUID } from 'node:crypto'
 import { type FileHandle, mkdir, open, readdir, rm, stat, writeFile } from 'node:fs/promises'

@@ -11,7 +11,25 @@ import { checkReached, UV, type UvEnd } from './uv.ts'
 import { resolveSources } from './uv-resolve.ts'
 import type { Terms } from './wish-format.ts'
 
+export interface Resolution {
+  /** As `splitLock` reads it. */
+  lock: string
+  changes: string[]
+}
+
+export interface ResolutionCache {
+  resolution: () => Promise<Resolution | undefined>
+  keepResolution: (resolution: Resolution) => Promise<void>
+}
+
+/** Carries a cache directory of uv, with the wheels of these lines, from one job to the next. */
+export interface WheelCache {
+  restoreWheels: (lines: readonly string[], dir: string) => Promise<boolean>
+  keepWheels: (lines: readonly string[], dir: string) => Promise<void>
+}
+
 export interface BuildSandbox {
+  cache?: WheelCache
   workDir: string
   /** A directory for files that are no results of the job. */
   scratchDir: string
@@ -65,6 +83,8 @@ export class SourceBuilder {
   #supplied: Supplied[] = []
   #sdists: NonNullable<Terms['sdists']> = []
   #packages: Package[] = []
+  /** The lines whose wheels are in the directory `built`. */
+  #built = ''
   #overridesUrls = false
   #lacksVersion = false
 
@@ -94,7 +114,7 @@ export class SourceBuilder {
       if (end.code === 0) {
         this.#packages = packagesIn(end.output)
         const lines = this.#packages.flatMap((each) => this.#buildLine(each))
-        if (lines.length > 0) end = await this.#install(lines, '--python "$0" --reinstall --target trial', 'trial')
+        if (lines.length > 0) end = await this.#install(lines, '--python "$0" --target trial', 'trial')
         if (end.code === 0) return { result: this.#packages.flatMap(entryOf) }
       }
       if (round >= MAX_FAILED_BUILDS || !this.#avoid(end.output)) return end
@@ -112,15 +132,33 @@ export class SourceBuilder {
 
   /** Builds lines of `splitLock` into the environment of a Python. @throws LayerError */
   async install(lines: readonly string[], python: string): Promise<void> {
-    const { code, output } = await this.#install(lines, `--python ${quoted(python)} --reinstall`, 'cache tmp')
+    const { code, output } = await this.#install(lines, `--python ${quoted(python)}`, 'built built.tar cache tmp')
     if (code !== 0) throw failure('a source package cannot be built', output, false)
   }
 
   /** @param leftovers directories that are removed afterwards */
   async #install(lines: readonly string[], flags: string, leftovers: string): ReturnType<BuildSandbox['run']> {
-    const names = lines.map((line) => (line.startsWith('-e ') ? posix.basename(line) : line.split(/[ =]/)[0]))
-    const script = `${UV} pip install --quiet --no-deps --no-sources ${flags} -r builds.txt && { rm -rf ${leftovers} || true; }`
-    return await this.#run(`building ${names.join(', ')}`, script, { 'builds.txt': lines.join('\n') })
+    const { cache, scratchDir } = this.#sandbox
+    const { indexed = [], local = [] } = Object.groupBy(lines, (line) =>
+      /^[\w.-]+==/.test(line) ? 'indexed' : 'local'
+    )
+    const install = `${UV} pip install --quiet --no-deps --no-sources ${flags}`
+    // A hash fixes the files of an index's packages, so only they go to the cache that is kept.
+    const fromIndex = `${install} --reinstall --cache-dir built -r indexed.txt`
+    const files = { 'indexed.txt': indexed.join('\n'), 'local.txt': local.join('\n') }
+    const steps = [...(local.length > 0 ? [`${install} -r local.txt`] : []), `{ rm -rf ${leftovers} || true; }`]
+    const dir = `${scratchDir}/built`
+    if (indexed.length > 0 && (this.#built === indexed.join() || (await cache?.restoreWheels(indexed, dir)))) {
+      // Online, uv would download and build them again.
+      steps.unshift(`{ ${fromIndex} --offline 2> /dev/null || { rm -rf built; ${fromIndex}; }; }`)
+    } else if (indexed.length > 0) {
+      const end = await this.#run(`building ${namesOf(indexed)}`, fromIndex, files)
+      if (end.code !== 0) return end
+      await cache?.keepWheels(indexed, dir)
+    }
+    this.#built = indexed.join()
+    const doing = local.length > 0 ? `building ${namesOf(local)}` : `installing ${namesOf(indexed)}`
+    return await this.#run(doing, steps.join(' && '), files)
   }
 
   /** Whether another try can avoid a failure. @throws LayerError if the job needs what has failed */
@@ -246,6 +284,10 @@ unset PYTHONPATH FORCE_COLOR
 while [ $# -gt 0 ]; do printf '%s\\n' "$2" > "$1"; shift 2; done`
     return await run(doing, `${start}\n${script}`, Object.entries(files).flat())
   }
+}
+
+function namesOf(lines: readonly string[]): string {
+  return lines.map((line) => (line.startsWith('-e ') ? posix.basename(line) : line.split(/[ =]/)[0])).join(', ')
 }
 
 function packagesIn(output: string): Package[] {

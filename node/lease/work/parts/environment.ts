@@ -14,7 +14,8 @@ import { LayerError, LayerErrorCode, PACKAGE_PROBLEMS } from '../../environment/
 import { CHANGES_NOTE, digestOfText, packagesId } from '../../environment/layer-names.ts'
 import type { Layers, UsedLayer } from '../../environment/layers/layers.ts'
 import { parseLock } from '../../environment/packages/requirements.ts'
-import { splitLock } from '../../environment/packages/source-builder.ts'
+import { type Resolution, type ResolutionCache, splitLock } from '../../environment/packages/source-builder.ts'
+import { wishIn } from '../../environment/packages/wish-format.ts'
 import type { LeaseSourceBuilds } from '../../runtime/source-builds.ts'
 import type { StoredWheel } from '../../environment/layers/wheel-store.ts'
 import type { WheelMembers } from '../../environment/layers/wheels.ts'
@@ -34,7 +35,8 @@ export interface LeaseEnvironmentOptions
   python?: () => Promise<OtherPython | undefined>
   client: Pick<TransferClient, 'fetchBlob' | 'fetchLock' | 'wheelHolders'>
   privileged: Pick<Privileged, 'attachVenv'>
-  sources?: Pick<LeaseSourceBuilds, 'builder' | 'lines'>
+  sources?: Pick<LeaseSourceBuilds, 'builder' | 'lines' | 'doing'>
+  buildCache?: ResolutionCache
   onPreparing?: LeaseContext['onPreparing']
   /** Called with what the person should know of the packages, before the program starts. */
   onNote?: (line: string) => void
@@ -121,7 +123,7 @@ export class LeaseEnvironment {
   async #makeAndSay(): Promise<void> {
     const { onPreparing = () => {}, info, python } = this.#options
     const { layers } = (python && (await python())) ?? this.#options
-    const say = (): void => onPreparing(this.#doing)
+    const say = (): void => onPreparing(this.#options.sources?.doing ?? this.#doing)
     if (info()?.requirements !== undefined) say()
     await whileSaying(say, async () => await this.#make(layers))
   }
@@ -163,6 +165,7 @@ export class LeaseEnvironment {
           .catch((other: unknown) => {
             throw builder.failures.length > 0 ? other : error
           })
+        await this.#keep(built, text)
         lock = this.#takeBuilds(built.lock)
         return await layers.use({ ...want, lock }, this.#emit, signal)
       })
@@ -237,7 +240,10 @@ export class LeaseEnvironment {
     const { architectures = [] } = this.#options.info() ?? {}
     const recent = lead === self ? await locks.recent(digest, architectures) : undefined
     const builder = this.#builder
-    const mayImprove = builder !== undefined && (await locks.changes(digest)).length > 0
+    // A lock without an environment may be a file's own, and lack a wheel.
+    const mayImprove =
+      builder !== undefined &&
+      ((await locks.changes(digest)).length > 0 || (recent !== '' && (await locks.built(digest)) === undefined))
     if (recent !== undefined && !mayImprove) return { lock: recent, text: '', isForeign: false }
     const fromLead =
       lead === undefined || lead === self
@@ -250,12 +256,24 @@ export class LeaseEnvironment {
     const pinned = locks.pinned(text)
     if (pinned === undefined && fromLead !== undefined) return { lock: await fromLead, text, isForeign: true }
     const file = { digest, text, indexes, architectures }
-    const found = await timeStep('environment lock', async () =>
-      builder === undefined
-        ? { lock: await locks.find(file, this.#emit, signal) }
-        : await locks.findOrBuild(file, builder, this.#emit, signal)
-    )
+    const found = await timeStep('environment lock', async () => {
+      if (builder === undefined) return { lock: await locks.find(file, this.#emit, signal) }
+      const kept = await this.#options.buildCache?.resolution()
+      if (kept !== undefined) return kept
+      const resolved = await locks.findOrBuild(file, builder, this.#emit, signal)
+      // Bids then list the environment. Like a lock of another member, it is never taken for this host's own.
+      if (await this.#keep(resolved, text)) await locks.remember(digest, splitLock(resolved.lock).lock, false)
+      return resolved
+    })
     return { ...found, text, isForeign: false }
+  }
+
+  /** Packages that come with the job can change their dependencies, and a failed build may work the next time. */
+  async #keep(resolution: Resolution, text: string): Promise<boolean> {
+    const isRepeatable = !wishIn(text)?.supplied?.length && this.#builder?.failures.length === 0
+    if (!isRepeatable || splitLock(resolution.lock).builds.length === 0) return false
+    await this.#options.buildCache?.keepResolution(resolution)
+    return true
   }
 
   /**

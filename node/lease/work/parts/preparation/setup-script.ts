@@ -1,8 +1,6 @@
 /** Runs a job's setup script on this member, or restores the result that it had before. */
 import { addAbortListener } from 'node:events'
-import { appendFile, stat } from 'node:fs/promises'
-import { release } from 'node:os'
-import { MARKS_VARIABLE } from '../../../../files/transfer/log-marks.ts'
+import { appendFile } from 'node:fs/promises'
 import { type SetupResults, setupKey } from '../../../environment/layers/setup-results.ts'
 import type { DriverExit, DriverOptions } from '../../../runtime/driver.ts'
 import { Feature } from '../../../../../protocol/fit/features.ts'
@@ -11,6 +9,7 @@ import { indexVariables } from '../../../sandbox/index-variables.ts'
 import { Inside } from '../../../sandbox/spec.ts'
 import type { Setup } from '../../setup-variables.ts'
 import type { LeaseContext, LeaseParts, LeaseWorkOptions } from '../parts.ts'
+import { buildInputs, OF_ONE_JOB } from './build-inputs.ts'
 
 /** pip and uv unpack in `$TMPDIR`. This one is on disk, since /tmp is a small part of the job's memory. */
 const SCRATCH = `${Inside.ray}/.setup-tmp`
@@ -20,12 +19,8 @@ if command -v bash >/dev/null; then bash -e -o pipefail -c "$1" setup; else /bin
 for path in ${root}${SCRATCH}/* ${root}${SCRATCH}/.[!.]*; do
   [ ! -e "$path" ] || [ -e "${root}/tmp/\${path##*/}" ] || ln -s "$path" ${root}/tmp/
 done`
-/** These differ between jobs, so a script that could read them could never be reused. */
-const OF_ONE_JOB = ['SWARM_JOB', 'SWARM_TRACE', 'SWARM_NOTE', 'SWARM_NOTEBOOK_TOKEN', MARKS_VARIABLE]
 /** The routes of the job API whose answers the key of a result covers. */
 const COVERED_ROUTES = ['/pypi', '/data']
-/** An upgrade of the host's programs or libraries changes one of these. */
-const SYSTEM_FILES = ['/etc/ld.so.cache', '/usr/bin', '/usr/local/bin']
 
 export type SetupFailure = Pick<DriverExit, 'code' | 'summary' | 'lastLines' | 'oomKilled'>
 
@@ -127,18 +122,12 @@ export class SetupScript {
 
   /** @param files the digest of the inputs and of the installed packages */
   async #key({ argv, env, own }: DriverOptions, files: string): Promise<string> {
-    const { info, effect, layers, lock } = this.#options
-    const { data = [], image, packages, requirements, indexes, versions } = info() ?? {}
-    const timeOf = async (path: string): Promise<unknown> => (await stat(path).catch(() => undefined))?.mtimeMs
+    const { info, lock } = this.#options
+    const { data = [] } = info() ?? {}
     return setupKey(this.#options, {
-      ...{ argv, files, inputs: this.#setup.inputs, egress: effect.egress, withoutRay: effect.withoutRay },
-      variables: Object.entries({ ...own, ...env }).toSorted(([a], [b]) => (a < b ? -1 : 1)),
+      ...{ argv, files, inputs: this.#setup.inputs, lock: await lock() },
       data: data.map(({ name, manifest }) => `${name}=${manifest.sha256}`).toSorted(),
-      environment: [requirements?.sha256, await lock(), image?.manifest.sha256, packages?.manifest.sha256],
-      indexes: (await layers?.indexAccess(indexes).settings())?.env,
-      units: effect.units.map(({ model, vramMib, cpus }) => [model, vramMib, cpus]),
-      versions: [versions?.swarm, versions?.python, versions?.ray, versions?.driver],
-      system: [process.arch, release(), await Promise.all(SYSTEM_FILES.map(timeOf))]
+      ...(await buildInputs(this.#options, { ...own, ...env }))
     })
   }
 

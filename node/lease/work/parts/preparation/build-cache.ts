@@ -1,0 +1,127 @@
+/**
+ * Keeps resolutions with source packages, and the wheels built for them. The job's code has made both, so they are stored
+ * like the results of setup scripts: for one requester, and unpacked only in her sandbox.
+ */
+import { addAbortListener } from 'node:events'
+import { PassThrough, Readable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import { ByteReader } from '../../../../files/blob/byte-reader.ts'
+import type { SandboxProcess } from '../../../../machine/privileged/verbs.ts'
+import { PROJECT_VARIABLE } from '../../../environment/layer-names.ts'
+import { type SetupResults, setupKey } from '../../../environment/layers/setup-results.ts'
+import type { Resolution, ResolutionCache, WheelCache } from '../../../environment/packages/source-builder.ts'
+import { Inside } from '../../../sandbox/spec.ts'
+import type { LeaseContext, LeaseParts, LeaseWorkOptions } from '../parts.ts'
+import { buildInputs, OF_ONE_JOB } from './build-inputs.ts'
+
+const COPY_TIMEOUT_MS = 5 * 60_000
+const MAX_SIZE_DIGITS = 20
+/** Builds run without PYTHONPATH. The project's version can change with each commit. */
+const IGNORED_VARIABLES = [...OF_ONE_JOB, 'SWARM_TRIAL', 'PYTHONPATH', PROJECT_VARIABLE]
+/** With a variable such as `CFLAGS=-I/work/include`, a build reads files that the key does not cover. */
+const JOB_FILES = /\/(work|data|sent)\b/
+/** `prune --ci` leaves the wheels that uv has built, without their sources and build requirements. */
+const PACK = `${Inside.runtime}/bin/uv cache prune --ci --quiet --no-config --cache-dir "$0" && tar -cf "$0.tar" -C "$0" . && wc -c < "$0.tar"`
+/** With `--ignore-zeros`, tar reads its input to the end, so that no write to it fails. */
+const UNPACK = 'rm -rf "$0" && mkdir -p "$0" && tar --ignore-zeros -xf - -C "$0" || { rm -rf "$0"; exit 1; }'
+
+export interface BuildCacheOptions
+  extends Pick<LeaseContext, 'self' | 'requester' | 'name' | 'root' | 'info' | 'effect' | 'signal' | 'emit'>,
+    Pick<LeaseWorkOptions, 'privileged' | 'layers'>,
+    Pick<LeaseParts, 'program'> {}
+
+export class BuildCache implements ResolutionCache, WheelCache {
+  readonly #options: BuildCacheOptions
+
+  constructor(options: BuildCacheOptions) {
+    this.#options = options
+  }
+
+  async resolution(): Promise<Resolution | undefined> {
+    return await this.#withEntry('resolution', async (store, key) => {
+      await using file = await store.open(key)
+      return file && (JSON.parse(await file.readFile('utf8')) as Resolution)
+    })
+  }
+
+  async keepResolution(resolution: Resolution): Promise<void> {
+    const bytes = Buffer.from(JSON.stringify(resolution))
+    await this.#withEntry('resolution', async (store, key) => await store.add(key, bytes.length, Readable.from(bytes)))
+  }
+
+  async restoreWheels(lines: readonly string[], dir: string): Promise<boolean> {
+    const isRestored = await this.#withEntry(lines, async (store, key) => {
+      await using file = await store.open(key)
+      if (file === undefined) return false
+      await this.#exec(UNPACK, dir, async ({ stdin }) => await pipeline(file.createReadStream(), stdin))
+      return true
+    })
+    return isRestored === true
+  }
+
+  async keepWheels(lines: readonly string[], dir: string): Promise<void> {
+    await this.#withEntry(lines, async (store, key) => {
+      const size = await this.#exec(PACK, dir, async ({ stdout }) => await new ByteReader(stdout!).all(MAX_SIZE_DIGITS))
+      const sizeBytes = Number(Buffer.from(size).toString())
+      if (!Number.isSafeInteger(sizeBytes) || sizeBytes <= 0) throw new Error('the archive has no size')
+      await this.#exec('cat "$0.tar"', dir, async ({ stdout }) => {
+        // Node.js drops the output of a process that ends before anything reads it.
+        const archive = new PassThrough()
+        pipeline(stdout!, archive).catch(() => {})
+        if (!(await store.add(key, sizeBytes, exactly(sizeBytes, archive)))) throw new Error('the cache has no room')
+      })
+    })
+  }
+
+  /** Undefined if this job does without the cache, or the cache fails. The job then builds for itself. */
+  async #withEntry<T>(what: unknown, work: (store: SetupResults, key: string) => Promise<T>): Promise<T | undefined> {
+    const { info, layers, root, program, signal, emit } = this.#options
+    // Below a root, each job has other paths, which builds can contain.
+    if (layers === undefined || root !== '' || info()?.forgets === true) return undefined
+    try {
+      const variables = Object.entries(await program.fetchEnv()).filter(([name]) => !IGNORED_VARIABLES.includes(name))
+      if (variables.some(([, value]) => JOB_FILES.test(value))) return undefined
+      const inputs = await buildInputs(this.#options, Object.fromEntries(variables))
+      // Other members can run code in this sandbox, which must not reach jobs that they have no part in.
+      const members = info()?.members?.toSorted()
+      return await work(layers.setups, setupKey(this.#options, { what, inputs, members }))
+    } catch (error) {
+      signal.throwIfAborted()
+      emit('environment:cache-failed', { reason: (error as Error).message })
+      return undefined
+    }
+  }
+
+  async #exec<T>(script: string, dir: string, talk: (child: SandboxProcess) => Promise<T>): Promise<T> {
+    const { privileged, name, signal } = this.#options
+    const argv = ['/bin/sh', '-c', script, dir]
+    const child = await privileged.exec(name, { argv, env: { PATH: '/usr/bin:/bin' }, cwd: '/', stdout: 'pipe' })
+    const stop = (): void => {
+      child.kill('SIGKILL')
+      child.stdin.destroy()
+      child.stdout?.destroy()
+    }
+    using _ = addAbortListener(signal, stop)
+    const late = setTimeout(stop, COPY_TIMEOUT_MS)
+    try {
+      const result = await talk(child)
+      const { code } = await child.exited
+      if (code !== 0) throw new Error(`copying the built wheels ended with exit code ${code}`)
+      return result
+    } finally {
+      clearTimeout(late)
+      stop()
+    }
+  }
+}
+
+/** The store has made room for this size, and the job's code can change the file. */
+async function* exactly(sizeBytes: number, parts: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  let leftBytes = sizeBytes
+  for await (const part of parts) {
+    leftBytes -= part.length
+    if (leftBytes < 0) break
+    yield part
+  }
+  if (leftBytes !== 0) throw new Error('the archive has changed its size')
+}

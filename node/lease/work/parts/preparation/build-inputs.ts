@@ -1,0 +1,27 @@
+/** What the result of a setup script or a source build depends on, besides its own files. */
+import { stat } from 'node:fs/promises'
+import { release } from 'node:os'
+import { MARKS_VARIABLE } from '../../../../files/transfer/log-marks.ts'
+import type { LeaseContext, LeaseWorkOptions } from '../parts.ts'
+
+/** These differ between jobs, so nothing that depends on them could ever be reused. */
+export const OF_ONE_JOB: string[] = ['SWARM_JOB', 'SWARM_TRACE', 'SWARM_NOTE', 'SWARM_NOTEBOOK_TOKEN', MARKS_VARIABLE]
+/** An upgrade of the host's programs or libraries changes one of these. */
+const SYSTEM_FILES = ['/etc/ld.so.cache', '/usr/bin', '/usr/local/bin']
+
+export async function buildInputs(
+  { info, effect, layers }: Pick<LeaseContext, 'info' | 'effect'> & Pick<LeaseWorkOptions, 'layers'>,
+  variables: Record<string, string>
+): Promise<object> {
+  const { image, packages, requirements, indexes, versions } = info() ?? {}
+  const timeOf = async (path: string): Promise<unknown> => (await stat(path).catch(() => undefined))?.mtimeMs
+  return {
+    ...{ egress: effect.egress, withoutRay: effect.withoutRay, python: effect.python },
+    variables: Object.entries(variables).toSorted(([a], [b]) => (a < b ? -1 : 1)),
+    environment: [requirements?.sha256, image?.manifest.sha256, packages?.manifest.sha256],
+    indexes: (await layers?.indexAccess(indexes).settings())?.env,
+    units: effect.units.map(({ model, vramMib, cpus }) => [model, vramMib, cpus]),
+    versions: [versions?.swarm, versions?.python, versions?.ray, versions?.driver],
+    system: [process.arch, release(), await Promise.all(SYSTEM_FILES.map(timeOf))]
+  }
+}
