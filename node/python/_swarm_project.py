@@ -27,7 +27,7 @@ VERSIONS = {name: os.environ.pop(name) for name in list(os.environ) if VERSION_V
 def uv_pip(command: str, *args: str) -> str:
     # The project's settings for uv name indexes that the sandbox cannot reach.
     argv = [UV, "pip", command, "--no-config", "--python", PYTHON, *args]
-    env = {**os.environ, **VERSIONS} if "--editable" in args else None
+    env = {**os.environ, **VERSIONS} if "." in args else None
     return subprocess.run(argv, env=env, check=True, capture_output=True, errors="replace").stdout
 
 
@@ -57,6 +57,10 @@ def install() -> None:
     try:
         uv_pip("install", "--quiet", *EDITABLE)
     except subprocess.CalledProcessError as error:
+        # Such as the `poetry.masonry.api` of older projects.
+        if "no attribute 'build_editable'" in error.stderr:
+            uv_pip("install", "--quiet", "--no-sources", "--no-deps", ".")
+            return
         # Many a setup.py imports torch or NumPy without declaring it. In isolation, a build requirement without a wheel
         # gets the project's version, which uv rejects.
         if not re.search("ModuleNotFoundError|does not match given version", error.stderr):

@@ -2,15 +2,16 @@
  * Builds the environment of a requirements file before the example's network starts. The nodes of that network cannot
  * reach a package index, but they share the environments of this user and find it ready.
  */
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
+import { glob, mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { systemClock } from '../../../node/core/clock.ts'
 import { resolveConfig } from '../../../node/core/config/index.ts'
 import { withFileLock } from '../../../node/core/disk/file-lock.ts'
 import { packagesId } from '../../../node/lease/environment/layer-names.ts'
 import { digestOfText } from '../../../node/lease/environment/layers/layers.ts'
 import { findProject } from '../../../node/lease/environment/project/packages.ts'
+import { markedRayless } from '../../../node/lease/environment/packages/ray-use.ts'
 import { withWish } from '../../../node/lease/environment/packages/wish-format.ts'
 import { openEnvironments } from '../../../node/jobs/running/host/environments.ts'
 import { probeHost } from '../../../node/jobs/running/host/host.ts'
@@ -34,7 +35,16 @@ export async function buildEnvironment(
   signal: AbortSignal = new AbortController().signal,
   withoutRay = false
 ): Promise<string> {
-  return await build(await readFile(file, 'utf8'), onProgress, signal, withoutRay)
+  const [text, folder] = [await readFile(file, 'utf8'), dirname(file)]
+  const programs = withoutRay ? [] : await Array.fromAsync(glob('**/*.py', { cwd: folder }))
+  const marked = await Promise.all(programs.map(async (name) => await textFor(text, folder, ['python', name])))
+  return await build([text, ...marked], onProgress, signal, withoutRay)
+}
+
+/** The requirements as `swarm run` sends them for a command. */
+async function textFor(text: string, folder: string, command: readonly string[]): Promise<string> {
+  const { raylessImports } = await findProject(folder, command, { wantsPackages: false, hasRequirements: true })
+  return raylessImports === undefined ? text : markedRayless(text, raylessImports)
 }
 
 /** Builds the environment that a command finds in its folder without `--requirements`. Resolves as `buildEnvironment`. */
@@ -45,21 +55,23 @@ export async function buildFoundEnvironment(
   signal: AbortSignal
 ): Promise<string> {
   const { packages } = await findProject(folder, command)
-  return packages === undefined ? '' : await build(withWish('', packages.text), onProgress, signal)
+  if (packages === undefined) return ''
+  return await build([await textFor(withWish('', packages.text), folder, command)], onProgress, signal)
 }
 
+/** @param texts the first is resolved, and the others get its lock */
 async function build(
-  text: string,
+  texts: [string, ...string[]],
   onProgress: (line: string) => void,
   signal: AbortSignal,
   withoutRay = false
 ): Promise<string> {
   const onWait = (pid: number): void => onProgress(`another process (${pid}) makes one`)
-  return await withFileLock(LOCK, async () => await buildAlone(text, onProgress, signal, withoutRay), onWait, signal)
+  return await withFileLock(LOCK, async () => await buildAlone(texts, onProgress, signal, withoutRay), onWait, signal)
 }
 
 async function buildAlone(
-  text: string,
+  [text, ...others]: [string, ...string[]],
   onProgress: (line: string) => void,
   signal: AbortSignal,
   withoutRay: boolean
@@ -75,6 +87,7 @@ async function buildAlone(
       if (typeof line === 'string') onProgress(line)
     }
     const lock = await environments.layers.locks.find({ digest, text }, log, signal)
+    for (const other of new Set(others)) await environments.layers.locks.remember(digestOfText(other), lock, true)
     const want = { lock, requirements: digest, text, lease: OWNER, isForeign: false }
     const used = await environments.layers.use(want, log, signal)
     await used.release()

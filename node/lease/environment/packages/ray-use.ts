@@ -2,15 +2,18 @@
  * Tells providers that a program does not need Ray, in a comment of its requirements file. Providers up to 0.4.0 ignore
  * it, and resolve every job together with Ray.
  */
-import { parseRequirements } from './requirements.ts'
+import { normalName, parseRequirements } from './requirements.ts'
 import { wishIn } from './wish-format.ts'
 
 const MARK = '# swarm: does not need Ray, may import:'
 
 /** @param baseImports the providers' own packages that the program may import */
 export function markedRayless(text: string, baseImports: readonly string[]): string {
+  // Programs of one project should send the same text, since providers know an environment by its digest.
+  const listed = new Set(text.match(/^[\w.-]+(?![^\n]*;)/gm)?.map(normalName))
+  const unlisted = baseImports.filter((name) => !listed.has(name))
   // The empty line ends a last line that a backslash continues.
-  return `${text}\n\n${[MARK, ...baseImports].join(' ')}\n`
+  return `${text}\n\n${[MARK, ...unlisted].join(' ')}\n`
 }
 
 /** The `baseImports` of a marked file. Undefined if the program or the file needs Ray. */

@@ -31,12 +31,8 @@ const WITH_RAY = `resolve "$BUILD/requirements.txt" -c "$BUILD/constraints.txt" 
   }
 }`
 
-/**
- * Nothing binds a job without Ray to the versions of the base. Otherwise a plain `vllm` could lead to a release that is years
- * old, only because the newer ones want another numpy.
- */
-const WITHOUT_RAY = `${PREFER_BASE}
-resolve "$BUILD/requirements.txt" -c "$BUILD/own-constraints.txt" || exit 1`
+/** Without Ray, a job gets the versions that a new venv would get, whatever the base has. */
+const WITHOUT_RAY = 'resolve "$BUILD/requirements.txt" -c "$BUILD/own-constraints.txt" || exit 1'
 
 const COMPILE = `${UV} pip compile --quiet --no-header --python "$0"`
 

@@ -73,8 +73,7 @@ export interface FoundProject {
 const NO_FILE: FileReader = ['', async () => async () => ({ packages: [], options: [] })]
 
 export const NOT_NEEDED = 'the command needs none of its packages'
-export const UNREAD_WHY =
-  'Swarm does not read its dependencies; requirements.txt must list those that the program needs'
+export const UNREAD_WHY = 'Swarm does not read its dependencies; export them to pylock.toml or requirements.txt'
 
 /** How `findProject` looks. */
 export interface ProjectOptions extends Additions, Partial<Pick<Wanted, 'extras' | 'groups' | 'runner'>> {

@@ -36,6 +36,7 @@ test('programs that providers do not have, and questions that nobody answers, ar
     ["PermissionError: [Errno 13] Permission denied: '/tmp/cache'", /\$TMPDIR.*--isolation paths/],
     ['run.sh: 1: cannot create /tmp/list: Permission denied', /\$TMPDIR.*--isolation paths/],
     ['sh: 1: exec: pytest: not found', /: add `--with pytest`$/],
+    ['make: pytest: No such file or directory', /: add `--with pytest`$/],
     ['bash: line 1: torchrun: command not found', /: add `--with torch`$/],
     ['ImportError: numpy.core.multiarray failed to import', /`--with 'numpy<2'`/],
     ['EOFError: EOF when reading a line', /as an argument or with `--env`/]

@@ -56,7 +56,7 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
   ],
   [/^exec: (\w+)=.*: not found$/, (name) => `set variables with a flag, such as \`--env ${name}=…\``],
   [
-    /(?:exec|sh|bash|setpriv).*?:? ([\w.+-]+): (?:command )?not found$/,
+    /(?:exec|sh|bash|setpriv|^make).*?:? ([\w.+-]+): (?:(?:command )?not found|(?<=^make\S* \S+ )No such file or directory)$/,
     (name) =>
       /^python3\.\d+$/.test(name)
         ? `the job has another version of Python: add \`--python ${name.slice('python'.length)}\``

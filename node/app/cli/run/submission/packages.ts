@@ -195,12 +195,13 @@ export function packageLines({
   const sets = packages?.chosen === undefined ? '' : ` (with ${plain(listed(packages.chosen))})`
   const size = packages?.downloadBytes === undefined ? '' : `, a download of about ${bytes(packages.downloadBytes)}`
   const origins = [`${packages?.from}${sets}`, ...(packages?.alsoFrom ?? [])]
+  const built = packages?.isDynamic === true ? ", and the dependencies that the project's build reports" : ''
   const skip = origins.includes('--with') ? '' : '; --requirements none skips them'
   return [
     ...condaLines,
     ...(packages === undefined
       ? []
-      : [`using ${count(packages.count, 'package')} from ${plain(listed(origins))}${size}${skip}`]),
+      : [`using ${count(packages.count, 'package')} from ${plain(listed(origins))}${size}${built}${skip}`]),
     ...(cpuBuilds.length === 0
       ? []
       : [
