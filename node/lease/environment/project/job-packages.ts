@@ -8,7 +8,7 @@ import { rangeIn, satisfies } from '../packages/version-ranges.ts'
 import { indexId, NO_FILE, type Source, type Terms, termsLine } from '../packages/wish-format.ts'
 import { lockedPackage } from '../packages/locked.ts'
 import { type Declared, type Indexes, type ProjectFile, pytorchOptions } from './declared.ts'
-import type { ProgramNeeds } from './imports.ts'
+import type { ProgramNeeds } from './program/imports.ts'
 import { BASE_MODULES, KNOWN_MODULES, provides, REMOVED_MODULES, UNLOCKED_MODULES } from './python-modules.ts'
 
 /** Every job has the Python package of Swarm. On an index, the name may be anybody's. */

@@ -28,7 +28,9 @@ export async function runUv(
       timeout: TIMEOUT_MS,
       reject: false
     })
-  let end = await run(bin, env['PATH'])
+  // uv asks each Python on the path for its version, which is slow with shims such as pyenv's.
+  const python = managed && bin && join(managed.basePrefix, 'bin')
+  let end = await run(bin, python, env['PATH'])
   if (end.stderr?.includes('Required uv version')) end = await run(env['PATH'], bin)
   const { stdout = '', stderr = '' } = end
   if (!end.failed) return { stdout, stderr }

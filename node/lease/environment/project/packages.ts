@@ -10,13 +10,13 @@ import { LayerError, LayerErrorCode } from '../errors.ts'
 import type { Additions } from './added-packages.ts'
 import type { ProjectFile, Reader } from './declared.ts'
 import type { Wanted } from './extras.ts'
-import { type ProgramNeeds, programNeeds } from './imports.ts'
-import { isPlainCommand } from './plain-command.ts'
+import { type ProgramNeeds, programNeeds } from './program/imports.ts'
+import { isPlainCommand } from './program/plain-command.ts'
 import { declaresNothing } from './merged-files.ts'
 import { type FileReader, projectFiles, unreadFile, whyUnread } from './project-files.ts'
 import { KNOWN_MODULES, provides, UNLOCKED_MODULES } from './python-modules.ts'
 import { pinnedPython } from './python-version.ts'
-import { refuseHidden, usesSrc } from './src-layout.ts'
+import { refuseHidden, usesSrc } from './program/src-layout.ts'
 import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts'
 
 /** Packages that a folder brings. */
@@ -174,7 +174,7 @@ export async function findProject(
   const found = await findPackages(dir, there, { needs: used, isPlain, runsUv }, asked, options)
   const rayless =
     found.packages !== undefined || options.hasRequirements
-      ? await (await import('./base-imports.ts')).raylessImports(dir, used, listFiles)
+      ? await (await import('./program/base-imports.ts')).raylessImports(dir, used, listFiles)
       : undefined
   const mayDiffer = (needs.imports.size > 0 || !isPlain) && !needs.installs
   const isLocked =
