@@ -66,7 +66,13 @@ export async function printStudy(client: ApiClient, output: Output, view: StudyV
   )
   // There is no result if the trial still runs or its job was forgotten.
   if (result === undefined) return
-  printPackageChanges(output.err, result.packageChanges)
+  // Each trial installs its packages itself, so those of the others can differ.
+  const changes = new Set(result.packageChanges)
+  for (const job of new Set(view.trials.flatMap((trial) => trial.job ?? []))) {
+    const other = await answer(client.jobs[':job'].$get({ param: { job } })).catch(() => undefined)
+    for (const change of other?.packageChanges ?? []) changes.add(change)
+  }
+  printPackageChanges(output.err, [...changes])
   printMissingOutputs(
     output.err,
     missingOutputs(result).map((missing) => `trial ${best.number}, ${missing}`)

@@ -42,6 +42,11 @@ test('what cannot be had gets another version or is left out, and the rest is in
   t.deepEqual(other.changes, ['no tool (skipped: it cannot be installed)', 'ray 2.60.0 instead of ray==2.49.1'])
 })
 
+test('of two ranges that exclude each other, the first holds and the second is reported', async (t) => {
+  const found = await resolve(withWish('', 'a>=2\na<2'), { 'a<2': 'you require a>=2 and a<2' })
+  t.like(found, { texts: ['a>=2', 'a'], changes: ['a 9.0 instead of a<2'] })
+})
+
 test('a line that was loosened and keeps its version is no change', async (t) => {
   const problems = { 'app==9.0': 'app==9.0 depends on tool>=2 and you require app==9.0 and tool==1' }
   t.like(await resolve(project({}, 'app==9.0', 'tool==1'), problems), { texts: ['app', 'tool==1'] })

@@ -162,10 +162,16 @@ class WishSearch {
     })
   }
 
-  #loosen({ name, text }: Line): void {
-    if (!this.#changed.has(name)) this.#changed.set(name, text)
+  #loosen(blamed: Line): void {
+    const { name } = blamed
+    const own = this.lines.filter((each) => each.name === name && each.kind === 'open')
+    // If two files give a package different ranges, the later one yields first.
+    const ranged = own.filter(({ text, isConstraint }) => !isConstraint && !text.includes(';') && text !== loose(text))
+    const last = new Set(ranged.map(({ text }) => rangeIn(text))).size > 1 ? ranged.at(-1) : undefined
+    this.#changed.set(name, (last ?? blamed).text)
+    const yielding = last === undefined ? own : [last]
     this.lines = this.lines.map((each) =>
-      each.name === name && each.kind === 'open' ? { ...each, text: loose(each.text), version: '', hashes: [] } : each
+      yielding.includes(each) ? { ...each, text: loose(each.text), version: '', hashes: [] } : each
     )
   }
 

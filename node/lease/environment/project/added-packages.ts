@@ -3,10 +3,10 @@ import { LayerError, LayerErrorCode } from '../errors.ts'
 import { normalName } from '../packages/requirements.ts'
 import { rangeIn } from '../packages/version-ranges.ts'
 import { type Declared, extrasAndMarker, type Origin, type ProjectFile } from './declared.ts'
-import { CUDA_LIBRARY } from './download-size.ts'
+import { CUDA_LIBRARY } from './fetch/download-size.ts'
 import { holds, MACHINES } from './machines.ts'
 import { type PipLineOptions, readPipLines } from './pip-lines.ts'
-import type { ScriptMetadata } from './script-metadata.ts'
+import type { ScriptMetadata } from './program/script-metadata.ts'
 import { hasSources, Sources } from './sources.ts'
 
 export interface Additions {

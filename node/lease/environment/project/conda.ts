@@ -11,7 +11,7 @@ import { logicalLines, normalName } from '../packages/requirements.ts'
 import type { Declared, ProjectFile } from './declared.ts'
 import type { Wanted } from './extras.ts'
 import { declaredBy, readPipLines } from './pip-lines.ts'
-import { provides } from './python-modules.ts'
+import { provides } from './program/python-modules.ts'
 import { pythonWithin } from './python-version.ts'
 
 /** Resolves micromamba's selectors, such as `- sel(win): pywin32`, for Linux. */

@@ -1,7 +1,7 @@
 /** Chooses the extras and dependency groups of a project that are installed. */
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { normalName } from '../packages/requirements.ts'
-import { provides } from './python-modules.ts'
+import { provides } from './program/python-modules.ts'
 
 /** Most extras for development list setuptools or pip, so importing them selects none. */
 const OF_INSTALLERS = /^(distutils|pip|pkg_resources|setuptools)$/

@@ -9,7 +9,7 @@ import { indexId, NO_FILE, type Source, type Terms, termsLine } from '../package
 import { lockedPackage } from '../packages/locked.ts'
 import { type Declared, type Indexes, type ProjectFile, pytorchOptions } from './declared.ts'
 import type { ProgramNeeds } from './program/imports.ts'
-import { BASE_MODULES, KNOWN_MODULES, provides, REMOVED_MODULES, UNLOCKED_MODULES } from './python-modules.ts'
+import { BASE_MODULES, KNOWN_MODULES, provides, REMOVED_MODULES, UNLOCKED_MODULES } from './program/python-modules.ts'
 
 /** Every job has the Python package of Swarm. On an index, the name may be anybody's. */
 const OWN_PACKAGE = 'swarm-client'

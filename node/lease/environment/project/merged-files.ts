@@ -1,46 +1,59 @@
 /** Joins two files of a project, such as `requirements.txt` and `pyproject.toml`. */
+import { normalName } from '../packages/requirements.ts'
 import { rangeIn, satisfies } from '../packages/version-ranges.ts'
 import { type Declared, extrasAndMarker, type ProjectFile } from './declared.ts'
 
 /** What tells builds of one package apart, such as `onnxruntime-gpu`. Installing two would mix their files. */
-const BUILD = /-(cpu|gpu|headless|contrib|nightly|cu\d+|cuda\d+x)\b|(?<=psycopg2)-binary/g
+const BUILD = /-(cpu|gpu|headless|nightly|cu\d+|cuda\d+x)\b|(?<=psycopg2)-binary|(?<=opencv)-contrib/g
 
 export function declaresNothing(packages: readonly Declared[]): boolean {
   return packages.every(({ folder, origin }) => folder === '.' && origin === undefined)
 }
 
-/** Adds what only `other` declares. The pins and sources of `list` win. @param from the name of `other` */
-export function mergeFiles(list: ProjectFile, other: ProjectFile, from: string): ProjectFile {
-  const listed = Map.groupBy(
-    list.packages.filter(({ isMention }) => isMention !== true),
-    ({ name }) => name.replaceAll(BUILD, '')
+/**
+ * Adds what only `other` declares. The pins of `main` win, and so does any source besides the provider's index.
+ * @param otherName for the summary
+ */
+export function mergeFiles(main: ProjectFile, other: ProjectFile, otherName: string): ProjectFile {
+  const isDeclared = ({ isMention, origin }: Declared): boolean => isMention !== true || origin?.isLink === true
+  const others = other.packages.filter(isDeclared)
+  const kept = main.packages.filter(
+    (each) => main.isComplete || hasSource(each) || !others.some((one) => one.name === each.name && hasSource(one))
   )
-  const changes = [...(list.changes ?? []), ...(other.changes ?? [])]
-  const further = other.packages.flatMap((each): Declared[] => {
-    if (each.isMention === true) return []
-    const same = listed.get(each.name.replaceAll(BUILD, ''))
-    const [first] = same ?? []
-    if (first === undefined) return [each]
-    if (first.name !== each.name || first.line === '' || each.line === '' || first.line === each.line) return []
+  const listed = Map.groupBy(kept.filter(isDeclared), ({ name }) => name.replaceAll(BUILD, ''))
+  const changes = [...(main.changes ?? []), ...(other.changes ?? [])]
+  const further = others.flatMap((each): Declared[] => {
+    const builds = listed.get(each.name.replaceAll(BUILD, ''))
+    if (builds === undefined) return [each]
+    const [first, second] = builds.filter(({ name }) => name === each.name)
+    if (first === undefined) changes.push(`${builds[0]?.name}, although ${otherName} asks for ${each.name}`)
+    if (first === undefined || first.line === '' || each.line === '' || first.line === each.line) return []
     const [range, { extras, marker }] = [rangeIn(each.line), extrasAndMarker(each.line)]
     const pin = /^==\s*([\d.]*\d)(?!\.?[\d*])/.exec(rangeIn(first.line))?.[1]
     if (pin === undefined) return range === '' && extras === undefined ? [] : [{ ...first, line: each.line }]
-    if (marker === undefined && same?.length === 1 && !satisfies(pin, range))
-      changes.push(`${each.name} ${pin}, although ${from} asks for ${range}`)
-    if (extras === undefined || list.isComplete === true) return []
+    if (marker === undefined && second === undefined && !satisfies(pin, range))
+      changes.push(`${each.name} ${pin}, although ${otherName} asks for ${range}`)
+    if (extras === undefined || main.isComplete === true) return []
     return [{ ...first, line: first.line.replace(/^[\w.-]+\s*(\[.*?\])?/, `${each.name}[${extras.join()}]`) }]
   })
-  if (declaresNothing(further)) return { ...list, changes }
+  // A lock has had the constraints applied.
+  const options = main.isComplete && declaresNothing(further) ? main.options : [...main.options, ...other.options]
+  if (declaresNothing(further)) return { ...main, options, changes }
+  const overrides = other.overrides?.filter((line) => !listed.has(normalName(/^[\w.-]*/.exec(line)?.[0] ?? '')))
   return {
-    ...list,
-    packages: [...list.packages, ...further],
-    options: [...list.options, ...other.options],
-    overrides: [...(list.overrides ?? []), ...(other.overrides ?? [])],
-    searched: [...(list.searched ?? []), ...(other.searched ?? [])],
-    indexUses: [...(list.indexUses ?? []), ...(other.indexUses ?? [])],
-    chosen: [...(list.chosen ?? []), ...(other.chosen ?? [])],
-    alsoFrom: [...(list.alsoFrom ?? []), from],
+    ...main,
+    packages: [...kept, ...further],
+    options,
+    overrides: [...(main.overrides ?? []), ...(overrides ?? [])],
+    searched: [...(main.searched ?? []), ...(other.searched ?? [])],
+    indexUses: [...(main.indexUses ?? []), ...(other.indexUses ?? [])],
+    chosen: [...(main.chosen ?? []), ...(other.chosen ?? [])],
+    alsoFrom: [...(main.alsoFrom ?? []), otherName],
     isExact: false,
     changes
   }
+}
+
+function hasSource({ problem, indexes, isMention, folder }: Declared): boolean {
+  return isMention !== true && folder !== '.' && (problem ?? indexes) !== undefined
 }

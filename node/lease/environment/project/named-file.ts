@@ -5,7 +5,7 @@ import { optionProblem } from '../packages/refused-lines.ts'
 import { readRequirementsFile } from '../packages/requirements-file.ts'
 import { logicalLines, parseRequirements, placeOf } from '../packages/requirements.ts'
 import { isVendor, type ProjectFile } from './declared.ts'
-import { withLogin } from './downloads.ts'
+import { withLogin } from './fetch/downloads.ts'
 import { readPipLines } from './pip-lines.ts'
 
 const ACCEPTED = /^(-e|--editable|-i|--index-url|--extra-index-url|-f|--find-links|--hash|-c)$/

@@ -167,7 +167,22 @@ test('what pyproject.toml declares beyond requirements.txt is installed too, and
   })
   const found = await findProject(dir, ['make'])
   t.deepEqual(linesIn(found).slice(5), ['jsonschema[format]==4.20.0', 'psycopg', 'rich<14'])
-  t.deepEqual(found.changes, ['tqdm 4.60.0, although pyproject.toml asks for >=4.66'])
+  t.deepEqual(found.changes, [
+    'tqdm 4.60.0, although pyproject.toml asks for >=4.66',
+    'onnxruntime-gpu, although pyproject.toml asks for onnxruntime'
+  ])
+})
+
+test('beside requirements.txt, uv run keeps the pins and constraints of pyproject.toml, and no command loses its fork', async (t) => {
+  const find = async (rest: string, options = {}) => {
+    const files = { 'requirements.txt': 'tqdm==4.60\nrich', 'pyproject.toml': `[project]\ndependencies = ${rest}` }
+    return await findProject(projectFolder(t, files), ['python', '-c', 'import tqdm'], options)
+  }
+  const found = await find('["tqdm==4.66"]\n[tool.uv]\nconstraint-dependencies = ["six<2"]', {
+    runner: { tool: 'uv', switches: [] }
+  })
+  t.deepEqual(linesIn(found), ['-c six<2', 'tqdm==4.66', 'rich'])
+  await t.throwsAsync(find('["tqdm @ git+https://git.example/tqdm"]'), { message: /needs tqdm/ })
 })
 
 test('without a lock, a workspace root constrains its members, and stands for all if it is no project', async (t) => {

@@ -14,7 +14,7 @@ import { type ProgramNeeds, programNeeds } from './program/imports.ts'
 import { isPlainCommand } from './program/plain-command.ts'
 import { declaresNothing } from './merged-files.ts'
 import { type FileReader, projectFiles, unreadFile, whyUnread } from './project-files.ts'
-import { KNOWN_MODULES, provides, UNLOCKED_MODULES } from './python-modules.ts'
+import { KNOWN_MODULES, provides, UNLOCKED_MODULES } from './program/python-modules.ts'
 import { pinnedPython } from './python-version.ts'
 import { refuseHidden, usesSrc } from './program/src-layout.ts'
 import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts'
@@ -256,7 +256,7 @@ async function allPackages(
   const details = given({
     sent: unlessEmpty(sent),
     isDynamic: (fetches && isDynamic(all)) || undefined,
-    downloadBytes: isSized ? (await import('./download-size.ts')).lockedBytes(path, text) : undefined,
+    downloadBytes: isSized ? (await import('./fetch/download-size.ts')).lockedBytes(path, text) : undefined,
     chosen: unlessEmpty(file.chosen),
     alsoFrom: unlessEmpty(alsoFrom),
     python: from === '' ? undefined : ((await pinnedPython(dir)) ?? (await pinnedPython(dirname(path))) ?? file.python)

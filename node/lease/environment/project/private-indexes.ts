@@ -5,10 +5,10 @@ import { pathToFileURL } from 'node:url'
 import { parseRequirements } from '../packages/requirements.ts'
 import { indexId } from '../packages/wish-format.ts'
 import { type Declared, hashesIn, type IndexUse, isVendor, type ProjectFile } from './declared.ts'
-import { checkHash, download, openServer, withLogin } from './downloads.ts'
-import { runUv } from './local-uv.ts'
+import { checkHash, download, openServer, withLogin } from './fetch/downloads.ts'
+import { runUv } from './fetch/local-uv.ts'
 import { pinnedPython } from './python-version.ts'
-import type { SourceStore } from './source-store.ts'
+import type { SourceStore } from './fetch/source-store.ts'
 
 const TIMEOUT_MS = 5 * 60_000
 const FOR_PROVIDERS = /(-any\.whl|[-.](many)?linux[^-]*(x86_64|aarch64)\.whl|\.tar\.gz|\.zip)$/

@@ -1,11 +1,11 @@
 /** The files in which a project declares its packages, and which of them count. */
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
-import { dirname, join, relative } from 'node:path'
+import { basename, dirname, join, relative } from 'node:path'
 import type { Reader } from './declared.ts'
 import type { Wanted } from './extras.ts'
 import { declaresNothing, mergeFiles } from './merged-files.ts'
-import { provides } from './python-modules.ts'
+import { provides } from './program/python-modules.ts'
 
 /** A reader is only loaded for its file, so that programs without any start no later. */
 export type FileReader = readonly [name: string, load: () => Promise<Reader>]
@@ -88,9 +88,16 @@ function withOthers(readList: Reader, others: readonly string[]): Reader {
     const isListed = (use: string): boolean => list.packages.some(({ name }) => provides(name, use))
     const uses = list.isComplete ? wanted.uses.filter((use) => !isListed(use)) : []
     try {
-      const other = await (await load())(join(dir, from), { ...wanted, uses, env: undefined })
+      const isRunnersFile = wanted.runner?.tool === 'uv' && from === 'pyproject.toml' && list.isComplete !== true
+      const other = await (await load())(join(dir, from), {
+        ...wanted,
+        uses,
+        env: isRunnersFile ? wanted.env : undefined
+      })
+      if (isRunnersFile && !declaresNothing(other.packages))
+        return { ...mergeFiles(other, list, basename(path)), alsoFrom: [from] }
       // Asking the project's build takes seconds in every job.
-      const skipsBuild = list.isComplete || (await textOf(dir, 'setup.py')).includes('requirements.txt')
+      const skipsBuild = list.isComplete || /["'](\.\/)?requirements\.txt/.test(await textOf(dir, 'setup.py'))
       return mergeFiles(
         list,
         { ...other, packages: other.packages.filter(({ folder }) => !skipsBuild || folder !== '.') },

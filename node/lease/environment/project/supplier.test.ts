@@ -11,7 +11,7 @@ import { wishIn, withWish } from '../packages/wish-format.ts'
 import { projectFolder } from './_project.ts'
 import { readNamedFile } from './named-file.ts'
 import { findProject } from './packages.ts'
-import { entriesIn } from './source-store.ts'
+import { entriesIn } from './fetch/source-store.ts'
 
 const WHEEL = 'lab-1-py3-none-any.whl'
 const lock = (lab: string): string => `[[package]]\nname = "lab"\nversion = "1"\n${lab}

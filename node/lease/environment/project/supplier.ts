@@ -12,11 +12,11 @@ import { selectEntries } from '../../../files/archive/select.ts'
 import { SENT_FOLDER, type Supplied } from '../packages/supplied.ts'
 import { rangeIn } from '../packages/version-ranges.ts'
 import { type Declared, hashesIn, isVendor, type Origin, type ProjectFile, pytorchOptions } from './declared.ts'
-import { checkHash, download, expanded, openServer, safeReason, withLogin } from './downloads.ts'
-import { checkOut } from './git-source.ts'
+import { checkHash, download, expanded, openServer, safeReason, withLogin } from './fetch/downloads.ts'
+import { checkOut } from './fetch/git-source.ts'
 import { PrivateIndexes } from './private-indexes.ts'
 import { readPyproject, refuseBuildSources } from './pyproject.ts'
-import { entriesIn, SourceStore } from './source-store.ts'
+import { entriesIn, SourceStore } from './fetch/source-store.ts'
 
 export interface SupplyOptions {
   /** The user's variables, with her credentials. */

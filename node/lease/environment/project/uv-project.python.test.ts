@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { makeWheels, serveIndex } from '../_index.ts'
 import { linesIn, projectFolder } from './_project.ts'
-import { runUv } from './local-uv.ts'
+import { runUv } from './fetch/local-uv.ts'
 import { findProject, type ProjectOptions } from './packages.ts'
 import { exportScript } from './uv-project.ts'
 

@@ -102,11 +102,19 @@ export interface RunParts {
 
 /** @param more what else decides about the result */
 export function identityOf({ job, contents, env, code }: RunParts, ...more: unknown[]): string {
-  const fields = Object.entries(withoutPacking(job)).filter(
+  const fields = Object.entries(withoutHints(withoutPacking(job))).filter(
     ([name]) => ![...SCHEDULING_FIELDS, ...PATH_FIELDS].includes(name)
   )
   const variables = Object.entries(env).toSorted(([a], [b]) => (a < b ? -1 : 1))
   return digestOf([Object.fromEntries(fields), contents.requirements, contents.data, variables, code, ...more])
+}
+
+/** These follow from the project's files. Results of 0.4.0 were stored without them, and must still be found. */
+function withoutHints(job: ProgramJob): ProgramJob {
+  if (job.packages === undefined) return job
+  const { raylessImports, isOptional: _, changes, ...packages } = job.packages
+  const hasOnlyHints = (raylessImports ?? changes) !== undefined && JSON.stringify(packages) === '{"text":""}'
+  return { ...job, packages: hasOnlyHints ? undefined : packages }
 }
 
 export function digestOf(value: unknown): string {

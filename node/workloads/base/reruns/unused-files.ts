@@ -6,7 +6,7 @@ import { readFile, readlink } from 'node:fs/promises'
 import { basename, dirname, extname, join, matchesGlob, relative } from 'node:path'
 import { pathIn } from '../../../files/archive/byte-names.ts'
 import type { SelectedEntry } from '../../../files/archive/select.ts'
-import { KNOWN_MODULES } from '../../../lease/environment/project/python-modules.ts'
+import { KNOWN_MODULES } from '../../../lease/environment/project/program/python-modules.ts'
 
 export interface Program {
   dir: string

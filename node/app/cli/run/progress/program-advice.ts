@@ -1,6 +1,6 @@
 /** What helps against errors that many programs end with, found in the last lines that they printed. */
 import { packageWith } from '../../../../files/debian/known-packages.ts'
-import { packageOf, packageOfCommand } from '../../../../lease/environment/project/python-modules.ts'
+import { packageOf, packageOfCommand } from '../../../../lease/environment/project/program/python-modules.ts'
 import { reasonIn } from '../../../../core/text/last-words.ts'
 
 /** How an image gets what it lacks. */

@@ -4,7 +4,10 @@ import { basename, resolve } from 'node:path'
 import { devNull } from 'node:os'
 import { LayerError } from '../../../../lease/environment/errors.ts'
 import type { FoundProject, ProjectOptions } from '../../../../lease/environment/project/packages.ts'
-import { readScriptMetadata, type ScriptMetadata } from '../../../../lease/environment/project/script-metadata.ts'
+import {
+  readScriptMetadata,
+  type ScriptMetadata
+} from '../../../../lease/environment/project/program/script-metadata.ts'
 import { isPlace } from '../../../../files/data/address.ts'
 import { isDevSession } from '../../../../../protocol/fit/features.ts'
 import { given } from '../../../../core/given.ts'
@@ -173,7 +176,7 @@ async function scriptOf(dir: string, command: readonly string[]): Promise<Script
 
 async function cpuBuildsFor({ needs = {} }: ProjectFields, text: string): Promise<string[] | undefined> {
   if ('gpus' in needs && needs.gpus !== undefined) return undefined
-  return (await import('../../../../lease/environment/project/download-size.ts')).cpuBuilds(text)
+  return (await import('../../../../lease/environment/project/fetch/download-size.ts')).cpuBuilds(text)
 }
 
 /** What a person should know of them, line by line. */

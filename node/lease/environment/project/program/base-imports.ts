@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { lockedPackage } from '../../packages/locked.ts'
 import { normalName } from '../../packages/requirements.ts'
 import type { ProgramNeeds } from './imports.ts'
-import { BASE_MODULES, packageOf } from '../python-modules.ts'
+import { BASE_MODULES, packageOf } from './python-modules.ts'
 
 const MAX_FILES = 2_000
 const MAX_FILE_BYTES = 2 ** 20

@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, extname, join, resolve } from 'node:path'
-import { BASE_MODULES, KNOWN_MODULES, RAY_WITH_EXTRAS, REMOVED_MODULES } from '../python-modules.ts'
+import { BASE_MODULES, KNOWN_MODULES, RAY_WITH_EXTRAS, REMOVED_MODULES } from './python-modules.ts'
 
 /** What a program needs. */
 export interface ProgramNeeds {

@@ -4,7 +4,7 @@ import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { LayerError, LayerErrorCode } from '../../errors.ts'
 import type { ProgramNeeds } from './imports.ts'
-import { BASE_MODULES, KNOWN_MODULES } from '../python-modules.ts'
+import { BASE_MODULES, KNOWN_MODULES } from './python-modules.ts'
 
 /** Whether `src` is added to the program's module path. */
 export async function usesSrc(dir: string, needs: ProgramNeeds, isInImage = false): Promise<boolean> {

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { basename } from 'node:path'
 import * as z from 'zod'
-import { LayerError, LayerErrorCode } from '../errors.ts'
+import { LayerError, LayerErrorCode } from '../../errors.ts'
 
 const BLOCK = /^\uFEFF?# \/\/\/ script\r?\n((?:#(?: .*)?\r?\n)*)# \/\/\/$/m
 

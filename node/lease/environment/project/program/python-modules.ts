@@ -1,5 +1,5 @@
 /** Which modules every provider has, and which package brings a module or a command. */
-import { normalName } from '../packages/requirements.ts'
+import { normalName } from '../../packages/requirements.ts'
 
 /** The standard library of Python 3.11 to 3.14. */
 const STANDARD = `__future__ abc aifc annotationlib antigravity argparse array ast asynchat asyncio asyncore atexit audioop base64

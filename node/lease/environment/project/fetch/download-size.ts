@@ -1,8 +1,8 @@
 /** What a job's packages cost to download, as far as that is known before a provider resolves them. */
 import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
-import { readTextFile } from '../../../core/disk/text-file.ts'
-import { rangeIn, satisfies } from '../packages/version-ranges.ts'
+import { readTextFile } from '../../../../core/disk/text-file.ts'
+import { rangeIn, satisfies } from '../../packages/version-ranges.ts'
 
 /** The packages that make up most of a CUDA build of torch. */
 export const CUDA_LIBRARY: RegExp = /^(nvidia-(cu|nccl|nv)|cuda-(toolkit|bindings)$|triton$)/

@@ -1,8 +1,8 @@
 /** Runs uv on the requester's machine: the pinned one if this machine is set up as a provider, or else the user's. */
 import { delimiter, join } from 'node:path'
 import { execa } from 'execa'
-import { findEnvironment } from '../environment.ts'
-import { reasonOf, whyNoUv } from '../packages/uv.ts'
+import { findEnvironment } from '../../environment.ts'
+import { reasonOf, whyNoUv } from '../../packages/uv.ts'
 
 const TIMEOUT_MS = 5 * 60_000
 

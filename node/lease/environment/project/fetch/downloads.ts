@@ -3,8 +3,8 @@ import { createHash } from 'node:crypto'
 import { createReadStream, createWriteStream, existsSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { homeFolder } from '../../../core/disk/user-folders.ts'
-import { statusError, type Upstream, upstreamsOf } from '../package-index/upstream.ts'
+import { homeFolder } from '../../../../core/disk/user-folders.ts'
+import { statusError, type Upstream, upstreamsOf } from '../../package-index/upstream.ts'
 
 const TIMEOUT_MS = 30 * 60_000
 

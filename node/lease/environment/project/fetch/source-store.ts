@@ -1,12 +1,12 @@
 /** Keeps what the requester has fetched, by content, until her node adds it to a job's archive. */
 import { cp, lstat, mkdir, mkdtemp, readdir, readlink, rename, rm, stat, utimes } from 'node:fs/promises'
 import { join, relative } from 'node:path'
-import { digestOfFile } from '../../../core/disk/file-bytes.ts'
-import { cacheFolder } from '../../../core/disk/user-folders.ts'
-import { targetProblem } from '../../../files/archive/names.ts'
-import type { SelectedEntry } from '../../../files/archive/select.ts'
-import { digestOfText } from '../layer-names.ts'
-import { SENT_FOLDER } from '../packages/supplied.ts'
+import { digestOfFile } from '../../../../core/disk/file-bytes.ts'
+import { cacheFolder } from '../../../../core/disk/user-folders.ts'
+import { targetProblem } from '../../../../files/archive/names.ts'
+import type { SelectedEntry } from '../../../../files/archive/select.ts'
+import { digestOfText } from '../../layer-names.ts'
+import { SENT_FOLDER } from '../../packages/supplied.ts'
 
 /** Each job that is packed renews its entries. */
 const UNUSED_MS = 90 * 24 * 3_600_000
