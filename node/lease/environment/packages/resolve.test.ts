@@ -6,8 +6,10 @@ import test from 'ava'
 import type { BuildSpec } from '../../../machine/privileged/verbs.ts'
 import { environment, never } from '../_layers.ts'
 import { LayerErrorCode } from '../errors.ts'
+import type { PipHost } from './pip.ts'
 import { parseRequirements } from './requirements.ts'
 import { resolve } from './resolve.ts'
+import type { SourceBuilder } from './source-builder.ts'
 
 const [OWN, OTHER] = ['a', 'b'].map((digit) => digit.repeat(64)) as [string, string]
 
@@ -44,4 +46,32 @@ test('a lock has files for other architectures, if there are any, and each needs
   await t.throwsAsync(lockFor([OTHER], []), { code: LayerErrorCode.hash, message: /sha256:a/ })
   isOwnOnly = true
   t.deepEqual(await lockFor([OWN, OTHER], [other]), await lockFor([OWN], []))
+})
+
+/** Resolves for a program without Ray. A double of uv has `old` 1, or 2 together with Ray, and `modin` needs Ray. */
+async function resolveRayless(line: string, raylessImports: string[] = []) {
+  const compile = async (files: Record<string, string>, withoutRay: boolean) => {
+    const names = files['requirements.txt']?.replace('modin', 'old ray').match(/\w+/g) ?? []
+    return { result: names.map((name) => ({ name, version: withoutRay ? '1' : '2', marker: '', hashes: [OWN] })) }
+  }
+  const host = { environment, settings: async () => ({ env: {} }) } as unknown as PipHost
+  const changes: string[] = []
+  const base = new Map(Object.entries({ ray: '2', old: '3', pydantic: '2' }))
+  const lock = await resolve(host, parseRequirements(line), base, {
+    ...{ folder: '', signal: never, onProgress: () => {}, raylessImports },
+    builder: { compile } as unknown as SourceBuilder,
+    onChanged: (found) => changes.push(...found)
+  })
+  return { pins: lock.map(({ name, version }) => `${name} ${version}`), changes }
+}
+
+test('Ray has a say only if a package depends on it', async (t) => {
+  t.deepEqual((await resolveRayless('old')).pins, ['old 1'])
+  t.deepEqual((await resolveRayless('modin')).pins, ['old 2'])
+})
+
+test('an undeclared import gets a version that fits the project, and an older one is reported', async (t) => {
+  const { pins, changes } = await resolveRayless('old', ['pydantic'])
+  t.deepEqual(pins, ['old 1', 'pydantic 1'])
+  t.regex(String(changes), /^pydantic 1 to fit the project/)
 })

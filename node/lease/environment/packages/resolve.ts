@@ -19,6 +19,7 @@ import { checkReached, reasonOf, type UvEnd, uvFlags, whyNoUv, withUv } from './
 import { constraintsIn, filesFor, pinsOf, uvFiles } from './resolver-files.ts'
 import type { SourceBuilder } from './source-builder.ts'
 import { ONLY_WHEELS, REPORT, rayConflict, resolveWheels, UNBUILT } from './uv-resolve.ts'
+import { satisfies } from './version-ranges.ts'
 import type { Wish } from './wish-format.ts'
 import { type FoundWish, resolveWish } from './wished.ts'
 
@@ -79,6 +80,7 @@ class Resolver {
   readonly #run: Run
   /** The newest release of each package that uv passed over for lack of a wheel. */
   readonly #unbuilt = new Map<string, string>()
+  readonly #downgrades = new Set<string>()
 
   constructor(host: PipHost, base: Base, run: Run) {
     this.#host = host
@@ -103,7 +105,7 @@ class Resolver {
     const unbuilt = [...this.#unbuilt].map(
       ([name, version]) => `${name} ${version} is not used, as a release ${NO_WHEEL}`
     )
-    this.#run.onChanged?.([...(wish?.changes ?? []), ...unbuilt])
+    this.#run.onChanged?.([...(wish?.changes ?? []), ...this.#downgrades, ...unbuilt])
     if (requirements.every(({ isConstraint }) => isConstraint === true)) return own
     const all = this.#run.architectures?.length ? await this.#forAll(requirements, own) : own
     return all.map((entry) => withListedFiles(entry, requirements))
@@ -169,7 +171,13 @@ class Resolver {
     if (undeclared.length === 0) return alone
     const beside = { flags, pins: pinsOf(alone.result), withoutRay: true }
     const all = await this.#compileOnce([...requirements, ...undeclared], beside)
-    return 'result' in all ? all : alone
+    if ('output' in all) return alone
+    for (const { name, version } of all.result) {
+      const own = undeclared.some((each) => each.name === name) ? this.#base.get(name) : undefined
+      if (own !== undefined && !satisfies(version, `>=${own}`))
+        this.#downgrades.add(`${name} ${version} to fit the project, which imports it without declaring it`)
+    }
+    return all
   }
 
   /** Imported packages of the base that a lock lacks. If it replaces their dependencies, they may need other versions. */

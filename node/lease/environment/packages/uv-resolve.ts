@@ -79,7 +79,9 @@ export function rayConflict(output: string, base: Base): string | undefined {
   const advice = `${WITHOUT_RAY_ADVICE}. ${reasonOf(output)}`
   const pins = new Set(output.match(/[\w.[\]-]+==[\w.+!]*\w/g))
   if (!output.includes(LACKS_RAY))
-    return pins.has(`ray[default]==${base.get('ray')}`) ? `the packages conflict with Ray; ${advice}` : undefined
+    return pins.has(`ray[default]==${base.get('ray')}`)
+      ? `the packages conflict with Ray; ${advice} To choose another version, add --with NAME==VERSION`
+      : undefined
   const held = [...base].map(([name, version]) => `${name}==${version}`).filter((pin) => pins.has(pin))
   return held.length === 0 ? undefined : `${LACKS_RAY}, so Ray's ${held.join(', ')} cannot be replaced; ${advice}`
 }

@@ -83,3 +83,9 @@ test('a module that an unused setup.py requires is installed by --with .', async
   t.regex(await advice("No module named 'einops'"), /setup\.py.*add `--with \.`$/)
   t.regex(await advice("No module named 'seaborn'"), /`--with seaborn`/)
 })
+
+test('a module of a dependency group, or of an older setuptools, gets its flag', async (t) => {
+  const { advice } = desk(t, { 'p/pyproject.toml': '[dependency-groups]\ntest = ["flask"]' })
+  t.regex(await advice("No module named 'flask'"), /add `--group test`$/)
+  t.regex(await advice("No module named 'pkg_resources'"), /`--with 'setuptools<81'`$/)
+})

@@ -1,13 +1,12 @@
 /** Advice for a failed program that depends on what this machine has and the job had not: files, variables, packages. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
-import { parse } from 'smol-toml'
-import * as z from 'zod'
 import { EndCause } from '../../../../../protocol/messages/messages.ts'
 import { readTextFile } from '../../../../core/disk/text-file.ts'
 import { reasonIn } from '../../../../core/text/last-words.ts'
 import type { JobView } from '../../../../jobs/job.ts'
 import { normalName } from '../../../../lease/environment/packages/requirements.ts'
+import { projectNeeds } from '../../../../lease/environment/project/pyproject.ts'
 import { programNeeds } from '../../../../lease/environment/project/program/imports.ts'
 import { filesOf } from '../../../../lease/environment/project/packages.ts'
 import { KNOWN_MODULES, packageOf, provides } from '../../../../lease/environment/project/program/python-modules.ts'
@@ -19,8 +18,6 @@ const UNSET = /^KeyError: '\w+'$|unbound variable|not set|environment variable/i
 const PACKAGE_FILES = ['pyproject.toml', 'setup.py']
 const LIST_FILES = ['requirements.txt', 'environment.yml', 'environment.yaml']
 const PROJECT_FILES = [...PACKAGE_FILES, ...LIST_FILES]
-
-const Extras = z.object({ project: z.object({ 'optional-dependencies': z.record(z.string(), z.array(z.string())) }) })
 
 export interface LocalRun extends LocalFiles {
   command: readonly string[]
@@ -68,8 +65,10 @@ async function missingModuleAdvice(module: string, local: LocalRun): Promise<str
   if (own !== undefined && (own.endsWith('.py') || readdirSync(join(dir, own)).some((name) => name.endsWith('.py'))))
     return leftOut ?? `\`${module}\` was uploaded, but is not on Python's path: add \`--env PYTHONPATH=/work\``
   if (hasImage) return undefined
-  const extras = extrasWith(dir, module).map((name) => `\`--extra ${shellWord(name)}\``)
-  if (extras.length > 0) return `\`${module}\` is optional in pyproject.toml: add ${extras.join(' or ')}`
+  if (module === 'pkg_resources')
+    return "new releases of setuptools have no `pkg_resources`: add `--with 'setuptools<81'`"
+  const flags = flagsFor(dir, module)
+  if (flags.length > 0) return `\`${module}\` is optional in pyproject.toml: add ${flags.join(' or ')}`
   const isSetupUnused = hasAny(dir, LIST_FILES) && local.added?.includes('.') !== true
   const setup = isSetupUnused && ['setup.py', 'setup.cfg'].find((name) => setupLists(join(dir, name), module))
   if (setup) return `\`${module}\` is listed in ${setup}, whose dependencies were not installed: add \`--with .\``
@@ -113,11 +112,12 @@ function requirementFiles(dir: string, folder: string): string[] {
   return paths.filter((path) => /requirements.*\.txt$/.test(path))
 }
 
-function extrasWith(dir: string, module: string): string[] {
+/** The flags for the extras and groups that have a module. */
+function flagsFor(dir: string, module: string): string[] {
   const file = join(dir, 'pyproject.toml')
-  const { data } = Extras.safeParse(existsSync(file) && parse(readTextFile(file)))
-  const extras = Object.entries(data?.project['optional-dependencies'] ?? {})
-  return extras.filter(([, lines]) => lists(lines.join('\n'), module)).map(([name]) => name)
+  return (existsSync(file) ? projectNeeds(file).sets : [])
+    .filter(({ needs }) => needs.some(({ name }) => provides(name, module)))
+    .map(({ kind, name }) => `\`--${kind} ${shellWord(name)}\``)
 }
 
 /** Whether a string or an indented line outside the extras names the module's package. */
