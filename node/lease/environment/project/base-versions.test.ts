@@ -106,4 +106,5 @@ test('nothing is installed for such a module if it is not imported', async (t) =
 
 test('an old package may hold NumPy back, so a script that imports only NumPy gets all', async (t) => {
   t.deepEqual(await lines(t, { 'requirements.txt': 'numpy\nscipy==1.11.4' }), ['numpy', 'scipy==1.11.4'])
+  t.deepEqual(await lines(t, { 'requirements.txt': 'optuna==5.0.0' }), [], 'the project declares no NumPy')
 })

@@ -58,10 +58,9 @@ export function mayHaveOtherVersions({ packages, isComplete }: ProjectFile, { im
   if (imports.has('ray') && packages.some((each) => each.name === 'ray' && !isInBase({ ...each, indexes: undefined })))
     return true
   if (!imports.has('numpy') || isComplete === true) return false
-  // An old release of a package such as SciPy holds NumPy back.
-  const capped = packages.filter((each) => /==|<|~=/.test(rangeIn(each.line)))
-  const isPinned = capped.some(({ name, line }) => name === 'numpy' && rangeIn(line).includes('=='))
-  return !isPinned && capped.some(({ name }) => lockedPackage(name) === undefined)
+  // If the project leaves the version of its NumPy open, an old release of a package such as SciPy holds it back.
+  const isOpen = packages.some(({ name, line }) => name === 'numpy' && !rangeIn(line).includes('=='))
+  return isOpen && packages.some(({ name, line }) => lockedPackage(name) === undefined && /==|<|~=/.test(rangeIn(line)))
 }
 
 /** @throws LayerError requirements */
