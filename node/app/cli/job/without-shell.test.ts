@@ -32,9 +32,9 @@ test('paths of a described job are relative to its folder, which also gets the r
 test('a client is told of a file whose packages its job does not get', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'swarm-described-'))
   t.teardown(() => rmSync(folder, { recursive: true }))
-  writeFileSync(join(folder, 'setup.py'), 'setup(install_requires=["numpy<2"])')
+  writeFileSync(join(folder, 'Pipfile'), '[packages]\nnumpy = "<2"')
   const { notes } = await jobDescribed({ command: ['python', '-m', 'other'] }, folder, ['numpy'])
-  t.regex(notes.join(), /^setup\.py: add --with \. to install its dependencies/)
+  t.regex(notes.join(), /^Pipfile: Swarm does not read its dependencies/)
   writeFileSync(join(folder, 'train.py'), 'import numpy')
   t.deepEqual((await jobIn(folder, ['python', 'train.py'], {})).notes, notes, 'also the dashboard')
 })

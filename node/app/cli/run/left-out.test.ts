@@ -10,7 +10,7 @@ for (const mode of [{ quiet: true }, { detach: true }] as const)
   test(`with --${Object.keys(mode).join()}, a run names a file whose packages it does not get`, async (t) => {
     const { dataDir, workDir, env } = makePlace(t)
     await serveDouble(t, dataDir)
-    writeFileSync(join(workDir, 'setup.py'), 'setup(install_requires=["numpy<2"])')
+    writeFileSync(join(workDir, 'Pipfile'), '[packages]\nnumpy = "<2"')
     writeFileSync(join(workDir, 'a.py'), 'import numpy')
     let said = ''
     const err = plainSink((text) => {
@@ -20,5 +20,5 @@ for (const mode of [{ quiet: true }, { detach: true }] as const)
     const flags = { ...mode, workingDir: workDir, output: join(workDir, 'out') }
     const invocation = { flags, args: ['python', 'a.py'], output, env, command: new Command() }
     t.is(await submitAndFollow(invocation, { follow: async () => 0 }), 0)
-    t.regex(said, /left out setup\.py: add --with \. to install its dependencies/)
+    t.regex(said, /left out Pipfile: Swarm does not read its dependencies/)
   })
