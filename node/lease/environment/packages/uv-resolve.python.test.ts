@@ -1,3 +1,5 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { execa } from 'execa'
 import { makeWheels } from '../_index.ts'
@@ -6,7 +8,7 @@ import { projectFolder } from '../project/_project.ts'
 import { parsePylock } from './pylock.ts'
 import { parseRequirements } from './requirements.ts'
 import { uvFiles } from './resolver-files.ts'
-import { resolveSources } from './uv-resolve.ts'
+import { resolveSources, resolveWheels, UNBUILT } from './uv-resolve.ts'
 import { termsLine, wishIn, withWish } from './wish-format.ts'
 import { resolveWish, type WishHost } from './wished.ts'
 
@@ -63,4 +65,23 @@ it(`${NEEDS} an error that is due to Ray names the whole conflict and --ray none
   await t.throwsAsync(resolve(t, 'app', WHEELS.slice(0, -1)), {
     message: /index lacks its Ray.*dep==3 .*--ray none.*dep<2/
   })
+})
+
+it(`${NEEDS} a release without a wheel is listed for a build, unless it needs a newer Python`, async (t) => {
+  const cwd = projectFolder(t, uvFiles(parseRequirements('dep'), BASE, undefined, ''))
+  makeWheels(join(cwd, 'dep'), [{ name: 'dep', version: '1', sizeBytes: 0 }])
+  const files = {
+    'dep-1-py3-none-any.whl': '3.8',
+    'dep-2.tar.gz': '3.8',
+    'dep-3.tar.gz': '3.20',
+    'dep-3-cp320-cp320-manylinux2014_x86_64.whl': '3.20'
+  }
+  const links = Object.entries(files).map(
+    ([name, python]) => `<a href="${name}" data-requires-python="&gt;=${python}">${name}</a>`
+  )
+  writeFileSync(join(cwd, 'dep', 'index.html'), links.join(''))
+  const flags = ` --no-config --no-cache --default-index file://${cwd}`
+  const env = { BUILD: cwd, TMPDIR: cwd, PATH: process.env['PATH'] }
+  await execa('sh', ['-c', resolveWheels(flags, flags, true), environment!.python], { env, extendEnv: false })
+  t.is(readFileSync(join(cwd, UNBUILT), 'utf8'), 'dep==2\n')
 })

@@ -45,19 +45,21 @@ for name, versions in found.items(): print(*(f"{name}=={each}" for each in versi
 
 /**
  * Where a wheel is missing, uv goes back to older releases and says so only in its trace. That gives no reason, which can
- * also be the version of Python, so uv is asked about each release.
+ * also be the version of Python, so uv is asked about each release. For compiled packages, only its universal mode
+ * names the Python.
  * @param indexFlags those of `flags` that choose indexes
  */
 export function resolveWheels(flags: string, indexFlags: string, withoutRay: boolean): string {
   return `cd "$TMPDIR"
 export UV_HTTP_RETRIES="\${UV_HTTP_RETRIES:-1}" UV_HTTP_TIMEOUT="\${UV_HTTP_TIMEOUT:-15}"
+why() { echo "$pin" | UV_NO_WRAP=1 ${COMPILE} ${ONLY_WHEELS} --no-deps "$@" -${indexFlags} 2>&1; }
 resolve() {
   RUST_LOG=uv_resolver::candidate_selector=trace ${COMPILE} ${ONLY_WHEELS} -o pylock.toml "$@"${flags} 2> trace.log
   code=$?
   grep -vE '^(TRACE|DEBUG) ' trace.log
   if grep -q 'Returning incompatible' trace.log; then
     for pin in $("$0" -I -c '${PASSED_OVER}'); do
-      echo "$pin" | ${COMPILE} ${ONLY_WHEELS} --no-deps -${indexFlags} 2>&1 | grep -qE 'no usable wheels|no wheels with' && echo "$pin"
+      why | grep -qE 'no usable wheels|no wheels with' && ! why --universal | grep -q 'not satisfy Python' && echo "$pin"
     done >> $BUILD/${UNBUILT}
   fi
   return $code
