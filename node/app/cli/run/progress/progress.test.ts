@@ -1,3 +1,4 @@
+import { mock } from 'node:test'
 import test from 'ava'
 import type { LogEvent } from '../../../../core/events/events.ts'
 import { jobOf } from '../../../http/_samples.ts'
@@ -98,10 +99,15 @@ test('a pipe gets a line when a long build moves on, and each minute while it do
     let second = 0
     const steps = { now: () => {}, note: (text: string) => printed.push(`${second} ${text}`) } as unknown as Steps
     const show = createProgress({ steps, sink: { isTerminal } as Sink, showPlan: false })
-    for (; second < 100; second += 2) {
-      const line = second < 14 ? 'unpacking torch' : 'installing the project'
-      show({ event: 'job:preparing', t: second * 1000, mono: 0, node: '', line }, jobOf({}))
+    const tell = (event: string, line = ''): void => show({ event, t: 0, mono: 0, node: '', line }, jobOf({}))
+    mock.timers.enable({ apis: ['setInterval'] })
+    tell('job:preparing', 'unpacking torch')
+    for (second = 1; second < 200; second++) {
+      mock.timers.tick(1000)
+      if (second === 14) tell('job:preparing', 'installing the project')
+      if (second === 100) tell('job:ended')
     }
+    mock.timers.reset()
     return printed
   }
   t.deepEqual(notes(false), ['10 unpacking torch', '20 installing the project', '80 installing the project'])

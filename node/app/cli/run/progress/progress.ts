@@ -18,12 +18,11 @@ import { again, connection, leased, memberLost, nameOf, names, reason, relayOf, 
 import { funnelLine } from './refusals.ts'
 import type { Steps } from '../../format/steps.ts'
 import { type LatestScalar, latestScalars, type ScalarCurve } from '../../../../../protocol/messages/scalars.ts'
+import { createPreparationPrinter } from './preparation.ts'
 import { scalarsText } from '../../format/scalars.ts'
 
 /** Without a terminal, reports of the program are printed at most this often. */
 const REPORT_INTERVAL_MS = 10_000
-/** An unchanged activity is repeated this often, so that a log shows that the job is alive. */
-const REPEAT_INTERVAL_MS = 60_000
 
 export interface ProgressContext {
   steps: Steps
@@ -150,19 +149,6 @@ function createScalarPrinter(steps: Steps, sink: Sink): (event: LogEvent) => voi
     latest = latestScalars(isSameSource ? latest : [], (event['curves'] ?? []) as ScalarCurve[])
     if (sink.isTerminal) steps.now(scalarsText(latest))
     else if (event.t - printed.at >= REPORT_INTERVAL_MS) print(event.t)
-  }
-}
-
-/** Without a terminal, prints what providers are preparing. A short preparation prints nothing. */
-function createPreparationPrinter(steps: Steps, sink: Sink): (event: LogEvent) => void {
-  let printed: { at: number; text: string } | undefined
-  return (event) => {
-    if (sink.isTerminal || event.event !== 'job:preparing') return
-    const text = preparingText(plain(String(event['line'])))
-    printed ??= { at: event.t, text: '' }
-    if (event.t - printed.at < (text === printed.text ? REPEAT_INTERVAL_MS : REPORT_INTERVAL_MS)) return
-    printed = { at: event.t, text }
-    steps.note(text)
   }
 }
 
