@@ -50,7 +50,8 @@ async function runsOnTwo(t: ExecutionContext, machine: Machine): Promise<void> {
   const text = randomBytes(2 ** 20).toString('hex')
   await machine.write({ 'main.py': PROGRAM, 'requirements.txt': 'answer\n', 'corpus/text': text })
   const flags = ['-y', '--nodes', '2', '--per-node', '--ray', 'none', '--max-time', '5m', '--data', 'corpus=./corpus']
-  const printed = await machine.ok('run', ...flags, '--', 'python', 'main.py')
+  // On a busy machine, the first answer through a relay can take longer than the default 3 s.
+  const printed = await machine.ok('run', ...flags, '--timeout', 'bids=20s', '--', 'python', 'main.py')
   t.regex(printed, new RegExp(`result 42 7 ${createHash('sha256').update(text).digest('hex')}`))
 }
 
