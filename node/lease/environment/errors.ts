@@ -71,3 +71,8 @@ export class LayerError extends SwarmError<LayerErrorCode> {
     this.isFinal = isFinal ?? (code === LayerErrorCode.requirements || PACKAGE_PROBLEMS.includes(code))
   }
 }
+
+/** The error for requirements that cannot be used as they are. */
+export function refusal(message: string, cause?: unknown): LayerError {
+  return new LayerError(LayerErrorCode.requirements, message, { cause })
+}

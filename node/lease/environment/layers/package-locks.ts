@@ -18,7 +18,7 @@ import { raylessImports } from '../packages/ray-use.ts'
 import { formatLock, type LockEntry, parseLock, parseRequirements, pinnedLock } from '../packages/requirements.ts'
 import { NO_WHEEL, resolve } from '../packages/resolve.ts'
 import { unlessSilent } from '../packages/silent-index.ts'
-import type { SourceBuilder } from '../packages/source-builder.ts'
+import type { Resolution, SourceBuilder } from '../packages/source-builder.ts'
 import { SharedWork } from '../../../core/shared-work.ts'
 import type { EmitStep, StepTimer } from '../step-timer.ts'
 import { wishIn } from '../packages/wish-format.ts'
@@ -98,7 +98,7 @@ export class PackageLocks {
     builder: SourceBuilder,
     emit: EmitStep,
     signal: AbortSignal
-  ): Promise<{ lock: string; changes: string[] }> {
+  ): Promise<Resolution> {
     // uv builds for this host alone, so mixed architectures keep to wheels where they can.
     const isMixed = othersOf(file.architectures ?? []).length > 0
     const supplied = wishIn(file.text)?.supplied
@@ -115,13 +115,12 @@ export class PackageLocks {
 
   /**
    * Resolves a file with source packages. The job's code has a say in the result, so other requesters must not get it.
-   * @returns `lock` as `splitLock` reads it
    */
   async findWithBuilds(
     { digest, text, indexes = {} }: RequirementsFile,
     builder: SourceBuilder,
     signal: AbortSignal
-  ): Promise<{ lock: string; changes: string[] }> {
+  ): Promise<Resolution> {
     const asked = wishIn(text)
     const { supplied = [], absent = [], uploaded = [] } = asked ?? {}
     const isOther = (name: string): boolean => !supplied.some((each) => each.name === name)

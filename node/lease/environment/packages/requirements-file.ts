@@ -5,7 +5,7 @@
 import { readFile, realpath, stat } from 'node:fs/promises'
 import { basename, dirname, isAbsolute, relative, resolve } from 'node:path'
 import { decodeText, TextFileError } from '../../../core/disk/text-file.ts'
-import { LayerError, LayerErrorCode } from '../errors.ts'
+import { LayerError, refusal } from '../errors.ts'
 import { type LogicalLine, logicalLines, sectionHead } from './requirements.ts'
 import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts'
 
@@ -100,8 +100,4 @@ function rewrite(text: string, lines: readonly LogicalLine[], isConstraint: bool
 
 function tooLarge(path: string, sizeBytes: number): LayerError {
   return refusal(`requirements file ${path} has ${sizeBytes} bytes; at most ${MAX_REQUIREMENTS_BYTES} are allowed`)
-}
-
-function refusal(message: string, cause?: unknown): LayerError {
-  return new LayerError(LayerErrorCode.requirements, message, { cause })
 }

@@ -1,8 +1,7 @@
 /** Adds the packages of `--with` and of a script's inline metadata to those of a project. */
 import { LayerError, LayerErrorCode } from '../errors.ts'
-import { normalName } from '../packages/requirements.ts'
 import { rangeIn } from '../packages/version-ranges.ts'
-import { type Declared, extrasAndMarker, type Origin, type ProjectFile } from './declared.ts'
+import { type Declared, extrasAndMarker, type Origin, nameIn, type ProjectFile } from './declared.ts'
 import { CUDA_LIBRARY } from './fetch/download-size.ts'
 import { holds, MACHINES } from './machines.ts'
 import { type PipLineOptions, readPipLines } from './pip-lines.ts'
@@ -109,8 +108,4 @@ function hasEverywhere(packages: readonly Declared[], wanted: Declared): boolean
   const lines = linesFor(packages, wanted)
   const markers = lines.map((each) => termsOf(each).marker)
   return lines.some(hasSource) || MACHINES.every((machine) => markers.some((each) => !each || holds(each, machine)))
-}
-
-function nameIn(line: string): string {
-  return normalName(/^[\w.-]*/.exec(line)?.[0] ?? '')
 }

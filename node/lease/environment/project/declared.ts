@@ -1,5 +1,6 @@
 /** The packages that a project's files declare, each with its source. All readers of such files return this form. */
 import { allowedIndex, PYTORCH } from '../../../../protocol/fit/indexes.ts'
+import { normalName } from '../packages/requirements.ts'
 import type { Supplied } from '../packages/supplied.ts'
 import type { Wanted } from './extras.ts'
 
@@ -139,6 +140,11 @@ export function isVendor(url: string): boolean {
 /** Gives a package with an origin the extras and the marker of its requirement line. */
 export function askedAs(declared: Declared, line: string): Declared {
   return { ...declared, origin: declared.origin && { ...declared.origin, ...extrasAndMarker(line) } }
+}
+
+/** The normalised name with which a requirement line starts. */
+export function nameIn(line: string): string {
+  return normalName(/^[\w.-]*/.exec(line)?.[0] ?? '')
 }
 
 export function extrasAndMarker(line: string): Pick<Origin, 'extras' | 'marker'> {

@@ -1,5 +1,5 @@
 /** Chooses the extras and dependency groups of a project that are installed. */
-import { LayerError, LayerErrorCode } from '../errors.ts'
+import { refusal } from '../errors.ts'
 import { normalName } from '../packages/requirements.ts'
 import { provides } from './program/python-modules.ts'
 
@@ -86,10 +86,6 @@ function areAlternatives(set: PackageSet, other: PackageSet): boolean {
 
 function flagsOf(sets: readonly PackageSet[]): string[] {
   return sets.map((set) => `--${setLabel(set)}`)
-}
-
-function refusal(message: string): LayerError {
-  return new LayerError(LayerErrorCode.requirements, message)
 }
 
 export function setLabel({ kind, name }: Pick<PackageSet, 'kind' | 'name'>): string {

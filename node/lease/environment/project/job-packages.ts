@@ -2,12 +2,11 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { LayerError, LayerErrorCode } from '../errors.ts'
-import { normalName } from '../packages/requirements.ts'
 import { sendLine } from '../packages/supplied.ts'
 import { rangeIn, satisfies } from '../packages/version-ranges.ts'
 import { indexId, NO_FILE, type Source, type Terms, termsLine } from '../packages/wish-format.ts'
 import { lockedPackage } from '../packages/locked.ts'
-import { type Declared, type Indexes, type ProjectFile, pytorchOptions } from './declared.ts'
+import { type Declared, type Indexes, nameIn, type ProjectFile, pytorchOptions } from './declared.ts'
 import type { ProgramNeeds } from './program/imports.ts'
 import { BASE_MODULES, KNOWN_MODULES, provides, REMOVED_MODULES, UNLOCKED_MODULES } from './program/python-modules.ts'
 
@@ -168,7 +167,7 @@ function suppliedTerms(all: readonly Declared[], isNeeded: (each: Declared) => b
 /** The imported packages that providers have in a version which a constraint or an override excludes. */
 function limitedImports({ options, overrides = [] }: ProjectFile, { imports }: ProgramNeeds): Set<string> {
   const lines = [...options.flatMap((line) => (line.startsWith('-c ') ? line.slice(3) : [])), ...overrides]
-  const limits = lines.map((line) => ({ name: normalName(/^[\w.-]*/.exec(line)?.[0] ?? ''), line }))
+  const limits = lines.map((line) => ({ name: nameIn(line), line }))
   const isImported = (name: string): boolean => name !== 'ray' && [...imports].some((use) => provides(name, use))
   return namesOf(limits.filter((each) => isImported(each.name) && !isInBase(each)))
 }

@@ -1,7 +1,6 @@
 /** Joins two files of a project, such as `requirements.txt` and `pyproject.toml`. */
-import { normalName } from '../packages/requirements.ts'
 import { rangeIn, satisfies } from '../packages/version-ranges.ts'
-import { type Declared, extrasAndMarker, type ProjectFile } from './declared.ts'
+import { type Declared, extrasAndMarker, nameIn, type ProjectFile } from './declared.ts'
 
 /** What tells builds of one package apart, such as `onnxruntime-gpu`. Installing two would mix their files. */
 const BUILD = /-(cpu|gpu|headless|nightly|cu\d+|cuda\d+x)\b|(?<=psycopg2)-binary|(?<=opencv)-contrib/g
@@ -39,7 +38,7 @@ export function mergeFiles(main: ProjectFile, other: ProjectFile, otherName: str
   // A lock has had the constraints applied.
   const options = main.isComplete && declaresNothing(further) ? main.options : [...main.options, ...other.options]
   if (declaresNothing(further)) return { ...main, options, changes }
-  const overrides = other.overrides?.filter((line) => !listed.has(normalName(/^[\w.-]*/.exec(line)?.[0] ?? '')))
+  const overrides = other.overrides?.filter((line) => !listed.has(nameIn(line)))
   return {
     ...main,
     packages: [...kept, ...further],

@@ -6,7 +6,7 @@ import { readdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { given } from '../../../core/given.ts'
 import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
-import { LayerError, LayerErrorCode } from '../errors.ts'
+import { LayerError, refusal } from '../errors.ts'
 import type { Additions } from './added-packages.ts'
 import type { ProjectFile, Reader } from './declared.ts'
 import type { Wanted } from './extras.ts'
@@ -165,7 +165,8 @@ export async function findProject(
     return { leftOut: [] }
   const mayBeScript = names.has('pyproject.toml') && !INTERPRETERS.test(command[0] ?? '')
   const script = mayBeScript ? (await import('./pyproject.ts')).scriptOf(dir, command) : undefined
-  const listFiles = async (): Promise<string[]> => await filesOf(dir, without)
+  let files: Promise<string[]> | undefined
+  const listFiles = async (): Promise<string[]> => await (files ??= filesOf(dir, without))
   const needs = isOpen ? ANY : await programNeeds(dir, script ?? command, listFiles, pythonPath)
   if (wantsPackages && needs.usesSrc && names.has('src')) refuseHidden(dir, needs)
   const used = options.setup === undefined ? needs : { ...needs, startsUnseen: true }
@@ -304,10 +305,6 @@ async function readWanted(
 /** Where packages come from besides the project's files. */
 function originsOf({ added = [], script }: Additions): string[] {
   return [...(script?.dependencies.length ? [script.name] : []), ...(added.length > 0 ? ['--with'] : [])]
-}
-
-function refusal(message: string): LayerError {
-  return new LayerError(LayerErrorCode.requirements, message)
 }
 
 /** Many projects have a `pyproject.toml` for other reasons than packages, so nothing is said of that. */

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { LayerError, LayerErrorCode } from '../../errors.ts'
+import { refusal } from '../../errors.ts'
 import type { ProgramNeeds } from './imports.ts'
 import { BASE_MODULES, KNOWN_MODULES } from './python-modules.ts'
 
@@ -34,8 +34,5 @@ export function refuseHidden(dir: string, { files, roots }: ProgramNeeds): void 
     [`${name}.py`, `${name}/__init__.py`].some((file) => files.has(join(src, file)) && existsSync(join(src, file)))
   const hidden = roots.includes(src) ? undefined : [...BASE_MODULES].find(isImported)
   if (hidden !== undefined)
-    throw new LayerError(
-      LayerErrorCode.requirements,
-      `the program needs src/${hidden}, and providers have another ${hidden}: add -e PYTHONPATH=src`
-    )
+    throw refusal(`the program needs src/${hidden}, and providers have another ${hidden}: add -e PYTHONPATH=src`)
 }
