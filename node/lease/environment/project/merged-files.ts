@@ -21,6 +21,9 @@ export function mergeFiles(main: ProjectFile, other: ProjectFile, otherName: str
   )
   const listed = Map.groupBy(kept.filter(isDeclared), ({ name }) => name.replaceAll(BUILD, ''))
   const changes = [...(main.changes ?? []), ...(other.changes ?? [])]
+  for (const { name, line } of main.packages.filter((each) => !kept.includes(each) && rangeIn(each.line) !== ''))
+    if (!others.some((one) => one.name === name && rangeIn(one.line) === rangeIn(line)))
+      changes.push(`${name} from its source in ${otherName}, instead of ${name}${rangeIn(line)}`)
   const further = others.flatMap((each): Declared[] => {
     const builds = listed.get(each.name.replaceAll(BUILD, ''))
     if (builds === undefined) return [each]

@@ -173,6 +173,16 @@ test('what pyproject.toml declares beyond requirements.txt is installed too, and
   ])
 })
 
+test('a pin that gives way to the source in another file is reported', async (t) => {
+  const fork = projectFolder(t, { 'pyproject.toml': '[project]\nname = "tqdm"\nversion = "5"' })
+  const dir = projectFolder(t, {
+    'requirements.txt': 'tqdm==4.60.0',
+    'pyproject.toml': `[project]\nname = "x"\ndependencies = ["tqdm @ file://${fork}"]`
+  })
+  const { changes } = await findProject(dir, ['make'], { env: { HOME: dir } })
+  t.deepEqual(changes, ['tqdm from its source in pyproject.toml, instead of tqdm==4.60.0'])
+})
+
 test('beside requirements.txt, uv run keeps the pins and constraints of pyproject.toml, and no command loses its fork', async (t) => {
   const find = async (rest: string, options = {}) => {
     const files = { 'requirements.txt': 'tqdm==4.60\nrich', 'pyproject.toml': `[project]\ndependencies = ${rest}` }
