@@ -113,6 +113,7 @@ export interface Contacts {
   mine: readonly PeerId[]
   /** The name of the friend who owns each machine. */
   friends: Readonly<Record<PeerId, string>>
+  /** Peers that get no jobs: those that are banned, and those whose join token was revoked. */
   banned: readonly PeerId[]
   /** Set to this peer while the lists may be outdated. Jobs then go nowhere else. */
   confinedTo?: PeerId

@@ -150,3 +150,12 @@ test('joining the open network asks who may run jobs, or says it', async (t) => 
   t.regex((await typed({ cwd, env }, 'join open')).stdout, /restricted to: mine/)
   t.is(node.people.only, 'mine')
 })
+
+test('joining a friend in a terminal offers only friends as the default', async (t) => {
+  const place = await besideStranger(t)
+  const invitation = place.stranger.people.invite('ann', Date.now() + 600_000)
+  t.regex((await swarm(['join', invitation], place)).stderr, /jobs may go to strangers.*swarm only friends/)
+  t.is(place.node.people.only, '')
+  await typed(place, `join ${invitation}`, '\r')
+  t.is(place.node.people.only, 'friends')
+})

@@ -37,7 +37,11 @@ export interface PeopleNodeOptions {
   /** Whom this node serves because it has joined with a token. */
   ownerLink: { readonly roster: Roster; checkMayInvite: () => void }
   /** Machines that have joined with this node's tokens. They take its jobs, and may not submit any. */
-  ownTokens: { readonly machines: Array<{ peer: PeerId; name: string; token: string; mine: boolean }> }
+  ownTokens: {
+    readonly machines: Array<{ peer: PeerId; name: string; token: string; mine: boolean }>
+    readonly revoked: readonly PeerId[]
+    readmit: (peer: PeerId) => void
+  }
   /** Machines that take the jobs of this node because it works for a project itself. */
   hosts: () => Array<{ peer: PeerId; name: string }>
 }
@@ -111,6 +115,7 @@ export class PeopleNode {
     p2p.learn(invitation.peer, invitation.addrs)
     const theirs = await this.#meet(invitation)
     const known = name ?? people.nameOf(invitation.peer) ?? this.#freeName(theirs.name)
+    this.#options.ownTokens.readmit(invitation.peer)
     return people.befriend(known, { peer: invitation.peer, addrs: theirs.addrs })
   }
 
@@ -142,9 +147,12 @@ export class PeopleNode {
 
   /** Takes the connection of a machine that comes with the key of an invitation. Undefined if the key is none of those. */
   admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
-    const { people, p2p } = this.#options
+    const { people, p2p, ownTokens } = this.#options
+    const isUnused = people.isUnused(key)
     const friend = people.admit(key, { peer: from, addrs: [] })
     if (friend === undefined) return undefined
+    // An invitation that was used before the revocation does not undo it.
+    if (isUnused) ownTokens.readmit(from)
     return (connection) => {
       connection.on('error', () => {})
       readGreeting(connection, AbortSignal.timeout(MEET_MS))
@@ -205,7 +213,7 @@ export class PeopleNode {
       friends: Object.fromEntries(
         [...hosts(), ...joined, ...this.#machines()].map(({ peer, name }) => [peer, nameKey(name)])
       ),
-      banned: this.banned,
+      banned: [...this.banned, ...ownTokens.revoked],
       ...(isOwnerOnly(config.dataDir) ? { confinedTo: p2p.self } : {})
     }
   }

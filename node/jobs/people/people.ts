@@ -154,6 +154,12 @@ export class People {
     return key.toString('base64url')
   }
 
+  /** Whether the key is that of an invitation that no machine has used yet. */
+  isUnused(key: string): boolean {
+    const digest = digestOf(Buffer.from(key, 'base64url'))
+    return this.#invitations().some((each) => each.digest === digest && each.usedBy === undefined)
+  }
+
   /** Lets a machine in that comes with the key of an invitation. Returns whose it is, or undefined if the key is not valid. */
   admit(key: string, machine: Machine): Friend | undefined {
     const digest = digestOf(Buffer.from(key, 'base64url'))

@@ -1,4 +1,4 @@
-/** The join tokens that this node has created, and the machines that are present for each. */
+/** The join tokens that this node has created, the machines of each, and those whose token was revoked. */
 import { randomBytes } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -11,6 +11,8 @@ import { digestOf, idOf } from './token.ts'
 
 /** The file is read and written as a whole. */
 const MAX_TOKENS = 1000
+/** Each container has a new key, so the lists of absent and revoked machines keep only the latest. */
+const MAX_REMEMBERED = 10_000
 
 export interface TokenMachine extends Machine {
   name: string
@@ -33,22 +35,37 @@ export interface TokenView {
 interface StoredToken extends TokenView {
   /** SHA-256 of the key: who reads the file cannot use it. */
   digest: string
+  /** Machines that have joined and left. Revoking the token covers them too. */
+  absent?: PeerId[]
+}
+
+interface Stored {
+  tokens: StoredToken[]
+  revoked?: PeerId[]
 }
 
 export class OwnTokens {
   readonly #file: string
   readonly #onChange: () => void
   #tokens: StoredToken[]
+  #revoked: PeerId[]
 
   /** @throws PeopleError damaged */
   constructor(file: string, onChange: () => void) {
     this.#file = file
     this.#onChange = onChange
-    this.#tokens = readLists<{ tokens: StoredToken[] }>(file, { tokens: [] }).tokens
+    const { tokens, revoked = [] } = readLists<Stored>(file, { tokens: [] })
+    this.#tokens = tokens
+    this.#revoked = revoked
   }
 
   get view(): TokenView[] {
-    return this.#tokens.map(({ digest: _, ...token }) => token)
+    return this.#tokens.map(({ digest: _, absent: __, ...token }) => token)
+  }
+
+  /** Machines that get none of this node's jobs, until the owner admits them again. */
+  get revoked(): readonly PeerId[] {
+    return this.#revoked
   }
 
   get machines(): Array<TokenMachine & { token: string; mine: boolean }> {
@@ -72,12 +89,19 @@ export class OwnTokens {
   }
 
   /** @throws PeopleError unknown */
-  remove(id: string): TokenView {
+  revoke(id: string): TokenView {
     const token = this.view.find((each) => each.id === id)
     if (token === undefined)
       throw new PeopleError(PeopleErrorCode.unknown, 'there is no join token with this ID; see `swarm token list`')
-    this.#save(this.#tokens.filter((each) => each.id !== id))
+    const peers = [...this.#revoked, ...(this.find(id)?.absent ?? []), ...token.machines.map(({ peer }) => peer)]
+    const others = this.#tokens.filter((each) => each.id !== id)
+    this.#save(others, peers.slice(-MAX_REMEMBERED))
     return token
+  }
+
+  readmit(peer: PeerId): void {
+    const revoked = this.#revoked.filter((each) => each !== peer)
+    if (revoked.length < this.#revoked.length) this.#save(this.#tokens, revoked)
   }
 
   /** A machine belongs to one token: the one that it has shown last. */
@@ -86,22 +110,31 @@ export class OwnTokens {
     // A pool's state changes too often to be written each time.
     if (known?.pool !== undefined && machine.pool !== undefined) known.pool = machine.pool
     if (isDeepStrictEqual(known, machine)) return
-    const tokens = this.#without([machine.peer])
-    this.#save(tokens.map((token) => (token.id === id ? { ...token, machines: [...token.machines, machine] } : token)))
+    const isOther = (peer: PeerId): boolean => peer !== machine.peer
+    const tokens = this.#tokens.map(({ machines, absent = [], ...token }) => ({
+      ...token,
+      machines: [...machines.filter(({ peer }) => isOther(peer)), ...(token.id === id ? [machine] : [])],
+      absent: absent.filter(isOther)
+    }))
+    this.#save(tokens, this.#revoked.filter(isOther))
   }
 
   drop(peers: readonly PeerId[]): void {
-    if (this.machines.some(({ peer }) => peers.includes(peer))) this.#save(this.#without(peers))
+    const leaves = ({ peer }: Machine): boolean => peers.includes(peer)
+    if (!this.machines.some(leaves)) return
+    this.#save(
+      this.#tokens.map(({ machines, absent = [], ...token }) => ({
+        ...token,
+        machines: machines.filter((machine) => !leaves(machine)),
+        absent: [...absent, ...machines.filter(leaves).map(({ peer }) => peer)].slice(-MAX_REMEMBERED)
+      }))
+    )
   }
 
-  #without(peers: readonly PeerId[]): StoredToken[] {
-    const stays = ({ peer }: Machine): boolean => !peers.includes(peer)
-    return this.#tokens.map((token) => ({ ...token, machines: token.machines.filter(stays) }))
-  }
-
-  #save(tokens: StoredToken[]): void {
-    saveLists(this.#file, { tokens })
+  #save(tokens: StoredToken[], revoked: PeerId[] = this.#revoked): void {
+    saveLists(this.#file, { tokens, revoked } satisfies Stored)
     this.#tokens = tokens
+    this.#revoked = revoked
     this.#onChange()
   }
 }

@@ -133,7 +133,7 @@ export class TokenNode {
 
   /** @returns the token, and those of its machines that could not be told @throws PeopleError unknown */
   async revoke(id: string): Promise<{ token: TokenView; untold: PeerId[] }> {
-    const token = this.#options.own.remove(id)
+    const token = this.#options.own.revoke(id)
     for (const { peer } of token.machines) this.#missed.set(peer, GONE_AFTER)
     return { token, untold: await this.#prompt(token.machines) }
   }

@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { systemClock } from '../../core/clock.ts'
@@ -6,7 +6,8 @@ import { type Membership, readMembership, saveMembership } from '../../core/conf
 import { keepNetwork, newSecret } from '../../core/networks/networks.ts'
 import { until } from '../../machine/privileged/host/wait.ts'
 import type { SwarmNode } from '../node.ts'
-import { TestNetwork } from '../running/_network.ts'
+import { needs, TestNetwork } from '../running/_network.ts'
+import { OwnTokens } from './own-tokens.ts'
 import { readToken, writeToken } from './token.ts'
 
 const HOUR_MS = 3_600_000
@@ -78,6 +79,29 @@ test("machines serve the owner and her friends, and get none of the owner's righ
   await t.throwsAsync(machine('own'), { message: /revoked/ })
   owner.people.ban(rented.peer)
   t.regex((await rented.ownerLink.refused).message, /banned/)
+})
+
+test('a revoked machine gets no job as a stranger, until it has a new token or invitation', async (t) => {
+  const { network, owner, create, machine, stop, dir } = await setUp(t)
+  const [token, next] = [create(), create()]
+  const peers = [(await machine('absent', token)).peer, (await machine('present', token)).peer]
+  await stop('absent')
+  await owner.tokens.revoke(token.token)
+  await stop('present')
+  t.deepEqual(new OwnTokens(dir('owner/tokens.json'), () => {}).revoked, peers, 'it holds after a restart')
+
+  rmSync(dir('absent/owner.json'))
+  const stranger = await network.start('absent', 'provider')
+  const run = async (more = {}) => {
+    const job = await network.submission(undefined, { needs: { ...needs, nodes: 1 }, ...more })
+    return await owner.wait((await owner.submit(job)).job)
+  }
+  await t.throwsAsync(run({ only: stranger.peer }), { message: /no provider is allowed/ })
+  t.regex(String((await run({ waitMs: 0, times: { bidsMs: 2000 } })).outcome?.detail), /revoked were not asked/)
+  await stranger.people.join(owner.people.invite('anna', Date.now() + HOUR_MS))
+  t.like((await run()).members, [{ peer: stranger.peer }])
+  await machine('present', next)
+  t.deepEqual(owner.people.contacts.banned, [])
 })
 
 test('two machines share a job, and leave the list after it', async (t) => {

@@ -262,7 +262,7 @@ function whyFewer({ state }: Turn, job: Job): string {
   const { contacts } = state
   const rules = describeAudience(contacts, rulesOf(state, job))
   if (rules !== '') return `; the job is restricted by ${rules}`
-  return contacts.banned.length === 0 ? '' : '; providers that you have banned were not asked'
+  return contacts.banned.length === 0 ? '' : '; providers that you have banned or revoked were not asked'
 }
 
 /** Whether the providers of a job that had run and was lost may still come back: then finding none is no failure. */

@@ -15,7 +15,7 @@ import { printJson } from '../terminal/output.ts'
 import { enterNetwork, type Target } from './enter.ts'
 import { kindOf } from './network.ts'
 import { howToMeet, OPEN_MEANS } from './open.ts'
-import { askAudienceOfOpen } from './questions.ts'
+import { askDefaultAudience } from './questions.ts'
 
 /** Whether this is for a network, and not from a friend or for a service. */
 export function isForNetwork(typed: string): boolean {
@@ -39,7 +39,7 @@ export async function joinNetwork(invocation: Invocation<object>, typed: string)
   const { name } = target
   if (name === OPEN_NETWORK) for (const line of OPEN_MEANS) err.line(line)
   const client = await enterNetwork(invocation, target)
-  if (name === OPEN_NETWORK) await askAudienceOfOpen(client, output)
+  if (name === OPEN_NETWORK) await askDefaultAudience(client, output)
   await waitForMembers(client, err)
   const status = await answer(client.status.$get())
   const { connectedPeers, joinFailures } = status

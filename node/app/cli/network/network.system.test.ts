@@ -71,6 +71,8 @@ test('a friend’s invitation leads into her closed network', async (t) => {
   t.regex(refused.stderr, /in the network lab, and this one in swarm: .*swarm join --yes INVITATION/)
   t.truthy((await ben.json('join', '--yes', String(invitation)))['machines'])
   t.like(await ben.json('status'), { network: 'lab', connectedPeers: 1 })
+  const { id } = await anna.json('token', 'create')
+  t.regex((await anna.run('token', 'revoke', String(id))).stderr, /swarm only friends\n.*swarm network renew/)
 })
 
 test('a node with jobs stays in its network, and nothing has changed', async (t) => {

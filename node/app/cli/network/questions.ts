@@ -63,21 +63,21 @@ export async function askIfAlone(invocation: Invocation<object>, place: NodePlac
   if (wanted === USUAL_NETWORK) chooseNetwork(place.dataDir, wanted)
   if (wanted !== OPEN_NETWORK) return
   await enterNetwork(invocation, { name: OPEN_NETWORK })
-  await askAudienceOfOpen(client, output)
+  await askDefaultAudience(client, output)
   await waitForMembers(client, output.err)
   const status = await answer(client.status.$get())
   if (status.connectedPeers === 0) output.err.line(howToMeet(status))
 }
 
 /** Asks who may run the user's jobs, unless that is chosen already. Without an answer, says what applies. */
-export async function askAudienceOfOpen(client: ApiClient, output: Output): Promise<void> {
+export async function askDefaultAudience(client: ApiClient, output: Output, mayAsk = true): Promise<void> {
   const { err } = output
   const setting = await client.privacy.$get()
   // Nodes up to 0.3.0 have no such setting.
   if (!setting.ok) return err.line('your jobs may go to strangers; `swarm update` lets you restrict them with --only')
   let { only } = await setting.json()
   const title = "Whose machines may run your jobs? Their owners can read a job's code, data and variables."
-  const chosen = only === '' && canAsk(output) ? await askAudience(err, title, PATIENCE_MS) : undefined
+  const chosen = only === '' && mayAsk && canAsk(output) ? await askAudience(err, title, PATIENCE_MS) : undefined
   if (chosen !== undefined) ({ only } = await answer(client.privacy.$put({ json: { only: chosen } })))
   err.line(
     parseRule(only || ANYONE) === undefined

@@ -78,6 +78,8 @@ export async function join(invocation: Invocation<JoinFlags>): Promise<void> {
       ? `${name} can run jobs here; to change that: swarm friend remove ${name}`
       : `${name} cannot run jobs here yet: ${reason}`
   )
+  const { askDefaultAudience } = await import('../network/questions.ts')
+  await askDefaultAudience(client, output, flags.yes !== true)
 }
 
 /** The node of this machine, in the network of the friend if its owner agrees. */

@@ -1,4 +1,6 @@
 /** `swarm token create`, `list` and `revoke`: one secret with which many machines join as the user's providers. */
+import { ANYONE } from '../../../core/text/only.ts'
+import { parseRule } from '../../../jobs/people/audience-rules.ts'
 import { readToken } from '../../../jobs/tokens/token.ts'
 import { answer } from '../../http/client.ts'
 import type { Invocation } from '../command/command.ts'
@@ -10,6 +12,7 @@ import { count, DAY_MS, dateTime } from '../format/units.ts'
 import { time } from '../run/submission/values.ts'
 import { printJson, warn } from '../terminal/output.ts'
 import { poolLine, withoutPoolProviders } from '../format/pools.ts'
+import { warnOfRunningJobs } from './running-jobs.ts'
 
 const USUAL_TERM_MS = 7 * DAY_MS
 
@@ -54,11 +57,29 @@ export const listTokens = asking((client) => client.people.tokens.$get()).tellin
   for (const { name, pool } of joined) if (pool !== undefined) err.line(`pool ${plain(name)}: ${poolLine(pool)}`)
 })
 
-export const revokeToken = asking((client, text) =>
+export async function revokeToken(invocation: Invocation<object>): Promise<void> {
+  const { args, output } = invocation
+  const { err } = output
+  const [text = ''] = args
+  const client = await connect(invocation)
   // Whoever finds a leaked token has its text at hand, not its ID.
-  client.people.tokens[':who'].$delete({ param: { who: readToken(text)?.token ?? text.slice(0, 32) } })
-).telling(({ token, untold }, { err }) => {
-  err.line(`revoked ${token.id} and removed ${count(token.machines.length, 'machine')}`)
-  if (untold.length > 0)
-    err.line(`${count(untold.length, 'machine')} could not be reached, and will stop on next reaching this node`)
-})
+  const who = readToken(text)?.token ?? text.slice(0, 32)
+  const { token, untold } = await answer(client.people.tokens[':who'].$delete({ param: { who } }))
+  if (output.json) printJson(output, { token, untold })
+  else {
+    err.line(`revoked ${token.id} and removed ${count(token.machines.length, 'machine')}`)
+    err.line('machines that have used it get none of your jobs until they join with a new token or invitation')
+    if (untold.length > 0)
+      err.line(`${count(untold.length, 'machine')} could not be reached, and will stop on next reaching this node`)
+  }
+  await warnOfRunningJobs(client, err)
+  const { only } = await answer(client.privacy.$get())
+  if (parseRule(only || ANYONE) === undefined)
+    warn(
+      err,
+      'with a new key, a machine can return as a stranger; to keep your jobs from strangers: swarm only friends'
+    )
+  const { network, networkMark } = await answer(client.status.$get())
+  if (networkMark !== undefined)
+    warn(err, `the token contains the secret of the private network ${network}; to replace it: swarm network renew`)
+}

@@ -88,7 +88,7 @@ export type RunningProtocol = ReturnType<typeof runProtocol>
 
 /** Those with whom this node has worked come first, because they are likeliest to be providers. */
 function connectedPeers({ p2p, people }: Pick<Connection, 'p2p'> & { people: PeopleNode }, state: PeerState): PeerId[] {
-  const { banned } = people
+  const { banned } = people.contacts
   const isNew = (peer: PeerId): number => Number(state.standing.accounts[peer] === undefined)
   const peers = p2p.peers().flatMap(({ peer, connected }) => (connected && !banned.includes(peer) ? peer : []))
   return peers.toSorted((a, b) => isNew(a) - isNew(b))
