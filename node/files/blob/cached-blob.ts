@@ -22,6 +22,11 @@ const SAVE_MS = 1_000
 /** The boot's id, at the start of `have`. */
 const BOOT_BYTES = 40
 /**
+ * Follows the boot's id. Release 0.4.0 wrote none, and could record a cut-off object as complete. Its records count as
+ * those of another boot: chunks with digests are verified, and objects are downloaded again.
+ */
+const RECORD_VERSION = '/2'
+/**
  * What each file counts beside its bytes. ext4 has one inode for each 16 KiB of the disk by default: a cache that stays
  * within its share of the bytes then stays within the same share of the inodes.
  */
@@ -293,5 +298,5 @@ async function isOfThisBoot(saved: Uint8Array): Promise<boolean> {
 /** Id of this boot. Without one from the system it differs each time, so that everything is verified. */
 async function thisBoot(): Promise<Buffer> {
   const text = await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => randomUUID())
-  return Buffer.alloc(BOOT_BYTES, text.trim().padEnd(BOOT_BYTES))
+  return Buffer.alloc(BOOT_BYTES, `${text.trim()}${RECORD_VERSION}`.padEnd(BOOT_BYTES))
 }

@@ -12,12 +12,15 @@ import type { BucketLogin } from './logins.ts'
 const START_MS = 120_000
 /** Where `scripts/setup/test-programs.sh` installs both. */
 const INSTALLED = join(cacheFolder(), 'swarm-seaweedfs', 'bin')
-const PATH = `${process.env['PATH'] ?? ''}${delimiter}${INSTALLED}`
+export const PATH: string = `${process.env['PATH'] ?? ''}${delimiter}${INSTALLED}`
 const isInstalled = (name: string): boolean => PATH.split(delimiter).some((dir) => existsSync(join(dir, name)))
 
 export const SEAWEED_MISSING: string | undefined = ['weed', 'rclone'].every(isInstalled)
   ? undefined
   : 'SeaweedFS and rclone: scripts/setup/test-programs.sh'
+export const RCLONE_MISSING: string | undefined = isInstalled('rclone')
+  ? undefined
+  : 'rclone: scripts/setup/test-programs.sh'
 export const KEYS = { accessKeyId: 'test-key-id', secretAccessKey: 'test/secret+of-the-bucket' }
 
 /** It has the bucket `lab`, which rclone calls `s3:lab`. */

@@ -3,6 +3,8 @@ import { createHash, hash } from 'node:crypto'
 import { once } from 'node:events'
 import { posix } from 'node:path'
 import { unescape } from 'node:querystring'
+import type { Readable } from 'node:stream'
+import { finished } from 'node:stream/promises'
 import {
   fixedChunker,
   type Manifest,
@@ -13,11 +15,12 @@ import {
   MAX_MANIFEST_BYTES,
   sealManifest
 } from '../blob/manifest.ts'
-import type { WebAnswer, WebClient } from '../web/web-client.ts'
+import { ACCEPT_GZIP, gunzipped, isGzipped } from '../web/content-encoding.ts'
+import type { WebClient } from '../web/web-client.ts'
 import { MIN_CHUNK_BYTES } from '../web/web-source.ts'
 import { asPrefix } from './address.ts'
 import { refused, serverFault } from './errors.ts'
-import { etagOf } from './object-source.ts'
+import { etagOf, TRANSCODED_MARK } from './object-source.ts'
 import { childrenOf, type S3Client, textOf } from './s3-client.ts'
 
 /** What an object takes in a manifest beside its path and its ETag. */
@@ -48,16 +51,23 @@ export async function listBucket(client: S3Client, key: string, signal: AbortSig
   const files = objects.toSorted((a, b) => (a.path < b.path ? -1 : 1))
   const manifest = seal(client.urlOf(prefix), prefix, files, chunkBytesOf(files))
   // Keys that may list but not read would fail only once a provider is paid for.
-  if (single === undefined) await client.ask({ method: 'HEAD', key: prefix + sample.path, signal })
-  return manifest
+  const { headers } = await client.ask({ method: 'HEAD', key: prefix + sample.path, signal })
+  if (headers['content-length'] !== undefined) return manifest
+  const marked = files.map((file) => ({ ...file, etag: file.etag + TRANSCODED_MARK }))
+  return seal(client.urlOf(prefix), prefix, marked, chunkBytesOf(files))
 }
 
 async function findObject(client: S3Client, key: string, signal: AbortSignal): Promise<StoredObject | undefined> {
-  const { status, headers } = await client.send({ method: 'HEAD', key, signal })
-  const sizeBytes = Number(headers['content-length'])
-  return status === 200 && sizeBytes > 0
-    ? { path: posix.basename(key), sizeBytes, etag: etagOf(headers.etag) }
-    : undefined
+  let found: StoredObject | undefined
+  // A store that decompresses an object names its size and ETag only to clients that accept gzip.
+  for (const accepted of [{}, ACCEPT_GZIP]) {
+    const { status, headers } = await client.send({ method: 'HEAD', key, headers: accepted, signal })
+    const sizeBytes = Number(headers['content-length'])
+    if (status !== 200 || sizeBytes === 0) break
+    if (sizeBytes > 0) found = { path: posix.basename(key), sizeBytes, etag: etagOf(headers.etag) }
+    if (found !== undefined && found.etag !== '') break
+  }
+  return found
 }
 
 async function listPrefix(client: S3Client, prefix: string, signal: AbortSignal): Promise<StoredObject[]> {
@@ -99,6 +109,7 @@ function withoutMarkers(objects: readonly StoredObject[]): StoredObject[] {
 
 /**
  * One file on a web server. Without a strong ETag and a size, only its content tells its version, so it is read and hashed.
+ * So is one that the server compresses.
  * @param onHashed called with the bytes that were read so far
  */
 export async function listFile(
@@ -112,13 +123,17 @@ export async function listFile(
     if (status >= 500) throw new Error(`it answers ${status}`)
     if (status !== 200) throw refused(`the server answers ${status}: check the URL, and whether it has expired`)
     const path = posix.basename(unescape(url.pathname))
-    if (!/\.[sx]?html?$/i.test(path) && (await isWebPage(body)))
+    const needsGunzip = isGzipped(body, path)
+    const content = needsGunzip ? gunzipped(body) : body
+    const isHtml = body.headers['content-type']?.startsWith('text/html') === true
+    if (isHtml && !/\.[sx]?html?$/i.test(path) && (await isWebPage(content)))
       throw refused('the server sends a web page, such as a preview, an index or a login: use the URL of the raw file')
     const file = { path, sizeBytes: Number(body.headers['content-length']), etag: etagOf(body.headers.etag) }
     // A redirect may later lead to another file with the same ETag, unless that is a digest.
     const namesVersion = target.href === url.href || /[\da-f]{32}/i.test(body.headers.etag ?? '')
-    if (file.sizeBytes > 0 && file.etag !== '' && namesVersion) return seal(url, '', [file], chunkBytesOf([file]))
-    const chunks = await hashChunks(body, onHashed)
+    if (file.sizeBytes > 0 && file.etag !== '' && namesVersion && !needsGunzip)
+      return seal(url, '', [file], chunkBytesOf([file]))
+    const chunks = await hashChunks(content, onHashed)
     if (chunks.length === 0) throw refused('the file is empty: check the URL')
     return seal(url, '', [{ path, chunks }], MIN_CHUNK_BYTES)
   } finally {
@@ -127,11 +142,11 @@ export async function listFile(
 }
 
 /** The type alone does not tell: web frameworks give it to everything by default. Consumes nothing. */
-async function isWebPage(body: WebAnswer['body']): Promise<boolean> {
-  if (body.headers['content-type']?.startsWith('text/html') !== true) return false
-  if (!body.complete) await once(body, 'readable')
-  const start = body.read() as Buffer | null
-  if (start !== null) body.unshift(start)
+async function isWebPage(content: Readable): Promise<boolean> {
+  // An empty stream may end without becoming readable.
+  await Promise.race([once(content, 'readable'), finished(content)])
+  const start = content.read() as Buffer | null
+  if (start !== null) content.unshift(start)
   return /^\s*<(!doctype html|html)/i.test(String(start))
 }
 

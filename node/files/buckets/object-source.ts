@@ -6,8 +6,9 @@ import { sha256Now } from '../blob/file-io.ts'
 import type { Manifest, ManifestFile } from '../blob/manifest.ts'
 import type { ReceivedChunk, WantedChunk } from '../blob/source.ts'
 import { MAX_REQUEST_LINKS } from '../blob/wire.ts'
+import { ACCEPT_GZIP, isGzipped } from '../web/content-encoding.ts'
 import type { WebAnswer, WebClient } from '../web/web-client.ts'
-import { WebSource } from '../web/web-source.ts'
+import { type AnswerRules, announcedBytes, WebSource } from '../web/web-source.ts'
 
 /** How long a presigned URL is valid. */
 export const LINK_MS = 3_600_000
@@ -21,6 +22,16 @@ export function etagOf(text = ''): string {
   return etag === '' || text.startsWith('W/') ? '' : hash('sha256', etag, 'base64').slice(0, 11)
 }
 
+/**
+ * Follows the listed ETags of a store that decompresses objects. Providers of release 0.4.0 would cut those off. With
+ * this mark they recognize neither the store's answer nor their cached copy, and ask the requester.
+ */
+export const TRANSCODED_MARK = '~'
+
+function isSameEtag(listed: string, header: string | undefined): boolean {
+  return listed.replace(TRANSCODED_MARK, '') === etagOf(header)
+}
+
 export class ObjectSource extends WebSource {
   readonly #manifest: Manifest
   readonly #links: Links
@@ -30,7 +41,11 @@ export class ObjectSource extends WebSource {
 
   constructor(server: WebClient, manifest: Manifest, links: Links) {
     const urls = new Map<ManifestFile, string>()
-    super(server, manifest, (file) => urls.get(file) ?? '', checkAnswer)
+    super(server, manifest, (file) => urls.get(file) ?? '', {
+      get: negotiating(server),
+      check: checkAnswer,
+      needsGunzip
+    })
     this.#manifest = manifest
     this.#links = links
     this.#urls = urls
@@ -79,7 +94,47 @@ export class ObjectSource extends WebSource {
   }
 }
 
-function checkAnswer({ status, body: { headers }, url }: WebAnswer, file: ManifestFile): BlobError | undefined {
+/**
+ * Asks for the encoding that was listed. Some stores decompress an object unless the client accepts gzip, and others
+ * compress it if the client does, so no one header suits all.
+ */
+function negotiating(server: WebClient): AnswerRules['get'] {
+  const storedAsGzip = new Set<ManifestFile>()
+  return async (url, request, file) => {
+    const asGzip = { ...request, headers: ACCEPT_GZIP }
+    const first = await server.get(url, storedAsGzip.has(file) ? asGzip : request)
+    if (![200, 206, 416].includes(first.status) || isAsListed(first, file)) return first
+    if (file.object === undefined && first.status === 200) return first
+    first.body.destroy()
+    if (file.object !== undefined) {
+      const second = await server.get(url, asGzip)
+      if (isAsListed(second, file)) storedAsGzip.add(file)
+      if (isAsListed(second, file) || second.status >= 500) return second
+      second.body.destroy()
+      if (second.status === 206 && hasListedEtag(second, file) && 'content-encoding' in second.body.headers)
+        return await server.get(url, { ...asGzip, range: undefined })
+    }
+    // Only the whole file can be decompressed, or shows its size.
+    return await server.get(url, hasListedEtag(first, file) ? { ...request, range: undefined } : request)
+  }
+}
+
+/** An object is listed as it is stored, and a file with digests by its content. */
+function needsGunzip({ body }: WebAnswer, { object, path }: ManifestFile): boolean {
+  return object === undefined && isGzipped(body, path)
+}
+
+function hasListedEtag({ body }: WebAnswer, { object }: ManifestFile): boolean {
+  return object === undefined || isSameEtag(object.etag, body.headers.etag)
+}
+
+function isAsListed(answer: WebAnswer, file: ManifestFile): boolean {
+  const hasSize = answer.status < 300 && announcedBytes(answer) === file.sizeBytes
+  return hasSize && hasListedEtag(answer, file) && !needsGunzip(answer, file)
+}
+
+function checkAnswer(answer: WebAnswer, file: ManifestFile): BlobError | undefined {
+  const { status, body, url } = answer
   if (status === 404 || status === 410) return changed(file, 'was deleted')
   if (status === 416) return changed(file)
   if (status === 400 || status === 401 || status === 403)
@@ -87,10 +142,14 @@ function checkAnswer({ status, body: { headers }, url }: WebAnswer, file: Manife
       BlobErrorCode.refused,
       `${url.host} answers ${status} for ${file.path}: the credentials or the URL have expired, or do not allow reading it, or it is archived; \`swarm data login\` renews the keys of a bucket`
     )
-  if (status >= 300) return undefined
-  const size = status === 206 ? /\d+$/.exec(headers['content-range'] ?? '')?.[0] : headers['content-length']
-  const isSame = file.object === undefined || file.object.etag === etagOf(headers.etag)
-  return isSame && Number(size ?? file.sizeBytes) === file.sizeBytes ? undefined : changed(file)
+  if (status >= 300 || needsGunzip(answer, file)) return undefined
+  if (hasListedEtag(answer, file) && (announcedBytes(answer) ?? file.sizeBytes) === file.sizeBytes) return undefined
+  if (file.object === undefined || !isSameEtag(file.object.etag, body.headers.etag?.replace(/^W\//, '')))
+    return changed(file)
+  return new BlobError(
+    BlobErrorCode.refused,
+    `${url.host} sends ${file.path} with another size or encoding than it lists: download it, and pass its path`
+  )
 }
 
 function changed({ path }: ManifestFile, how = 'changed'): BlobError {

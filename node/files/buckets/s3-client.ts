@@ -17,7 +17,7 @@ const ANSWER_MS = 60_000
 /** A store may take minutes to join the parts of a large object. */
 const JOIN_MS = 20 * 60_000
 
-export interface S3Request extends Pick<WebRequest, 'method' | 'content' | 'signal'> {
+export interface S3Request extends Pick<WebRequest, 'method' | 'headers' | 'content' | 'signal'> {
   key?: string
   query?: Record<string, string>
   /** How often it is sent if the server or the connection fails. */
@@ -117,7 +117,7 @@ export class S3Client {
     return await this.#send(request)
   }
 
-  async #send({ method = 'GET', key, query, content, signal }: S3Request): Promise<S3Answer> {
+  async #send({ method = 'GET', key, query, headers: unsigned, content, signal }: S3Request): Promise<S3Answer> {
     const url = this.urlOf(key, query)
     const type = content === undefined ? {} : { 'Content-Type': 'application/octet-stream' }
     const headers = (this.#sign(url, { method, headers: type, body: content })?.headers ?? type) as Record<
@@ -125,7 +125,7 @@ export class S3Client {
       string
     >
     // A redirect would take the session token to another host.
-    const asked = { method, headers, content, signal, isAnswer: () => true }
+    const asked = { method, headers: { ...unsigned, ...headers }, content, signal, isAnswer: () => true }
     const { status, body } = await this.#webOf(url.host).get(url, asked)
     using _ = setTimeout(
       () => body.destroy(new Error('its answer does not end')),

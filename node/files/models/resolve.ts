@@ -4,6 +4,7 @@
  */
 import { createHash } from 'node:crypto'
 import type { Manifest } from '../blob/manifest.ts'
+import { isGzipped } from '../web/content-encoding.ts'
 import { type ListedFile, sealListed } from '../web/web-source.ts'
 import { type HubAddress, hubAddressText } from './address.ts'
 import { chooseFiles, patternsFor } from './choice.ts'
@@ -56,6 +57,8 @@ export async function listFile(
   if (sizeBytes !== undefined && sha256 !== undefined)
     return { path, sizeBytes, sha256: new Uint8Array(Buffer.from(sha256, 'hex')) }
   return await repository.read(repository.fileUrl(commit, path), async ({ body }) => {
+    if (isGzipped(body, path))
+      throw repository.fault(`sends ${path} of ${repository.wanted} compressed: check that server`)
     const whole = createHash('sha256')
     const ofGit = createHash('sha1').update(`blob ${sizeBytes}\0`)
     let readBytes = 0
@@ -65,8 +68,10 @@ export async function listFile(
       ofGit.update(part)
     }
     const found = ofGit.digest('hex')
-    if (sizeBytes !== undefined && (readBytes !== sizeBytes || (git ?? found) !== found))
+    const digest = whole.digest()
+    const hasOtherDigest = sha256 !== undefined && sha256 !== digest.toString('hex')
+    if (hasOtherDigest || (sizeBytes !== undefined && (readBytes !== sizeBytes || (git ?? found) !== found)))
       throw repository.fault(`sent data for ${path} of ${repository.wanted} that does not match its file list`)
-    return { path, sizeBytes: readBytes, sha256: new Uint8Array(whole.digest()) }
+    return { path, sizeBytes: readBytes, sha256: new Uint8Array(digest) }
   })
 }

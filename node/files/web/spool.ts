@@ -6,9 +6,7 @@ import { randomUUID } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
 import { type FileHandle, mkdir, open, statfs, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Readable } from 'node:stream'
 import { takeBuffer } from '../blob/buffer-pool.ts'
-import { BlobError, BlobErrorCode } from '../blob/errors.ts'
 
 /** A copy that nobody has read for this long is removed. */
 const IDLE_MS = 60_000
@@ -19,22 +17,26 @@ export interface SpoolOptions {
   /** The copy is on the disk of this folder. It has no name there, so a crash leaves nothing behind. */
   dir: string
   sizeBytes: number
-  /** Called once, when it can no longer be read: it was idle or closed, or its download failed. */
+  /** Whether all reads wait for the end of the download. That of the last bytes always does. */
+  waitsForEnd: boolean
+  /** Called once, when it can no longer be read: it was idle or closed, or its download failed. Has to end the body. */
   onClosed: () => void
 }
 
-/** It owns the body, and closes itself. */
+/** It closes itself. */
 export class Spool {
-  readonly #body: Readable
+  readonly #body: AsyncIterable<Buffer>
   readonly #options: SpoolOptions
   readonly #changes = new EventEmitter().setMaxListeners(0)
   readonly #idle: NodeJS.Timeout
   #file: FileHandle | undefined
   #haveBytes = 0
+  #hasEnded = false
   #readers = 0
   #failure: Error | undefined
 
-  constructor(body: Readable, options: SpoolOptions) {
+  /** @param body throws unless it has exactly `sizeBytes` */
+  constructor(body: AsyncIterable<Buffer>, options: SpoolOptions) {
     this.#body = body
     this.#options = options
     const onIdle = (): void => (this.#readers === 0 ? this.#close(new Error('it was not read')) : undefined)
@@ -44,9 +46,10 @@ export class Spool {
 
   /** Waits for these bytes. Rejects with the reason if the download fails. */
   async read(at: number, length: number, signal: AbortSignal): Promise<Uint8Array<ArrayBuffer>> {
+    const needsEnd = this.#options.waitsForEnd || at + length === this.#options.sizeBytes
     this.#readers += 1
     try {
-      while (this.#failure === undefined && this.#haveBytes < at + length)
+      while (this.#failure === undefined && !this.#hasEnded && (needsEnd || this.#haveBytes < at + length))
         await once(this.#changes, 'change', { signal })
       if (this.#failure !== undefined) throw this.#failure
       const bytes = takeBuffer(length)
@@ -75,21 +78,19 @@ export class Spool {
     if (this.#failure === undefined) this.#file = file
     else await file.close()
     await unlink(path)
-    for await (const piece of this.#body as AsyncIterable<Buffer>) {
-      if (this.#haveBytes + piece.length > sizeBytes)
-        throw new BlobError(BlobErrorCode.malformed, `the answer has more than ${sizeBytes} bytes`)
+    for await (const piece of this.#body) {
       await file.appendFile(piece)
       this.#haveBytes += piece.length
       this.#changes.emit('change')
     }
-    if (this.#haveBytes < sizeBytes) throw new Error('the answer ended early')
+    this.#hasEnded = true
+    this.#changes.emit('change')
   }
 
   #close(reason: Error): void {
     if (this.#failure !== undefined) return
     this.#failure = reason
     clearTimeout(this.#idle)
-    this.#body.destroy()
     this.#file?.close().catch(() => {})
     this.#changes.emit('change')
     this.#options.onClosed()

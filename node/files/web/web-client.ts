@@ -4,12 +4,18 @@
  * addresses alone, except for one that the owner of this node chose. If that one is in a private network, the hosts that it
  * leads to may be there too.
  */
-import http, { type IncomingHttpHeaders, type IncomingMessage, type RequestOptions } from 'node:http'
+import http, {
+  type ClientRequest,
+  type IncomingHttpHeaders,
+  type IncomingMessage,
+  type RequestOptions
+} from 'node:http'
 import https from 'node:https'
 import { isIP, type LookupFunction } from 'node:net'
 import { tmpdir } from 'node:os'
 import { createSecureContext, type SecureContext } from 'node:tls'
 import { ByteReader } from '../blob/byte-reader.ts'
+import { BlobError, BlobErrorCode } from '../blob/errors.ts'
 import { BusyServers } from './busy.ts'
 import { isPublicAddress, notPublic, publicLookup } from './public-address.ts'
 
@@ -25,6 +31,18 @@ export const STALLED = 'ERR_WEB_STALLED'
 
 function stalled(message: string): Error {
   return Object.assign(new Error(message), { code: STALLED })
+}
+
+/** Node ends a body at its `Content-Length`, and reports the bytes after it only to the request, as a parse error. */
+function failOnSurplus(request: ClientRequest, host: string): void {
+  request.on('response', (body) =>
+    request.on('error', ({ code }: NodeJS.ErrnoException) => {
+      if (!body.complete || code?.startsWith('HPE_') !== true) return
+      body.destroy(
+        new BlobError(BlobErrorCode.refused, `${host} sends more bytes than it announced: check that server`)
+      )
+    })
+  )
 }
 
 /** An answer that is no redirect. Its body has to be read or destroyed. */
@@ -213,6 +231,7 @@ export class WebClient {
       request.on('response', (body) => (stream = body.on('error', () => {})))
       request.on('timeout', () => stream.destroy(stalled(`no data received for ${this.#silentMs / 1000} s`)))
       request.on('error', reject)
+      if (method === 'GET') failOnSurplus(request, url.host)
       try {
         return await promise
       } catch (error) {

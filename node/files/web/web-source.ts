@@ -3,7 +3,7 @@
  * container images.
  */
 import { addAbortListener } from 'node:events'
-import { addAbortSignal } from 'node:stream'
+import { addAbortSignal, type Readable } from 'node:stream'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { Bitfield } from '../blob/bitfield.ts'
 import { ByteReader } from '../blob/byte-reader.ts'
@@ -17,8 +17,9 @@ import {
   sealManifest
 } from '../blob/manifest.ts'
 import type { BlobSource, ReceivedChunk, WantedChunk } from '../blob/source.ts'
+import { gunzipped } from './content-encoding.ts'
 import { Spool } from './spool.ts'
-import { STALLED, type WebAnswer, type WebClient } from './web-client.ts'
+import { STALLED, type WebAnswer, type WebClient, type WebRequest } from './web-client.ts'
 
 /** Chunks that follow each other in one file, and so take one request. */
 interface Run {
@@ -28,8 +29,15 @@ interface Run {
   chunks: WantedChunk[]
 }
 
-/** Why an answer for a file is not accepted, if it is not. */
-type AnswerCheck = (answer: WebAnswer, file: ManifestFile) => Error | undefined
+/** For servers that may have other versions or encodings of a file than the listed one. */
+export interface AnswerRules {
+  /** Replaces the client's `get`. */
+  get: (url: string | URL, request: WebRequest, file: ManifestFile) => Promise<WebAnswer>
+  /** Why an answer is not accepted, if it is not. */
+  check: (answer: WebAnswer, file: ManifestFile) => Error | undefined
+  /** Whether the listed bytes are those of the decompressed answer. */
+  needsGunzip: (answer: WebAnswer, file: ManifestFile) => boolean
+}
 
 export class WebSource implements BlobSource {
   readonly id: string
@@ -37,7 +45,7 @@ export class WebSource implements BlobSource {
   hasTimedOut = false
   readonly #server: WebClient
   readonly #manifest: Manifest
-  readonly #check: AnswerCheck | undefined
+  readonly #rules: AnswerRules | undefined
   readonly #urlOf: (file: ManifestFile) => string
   /**
    * Where the server redirected to, by file. Servers count how often they are asked for it, and sign it for an hour or so.
@@ -48,8 +56,8 @@ export class WebSource implements BlobSource {
   readonly #spools = new Map<number, Spool>()
 
   /** @param urlOf the address of a file on the server itself */
-  constructor(server: WebClient, manifest: Manifest, urlOf: (file: ManifestFile) => string, check?: AnswerCheck) {
-    this.#check = check
+  constructor(server: WebClient, manifest: Manifest, urlOf: (file: ManifestFile) => string, rules?: AnswerRules) {
+    this.#rules = rules
     this.id = server.name
     this.#server = server
     this.#manifest = manifest
@@ -72,7 +80,7 @@ export class WebSource implements BlobSource {
     for (const run of this.#runs(chunks)) {
       try {
         const from = await this.#open(run, signal)
-        if (!(from instanceof Spool)) yield* chunksOf(addAbortSignal(signal, from), run)
+        if (!(from instanceof Spool)) yield* this.#chunksOf(addAbortSignal(signal, from), run)
         else
           for (const { index, length } of run.chunks)
             yield { index, bytes: await from.read(this.#manifest.chunks[index]!.at, length, signal) }
@@ -102,7 +110,7 @@ export class WebSource implements BlobSource {
   }
 
   /** Asks where the file was last, until that fails. Then one request asks the server anew, and the others wait for it. */
-  async #open(run: Run, signal: AbortSignal): Promise<WebAnswer['body'] | Spool> {
+  async #open(run: Run, signal: AbortSignal): Promise<Readable | Spool> {
     const { file } = run
     for (let known = this.#places.get(file); known !== undefined; known = this.#places.get(file)) {
       const place = await known
@@ -131,7 +139,8 @@ export class WebSource implements BlobSource {
     const asking = new AbortController()
     using _ = addAbortListener(signal, () => asking.abort(signal.reason))
     const range = this.#isWhole(run) ? undefined : { start: run.start, end: run.end }
-    return await this.#server.get(url, { range, signal: asking.signal })
+    const request = { range, signal: asking.signal }
+    return await (this.#rules?.get(url, request, this.#manifest.files[run.file]!) ?? this.#server.get(url, request))
   }
 
   #isWhole({ file, start, end }: Run): boolean {
@@ -139,50 +148,83 @@ export class WebSource implements BlobSource {
   }
 
   /** What the chunks are read from. Throws if the answer does not have them. */
-  #accept({ status, body, url }: WebAnswer, run: Run): WebAnswer['body'] | Spool {
+  #accept(answer: WebAnswer, run: Run): Readable | Spool {
+    const { status, body, url } = answer
     const listed = this.#manifest.files[run.file]!
     const { path, sizeBytes } = listed
-    const [, sent, ofAll = '*'] = /^bytes (\d+-\d+)\/(\d+|\*)$/.exec(body.headers['content-range'] ?? '') ?? []
+    const [, sent] = /^bytes (\d+-\d+)\/(\d+|\*)$/.exec(body.headers['content-range'] ?? '') ?? []
     const isRange = status === 206 && sent === `${run.start}-${run.end - 1}`
-    const problem = this.#check?.({ status, body, url }, listed)
+    const problem = this.#rules?.check(answer, listed)
     if (problem !== undefined || (!isRange && status !== 200)) {
       body.destroy()
       throw problem ?? refusal(this.id, path, status, url.host === new URL(this.#urlOf(listed)).host)
     }
-    if (this.#isWhole(run)) return body
-    const total = isRange ? ofAll : (body.headers['content-length'] ?? '*')
-    if (total === '*' || Number(total) === sizeBytes) return isRange ? body : this.#spool(run.file, body)
-    body.destroy()
-    throw new BlobError(BlobErrorCode.refused, `${this.id} has ${total} bytes for ${path}, and lists ${sizeBytes}`)
+    const needsGunzip = this.#rules?.needsGunzip(answer, listed) === true
+    const total = needsGunzip ? undefined : announcedBytes(answer)
+    if (total !== undefined && total !== sizeBytes) {
+      body.destroy()
+      throw new BlobError(BlobErrorCode.refused, `${this.id} has ${total} bytes for ${path}, and lists ${sizeBytes}`)
+    }
+    const content = needsGunzip ? gunzipped(body) : body
+    if (isRange || this.#isWhole(run)) return content
+    return this.#spool(run.file, content, total === undefined && listed.object !== undefined)
   }
 
-  #spool(file: number, body: WebAnswer['body']): Spool {
+  /** The last chunk waits for the end of the answer. So do all chunks of an object, which only their length verifies. */
+  async *#chunksOf(body: Readable, { file, start, end, chunks }: Run): AsyncGenerator<ReceivedChunk> {
+    const { path, object } = this.#manifest.files[file]!
+    try {
+      const reader = new ByteReader(exactly(body, end - start, this.id, path))
+      const held: ReceivedChunk[] = []
+      for (const { index, length } of chunks) {
+        if (object === undefined) yield* held.splice(0)
+        held.push({ index, bytes: await reader.bytes(length) })
+      }
+      await reader.end()
+      yield* held
+    } finally {
+      // After its end, this leaves the connection open.
+      body.destroy()
+    }
+  }
+
+  #spool(file: number, body: Readable, waitsForEnd: boolean): Spool {
     const known = this.#spools.get(file)
     if (known !== undefined) {
       body.destroy()
       return known
     }
-    const { sizeBytes } = this.#manifest.files[file]!
+    const { path, sizeBytes } = this.#manifest.files[file]!
     const onClosed = (): void => {
+      body.destroy()
       this.#spools.delete(file)
       // So that only one request asks for the whole file again.
       this.#places.delete(file)
     }
-    const spool = new Spool(body, { dir: this.#server.spoolDir, sizeBytes, onClosed })
+    const pieces = exactly(body, sizeBytes, this.id, path)
+    const spool = new Spool(pieces, { dir: this.#server.spoolDir, sizeBytes, waitsForEnd, onClosed })
     this.#spools.set(file, spool)
     return spool
   }
 }
 
-async function* chunksOf(body: WebAnswer['body'], { chunks }: Run): AsyncGenerator<ReceivedChunk> {
-  try {
-    const reader = new ByteReader(body)
-    for (const { index, length } of chunks) yield { index, bytes: await reader.bytes(length) }
-    // Read to its end, the connection can be used again.
-    await reader.end()
-  } finally {
-    if (!body.complete) body.destroy()
+/** The size of the whole file, if the answer names it. */
+export function announcedBytes({ status, body: { headers } }: WebAnswer): number | undefined {
+  const size = status === 206 ? /\/(\d+)$/.exec(headers['content-range'] ?? '')?.[1] : headers['content-length']
+  return size === undefined ? undefined : Number(size)
+}
+
+/** Throws if the body has another length. Only one that is too short is worth another try. */
+async function* exactly(body: Readable, length: number, server: string, path: string): AsyncGenerator<Buffer> {
+  const what = `the ${length} bytes that it announced for ${path}`
+  let count = 0
+  for await (const piece of body as AsyncIterable<Buffer>) {
+    count += piece.length
+    if (count > length)
+      throw new BlobError(BlobErrorCode.refused, `${server} sends more than ${what}: check that server`)
+    yield piece
   }
+  if (count < length) throw new BlobError(BlobErrorCode.cut, `${server} sends only ${count} of ${what}`)
 }
 
 /** What the server itself refuses stays refused. The hosts that it redirects to may only be busy. */
