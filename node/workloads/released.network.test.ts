@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import test from 'ava'
 import { createPeer, type PeerRecord, type PeerState } from '../../protocol/peer.ts'
 import { startOld, unpackOld } from '../jobs/_released.ts'
-import { isOfNode } from '../files/archive/node-files.ts'
+import { isOfNode } from '../core/store/node-files.ts'
 import { TestNetwork } from '../jobs/running/_network.ts'
 import { openStore } from '../core/store/store.ts'
 import { Studies } from './studies/studies.ts'
@@ -56,7 +56,7 @@ test('a requester of 0.2.0 keeps its jobs, receipts and data sets, and its study
   t.deepEqual(view.trials.slice(0, 4), before.trials)
   t.is(node.job(view.trials[4].job).name, 'rates-4')
   const unknown = readdirSync(config.dataDir).filter((name) => !isOfNode(name))
-  t.deepEqual(unknown, [], 'archive/node-files.ts has to know it')
+  t.deepEqual(unknown, [], 'store/node-files.ts has to know it')
 })
 
 /** Writes the snapshot that an older version would have written, whose state had no memory of failures. */

@@ -1,7 +1,7 @@
 /** Rewrites stored paths into the data directory, such as that of a fine-tuned model, when the directory has moved. */
 import { isUtf8 } from 'node:buffer'
 import { valueIn } from '../../core/text/json.ts'
-import { isOfNode } from '../../files/archive/node-files.ts'
+import { isOfNode } from '../../core/store/node-files.ts'
 
 /** Paths in these fields are those of a sandbox. */
 const OF_PROGRAM = ['command', 'env']

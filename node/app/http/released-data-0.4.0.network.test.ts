@@ -7,7 +7,7 @@ import { globSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { type Membership, readMembership, saveMembership } from '../../core/config/membership.ts'
-import { isOfNode } from '../../files/archive/node-files.ts'
+import { isOfNode } from '../../core/store/node-files.ts'
 import { unpackOld } from '../../jobs/_released.ts'
 import { readToken } from '../../jobs/tokens/token.ts'
 import { answered, eventually, openOld, printed } from './_released.ts'
@@ -38,7 +38,7 @@ test('a requester of 0.4.0 keeps its jobs with their scalars and receipts, and i
   const unknown = ['ann', 'olga', 'pod']
     .flatMap((name) => readdirSync(join(dir, name)))
     .filter((name) => !isOfNode(name))
-  t.deepEqual(unknown, [], 'archive/node-files.ts has to list these, so that they are never uploaded')
+  t.deepEqual(unknown, [], 'store/node-files.ts has to list these, so that they are never uploaded')
 })
 
 test('a requester of 0.4.0 keeps its restrictions and its audit trail', async (t) => {

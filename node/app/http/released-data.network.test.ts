@@ -9,7 +9,7 @@ import test, { type ExecutionContext } from 'ava'
 import OpenAI from 'openai'
 import { readNetworkText } from '../../core/networks/invitation.ts'
 import { markOf } from '../../core/networks/networks.ts'
-import { isOfNode } from '../../files/archive/node-files.ts'
+import { isOfNode } from '../../core/store/node-files.ts'
 import { startOld, unpackOld } from '../../jobs/_released.ts'
 import { answered, eventually, openOld, printed } from './_released.ts'
 import { answer } from './client.ts'
@@ -28,7 +28,7 @@ test('a requester of 0.3.0 keeps its map and its pipeline, with their results', 
   t.is(readFileSync(join(results, 'count', 'results.txt'), 'utf8'), '1\n2\n3\n')
   t.is(readFileSync(join(results, 'steps', 'double', 'olga', 'twice.txt'), 'utf8'), '42')
   const unknown = readdirSync(join(dir, 'ann')).filter((name) => !isOfNode(name))
-  t.deepEqual(unknown, [], 'archive/node-files.ts has to list these, so that they are never uploaded')
+  t.deepEqual(unknown, [], 'store/node-files.ts has to list these, so that they are never uploaded')
 })
 
 test('a requester of 0.3.0 keeps its batch, with the answers', async (t) => {

@@ -2,7 +2,7 @@
 import { lstat, readdir, rm, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { defaultDataDir, stateDir } from '../../core/config/paths.ts'
-import { isOfNode, OWN_WORK } from '../../files/archive/node-files.ts'
+import { isOfNode, OWN_WORK } from '../../core/store/node-files.ts'
 import { KEY_FILE } from '../../files/archive/node-folder.ts'
 
 /** Without any of these, no node has run in a folder. A lost key is no reason to keep the rest. */
