@@ -25,6 +25,7 @@ import { backUp, PASSPHRASE, restore, WORK_FACTOR } from './_backups.ts'
 import { encrypt } from './encryption.ts'
 import { readManifest } from './format.ts'
 import { findSource } from './source.ts'
+import { takeOwnership } from '../../core/store/ownership.ts'
 
 function put(dir: string, files: Record<string, string | Buffer>): void {
   for (const [path, content] of Object.entries(files)) {
@@ -37,6 +38,7 @@ function setUp(t: ExecutionContext) {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-backup-'))
   t.teardown(() => rmSync(dir, { recursive: true }))
   const old = join(dir, 'old')
+  takeOwnership(old)
   put(old, { 'jobs/j-1/log': randomBytes(300_000) })
   const { peer } = loadOrCreateIdentity(join(old, 'identity.key'))
   return { dir, old, peer, file: join(dir, 'node.age'), fresh: join(dir, 'new') }
@@ -52,7 +54,7 @@ test("state that it does not know is included, caches and other people's files a
   const kept = { 'later.json': '{}', 'blobs/aa': 'own', 'saved/j-1/note.json': JSON.stringify({ requester: peer }) }
   const left = { 'blob-cache/x': '', 'work/x': '', 'blobs/bb': '', 'saved/j-2/note.json': '{"requester":"other"}' }
   put(old, { ...kept, ...left })
-  put(dir, { 'dotfiles.json': '{"name":"linked"}', 'new/environments/ray': '' })
+  put(dir, { 'dotfiles.json': '{"name":"linked"}', 'new/environments/ray-2.0-py3.12-x86_64': '' })
   symlinkSync(join(dir, 'dotfiles.json'), join(old, 'config.json'))
   await putEntries(old, { '!later!kéy': 'value', '!blobs!aa j-1': '{}', '!blobs!bb j-2/1': '{}' })
   await backUp(old, file)
@@ -61,7 +63,7 @@ test("state that it does not know is included, caches and other people's files a
     t.true(readFileSync(join(fresh, path)).equals(readFileSync(join(old, path))), path)
   for (const path of Object.keys(left)) t.false(existsSync(join(fresh, path)), path)
   for (const path of [file, join(fresh, 'identity.key')]) t.is(statSync(path).mode & 0o777, 0o600)
-  t.true(existsSync(join(fresh, 'environments/ray')))
+  t.true(existsSync(join(fresh, 'environments/ray-2.0-py3.12-x86_64')))
   t.is(loadConfig({ dataDir: fresh }, {}).config.name, 'linked')
   await using db = createDatabase(join(fresh, 'store'))
   t.is(await db.get<string, string>('!later!kéy', { valueEncoding: 'utf8' }), 'value')
@@ -168,6 +170,17 @@ test('neither command overwrites anything', async (t) => {
   put(fresh, { jobs: 'mine' })
   await t.throwsAsync(restore(file, fresh), { message: /already has jobs/ })
   t.deepEqual(readdirSync(fresh), ['jobs'])
+})
+
+test("a restore refuses the user's files under a node's names, also those that the backup lacks", async (t) => {
+  const { dir, old, file } = setUp(t)
+  await backUp(old, file)
+  for (const name of ['storage', 'restoring']) {
+    const into = join(dir, `with-${name}`)
+    put(into, { [`${name}/thesis`]: 'mine' })
+    await t.throwsAsync(restore(file, into), { code: 'ERR_STORE_FOREIGN' })
+    t.deepEqual(readdirSync(into, { recursive: true }), [name, `${name}/thesis`])
+  }
 })
 
 test('an interruption, or a node that stops in the middle, leaves no file', async (t) => {

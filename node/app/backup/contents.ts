@@ -5,7 +5,7 @@ import { SectionName } from '../../core/store/database.ts'
 import { readJson } from '../../core/text/json.ts'
 import { nameOf, pathIn, shownName } from '../../files/archive/byte-names.ts'
 import { targetProblem } from '../../files/archive/names.ts'
-import { isOfNode } from '../../core/store/node-files.ts'
+import { isOfNode, MARKER_FILE } from '../../core/store/node-files.ts'
 import { isGone, type SelectedEntry } from '../../files/archive/select.ts'
 import { PROGRAM_ROOM, SAVED_ROOM } from '../../files/storage/room.ts'
 import type { StoreNote } from '../../files/storage/store-registry.ts'
@@ -60,7 +60,9 @@ async function isIncluded(path: string, { dataDir, peer, ownBlobs, without }: Se
   if (EVENT_LOG.test(path)) return true
   if ([path, path.replace(/\.\d+$/, '')].some((one) => without.includes(join(dataDir, one)))) return false
   if (name === undefined)
-    return top !== 'store' && ![CACHES, OF_MACHINE, TOKENS, UNFINISHED].some((one) => one.test(top))
+    return (
+      top !== 'store' && top !== MARKER_FILE && ![CACHES, OF_MACHINE, TOKENS, UNFINISHED].some((one) => one.test(top))
+    )
   if (deeper !== undefined) return true
   // Other people's results and checkpoints must not outlive their deletion in a backup.
   if (top === 'blobs') return ownBlobs.has(name)

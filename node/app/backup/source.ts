@@ -6,6 +6,7 @@ import { openStore } from '../../core/store/store.ts'
 import { answer, apiClient, bytes, NodeAnswerError } from '../http/client.ts'
 import { isAlive, socketPath } from '../http/socket.ts'
 import { BackupError } from './format.ts'
+import { checkOwnership } from '../../core/store/ownership.ts'
 
 const SILENCE_MS = 60_000
 const PART_BYTES = 1024 * 1024
@@ -28,6 +29,8 @@ export async function findSource(loaded: LoadedConfig): Promise<BackupSource> {
 }
 
 async function* dumpStopped(dir: string): AsyncGenerator<Uint8Array> {
+  // A new store would make the directory look like a node's.
+  checkOwnership(dir)
   const store = await openStore({ dir })
   try {
     yield* store.dump()

@@ -14,6 +14,7 @@ import { readJson } from '../../core/text/json.ts'
 import { KEY_FILE } from '../../files/archive/node-folder.ts'
 import { unlessGone } from './contents.ts'
 import { BackupError } from './format.ts'
+import { checkOwnership } from '../../core/store/ownership.ts'
 
 const FILES = 'files'
 const MOVING = 'moving.json'
@@ -24,7 +25,7 @@ export async function checkVacant(dataDir: string, names: readonly string[] = []
   const moved = await movedNames(dataDir)
   const present = (await readdir(dataDir).catch(unlessGone)) ?? []
   const taken = present.filter((name) => [...OF_NODE, ...names].includes(name) && !moved.includes(name))
-  if (taken.length === 0) return
+  if (taken.length === 0) return checkOwnership(dataDir, moved)
   const what = taken.includes(KEY_FILE)
     ? 'a node, so nothing was restored: stop it and move the directory away'
     : `${taken.join(', ')}, so nothing was restored: move that away`
@@ -42,6 +43,8 @@ export async function withStaging<T>(dataDir: string, fill: (dir: string) => Pro
     throw new BackupError('ERR_BACKUP_OCCUPIED', `process ${pid} is restoring into ${dataDir}: wait for it to finish`)
   }
   const work = async (): Promise<T> => {
+    // Even the staging folder may be the user's.
+    checkOwnership(dataDir, await movedNames(dataDir))
     await undo(dataDir)
     await checkVacant(dataDir)
     try {

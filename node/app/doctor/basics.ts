@@ -7,6 +7,7 @@ import { TYPED } from '../../core/installation.ts'
 import { writableByOthers } from '../../core/store/folder-access.ts'
 import { type Check, checkOf, fail, fine, warn } from './check.ts'
 import { diskProblem } from '../../core/disk/unwritable.ts'
+import { ownershipProblem } from '../../core/store/ownership.ts'
 
 const execute = promisify(execFile)
 
@@ -32,8 +33,8 @@ export const nodeVersion = checkOf('node-version', 'Node', 'requester', async ()
 })
 
 export const dataFolder = checkOf('data-folder', 'data folder', 'requester', async ({ config: { dataDir } }) => {
-  const disk = diskProblem(dataDir)
-  if (disk !== undefined) return fail(disk.problem, disk.fix)
+  const found = diskProblem(dataDir) ?? ownershipProblem(dataDir)
+  if (found !== undefined) return fail(found.problem, found.fix)
   const stats = await lstat(dataDir).catch(() => undefined)
   if (stats === undefined) return await checkParent(dataDir)
   if (!stats.isDirectory())

@@ -1,12 +1,10 @@
 /** Removes the files of a node from its data folder. */
-import { lstat, readdir, rm, rmdir } from 'node:fs/promises'
+import { readdir, rm, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { CONFIG_KEYS, configFileOf, readConfigFile } from '../../core/config/index.ts'
 import { defaultDataDir, stateDir } from '../../core/config/paths.ts'
-import { isOfNode, OWN_WORK } from '../../core/store/node-files.ts'
-import { KEY_FILE } from '../../files/archive/node-folder.ts'
-
-/** Without any of these, no node has run in a folder. A lost key is no reason to keep the rest. */
-const SIGNS_OF_NODE = [KEY_FILE, 'store.pid', 'events.ndjson', 'node.log', 'image-layers', 'blob-cache']
+import { isOfNode, MARKER_FILE, OWN_WORK } from '../../core/store/node-files.ts'
+import { foreignNames, hasNodeStarted, namesOlderThanNode } from '../../core/store/ownership.ts'
 
 /**
  * Removes what nodes make there, and the data folder too if it is then empty.
@@ -14,22 +12,32 @@ const SIGNS_OF_NODE = [KEY_FILE, 'store.pid', 'events.ndjson', 'node.log', 'imag
  */
 export async function removeData(dataDir: string): Promise<{ removed: string[]; kept: string[] }> {
   const names = await readdir(dataDir).catch((): string[] => [])
-  const hasRun = dataDir === defaultDataDir() || names.some((name) => SIGNS_OF_NODE.includes(name))
+  // After a mistyped --data-dir, even config.json is the user's.
+  const isOwnDir = hasNodeStarted(dataDir) || (dataDir === defaultDataDir() && foreignNames(dataDir).length === 0)
+  const users = isOwnDir ? namesOlderThanNode(dataDir) : names
+  if (isOwnDir && isOthersConfig(dataDir)) users.push('config.json')
   const removed: string[] = []
   const kept: string[] = []
-  // The key goes last, so that an interrupted removal can be repeated.
-  for (const name of names.toSorted((a, b) => Number(a === KEY_FILE) - Number(b === KEY_FILE))) {
+  const last = ['events.ndjson', 'store', 'identity.key', MARKER_FILE]
+  // The signs of a node go last, so that an interrupted removal can be repeated.
+  for (const name of names.toSorted((a, b) => last.indexOf(a) - last.indexOf(b))) {
     const path = join(dataDir, name)
-    // After a mistyped --data-dir, folders such as `images` and `work` are the user's.
-    const isOwn = isOfNode(name) && (hasRun || !(await lstat(path)).isDirectory())
+    const isOwn = isOfNode(name) && !users.includes(name)
     const isRemoved = isOwn && (name !== 'work' || (await clearWork(path)))
     if (isRemoved) await rm(path, { recursive: true, force: true })
     const list = isRemoved ? removed : kept
     list.push(path)
   }
-  for (const folder of [dataDir, defaultDataDir()]) await rmdir(folder).catch(() => {})
+  if (isOwnDir) await rmdir(dataDir).catch(() => {})
+  await rmdir(defaultDataDir()).catch(() => {})
   await removeEmpty(stateDir(), STATE_DEPTH)
   return { removed, kept }
+}
+
+/** A start accepts any config.json, such as that of a model, and only warns of its keys. */
+function isOthersConfig(dataDir: string): boolean {
+  const known: readonly string[] = CONFIG_KEYS
+  return Object.keys(readConfigFile(configFileOf(dataDir))).some((key) => !known.includes(key))
 }
 
 /** Removes the files of leases, and returns whether nothing else is there. */

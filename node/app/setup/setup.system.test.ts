@@ -2,6 +2,7 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'n
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { makePlace, swarm } from '../cli/_harness.ts'
+import { takeOwnership } from '../../core/store/ownership.ts'
 
 /** Makes a home folder whose set-up has installed two Debian packages. Another package needs one of them by now. */
 function setUpPlace(t: ExecutionContext): ReturnType<typeof makePlace> & { home: string; dpkgCalls: () => string } {
@@ -28,6 +29,7 @@ asRoot(
   `--remove removes what the set-up installed, and keeps identity, settings and the user's own files${NEEDS}`,
   async (t) => {
     const { dataDir, workDir, env, home, dpkgCalls } = setUpPlace(t)
+    takeOwnership(dataDir)
     for (const name of ['identity.key', 'config.json', 'thesis.txt']) writeFileSync(join(dataDir, name), '{}')
     const { code, stdout } = await swarm(['setup', '--remove'], { cwd: workDir, env })
     t.is(code, 0)

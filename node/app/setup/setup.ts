@@ -16,6 +16,7 @@ import { installSystem, removeSystem } from './system.ts'
 import type { Config } from '../../core/config/index.ts'
 import { USE_LOCAL_DISK } from '../../core/disk/shared-folder.ts'
 import { isWritable } from '../../core/disk/unwritable.ts'
+import { takeOwnership } from '../../core/store/ownership.ts'
 
 /** The result of a set-up. */
 export interface SetUp {
@@ -52,6 +53,7 @@ export async function setUp({
   // A node also finds the environment in its own data directory.
   const dataDir = [defaultDataDir(), ownDir].find(isWritable)
   if (dataDir === undefined) throw new SetupError(`${ownDir} cannot be written: ${USE_LOCAL_DISK}`)
+  if (dataDir !== defaultDataDir()) takeOwnership(dataDir, 'environments')
   const problems: string[] = []
   const note = (error: unknown): undefined => {
     if (!(error instanceof SetupError) && !(error instanceof EnvironmentError)) throw error

@@ -10,6 +10,8 @@ export const StoreErrorCode = {
   damaged: 'ERR_STORE_DAMAGED',
   /** The folder cannot be created, read or written. */
   access: 'ERR_STORE_ACCESS',
+  /** The data folder has the user's files under names that a node uses. */
+  foreign: 'ERR_STORE_FOREIGN',
   /** A write has failed, and the node must stop. */
   write: 'ERR_STORE_WRITE',
   closed: 'ERR_STORE_CLOSED'

@@ -19,6 +19,7 @@ import { noteOtherVersion } from './other-version.ts'
 import type { Sink } from '../terminal/output.ts'
 import { createSteps } from '../format/steps.ts'
 import { checkDisk } from '../../../core/disk/unwritable.ts'
+import { checkOwnership } from '../../../core/store/ownership.ts'
 
 /** How many of the log's last lines are shown if the start fails. */
 const SHOWN_LINES = 50
@@ -105,6 +106,7 @@ export async function ensureNode(
   { offers = false, program = PROGRAM }: { offers?: boolean; program?: readonly string[] } = {}
 ): Promise<ApiClient> {
   if (await isAlive(place.socket)) return apiClient(place.socket, noteOtherVersion)
+  checkOwnership(place.dataDir)
   const { err } = output
   err.line(`no node is running; starting one in the background${offers ? '' : ', which only requests jobs'}`)
   const steps = createSteps(err, Date.now())

@@ -9,6 +9,7 @@ import { findNode, placeFlags } from '../connection/connect.ts'
 import { internalError } from '../command/errors.ts'
 import { printJson } from '../terminal/output.ts'
 import { damageOf, keepCopy, recoverAll } from '../../../core/disk/last-good.ts'
+import { checkOwnership } from '../../../core/store/ownership.ts'
 
 /** The file of the key in the data folder. */
 const KEY_FILE = 'identity.key'
@@ -34,6 +35,7 @@ export async function newKey({ flags, env, output }: Invocation<unknown>): Promi
       `swarm stop${placeFlags(flags)}`
     )
   const file = join(dataDir, KEY_FILE)
+  checkOwnership(dataDir)
   recoverAll(dataDir)
   const before = existsSync(file) ? loadOrCreateIdentity(file).peer : undefined
   // What jobs left on this host is named after the old key.

@@ -19,6 +19,7 @@ import { deadlineOf, type DrainFlags } from './drain.ts'
 import { printFields } from '../format/table.ts'
 import { duration } from '../format/units.ts'
 import { printJson } from '../terminal/output.ts'
+import { checkOwnership } from '../../../core/store/ownership.ts'
 
 export interface InstallFlags extends DrainFlags {
   print?: true
@@ -42,6 +43,7 @@ export async function installService(invocation: Invocation<InstallFlags>): Prom
   const runsByHand = !before.running && (await isAlive(configuredSocket(loaded.config)))
   const isSame = service.isCurrent(options)
   service.throwWithoutManager(options)
+  checkOwnership(loaded.config.dataDir)
   await takeJoinToken(loaded, env, output.err)
   // There `swarm provider set` can change them later. In the service's own file they would always win.
   const kept = givenSettings(loaded)

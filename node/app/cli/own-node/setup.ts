@@ -11,6 +11,7 @@ import type { Invocation } from '../command/command.ts'
 import { findNode } from '../connection/connect.ts'
 import { internalError, UsageError } from '../command/errors.ts'
 import { printJson } from '../terminal/output.ts'
+import { hasNodeStarted } from '../../../core/store/ownership.ts'
 
 export interface SetupFlags {
   remove?: true
@@ -50,9 +51,11 @@ async function remove({ flags, env, output }: Invocation<SetupFlags>): Promise<v
       await sweepHost(dataDir).catch((error: Error) =>
         output.err.line(`could not clean up after jobs on this host: ${error.message}`)
       )
+    const hasStarted = hasNodeStarted(dataDir)
     const { removed, kept } = await removeData(dataDir)
     paths.push(...removed)
-    if (kept.length > 0)
+    if (kept.length > 0 && !hasStarted) output.err.line(`kept ${dataDir}: no node has run there`)
+    else if (kept.length > 0)
       output.err.line(`kept ${dataDir}: it contains files that do not belong to Swarm, such as ${kept[0]}`)
   }
   if (output.json) return printJson(output, { removed: paths, packages, staying })

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import test from 'ava'
@@ -57,4 +57,16 @@ test('`swarm providers` starts a node, which keeps secrets, refuses wrong values
   const apart = { ...env, XDG_STATE_HOME: join(dir, 'state') }
   t.is((await swarm(['setup', '--remove', '--data'], { cwd: workDir, env: apart })).code, 0)
   t.false(existsSync(dataDir))
+})
+
+test("commands leave a directory with the user's files as it is", async (t) => {
+  const { dataDir, workDir, env } = makePlace(t)
+  const offline = { SWARM_MDNS: 'false', SWARM_PUBLIC_DHT: 'false', SWARM_MAP_PORTS: 'false' }
+  mkdirSync(join(dataDir, 'storage', 'thesis'), { recursive: true })
+  for (const args of [['key', 'new'], ['start', '--detach'], ['providers']]) {
+    const { code, stderr } = await swarm(args, { cwd: workDir, env: { ...env, ...offline } })
+    t.not(code, 0)
+    t.regex(stderr, /already has storage/)
+  }
+  t.deepEqual(readdirSync(dataDir, { recursive: true }), ['storage', 'storage/thesis'])
 })

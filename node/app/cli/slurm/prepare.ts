@@ -20,6 +20,7 @@ import { shareCode } from './code.ts'
 import type { Request } from './request.ts'
 import { providerSettings } from './settings.ts'
 import { tokenFile } from './token.ts'
+import { takeOwnership } from '../../../core/store/ownership.ts'
 
 const MAIN = 'node/app/cli/slurm/allocation/main.ts'
 
@@ -72,6 +73,7 @@ export async function prepare(invocation: Invocation<AllocationFlags>, request: 
       `with ${minutes}m, providers take only jobs whose limit fits into the time left, at most \`swarm run --max-time ${longestJob}\`; for maps and other jobs without a limit, use --time 2h or more`
     )
   const setUp = async (): Promise<void> => {
+    takeOwnership(loaded.config.dataDir, 'slurm')
     await makeFolder(folder, 0o700)
     await setUpIfFresh({ ...loaded.config, offer: true }, output.err)
     await token.write()

@@ -32,6 +32,7 @@ import { collectWhenIdle, trackIdle } from './memory.ts'
 import { logNewerVersions } from './newer.ts'
 import { logNotices } from './notices.ts'
 import { withFreePort } from './shared-port.ts'
+import { checkOwnership } from '../../../core/store/ownership.ts'
 
 /** How long the API may take to close, and the process to end by itself after that. */
 const API_CLOSE_MS = 5000
@@ -57,6 +58,7 @@ export async function start(invocation: Invocation<StartFlags>): Promise<number>
   }
   const socket = configuredSocket(config)
   if (await isAlive(socket)) throw await alreadyRunningError(socket, config.dataDir)
+  checkOwnership(config.dataDir)
   if (await takeJoinToken(loaded, env, output.err)) loaded = loadConfig(given, env)
   if (membershipIn(loaded.config) !== undefined) await setUpIfFresh(config, output.err)
   else if (canAsk(output) && !isStartedAgain(env)) {

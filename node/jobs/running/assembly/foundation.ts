@@ -19,6 +19,7 @@ import { keepCopy, recoverAll, takeMissingFileWarnings } from '../../../core/dis
 import { checkNotRestoring } from '../../../core/disk/restored.ts'
 import { checkDisk } from '../../../core/disk/unwritable.ts'
 import { checkUnclaimed, claim, isOnNetwork } from '../../../core/disk/shared-folder.ts'
+import { takeOwnership } from '../../../core/store/ownership.ts'
 
 /** @param cleanup gets what takes these parts down again */
 export async function layFoundation(
@@ -33,6 +34,7 @@ export async function layFoundation(
   checkNotRestoring(given.dataDir)
   checkDisk(given.dataDir)
   await checkUnclaimed(given.dataDir)
+  takeOwnership(given.dataDir)
   const store = await openStore({ dir: given.dataDir })
   cleanup.defer(async () => await store.close())
   if (await isOnNetwork(given.dataDir)) cleanup.defer(await claim(given.dataDir))

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { loadOrCreateIdentity } from '../../../network/p2p/identity.ts'
 import { levelsOf, sweepLeftovers } from './host.ts'
+import { hasNodeStarted } from '../../../core/store/ownership.ts'
 
 /**
  * Must run in the node's own network namespace, while the node does not run.
@@ -10,7 +11,7 @@ import { levelsOf, sweepLeftovers } from './host.ts'
  */
 export async function sweepHost(dataDir: string): Promise<string[]> {
   const key = join(dataDir, 'identity.key')
-  if (!existsSync(key)) return []
+  if (!existsSync(key) || !hasNodeStarted(dataDir)) return []
   const { peer } = loadOrCreateIdentity(key)
   return await sweepLeftovers(levelsOf(dataDir, peer), dataDir)
 }
