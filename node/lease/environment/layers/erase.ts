@@ -7,6 +7,7 @@ import { isPresent, unlessMissing } from '../../../core/disk/missing.ts'
 import { syncAll } from '../../../core/disk/sync.ts'
 import { valueIn } from '../../../core/text/json.ts'
 import { type KnownLock, LayerIndex } from './layer-index.ts'
+import { DIGEST_PATTERN } from '../../../../protocol/messages/shape.ts'
 
 const LOCK_WAIT_MS = 60_000
 
@@ -70,7 +71,9 @@ export async function eraseEnvironment(dir: string, lock: Digest): Promise<boole
 
 async function eraseWheels(index: LayerIndex, lock: Digest): Promise<void> {
   const own = await textOf(join(index.dir, 'locks', lock))
-  let wheels = (await namesIn(join(index.dir, 'wheels'))).filter((sha256) => own.includes(sha256))
+  let wheels = (await namesIn(join(index.dir, 'wheels'))).filter(
+    (sha256) => DIGEST_PATTERN.test(sha256) && own.includes(sha256)
+  )
   for (const other of await namesIn(join(index.dir, 'locks'))) {
     if (other === lock || wheels.length === 0) continue
     const text = (await index.lockText(other)) ?? ''

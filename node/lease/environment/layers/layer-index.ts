@@ -21,6 +21,10 @@ import { unlessMissing } from '../../../core/disk/missing.ts'
 import { replaceFile } from '../../../core/disk/replace-file.ts'
 import { readJson } from '../../../core/text/json.ts'
 
+// The user chooses the directory, and may have files of other names in it.
+const USE_MARK = /~\d+~/
+const PACKAGE_KEY = /^[0-9a-f]{64}-/
+
 /** A complete environment. */
 export interface LayerStamp {
   /** The name of its folder. */
@@ -68,7 +72,7 @@ export class LayerIndex {
   async open(): Promise<void> {
     for (const folder of ['locks', 'requirements', 'uses']) await makeFolder(join(this.dir, folder), 0o755)
     for (const name of await readdir(join(this.dir, 'uses')))
-      await removeAbandoned(join(this.dir, 'uses', name), Number(name.split('~')[1]))
+      if (USE_MARK.test(name)) await removeAbandoned(join(this.dir, 'uses', name), Number(name.split('~')[1]))
     for (const name of await readdir(this.dir)) {
       const pid = /^\.(?:building|removing|queued)-(\d+)-/.exec(name)?.[1]
       if (pid !== undefined) await removeAbandoned(join(this.dir, name), Number(pid))
@@ -130,7 +134,7 @@ export class LayerIndex {
     // Marks are read first, because a build gives up its own only after it has written its stamp.
     const kept = new Set<string>()
     for (const name of await readdir(join(this.dir, 'uses'))) {
-      if (!isAlive(Number(name.split('~')[1]))) continue
+      if (!USE_MARK.test(name) || !isAlive(Number(name.split('~')[1]))) continue
       const text = await readFile(join(this.dir, 'uses', name), 'utf8').catch(unlessMissing)
       for (const key of [name.replace(/~.*/, ''), ...(text?.split('\n') ?? [])]) kept.add(key)
     }
@@ -139,7 +143,7 @@ export class LayerIndex {
     const names = new Set(await readdir(this.dir))
     const unstamped = [...names].filter((name) => /^[0-9a-f]{64}-.+-venv$/.test(name) && !names.has(`${name}.json`))
     return [
-      ...packages.flatMap((key) => (kept.has(key) ? [] : this.packagePath(key))),
+      ...packages.flatMap((key) => (kept.has(key) || !PACKAGE_KEY.test(key) ? [] : this.packagePath(key))),
       ...unstamped.flatMap((key) => (kept.has(key) ? [] : this.path(key)))
     ]
   }

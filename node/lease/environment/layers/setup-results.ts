@@ -36,7 +36,7 @@ export function setupKey(parties: Parties, dependencies: unknown): string {
 }
 
 export function isSetupKey(key: string): boolean {
-  return key.includes(INFIX)
+  return new RegExp(`^[0-9a-f]{64}${INFIX}`).test(key)
 }
 
 /** Deletes all results of a requester, since any of them may derive from the job that is deleted. */

@@ -10,6 +10,7 @@ import { join } from 'node:path'
 import type { Blob, Digest } from '../../../../protocol/messages/messages.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 import { moveIntoPlace } from '../../../core/disk/sync.ts'
+import { DIGEST_PATTERN } from '../../../../protocol/messages/shape.ts'
 
 /** A wheel in the store. */
 export interface StoredWheel extends Blob {
@@ -69,7 +70,8 @@ export class WheelStore {
 
   /** Removes the least recently used wheels until the others fit into `maxBytes`. */
   async prune(maxBytes: number): Promise<void> {
-    const names = await readdir(this.#dir).catch(() => [])
+    // Other names are the user's, who chooses the directory.
+    const names = (await readdir(this.#dir).catch(() => [])).filter((name) => DIGEST_PATTERN.test(name))
     const found = await Promise.all(names.map(async (name) => ({ name, wheel: await this.find(name) })))
     let leftBytes = maxBytes
     for (const { name, wheel } of found.sort((a, b) => (b.wheel?.usedAt ?? 0) - (a.wheel?.usedAt ?? 0))) {
