@@ -9,8 +9,8 @@ import { COMMANDS_FOLDER, TYPED } from '../../node/core/installation.ts'
 import { addChurn } from './churn.ts'
 import { NAT_MIXES, type NatMix } from '../local/homes-plan.ts'
 import { TestnetError } from '../local/command.ts'
-import type { HomeOptions, NodePlan } from '../local/plan.ts'
-import { defaultTestnetDir } from '../local/state.ts'
+import { type HomeOptions, type NodePlan, planTestnet, type TestnetOptions } from '../local/plan.ts'
+import { checkVacant, defaultTestnetDir } from '../local/state.ts'
 import { inNamespace, testnetEnvironment } from '../local/process.ts'
 import { waitForProviders } from '../local/providers.ts'
 import { Testnet } from '../local/testnet.ts'
@@ -91,19 +91,18 @@ common(program.command('up').description('start a testnet'))
   .action(async (options: UpOptions) => {
     const started = performance.now()
     const homes = homeOptions(options)
-    const testnet = await Testnet.up(
-      {
-        dir: resolve(options.dir),
-        providers: options.homes ?? options.peers,
-        requesters: options.requesters,
-        seed: options.seed,
-        cpus: options.cpus,
-        memoryMib: options.memory,
-        env: (index, role) => (role === 'provider' ? providerSettings(options, index) : {}),
-        ...(homes === undefined ? {} : { homes })
-      },
-      ({ node }) => log(`  ${pc.green('✓')} ${node.name} at ${node.address}`)
-    )
+    const shape: TestnetOptions = {
+      dir: resolve(options.dir),
+      providers: options.homes ?? options.peers,
+      requesters: options.requesters,
+      seed: options.seed,
+      cpus: options.cpus,
+      memoryMib: options.memory,
+      env: (index, role) => (role === 'provider' ? providerSettings(options, index) : {}),
+      ...(homes === undefined ? {} : { homes })
+    }
+    checkVacant(shape.dir, planTestnet(shape))
+    const testnet = await Testnet.up(shape, ({ node }) => log(`  ${pc.green('✓')} ${node.name} at ${node.address}`))
     // On a busy machine the adverts are stored seconds after the nodes have connected.
     const requesters = testnet.nodes.filter(({ role }) => role === 'requester')
     await waitForProviders(testnet, requesters, FIND_PROVIDERS_MS)

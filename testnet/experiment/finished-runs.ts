@@ -3,7 +3,7 @@
  * and its runs can be spread over several machines.
  */
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { replaceFileSync } from '../../node/core/disk/replace-file.ts'
 import { CODE_FOLDER } from '../../node/core/installation.ts'
@@ -59,8 +59,14 @@ export class FinishedRuns {
     replaceFileSync(join(this.#folder, `${outcome.cell}-${outcome.seed}.json`), JSON.stringify(file), { mode: 0o644 })
   }
 
+  /** With `--out .`, the folder may also have the user's own runs. */
   remove(): void {
-    rmSync(this.#folder, { recursive: true, force: true })
+    if (!existsSync(this.#folder)) return
+    for (const name of readdirSync(this.#folder)) {
+      const path = join(this.#folder, name)
+      if (/^\d+-.+\.json/.test(name) && parsed(path) !== undefined) rmSync(path)
+    }
+    if (readdirSync(this.#folder).length === 0 && lstatSync(this.#folder).isDirectory()) rmdirSync(this.#folder)
   }
 }
 

@@ -1,5 +1,5 @@
 /** The state of a testnet on disk. A plan is saved before anything is made, so that `down` also works after a crash. */
-import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { defaultDataDir } from '../../node/core/config/paths.ts'
 import type { ProcessId } from '../../node/machine/privileged/host/process-table.ts'
@@ -32,7 +32,7 @@ export function readState(dir: string): TestnetState | undefined {
   } catch (cause) {
     throw new TestnetError(
       'ERR_TESTNET_STATE',
-      `${fileOf(dir)} is corrupt; inspect it, then remove the directory ${dir}`,
+      `${fileOf(dir)} is corrupt; inspect it, then remove it and the nodes' directories`,
       { cause }
     )
   }
@@ -46,7 +46,29 @@ export function writeState(dir: string, state: TestnetState): void {
   renameSync(fresh, fileOf(dir))
 }
 
-/** Removes the folder of a testnet that has ended. */
-export function removeState(dir: string): void {
-  rmSync(dir, { recursive: true, force: true })
+/** The data directories of these nodes, with those of their earlier identities. */
+function nodeFolders(dir: string, { nodes }: TestnetPlan): string[] {
+  const names = existsSync(dir) ? readdirSync(dir) : []
+  return names.filter((found) => nodes.some(({ name }) => name === found.replace(/\.\d+$/, '')))
+}
+
+/** @throws TestnetError if `removeState` would delete something that is there already */
+export function checkVacant(dir: string, plan: TestnetPlan): void {
+  const taken = nodeFolders(dir, plan)
+  if (taken.length === 0 || readState(dir) !== undefined) return
+  throw new TestnetError(
+    'ERR_TESTNET_STATE',
+    `${dir} already has ${taken.join(', ')}, which the testnet would delete: choose another directory with --dir`
+  )
+}
+
+/** Removes the files of a testnet that has ended, and its folder unless the user has other files there. */
+export function removeState(dir: string, plan: TestnetPlan): void {
+  for (const name of nodeFolders(dir, plan)) rmSync(join(dir, name), { recursive: true, force: true })
+  rmSync(fileOf(dir), { force: true })
+  try {
+    rmdirSync(dir)
+  } catch {
+    // It has other files, or is a link or a mount point.
+  }
 }

@@ -279,7 +279,7 @@ export class Testnet {
     )
     for (const node of this.nodes) if (!endedInOrder[node.index] || hasJobFiles(node)) await sweepNode(node)
     await destroyNetwork(this.#state.plan.network)
-    removeState(this.dir)
+    removeState(this.dir, this.#state.plan)
     this.#watchdog?.close()
   }
 

@@ -1,5 +1,5 @@
 /** Founds the network of this example: its keepers, and their first network file. */
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { packFile } from '../../../protocol/network/file-wire.ts'
 import { EMPTY_DRAFT, makeFile, signFile } from '../../../node/network/maintainers/draft.ts'
@@ -27,6 +27,8 @@ export function seedOf({ dataDir, address }: NodePlan): { peer: string; address:
 /** All public nodes but the last one are seeds. Every node gets the file that would come with Swarm, and no address. */
 export async function found(nodes: readonly NodePlan[], dir: string): Promise<void> {
   const folder = maintainersIn(dir)
+  // A run with --keep has left its files.
+  rmSync(folder, { recursive: true, force: true })
   mkdirSync(folder, { recursive: true })
   const keys = MAINTAINERS.map((name) => loadOrCreateIdentity(join(folder, `${name}.key`)))
   const seeds = nodes.filter(isPublic).slice(0, -1).map(seedOf)
