@@ -73,6 +73,14 @@ cache:
 # The address ranges in which pods dial each other directly. Empty: the /14 around each pod's address.
 podCidrs: []
 
+networkPolicy:
+  # Recommended, but untested in a cluster. Keeps providers and their jobs from Services, private networks and cloud metadata.
+  enabled: false
+  # Public IPv4 ranges to block too, such as those of your nodes and API server.
+  blockedCidrs: []
+  # Egress rules for what providers need at private addresses, such as your own node, a proxy or a package mirror.
+  extraEgress: []
+
 metrics:
   port: 9464
   # These two need the Prometheus Operator, which selects them by their labels.

@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs'
+import { BlockList } from 'node:net'
 import { join } from 'node:path'
 import ava from 'ava'
-import { parse } from 'yaml'
+import { parse, parseAllDocuments } from 'yaml'
 import { parseClaimedGpus } from '../../../protocol/fit/gpu-grammar.ts'
 import { output } from '../../rootless/command.ts'
 import { CLONE } from '../../rootless/site.ts'
@@ -16,7 +17,7 @@ const helm = (command: string, values: string, ...flags: string[]) =>
     `PATH=${PATH}`,
     'KUBECONFIG=/dev/null',
     'helm',
-    command,
+    ...command.split(' '),
     CHART,
     '--set',
     `${REQUIRED},${values}`,
@@ -25,7 +26,7 @@ const helm = (command: string, values: string, ...flags: string[]) =>
 
 test('[needs helm] the chart passes `helm lint`, and has the documented alert rules', async (t) => {
   for (const values of [
-    'metrics.podMonitor=true,pool.persistent=true',
+    'metrics.podMonitor=true,pool.persistent=true,networkPolicy.enabled=true',
     'pool.enabled=false,sandbox=full,cache.persistent=true,gpus.count=0'
   ])
     await helm('lint', values, '--strict')
@@ -56,4 +57,37 @@ test('[needs helm] node labels, quantities, numbers and booleans reach the node 
   )
   t.like(parseClaimedGpus(/"gpus\\":\\"(.*?)\\"/.exec(text)?.[1] ?? ''), [{ model: 'h100', memoryGb: 80 }])
   t.regex(text, /"A"\s+value: "false"\s+- name: "B"\s+value: "0"\s+- name: "C"\s+value: "2000000"/)
+})
+
+test('[needs helm] an installation has no NetworkPolicy, and recommends it as untested', async (t) => {
+  // The second is what `--reuse-values` makes of an older release.
+  for (const values of ['providers=1', 'networkPolicy=null']) {
+    const text = await helm('install lab', values, '--dry-run=client')
+    t.notRegex(text, /kind: NetworkPolicy/)
+    t.regex(text, /Recommended: --set networkPolicy.enabled=true.*untested/)
+  }
+})
+
+test('[needs helm] the NetworkPolicy selects providers, and excludes the cluster and cloud metadata', async (t) => {
+  const text = await helm(
+    'template',
+    'networkPolicy.enabled=true,podCidrs={11.0.0.0/16,fd00::/64},networkPolicy.blockedCidrs={203.0.113.0/24},networkPolicy.extraEgress[0].ports[0].port=3128'
+  )
+  const specOf = (kind: string): unknown =>
+    parseAllDocuments(text)
+      .map((document) => document.toJS() as { kind: string; spec: unknown } | null)
+      .find((object) => object?.kind === kind)?.spec
+  const { podSelector, egress } = specOf('NetworkPolicy') as {
+    podSelector: { matchLabels: object }
+    egress: Array<{ to?: Array<{ ipBlock?: { except: string[] } }> }>
+  }
+  t.like(specOf('StatefulSet'), { template: { metadata: { labels: podSelector.matchLabels } } })
+  t.like(podSelector.matchLabels, { 'app.kubernetes.io/component': 'provider' })
+  const blocked = new BlockList()
+  for (const cidr of egress.flatMap(({ to = [] }) => to.flatMap(({ ipBlock }) => ipBlock?.except ?? [])))
+    blocked.addSubnet(cidr.split('/')[0]!, Number(cidr.split('/')[1]))
+  for (const address of ['10.96.0.1', '172.20.0.1', '169.254.169.254', '100.100.100.200', '11.0.0.1', '203.0.113.1'])
+    t.true(blocked.check(address), address)
+  t.false(blocked.check('198.51.100.1'))
+  t.like(egress.at(-1), { ports: [{ port: 3128 }] })
 })
