@@ -206,7 +206,7 @@ test('opening a cache deletes what is not a blob, and what exceeds a lower limit
   await mkdir(join(first.dir, 'cache', 'rubbish'))
   await mkdir(join(first.dir, 'cache', `${'a'.repeat(64)}.10`))
   const { cache } = await opened(t, undefined, first.dir)
-  t.deepEqual(await readdir(join(first.dir, 'cache')), [`${blob.manifest.digest}.${roomFor(blob)}`])
+  t.deepEqual(await readdir(join(first.dir, 'cache')), [`${blob.manifest.digest}-public.${roomFor(blob)}`])
   await cache.close()
   const small = await opened(t, 5 * KIB, first.dir)
   t.is(small.cache.usedBytes, 0)

@@ -6,6 +6,7 @@
  *
  * Knowing a digest does not prove access, since hubs publish those of gated files. So a blob that is held for a
  * `requester` is private to that peer. A blob without one is shared, and must never be filled with private files.
+ * Up to 0.4.0, a key could be a bare digest, which does not tell whether the blob is public. `open` deletes those.
  */
 import { hash } from 'node:crypto'
 import { readdir, readFile, rm, stat, utimes } from 'node:fs/promises'
@@ -28,7 +29,7 @@ const MAX_KEPT_SHARE = 0.5
 const KEPT = 'kept-until'
 /** What is free beyond the reserve, so that jobs come at all. */
 const ROOM_BYTES = 1024 * MIB
-const FOLDER = /^([0-9a-f]{64}(?:-[0-9a-f]{64})?)\.(\d{1,15})$/
+const FOLDER = /^([0-9a-f]{64}(?:-[0-9a-f]{64}|-public)?)\.(\d{1,15})$/
 
 export interface BlobCacheOptions {
   /** Its folder, which nothing else uses. Created by `open`. */
@@ -84,7 +85,11 @@ export class BlobCache {
           blob: undefined
         })
     }
-    await this.#changes.run(() => this.#evict(0, 0))
+    await this.#changes.run(async () => {
+      for (const [key, entry] of this.#entries)
+        if (key === digestOf(key) && !isKept(entry)) await this.#drop(key, entry)
+      await this.#evict(0, 0)
+    })
   }
 
   /** Deletes blobs that nobody holds while the disk has no room for jobs. */
@@ -109,9 +114,14 @@ export class BlobCache {
 
   /** The requester's blob, or else the shared one. It may be deleted at any time unless somebody holds it. */
   async find(digest: Digest, requester?: PeerId): Promise<CachedBlob | undefined> {
-    const key = [keyOf(digest, requester), digest].find((each) => this.#entries.has(each))
+    const key = [keyOf(digest, requester), this.#keyOf(digest, undefined)].find((each) => this.#entries.has(each))
     if (key === undefined) return undefined
     return await this.#load(key, this.#entries.get(key)!).catch(() => undefined)
+  }
+
+  /** A kept result with a bare digest may be the only copy, so it stays readable until it expires. */
+  #keyOf(digest: Digest, requester: PeerId | undefined): string {
+    return requester === undefined && this.#keptCopy(digest)?.[0] === digest ? digest : keyOf(digest, requester)
   }
 
   /**
@@ -119,9 +129,9 @@ export class BlobCache {
    * that it has. Rejects with `cache-full` if the limit leaves no room even without the blobs that nobody holds.
    */
   async hold(manifest: Manifest, holder: string, requester?: PeerId): Promise<CachedBlob> {
-    const key = keyOf(manifest.digest, requester)
+    const key = this.#keyOf(manifest.digest, requester)
     const entry = await this.#changes.run(async () => {
-      const there = this.#entries.get(key) ?? (await this.#create(manifest, requester))
+      const there = this.#entries.get(key) ?? (await this.#create(key, manifest, requester))
       there.holders.add(holder)
       await this.#touch(key, there)
       return there
@@ -134,8 +144,7 @@ export class BlobCache {
     })
   }
 
-  async #create(manifest: Manifest, requester: PeerId | undefined): Promise<Entry> {
-    const key = keyOf(manifest.digest, requester)
+  async #create(key: string, manifest: Manifest, requester: PeerId | undefined): Promise<Entry> {
     const diskBytes = diskBytesOf(manifest)
     const folder = this.#folder(key, diskBytes)
     try {
@@ -162,7 +171,7 @@ export class BlobCache {
    * Rejects with `cache-full` if too little would be left for the data sets of jobs.
    */
   async keep(manifest: Manifest, folder: string, untilAt: number, requester?: PeerId): Promise<void> {
-    const key = keyOf(manifest.digest, requester)
+    const key = this.#keyOf(manifest.digest, requester)
     const holder = `keep ${key}`
     const blob = await this.hold(manifest, holder, requester)
     try {
@@ -202,7 +211,7 @@ export class BlobCache {
   async #linkFromOthers(blob: CachedBlob, requester: PeerId | undefined): Promise<void> {
     for (const [key, entry] of this.#entries) {
       const digest = digestOf(key)
-      if (key !== digest && key !== keyOf(digest, requester)) continue
+      if (key !== keyOf(digest, undefined) && key !== keyOf(digest, requester)) continue
       if (!(await CachedBlob.isKnown(this.#folder(key, entry.diskBytes)))) continue
       const other = await this.#load(key, entry).catch(() => undefined)
       if (other !== undefined) await blob.linkFrom(other)
@@ -319,7 +328,7 @@ export class BlobCache {
 
 /** The peer ID is hashed because the key becomes a directory's name. */
 function keyOf(digest: Digest, requester: PeerId | undefined): string {
-  return requester === undefined ? digest : `${digest}-${hash('sha256', requester)}`
+  return `${digest}-${requester === undefined ? 'public' : hash('sha256', requester)}`
 }
 
 function digestOf(key: string): Digest {

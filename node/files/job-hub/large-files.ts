@@ -49,7 +49,7 @@ export class LargeFiles {
     const manifest = sealListed([{ ...file, path: 'content' }], '', '')
     const url = repository(name).fileUrl(commit, file.path)
     if (!this.#allowed.has(manifest.digest)) {
-      // Hubs list the digests of gated files too, and what 0.3.0 cached of those is shared.
+      // Hubs list the digests of gated files too, and those must not enter the shared cache.
       await retrying(this.#options, async () => await repository(name).checkAccess(url))
       this.#allowed.add(manifest.digest)
       onUse(manifest.digest)

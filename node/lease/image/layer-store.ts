@@ -42,8 +42,10 @@ export interface StoredImage {
   layers: string[]
   /** Its own `config.json`. */
   config: string
-  /** Who has supplied all files of a private image. Absent if every requester may use it. */
+  /** Who has supplied all files of a private image. */
   requesters?: PeerId[] | undefined
+  /** Every requester may use it. */
+  isPublic?: boolean
 }
 
 interface Layer {
@@ -113,7 +115,9 @@ export class LayerStore {
     }
     for (const digest of await readdir(join(dir, 'images'))) {
       const image = await readJson<StoredImage>(join(dir, 'images', digest))
-      if (image?.layers.every((key) => this.#layers.has(key)) === true) this.#images.set(digest, image)
+      // Up to 0.4.0, a record could have neither. Its image may be private, so it has to be supplied again.
+      const hasAudience = image?.isPublic === true || image?.requesters !== undefined
+      if (hasAudience && image.layers.every((key) => this.#layers.has(key))) this.#images.set(digest, image)
       else await rm(join(dir, 'images', digest), { force: true })
     }
   }
@@ -182,6 +186,7 @@ export class LayerStore {
       const earlier = this.#images.get(list)?.requesters ?? []
       const saved = {
         ...image,
+        isPublic: privateTo === undefined,
         requesters: privateTo === undefined ? undefined : [...new Set([...earlier, privateTo])]
       }
       await replaceFile(join(this.#options.dir, 'images', list), JSON.stringify(saved))
