@@ -1,10 +1,13 @@
 /** Keeps files in step with the state: stores receipts, deletes variables and archives of ended jobs, removes orphans. */
+import { join } from 'node:path'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
+import { defaultDataDir } from '../../core/config/paths.ts'
 import { releaseOwnFolder } from '../../core/disk/own-folder.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import { archiveOwner } from '../../files/transfer/collector.ts'
 import { isResultOwner, resultOwner } from '../../files/transfer/output-fetcher.ts'
+import { expireSetupResults } from '../../lease/environment/layers/setup-results.ts'
 import type { NodeParts } from './parts.ts'
 import { Queue } from '../../core/turns.ts'
 
@@ -59,6 +62,7 @@ export class Housekeeping {
       else if (known.state === 'ended') await this.#onJobEnd(job)
     }
     await this.#sweep()
+    this.#expireSetups()
     this.#releaseLater(left)
   }
 
@@ -91,6 +95,15 @@ export class Housekeeping {
     this.#enqueue(async () => await endedJobs.moveOut(() => this.#state, forget))
     this.#enqueue(async () => await this.#sweep())
     this.#enqueue(async () => await this.#parts.uploadCache.sweep())
+    this.#expireSetups()
+  }
+
+  /** Also on a node that no longer offers anything or has lost its Python, so it looks wherever they can be. */
+  #expireSetups(): void {
+    const { dataDir, environmentsDir } = this.#parts.config
+    const defaults = [defaultDataDir(), dataDir].map((dir) => join(dir, 'environments', 'layers'))
+    for (const dir of new Set(environmentsDir === undefined ? defaults : [environmentsDir]))
+      this.#enqueue(async () => await expireSetupResults(dir))
   }
 
   #onEvent({ event, job }: LogEvent): void {

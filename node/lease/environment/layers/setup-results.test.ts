@@ -1,10 +1,10 @@
-import { mkdtemp, rm, truncate, utimes } from 'node:fs/promises'
+import { mkdir, mkdtemp, readdir, rm, truncate, utimes } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import test, { type ExecutionContext } from 'ava'
 import { LayerIndex } from './layer-index.ts'
-import { eraseSetupResults, SetupResults, setupKey } from './setup-results.ts'
+import { eraseSetupResults, expireSetupResults, SetupResults, setupKey } from './setup-results.ts'
 
 const ANNA = { self: 'provider', requester: 'anna' }
 const [A, B] = [setupKey(ANNA, 'make'), setupKey({ ...ANNA, requester: 'ben' }, 'make')]
@@ -47,4 +47,17 @@ test('an old or incomplete result is not used', async (t) => {
   await utimes(join(dir, A, 'snapshot'), 0, Date.now() / 1000 - 25 * 3600)
   await truncate(join(dir, B, 'snapshot'), 1)
   t.deepEqual(await both(), [undefined, undefined])
+})
+
+test('a result is deleted a day after it was made, even if it was just used, and nothing else is', async (t) => {
+  const { dir, add, both } = await open(t)
+  await mkdir(join(dir, 'my-setup-files'))
+  await add(A, 'a')
+  await add(B, 'b')
+  await both()
+  await utimes(join(dir, A, 'snapshot'), 0, Date.now() / 1000 - 24.1 * 3600)
+  await utimes(join(dir, B, 'snapshot'), 0, Date.now() / 1000 - 23.9 * 3600)
+  await expireSetupResults(dir)
+  t.deepEqual((await readdir(dir)).filter((name) => name.includes('setup')).sort(), [B, `${B}.json`, 'my-setup-files'])
+  await t.notThrowsAsync(expireSetupResults(join(dir, 'missing')))
 })

@@ -19,6 +19,8 @@ import { WheelStore } from './wheel-store.ts'
 const FRESH_MS = 24 * 3_600_000
 const LOCK_WAIT_MS = 60_000
 const INFIX = '-setup-'
+/** The directory may be the owner's, with other names in it. */
+const KEY = new RegExp(`^[0-9a-f]{64}${INFIX}[0-9a-f]{64}$`)
 const FILE = 'snapshot'
 
 /** Several nodes can share the directory, and each answers for its own deletions. */
@@ -36,7 +38,7 @@ export function setupKey(parties: Parties, dependencies: unknown): string {
 }
 
 export function isSetupKey(key: string): boolean {
-  return new RegExp(`^[0-9a-f]{64}${INFIX}`).test(key)
+  return KEY.test(key)
 }
 
 /** Deletes all results of a requester, since any of them may derive from the job that is deleted. */
@@ -49,6 +51,28 @@ export async function eraseSetupResults(dir: string, parties: Parties): Promise<
       if (name.includes(suffixOf(parties))) await rm(join(dir, name), { recursive: true, force: true })
     await syncToDisk(dir)
   })
+}
+
+/** Deletes the results that are too old to be used, since they can hold a job's secrets. */
+export async function expireSetupResults(dir: string): Promise<void> {
+  const index = new LayerIndex(dir, '')
+  if ((await unusableKeys(index)).length === 0) return
+  await exclusively(dir, async () => {
+    for (const key of await unusableKeys(index)) await index.remove(key)
+  })
+}
+
+async function unusableKeys(index: LayerIndex): Promise<string[]> {
+  const keys: string[] = []
+  for (const name of (await readdir(index.dir).catch(unlessMissing)) ?? [])
+    if (isSetupKey(name) && !(await isUsable(index, name))) keys.push(name)
+  return keys
+}
+
+async function isUsable(index: LayerIndex, key: string): Promise<boolean> {
+  const file = await stat(join(index.path(key), FILE)).catch(unlessMissing)
+  const stamp = await index.stamp(key)
+  return file !== undefined && file.size === stamp?.sizeBytes && Math.abs(Date.now() - file.mtimeMs) < FRESH_MS
 }
 
 async function exclusively<T>(dir: string, work: () => Promise<T>): Promise<T> {
@@ -66,7 +90,7 @@ export class SetupResults {
 
   /** The open file stays readable if it is evicted. */
   async open(key: string): Promise<FileHandle | undefined> {
-    if (!(await this.#isUsable(key))) return undefined
+    if (!(await isUsable(this.#index, key))) return undefined
     await this.#index.touch(key)
     return await open(join(this.#index.path(key), FILE)).catch(unlessMissing)
   }
@@ -96,16 +120,9 @@ export class SetupResults {
     await exclusively(this.#index.dir, async () => await this.#index.remove(key))
   }
 
-  async #isUsable(key: string): Promise<boolean> {
-    const file = await stat(join(this.#index.path(key), FILE)).catch(unlessMissing)
-    const stamp = await this.#index.stamp(key)
-    return file !== undefined && file.size === stamp?.sizeBytes && Math.abs(Date.now() - file.mtimeMs) < FRESH_MS
-  }
-
   async #makeRoom(sizeBytes: number): Promise<boolean> {
     const index = this.#index
-    for (const name of await readdir(index.dir))
-      if (isSetupKey(name) && !name.includes('.') && !(await this.#isUsable(name))) await index.remove(name)
+    for (const key of await unusableKeys(index)) await index.remove(key)
     const stamps = await index.stamps()
     const evicted = toRemove(stamps, this.#maxBytes - sizeBytes, await index.inUse())
     const kept = stamps.filter((stamp) => !evicted.includes(stamp))
