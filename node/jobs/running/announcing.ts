@@ -47,7 +47,7 @@ export function keepAnnouncing(
     node.people.renew()
     await bulk.cache.makeRoom()
     if (hosting.host.missing.length > 0) await provider.retry()
-    else if (hosting.host.resources !== undefined) provider.refresh(await probeAgain(config))
+    else if (hosting.host.resources !== undefined) provider.refresh(await probeAgain(config, hosting.host))
   }
   const timers = [setInterval(refresh, ADDRESS_INTERVAL_MS).unref()]
   if (canProbe) timers.push(setInterval(() => void probe().catch(() => {}), PROBE_INTERVAL_MS).unref())

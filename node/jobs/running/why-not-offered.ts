@@ -6,9 +6,7 @@ import type { NodeParts } from './parts.ts'
 import { CONFIRM_RESTORE } from '../../core/disk/recoveries.ts'
 import { isUnconfirmedRestore } from '../../core/disk/restored.ts'
 import { diskProblem } from '../../core/disk/unwritable.ts'
-
-/** With less free disk, the machine is not offered: the node needs the rest for its own journal. */
-const LEAST_DISK_MIB = 256
+import { LEAST_DISK_MIB } from './host/disks.ts'
 
 /** Why this machine is not offered, in words. */
 export interface WhyNot {
@@ -36,8 +34,9 @@ export function whyNotOffered(
     clock,
     traffic,
     config,
-    poolRole
-  }: Pick<NodeParts, 'clock' | 'traffic' | 'config'> & Partial<Pick<NodeParts, 'poolRole'>>
+    poolRole,
+    hosting
+  }: Pick<NodeParts, 'clock' | 'traffic' | 'config'> & Partial<Pick<NodeParts, 'poolRole' | 'hosting'>>
 ): WhyNot {
   if (!wanted) return { reason: 'offering is disabled; enable it with: swarm provider set --offer' }
   if (isUnconfirmedRestore(config.dataDir)) return { reason: `it was restored from a backup; ${CONFIRM_RESTORE}` }
@@ -58,6 +57,6 @@ export function whyNotOffered(
   if (diskMib >= LEAST_DISK_MIB) return { reason: poolRole?.notOffered ?? '' }
   const kept = config.leaveFreeGib > 0 ? ` beyond the ${config.leaveFreeGib} GiB reserved for you` : ''
   return {
-    reason: `only ${diskMib} MiB are free on the disk of ${config.dataDir}${kept}; it is offered again once there is enough space`
+    reason: `only ${diskMib} MiB are free on the disk of ${hosting?.host.disks?.full ?? config.dataDir}${kept}; it is offered again once there is enough space`
   }
 }

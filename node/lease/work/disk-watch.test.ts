@@ -2,7 +2,7 @@ import { mkdtemp, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { MAX_LOG_MIB, watchDisk } from './disk-watch.ts'
+import { MAX_LOG_MIB, watchDisks } from './disk-watch.ts'
 
 /** Watches a lease on a disk with 100 GB, of which 40 are free. */
 async function watch(t: ExecutionContext, usedMib: () => number, watches = { clearingUntil: 0 }, ownersFreeMib = 0) {
@@ -13,7 +13,7 @@ async function watch(t: ExecutionContext, usedMib: () => number, watches = { cle
     await rm(logDir, { recursive: true, force: true })
   })
   const disk = { freeMib: 40_000, freeFiles: 900_000, cachedMib: 0, checks: 0, failed: '' }
-  const { look } = await watchDisk({
+  const { look } = await watchDisks({
     dir: logDir,
     name: '0123456789',
     logDir,
@@ -129,4 +129,22 @@ test('volumes are evicted before a lease is ended for a full disk', async (t) =>
   Object.assign(disk, { freeMib: 100, cachedMib: 30_000 })
   await moreChecks(5)
   t.like(disk, { failed: '', cachedMib: 0 })
+})
+
+test('a lease is ended when it fills another disk than that of the data directory', async (t) => {
+  const freeMib: Record<string, number> = { data: 90_000, scratch: 40_000 }
+  const full = Promise.withResolvers<Error>()
+  const alive = setInterval(() => {}, 1000)
+  t.teardown(() => clearInterval(alive))
+  const { look } = await watchDisks({
+    ...{ dir: 'data', otherDisks: ['scratch'], logDir: '', name: '0123456789', privileged: {} },
+    ...{ checkMs: 2, watches: { clearingUntil: 0 }, ownersFreeMib: 30_000 },
+    signal: new AbortController().signal,
+    onFull: full.resolve,
+    spaceOf: async (dir) => ({ freeMib: freeMib[dir]!, totalMib: 100_000, freeFiles: 0, totalFiles: 0 })
+  })
+  t.is(await look(), undefined)
+  freeMib['scratch'] = 29_000
+  t.regex((await full.promise).message, /reserve of 30000 MiB/)
+  t.truthy(await look())
 })

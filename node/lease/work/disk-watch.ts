@@ -45,6 +45,8 @@ const SHARED_WATCHES: DiskWatches = { clearingUntil: 0 }
 export interface DiskWatchOptions {
   /** A folder on the disk to which the lease writes. */
   dir: string
+  /** A folder on each other disk to which it writes. */
+  otherDisks?: readonly string[]
   /** The folder of the lease's log files. The job can write to them through the descriptors that it inherited. */
   logDir: string
   name: JobName
@@ -73,8 +75,20 @@ export interface DiskWatch {
   look: () => Promise<Error | undefined>
 }
 
-/** Watches the disk until `signal` aborts. Never rejects. */
-export async function watchDisk(options: DiskWatchOptions): Promise<DiskWatch> {
+/** Watches the lease's disks until `signal` aborts or one is full. Never rejects. */
+export async function watchDisks(options: DiskWatchOptions): Promise<DiskWatch> {
+  const full = new AbortController()
+  const signal = AbortSignal.any([options.signal, full.signal])
+  const onFull = (error: Error): void => {
+    full.abort()
+    options.onFull(error)
+  }
+  const dirs = [options.dir, ...(options.otherDisks ?? [])]
+  const all = await Promise.all(dirs.map((dir) => watchDisk({ ...options, dir, signal, onFull })))
+  return { look: async () => (await Promise.all(all.map(({ look }) => look()))).find(Boolean) }
+}
+
+async function watchDisk(options: DiskWatchOptions): Promise<DiskWatch> {
   const { dir, name, privileged, signal, onFull, checkMs = CHECK_MS } = options
   const { spaceOf = diskSpace, watches = SHARED_WATCHES, ownersFreeMib = ownersMib() } = options
   const start = await spaceOf(dir).catch(() => undefined)

@@ -3,7 +3,7 @@ import type { Effect, LeaseKey } from '../../../protocol/machine.ts'
 import { EndCause } from '../../../protocol/messages/messages.ts'
 import type { RayEvent } from '../runtime/runtime.ts'
 import { lastLines } from '../runtime/tail.ts'
-import { type DiskWatch, watchDisk } from './disk-watch.ts'
+import { type DiskWatch, watchDisks } from './disk-watch.ts'
 import { preparingCause } from './parts/environment.ts'
 import type { LeaseWorkOptions } from './parts/parts.ts'
 import { type ConnectedParts, connectLeaseParts } from './wiring.ts'
@@ -182,7 +182,7 @@ export class LeaseWork {
     }
     const volumesMib = async (): Promise<number> => await this.parts.volumes.grownMib()
     const makeRoom = async (): Promise<void> => await this.parts.volumes.makeRoom()
-    this.#disk = watchDisk({ ...this.#options, logDir, volumesMib, makeRoom, onFull, signal: this.#ended.signal })
+    this.#disk = watchDisks({ ...this.#options, logDir, volumesMib, makeRoom, onFull, signal: this.#ended.signal })
     await this.parts.ray.prepare({ workDir, logDir, dataDir: this.parts.data?.folder })
   }
 

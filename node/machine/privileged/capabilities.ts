@@ -31,7 +31,10 @@ export async function probe(layout: CgroupLayout, stateDir?: string, device?: De
   return { root, ...needs, ...isolation, attachMissing, gateMissing, imagesMissing, libc }
 }
 
-type Needs = Pick<Capabilities, 'wireguard' | 'nftables' | 'bubblewrap' | 'cgroup' | 'missing' | 'streamsMissing'>
+type Needs = Pick<
+  Capabilities,
+  'wireguard' | 'nftables' | 'bubblewrap' | 'cgroup' | 'limitsCpu' | 'missing' | 'streamsMissing'
+>
 
 /** What the host has of the parts that every job needs, and the kinds of WireGuard device that it can make. */
 type Parts = Needs & { devices: DeviceKind[] }
@@ -59,7 +62,8 @@ export async function findParts(layout: CgroupLayout = detectLayout(), needsWire
     ...nftMissing,
     ...missingTools('ip', 'nsenter', 'setpriv', 'python3')
   ]
-  return { wireguard, nftables: nftMissing.length === 0, bubblewrap, cgroup, missing, devices }
+  const limitsCpu = layout.controllers.cpu !== undefined
+  return { wireguard, nftables: nftMissing.length === 0, bubblewrap, cgroup, limitsCpu, missing, devices }
 }
 
 /** If no part is missing, tries a job with each kind of device until one makes a tunnel. */

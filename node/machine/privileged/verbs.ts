@@ -22,6 +22,10 @@ export interface Capabilities {
   nftables: boolean
   bubblewrap: boolean
   cgroup: 'v2' | 'v1' | 'none'
+  /** Whether a cgroup limits each job's CPU time. */
+  limitsCpu?: boolean
+  /** Where jobs have their folders, if not in the node's data directory. */
+  scratch?: string | undefined
   /** By default `FULL_ISOLATION`. */
   isolation?: Isolation
   /** Why no connections of a job can be carried by streams. Absent if they can. */

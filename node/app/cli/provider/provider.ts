@@ -3,6 +3,7 @@ import type { InferRequestType } from 'hono/client'
 import { commaList } from '../../../core/text/comma-list.ts'
 import { ALLOWED, allowedEntry, changeAllowed, EVERYBODY, FRIENDS, ME } from '../../../core/offering/allowed.ts'
 import { savedOffer } from '../../../jobs/saved-offer.ts'
+import { withheldText } from '../../../lease/gpus/withheld.ts'
 import { answer, type ApiClient, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
 import type { Invocation } from '../command/command.ts'
@@ -10,7 +11,7 @@ import { connect, findNode, notRunning, rootsNodeBeside } from '../connection/co
 import { internalError, UsageError } from '../command/errors.ts'
 import { printFields } from '../format/table.ts'
 import { plain } from '../format/text.ts'
-import { printJson } from '../terminal/output.ts'
+import { printJson, warn } from '../terminal/output.ts'
 import { ifGiven, hours, images, price, region, time, whole } from '../run/submission/values.ts'
 import { allowText, offer } from '../own-node/status.ts'
 
@@ -69,6 +70,12 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
       `saved, but this machine is not offered: ${plain(view.notOffered ?? view.settings.runtimeMissing)}`,
       'see `swarm doctor`; the node checks again every few minutes'
     )
+  // A node that started without an offer learns only now which limits its sandbox cannot enforce.
+  if (client !== undefined && patch.offering === true)
+    for (const warning of (await answer(client.status.$get())).warnings)
+      if (before?.warnings.includes(warning) !== true) warn(output.err, plain(warning))
+  if (patch.powerLimit !== undefined)
+    for (const unit of view?.settings.withheld ?? []) warn(output.err, `not offered: ${plain(withheldText(unit))}`)
   if (output.json)
     return printJson(output, { patch: { ...patch, sandbox: flags.sandbox }, applied: client !== undefined, file })
   const { err } = output

@@ -7,7 +7,8 @@ import { backgroundLog, type NodePlace } from '../connection/connect.ts'
 import { newStatus } from '../connection/node-process.ts'
 import { printFields } from '../format/table.ts'
 import { offer } from '../own-node/status.ts'
-import type { Sink } from '../terminal/output.ts'
+import { plain } from '../format/text.ts'
+import { type Sink, warn } from '../terminal/output.ts'
 import { USE_LOCAL_DISK } from '../../../core/disk/shared-folder.ts'
 import { isWritable } from '../../../core/disk/unwritable.ts'
 
@@ -44,5 +45,7 @@ export async function setSandbox(
     throw error
   })
   err.line('restarting the node')
-  printFields(err, offer(err, await newStatus(client, before, backgroundLog(place.dataDir))))
+  const status = await newStatus(client, before, backgroundLog(place.dataDir))
+  printFields(err, offer(err, status))
+  for (const warning of status.warnings) warn(err, plain(warning))
 }

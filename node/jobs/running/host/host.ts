@@ -13,6 +13,9 @@ import { TYPED } from '../../../core/installation.ts'
 import type { Isolation } from '../../../machine/privileged/isolation.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { ownerName } from '../../../lease/work/names.ts'
+import { JobDisks } from './disks.ts'
+import { limitWarnings } from './limits.ts'
+import { layersFolder } from '../../../lease/environment/layer-names.ts'
 import { whyNoBuilds } from './environments.ts'
 import { Levels, pythonFolders, type Rejected } from './levels.ts'
 import { CONSENT_HINT } from '../../../core/offering/sandbox.ts'
@@ -27,6 +30,8 @@ export interface Host {
   missing: string[]
   /** What separates jobs from this machine, if a sandbox works. */
   isolation?: Isolation
+  limitsCpu?: boolean
+  disks?: JobDisks
   /** The better sandboxes that do not work here. */
   rejected?: Rejected[]
   levels?: Levels
@@ -99,7 +104,13 @@ export async function probeHost(config: Config, self: string, before?: Host): Pr
   const { privileged, capabilities, isolation } = chosen
   const egressMissing =
     config.egress === 'internet' && isolation.hasOwnNetwork ? await privileged.egressMissing?.() : undefined
-  return { ...capabilities, ...found, privileged, isolation, ...given({ egressMissing }) }
+  const disks = new JobDisks(config)
+  await disks.find(capabilities.scratch, [
+    ...(config.build && environment !== undefined ? [config.environmentsDir ?? layersFolder(environment)] : []),
+    ...(isolation.sandbox === 'process' && (isolation.hasOwnUser || !isolation.hidesFiles) ? ['/tmp'] : [])
+  ])
+  resources.diskMib = await disks.offeredMib(resources.diskMib)
+  return { ...capabilities, ...found, privileged, isolation, disks, ...given({ egressMissing }) }
 }
 
 export function levelsOf(dataDir: string, self: string): Levels {
@@ -143,10 +154,10 @@ export async function sweepLeftovers(levels: Levels, dataDir: string): Promise<s
 }
 
 /** Probes what changes while a node runs: free disk, the load of the GPUs, and their driver if it was updated. */
-export async function probeAgain(config: Config): Promise<Pick<Resources, 'diskMib' | 'notes'>> {
+export async function probeAgain(config: Config, { disks }: Host): Promise<Pick<Resources, 'diskMib' | 'notes'>> {
   const { detectResources } = await import('../../../machine/gpu/resources.ts')
   const { diskMib, notes } = await detectResources(config.dataDir, config)
-  return { diskMib, notes }
+  return { diskMib: (await disks?.offeredMib(diskMib)) ?? diskMib, notes }
 }
 
 /** What this machine cannot do although the settings allow it, one sentence each. */
@@ -159,7 +170,7 @@ export function hostWarnings(
   const { resources, gateMissing, imagesMissing, egressMissing } = host
   const noBuilds = config.build && offering ? whyNoBuilds(config, host) : undefined
   const warnings = config.offer && runtimeMissing !== '' ? [`this node offers nothing: ${runtimeMissing}`] : []
-  warnings.push(...(resources?.problems ?? []))
+  warnings.push(...(resources?.problems ?? []), ...limitWarnings(config, host))
   if (noBuilds !== undefined) warnings.push(`jobs with requirements are rejected on this node: ${noBuilds}`)
   // The status lists what a weaker sandbox lacks.
   const isFull = (host.isolation?.sandbox ?? 'full') === 'full'

@@ -62,6 +62,7 @@ export function hostWork(context: WorkContext): WorkRuntime {
       ...context,
       dataHosts: context.config.dataHosts,
       dir: workFolder(context.config.dataDir),
+      otherDisks: host.disks?.watched ?? [],
       privileged,
       ray: (lease, onEvent, python) => new RayLease(rayHostOf(python), lease, onEvent),
       ports: new MeshPorts(context.config.meshPorts),

@@ -100,6 +100,8 @@ export interface WorkOptions {
   self: PeerId
   /** The folder for the files of leases. It is emptied at the start. */
   dir: string
+  /** See `watchDisks`. */
+  otherDisks?: readonly string[]
   privileged: Privileged
   /** Makes what runs the programs of a lease. @param python the minor version that its job asks for */
   ray: (lease: LeaseKey, onEvent: (event: RayEvent) => void, python?: string) => RayNode

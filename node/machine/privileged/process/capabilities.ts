@@ -41,6 +41,7 @@ export async function processCapabilities(
     nftables: false,
     bubblewrap: false,
     cgroup: 'none',
+    scratch,
     isolation: { sandbox: 'process', network: 'streams', ...found },
     gateMissing: 'the process sandbox cannot make programs wait for a file',
     imagesMissing: 'the process sandbox cannot mount anything',

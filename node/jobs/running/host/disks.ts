@@ -1,0 +1,71 @@
+/** The disks that jobs write to besides that of the data directory. */
+import { stat } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import type { Config } from '../../../core/config/index.ts'
+import { diskSpace } from '../../../core/disk/disk-space.ts'
+
+/** With less free disk, the machine is not offered: the node needs the rest for its own journal. */
+export const LEAST_DISK_MIB = 256
+
+export interface Disk {
+  /** A directory on it that exists. */
+  dir: string
+  device: number
+  freeMib: number
+}
+
+type Settings = Pick<Config, 'dataDir' | 'leaveFreeGib'>
+
+export class JobDisks {
+  /** One directory for each disk on which the reserve holds. */
+  readonly watched: string[] = []
+  /** The same for those that were below the owner's reserve at the start. */
+  readonly unwatched: string[] = []
+  /** The watched one that `offeredMib` last found full. */
+  full: string | undefined
+  readonly #config: Settings
+  readonly #read: typeof readDisk
+
+  constructor(config: Settings, read = readDisk) {
+    this.#config = config
+    this.#read = read
+  }
+
+  /**
+   * @param scratch where all jobs have their files
+   * @param others where some jobs write. A small disk among them, like a /tmp in memory, must not stop all jobs
+   */
+  async find(scratch: string | undefined, others: readonly string[]): Promise<void> {
+    const { dataDir, leaveFreeGib } = this.#config
+    const devices = new Set([(await this.#read(dataDir)).device])
+    for (const dir of [scratch ?? dataDir, ...(leaveFreeGib > 0 ? others : [])]) {
+      const disk = await this.#read(dir)
+      if (devices.has(disk.device)) continue
+      devices.add(disk.device)
+      if (dir === scratch || this.#roomMib(disk) >= LEAST_DISK_MIB) this.watched.push(disk.dir)
+      else this.unwatched.push(dir)
+    }
+  }
+
+  /** The room in the data directory, which has the datasets and images, unless another disk is full. */
+  async offeredMib(dataDirMib: number): Promise<number> {
+    const disks = await Promise.all(this.watched.map((dir) => this.#read(dir)))
+    const full = disks.find((disk) => this.#roomMib(disk) < LEAST_DISK_MIB)
+    this.full = full?.dir
+    return full === undefined ? dataDirMib : this.#roomMib(full)
+  }
+
+  #roomMib({ freeMib }: Disk): number {
+    return Math.max(0, Math.floor(freeMib) - this.#config.leaveFreeGib * 1024)
+  }
+}
+
+/** A directory that does not exist yet will be on its parent's disk. */
+async function readDisk(dir: string): Promise<Disk> {
+  try {
+    return { dir, device: (await stat(dir)).dev, freeMib: (await diskSpace(dir)).freeMib }
+  } catch (error) {
+    if (dirname(dir) === dir) throw error
+    return await readDisk(dirname(dir))
+  }
+}

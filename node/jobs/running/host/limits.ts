@@ -1,0 +1,44 @@
+/** Says which of the limits that an owner has set do not hold in this machine's sandbox. */
+import type { Config } from '../../../core/config/index.ts'
+import type { Isolation } from '../../../machine/privileged/isolation.ts'
+
+export type OwnerLimits = Pick<Config, 'monthlyTrafficGib' | 'leaveFreeGib' | 'egress'> &
+  Partial<Pick<Config, 'cpus' | 'memoryMib' | 'gpuIds'>>
+
+export interface Enforcement {
+  isolation?: Isolation
+  limitsCpu?: boolean
+  disks?: { unwatched: readonly string[] }
+}
+
+/** A GPU whose power cannot be limited is not offered, and the node itself enforces all limits that are not named here. */
+export function limitWarnings(config: OwnerLimits, { isolation, limitsCpu, disks }: Enforcement): string[] {
+  if (isolation === undefined) return []
+  const { sandbox, hasOwnNetwork, hidesFiles, limitsMemory } = isolation
+  const warnings: string[] = []
+  if (config.monthlyTrafficGib > 0 && (!hasOwnNetwork || (sandbox === 'userns' && config.egress === 'internet')))
+    warnings.push(
+      '--monthly-traffic-gib does not count what jobs exchange with the internet or the local network: that needs the full sandbox'
+    )
+  if (config.cpus !== undefined && limitsCpu !== true)
+    warnings.push(
+      `--cpus limits what is offered, but a job can use more cores: a hard limit needs ${sandbox === 'full' ? "the cgroups' cpu controller" : 'the full sandbox'}`
+    )
+  if (config.memoryMib !== undefined && !limitsMemory)
+    warnings.push(
+      '--memory-mib is polled, so a job can exceed it before it is stopped: a hard limit needs the full sandbox'
+    )
+  if (config.gpuIds !== undefined && !hidesFiles)
+    warnings.push(
+      '--gpu-ids limits what is offered, but a job can open the other GPUs: hiding them needs Landlock (Linux 5.13)'
+    )
+  if (config.leaveFreeGib > 0 && !hidesFiles)
+    warnings.push(
+      '--leave-free-gib does not hold on other disks that a job chooses to write to: hiding them needs Landlock (Linux 5.13)'
+    )
+  for (const dir of disks?.unwatched ?? [])
+    warnings.push(
+      `--leave-free-gib does not hold for ${dir}, where jobs can use space: its disk had no room beyond that reserve when the node started`
+    )
+  return warnings
+}
