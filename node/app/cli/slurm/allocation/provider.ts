@@ -66,7 +66,8 @@ async function watchStart({ dataDir, gpus, onReady }: ProviderOptions, ended: Ab
       await onReady(status)
       return
     }
-    reason = status.warnings[0] ?? notOffered ?? 'it has not joined'
+    // A warning about a setting, such as --cpus, is no reason.
+    reason = status.warnings.find((text) => !text.startsWith('--')) ?? notOffered ?? 'it has not joined'
   }
   if (!ended.aborted) throw new SlurmError(`the provider did not become ready: ${reason}`)
 }
