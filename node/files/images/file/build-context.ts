@@ -57,6 +57,12 @@ export async function copyContext(folder: string, { entries }: BuildContext, int
   }
 }
 
+/** Whether a `RUN` line has a bind mount, which is the default type. */
+export async function hasBindMount(folder: string): Promise<boolean> {
+  const texts = DOCKERFILES.map(async (name) => await readFile(join(folder, name), 'utf8').catch(() => ''))
+  return (await Promise.all(texts)).some((text) => /^[^#\n]*--mount=(?!\S*type=(cache|secret|ssh|tmpfs))/m.test(text))
+}
+
 /** The sources of a Dockerfile's `COPY` and `ADD` lines. */
 function copiedPaths(dockerfile: string): string[] {
   const lines = dockerfile.replaceAll(/\\[ \t]*\r?\n/g, ' ').matchAll(/^\s*(?:COPY|ADD)\s+(?!.*--from=)(.*)/gim)

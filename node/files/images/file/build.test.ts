@@ -10,12 +10,16 @@ import { leftOutOfImage } from './build.ts'
 
 const IMAGE = miniImage([layerOf({ 'opt/run': '#!/bin/sh\n' })], { packing: 'none' })
 
+const systemProgram = (name: string): string => `#!/bin/sh\nPATH=/usr/bin:/bin\nexec ${name} "$@"`
+
 /** A folder with a `Dockerfile`, and builders in `bin`. */
 async function opened(t: ExecutionContext) {
   const dir = await scratch(t)
   await writeSet(dir, { 'app/Dockerfile': 'FROM x', 'saved.tar': savedImages('podman', [IMAGE], ['x']) })
   const lines: string[] = []
-  const env = { PATH: `${join(dir, 'bin')}:/usr/bin:/bin` }
+  // The machine's own builders must stay out of reach.
+  for (const name of ['cp', 'find', 'sleep']) writeProgram(join(dir, 'bin'), name, systemProgram(name))
+  const env = { PATH: join(dir, 'bin') }
   const images = new Images({ dir: join(dir, 'node'), env, onBuild: (line) => lines.push(line) })
   t.teardown(() => images.close())
   return { dir, bin: join(dir, 'bin'), images, lines, folder: join(dir, 'app') }
@@ -96,4 +100,26 @@ test('a builder sees no credential files but those that the Dockerfile names', a
     (await leftOutOfImage(folder)).map((line) => line.split(':', 1)[0]),
     ['.aws/credentials', '.env']
   )
+})
+
+test('a builder without an engine gives way to one that works, and reports its error if none does', async (t) => {
+  const { dir, bin, images, folder } = await opened(t)
+  for (const name of ['docker', 'podman']) writeProgram(bin, name, '#!/bin/sh\necho no engine; exit 1')
+  await t.throwsAsync(images.resolve(folder), { message: /docker cannot build .*no engine/ })
+  writeBuilder(bin, 'podman', join(dir, 'saved.tar'))
+  t.like(await images.resolve(folder), { name: folder })
+})
+
+test('buildah caches layers, unless a step reads files that its cache does not check', async (t) => {
+  const { bin, images, folder } = await opened(t)
+  writeProgram(bin, 'buildah', '#!/bin/sh\necho "layers $BUILDAH_LAYERS"; exit 1')
+  for (const [flags, message] of [
+    ['', /layers true/],
+    ['--mount=target=/c,type=cache', /layers true/],
+    ['--mount=type=cache,target=/c \\\n --mount=type=bind,source=a,target=/a', /layers false/],
+    ['--mount=target=/a', /layers false/]
+  ] as const) {
+    await writeSet(folder, { Dockerfile: `FROM scratch\nRUN ${flags} make` })
+    await t.throwsAsync(images.resolve(folder), { message })
+  }
 })

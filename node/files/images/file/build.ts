@@ -9,7 +9,7 @@ import { delimiter, join } from 'node:path'
 import { ImageError, ImageErrorCode } from '../errors.ts'
 import { imageArchitecture } from '../image-manifest.ts'
 import type { LocalImage, StoredImages } from '../stored-images.ts'
-import { copyContext, DOCKERFILES, readContext } from './build-context.ts'
+import { copyContext, DOCKERFILES, hasBindMount, readContext } from './build-context.ts'
 import { archivePlaces, hashImage } from './image-file.ts'
 
 /** A program that builds, and how it writes what it has built. */
@@ -25,6 +25,7 @@ const BUILDERS: readonly Builder[] = [
 ]
 /** Lines of a failed build that an error has. */
 const LAST_LINES = 5
+const PROBE_MS = 20_000
 
 export interface BuildOptions {
   folder: string
@@ -52,7 +53,7 @@ export async function leftOutOfImage(path: string): Promise<string[]> {
 export async function buildImage(stored: StoredImages, options: BuildOptions): Promise<LocalImage> {
   const { folder, env, signal } = options
   await checkFolder(folder)
-  const builder = await findBuilder(env, folder)
+  const builder = await findBuilder(options)
   const scratch = await mkdtemp(join(tmpdir(), 'swarm-build-'))
   try {
     const idFile = join(scratch, 'id')
@@ -61,7 +62,8 @@ export async function buildImage(stored: StoredImages, options: BuildOptions): P
     if (shown !== folder) await copyContext(folder, context, shown)
     const platform = env['DOCKER_DEFAULT_PLATFORM'] || platformFor(await options.architectures(signal))
     const advice = adviceFor(builder, platform, folder)
-    await run(builder, ['build', `--platform=${platform}`, '--iidfile', idFile, shown], options, advice)
+    const cached = { ...options, env: { ...(await cacheVariables(folder)), ...env } }
+    await run(builder, ['build', `--platform=${platform}`, '--iidfile', idFile, shown], cached, advice)
     const image = (await readFile(idFile, 'utf8')).trim()
     // Builders keep what they have built, so a second run often gives the same image.
     const origin = `${builder.name} ${image}`
@@ -73,6 +75,16 @@ export async function buildImage(stored: StoredImages, options: BuildOptions): P
     })
   } finally {
     await rm(scratch, { recursive: true, force: true })
+  }
+}
+
+/** With these, unchanged files give the same image. */
+async function cacheVariables(folder: string): Promise<NodeJS.ProcessEnv> {
+  return {
+    // The cache of buildah and podman can miss a change in a mounted file, and would give an outdated image.
+    BUILDAH_LAYERS: String(!(await hasBindMount(folder))),
+    // Docker's attestations contain the time of the build.
+    BUILDX_NO_DEFAULT_ATTESTATIONS: '1'
   }
 }
 
@@ -101,10 +113,22 @@ async function checkFolder(folder: string): Promise<void> {
   )
 }
 
-async function findBuilder(env: NodeJS.ProcessEnv, folder: string): Promise<Builder> {
+/** The first that works: a docker client may have no engine. If none does, the build of the first reports why. */
+async function findBuilder({ env, folder, signal, onLine }: BuildOptions): Promise<Builder> {
+  const installed = new Set<Builder>()
   for (const builder of BUILDERS)
     for (const dir of (env['PATH'] ?? '').split(delimiter))
-      if (dir !== '' && (await isThere(join(dir, builder.name), constants.X_OK))) return builder
+      if (dir !== '' && (await isThere(join(dir, builder.name), constants.X_OK))) installed.add(builder)
+  const [first] = installed
+  const { execa } = await import('execa')
+  for (const builder of installed.size > 1 ? installed : []) {
+    const limits = { timeout: PROBE_MS, cancelSignal: signal, reject: false }
+    const { failed } = await execa(builder.name, ['info'], { env, extendEnv: false, stdio: 'ignore', ...limits })
+    signal.throwIfAborted()
+    if (!failed) return builder
+    onLine(`\`${builder.name} info\` failed; looking for another builder`)
+  }
+  if (first !== undefined) return first
   throw problem(
     `no image builder is installed to build ${folder}: install docker, podman or buildah, for example with \`apt install podman\`, or build the image elsewhere and pass the file from \`docker save\``
   )

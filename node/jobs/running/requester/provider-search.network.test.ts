@@ -39,7 +39,7 @@ test.serial('a Dockerfile is built for the architecture of the providers that th
   await writeSet(folder, { Dockerfile: 'FROM x' })
   writeProgram(join(folder, 'bin'), 'docker', '#!/bin/sh\necho "$2"; exit 1')
   const { PATH } = process.env
-  process.env['PATH'] = `${join(folder, 'bin')}:${PATH}`
+  process.env['PATH'] = join(folder, 'bin')
   t.teardown(() => void (process.env['PATH'] = PATH))
   await t.throwsAsync(requester.pinImage(folder), { message: /: --platform=linux\/arm64\n/ })
 })
