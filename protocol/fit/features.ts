@@ -10,6 +10,7 @@ export const Feature = {
   pixi: 'pixi',
   setup: 'setup',
   slurm: 'slurm',
+  slurmSignal: 'slurm-signal',
   sourceBuilds: 'builds',
   streams: 'streams',
   sync: 'sync',
@@ -25,7 +26,9 @@ export function withFeature<N extends Pick<Requirements, 'features'>>(needs: N, 
 /** A converted batch script runs a module of the provider. */
 export function withSlurm<N extends Pick<Requirements, 'features'>>(needs: N, command: readonly string[]): N {
   const isScript = command.some((word) => word.includes('-m _swarm_slurm '))
-  return isScript ? withFeature(needs, Feature.slurm) : needs
+  if (!isScript) return needs
+  const hasSignal = command.some((word) => word.includes('-m _swarm_slurm sbatch --signal='))
+  return withFeature(hasSignal ? withFeature(needs, Feature.slurmSignal) : needs, Feature.slurm)
 }
 
 /** The provider's module that the job of `swarm dev` runs. */

@@ -6,6 +6,7 @@ import os
 import socket
 import subprocess
 import time
+from collections.abc import Iterable
 from contextlib import suppress
 from multiprocessing.connection import Connection
 from threading import Event, Thread
@@ -37,10 +38,18 @@ def connect(node: int, wait_s: float = 0) -> Connection:
             return Connection(peer.detach())
 
 
+def signal_tasks(nodes: Iterable[int], number: int, step: str | None = None) -> None:
+    """Signals the tasks of one step, or of all. Swarm ends the job if a node is lost."""
+    for node in nodes:
+        with suppress(OSError), connect(node) as peer:
+            peer.send((number, step))
+
+
 class Agent:
     def __init__(self, node: int) -> None:
         self.finished = Event()
-        self.running: set[subprocess.Popen[bytes]] = set()
+        # The step of each task.
+        self.running: dict[subprocess.Popen[bytes], str] = {}
         self._root = os.getcwd()
         self._agreed = listing(self._root) if node else {}
         if node:
@@ -63,8 +72,16 @@ class Agent:
                 peer.send(receive_changes(peer, self._root, self._agreed))
             elif request == "pull":
                 send_changes(peer, self._root, self._agreed)
+            elif isinstance(request, tuple):
+                self._signal(*request)
             else:
                 self._run(peer, **request)
+
+    def _signal(self, number: int, step: str | None) -> None:
+        """Spares a task's children, such as the workers of a data loader, which have no handler."""
+        for process, own in self.running.copy().items():
+            if step in (None, own):
+                process.send_signal(number)
 
     def _run(self, peer: Connection, argv: list[str], cwd: str, changes: dict[str, Any], gpus: list[int]) -> None:
         """Only the script's changes to the environment are applied, because devices differ from node to node."""
@@ -90,7 +107,7 @@ class Agent:
             peer.send(2)
             feed(peer, None)
             return
-        self.running.add(process)
+        self.running[process] = env["SLURM_STEP_ID"]
         feeding = Thread(target=feed, args=[peer, process], daemon=True)
         feeding.start()
 
@@ -105,7 +122,7 @@ class Agent:
             stop(process)
             # Closing with unread input would reset the connection, and lose the last output.
             feeding.join()
-            self.running.discard(process)
+            del self.running[process]
 
 
 def feed(peer: Connection, process: subprocess.Popen[bytes] | None) -> None:

@@ -12,27 +12,32 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 from contextlib import ExitStack
 from pathlib import Path
 
 from _swarm_root import ROOT
 
-from .agent import CONNECT_S, Agent, connect
+from .agent import CONNECT_S, Agent, connect, signal_tasks
 from .allocation import HOSTS, STATE, Unsupported, fail_job, file_name, job_variables
 from .processes import follow, later, send_signal, stop
 
 # Without Swarm's defaults for it, mpirun takes its ranks from Slurm's variables and starts them with srun.
 MPI_PLACEMENT = r"SWARM_MPI_HOSTS|HYDRA_(HOST_FILE|LAUNCHER.*)|(OMPI|PRTE)_MCA_(plm.*|ras|rmaps.*|.*_hostfile)"
+# Slurm checks time limits this often.
+CHECK_S = 30
 
 
 def sbatch(words: list[str]) -> int:
     if STATE in os.environ:
         raise Unsupported("a job cannot submit jobs; chain them with swarm run --after")
     parser = argparse.ArgumentParser("sbatch")
-    for name in ("--output", "--error", "--input", "--seconds"):
+    for name in ("--output", "--error", "--input", "--seconds", "--signal"):
         parser.add_argument(name)
     parser.add_argument("script", nargs=argparse.REMAINDER)
     options = parser.parse_args(words)
+    if options.seconds:
+        os.environ["SLURM_JOB_END_TIME"] = str(int(time.time() + float(options.seconds)))
     node = int(os.environ.get("SWARM_NODE_RANK", 0))
     with tempfile.TemporaryDirectory(prefix="slurm-", dir=f"{ROOT}/tmp") as state:
         os.environ.update({**job_variables(), STATE: state})
@@ -112,6 +117,18 @@ def log_file(pattern: str) -> Path:
     return path
 
 
+def schedule_signal(option: str, script: subprocess.Popen[bytes]) -> None:
+    """The option is `[B:]NUMBER@SECONDS`."""
+    number, before_s = map(int, option.removeprefix("B:").split("@"))
+    left_s = int(os.environ["SLURM_JOB_END_TIME"]) - time.time()
+    # A signal that is due at the start would kill the program before it has a handler.
+    delay_s = left_s - before_s if left_s > before_s else min(CHECK_S, left_s / 2)
+    if option.startswith("B:"):
+        later(delay_s, lambda: script.send_signal(number))
+    else:
+        later(delay_s, lambda: signal_tasks(range(len(HOSTS)), number))
+
+
 def run_script(options: argparse.Namespace, agent: Agent) -> int:
     # A map keeps no stderr of successful pieces.
     output = options.output or ("slurm-%A_%a.out" if "SLURM_ARRAY_JOB_ID" in os.environ else os.devnull)
@@ -146,6 +163,8 @@ def run_script(options: argparse.Namespace, agent: Agent) -> int:
         signal.signal(signal.SIGTERM, terminate)
         if options.seconds:
             later(float(options.seconds), expire)
+        if options.signal:
+            schedule_signal(options.signal, process)
         code = follow(process, write)
         # Tasks may use the job's grace period to save their work.
         for task in stopped:

@@ -7,6 +7,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -17,7 +18,7 @@ from pathlib import Path
 from threading import Thread
 from typing import BinaryIO
 
-from .agent import connect
+from .agent import connect, signal_tasks
 from .allocation import ADDRESSES, HOSTS, STATE, Unsupported, compress, exit_code, fail_job, file_name, prefixed
 from .processes import later
 from .step import Task, locked, place, read_options
@@ -49,6 +50,9 @@ def srun(words: list[str]) -> int:
         environments = [{**env, **own} for own in step_variables(tasks, options)]
         others = sorted({task.node for task in tasks} - {0})
         synchronize("push", others, root)
+        step = environments[0]["SLURM_STEP_ID"]
+        for forwarded in (signal.SIGUSR1, signal.SIGUSR2):
+            signal.signal(forwarded, lambda number, _: signal_tasks([0, *others], number, step))
         peers = [held.enter_context(connect(task.node)) for task in tasks]
         for rank, own in enumerate(environments):
             changes = {name: own.get(name) for name in {*initial, *own} if own.get(name) != initial.get(name)}

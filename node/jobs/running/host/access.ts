@@ -85,6 +85,7 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
     isElastic,
     isRunning: isRunning(row.phase),
     hasSetup: needs.features?.includes(Feature.setup) === true,
+    termMs: commit && Math.min(commit.terms.termMs, state.provider.live.settings?.maxTermMs ?? Infinity),
     forgets: needs.forget === true,
     versions: row.grant.versions,
     isPerNode: commit?.perNode === true,

@@ -72,6 +72,7 @@ export function hostSettings(
         ...(isolation.sandbox === 'process' ? [] : [Feature.mpi]),
         ...(packs ? [Feature.packing] : []),
         Feature.slurm,
+        Feature.slurmSignal,
         Feature.sync,
         Feature.urls,
         ...(meshModeOf(config, host).streams === 'never' ? [] : [Feature.streams]),

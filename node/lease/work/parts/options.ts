@@ -63,6 +63,8 @@ export interface LeaseInfo {
   /** Whether the lease is past Started, and so billed. */
   isRunning?: boolean
   hasSetup?: boolean
+  /** The time limit, from Started on. */
+  termMs?: number | undefined
   /** Whether the job has `--forget`. */
   forgets?: boolean
   archiveSketch?: string | undefined

@@ -4,6 +4,7 @@
  */
 import { appendFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
+import { Feature } from '../../../../protocol/fit/features.ts'
 import { isGpu } from '../../../../protocol/fit/units.ts'
 import type { Effect } from '../../../../protocol/machine.ts'
 import { EndCause, type Outcome, type PeerId } from '../../../../protocol/messages/messages.ts'
@@ -159,7 +160,10 @@ export class LeaseProgram {
 
   /** Runs the program to its end. @param setUp runs first, and prevents the program by resolving with an outcome */
   async run(start: StartProgram, setUp?: (logFile: string) => Promise<Outcome | undefined>): Promise<Outcome> {
-    const { self, emit, timeStep, network } = this.#options
+    const { self, emit, timeStep, network, info } = this.#options
+    const { features, termMs = 0 } = info() ?? {}
+    // The time limit includes the setup script, which must not see a value that differs in each job.
+    const endsAt = Math.floor((Date.now() + termMs) / 1000)
     const rank = start.rank === undefined ? {} : { rank: start.rank }
     await this.#openLog(start)
     const failed = await setUp?.(this.#logFile(start.rank))
@@ -167,6 +171,7 @@ export class LeaseProgram {
       this.#own?.complete()
       return failed
     }
+    if (features?.includes(Feature.slurm)) this.addVariables({ SLURM_JOB_END_TIME: String(endsAt) })
     this.#driver = await timeStep('program start', async () => await this.#start(start))
     emit('program:running', rank)
     const exit = await this.#driver.exited

@@ -1,6 +1,6 @@
 /** Reads the `#SBATCH` lines of a batch script. */
 import { readGivenText } from '../../command/given-file.ts'
-import type { Conversion } from './conversion.ts'
+import { type Conversion, names } from './conversion.ts'
 
 export const LONG_NAMES: Record<string, string> = {
   ...{ A: 'account', a: 'array', b: 'begin', C: 'constraint', c: 'cpus-per-task', D: 'chdir', d: 'dependency' },
@@ -61,6 +61,19 @@ export function limitMinutes(text: string): number {
   const parts = clock.split(':').map(Number)
   const [hours = 0, minutes = 0, seconds = 0] = days === undefined && parts.length < 3 ? [0, ...parts] : parts
   return (Number(days ?? 0) * 24 + hours) * 60 + minutes + Math.ceil(seconds / 60)
+}
+
+/** In the order of their numbers on Linux, which differ from those of a Mac. */
+const SIGNALS = names(`HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE ALRM TERM STKFLT CHLD CONT STOP TSTP
+  TTIN TTOU URG XCPU XFSZ VTALRM PROF WINCH IO PWR SYS`)
+
+/** Reads `[{R|B}:]SIGNAL[@SECONDS]` into `[B:]NUMBER@SECONDS`. `R` concerns only reservations. Undefined for other text. */
+export function warningSignal(text: string): string | undefined {
+  const [, flags = '', name = '', seconds = 60] =
+    /^(?:([RB]{1,2}):)?(?:SIG)?(\w+)(?:@(\d+))?$/.exec(text.toUpperCase()) ?? []
+  const number = /^\d+$/.test(name) ? Number(name) : SIGNALS.indexOf(name) + 1
+  if (number < 1 || number > 64 || Number(seconds) > 65_535) return undefined
+  return `${flags.includes('B') ? 'B:' : ''}${number}@${seconds}`
 }
 
 /** Slurm's own limit. */

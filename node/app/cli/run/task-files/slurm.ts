@@ -5,13 +5,13 @@ import { JOB_FIELDS } from '../../../../jobs/fields/table.ts'
 import { shellWord } from '../../format/text.ts'
 import { readAs } from '../submission/values.ts'
 import { type Conversion, names, type OtherFields, setCount, setMemory, sizeMib } from './conversion.ts'
-import { arrayIndexes, type BatchScript, limitMinutes, readBatchScript } from './sbatch.ts'
+import { arrayIndexes, type BatchScript, limitMinutes, readBatchScript, warningSignal } from './sbatch.ts'
 import { exportLines, indexLines, localPath, unsetLauncherDefaults } from './script.ts'
 
 type Variables = Record<string, string | number | undefined>
 
 const CONVERTED = names(`job-name nodes ntasks ntasks-per-node cpus-per-task cpus-per-gpu mem mem-per-cpu mem-per-gpu
-  gres gpus gpus-per-node gpus-per-task time array chdir export output error input dependency`)
+  gres gpus gpus-per-node gpus-per-task time array chdir export output error input dependency signal`)
 const OTHERS: OtherFields = {
   ignored: names(`account partition qos constraint prefer reservation clusters nodelist exclude licenses comment wckey
     mail-type mail-user exclusive oversubscribe overcommit requeue no-requeue no-kill nice priority tmp hint
@@ -19,7 +19,6 @@ const OTHERS: OtherFields = {
     contiguous network open-mode time-min wait wait-all-nodes parsable quiet verbose profile get-user-env`),
   refused: {
     begin: 'jobs start at once; remove it, and run the command at that time',
-    signal: 'a job gets only SIGTERM, at its time limit; remove it, and set the time to save work with --grace',
     'container-image': 'remove it, and pass --image'
   }
 }
@@ -44,7 +43,9 @@ export function convertSlurm(task: Conversion): void {
     ...convertArray(task, script)
   }
   const files = ['output', 'error', 'input'].flatMap((key) => (key in options ? `--${key}=${options[key]}` : []))
-  const words = [...files, ...convertTime(task, script), `./${path}`, ...typed.args].map(shellWord)
+  // `withSlurm` looks for the signal in the first place.
+  const own = [...convertSignal(task, script), ...files, ...convertTime(task, script)]
+  const words = [...own, `./${path}`, ...typed.args].map(shellWord)
   const lines = [
     ...indexLines(task),
     ...exportLines(variables),
@@ -145,6 +146,18 @@ function convertTime(task: Conversion, { options: { time }, at }: BatchScript): 
   if (task.map !== undefined) return [`--seconds=${minutes * 60}`]
   task.set('maxTime', at('time'), `${minutes}m`)
   return []
+}
+
+function convertSignal(task: Conversion, { options: { signal, time }, at, text }: BatchScript): string[] {
+  if (signal === undefined) return []
+  const read = warningSignal(signal)
+  if (read === undefined)
+    return task.refuse(at('signal'), 'use a signal and at most 65535 seconds, like USR1@120 or B:TERM@60') ?? []
+  if (task.map !== undefined && (time ?? task.typed.flags.maxTime) === undefined)
+    task.refuse(at('signal'), 'the array tasks have no time limit; pass one, such as --max-time 12h')
+  if (!read.startsWith('B:') && !/\bsrun\b/.test(text))
+    task.notes.push("as in Slurm, --signal reaches only srun's tasks; with B: before it, it reaches the script")
+  return [`--signal=${read}`]
 }
 
 function convertArray(task: Conversion, { options: { array }, at, text }: BatchScript): Variables {
