@@ -242,3 +242,14 @@ it(`${NEEDS} only the first member can start MPI's daemons on the others`, async
   t.regex(stdout, /^from 1 code 126 .*second MPI world\. Remove --per-node/m)
   t.regex(stdout, /^closed: True$/m)
 })
+
+it(`${NEEDS} a Slurm script's end time counts the setup, and the list of jobs names its file`, async (t) => {
+  const dir = stage.folder(
+    '#!/bin/sh\n#SBATCH --mem=300M -t 10 --signal=B:USR1\necho limit $((SLURM_JOB_END_TIME - $(cat began)))\n'
+  )
+  const flags = ['--working-dir', dir, '--setup', 'date +%s > began; sleep 2']
+  const { code, stdout, stderr } = await stage.swarm(stage.requester, 'run', ...flags, 'sbatch', `${dir}/main.py`)
+  t.is(code, 0, stderr)
+  t.regex(stdout, /limit (5\d\d|600)$/m)
+  t.regex((await stage.swarm(stage.requester, 'ps')).stdout, /  \/\S+\/main\.py$/m)
+})

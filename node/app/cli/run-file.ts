@@ -1,11 +1,10 @@
 /** `swarm run`: one program, the steps of a file, or the task file of another tool. */
 import { withShipped } from '../../core/installation.ts'
 import type { Invocation } from './command/command.ts'
-import { UsageError } from './command/errors.ts'
 import { plain, shellWord } from './format/text.ts'
 import { isYamlFile } from './run/after-file.ts'
 import type { RunFileFlags } from './run/submission/flags.ts'
-import { taskOf, toolOf } from './run/task-files/detect.ts'
+import { notConvertible, taskOf, toolOf } from './run/task-files/detect.ts'
 import { warn } from './terminal/output.ts'
 
 export async function runProgramOrSteps(given: Invocation<RunFileFlags>): Promise<number> {
@@ -14,11 +13,7 @@ export async function runProgramOrSteps(given: Invocation<RunFileFlags>): Promis
   const isAfterDashes = process.argv.at(-given.args.length - 1) === '--'
   const task = taskOf(given.args, isAfterDashes, given.flags.convert === true)
   if (task !== undefined) return await (await import('./run-task.ts')).runTask(task.tool, { ...given, args: task.args })
-  if (given.flags.convert === true)
-    throw new UsageError(
-      '--convert needs the file of a SkyPilot task, a dstack task or a Slurm batch script',
-      'name one that exists: swarm run --convert task.yaml'
-    )
+  if (given.flags.convert === true) throw notConvertible(first === 'sbatch' ? second : first)
   const script = /^(bash|sh)$/.test(first) ? second : first
   if (toolOf(script) === 'Slurm')
     warn(

@@ -15,7 +15,7 @@ import { asPipeline, convert, jobFileOf } from './run/task-files/convert.ts'
 import type { Tool } from './run/task-files/detect.ts'
 import { startSteps } from './step-runs/run.ts'
 import { stepsBody } from './step-runs/steps-file.ts'
-import { type Output, printDetail, printJson, processOutput } from './terminal/output.ts'
+import { type Output, printDetail, printJson, processOutput, warn } from './terminal/output.ts'
 
 export async function runTask(tool: Tool, given: Invocation<RunFileFlags>): Promise<number> {
   const [file = '', ...rest] = given.args
@@ -32,6 +32,7 @@ export async function runTask(tool: Tool, given: Invocation<RunFileFlags>): Prom
     output.err.line(`${plain(file)} is a ${kind}`)
     for (const note of task.notes) printDetail(output.err, plain(note))
   }
+  for (const warning of task.warnings) warn(output.err, plain(warning))
   if (typed.convert === true) return printJobFile(task, output)
   const own = { ...given.env, ...variables }
   if (task.map !== undefined && typed.dryRun !== true) {
@@ -46,13 +47,14 @@ export async function runTask(tool: Tool, given: Invocation<RunFileFlags>): Prom
     return await startSteps({ ...given, flags: typed, output }, body)
   }
   const parts = taskParts(task, own)
-  const { flags, label } = withFlags(parts, typed)
+  const { flags, label } = withFlags(parts, task.typed.flags)
   return await submitAndFollow(
     { ...given, flags, args: parts.command, output },
     // The providers run a batch script from the upload.
     {
       label,
       isConverted: true,
+      typedCommand: args.length === 0 ? [file] : [file, '--', ...args],
       variables: parts.env,
       ...(tool === 'Slurm' ? {} : { secretFiles: [resolve(file)], jobFile: resolve(file) })
     }

@@ -68,7 +68,8 @@ export async function listJobs(invocation: Invocation<ListFlags>): Promise<void>
     {
       head: 'COMMAND',
       least: 12,
-      cell: (job) => (job.typedCommand ?? job.command).map((word) => shellWord(plain(word))).join(' ')
+      cell: (job) =>
+        (job.typedCommand ?? job.command).map((word) => shellWord(plain(word.replaceAll('\n', ' ')))).join(' ')
     }
   ])
   const waits = Map.groupBy(page.jobs, ({ waiting }) => (poolWaitText(waiting) === '' ? undefined : waiting?.why))

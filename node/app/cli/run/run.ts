@@ -63,6 +63,8 @@ export interface Given {
   jobFile?: string | undefined
   /** Whether the flags come from another tool's task file, whose user did not ask for `--per-node`. */
   isConverted?: boolean
+  /** What lists of jobs show in place of a generated command. */
+  typedCommand?: string[] | undefined
   /** Whether anything in the folder may be imported later, as in a notebook. */
   isOpen?: boolean
   /** Whether the log is printed as the program wrote it, without the providers' names. */
@@ -120,7 +122,12 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
     ...asked,
     ...marks,
     ...chosen,
-    recipe: recipeOf({ ...flags, ...chosen }, args, { ...read, command: asked.command }, given.jobFile)
+    recipe: recipeOf(
+      { ...flags, ...chosen },
+      given.typedCommand ?? args,
+      { ...read, command: asked.command },
+      given.jobFile
+    )
   }
   const { out, err } = output
   const sinceAt = Date.now()

@@ -15,19 +15,24 @@ export interface Typed {
 
 export class Conversion {
   readonly file: string
+  /** A copy, whose `--volume` the conversion can change. */
   readonly typed: Typed
   /** Paths are relative to the current directory. None of the tools starts Ray for the program. */
   readonly job: JobFile = { perNode: true, ray: 'none' }
   /** The inputs, if the job is a map. */
   map: string[] | undefined
+  /** Where the script starts, and relative mount targets begin. */
+  startDir = '.'
   readonly ignored: string[] = []
   readonly notes: string[] = []
+  /** Unlike notes, they are also printed with `--quiet`. */
+  readonly warnings: string[] = []
   readonly refusals: string[] = []
   readonly #places = new Map<string, string>()
 
   constructor(file: string, typed: Typed) {
     this.file = file
-    this.typed = typed
+    this.typed = { ...typed, flags: { ...typed.flags } }
   }
 
   get nodes(): number {

@@ -13,8 +13,8 @@ import { readFileVariables, readJobFile } from '../job-file.ts'
 import type { RunFlags } from '../submission/submission.ts'
 import type { Conversion } from './conversion.ts'
 import { convert, jobFileOf } from './convert.ts'
-import { type Tool, taskOf, toolOf } from './detect.ts'
-import { limitMinutes } from './sbatch.ts'
+import { notConvertible, type Tool, taskOf, toolOf } from './detect.ts'
+import { limitMinutes, warningSignal } from './sbatch.ts'
 
 function converted(t: ExecutionContext, text: string, flags: RunFlags = {}, args: string[] = []): Conversion {
   const folder = mkdtempSync(join(tmpdir(), 'task-'))
@@ -103,6 +103,9 @@ test('what would change the result is refused, unless a flag replaces it', (t) =
     ['#SBATCH --array=1-5%1', /in parallel/],
     ['#SBATCH --array=5-1', /indexes like/],
     ['#SBATCH --gpus=4 --gpus-per-task=1', /--ntasks/],
+    ['#SBATCH --signal=USR3', /:2: --signal/],
+    ['#SBATCH --signal=USR1 -a 1-2', /no time limit/, { maxTime: '1h' }],
+    ['type: task\ncommands: [x]\nrepos: [.:code]', /change the commands.*code\/FILE becomes FILE/],
     ['#SBATCH hetjob', /hetjob/]
   ]
   for (const [text, reason, flags] of cases) {
@@ -181,3 +184,68 @@ test('Slurm: the path of an executable script is a program, unless it follows sb
   t.is(taskOf([file], false, true)?.tool, 'Slurm')
   t.deepEqual(taskOf(['sbatch', file, 'a'], true), { tool: 'Slurm', args: [file, 'a'] })
 })
+
+test('a job has no volume that its mounts would write to, and keeps the others', (t) => {
+  const folder = join(converted(t, 'run: x').file, '..')
+  mkdirSync(join(folder, '.cache'))
+  const sky = (target: string): string => `run: x\nfile_mounts: {"${target}": ${folder}}`
+  const dstack = (target: string): string => `type: task\ncommands: [x]\nfiles: ["${folder}:${target}"]`
+  const cases: Array<[text: string, before: string[], after: string[]]> = [
+    [sky('~/.cache/a'), [], ['none']],
+    [`${sky('~/.cache/a')}\nsetup: x`, ['v:~/v'], ['v:~/v', 'none']],
+    [sky('~/.cache/a'), ['v:~/.cache'], ['none']],
+    [sky('~'), ['v:~/v'], ['v:~/v', 'none']],
+    [sky('~/.cached'), [], []],
+    [sky('v/a'), ['v:./v', 'w:~/v'], ['w:~/v']],
+    [`${sky('/tmp/h/.cache/a')}\nenvs: {HOME: /tmp/h}`, [], ['none']],
+    [`${dstack('/opt/app/.cache/a')}\nimage: x`, [], ['none']],
+    [`${dstack('~/v/a')}\nimage: x`, ['v:/root/v'], []],
+    [`${dstack('a')}\nworking_dir: v`, ['v:./v'], []]
+  ]
+  for (const [text, volume, after] of cases) {
+    const task = converted(t, text, { volume })
+    t.deepEqual(readJobFile(printed(task), {}).flags.volume ?? [], after, text)
+    t.is(task.warnings.length, String(volume) === String(after) ? 0 : 1, text)
+  }
+})
+
+test('--convert says what is wrong with a file that is no task', (t) => {
+  const { file } = converted(t, 'run: x')
+  t.regex(notConvertible(`${file}.absent`).message, /does not exist/)
+  for (const [text, reason] of [
+    ['\n', /is empty/],
+    ['command: x', /already a Swarm job file/],
+    ['name: x', /neither/]
+  ] as const) {
+    writeFileSync(file, text)
+    t.regex(notConvertible(file).message, reason)
+  }
+})
+
+test('Slurm: --signal takes names and numbers, and needs a provider that sends it', (t) => {
+  const read = ['USR1', 'B:sigterm@5', 'R:12@0', 'RB:XCPU'].map(warningSignal)
+  t.deepEqual(read, ['10@60', 'B:15@5', '12@0', 'B:24@60'])
+  for (const text of ['', '0', '65', 'X:INT', 'INT@1m', 'INT@65536']) t.is(warningSignal(text), undefined)
+  const { command } = readJobFile(printed(converted(t, '#SBATCH -o log --signal=B:USR1')), {})
+  t.deepEqual(withSlurm({}, command), { features: ['slurm-signal', 'slurm'] })
+})
+
+/** Prints 143 if the signal has spared its child. */
+const SAVING = `sh -c 'trap : USR1; sleep 200 & wait; kill $!; wait $!; echo $?'`
+
+for (const [whom, signal, script, stdout] of [
+  ['the tasks on all nodes', 'USR1', `srun ${SAVING}; echo done`, '143\n143\ndone'],
+  [
+    'only the script, and srun forwards it to its own step',
+    'B:USR1',
+    `trap 'echo script; kill -USR1 $!' USR1
+srun --overlap sleep 200 & other=$!
+srun --overlap ${SAVING} & wait; wait $!; kill -USR2 $other; wait $other; echo $?`,
+    'script\n143\n143\n140'
+  ]
+] as const)
+  test(`Slurm: --signal=${signal} reaches ${whom}`, async (t) => {
+    const task = converted(t, `#SBATCH -N2 --signal=${signal}@600\n${script}`)
+    const env = { SLURM_JOB_END_TIME: String(Math.floor(Date.now() / 1000) + 620) }
+    t.like(await run(task, { ...readJobFile(printed(task), {}), env }), [{ stdout, exitCode: 0 }])
+  })

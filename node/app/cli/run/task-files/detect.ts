@@ -1,10 +1,14 @@
 /** Recognizes the task files of other tools by their content. */
-import { readFileSync, statSync } from 'node:fs'
+import { readFileSync, existsSync, statSync } from 'node:fs'
+import { UsageError } from '../../command/errors.ts'
+import { readGivenText } from '../../command/given-file.ts'
+import { plain, shellWord } from '../../format/text.ts'
 import { isYamlFile } from '../after-file.ts'
 
 export type Tool = 'SkyPilot' | 'dstack' | 'Slurm'
 
 const MAX_BYTES = 1 << 20
+const OWN_KEYS = 'command|steps'
 
 /** Undefined for everything else, such as job files and programs. */
 export function toolOf(file: string): Tool | undefined {
@@ -13,10 +17,9 @@ export function toolOf(file: string): Tool | undefined {
     const isNamed = /\.(slurm|sbatch|slrm)$/.test(file) && text !== ''
     return isNamed || /^#SBATCH\s/m.test(text) ? 'Slurm' : undefined
   }
-  const has = (keys: string): boolean => new RegExp(`^\\uFEFF?["']?(${keys})["']?\\s*:`, 'm').test(text)
-  if (has('command|steps')) return undefined
-  if (has('type')) return 'dstack'
-  return has('run|resources|num_nodes|file_mounts') ? 'SkyPilot' : undefined
+  if (hasKey(text, OWN_KEYS)) return undefined
+  if (hasKey(text, 'type')) return 'dstack'
+  return hasKey(text, 'run|resources|num_nodes|file_mounts') ? 'SkyPilot' : undefined
 }
 
 /**
@@ -35,6 +38,27 @@ export function taskOf(
   // What a shell would execute is a program whatever its comments say, as it was in 0.3.0.
   const isProgram = isAfterDashes || (first.includes('/') && (statSync(first).mode & 0o111) !== 0)
   return tool === 'Slurm' && isProgram && !converts ? undefined : { tool, args: words }
+}
+
+/** Why `--convert` cannot take a file that is no task file. */
+export function notConvertible(file: string): UsageError {
+  const name = shellWord(plain(file))
+  const next = '--convert needs the file of a SkyPilot task, a dstack task or a Slurm batch script'
+  if (file === '') return new UsageError(next, 'name one: swarm run --convert task.yaml')
+  if (!existsSync(file)) return new UsageError(`${name} does not exist`, next)
+  const stats = statSync(file)
+  if (!stats.isFile() || stats.size > MAX_BYTES)
+    return new UsageError(`${name} is not a regular file of at most 1 MiB`, next)
+  const text = readGivenText(file)
+  if (text.trim() === '') return new UsageError(`${name} is empty`, next)
+  if (!isYamlFile(file)) return new UsageError(`${name} has no #SBATCH line, and does not end in .yaml or .yml`, next)
+  if (hasKey(text, OWN_KEYS))
+    return new UsageError(`${name} is already a Swarm job file`, `run it as it is: swarm run ${name}`)
+  return new UsageError(`${name} has neither SkyPilot's run field nor dstack's type field`, next)
+}
+
+function hasKey(text: string, keys: string): boolean {
+  return new RegExp(`^\\uFEFF?["']?(${keys})["']?\\s*:`, 'm').test(text)
 }
 
 /** A pipe can be read only once, and the next reader reports a file that cannot be read. */

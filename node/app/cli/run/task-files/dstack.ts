@@ -1,5 +1,5 @@
 /** Converts a dstack task. Every node runs the commands in one shell, and stops at the first that fails. */
-import { dirname, parse } from 'node:path'
+import { dirname, parse, posix } from 'node:path'
 import * as z from 'zod'
 import { readYamlFile } from '../../command/yaml-file.ts'
 import { shellWord } from '../../format/text.ts'
@@ -166,13 +166,18 @@ function directoryLines(task: Conversion, { repos, files, working_dir: start }: 
   const uploaded = whole === undefined ? local : '.'
   setWorkingDir(task, at('repos'), uploaded === undefined ? 'none' : localPath(uploaded, folder))
   const lines: string[] = []
-  if (path !== '.' && start?.startsWith(`${path}/`))
+  if (path !== '.' && start?.startsWith(`${path}/`)) {
+    task.startDir = `.${start.slice(path.length)}`
     lines.push(`cd ${WORK}${shellWord(start.slice(path.length))} || exit`)
-  else if (path !== '.' && path !== start)
-    task.refuse(at('repos'), 'the repo must contain the working directory; remove its path')
-  else if (isSet(start) && (!/^[/~]/.test(start) || (task.hasImage && uploaded === undefined)))
+  } else if (path !== '.' && path !== start)
+    task.refuse(
+      at('repos'),
+      `the repo must contain the working directory; remove its path and working_dir, and change the commands, which then start in the repo: ${posix.join(path, 'FILE')} becomes FILE`
+    )
+  else if (isSet(start) && (!/^[/~]/.test(start) || (task.hasImage && uploaded === undefined))) {
+    task.startDir = start
     lines.push(`mkdir -p ${remotePath(start)} && cd ${remotePath(start)} || exit`)
-  else if (isSet(start)) task.notes.push(`the working directory is /work instead of ${start}`)
+  } else if (isSet(start)) task.notes.push(`the working directory is /work instead of ${start}`)
   return lines.concat(
     (files ?? []).flatMap((mapping, index) => {
       if (mapping === whole) return []

@@ -6,6 +6,7 @@ import { indexVariables } from '../../../../lease/sandbox/index-variables.ts'
 import { rankVariables } from '../../../../lease/work/rank-variables.ts'
 import { shellWord } from '../../format/text.ts'
 import { type Conversion, isSet } from './conversion.ts'
+import { leaveOutVolumes } from './volumes.ts'
 
 export const NODE_IPS = `"$(echo "$SWARM_NODE_IPS" | tr , '\\n')"`
 
@@ -105,6 +106,7 @@ export function mountLines(task: Conversion, place: string, target: string, writ
     return refuse(
       `a job cannot create ${target}; use a path below ~ or /tmp, or /data/${name} for a read-only directory`
     )
+  leaveOutVolumes(task, source, target)
   const [from, to, done] = [`"$SWARM_DATA"/${name}`, remotePath(target), `~/.mounted-${name}`]
   const copy = isFile
     ? `mkdir -p ${remotePath(posix.dirname(target))} && cp ${from}/${shellWord(basename(source))} ${to} && chmod u+w ${to}`
