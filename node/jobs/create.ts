@@ -86,7 +86,10 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     cleanup
   )
   const context = { ...foundation, ...connection, ...records, version }
-  const exchange = openExchange(context, link, () => hosting.work, cleanup)
+  const isOwnOrFriend = (peer: string): boolean =>
+    [context.self, ...people.owners, ...people.marked, ...people.friendly].includes(peer) &&
+    !people.banned.includes(peer)
+  const exchange = openExchange({ ...context, isOwnOrFriend }, link, () => hosting.work, cleanup)
   const made = { ...context, ...exchange }
   const hosting = await openHosting(made, link, overrides.work, cleanup)
   const now = (): number => made.clock.wallMs()

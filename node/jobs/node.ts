@@ -53,6 +53,7 @@ import type { UsageMeter } from '../core/usage/view.ts'
 import type { DatasetRules } from './dataset-rules.ts'
 import type { Isolation } from '../machine/privileged/isolation.ts'
 import type { PoolView } from '../../protocol/pool/types.ts'
+import type { ContactedHost } from './hosted/contacted-hosts.ts'
 
 /** A lease on this node's units. */
 export interface LeaseView {
@@ -165,6 +166,8 @@ export interface ProviderView {
   closed?: Closed
   /** When jobs are taken, as the setting has it. Absent: always. */
   hours?: string
+  /** The setting `dataHosts`. Absent in nodes up to version 0.4.0. */
+  dataHosts?: string[]
   /** Present if this node is a pool. `settings` then describes one of its providers. */
   pool?: PoolView
 }
@@ -220,10 +223,12 @@ export type ProviderPatch = Partial<
 > & {
   /** When the machine takes jobs, as the setting `hours` has it. */
   hours?: string
+  dataHosts?: string[]
 }
 
 /** What somebody has run on this machine. `friend` is the name of a friend. */
 export type HostedView = HostedJob & { friend?: string }
+export type ContactedView = ContactedHost & { friend?: string }
 
 /** Jobs of others on this machine: one of them, or all of some requesters. */
 export type JobsToEnd = { job: JobId } | { requesters: readonly PeerId[] }
@@ -232,6 +237,8 @@ export type JobsToEnd = { job: JobId } | { requesters: readonly PeerId[] }
 export interface Provider {
   view(): ProviderView
   set(patch: ProviderPatch): Promise<ProviderView>
+  /** The hosts that this node has contacted for jobs in this time. */
+  contactedHosts(fromAt: number, toAt: number): Promise<ContactedView[]>
   /**
    * Takes no new jobs for this time, also after a restart of the node; without `forMs`, until `resume`. Jobs that run go on,
    * or with `now` are asked to save their work and end.

@@ -233,6 +233,7 @@ function addProviderCommands(program: Command): void {
     )
     .option('--power-limit <WATTS>', 'GPU power limit during jobs, like 250W; `none` leaves it unchanged')
     .option('--images <WHICH>', 'allowed container images: on, off, or registries like docker.io,ghcr.io')
+    .option('--data-hosts <WHICH>', 'hosts that this node contacts for jobs: friends, on, off, or a list')
     .option('--max-archive <MIB>', 'maximum size of a packed working directory, in MiB')
   add('pause', "stop accepting other people's jobs; the pause persists across restarts")
     .runs(pause, 'pauseProvider')

@@ -961,6 +961,7 @@ export interface ProviderState {
       }
     | undefined
   hours?: string | undefined
+  dataHosts?: Array<string> | undefined
   pool?:
     | {
         max: number
@@ -1362,6 +1363,7 @@ export interface Operations {
       maxArchiveBytes?: number | undefined
       powerLimit?: string | undefined
       images?: Array<string> | undefined
+      dataHosts?: Array<string> | undefined
       hours?: string | undefined
     }
     answer: ProviderState
@@ -1434,6 +1436,18 @@ export interface Operations {
         receivedBytes?: number | undefined
         sentBytes?: number | undefined
       }>
+      hosts?:
+        | Array<{
+            job: string
+            requester: string
+            host: string
+            attempt: number
+            firstAt: number
+            receivedBytes: number
+            sentBytes: number
+            friend?: string | undefined
+          }>
+        | undefined
     }
   }
   /** Jobs in the last `days` that this machine could have run at a lower price */

@@ -353,6 +353,7 @@ export function createNodeDouble(): NodeDouble {
       usage: () => node.state.usage,
       missed: async () => ({ jobs: 0, bestMicro: 0 }),
       history: async () => node.state.hosted,
+      contactedHosts: async () => [],
       endJobs(which) {
         node.calls.push(['endJobs', which])
         return []

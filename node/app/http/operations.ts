@@ -63,7 +63,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'POST /v1/provider/pause': ['Pause accepting new jobs for some time', node.ProviderSchema],
   'GET /v1/provider/history': [
     'Jobs hosted on this machine from `fromAt` to `toAt`, with their requesters and usage',
-    z.object({ jobs: z.array(node.HostedSchema) })
+    z.object({ jobs: z.array(node.HostedSchema), hosts: z.array(node.ContactedSchema).optional() })
   ],
   'GET /v1/provider/missed': [
     'Jobs in the last `days` that this machine could have run at a lower price',

@@ -14,6 +14,7 @@ import { expandPath } from './paths.ts'
 import { readProjectKey } from './project-key.ts'
 import { ONLY, ONLY_PATTERN } from '../text/only.ts'
 import { pastedToken } from '../text/pasted.ts'
+import { DATA_HOSTS, parseDataHosts } from '../offering/data-hosts.ts'
 
 /** One type of value. */
 export interface Kind<T> {
@@ -163,6 +164,13 @@ export const images: Kind<string[]> = {
   accepted: IMAGES,
   placeholder: 'WHICH',
   write: (value) => value.join(',')
+}
+
+/** Which hosts this node contacts when a job names them. */
+export const dataHosts: Kind<string[]> = {
+  ...images,
+  schema: z.union([z.string(), z.array(z.string()).transform((words) => words.join(','))]).pipe(readAs(parseDataHosts)),
+  accepted: DATA_HOSTS
 }
 
 /** Whose jobs may run here. */

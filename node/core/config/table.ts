@@ -429,11 +429,11 @@ const provider = {
       'Hub or mirror from which this machine downloads models (`hf:OWNER/MODEL`), or none; for your own jobs it takes precedence over `HF_ENDPOINT`'
   }),
   dataHosts: setting<string[]>({
-    kind: { ...kinds.images, accepted: 'on, off, or hosts like on,s3.example.com,http://10.0.0.5:9000' },
-    default: ['on'],
+    kind: kinds.dataHosts,
+    default: ['friends'],
     topic: 'environment',
     description:
-      'Buckets and web servers with which this machine exchanges datasets and results directly: on (public HTTPS hosts), off, or a list of hosts; other data passes through its requester'
+      "Buckets, web servers and lesser-known registries that this machine contacts for jobs: friends (public HTTPS hosts, for your own and friends' jobs), on (for every job), off, or a list of hosts; other data passes through its requester"
   }),
   aptMirror: setting<string>({
     kind: kinds.text(/^https?:\/\/[^\s/?#@]+(\/[^\s?#]*)?$/, 'an address like https://deb.debian.org/debian', 'URL'),

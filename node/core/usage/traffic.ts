@@ -22,7 +22,8 @@ export function countTraffic(bytes: number): void {
 const isLocal = (address = ''): boolean =>
   address === '' || /^(?:::ffff:)?(?:127|100\.64\.(?:0|255))\.|^::1$/.test(address)
 
-function follow(socket: Socket): void {
+/** Counts a connection, unless it stays on this machine. */
+export function followSocket(socket: Socket): void {
   if (sockets.has(socket)) return
   const look = (): void => void sockets.set(socket, !isLocal(socket.remoteAddress))
   look()
@@ -36,11 +37,11 @@ function follow(socket: Socket): void {
 /** Counts all connections that this process makes or takes from now on. */
 function followSockets(): void {
   for (const name of ['net.client.socket', 'net.server.socket'])
-    subscribe(name, (message) => follow((message as { socket: Socket }).socket))
+    subscribe(name, (message) => followSocket((message as { socket: Socket }).socket))
   // Those with TLS, as to a hub of models, are told of nowhere else.
   subscribe('http.client.response.finish', (message) => {
     const { socket } = (message as { request: ClientRequest }).request
-    if (socket !== null) follow(socket)
+    if (socket !== null) followSocket(socket)
   })
 }
 

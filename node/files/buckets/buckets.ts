@@ -127,7 +127,14 @@ export class Buckets {
     const key = JSON.stringify([host, caBundle, silentMs])
     const web =
       this.#servers.get(key) ??
-      new WebClient(host, { ...ownWebOptions(env, caBundle), chosen: host, silentMs, spoolDir, onWait })
+      new WebClient(host, {
+        ...ownWebOptions(env, caBundle),
+        chosen: host,
+        isRequester: true,
+        silentMs,
+        spoolDir,
+        onWait
+      })
     this.#servers.set(key, web)
     return web
   }

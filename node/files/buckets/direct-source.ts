@@ -1,17 +1,14 @@
-/**
- * A store as a source for a lease. The requester chooses the host, so the rules for registries apply: public addresses and
- * TLS only, unless the owner of this node has named it.
- */
-import { allowsRegistry, namesRegistry } from '../../../protocol/fit/image.ts'
+/** A store as a source for a lease. The requester chooses the host, so the host policy applies. */
 import { BlobError, BlobErrorCode } from '../blob/errors.ts'
 import type { Manifest } from '../blob/manifest.ts'
 import type { BlobSource } from '../blob/source.ts'
 import { WebClient } from '../web/web-client.ts'
 import { type Links, ObjectSource } from './object-source.ts'
+import { hostAccess } from '../web/host-policy.ts'
 
 /**
  * Undefined if this node may not ask that server. The caller closes the source.
- * @param hosts the setting `dataHosts`
+ * @param hosts from `HostPolicy.hostsFor`
  */
 export function directSource(
   manifest: Manifest,
@@ -32,10 +29,8 @@ export function directSource(
 /** Undefined if this node may not ask the server of that URL. The caller closes the client. */
 export function directClient(url: string, hosts: readonly string[], spoolDir: string): WebClient | undefined {
   const store = URL.parse(url)
-  if (store === null || !allowsRegistry(hosts, store.host)) return undefined
-  const { host, origin, protocol } = store
-  if (protocol !== 'https:' && !hosts.includes(origin)) return undefined
-  return new WebClient(host, { chosen: namesRegistry(hosts, host) ? host : undefined, spoolDir })
+  if (store === null || hostAccess(hosts, store) === 'refused') return undefined
+  return new WebClient(store.host, { access: (to) => hostAccess(hosts, to), spoolDir })
 }
 
 /** Owns its connections, so that nothing that one server was allowed carries over to another. */

@@ -52,6 +52,8 @@ export interface ArrivingSetOptions {
   store?: (manifest: Manifest) => BlobSource | undefined
   /** Whether files of this list may come from the hub alone, and from no node. Default: they may come from everywhere. */
   isHubAlone?: (manifest: Manifest) => boolean
+  /** Whether this node must not contact the hub of this list, so that the requester passes the files on. Default: no. */
+  isRelayed?: (manifest: Manifest) => boolean
   /** Whether other requesters may reuse the cached files. Default: no. */
   isShared?: (manifest: Manifest) => Promise<boolean>
   signal: AbortSignal
@@ -282,7 +284,8 @@ export class ArrivingSet implements ServedSet {
     return await cache.hold(manifest, holder, this.#privateTo)
   }
 
-  #openHub(manifest: Manifest): BlobSource {
+  #openHub(manifest: Manifest): BlobSource | undefined {
+    if (this.#options.isRelayed?.(manifest) === true) return undefined
     const hub = this.#options.hub?.(manifest)
     if (hub === undefined) throw new Error('the owner of this provider does not allow downloads from that source')
     return hub

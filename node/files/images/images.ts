@@ -18,6 +18,7 @@ import { imageNameText, parseImageName, parsePinnedAddress } from './name.ts'
 import { OwnRegistries } from './own-registries.ts'
 import { Registry } from './registry.ts'
 import { type LocalImage, StoredImages } from './stored-images.ts'
+import { contactsRegistry } from '../web/host-policy.ts'
 
 /** Registries that strangers' jobs named, of which the last ones are remembered. */
 const MAX_REGISTRIES = 64
@@ -137,6 +138,12 @@ export class Images {
     return await this.#foreignRegistry(pinned.host).serves(pinned.repository, pinned.digest, deadline)
   }
 
+  /** Whether the image may run here, but has to come through its requester. @param hosts from `HostPolicy.hostsFor` */
+  isRelayed(list: Manifest, hosts: readonly string[]): boolean {
+    const host = parsePinnedAddress(list.hub ?? '')?.host
+    return host !== undefined && this.takesAny && !this.#allowed.isNamed(host) && !contactsRegistry(hosts, host)
+  }
+
   /** Whether leases here may have images from everywhere, also from their requester alone. */
   get takesAny(): boolean {
     return this.#allowed.isAny
@@ -204,7 +211,7 @@ export class AllowedRegistries {
     this.#words = words
   }
 
-  /** Whether strangers' jobs may name any registry that is on the internet. */
+  /** Whether images of any registry may run here. */
   get isAny(): boolean {
     return this.#words.includes(ANY_IMAGE)
   }

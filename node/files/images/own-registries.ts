@@ -82,6 +82,7 @@ export class OwnRegistries {
         spoolDir: dir,
         onWait,
         isChosen: true,
+        isRequester: true,
         isPlain: isPlain(host)
       })
     } catch (cause) {

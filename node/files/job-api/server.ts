@@ -11,6 +11,7 @@ import { type BodyMemory, trackBodies } from './body-memory.ts'
 import { closeIfSilent, JobApiConnection } from './connection.ts'
 import { Semaphore } from '../../core/semaphore.ts'
 import { JobApiRefusal, type JobApiRoute, pathOf, reply } from './route.ts'
+import { type Meter, metered } from '../../core/usage/web-meter.ts'
 
 const MAX_ROUTE_REQUESTS = 32
 const MAX_HEADER_BYTES = 16 * 1024
@@ -21,6 +22,8 @@ export interface JobApiOptions {
   bearer?: () => string | undefined
   /** Called with unexpected errors of routes, for the event log. */
   onError?: (path: string, error: unknown) => void
+  /** Gets the web requests that routes make for the job. */
+  meter?: Meter | undefined
   /** Replaces some of the limits, for tests. */
   bounds?: Partial<typeof BOUNDS>
 }
@@ -66,7 +69,8 @@ export class JobApiServer {
     this.#requests = new Semaphore(requests)
     this.#memory = { requests: new Semaphore(bodyBytes), responses: new Semaphore(bodyBytes) }
     this.#http = createServer({ maxHeaderSize: MAX_HEADER_BYTES, keepAliveTimeout: idleMs }, (request, response) => {
-      const answer = async (): Promise<void> => await this.#answer(request, response)
+      const answer = async (): Promise<void> =>
+        await metered(this.#options.meter, async () => await this.#answer(request, response))
       this.#open.get(request.socket)?.add(request, response, answer)
     })
     this.#http.timeout = idleMs

@@ -23,6 +23,7 @@ import type { PairFeed } from './pair-feed.ts'
 import { NodeBlobs } from './node-blobs.ts'
 import type { Access } from './access.ts'
 import { TransferServer } from './server.ts'
+import type { DirectUploads } from './direct-upload/provider.ts'
 
 export const JOB = 'j-0123456789abcdef'
 export const allowAll: Access = {
@@ -85,6 +86,7 @@ async function peer(t: ExecutionContext): Promise<P2p> {
 
 /** What a serving node has. */
 export interface Serving {
+  directUploads?: Pick<DirectUploads, 'serve'>
   access?: Access
   env?: Record<string, string>
   log?: LiveLog
@@ -146,7 +148,7 @@ export async function startNetwork(t: ExecutionContext, servings: Array<Serving 
   for (const serving of servings) {
     const p2p = await peer(t)
     const server = new TransferServer({
-      directUploads: { serve: async () => {} },
+      directUploads: serving.directUploads ?? { serve: async () => {} },
       uploader: { serve: async () => {} },
       access: serving.access ?? allowAll,
       local: {

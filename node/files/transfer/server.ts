@@ -168,7 +168,7 @@ export class TransferServer {
       case 'upload':
         return await this.#options.uploader.serve(reader, request, from, this.#stopping.signal)
       case 'bucket':
-        return await this.#options.directUploads.serve(reader, request, this.#stopping.signal)
+        return await this.#options.directUploads.serve(reader, request, from, this.#stopping.signal)
       case 'log':
         return await this.#log(stream, request)
       case 'paths':

@@ -1,6 +1,7 @@
 import type { LookupAddress } from 'node:dns'
 import test from 'ava'
 import { isPublicAddress, publicLookup } from './public-address.ts'
+import { addOwnNetworks } from '../../machine/egress/own-networks.ts'
 
 test('addresses of machines, private networks and clouds are not public, however they are written', (t) => {
   for (const address of [
@@ -29,6 +30,19 @@ test('a name is found at its public addresses alone', async (t) => {
   t.is(await lookup('store', false), '8.8.8.8')
   t.deepEqual(await lookup('store', true), [ip4('8.8.8.8')])
   await t.throwsAsync(async () => await lookup('inside', true), { message: /inside, which is not a public address/ })
+})
+
+test.serial("a name is not found in this machine's own networks", async (t) => {
+  t.teardown(addOwnNetworks(() => ['203.0.113.9', '2001:db8:5::/48']))
+  const find = async (): Promise<LookupAddress[]> => [
+    ip4('203.0.113.9'),
+    { address: '2001:db8:5::1', family: 6 },
+    ip4('203.0.113.10')
+  ]
+  const found = await new Promise((resolve) => {
+    publicLookup(find)('campus', { all: true }, (_, addresses) => resolve(addresses))
+  })
+  t.deepEqual(found, [ip4('203.0.113.10')])
 })
 
 function ip4(address: string): LookupAddress {

@@ -17,7 +17,9 @@ import { createSecureContext, type SecureContext } from 'node:tls'
 import { ByteReader } from '../blob/byte-reader.ts'
 import { BlobError, BlobErrorCode } from '../blob/errors.ts'
 import { BusyServers } from './busy.ts'
-import { isPublicAddress, notPublic, publicLookup } from './public-address.ts'
+import { isGlobalAddress, isPublicAddress, notPublic, publicLookup } from './public-address.ts'
+import type { HostAccess } from './host-policy.ts'
+import { meterRequest } from '../../core/usage/web-meter.ts'
 
 const MAX_REDIRECTS = 5
 /** A connection that is silent for this long is given up. */
@@ -94,6 +96,8 @@ export interface WebRequest {
   content?: string | Buffer | undefined
   /** Whether a redirect with these headers is already the answer. */
   isAnswer?: (headers: IncomingHttpHeaders) => boolean
+  /** Called each time before it is sent, also to a server that was busy. Throws to prevent that. */
+  onSend?: () => void
   signal: AbortSignal
 }
 
@@ -101,6 +105,10 @@ export interface WebRequest {
 export interface WebOptions {
   /** Host and port that the owner of this node chose, which are reached wherever they are. */
   chosen?: string | undefined
+  /** Replaces `chosen` where a job names the URL. It decides on each request and redirect. */
+  access?: (url: URL) => HostAccess
+  /** Whether this node asks as a requester. Redirects may then lead to the public addresses of its own networks. */
+  isRequester?: boolean
   /** For how long a connection may be silent. */
   silentMs?: number
   /** Where a file is kept for a while if the server ignores `Range`. */
@@ -130,6 +138,9 @@ export class WebClient {
   readonly name: string
   readonly spoolDir: string
   readonly #chosen: string | undefined
+  readonly #access: WebOptions['access']
+  readonly #isRequester: boolean
+  readonly #isPublic: (address: string) => boolean
   readonly #lookup: LookupFunction | undefined
   readonly #tls: WebOptions['tls']
   readonly #silentMs: number
@@ -142,14 +153,27 @@ export class WebClient {
 
   constructor(
     name: string,
-    { chosen, silentMs = SILENT_MS, spoolDir = tmpdir(), ca, tls, proxyEnv, onWait }: WebOptions = {}
+    {
+      chosen,
+      access,
+      isRequester = false,
+      silentMs = SILENT_MS,
+      spoolDir = tmpdir(),
+      ca,
+      tls,
+      proxyEnv,
+      onWait
+    }: WebOptions = {}
   ) {
     this.name = name
     this.spoolDir = spoolDir
     this.#chosen = chosen
+    this.#access = access
+    this.#isRequester = isRequester
+    this.#isPublic = isRequester ? isGlobalAddress : isPublicAddress
     this.#tls = tls
     this.#busy = new BusyServers(onWait)
-    this.#lookup = proxyEnv === undefined ? publicLookup() : undefined
+    this.#lookup = proxyEnv === undefined ? publicLookup(undefined, this.#isPublic) : undefined
     this.#silentMs = silentMs
     const options = { keepAlive: true, maxSockets: MAX_CONNECTIONS, ...(proxyEnv === undefined ? {} : { proxyEnv }) }
     const secure = { ...options, ...(ca === undefined ? {} : { secureContext: trusting(ca) }) }
@@ -181,7 +205,7 @@ export class WebClient {
         async () => await this.#ask(to, { ...request, authorization })
       )
       const { statusCode: status = 0, headers } = body
-      if (url.host === this.#chosen) this.#isPrivate = !isPublicAddress(body.socket.remoteAddress ?? '')
+      if (url.host === this.#chosen) this.#isPrivate = !this.#isPublic(body.socket.remoteAddress ?? '')
       const isRedirect = REDIRECTS.includes(status) && headers.location !== undefined
       if (!isRedirect || request.isAnswer?.(headers) === true) return { status, body, url }
       body.resume()
@@ -201,11 +225,13 @@ export class WebClient {
 
   async #ask(
     url: URL,
-    { method = 'GET', range, headers, authorization, content, signal }: WebRequest
+    { method = 'GET', range, headers, authorization, content, onSend, signal }: WebRequest
   ): Promise<IncomingMessage> {
-    const isElsewhere = url.host !== this.#chosen && !this.#isPrivate
+    const access = this.#access?.(url)
+    if (access === 'refused') throw new BlobError(BlobErrorCode.refused, `SWARM_DATA_HOSTS excludes ${url.host}`)
+    const isElsewhere = access !== 'listed' && url.host !== this.#chosen && !this.#isPrivate
     const host = url.hostname.replace(/^\[|\]$/g, '')
-    if (isElsewhere && isIP(host) !== 0 && !isPublicAddress(host)) throw notPublic(host)
+    if (isElsewhere && isIP(host) !== 0 && !this.#isPublic(host)) throw notPublic(host)
     const protocol = url.protocol === 'https:' ? 'https:' : 'http:'
     this.#followProxy()
     const options: RequestOptions = {
@@ -224,8 +250,10 @@ export class WebClient {
       ...(isElsewhere && this.#lookup !== undefined ? { lookup: this.#lookup } : {})
     }
     for (;;) {
+      onSend?.()
       const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
       const request = (protocol === 'https:' ? https : http).request(url, options, resolve).end(content)
+      if (!this.#isRequester) meterRequest(request, url.host)
       // Once the answer has begun, its reader would only be told `aborted`.
       let stream: { destroy: (error: Error) => unknown } = request
       request.on('response', (body) => (stream = body.on('error', () => {})))

@@ -9,7 +9,7 @@ import type { PeerState } from '../../../protocol/peer.ts'
 import { given } from '../../core/given.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import type { Missed } from '../hosted/passed-by.ts'
-import type { HostedView, JobsToEnd, LeaseView, Provider, ProviderPatch, ProviderView } from '../node.ts'
+import type { ContactedView, HostedView, JobsToEnd, LeaseView, Provider, ProviderPatch, ProviderView } from '../node.ts'
 import { savedOffer } from '../saved-offer.ts'
 import { servesFriends, withSelf } from '../../core/offering/allowed.ts'
 import { publicName } from '../../core/text/public-name.ts'
@@ -74,6 +74,7 @@ export class ProviderSide implements Provider {
         ...this.#usageOf(lease)
       })),
       draining: this.#draining,
+      dataHosts: this.#parts.config.dataHosts,
       ...given({
         drainsUntilAt: this.#deadline?.at,
         imageSpace,
@@ -99,7 +100,7 @@ export class ProviderSide implements Provider {
 
   /** Changes settings. A machine that could run no jobs so far is examined again if it shall offer itself. */
   async set(patch: ProviderPatch): Promise<ProviderView> {
-    const { offering, hours, ...settings } = patch
+    const { offering, hours, dataHosts: _, ...settings } = patch
     const { stopping, config, self } = this.#parts
     stopping.signal.throwIfAborted()
     if (offering !== undefined) this.#wanted = offering
@@ -310,6 +311,11 @@ export class ProviderSide implements Provider {
   async history(fromAt: number, toAt: number): Promise<HostedView[]> {
     const { hosted, people } = this.#parts
     return (await hosted.list(fromAt, toAt)).map((job) => ({ ...job, ...people.friendWith(job.requester) }))
+  }
+
+  async contactedHosts(fromAt: number, toAt: number): Promise<ContactedView[]> {
+    const { contacted, people } = this.#parts
+    return (await contacted.list(fromAt, toAt)).map((row) => ({ ...row, ...people.friendWith(row.requester) }))
   }
 
   endJobs(which: JobsToEnd): LeaseView[] {

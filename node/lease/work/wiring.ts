@@ -104,7 +104,8 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   })
   const volumes: LeaseVolumes = new LeaseVolumes({ ...context, program, files })
   const preparation = new LeasePreparation({ ...context, program, files })
-  const door = new LeaseJobApi({ ...context, report: (report) => reports.send(report) })
+  const meter = options.hostPolicy?.meterFor({ job, attempt, requester })
+  const door = new LeaseJobApi({ ...context, meter, report: (report) => reports.send(report) })
   const mayAttach = (): boolean => options.info()?.refusesAttach !== true
   door.own.add(breakpointRoute(context.job, mayAttach, async (line) => program.log && (await program.say(line))))
   door.own.add(syncRoute((reported) => reports.send({ type: 'syncReported', reported })))

@@ -21,6 +21,7 @@ import { sandboxAudience } from '../../../core/offering/sandbox.ts'
 import type { Isolation } from '../../../machine/privileged/isolation.ts'
 import { sandboxFields } from '../format/sandbox.ts'
 import { poolLine } from '../format/pools.ts'
+import { dataHostsText } from '../../../core/offering/data-hosts.ts'
 
 export const showStatus = asking((client) => client.status.$get()).telling((status, output) => {
   printFields(output.out, { ...identity(output.out, status), ...offer(output.out, status), ...work(status) })
@@ -171,6 +172,7 @@ export function offer({ colors }: Sink, { peer, provider, owner }: NodeStatus): 
         ? `built for jobs with requirements; ${settings.environments?.length ?? 0} ready`
         : 'none; jobs with requirements are refused',
     images: provider.pool === undefined ? imagesText(provider) : '',
+    'data hosts': provider.dataHosts === undefined ? '' : plain(dataHostsText(provider.dataHosts)),
     internet:
       settings.egress === 'internet' && (provider.isolation?.sandbox ?? 'full') === 'full'
         ? 'public addresses only, for jobs that request it'

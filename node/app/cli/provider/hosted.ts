@@ -1,6 +1,6 @@
 /** `swarm provider history`: what has run on this machine, by month and person. */
 import { csvLine } from '../../../core/text/csv.ts'
-import type { HostedView } from '../../../jobs/node.ts'
+import type { ContactedView, HostedView } from '../../../jobs/node.ts'
 import { answer } from '../../http/client.ts'
 import type { Invocation } from '../command/command.ts'
 import { connect } from '../connection/connect.ts'
@@ -29,10 +29,13 @@ export async function showHosted(invocation: Invocation<{ month?: string; csv?: 
   const client = await connect(invocation)
   const { peer } = await answer(client.status.$get())
   const query = { fromAt: String(month.fromAt), toAt: String(month.toAt) }
-  const { jobs } = await answer(client.provider.history.$get({ query }))
-  const rows = jobs.map((job) => ({ ...job, who: whoOf(job, peer) }))
+  // Nodes up to version 0.4.0 list no hosts.
+  const { jobs, hosts: contacted = [] } = await answer(client.provider.history.$get({ query }))
+  const hosts = contacted.map((row) => ({ ...row, who: whoOf(row, peer) }))
+  const byLease = Map.groupBy(hosts, leaseOf)
+  const rows = jobs.map((job) => ({ ...job, who: whoOf(job, peer), hosts: byLease.get(leaseOf(job)) ?? [] }))
   const people = sharesOf(rows)
-  if (output.json) return printJson(output, { month: month.name, people, jobs: rows.map(inUnits) })
+  if (output.json) return printJson(output, { month: month.name, people, jobs: rows.map(inUnits), hosts })
   const { out, err } = output
   if (flags.csv === true) {
     out.line(csvLine(Object.keys(IN_UNITS)))
@@ -40,7 +43,10 @@ export async function showHosted(invocation: Invocation<{ month?: string; csv?: 
       out.line(csvLine(Object.values(row).map((value) => (typeof value === 'string' ? plain(value) : value))))
     return
   }
-  if (rows.length === 0) return err.line(`no jobs ran here in ${month.name}`)
+  if (rows.length === 0) {
+    err.line(`no jobs ran here in ${month.name}`)
+    return printHosts(output, hosts, rows)
+  }
   const sizeOf = (size: number | undefined): string => (size === undefined ? '' : bytes(size))
   printTable(out, rows, [
     { head: 'ENDED', cell: ({ endedAt }) => dateTime(endedAt) },
@@ -53,15 +59,38 @@ export async function showHosted(invocation: Invocation<{ month?: string; csv?: 
     { head: 'DISK', right: true, leaveOut: 1, cell: (row) => sizeOf(diskOf(row)) },
     { head: 'CREDITS', right: true, cell: ({ amountMicro }) => credits(amountMicro) }
   ])
+  printHosts(output, hosts, rows)
   err.line()
   for (const { who, jobs: number, hours, credits: earned } of people)
     err.line(`${plain(who)}: ${count(number, 'job')}, ${duration(hours * HOUR_MS)}, ${earned} credits`)
 }
 
-type Row = HostedView & { who: string }
+type Row = HostedView & { who: string; hosts: ContactedView[] }
+
+function printHosts(
+  { out }: Invocation<unknown>['output'],
+  hosts: Array<ContactedView & { who: string }>,
+  jobs: Row[]
+): void {
+  if (hosts.length === 0) return
+  const names = new Map(jobs.map((job) => [leaseOf(job), job.name]))
+  out.line()
+  printTable(out, hosts, [
+    { head: 'CONTACTED', leaveOut: 1, cell: ({ firstAt }) => dateTime(firstAt) },
+    { head: 'WHO', least: 6, cell: ({ who, requester }) => plain(who === requester ? shortPeer(who) : who) },
+    { head: 'JOB', least: 6, cell: (row) => plain(names.get(leaseOf(row)) || row.job) },
+    { head: 'HOST', cell: ({ host }) => plain(host) },
+    { head: 'RECEIVED', right: true, cell: ({ receivedBytes }) => bytes(receivedBytes) },
+    { head: 'SENT', right: true, cell: ({ sentBytes }) => bytes(sentBytes) }
+  ])
+}
+
+function leaseOf({ job, attempt, requester }: HostedView | ContactedView): string {
+  return `${job}/${attempt}/${requester}`
+}
 
 /** The name of a friend, or else the peer id. */
-function whoOf({ friend, requester }: HostedView, self: string): string {
+function whoOf({ friend, requester }: HostedView | ContactedView, self: string): string {
   return friend ?? (requester === self ? 'this node' : requester)
 }
 
@@ -77,7 +106,8 @@ const IN_UNITS: Readonly<Record<string, (row: Row) => string | number | undefine
   trafficGb: (row) => inGb(trafficOf(row)),
   diskGb: (row) => inGb(diskOf(row)),
   credits: ({ amountMicro }) => rounded(amountMicro / 1e6),
-  end: ({ cause }) => cause
+  end: ({ cause }) => cause,
+  hosts: ({ hosts }) => [...new Set(hosts.map(({ host }) => host))].join(' ')
 }
 
 function inUnits(row: Row): Record<string, string | number | undefined> {
@@ -103,8 +133,10 @@ function sharesOf(rows: readonly Row[]): Share[] {
     .sort((a, b) => b.hours - a.hours)
 }
 
-function trafficOf({ receivedBytes, sentBytes }: HostedView): number | undefined {
-  return receivedBytes === undefined ? undefined : receivedBytes + (sentBytes ?? 0)
+/** The job's own traffic, and that of the node for it. */
+function trafficOf(row: Row): number | undefined {
+  if (row.receivedBytes === undefined && row.hosts.length === 0) return undefined
+  return [row, ...row.hosts].reduce((sum, { receivedBytes = 0, sentBytes = 0 }) => sum + receivedBytes + sentBytes, 0)
 }
 
 function diskOf({ diskMib }: HostedView): number | undefined {

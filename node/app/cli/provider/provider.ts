@@ -12,7 +12,7 @@ import { internalError, UsageError } from '../command/errors.ts'
 import { printFields } from '../format/table.ts'
 import { plain } from '../format/text.ts'
 import { printJson, warn } from '../terminal/output.ts'
-import { ifGiven, hours, images, price, region, time, whole } from '../run/submission/values.ts'
+import { dataHosts, ifGiven, hours, images, price, region, time, whole } from '../run/submission/values.ts'
 import { allowText, offer } from '../own-node/status.ts'
 
 export interface ProviderFlags {
@@ -25,6 +25,7 @@ export interface ProviderFlags {
   hours?: string
   powerLimit?: string
   images?: string
+  dataHosts?: string
   sandbox?: string
   maxArchive?: string
   attach?: boolean
@@ -101,6 +102,7 @@ function readPatch(flags: ProviderFlags, allow: readonly string[], self: string 
     hours: ifGiven(flags.hours, (value) => hours('--hours', value)),
     powerLimit: flags.powerLimit === 'none' ? '' : flags.powerLimit,
     images: ifGiven(flags.images, (value) => images('--images', value)),
+    dataHosts: ifGiven(flags.dataHosts, (value) => dataHosts('--data-hosts', value)),
     maxArchiveBytes: ifGiven(flags.maxArchive, (value) => whole('--max-archive', value, 1, 65_536) * 2 ** 20),
     attach: flags.attach,
     offering: flags.offer,

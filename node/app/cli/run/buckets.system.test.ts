@@ -81,6 +81,7 @@ it(`jobs, maps and pipelines read buckets, and jobs write them${missing ? ` (nee
   t.regex((await run([...job, ...COPY], aws)).stderr, /s3:\/\/lab\/out {2}1 file/)
   t.is(await rclone(['cat', 's3:lab/out/a']), 'first')
   t.false(await hasRelayed())
+  t.true((await provider.run(['provider', 'history'])).stdout.includes(new URL(proxy.url).host))
 
   // The provider may not ask this address.
   await rclone(['rcat', 's3:lab/in/a'], 'other')

@@ -19,7 +19,10 @@ export function providerRoutes({ node, settings }: ApiContext) {
     })
     .get('/provider/history', accept('query', HostedQuery), async (c) => {
       const { fromAt, toAt } = c.req.valid('query')
-      return c.json({ jobs: await node.provider.history(fromAt, toAt) })
+      return c.json({
+        jobs: await node.provider.history(fromAt, toAt),
+        hosts: await node.provider.contactedHosts(fromAt, toAt)
+      })
     })
     .get('/provider/missed', accept('query', MissedQuery), async (c) =>
       c.json(await node.provider.missed(c.req.valid('query').days))

@@ -14,6 +14,7 @@ import { ReachKind, type ReachView } from '../../../network/reach.ts'
 import { all, Count, Unit, VersionsSchema } from './common.ts'
 import { MeterSchema } from './usage.ts'
 import { PoolSchema } from './pools.ts'
+import { DATA_HOSTS, parseDataHosts } from '../../../core/offering/data-hosts.ts'
 
 const Settings: z.ZodType<ProviderSettings> = z.object({
   offering: z.boolean(),
@@ -67,6 +68,7 @@ export const ProviderSchema: z.ZodType<ProviderView> = z.object({
   isOwnerOnly: z.boolean().optional(),
   closed: z.object({ by: z.enum(['pause', 'hours']), untilAt: Count.optional() }).optional(),
   hours: z.string().optional(),
+  dataHosts: z.array(z.string()).optional(),
   pool: PoolSchema.optional()
 })
 
@@ -177,6 +179,11 @@ export const ProviderPatchSchema = z
       .max(100)
       .refine((words) => parseImages(words.join(',')) !== undefined, `must be ${IMAGES}`)
       .transform((words) => parseImages(words.join(','))!),
+    dataHosts: z
+      .array(z.string())
+      .max(100)
+      .refine((words) => parseDataHosts(words.join(',')) !== undefined, `must be ${DATA_HOSTS}`)
+      .transform((words) => parseDataHosts(words.join(','))!),
     hours: z
       .string()
       .max(1000)
@@ -194,6 +201,11 @@ export const MissedSchema = z.object({ jobs: Count, bestMicro: Count })
 export const HostedQuery = z.object({
   fromAt: z.coerce.number().int().nonnegative().default(0),
   toAt: z.coerce.number().int().nonnegative().max(Number.MAX_SAFE_INTEGER).default(Number.MAX_SAFE_INTEGER)
+})
+export const ContactedSchema = z.object({
+  ...all(z.string(), 'job', 'requester', 'host'),
+  ...all(Count, 'attempt', 'firstAt', 'receivedBytes', 'sentBytes'),
+  friend: z.string().optional()
 })
 export const HostedSchema = z.object({
   ...all(z.string(), 'job', 'name', 'requester', 'cause'),

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { JobId } from '../../../../protocol/messages/messages.ts'
+import type { JobId, PeerId } from '../../../../protocol/messages/messages.ts'
 import { diskSpace } from '../../../core/disk/disk-space.ts'
 import { Queue } from '../../../core/turns.ts'
 import { directClient } from '../../buckets/direct-source.ts'
@@ -15,23 +15,35 @@ import { unpackInto } from '../output-folder.ts'
 import { attemptOwner } from '../result-holder.ts'
 import { type BucketRequest, sendLine, type StreamReader } from '../wire.ts'
 import { type Listing, longestUploadMs, Messages, Order, partHeaders } from './messages.ts'
+import type { HostPolicy } from '../../web/host-policy.ts'
+import { metered } from '../../../core/usage/web-meter.ts'
 
 const TRIES = 5
 const RETRY_MS = 250
+/** How many times a result may be sent, over all streams and retries. */
+const MAX_COPIES = 3
+/** What a request counts beside its content, so that empty parts are capped too. It is also the longest URL. */
+const REQUEST_BYTES = 16 * 1024
+/** The longest wait for the results of other providers, whose size is only the requester's word. */
+const MAX_WAIT_MS = 6 * 3_600_000
 
 type Blobs = Pick<BlobStore, 'dir' | 'path' | 'sizeOf'>
 
 export class DirectUploads {
   readonly #blobs: Blobs
-  readonly #hosts: readonly string[]
+  readonly #policy: HostPolicy
+  readonly #traffic: { readonly leftBytes: number }
+  /** What has been sent of the results that are still here. */
+  #sent: Array<{ sha256: string; owner: string; bytes: number }> = []
   readonly #jobs = new Set<JobId>()
   /** One at a time, since all need the same free space. */
   readonly #unpacking = new Queue()
 
-  /** @param hosts the setting `dataHosts` */
-  constructor(blobs: Blobs, hosts: readonly string[]) {
+  /** @param traffic what remains of the owner's monthly limit */
+  constructor(blobs: Blobs, policy: HostPolicy, traffic: { readonly leftBytes: number }) {
     this.#blobs = blobs
-    this.#hosts = hosts
+    this.#policy = policy
+    this.#traffic = traffic
   }
 
   /** Whether an unpacked copy of the job's result may exist. */
@@ -40,12 +52,12 @@ export class DirectUploads {
   }
 
   /** Resolves when the stream has ended and the copy is deleted. @throws TransferError */
-  async serve(reader: StreamReader, request: BucketRequest, stopping: AbortSignal): Promise<void> {
+  async serve(reader: StreamReader, request: BucketRequest, requester: PeerId, stopping: AbortSignal): Promise<void> {
     const { job, attempt, sha256, origin } = request
     const archiveBytes = this.#blobs.sizeOf(sha256, attemptOwner(job, attempt))
     if (archiveBytes === undefined) throw new TransferError(TransferErrorCode.gone, 'the result is not here')
     if (this.has(job)) throw new TransferError(TransferErrorCode.busy, 'the result is already being uploaded')
-    const web = directClient(origin, this.#hosts, this.#blobs.dir)
+    const web = directClient(origin, this.#policy.hostsFor(requester), this.#blobs.dir)
     if (web === undefined) throw new TransferError(TransferErrorCode.refused, 'SWARM_DATA_HOSTS excludes this server')
     await using cleanup = new AsyncDisposableStack()
     cleanup.defer(() => web.close())
@@ -58,7 +70,9 @@ export class DirectUploads {
 
     const ended = new AbortController()
     const signal = AbortSignal.any([stopping, ended.signal])
-    cleanup.use(setTimeout(() => ended.abort(), longestUploadMs(Math.max(archiveBytes, request.totalBytes))))
+    const waitMs = Math.min(longestUploadMs(request.totalBytes), MAX_WAIT_MS)
+    cleanup.use(setTimeout(() => ended.abort(), Math.max(longestUploadMs(archiveBytes), waitMs)))
+    const meter = this.#policy.meterFor({ job, attempt, requester })
     const messages = cleanup.use(new Messages(reader, signal))
     const running = new Set<Promise<unknown>>()
     const answer = (work: Promise<Parameters<Messages['send']>[0]>): void => {
@@ -70,16 +84,41 @@ export class DirectUploads {
           messages.send(message)
         })
     }
-    const unpacked = this.#unpacking.run(async () => await this.#unpack(sha256, join(into, 'result'), signal))
+    const unpacked = this.#unpacking.run(async () => {
+      const result = await this.#unpack(sha256, join(into, 'result'), signal)
+      return { ...result, charge: this.#budget(request, result.files) }
+    })
     answer(unpacked.then(({ listing }) => listing))
     while (running.size <= CONCURRENCY) {
       const order = await messages.receive(Order).catch(() => undefined)
       if (order === undefined) break
-      const value = unpacked.then(async ({ files }) => await carryOut(order, files, { web, origin, signal }))
+      const value = unpacked.then(
+        async ({ files, charge }) =>
+          await metered(meter, async () => await carryOut(order, files, { web, origin, charge, signal }))
+      )
       answer(value.then((text) => ({ id: order.id, value: text })))
     }
     ended.abort()
     await Promise.allSettled(running)
+  }
+
+  /** Returns what counts a part before it is sent, and throws if it is one too many. */
+  #budget({ job, attempt, sha256 }: BucketRequest, files: readonly LocalFile[]): (length: number) => void {
+    const owner = attemptOwner(job, attempt)
+    const sent = this.#sent.find((one) => one.sha256 === sha256 && one.owner === owner) ?? { sha256, owner, bytes: 0 }
+    const others = this.#sent.filter((one) => one !== sent && this.#blobs.sizeOf(one.sha256, one.owner) !== undefined)
+    this.#sent = [...others, sent]
+    const copyBytes = files.reduce(
+      (sum, { sizeBytes }) => sum + sizeBytes + REQUEST_BYTES * (Math.ceil(sizeBytes / partBytesOf(sizeBytes)) || 1),
+      0
+    )
+    return (length) => {
+      if (length >= this.#traffic.leftBytes)
+        throw new TransferError(TransferErrorCode.refused, 'this provider has reached its monthly traffic limit')
+      sent.bytes += length + REQUEST_BYTES
+      if (sent.bytes > MAX_COPIES * copyBytes)
+        throw new TransferError(TransferErrorCode.refused, `this provider sends a result at most ${MAX_COPIES} times`)
+    }
   }
 
   async #unpack(
@@ -99,15 +138,23 @@ export class DirectUploads {
 async function carryOut(
   { file: index, at, length, put }: Order,
   files: readonly LocalFile[],
-  { web, origin, signal }: { web: WebClient; origin: string; signal: AbortSignal }
+  {
+    web,
+    origin,
+    charge,
+    signal
+  }: { web: WebClient; origin: string; charge: (length: number) => void; signal: AbortSignal }
 ): Promise<string> {
   const file = files[index]
   if (file === undefined || length > partBytesOf(file.sizeBytes)) throw new Error('the result has no such part')
   const content = await readPart(file, at, length)
   if (put === undefined) return hash('md5', content, 'base64')
-  if (URL.parse(put.url)?.origin !== origin) throw new Error(`the URL is not one of ${web.name}`)
+  const url = URL.parse(put.url)
+  if (url?.origin !== origin) throw new Error(`the URL is not one of ${web.name}`)
+  if (url.href.length > REQUEST_BYTES) throw new Error('the URL is too long')
+  const onSend = (): void => charge(length)
   const headers = partHeaders(length, put.md5)
-  return await send(web, put.url, { method: 'PUT', headers, content, signal, isAnswer: () => true })
+  return await send(web, put.url, { method: 'PUT', headers, content, signal, onSend, isAnswer: () => true })
 }
 
 /** Resolves with the ETag. */
@@ -121,6 +168,7 @@ async function send(web: WebClient, url: string, request: WebRequest): Promise<s
       isRefused = status < 500
       throw new Error(`${web.name} answers ${status}`)
     } catch (error) {
+      isRefused ||= error instanceof TransferError
       if (isRefused || tried === TRIES || (error as NodeJS.ErrnoException).code === STALLED) throw error
     }
     await delay(RETRY_MS * 2 ** (tried - 1), undefined, { signal: request.signal })

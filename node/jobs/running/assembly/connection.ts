@@ -18,6 +18,7 @@ import { TwinWatch } from '../../../network/twin.ts'
 import type { MeetingPoints } from '../../../lease/work/parts/network.ts'
 import type { InterpreterLink } from './interpreter.ts'
 import type { Foundation } from './foundation.ts'
+import { addOwnNetworks } from '../../../machine/egress/own-networks.ts'
 
 /** Makes these parts. They do not listen yet. */
 export async function connect(
@@ -88,6 +89,13 @@ export async function connect(
     emit: (event) => events.emit(event)
   })
   cleanup.defer(async () => await reach.stop())
+  cleanup.defer(
+    addOwnNetworks(() => [
+      ...p2p.publicAddresses(),
+      reach.view().router?.externalAddress ?? '',
+      ...config.localNetworks
+    ])
+  )
   /** Relays tunnels of others. Undefined if that is switched off. */
   const relays =
     config.relayMbps > 0

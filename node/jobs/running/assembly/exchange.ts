@@ -1,7 +1,7 @@
 /** What nodes fetch from each other for jobs: files, logs, results, checkpoints, and ways into a running program. */
 import { join } from 'node:path'
 import { relationOf } from '../../../../protocol/requester/audience.ts'
-import type { JobId } from '../../../../protocol/messages/messages.ts'
+import type { JobId, PeerId } from '../../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import { gangOf } from '../../../../protocol/requester/job.ts'
 import { maxResultBytes } from '../../../files/result-limit.ts'
@@ -32,6 +32,8 @@ import { RequesterHub } from '../../../files/job-hub/requester-hub.ts'
 import { hasNewLead } from '../../../../protocol/requester/running/amendment.ts'
 import { isSuccess, ResultUploads } from '../result-uploads.ts'
 import { TransferError, TransferErrorCode } from '../../../files/transfer/errors.ts'
+import type { HostPolicy } from '../../../files/web/host-policy.ts'
+import { dataHostsFor } from '../../../core/offering/data-hosts.ts'
 
 /**
  * How often this node asks a job's only provider for what it has saved. What the program does in the meantime is lost with
@@ -41,7 +43,7 @@ const COPY_SAVED_EVERY_MS = 1_000
 
 /** @param work runs the leases of this node. It is made later, and can change */
 export function openExchange(
-  parts: Foundation & Connection & Records,
+  parts: Foundation & Connection & Records & { isOwnOrFriend: (peer: PeerId) => boolean },
   link: InterpreterLink,
   work: () => WorkRuntime,
   cleanup: AsyncDisposableStack
@@ -115,7 +117,11 @@ export function openExchange(
   const resultUploads = stoppedAtEnd(
     new ResultUploads({ ...shared, maxBytes, jobOf: (job) => stateOf().requester.jobs[job] })
   )
-  const directUploads = new DirectUploads(blobs, config.dataHosts)
+  const hostPolicy: HostPolicy = {
+    hostsFor: (requester) => dataHostsFor(config.dataHosts, parts.isOwnOrFriend(requester)),
+    meterFor: (user) => (traffic) => parts.contacted.add(user, traffic)
+  }
+  const directUploads = new DirectUploads(blobs, hostPolicy, parts.traffic)
   const collector = stoppedAtEnd(
     new Collector({
       ...shared,
@@ -150,6 +156,7 @@ export function openExchange(
     collector,
     resultUploads,
     directUploads,
+    hostPolicy,
     storages,
     saved
   }

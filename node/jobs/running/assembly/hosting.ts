@@ -18,10 +18,11 @@ export async function openHosting(
 ): Promise<Hosting> {
   const { config, version, self, clock, events, metrics, machineUsage, p2p, probe } = parts
   const { blobs, models, images: registries, packages, bulk, client, storages, saved, meetingPoints } = parts
-  const { uploadCache } = parts
+  const { uploadCache, hostPolicy } = parts
   const context = {
     self,
     uploadCache,
+    hostPolicy,
     config,
     clock,
     blobs,

@@ -24,6 +24,7 @@ import { NO_REQUIREMENTS } from '../../../../protocol/messages/messages.ts'
 import type { P2p } from '../../../network/p2p/p2p.ts'
 import type { Foundation } from './foundation.ts'
 import { Buckets } from '../../../files/buckets/buckets.ts'
+import { ContactedHosts } from '../../hosted/contacted-hosts.ts'
 
 const LOOKUP_MS = 5000
 const LOOKUP_LIMIT = 32
@@ -101,6 +102,12 @@ export async function openRecords(
   cleanup.defer(async () => await hosted.close())
   const passedBy = new PassedBy(store.hosted, self, () => clock.wallMs())
   cleanup.defer(async () => await passedBy.close())
+  const contacted = new ContactedHosts(
+    store.hosted,
+    () => clock.wallMs(),
+    (error) => events.emit({ event: 'housekeeping:failed', reason: error.message })
+  )
+  cleanup.defer(async () => await contacted.save())
   const claims = new Claims(store.claims)
   cleanup.defer(async () => await claims.close())
   const trail = new Trail(store.audit, files, clock)
@@ -109,7 +116,7 @@ export async function openRecords(
   const links = new KnownLinks(join(config.dataDir, 'links.json'))
   cleanup.defer(() => links.flush())
   cleanup.defer(events.subscribe((event) => links.onEvent(event)))
-  const jobs = { trail, links, files, history, endedJobs, hosted, passedBy, claims }
+  const jobs = { trail, links, files, history, endedJobs, hosted, contacted, passedBy, claims }
   return {
     records: { ...jobs, blobs, receipts, library, models, buckets, ownSets, images, packages, ownImages, machine },
     state

@@ -16,7 +16,17 @@ import { maxResultBytes } from '../../../files/result-limit.ts'
 export interface WorkContext
   extends Pick<
       WorkOptions,
-      'self' | 'client' | 'blobs' | 'bulk' | 'models' | 'layers' | 'pythons' | 'images' | 'cards' | 'cardFaults'
+      | 'self'
+      | 'client'
+      | 'blobs'
+      | 'bulk'
+      | 'models'
+      | 'layers'
+      | 'pythons'
+      | 'images'
+      | 'cards'
+      | 'cardFaults'
+      | 'hostPolicy'
     >,
     Pick<WorkOptions, 'storages' | 'saved' | 'publicAddresses' | 'meetingPoints' | 'clock' | 'report' | 'emit'> {
   config: Config
@@ -60,7 +70,6 @@ export function hostWork(context: WorkContext): WorkRuntime {
     }
     const options: WorkOptions = {
       ...context,
-      dataHosts: context.config.dataHosts,
       dir: workFolder(context.config.dataDir),
       otherDisks: host.disks?.watched ?? [],
       privileged,

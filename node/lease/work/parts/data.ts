@@ -26,6 +26,9 @@ import type { NodeBlobs } from '../../../files/transfer/node-blobs.ts'
 import type { LeaseContext } from './parts.ts'
 import { whileSaying } from './reports.ts'
 import { directSource } from '../../../files/buckets/direct-source.ts'
+import type { HostPolicy } from '../../../files/web/host-policy.ts'
+import { metered } from '../../../core/usage/web-meter.ts'
+import { meterSource } from '../../../files/web/meter-source.ts'
 
 /** How long a stopped program goes on waiting for files. Then its call fails, so that it can still save its work. */
 const MAX_WAIT_MS = 2000
@@ -44,11 +47,14 @@ export interface LeaseDataOptions
   bulk: Pick<NodeBlobs, 'cache' | 'dataSource' | 'keptSource'>
   /** The model hub that this node's owner chose. Absent in tests without one. */
   models?: Pick<Models, 'source' | 'isPublic'>
-  /** The setting `dataHosts`. Without it, buckets and URLs are read through the requester. */
-  dataHosts?: readonly string[]
+  /** Without it, buckets and URLs are read through the requester. */
+  hostPolicy?: HostPolicy
   /** The registries of images, and the mirror of packages. Absent on a node that runs no images. */
   images?:
-    | { registries: Pick<Images, 'source' | 'takesAny' | 'isPublic'>; packages: Pick<DebianPackages, 'source'> }
+    | {
+        registries: Pick<Images, 'source' | 'takesAny' | 'isRelayed' | 'isPublic'>
+        packages: Pick<DebianPackages, 'source'>
+      }
     | undefined
   /** Called once if a data set cannot be fetched. The message names the set, the file and the source. */
   onFailed: (error: Error) => void
@@ -111,11 +117,15 @@ export class LeaseData {
     for (const dataset of data) this.#start(dataset, join(this.folder, dataset.name), { hub, store, gate, isShared })
   }
 
+  get #hosts(): readonly string[] {
+    return this.#options.hostPolicy?.hostsFor(this.#options.requester) ?? []
+  }
+
   #storeOf(manifest: Manifest): BlobSource | undefined {
-    const { requester, dataHosts = [], folder } = this.#options
+    const { requester, folder } = this.#options
     const source = this.#sources.find(({ id }) => id === requester)
     // This node's own jobs need no links: it reads the store as their requester.
-    return source?.links === undefined ? undefined : directSource(manifest, source, dataHosts, folder)
+    return source?.links === undefined ? undefined : directSource(manifest, source, this.#hosts, folder)
   }
 
   /** Starts to fetch the layers of the job's image, or its packages. */
@@ -123,16 +133,18 @@ export class LeaseData {
     const { folder, images } = this.#options
     const hub = (manifest: Manifest): BlobSource | undefined =>
       images?.packages.source(manifest) ?? images?.registries.source(manifest)
+    const isRelayed = (manifest: Manifest): boolean => images?.registries.isRelayed(manifest, this.#hosts) === true
     // An owner who names registries wants no layers that a requester made up.
     const isHubAlone = (manifest: Manifest): boolean =>
       images?.registries.takesAny === false && images.packages.source(manifest) === undefined
     const isShared = async (manifest: Manifest): Promise<boolean> =>
       images?.packages.source(manifest) !== undefined ||
-      (await images?.registries.isPublic(manifest, this.#stopping.signal)) === true
+      (!isRelayed(manifest) && (await images?.registries.isPublic(manifest, this.#stopping.signal)) === true)
     this.#image = this.#start(dataset, join(folder, '.image'), {
       hub,
       gate: async () => undefined,
       isHubAlone,
+      isRelayed,
       isShared
     })
     return this.#image
@@ -142,15 +154,19 @@ export class LeaseData {
   #start(
     dataset: Dataset,
     folder: string,
-    own: Pick<ArrivingSetOptions, 'hub' | 'store' | 'gate' | 'isHubAlone' | 'isShared'>
+    own: Pick<ArrivingSetOptions, 'hub' | 'store' | 'gate' | 'isHubAlone' | 'isRelayed' | 'isShared'>
   ): ArrivingSet | undefined {
     if (this.#stopping.signal.aborted) return undefined
     const { bulk, lease, requester, job, attempt } = this.#options
     if (this.#sources.length === 0) this.addSource(bulk.dataSource(requester, job, attempt, true))
     const keepers = (dataset.keptBy ?? []).flatMap(({ peer }) => (peer === requester ? [] : bulk.keptSource(peer)))
     this.#keepers.push(...keepers)
+    const meter = this.#options.hostPolicy?.meterFor({ job, attempt, requester })
     const set = new ArrivingSet({
       ...own,
+      hub: (manifest) => meterSource(meter, own.hub?.(manifest)),
+      store: (manifest) => meterSource(meter, own.store?.(manifest)),
+      isShared: async (manifest) => await metered(meter, async () => (await own.isShared?.(manifest)) === true),
       dataset,
       folder,
       staging: join(this.#staging, basename(folder)),

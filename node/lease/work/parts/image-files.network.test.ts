@@ -30,7 +30,15 @@ async function lease(t: ExecutionContext, registries: string, isInRegistry = tru
   if (needsLogin) registry.login = { username: 'anna', password: 'secret' }
   const cache = await cacheOf(t)
   const failed = Promise.withResolvers<Error>()
+  const contacted = new Set<string>()
   const data = new LeaseData({
+    hostPolicy: {
+      hostsFor: () => [],
+      meterFor:
+        () =>
+        ({ host }) =>
+          contacted.add(host)
+    },
     ...{ lease: 'j-0123456789abcdef/1', epoch: 7, job: 'j-0123456789abcdef', attempt: 1, name: '0123456789' },
     ...{ folder: await scratch(t), requester: 'requester', clock: systemClock, emit: () => {} },
     images: { registries: images, packages: { source: () => undefined } },
@@ -51,7 +59,14 @@ async function lease(t: ExecutionContext, registries: string, isInRegistry = tru
     set.whenComplete().then(() => 'complete'),
     failed.promise.then(({ message }) => message)
   ])
-  return { outcome, privateTo: set.privateTo, chunksOfOthers: (await cache.hold(list, 'other', 'ben')).have }
+  const relayed = [[], ['on']].map((hosts) => images.isRelayed(list, hosts))
+  return {
+    outcome,
+    contacted,
+    relayed,
+    privateTo: set.privateTo,
+    chunksOfOthers: (await cache.hold(list, 'other', 'ben')).have
+  }
 }
 
 const fetched = async (...args: Parameters<typeof lease>): Promise<string> => (await lease(...args)).outcome
@@ -62,6 +77,13 @@ test('a provider takes layers of its requester, unless its owner named the regis
   t.is(await fetched(t, 'on,REGISTRY', false), 'complete')
   t.not(await fetched(t, 'REGISTRY', false), 'complete')
   t.regex(await fetched(t, 'ghcr.io'), /owner of this provider does not allow downloads from that source/)
+})
+
+test("an image of a stranger's registry comes through the requester, and a listed registry is metered", async (t) => {
+  t.like(await lease(t, 'on'), { outcome: 'complete', relayed: [true, false], privateTo: 'requester' })
+  const { relayed, contacted } = await lease(t, 'on,REGISTRY')
+  t.deepEqual(relayed, [false, false])
+  t.regex([...contacted].join(), /^127\.0\.0\.1:/)
 })
 
 test('other requesters reuse cached layers only if the registry serves the image without a login', async (t) => {

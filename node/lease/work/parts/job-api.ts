@@ -20,6 +20,7 @@ import type { StorageService } from '../../../files/storage/service.ts'
 import { JOB_API_URL } from '../../sandbox/spec.ts'
 import type { LeaseContext } from './parts.ts'
 import { LeaseStorage } from './storage.ts'
+import type { Meter } from '../../../core/usage/web-meter.ts'
 
 /** How often a member's door is tried, and how long it may take to answer. */
 const TRY_EVERY_MS = 250
@@ -29,6 +30,7 @@ const ANSWER_MS = 5000
 export interface LeaseJobApiOptions
   extends Pick<LeaseContext, 'lease' | 'job' | 'attempt' | 'epoch' | 'name' | 'self' | 'clock' | 'info' | 'emit'> {
   privileged: Privileged
+  meter?: Meter | undefined
   report: (report: Extract<Report, { type: 'reported' | 'scalarsLogged' | 'stored' }>) => void
   storages?: StorageService
   /** What is saved of the files that the program writes elsewhere. */
@@ -61,7 +63,9 @@ export class LeaseJobApi {
       this.#scalars.stop()
       report({ type: 'reported', lease, epoch, ...progress })
     })
-    this.own = new JobApiServer({ onError }).add(reportRoute(this.#reporter)).add(this.#scalars.route)
+    this.own = new JobApiServer({ onError, meter: options.meter })
+      .add(reportRoute(this.#reporter))
+      .add(this.#scalars.route)
     this.mesh = new JobApiServer({ onError, bearer: () => this.#bearer })
     const onChange = (changes: number): void => report({ type: 'stored', lease, epoch, changes })
     this.#storage = options.storages && new LeaseStorage({ ...options, storages: options.storages, onChange })

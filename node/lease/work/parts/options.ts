@@ -38,6 +38,7 @@ import type { StorageInfo } from './storage.ts'
 import type { DiskWatchOptions } from '../disk-watch.ts'
 import type { PythonSource } from './python.ts'
 import type { SyncPlace } from '../rank-variables.ts'
+import type { HostPolicy } from '../../../files/web/host-policy.ts'
 
 /** What the work of a lease needs to know from the peer's state, because no effect contains it. */
 export interface LeaseInfo {
@@ -134,8 +135,8 @@ export interface WorkOptions {
   uploadCache?: UploadCache | undefined
   /** The model hub that this node's owner chose. */
   models?: Models
-  /** The buckets and web servers from which leases download datasets directly. */
-  dataHosts?: readonly string[]
+  /** Absent only in tests. */
+  hostPolicy?: HostPolicy
   /** What remains of the owner's monthly traffic. Absent only in tests. */
   traffic?: { readonly leftBytes: number } | undefined
   /** Environments of jobs. Absent if none are built here. */

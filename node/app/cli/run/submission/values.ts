@@ -6,6 +6,7 @@ import { IMAGES, parseImages } from '../../../../core/offering/images.ts'
 import * as kinds from '../../../../jobs/fields/kinds.ts'
 import { JOB_FIELDS } from '../../../../jobs/fields/table.ts'
 import { UsageError } from '../../command/errors.ts'
+import { DATA_HOSTS, parseDataHosts } from '../../../../core/offering/data-hosts.ts'
 
 /** @throws UsageError */
 export function readAs<W, V>(kind: kinds.Kind<W, V>, flag: string, written: W): V {
@@ -60,6 +61,10 @@ export function gpus(flag: string, value: string): GpuRequest {
 /** Container images that may run on a machine. */
 export function images(flag: string, value: string): string[] {
   return accepted(parseImages(value), flag, value, IMAGES)
+}
+
+export function dataHosts(flag: string, value: string): string[] {
+  return accepted(parseDataHosts(value), flag, value, DATA_HOSTS)
 }
 
 /** Hours of the day. Empty without a limit. */

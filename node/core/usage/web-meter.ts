@@ -1,0 +1,36 @@
+/** Attributes web requests to jobs. Jobs share clients and connections, so the asynchronous context carries the meter. */
+import { AsyncLocalStorage } from 'node:async_hooks'
+import type { ClientRequest } from 'node:http'
+import { followSocket } from './traffic.ts'
+
+/** Bytes include HTTP headers. */
+export interface HostTraffic {
+  host: string
+  receivedBytes: number
+  sentBytes: number
+}
+
+/** Called at the end of each request, also of a failed one. */
+export type Meter = (traffic: HostTraffic) => void
+
+const current = new AsyncLocalStorage<Meter | undefined>()
+
+export function metered<T>(meter: Meter | undefined, work: () => T): T {
+  return current.run(meter, work)
+}
+
+export function meterRequest(request: ClientRequest, host: string): void {
+  const meter = current.getStore()
+  if (meter === undefined) return
+  request.once('socket', (socket) => {
+    // The monthly limit would miss a TLS upload that is never answered.
+    followSocket(socket)
+    const { bytesRead, bytesWritten } = socket
+    let isConnected = !socket.connecting
+    if (!isConnected) socket.once('connect', () => (isConnected = true))
+    request.once('close', () => {
+      const sentBytes = isConnected ? Math.max(0, socket.bytesWritten - bytesWritten) : 0
+      meter({ host, receivedBytes: socket.bytesRead - bytesRead || 0, sentBytes: sentBytes || 0 })
+    })
+  })
+}

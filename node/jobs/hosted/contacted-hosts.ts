@@ -1,0 +1,86 @@
+/**
+ * The hosts that this node has contacted for jobs, by day. They are kept apart from the hosted jobs, because downloads also
+ * happen for programs that never start, and uploads follow the end of a lease. Paths and queries are never stored.
+ */
+import { type Section, timeKey } from '../../core/store/database.ts'
+import { entrySlices } from '../../core/store/slices.ts'
+import { Queue } from '../../core/turns.ts'
+import type { HostUser } from '../../files/web/host-policy.ts'
+import type { HostTraffic } from '../../core/usage/web-meter.ts'
+import { DAY_MS } from '../../core/text/duration.ts'
+
+const SAVE_MS = 2000
+const ROWS_PER_SLICE = 500
+/** For one attempt and day. Redirects can name any number of hosts. */
+const MAX_HOSTS = 64
+const OTHER_HOSTS = 'other hosts'
+
+/** `firstAt` is the end of the day's first request. */
+export type ContactedHost = HostUser & HostTraffic & { firstAt: number }
+
+export class ContactedHosts {
+  readonly #section: Section
+  readonly #now: () => number
+  readonly #onFailure: (error: Error) => void
+  readonly #unsaved = new Map<string, ContactedHost[]>()
+  readonly #writing = new Queue()
+  #timer: NodeJS.Timeout | undefined
+
+  constructor(section: Section, now: () => number, onFailure: (error: Error) => void) {
+    this.#section = section
+    this.#now = now
+    this.#onFailure = onFailure
+  }
+
+  add({ job, attempt, requester }: HostUser, traffic: HostTraffic): void {
+    const firstAt = this.#now()
+    const key = `${dayKey(firstAt)}/${job}/${attempt}/${requester}`
+    this.#unsaved.set(key, addRow(this.#unsaved.get(key) ?? [], { job, attempt, requester, firstAt, ...traffic }))
+    this.#timer ??= setTimeout(() => void this.save(), SAVE_MS).unref()
+  }
+
+  /** The oldest first. */
+  async list(fromAt: number, toAt: number): Promise<ContactedHost[]> {
+    await this.save()
+    const found: ContactedHost[] = []
+    for await (const slice of entrySlices(this.#section, ROWS_PER_SLICE, {
+      gte: dayKey(fromAt),
+      lt: `${dayKey(toAt)}~`
+    }))
+      found.push(...slice.flatMap(([, bytes]) => rowsIn(bytes)))
+    return found.filter(({ firstAt }) => firstAt >= fromAt && firstAt < toAt).sort((a, b) => a.firstAt - b.firstAt)
+  }
+
+  /** Never rejects. */
+  async save(): Promise<void> {
+    clearTimeout(this.#timer)
+    this.#timer = undefined
+    const unsaved = [...this.#unsaved]
+    this.#unsaved.clear()
+    const write = async (): Promise<void> => {
+      for (const [key, rows] of unsaved) {
+        const all = rows.reduce(addRow, rowsIn(await this.#section.get(key)))
+        await this.#section.put(key, Buffer.from(JSON.stringify(all)))
+      }
+    }
+    await this.#writing.run(write).catch(this.#onFailure)
+  }
+}
+
+function addRow(rows: ContactedHost[], row: ContactedHost): ContactedHost[] {
+  const host = rows.length < MAX_HOSTS || rows.some((each) => each.host === row.host) ? row.host : OTHER_HOSTS
+  const known = rows.find((each) => each.host === host)
+  if (known === undefined) return [...rows, { ...row, host }]
+  known.receivedBytes += row.receivedBytes
+  known.sentBytes += row.sentBytes
+  return rows
+}
+
+function rowsIn(bytes: Uint8Array | undefined): ContactedHost[] {
+  return bytes === undefined ? [] : (JSON.parse(Buffer.from(bytes).toString()) as ContactedHost[])
+}
+
+/** Hosted jobs have keys of digits in the same section. */
+function dayKey(at: number): string {
+  return `web/${timeKey(at - (at % DAY_MS))}`
+}
