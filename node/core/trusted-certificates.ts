@@ -1,6 +1,7 @@
 /** The certificate authorities that a person's programs trust. */
 import { readFileSync } from 'node:fs'
 import { getCACertificates } from 'node:tls'
+import { searchableText } from './disk/text-file.ts'
 
 /** Empty if Node's own suffice. Throws if a file that a variable names cannot be read. */
 export function trustedCertificates(env: NodeJS.ProcessEnv, awsBundle?: string): { ca?: string[] } {
@@ -18,7 +19,7 @@ function systemCertificates(): string[] {
 
 function certificates(name: string, file: string): string {
   try {
-    return readFileSync(file, 'utf8')
+    return searchableText(readFileSync(file))
   } catch (cause) {
     throw new Error(`${name}: ${file} cannot be read: ${(cause as Error).message}`, { cause })
   }

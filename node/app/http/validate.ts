@@ -1,6 +1,7 @@
 /** Validates requests with zod, in the form that hono's typed client understands. */
 import type { Context, Env, MiddlewareHandler, Next } from 'hono'
 import * as z from 'zod'
+import { decodeText, TextFileError } from '../../core/disk/text-file.ts'
 import { parseExactly, RoundedNumberError } from '../../core/text/exact-json.ts'
 import { nearestName } from '../../core/config/errors.ts'
 import { type FieldPath, innerIssues, keysAt } from '../../core/text/schema-fields.ts'
@@ -39,7 +40,7 @@ export function check<S extends z.ZodType>(schema: S, value: unknown): z.output<
 }
 
 interface Readable {
-  text: () => Promise<string>
+  arrayBuffer: () => Promise<ArrayBuffer>
   query: () => Record<string, string>
   param: () => Record<string, string>
 }
@@ -48,8 +49,9 @@ async function read(target: Target, request: Readable): Promise<unknown> {
   if (target === 'query') return request.query()
   if (target === 'param') return request.param()
   try {
-    return parseExactly(await request.text())
+    return parseExactly(decodeText(new Uint8Array(await request.arrayBuffer()), 'the body'))
   } catch (cause) {
+    if (cause instanceof TextFileError) throw new ApiError(400, 'ERR_BAD_REQUEST', cause.message, cause.hint, { cause })
     if (cause instanceof RoundedNumberError) throw new ApiError(400, 'ERR_BAD_REQUEST', cause.message, '', { cause })
     throw new ApiError(400, 'ERR_BAD_REQUEST', 'the body must be JSON', '', { cause })
   }

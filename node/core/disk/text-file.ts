@@ -33,12 +33,63 @@ export function decodeText(bytes: Uint8Array, name: string): string {
   return text.includes('\r') ? text.replaceAll(/\r(?!\n)/g, '\n') : text
 }
 
+/** For searching a file whose real reader reports what is wrong with it. Empty if it cannot be read. */
+export function peekText(file: string): string {
+  try {
+    return searchableText(readFileSync(file))
+  } catch {
+    return ''
+  }
+}
+
+/** Keeps the ASCII of any encoding, and may replace other characters, which therefore must not reach a job. */
+export function searchableText(bytes: Uint8Array): string {
+  const encoding = wideEncodingOf(bytes)
+  const text = new TextDecoder(isUtf16(encoding) ? encoding : 'utf-8').decode(bytes)
+  return encoding === undefined ? text : text.replaceAll(/[\0\uFFFD]/g, '')
+}
+
+/** The first four bytes, in hex. */
+const WIDE_ENCODINGS = [
+  ['UTF-32', /^(fffe0000|0000feff)/],
+  ['UTF-16LE', /^fffe/],
+  ['UTF-16BE', /^feff/],
+  ['UTF-16 without a byte-order mark', /^(((?!00)..00){2}|(00(?!00)..){2})/]
+] as const
+
+/** The encoding that the start of a file shows. Undefined for UTF-8, and for all others that contain ASCII. */
+export function wideEncodingOf(bytes: Uint8Array): (typeof WIDE_ENCODINGS)[number][0] | undefined {
+  const start = Buffer.from(bytes.subarray(0, 4)).toString('hex')
+  return WIDE_ENCODINGS.find(([, pattern]) => pattern.test(start))?.[0]
+}
+
+export function isUtf16(encoding: string | undefined): encoding is 'UTF-16LE' | 'UTF-16BE' {
+  return encoding === 'UTF-16LE' || encoding === 'UTF-16BE'
+}
+
+export function withoutUtf8Mark(bytes: Buffer): Buffer {
+  return bytes.toString('hex', 0, 3) === 'efbbbf' ? bytes.subarray(3) : bytes
+}
+
+/** Converts the chunks of a large file from UTF-16. Those of UTF-8 pass unchecked. @throws TextFileError */
+export async function* asUtf8(chunks: AsyncIterable<Buffer>, name: string): AsyncGenerator<Buffer> {
+  let decode: ReturnType<typeof utf16Decoder> | undefined
+  let isFirst = true
+  for await (const chunk of chunks) {
+    const encoding = isFirst ? wideEncodingOf(chunk) : undefined
+    isFirst = false
+    if (isUtf16(encoding)) decode = utf16Decoder(encoding, name)
+    else if (encoding !== undefined) throw new TextFileError(`${name}: this is ${encoding}`, AS_UTF8)
+    yield decode === undefined ? chunk : Buffer.from(decode(chunk, true))
+  }
+  // Throws if the file ends within a character.
+  decode?.(new Uint8Array())
+}
+
 function decoded(bytes: Uint8Array, name: string): string {
-  const [first, second, third, fourth] = bytes
-  if (first === 0xff && second === 0xfe && third === 0 && fourth === 0)
-    throw new TextFileError(`${name}: this is UTF-32`, AS_UTF8)
-  if (first === 0xff && second === 0xfe) return decodeUtf16(bytes, 'utf-16le', name)
-  if (first === 0xfe && second === 0xff) return decodeUtf16(bytes, 'utf-16be', name)
+  const encoding = wideEncodingOf(bytes)
+  if (encoding === 'UTF-32') throw new TextFileError(`${name}: this is UTF-32`, AS_UTF8)
+  if (isUtf16(encoding)) return utf16Decoder(encoding, name)(bytes)
   // UTF-16 of plain letters is valid UTF-8 with a zero byte beside each letter.
   const zero = bytes.indexOf(0)
   if (zero !== -1)
@@ -53,11 +104,14 @@ function decoded(bytes: Uint8Array, name: string): string {
   )
 }
 
-function decodeUtf16(bytes: Uint8Array, encoding: string, name: string): string {
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes)
-  } catch {
-    throw new TextFileError(`${name}: the file starts as UTF-16 but contains invalid UTF-16`, AS_UTF8)
+function utf16Decoder(encoding: string, name: string): (bytes: Uint8Array, stream?: boolean) => string {
+  const decoder = new TextDecoder(encoding, { fatal: true })
+  return (bytes, stream = false) => {
+    try {
+      return decoder.decode(bytes, { stream })
+    } catch {
+      throw new TextFileError(`${name}: the file starts as UTF-16 but contains invalid UTF-16`, AS_UTF8)
+    }
   }
 }
 

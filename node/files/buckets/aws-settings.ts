@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { resolve } from 'node:path'
 import { execa } from 'execa'
+import { searchableText } from '../../core/disk/text-file.ts'
 import { fieldsIn } from '../../core/text/json.ts'
 import { refused } from './errors.ts'
 import type { BucketKeys, BucketLogin } from './logins.ts'
@@ -72,7 +73,7 @@ async function helperKeys(command: string, name: string, shell: NodeJS.ProcessEn
 }
 
 async function readSections(file: string): Promise<Sections> {
-  const text = await readFile(file, 'utf8').catch(({ code }: NodeJS.ErrnoException) => {
+  const text = await readFile(file).then(searchableText, ({ code }: NodeJS.ErrnoException) => {
     if (code === 'ENOENT' || code === 'ENOTDIR') return ''
     throw refused(`${file} cannot be read (${code}): check its permissions`)
   })

@@ -10,7 +10,7 @@ import { ownWebOptions } from '../web/own-options.ts'
 import { TOKEN } from '../web/stored-tokens.ts'
 import type { HubOptions } from './hub-client.ts'
 import { pastedValue } from '../../core/text/pasted.ts'
-import { readTextFile } from '../../core/disk/text-file.ts'
+import { peekText } from '../../core/disk/text-file.ts'
 
 export const PUBLIC_HUB = 'https://huggingface.co'
 const HUB_URL = new RegExp(`^${HUB_ADDRESS}$`)
@@ -48,9 +48,5 @@ export function personalToken(env: NodeJS.ProcessEnv): string | undefined {
 /** What `hf auth login` has stored. */
 function readToken(env: NodeJS.ProcessEnv): string {
   const file = env['HF_TOKEN_PATH'] || join(env['HF_HOME'] || join(cacheFolder(env), 'huggingface'), 'token')
-  try {
-    return readTextFile(file)
-  } catch {
-    return ''
-  }
+  return peekText(file)
 }

@@ -65,7 +65,8 @@ class Manifest:
 
 
 def read_toml(path: Path) -> Json:
-    return dict(tomllib.loads(path.read_text("utf-8-sig")))
+    data = path.read_bytes()
+    return dict(tomllib.loads(data.decode("utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig")))
 
 
 def tables(specs: Json) -> dict[str, Json]:

@@ -68,6 +68,8 @@ class Piece:
     def text(self) -> str:
         """The content as text, decoded from UTF-8, or from UTF-16 with a byte-order mark. The mark is stripped."""
         data = self.data
+        if data.startswith((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)):
+            return data.decode("utf-32")
         return data.decode("utf-16" if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig")
 
     @property

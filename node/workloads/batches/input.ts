@@ -1,10 +1,12 @@
 /** The input file of a batch: what each line asks, and what is wrong with it, in the words of OpenAI. */
+import { isUtf8 } from 'node:buffer'
 import { hash } from 'node:crypto'
+import { TextFileError } from '../../core/disk/text-file.ts'
 import { fieldsIn } from '../../core/text/json.ts'
 import { memberOf } from '../serving/gateway/json-member.ts'
 import { MAX_BODY_BYTES } from '../serving/gateway/question.ts'
 import type { BatchError } from './batch.ts'
-import { type Line, linesOf } from './lines.ts'
+import { type Line, textLinesOf } from './lines.ts'
 
 /** What OpenAI takes. */
 const MAX_REQUESTS = 50_000
@@ -26,10 +28,25 @@ export async function checkInput(
   endpoint: string,
   faultOf: (model: string) => string | undefined
 ): Promise<Input> {
+  try {
+    return await checkLines(path, endpoint, faultOf)
+  } catch (error) {
+    if (!(error instanceof TextFileError)) throw error
+    return {
+      errors: [{ code: 'invalid_json_line', message: `${error.message}; ${error.hint}.`, param: null, line: null }]
+    }
+  }
+}
+
+async function checkLines(
+  path: string,
+  endpoint: string,
+  faultOf: (model: string) => string | undefined
+): Promise<Input> {
   const errors: BatchError[] = []
   const seen = new Set<string>()
   let model: string | undefined
-  for await (const line of linesOf(path, MAX_BODY_BYTES)) {
+  for await (const line of textLinesOf(path, MAX_BODY_BYTES)) {
     if (line.bytes !== undefined && isBlank(line.bytes)) continue
     if (seen.size === MAX_REQUESTS) {
       const message = `The batch has more than ${MAX_REQUESTS} requests. Split it into several batches.`
@@ -63,7 +80,7 @@ export async function checkInput(
 
 /** The requests of a file that was checked. */
 export async function* asksOf(path: string): AsyncGenerator<Ask> {
-  for await (const { bytes } of linesOf(path, MAX_BODY_BYTES)) {
+  for await (const { bytes } of textLinesOf(path, MAX_BODY_BYTES)) {
     const customId = bytes && fieldsIn(bytes)?.['custom_id']
     const body = typeof customId === 'string' ? memberOf(bytes as Buffer, 'body') : undefined
     if (body !== undefined) yield { customId: customId as string, body }
@@ -85,6 +102,7 @@ function read({ bytes, number: line }: Line, endpoint: string): { customId: stri
   })
   if (bytes === undefined)
     return wrong('invalid_request', `This line is longer than ${MAX_BODY_BYTES / 1024 / 1024} MiB.`)
+  if (!isUtf8(bytes)) return wrong('invalid_json_line', 'This line is not UTF-8. Save the file as UTF-8.')
   const fields = fieldsIn(bytes)
   if (fields === undefined || Array.isArray(fields))
     return wrong('invalid_json_line', 'This line is not parseable as valid JSON.')

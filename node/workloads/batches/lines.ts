@@ -1,5 +1,6 @@
 /** Reads the lines of a file one after the other, however large it is. */
 import { createReadStream } from 'node:fs'
+import { asUtf8, withoutUtf8Mark } from '../../core/disk/text-file.ts'
 
 const PIECE_BYTES = 256 * 1024
 const NEWLINE = 0x0a
@@ -16,7 +17,21 @@ export interface Line {
 }
 
 /** Yields all lines, also empty ones. */
-export async function* linesOf(path: string, maxBytes: number): AsyncGenerator<Line> {
+export function linesOf(path: string, maxBytes: number): AsyncGenerator<Line> {
+  return split(piecesOf(path), maxBytes)
+}
+
+/** The lines of a user's file, converted from UTF-16. Files that were concatenated have several marks. @throws TextFileError */
+export async function* textLinesOf(path: string, maxBytes: number): AsyncGenerator<Line> {
+  for await (const line of split(asUtf8(piecesOf(path), 'The input file'), maxBytes))
+    yield { ...line, bytes: line.bytes && withoutUtf8Mark(line.bytes) }
+}
+
+async function* piecesOf(path: string): AsyncGenerator<Buffer> {
+  yield* createReadStream(path, { highWaterMark: PIECE_BYTES })
+}
+
+async function* split(pieces: AsyncIterable<Buffer>, maxBytes: number): AsyncGenerator<Line> {
   let parts: Buffer[] = []
   let [number, size, end] = [1, 0, 0]
   const add = (part: Buffer): void => {
@@ -33,7 +48,7 @@ export async function* linesOf(path: string, maxBytes: number): AsyncGenerator<L
     parts = []
     return line
   }
-  for await (const piece of createReadStream(path, { highWaterMark: PIECE_BYTES }) as AsyncIterable<Buffer>) {
+  for await (const piece of pieces) {
     let from = 0
     for (let at = piece.indexOf(NEWLINE); at >= 0; at = piece.indexOf(NEWLINE, from)) {
       add(piece.subarray(from, at))

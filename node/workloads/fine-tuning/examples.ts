@@ -1,6 +1,7 @@
 /** Checks the lines of a training file before any provider is paid for reading them. */
 import { readFile } from 'node:fs/promises'
 import { setImmediate } from 'node:timers/promises'
+import { wideEncodingOf } from '../../core/disk/text-file.ts'
 import { RefusedError } from '../base/api-errors.ts'
 import type { Check } from '../client-files/upload.ts'
 
@@ -18,6 +19,9 @@ export const checkUpload: Check = async (path, { filename, purpose }) => {
 
 /** Resolves with the number of examples, or with what is wrong and in which line. */
 export async function checkExamples(bytes: Uint8Array): Promise<number | string> {
+  // The training program gets the file as it is, and may be the user's own.
+  const encoding = wideEncodingOf(bytes)
+  if (encoding !== undefined) return `this is ${encoding}; save it as UTF-8`
   const decoder = new TextDecoder('utf-8', { fatal: true })
   let examples = 0
   let pausedAt = 0

@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer'
 import { createReadStream } from 'node:fs'
 import { createInterface } from 'node:readline'
+import { decodeText } from '../../../core/disk/text-file.ts'
 import { UsageError } from '../command/errors.ts'
 import type { Sink } from '../terminal/output.ts'
 
@@ -40,8 +41,13 @@ async function readLine(file: string): Promise<string> {
     const { code } = error as NodeJS.ErrnoException
     throw new UsageError(`cannot read the passphrase file (${code})`, 'check the path after --passphrase-file')
   }
-  const line = new TextDecoder().decode(bytes).replace(/[\r\n]+$/, '')
-  if (bytes.length > MAX_BYTES || !isUtf8(bytes) || /[\r\n]/.test(line))
+  // Any valid UTF-8 may have encrypted a backup, even with NUL bytes.
+  const text =
+    isUtf8(bytes) || bytes.length > MAX_BYTES
+      ? new TextDecoder().decode(bytes)
+      : decodeText(bytes, 'the passphrase file')
+  const line = text.replace(/[\r\n]+$/, '')
+  if (bytes.length > MAX_BYTES || /[\r\n]/.test(line))
     throw new UsageError(`the passphrase must be one line of UTF-8 text, of at most ${MAX_BYTES} bytes`)
   return line
 }

@@ -11,7 +11,7 @@ import {
 } from '../../../core/config/membership.ts'
 import { expandPath } from '../../../core/config/paths.ts'
 import { makeFolderSync } from '../../../core/disk/folder.ts'
-import { readTextFile } from '../../../core/disk/text-file.ts'
+import { readTextFile, TextFileError } from '../../../core/disk/text-file.ts'
 import { checkDisk } from '../../../core/disk/unwritable.ts'
 import { knownNetwork } from '../../../core/networks/networks.ts'
 import { readToken, TOKEN_BEGINNING } from '../../../jobs/tokens/token.ts'
@@ -72,7 +72,8 @@ export function givenText({ config }: LoadedConfig, env: NodeJS.ProcessEnv): str
   try {
     content = readTextFile(file)
   } catch (error) {
-    const reason = (error as NodeJS.ErrnoException).code ?? 'not text'
+    if (error instanceof TextFileError) throw error
+    const reason = (error as NodeJS.ErrnoException).code
     throw new UsageError(
       `the join token cannot be read from ${plain(file)} (${reason})`,
       reason === 'EACCES'

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
+import { peekText } from '../../../core/disk/text-file.ts'
 import { replaceFileSync } from '../../../core/disk/replace-file.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { Inside, RUNTIME_PYTHON } from '../../../lease/sandbox/spec.ts'
@@ -71,7 +72,7 @@ export function inputDigests(files: readonly string[]): Session['inputs'] {
   for (const file of all) {
     inputs[file] = fileDigest(file)
     if (inputs[file] === '') continue
-    const includes = readFileSync(file, 'utf8').matchAll(/^[ \t]*(?:-[rc]|--requirement|--constraint)[ \t=]*(\S+)/gm)
+    const includes = peekText(file).matchAll(/^[ \t]*(?:-[rc]|--requirement|--constraint)[ \t=]*(\S+)/gm)
     for (const [, path = ''] of includes) all.add(resolve(dirname(file), path))
   }
   return inputs

@@ -1,4 +1,5 @@
 /** `swarm maintainer new` and `draft`: write a network file that the maintainers then sign. */
+import { searchableText } from '../../../core/disk/text-file.ts'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { RULE_BOUNDS, type Seed, unfinished } from '../../../../protocol/network/file.ts'
 import type { Exclusion } from '../../../../protocol/network/file-exclusions.ts'
@@ -160,7 +161,7 @@ function excluded(
  */
 function proofAgainst(peer: PeerId, path: string, network: string): Uint8Array {
   const given = readGivenBytes(path)
-  const text = given.toString('latin1').trim()
+  const text = searchableText(given).trim()
   const bytes = new Uint8Array(/^[A-Za-z0-9+/]+=*$/.test(text) ? Buffer.from(text, 'base64') : given)
   const read = readProof(bytes, { network, verify: createVerify() })
   const hint = "save the value of 'broken.proof' from `swarm providers --json`"

@@ -4,6 +4,7 @@
  */
 import { mkdtemp, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { searchableText } from '../../../core/disk/text-file.ts'
 import { type Base, constraintsOf, isInBase } from './base.ts'
 import { LayerError, LayerErrorCode, PACKAGE_PROBLEMS } from '../errors.ts'
 import { explainPip } from './explain.ts'
@@ -194,7 +195,9 @@ class Resolver {
     const chosen = await this.#choosePinned(requirements, query)
     if ('output' in chosen) return chosen
     const { constraints = [] } = await this.#host.settings()
-    const limits = await Promise.all(constraints.map(async (file) => constraintsIn(await readFile(file, 'utf8'))))
+    const limits = await Promise.all(
+      constraints.map(async (file) => constraintsIn(searchableText(await readFile(file))))
+    )
     const files = uvFiles(requirements, this.#base, wish, `${limits.join('')}${query.pins}${pinsOf(chosen.result)}`)
     const isOwnLock = wish === undefined && pinnedLock(requirements) !== undefined
     const end = await builder.compile(files, query.withoutRay, isOwnLock || query.isExact ? ' --no-deps' : '')

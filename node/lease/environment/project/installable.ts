@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
+import { searchableText } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
 
 const GIT_TIMEOUT_MS = 10_000
@@ -65,7 +66,7 @@ export async function installableProject(
 }
 
 async function textOf(path: string): Promise<string> {
-  return await readFile(path, 'utf8').catch(() => '')
+  return await readFile(path).then(searchableText, () => '')
 }
 
 /** The reader of the dependencies reports a file that is not valid. */

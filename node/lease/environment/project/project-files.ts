@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { basename, dirname, join, relative } from 'node:path'
+import { searchableText } from '../../../core/disk/text-file.ts'
 import type { Reader } from './declared.ts'
 import type { Wanted } from './extras.ts'
 import { declaresNothing, mergeFiles } from './merged-files.ts'
@@ -115,5 +116,5 @@ function filesAmong(names: ReadonlySet<string>, { extras, groups }: Omit<Wanted,
 }
 
 async function textOf(dir: string, name: string): Promise<string> {
-  return await readFile(join(dir, name), 'utf8').catch(() => '')
+  return await readFile(join(dir, name)).then(searchableText, () => '')
 }

@@ -9,6 +9,7 @@ import { type Listener, type ListenerEvents, type Logger, TypedEventEmitter, typ
 import { getThinWaistAddresses, ipPortToMultiaddr } from '@libp2p/utils'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { type WebSocket, WebSocketServer } from 'ws'
+import { searchableText } from '../../../core/disk/text-file.ts'
 import { ipKind } from '../../ip-kinds.ts'
 import { hasTls, hostOf } from '../addresses.ts'
 import { AddressError, reasonOf } from '../errors.ts'
@@ -49,7 +50,8 @@ function readCertificate({ tlsCert, tlsKey }: CertificateFiles): { cert: Buffer;
   if (tlsCert === undefined || tlsKey === undefined)
     throw new AddressError('listening on /tls/ws needs --tls-cert and --tls-key; behind a reverse proxy, listen on /ws')
   try {
-    const pair = { cert: readFileSync(tlsCert), key: readFileSync(tlsKey) }
+    const pem = (file: string): Buffer => Buffer.from(searchableText(readFileSync(file)))
+    const pair = { cert: pem(tlsCert), key: pem(tlsKey) }
     createSecureContext(pair)
     return pair
   } catch (cause) {

@@ -23,7 +23,8 @@ def data_folder() -> str:
 def settings() -> dict[str, Any]:
     """What `config.json` says. A broken one is reported by the node when it starts."""
     try:
-        with open(os.path.join(data_folder(), "config.json"), encoding="utf-8") as file:
+        # In bytes, json detects UTF-16 and byte-order marks.
+        with open(os.path.join(data_folder(), "config.json"), "rb") as file:
             found = json.load(file)
     except (OSError, ValueError):
         return {}

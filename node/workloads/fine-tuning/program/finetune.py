@@ -34,7 +34,9 @@ CHECKPOINT = "fine-tuning/checkpoint"
 
 def lines_of(name):
     with open(next(swarm.data.files(name)), encoding="utf-8") as file:
-        return [json.loads(line) for line in file if line.strip()]
+        # Files that were concatenated have several byte-order marks.
+        lines = (line.lstrip("\ufeff").strip() for line in file)
+        return [json.loads(line) for line in lines if line]
 
 
 def text_of(message):

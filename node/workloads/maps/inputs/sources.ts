@@ -2,6 +2,7 @@
 import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { basename, relative, resolve } from 'node:path'
+import { isUtf16, wideEncodingOf } from '../../../core/disk/text-file.ts'
 import { shownName } from '../../../files/archive/byte-names.ts'
 import { pathProblem } from '../../../files/archive/names.ts'
 import { WorkloadError } from '../../base/errors.ts'
@@ -183,10 +184,13 @@ async function inputFile(typed: string, from: string): Promise<InputFile> {
 /** Bytes that look like line ends occur in any file, and pieces cut at them would be garbage. */
 async function checkLines({ path, name }: InputFile): Promise<void> {
   const chunks = createReadStream(path, { end: 15 }) as AsyncIterable<Buffer>
-  const start = Buffer.concat(await Array.fromAsync(chunks)).toString('hex')
-  const format = Object.keys(BINARY_FORMATS).find((one) => BINARY_FORMATS[one]?.test(start))
+  const start = Buffer.concat(await Array.fromAsync(chunks))
+  const format = Object.keys(BINARY_FORMATS).find((one) => BINARY_FORMATS[one]?.test(start.toString('hex')))
   if (format !== undefined)
     throw wrong(`${name} is a ${format} file, and --chunk splits lines of text: decompress it first, or omit --chunk`)
+  const encoding = wideEncodingOf(start)
+  if (encoding !== undefined && !isUtf16(encoding))
+    throw wrong(`${name} is ${encoding}, which --chunk cannot split: save it as UTF-8`)
 }
 
 export function wrong(message: string): WorkloadError {

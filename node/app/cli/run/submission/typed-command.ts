@@ -1,6 +1,7 @@
 /** Reads a command as people type it at home, and makes of it what runs at a provider. */
-import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { existsSync, realpathSync, statSync } from 'node:fs'
 import { isAbsolute, join, relative, resolve } from 'node:path'
+import { peekText } from '../../../../core/disk/text-file.ts'
 import type { Runner } from '../../../../lease/environment/project/extras.ts'
 import { Inside } from '../../../../lease/sandbox/spec.ts'
 import { UsageError } from '../../command/errors.ts'
@@ -86,7 +87,7 @@ function withoutRunner(command: readonly string[], folder: string, hasInternet: 
 }
 
 function hasOwnPackages(file: string): boolean {
-  return statSync(file, { throwIfNoEntry: false })?.isFile() === true && OWN_PACKAGES.test(readFileSync(file, 'latin1'))
+  return statSync(file, { throwIfNoEntry: false })?.isFile() === true && OWN_PACKAGES.test(peekText(file))
 }
 
 /** `/home/ann/project/train.py` is `/work/train.py` at a provider. */

@@ -1,5 +1,6 @@
 /** Recognizes the task files of other tools by their content. */
-import { readFileSync, existsSync, statSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
+import { peekText } from '../../../../core/disk/text-file.ts'
 import { UsageError } from '../../command/errors.ts'
 import { readGivenText } from '../../command/given-file.ts'
 import { plain, shellWord } from '../../format/text.ts'
@@ -58,14 +59,14 @@ export function notConvertible(file: string): UsageError {
 }
 
 function hasKey(text: string, keys: string): boolean {
-  return new RegExp(`^\\uFEFF?["']?(${keys})["']?\\s*:`, 'm').test(text)
+  return new RegExp(`^["']?(${keys})["']?\\s*:`, 'm').test(text)
 }
 
 /** A pipe can be read only once, and the next reader reports a file that cannot be read. */
 function peek(file: string): string {
   try {
     const stats = statSync(file)
-    return stats.isFile() && stats.size <= MAX_BYTES ? readFileSync(file, 'utf8') : ''
+    return stats.isFile() && stats.size <= MAX_BYTES ? peekText(file) : ''
   } catch {
     return ''
   }

@@ -1,5 +1,6 @@
 /** Reads the `#SBATCH` lines of a batch script. */
-import { readGivenText } from '../../command/given-file.ts'
+import { decodeText, wideEncodingOf, withoutUtf8Mark } from '../../../../core/disk/text-file.ts'
+import { readGivenBytes } from '../../command/given-file.ts'
 import { type Conversion, names } from './conversion.ts'
 
 export const LONG_NAMES: Record<string, string> = {
@@ -20,7 +21,11 @@ export interface BatchScript {
 /** As sbatch does, it stops at the first command, and the last value of an option counts. */
 export function readBatchScript(task: Conversion): BatchScript {
   const { file } = task
-  const text = readGivenText(file)
+  const bytes = readGivenBytes(file)
+  const text = decodeText(bytes, file)
+  // Providers run the file as it is.
+  const encoding = withoutUtf8Mark(bytes) === bytes ? wideEncodingOf(bytes) : 'UTF-8 with a byte-order mark'
+  if (encoding !== undefined) task.refuse(file, `it is ${encoding}, which a shell cannot run; convert it with dos2unix`)
   if (!text.startsWith('#!')) task.refuse(`${file}:1`, 'a batch script starts with its interpreter; add #!/bin/bash')
   if (text.includes('\r\n')) task.refuse(file, 'it has Windows line endings; convert it with dos2unix')
   const options = new Map<string, string>()

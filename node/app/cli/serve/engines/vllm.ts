@@ -1,6 +1,6 @@
 /** vLLM on GPUs. */
-import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { peekText } from '../../../../core/disk/text-file.ts'
 import { isAtLeast, isVersion } from '../../../../../protocol/fit/nvidia.ts'
 import { flagLabel } from '../../run/submission/needs.ts'
 import { gpus } from '../../run/submission/values.ts'
@@ -55,11 +55,6 @@ export function vllmServe({ repository, flags, model }: Wanted): string[] {
 /** Whether a requirements file of the user's own pins a version that may not know newer flags. */
 function isOld(file: string | undefined): boolean {
   if (file === undefined) return false
-  try {
-    const [, version = ''] = /^\s*vllm(?:-cpu)?\s*==\s*([\d.]+)/m.exec(readFileSync(file, 'utf8')) ?? []
-    return isVersion(version) && !isAtLeast(version, OLDEST_KNOWN)
-  } catch {
-    // Whoever packs the file says what is wrong with it.
-    return false
-  }
+  const [, version = ''] = /^\s*vllm(?:-cpu)?\s*==\s*([\d.]+)/m.exec(peekText(file)) ?? []
+  return isVersion(version) && !isAtLeast(version, OLDEST_KNOWN)
 }

@@ -1,8 +1,9 @@
 /** Downloads packages on the requester's machine, with the credentials that pip, uv or Poetry would use. */
 import { createHash } from 'node:crypto'
-import { createReadStream, createWriteStream, existsSync, readFileSync } from 'node:fs'
+import { createReadStream, createWriteStream } from 'node:fs'
 import { basename, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
+import { peekText } from '../../../../core/disk/text-file.ts'
 import { homeFolder } from '../../../../core/disk/user-folders.ts'
 import { statusError, type Upstream, upstreamsOf } from '../../package-index/upstream.ts'
 
@@ -30,7 +31,7 @@ export function withLogin(address: string, env: NodeJS.ProcessEnv, index = ''): 
 
 function netrcLogin(host: string, env: NodeJS.ProcessEnv): Array<string | undefined> {
   const file = env['NETRC'] ?? join(homeFolder(env), '.netrc')
-  const text = existsSync(file) ? readFileSync(file, 'utf8').replaceAll(/^\s*#.*/gm, '') : ''
+  const text = peekText(file).replaceAll(/^\s*#.*/gm, '')
   const entry = text.split(/(?:^|\s)(?:machine|default)\s+/).find((each) => each.split(/\s/)[0] === host) ?? ''
   return [/\slogin\s+(\S+)/, /\spassword\s+(\S+)/].map((field) => field.exec(entry)?.[1]?.replace(/^"(.*)"$/, '$1'))
 }

@@ -1,7 +1,8 @@
 /** Projects that keep their modules below `src`. */
 import { existsSync, readdirSync, statSync } from 'node:fs'
-import { readdir, readFile } from 'node:fs/promises'
+import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { peekText } from '../../../../core/disk/text-file.ts'
 import { refusal } from '../../errors.ts'
 import type { ProgramNeeds } from './imports.ts'
 import { BASE_MODULES, KNOWN_MODULES } from './python-modules.ts'
@@ -16,7 +17,7 @@ export async function usesSrc(dir: string, needs: ProgramNeeds, isInImage = fals
 
 /** Whether the project can be installed, and `src` holds its packages without being one itself. */
 async function hasSrcLayout(dir: string): Promise<boolean> {
-  const pyproject = await readFile(join(dir, 'pyproject.toml'), 'utf8').catch(() => '')
+  const pyproject = peekText(join(dir, 'pyproject.toml'))
   if (!existsSync(join(dir, 'setup.py')) && !/^\[(project|build-system|tool\.poetry)\]/m.test(pyproject)) return false
   const entries = await readdir(join(dir, 'src')).catch(() => [])
   return entries.length > 0 && !entries.some((name) => name.endsWith('.py'))
