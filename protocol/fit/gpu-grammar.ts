@@ -127,6 +127,11 @@ function splitParts(text: string): { names: string; memory: string; count: strin
   return { names, memory, count }
 }
 
+/** Whether a user asks for no GPU. Unlike a missing value, this overrides a file or an earlier job. */
+export function isNoGpu(written: string | number | undefined): boolean {
+  return /^\s*(0|none)\s*$/i.test(String(written))
+}
+
 /** Parses a GPU request. An open end of the memory range is 0. Throws GpuGrammarError. */
 export function parseGpuRequest(text: string): GpuRequest {
   if (text.trim() === '') throw new GpuGrammarError('gpus', text, GRAMMAR)
@@ -175,7 +180,7 @@ function parseClaim(text: string): { model: string; memoryGb: number; count: num
  * GpuGrammarError.
  */
 export function parseClaimedGpus(text: string): ClaimedGpu[] {
-  if (text.trim() === '') return []
+  if (text.trim() === '' || isNoGpu(text)) return []
   const claims = text.split(',').map((claim) => parseClaim(claim.trim()))
   const gpus = claims.flatMap(({ model, memoryGb, count }) =>
     Array.from({ length: count }, () => ({ model, memoryGb, vramMib: reportedMib(model, memoryGb) }))

@@ -32,7 +32,7 @@ export async function showProviders(invocation: Invocation<ProvidersFlags>): Pro
     ...(flags.memory === undefined ? { memoryMib: 0 } : {}),
     termMs: 1
   }
-  const asked = flags.gpus === undefined ? { ...needs, acceptClaimed: true } : needs
+  const asked = needs.gpus === undefined ? { ...needs, acceptClaimed: true } : needs
   const limit = flags.limit === undefined ? undefined : whole('--limit', flags.limit, 1, 1024)
   const place = await findNode(invocation.flags, invocation.env)
   const client = await ensureNode(place, invocation)
@@ -53,7 +53,7 @@ export async function showProviders(invocation: Invocation<ProvidersFlags>): Pro
   for (const failure of flags.wide === true ? found.failed : briefFailures(found.failed))
     err.line(`${err.colors.yellow('not queried:')} ${plain(failure)}`)
   if (found.seen === 0) {
-    const isNarrow = flags.gpus !== undefined || flags.region !== undefined
+    const isNarrow = needs.gpus !== undefined || flags.region !== undefined
     for (const { name } of isNarrow ? [] : pools)
       err.line(`pool ${plain(name)} has joined; if it has just started, it is listed in a few seconds`)
     const wider = isNarrow ? 'without these flags all providers are listed; ' : ''

@@ -14,8 +14,8 @@ export interface JobFields {
   perNode?: boolean | undefined
   /** for PyTorch DDP over slow links: compressed sends 4-bit gradients, local takes local steps and sends updates in the background; both change the result, and imply --per-node (default: plain DDP) */
   sync?: 'compressed' | 'local' | undefined
-  /** GPUs per node, like A100, A100:40GB, 24GB.. (at least 24 GB), A100:2 (two GPUs) or A100,H100 (either model) (default: none, CPU only) */
-  gpus?: string | undefined
+  /** GPUs per node, like A100, A100:40GB, 24GB.. (at least 24 GB), A100:2 (two GPUs) or A100,H100 (either model); 0 or none for CPU only (default: none) */
+  gpus?: string | number | undefined
   /** CPU cores per node (default: 1) */
   cpus?: number | undefined
   /** memory per node, like 4GB (default: 1GB) */
@@ -121,8 +121,8 @@ export interface JobFields {
 export interface TrialJob {
   /** program and arguments; a string is split on spaces, except inside quotes */
   command?: string | Array<string | number | boolean> | undefined
-  /** GPUs per node, like A100, A100:40GB, 24GB.. (at least 24 GB), A100:2 (two GPUs) or A100,H100 (either model) (default: none, CPU only) */
-  gpus?: string | undefined
+  /** GPUs per node, like A100, A100:40GB, 24GB.. (at least 24 GB), A100:2 (two GPUs) or A100,H100 (either model); 0 or none for CPU only (default: none) */
+  gpus?: string | number | undefined
   /** CPU cores per node (default: 1) */
   cpus?: number | undefined
   /** memory per node, like 4GB (default: 1GB) */
@@ -218,8 +218,8 @@ export interface ReplicaJob {
   nodes?: number | undefined
   /** run the program on every provider, as torchrun and similar launchers require (default: run it once) */
   perNode?: boolean | undefined
-  /** GPUs per node, like A100, A100:40GB, 24GB.. (at least 24 GB), A100:2 (two GPUs) or A100,H100 (either model) (default: none, CPU only) */
-  gpus?: string | undefined
+  /** GPUs per node, like A100, A100:40GB, 24GB.. (at least 24 GB), A100:2 (two GPUs) or A100,H100 (either model); 0 or none for CPU only (default: none) */
+  gpus?: string | number | undefined
   /** CPU cores per node (default: 1) */
   cpus?: number | undefined
   /** memory per node, like 4GB (default: 1GB) */

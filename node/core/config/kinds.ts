@@ -1,7 +1,7 @@
 /** The types of settings: how each is parsed from text, and how messages describe what it accepts. */
 import { totalmem } from 'node:os'
 import * as z from 'zod'
-import { parseClaimedGpus } from '../../../protocol/fit/gpu-grammar.ts'
+import { parseClaimedGpus, isNoGpu } from '../../../protocol/fit/gpu-grammar.ts'
 import { isIndexEntry } from '../../../protocol/fit/indexes.ts'
 import { commaList } from '../text/comma-list.ts'
 import { DAY_MS, formatDuration, parseDuration } from '../text/duration.ts'
@@ -200,7 +200,12 @@ export const gpuIds: Kind<string[]> = list(
 )
 
 /** GPUs that a test declares without having them. */
-export const claimedGpus = readBy(parseClaimedGpus, 'MODEL:MEMORY:COUNT, like A100:80GB:2, separated by commas', 'GPUS')
+const anyGpus = readBy(parseClaimedGpus, 'MODEL:MEMORY:COUNT, like A100:80GB:2, separated by commas', 'GPUS')
+/** The text is empty without GPUs. */
+export const claimedGpus: Kind<string> = {
+  ...anyGpus,
+  schema: z.preprocess((value) => (isNoGpu(String(value)) ? '' : value), anyGpus.schema)
+}
 
 const anyHours = readBy(parseHours, HOURS, 'HOURS')
 /** Hours of the day. The text is empty without a limit. */

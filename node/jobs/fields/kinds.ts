@@ -15,7 +15,7 @@ import { GUARANTEES } from '../../../protocol/fit/isolation.ts'
 /** What a value looks like. */
 export type Form =
   | { type: 'number'; isWhole: boolean; least: number; most?: number }
-  | { type: 'text'; pattern?: RegExp; most?: number }
+  | { type: 'text'; pattern?: RegExp; most?: number; orCount?: true }
   | { type: 'words'; words: readonly string[] }
   | { type: 'switch' }
   /** Text, or anything else with the digits and letters that were typed: 12.10 is no 12.1. */
@@ -222,7 +222,11 @@ function other<Written>(
 }
 
 /** The syntax is in `protocol/fit/gpu-grammar.ts`. */
-export const gpus = other<string>('GPUs as in A100, A100:40GB, 24GB.. or A100:40GB..80GB:2', 'GPUS', TEXT)
+export const gpus = other<string | number>('GPUs as in A100, A100:40GB, 24GB.. or A100:40GB..80GB:2', 'GPUS', {
+  type: 'text',
+  pattern: /./,
+  orCount: true
+})
 
 const PATH = "a path, relative to this file's folder"
 /** A URL stays as it is, for its reader to accept or refuse. */

@@ -26,6 +26,7 @@ function schemaOf(form: Form, error?: string): z.ZodType {
     }
     case 'text': {
       const text = form.pattern === undefined ? z.string(told) : z.string(told).regex(form.pattern, told)
+      if (form.orCount === true) return z.union([text, z.number(told)], told)
       return form.most === undefined ? text : text.max(form.most, told)
     }
     case 'words':

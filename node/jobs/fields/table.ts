@@ -76,7 +76,7 @@ export const PHASES = {
 export const MACHINE_FIELDS = {
   gpus: field(
     kinds.gpus,
-    'GPUs per node, like A100, A100:40GB, 24GB.. (at least 24 GB), A100:2 (two GPUs) or A100,H100 (either model) (default: none, CPU only)',
+    'GPUs per node, like A100, A100:40GB, 24GB.. (at least 24 GB), A100:2 (two GPUs) or A100,H100 (either model); 0 or none for CPU only (default: none)',
     { topic: 'common', page: 'gpus.md' }
   ),
   cpus: field(kinds.amount(4096), 'CPU cores per node (default: 1)', { topic: 'common', to: 'needs.cpus', unset: 1 }),

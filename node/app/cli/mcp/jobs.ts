@@ -30,9 +30,11 @@ const START_MS = 10_000
 
 export const MachineShape = {
   gpus: z
-    .string()
+    .union([z.string(), z.int().min(0)])
     .optional()
-    .describe('GPUs per provider, such as 1, A100, 24GB.. or A100:80GB:2. Without it the program runs on the CPU only'),
+    .describe(
+      'GPUs per provider, such as 1, A100, 24GB.. or A100:80GB:2. With 0 or without it, the program runs on the CPU only'
+    ),
   ...fileShape({ cpus: MACHINE_FIELDS.cpus, memory: MACHINE_FIELDS.memory })
 }
 

@@ -70,7 +70,8 @@ const TOOLS = {
     isReadOnly: true,
     async call({ client: connect }, { gpus, cpus = 0.1, memory }) {
       const flags = { cpus, gpus, memory }
-      const needs = { ...readNeeds(flags, labelOf), termMs: 1, ...(gpus === undefined ? { acceptClaimed: true } : {}) }
+      const read = readNeeds(flags, labelOf)
+      const needs = { ...read, termMs: 1, ...(read.gpus === undefined ? { acceptClaimed: true } : {}) }
       const client = await connect()
       const { connectedPeers } = await answer(client.status.$get())
       const found = await answer(client.providers.search.$post({ json: { needs, limit: MAX_LISTED } }))

@@ -2,6 +2,7 @@
  * `swarm serve hf:OWNER/MODEL`: a service for a model by its name alone. Its providers fetch the model, and install the
  * engine that runs it, see `engines/choose.ts`.
  */
+import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'
 import { type HubAddress, hubAddressText, isHubAddress, parseHubAddress } from '../../../files/models/address.ts'
 import type { KnownModel } from '../../../files/models/known-model.ts'
@@ -48,6 +49,7 @@ export function modelService(address: string, typed: ServeFlags, words: string[]
     data: [...(typed.data ?? []), `${MODEL_SET}=${found}`]
   }
   if (isProgram(words)) return { flags, command: words }
+  if (isNoGpu(flags.gpus)) delete flags.gpus
   const wanted = { address, repository, model, flags, words }
   const { flags: made, ...program } = chooseEngine(wanted).service(wanted)
   if (!isSpread(wanted)) return { flags: made, ...program }

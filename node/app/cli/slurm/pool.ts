@@ -1,5 +1,5 @@
 /** `swarm slurm pool`: starts a node that submits allocations while jobs wait. */
-import { parseClaimedGpus } from '../../../../protocol/fit/gpu-grammar.ts'
+import { parseClaimedGpus, isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
 import { formatDuration } from '../../../core/text/duration.ts'
 import { slurm } from '../../../jobs/pool/slurm/client.ts'
 import type { Invocation } from '../command/command.ts'
@@ -66,7 +66,7 @@ function policyOf({ max, idle = '2m', startTimeout = '1h' }: PoolFlags) {
 }
 
 function gpusOf(text: string): string {
-  if (text === '0') return ''
+  if (isNoGpu(text)) return ''
   if (!/^\d{0,2}$/.test(text)) return text
   throw new UsageError(
     'a pool advertises its GPUs before it has any, and Slurm does not know their memory',

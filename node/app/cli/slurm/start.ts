@@ -1,4 +1,5 @@
 /** `swarm slurm start`: submits allocations, and waits until they are providers, have failed or have to queue. */
+import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
 import type { Invocation } from '../command/command.ts'
 import { internalError } from '../command/errors.ts'
 import { placeFlags } from '../connection/connect.ts'
@@ -22,7 +23,7 @@ export async function startProviders(
   const amount = whole('--count', flags.count ?? 1, 1, MAX_PROVIDERS)
   const request = requestOf(args, {
     time: flags.time,
-    gpus: ifGiven(flags.gpus, (text) => whole('--gpus', text, 0, 64))
+    gpus: ifGiven(flags.gpus, (text) => (isNoGpu(text) ? 0 : whole('--gpus', text, 0, 64)))
   })
   const prepared = await prepare(invocation, request)
   const { allocations, script } = prepared

@@ -1,4 +1,5 @@
 /** Reads what a job needs from providers. `swarm providers` has some of these flags too. */
+import { isNoGpu } from '../../../../../protocol/fit/gpu-grammar.ts'
 import { type FieldFlags, fieldsOf, type Part, type PartOf } from '../../../../jobs/fields/parts.ts'
 import type { NeedsInput } from '../../../http/schema/common.ts'
 import { gpus, readAs, whole } from './values.ts'
@@ -36,6 +37,7 @@ export function readNeeds(flags: FieldFlags, label: LabelOf = flagLabel): NeedsI
     )
   if (flags.minNodes !== undefined) whole(label('minNodes'), flags.minNodes, 1, needs.nodes)
   const minima = readPart('gpus', flags, label)
-  if (flags.gpus === undefined && flags.memory !== undefined) return { ...needs, gpus: undefined, packed: true }
-  return { ...needs, gpus: flags.gpus === undefined ? undefined : { ...gpus(label('gpus'), flags.gpus), ...minima } }
+  if (flags.gpus === undefined || isNoGpu(flags.gpus))
+    return { ...needs, gpus: undefined, ...(flags.memory === undefined ? {} : { packed: true }) }
+  return { ...needs, gpus: { ...gpus(label('gpus'), flags.gpus), ...minima } }
 }

@@ -62,8 +62,9 @@ export function readSubmission(
     )
   refuseBesideImage(flags, label)
   const needs = readNeeds(flags, label)
+  // `--gpus 0` also overrides what a file says about their driver.
   const idle =
-    needs.gpus === undefined ? MINIMA.find((key) => flags[key] !== undefined && flags[key] !== '0') : undefined
+    flags.gpus === undefined ? MINIMA.find((key) => flags[key] !== undefined && flags[key] !== '0') : undefined
   if (idle !== undefined)
     throw new UsageError(`${label(idle)} applies to GPUs, but the job requests none`, 'add --gpus, such as --gpus 1')
   if (flags.replaceSlow === true && flags.minNodes === undefined)

@@ -49,9 +49,9 @@ export function region(flag: string, value: string): string {
 }
 
 /** GPUs, such as `A100:40GB:2`. */
-export function gpus(flag: string, value: string): GpuRequest {
+export function gpus(flag: string, value: string | number): GpuRequest {
   try {
-    return parseGpuRequest(value)
+    return parseGpuRequest(String(value))
   } catch (cause) {
     if (!(cause instanceof GpuGrammarError)) throw cause
     throw new UsageError(`${flag} '${value}': ${cause.message}`, '', { cause })

@@ -1,6 +1,7 @@
 /** Converts a Slurm batch script. On the providers, `_swarm_slurm` runs it on the first node and provides srun. */
 import { basename, relative } from 'node:path'
 import { crc32 } from 'node:zlib'
+import { isNoGpu } from '../../../../../protocol/fit/gpu-grammar.ts'
 import { JOB_FIELDS } from '../../../../jobs/fields/table.ts'
 import { shellWord } from '../../format/text.ts'
 import { readAs } from '../submission/values.ts'
@@ -105,6 +106,7 @@ function convertResources(task: Conversion, script: BatchScript): Variables {
     setMemory(task, at(name), mib * times)
     variables[`SLURM_MEM_PER_${per}`] = mib || undefined
   }
+  if (isNoGpu(task.typed.flags.gpus)) return variables
   for (const name of ['gpus', 'gpus-per-node', 'gpus-per-task'])
     variables[`SLURM_${name.toUpperCase().replaceAll('-', '_')}`] = options[name] && shellWord(options[name])
   return variables

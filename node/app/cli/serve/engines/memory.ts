@@ -37,7 +37,7 @@ export function weightsGb(wanted: Wanted): number | undefined {
  */
 export function gpusFor(wanted: Wanted): string {
   const { flags } = wanted
-  const typed = flags.gpus ?? ''
+  const typed = String(flags.gpus ?? '')
   const asked = gpus(flagLabel('gpus'), typed)
   const gb = weightsGb(wanted)
   if (gb === undefined) return typed
