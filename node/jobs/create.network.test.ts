@@ -181,6 +181,8 @@ test('a dry run, a plan that waits for its confirmation, a stop, and a job that 
   const planned = await requester.wait(dry.job)
   t.like(planned, { phase: 'ended', outcome: { cause: 'succeeded' } })
   t.is(planned.members[0]?.name, 'one')
+  const next = await network.submission(undefined, { needs: one, after: [planned.name] })
+  await t.throwsAsync(requester.submit(next), { message: /has no job/ }, 'a dry run satisfies no --after')
   const asked = await requester.submit(await network.submission(undefined, { needs: one, confirm: true }))
   t.is((await requester.wait(asked.job, { until: 'planned' })).phase, 'planned')
   await requester.confirm(asked.job, true)

@@ -142,4 +142,6 @@ test('plans that never ran can be left out, also those in the history of an olde
   ])
   t.deepEqual(idsIn(await listJobs([], history, { plans: false, limit: 2 }, NOW)), [idOf(4), idOf(5)])
   t.is((await listJobs([], history, {}, NOW)).jobs.length, 5)
+  for (const state of ['failed', 'no-provider'])
+    t.deepEqual(idsIn(await listJobs([], history, { states: [state] }, NOW)), [idOf(4)], 'a dry run never fails')
 })

@@ -31,11 +31,17 @@ function isOnlyPlan({ dryRun, phase, outcome, startedAt, logParts = [] }: JobVie
   return dryRun === true || phase === JobPhase.planned || /^(dry run:|the plan was )/.test(outcome?.detail ?? '')
 }
 
-function isIn({ phase, outcome }: JobView, state: string): boolean {
+/** Older versions did not mark them, but only a dry run succeeds without starting a program. */
+export function isDryRun({ dryRun, outcome, startedAt }: Pick<JobView, 'dryRun' | 'outcome' | 'startedAt'>): boolean {
+  return dryRun === true || (outcome?.cause === EndCause.succeeded && startedAt === undefined)
+}
+
+function isIn({ phase, outcome, dryRun }: JobView, state: string): boolean {
   if (state === 'active') return phase !== JobPhase.ended
   if (phase === state) return true
   if (phase !== JobPhase.ended || outcome === undefined) return false
   const { cause } = outcome
+  if (dryRun === true && cause !== EndCause.succeeded) return false
   return cause === state || (state === 'failed' && cause !== EndCause.succeeded && cause !== EndCause.stopped)
 }
 

@@ -61,9 +61,9 @@ function Providers({ job: { members } }: { job: JobView }): JSX.Element {
   )
 }
 
-function failureOf({ outcome, held }: JobView): JobView['outcome'] {
+function failureOf({ outcome, held, dryRun }: JobView): JobView['outcome'] {
   const end = outcome ?? held?.outcome
-  return end?.cause === 'succeeded' || end?.cause === 'stopped' ? undefined : end
+  return dryRun === true || end?.cause === 'succeeded' || end?.cause === 'stopped' ? undefined : end
 }
 
 function stateText(job: JobView): string {

@@ -2,13 +2,14 @@
 import type { JSX } from 'preact'
 import type { JobView } from '../../../jobs/job.ts'
 
-export function JobState({ job: { phase, outcome, waiting, startedAt } }: { job: JobView }): JSX.Element {
+export function JobState({ job: { phase, outcome, waiting, startedAt, dryRun } }: { job: JobView }): JSX.Element {
   if (phase !== 'ended' || outcome === undefined) {
     const isWaiting = waiting !== undefined || phase === 'waiting'
     return <span class={`state ${phase === 'running' ? 'good' : 'rest'}`}>{isWaiting ? 'waiting' : phase}</span>
   }
-  // `swarm run --dry-run` has made a plan and started nothing.
-  if (outcome.cause === 'succeeded' && startedAt === undefined) return <span class="state rest">dry run</span>
+  // Older versions did not mark dry runs.
+  if (dryRun === true || (outcome.cause === 'succeeded' && startedAt === undefined))
+    return <span class="state rest">dry run</span>
   const look = outcome.cause === 'succeeded' ? 'good' : outcome.cause === 'stopped' ? 'rest' : 'bad'
   return <span class={`state ${look}`}>{outcome.cause.replaceAll('-', ' ')}</span>
 }

@@ -41,8 +41,10 @@ async function printJobs({ flags, env, output }: Invocation<{ state?: string }>)
     const query = { limit: String(SHOWN_JOBS), ...(flags.state === 'active' ? { state: 'active' } : {}) }
     const init = { signal: AbortSignal.timeout(JOBS_TIMEOUT_MS) }
     const { jobs } = await answer(apiClient(socket).jobs.$get({ query }, { init }))
-    for (const { job, name, phase, outcome } of jobs)
-      output.out.line(`${job}\t${plain(name)}, ${phase === 'ended' ? (outcome?.cause ?? phase) : phase}`)
+    for (const { job, name, phase, outcome, dryRun } of jobs) {
+      const state = phase === 'ended' ? (outcome?.cause ?? phase) : phase
+      output.out.line(`${job}\t${plain(name)}, ${dryRun === true ? 'dry run' : state}`)
+    }
   } catch {
     // An error message would stand in the middle of what the user types.
   }

@@ -1,7 +1,7 @@
 /** `swarm job list`: prints this node's jobs, the newest first. */
 import { commaList } from '../../../core/text/comma-list.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
-import { JOB_STATES, matchesQuery } from '../../../jobs/history/query.ts'
+import { JOB_STATES, matchesQuery, isDryRun } from '../../../jobs/history/query.ts'
 import type { JobPage, JobQuery, JobView } from '../../../jobs/job.ts'
 import type { Invocation } from '../command/command.ts'
 import { connect } from '../connection/connect.ts'
@@ -116,11 +116,12 @@ async function askFor(client: ApiClient, query: JobQuery, limit: number): Promis
 }
 
 /** A job's phase or, after its end, the cause of the end. */
-export function stateOf({ colors }: Pick<Sink, 'colors'>, { phase, outcome, startedAt, held }: JobView): string {
+export function stateOf({ colors }: Pick<Sink, 'colors'>, view: JobView): string {
+  const { phase, outcome, held } = view
+  if (isDryRun(view)) return 'dry run'
   if (held !== undefined) return colors.red('failed, sandbox kept')
   if (phase !== 'ended' || outcome === undefined) return colors.cyan(phase)
   const { cause, exitCode } = outcome
-  // Only a dry run succeeds without starting a program.
-  if (cause === 'succeeded') return startedAt === undefined ? 'dry run' : colors.green(cause)
+  if (cause === 'succeeded') return colors.green(cause)
   return colors.red(cause === 'failed' ? `failed (${outcome.signal === '' ? exitCode : outcome.signal})` : cause)
 }

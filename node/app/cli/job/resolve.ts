@@ -23,9 +23,14 @@ export async function resolveJob(client: ApiClient, text: string | undefined): P
     throw new UsageError(
       `${matching.length} job IDs start with '${word}': ${matching.map(({ job }) => job).join(', ')}`
     )
-  // Nodes of version 0.1.0 answer with all jobs, whatever is asked for.
-  const { jobs } = await answer(client.jobs.$get({ query: { name: word.slice(0, 64), limit: '1' } }))
-  const named = jobs.find(({ name }) => name === word)
+  const latest = async (filter: { plans?: 'false' } = {}) => {
+    const { jobs } = await answer(client.jobs.$get({ query: { name: word.slice(0, 64), limit: '1', ...filter } }))
+    // Nodes of version 0.1.0 answer with all jobs, whatever is asked for.
+    return jobs.find(({ name }) => name === word)
+  }
+  const named = await latest()
+  // A dry run does not hide the job of its name.
+  if (named?.dryRun === true) return ((await latest({ plans: 'false' })) ?? named).job
   if (named !== undefined) return named.job
   throw new UsageError(
     `no job '${word}'`,

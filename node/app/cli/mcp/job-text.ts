@@ -82,6 +82,7 @@ export function jobLine(view: JobView): string {
 function stateText(view: JobView): string {
   const { phase, startedAt, progress, preparing, waiting, outcome, members } = view
   const where = listed(members.map(({ name }) => nameText(name)))
+  if (view.dryRun === true) return 'is a dry run, which starts nothing'
   if (phase === JobPhase.ended && outcome !== undefined)
     return `has ended: ${outcomeText(view, outcome)} (exit code ${exitCodeOf(outcome, startedAt !== undefined)})`
   if (phase === JobPhase.finishing) return `has ended on ${where}, and its files are being downloaded`

@@ -149,6 +149,8 @@ test('the sentence about an end has no repetition, and that of a dry run names n
   const dry = { ...view, startedAt: undefined, outcome: planned }
   t.is(outcomeText(dry, planned), planned.detail)
   t.is(stateOf(sinkOf().sink, dry), 'dry run')
+  for (const cause of Object.values(EndCause))
+    t.is(stateOf(sinkOf().sink, { ...dry, dryRun: true, outcome: { ...planned, cause } }), 'dry run')
 })
 
 test('a job that got no packages says which ones', (t) => {

@@ -47,7 +47,10 @@ export class EarlierJobs {
   /** The job with this id, or the latest with this name. Undefined if there is none. */
   async named(word: string): Promise<JobId | undefined> {
     const query = JOB_PATTERN.test(word) ? { id: word } : { name: word.normalize() }
-    return (await this.#options.listJobs({ ...query, limit: 1 })).jobs[0]?.job
+    const [latest] = (await this.#options.listJobs({ ...query, limit: 1 })).jobs
+    if (latest?.dryRun !== true) return latest?.job
+    // The end of a dry run must neither start nor stop the jobs that wait for its name.
+    return (await this.#options.listJobs({ ...query, plans: false, limit: 1 })).jobs[0]?.job
   }
 
   /** Waits for the jobs that have to end well before this one, and finds their results. @throws NodeError, DataError */

@@ -38,7 +38,9 @@ export async function localAdviceFor(client: ApiClient, view: JobView): Promise<
     dir,
     command,
     datasets: Array.isArray(data) ? data.map((pair) => pair.replace(/=.*/s, '')) : [],
-    earlier: jobs.filter((each) => each.outcome?.cause === EndCause.succeeded && each.nodes === 1),
+    earlier: jobs.filter(
+      (each) => each.outcome?.cause === EndCause.succeeded && each.nodes === 1 && each.dryRun !== true
+    ),
     unsent: Object.keys(process.env).filter((name) => !variables.includes(name)),
     added: [flags['with']].flat(),
     hasImage: view.image !== undefined
