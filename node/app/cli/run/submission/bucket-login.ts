@@ -15,6 +15,10 @@ export async function giveBucketLogin(
   const json = { urls, ...(await readAwsSettings(env)) }
   await answer(client.data.buckets.login.$put({ json })).catch((cause: unknown) => {
     if ((cause as { status?: number }).status !== 404) throw cause
-    throw new UsageError('the running node is too old for buckets', 'restart it with `swarm restart`', { cause })
+    throw new UsageError(
+      'the running node is too old for buckets',
+      'restart it with `swarm stop && swarm start --detach`',
+      { cause }
+    )
   })
 }
