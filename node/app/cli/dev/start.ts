@@ -1,6 +1,7 @@
 /** Finds the session of a directory, or submits the job of a new one. */
 import { realpathSync, rmSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
+import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
 import { DEV_MODULE } from '../../../../protocol/fit/features.ts'
 import { isPlace } from '../../../files/data/address.ts'
 import { realPathOf } from '../../../files/data/disk-files.ts'
@@ -97,7 +98,8 @@ export function checkFlags(session: Session, invocation: Invocation<DevFlags>): 
       `the session ${session.name} syncs ${session.dir}`,
       `return to it with -C ${shellWord(session.dir)}, or start another one here with a new --name`
     )
-  const others = Object.entries(flagDigests(invocation)).filter(([key, digest]) => session.flags[key] !== digest)
+  const started: Session['flags'] = { gpus: digestOf('0'), ...session.flags }
+  const others = Object.entries(flagDigests(invocation)).filter(([key, digest]) => started[key] !== digest)
   if (others.length === 0) return
   throw new UsageError(
     `the running session ${session.name} was not started with this ${others.map(([key]) => flagLabel(key)).join(', ')}`,
@@ -106,7 +108,11 @@ export function checkFlags(session: Session, invocation: Invocation<DevFlags>): 
 }
 
 function flagDigests({ flags, env }: Invocation<DevFlags>): Record<string, string> {
-  const values = { ...flags, env: flags.env && readEnvironment(flags.env, [], env) }
+  const values = {
+    ...flags,
+    gpus: isNoGpu(flags.gpus) ? '0' : flags.gpus,
+    env: flags.env && readEnvironment(flags.env, [], env)
+  }
   const keys = ['idle' as const, ...ALL_FIELDS.map(([key]) => key)]
   const compared = keys.filter((key) => !NOT_COMPARED.has(key) && values[key] !== undefined)
   return Object.fromEntries(compared.map((key) => [key, digestOf(values[key])]))

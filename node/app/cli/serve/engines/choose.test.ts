@@ -54,7 +54,7 @@ test('small models of common kinds run with llama.cpp on CPUs, unless the user n
 
 test('GPUs get the memory that the weights need, if the user has not said how much', (t) => {
   const model = knownModel({ 'model.safetensors': 16.4 })
-  const gpusOf = (gpus: string, nodes = '1'): string | undefined => serve(model, { gpus, nodes }).flags.gpus
+  const gpusOf = (gpus: string, nodes = '1'): unknown => serve(model, { gpus, nodes }).flags.gpus
   t.is(gpusOf('1'), '20GB..')
   t.is(gpusOf('2'), '11GB..:2')
   t.is(gpusOf('1', '2'), '11GB..')
