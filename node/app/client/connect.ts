@@ -16,6 +16,7 @@ import { jobOf } from './job.ts'
 import type { Swarm } from './swarm.ts'
 import type { JobFields } from './types.ts'
 import { mapOf, serviceOf, studyOf } from './work.ts'
+import { uploadNote } from '../../core/text/upload-note.ts'
 
 /** Selects the node, and what to do if it is not running. */
 export interface ConnectOptions {
@@ -67,7 +68,7 @@ export async function connect({
     return await withHubNotices(client, { image, apt, data: sets, uploadTo }, onNote, submit)
   }
   const noteLeftOut = (reasons: readonly string[] = []): void => {
-    for (const reason of reasons) say(`left out ${reason}`)
+    for (const reason of reasons) say(uploadNote(reason))
   }
   return {
     socket: place.socket,

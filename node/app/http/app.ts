@@ -25,6 +25,7 @@ import { sharingRoutes } from './routes/sharing.ts'
 import { UPLOADED_FILE, uploadRoutes } from './routes/uploads.ts'
 import { mapRoutes, stepsRoutes, studyRoutes } from './routes/work.ts'
 import { VERSION_HEADER } from './version.ts'
+import { asCaller, CALLER_HEADER } from '../../core/caller-env.ts'
 
 /** Enough for a command and its environment. The node reads archives from the disk itself. */
 const MAX_BODY_BYTES = 4 * 1024 * 1024
@@ -39,7 +40,7 @@ export function createApi(context: ApiContext, version: string) {
     .use(async (c, next) => {
       c.header(VERSION_HEADER, COPY?.version ?? version)
       context.hold?.check(c.req.method, c.req.path)
-      await next()
+      await asCaller(c.req.header(CALLER_HEADER), next)
     })
     .use(async (c, next) => (UPLOADED_FILE.test(c.req.path) ? await next() : await limit(c, next)))
     .route('/v1', nodeRoutes(context))

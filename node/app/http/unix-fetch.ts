@@ -3,6 +3,7 @@ import type { IncomingMessage } from 'node:http'
 import { Readable } from 'node:stream'
 import { SwarmError } from '../../../protocol/errors.ts'
 import { tokenHeaders } from './api-token.ts'
+import { callerHeaders } from '../../core/caller-env.ts'
 
 /** An `import` of `node:http` would also load Node's `fetch`, which costs every command 70 ms of CPU time. */
 export const { request } = process.getBuiltinModule('node:http')
@@ -37,7 +38,11 @@ export function unixFetch(socketPath: string): typeof fetch {
 function send(socketPath: string, asked: Request, body: Buffer | undefined): Promise<IncomingMessage> {
   const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
   const { pathname, search } = new URL(asked.url)
-  const headers: Record<string, string> = { ...Object.fromEntries(asked.headers), ...tokenHeaders(socketPath) }
+  const headers: Record<string, string> = {
+    ...Object.fromEntries(asked.headers),
+    ...tokenHeaders(socketPath),
+    ...callerHeaders()
+  }
   if (body !== undefined) headers['content-length'] = String(body.length)
   const outgoing = request(
     { socketPath, path: `${pathname}${search}`, method: asked.method, headers, signal: asked.signal, agent: false },

@@ -36,7 +36,7 @@ const REQUIREMENTS =
   '*requirements*.txt *requirements*.in requirements/*.txt requirements/*.in *constraints*.txt *reqs*.txt'
 
 /** A password or token in a URL, other than a variable or a placeholder such as `<password>`. */
-const LITERAL_LOGIN =
+export const LITERAL_LOGIN: RegExp =
   /:\/\/(?:[^\s/:]{0,256}:(?![{<]|\$\{|(?:\$[A-Z_]+|x-oauth-basic|password|pass|token)@)[^\s/@]{1,4096}|[\w-]{16,256}:|[\w-]{32,256}(?::[^\s/@]{0,256})?)@/
 
 /** Keys are much smaller. Larger files are not read. */
@@ -45,7 +45,7 @@ const MAX_SUSPECT_BYTES = 64 * 1024
 const MAX_REQUIREMENTS_BYTES = 2 << 20
 const MAX_NAMED_IN_FOLDER = 3
 
-function anyOf(list: string, end: string): RegExp {
+export function anyOf(list: string, end: string): RegExp {
   const sources = (list.match(/\S+/g) ?? []).map((each) => each.replaceAll('.', '\\.').replaceAll('*', '[^/]*'))
   return new RegExp(`(?:^|/)(?:${sources.join('|')})${end}`, 'i')
 }
@@ -53,6 +53,8 @@ function anyOf(list: string, end: string): RegExp {
 const IN_FOLDER = anyOf(FOLDERS, '(?=/)')
 const IS_FILE = anyOf(FILES, '$')
 const IS_SUSPECT = anyOf(SUSPECTS, '$')
+/** It is of no use without `.git`, which no job gets. */
+const IS_GIT_MODULES = anyOf('.gitmodules', '$')
 export const IS_REQUIREMENTS: RegExp = anyOf(REQUIREMENTS, '$')
 
 /** Whether the path of a file alone shows that it is a credential file. */
@@ -65,7 +67,11 @@ export function isCredentialPath(path: string): boolean {
  * @param read the file's text, or '' if it is larger than `maxBytes`. Few files are read
  */
 export async function isCredential(path: string, read: (maxBytes: number) => Promise<string>): Promise<boolean> {
-  if (IS_REQUIREMENTS.test(path) && LITERAL_LOGIN.test(await read(MAX_REQUIREMENTS_BYTES))) return true
+  if (
+    (IS_REQUIREMENTS.test(path) || IS_GIT_MODULES.test(path)) &&
+    LITERAL_LOGIN.test(await read(MAX_REQUIREMENTS_BYTES))
+  )
+    return true
   return isCredentialPath(path) || (IS_SUSPECT.test(path) && SECRET_TEXT.test(await read(MAX_SUSPECT_BYTES)))
 }
 

@@ -1,9 +1,11 @@
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { chownSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { selectEntries } from './select.ts'
+import { asCaller } from '../../core/caller-env.ts'
+import { packDirectory } from './pack.ts'
 
 function folder(t: ExecutionContext, files: Record<string, string>): string {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-ignored-'))
@@ -138,4 +140,136 @@ test('an ignored file is left out if it is modified, or is untracked beside a tr
     entries.map(({ path }) => path),
     ['.gitignore', '.swarmignore', 'out', 'out/.gitkeep']
   )
+})
+
+/** A repository in `p`, and git and uploads of a user whose home is beside it. */
+function repository(t: ExecutionContext, files: Record<string, string>, variables: Record<string, string> = {}) {
+  const root = folder(t, files)
+  const user = Object.fromEntries(
+    Object.entries({ HOME: 'home', ...variables }).map(([name, path]) => [name, join(root, path)])
+  )
+  const git = (dir: string, line: string): string =>
+    execFileSync('git', `-c user.name=a -c user.email=a@b -c protocol.file.allow=always ${line}`.split(' '), {
+      ...{ cwd: join(root, dir), env: { PATH: process.env['PATH'], ...user } },
+      encoding: 'utf8',
+      stdio: 'pipe'
+    })
+  git('.', 'init p')
+  const upload = async (dir: string) => {
+    const select = async () => await selectEntries(join(root, dir), { maxEntries: 1000 })
+    const { entries, leftOut } = await asCaller(new URLSearchParams(user).toString(), select)
+    return {
+      files: entries.flatMap(({ type, path }) => (type === 'folder' ? [] : path)).sort(),
+      notes: leftOut.join('\n')
+    }
+  }
+  const listed = (dir: string): string[] =>
+    git(dir, 'ls-files -z -co --exclude-standard').split('\0').slice(0, -1).sort()
+  return { root, git, upload, listed }
+}
+
+const empty = (names: string): Record<string, string> => Object.fromEntries(names.split(' ').map((name) => [name, '']))
+
+test('an upload has the files that git lists, for random rules in all of its files', async (t) => {
+  let seed = 1 + Math.floor(Math.random() * 1e9)
+  t.log(`seed ${seed}`)
+  const below = (count: number): number => (seed = (seed * 48271) % 2147483647) % count
+  const patterns = 'a a/ /a b/ *.x *.X f.* /f.x a/* a/** **/b a/b w/a /w/f.x w/**/g.y [!f].* */b/ ?.y A'.split(' ')
+  const names = ['', 'a/', 'w/', 'w/a/', 'w/a/b/', 'w/b/'].flatMap((dir) =>
+    ['f.x', 'g.y', 'H.X'].map((name) => `p/${dir}${name}`)
+  )
+  const lists = 'home/.config/git/ignore p/.git/info/exclude p/.gitignore p/w/.gitignore p/w/a/.gitignore'
+  const { root, git, upload, listed } = repository(t, empty(`${names.join(' ')} ${lists}`))
+  git('p', 'add w/a/b/f.x')
+  for (let round = 0; round < 10; round++) {
+    git('p', `config core.ignoreCase ${round % 2 === 0}`)
+    for (const list of lists.split(' '))
+      writeFileSync(
+        join(root, list),
+        Array.from({ length: below(4) }, () => `${below(3) ? '' : '!'}${patterns[below(patterns.length)]}\n`).join('')
+      )
+    for (const dir of ['p', 'p/w']) t.deepEqual((await upload(dir)).files, listed(dir), `round ${round}`)
+  }
+})
+
+test("the caller's global rules apply, the note names each rule, and .swarmignore overrides it", async (t) => {
+  const config = '[core]\nexcludesFile = ~/list'
+  for (const [files, variables] of [
+    [{ 'home/.gitconfig': config, 'home/list': '*.own' }, {}],
+    [{ other: config, 'home/list': '*.own' }, { GIT_CONFIG_GLOBAL: 'other' }],
+    [{ 'xdg/git/ignore': '*.own' }, { XDG_CONFIG_HOME: 'xdg' }]
+  ] as const) {
+    const project = { ...empty('p/a.own p/data/b.own p/data/c'), 'p/.git/info/exclude': 'data/' }
+    const { root, upload } = repository(t, { ...files, ...project }, variables)
+    t.regex((await upload('p')).notes, /^a\.own, data\/: listed in \/.* \(\*\.own\), \.git\/info\/exclude \(data\/\);/)
+    writeFileSync(join(root, 'p/.swarmignore'), Buffer.from('\uFEFF!a.own\r\n!data/\r\n', 'utf16le'))
+    t.deepEqual((await upload('p')).files, ['.swarmignore', 'a.own', 'data/c'])
+  }
+})
+
+test("worktrees, submodules and another user's repository have their rules, which spare tracked files", async (t) => {
+  const { root, git, upload, listed } = repository(t, { 'p/kept.own': '', 'p/.git/info/exclude': '*.own' })
+  for (const line of ['add -f kept.own', 'commit -m a', 'worktree add ../tree', 'submodule add ./ lib']) git('p', line)
+  writeFileSync(join(root, 'p/.git/modules/lib/info/exclude'), 'notes')
+  for (const name of ['tree/new.own', 'tree/kept.own', 'p/lib/notes', 'p/notes', 'p/new.own'])
+    writeFileSync(join(root, name), 'a')
+  t.deepEqual((await upload('tree')).files, listed('tree'))
+  t.deepEqual((await upload('p/lib')).files, listed('p/lib'))
+  if (process.getuid?.() === 0) chownSync(join(root, 'p'), 65534, 65534)
+  t.deepEqual((await upload('p')).files, ['.gitmodules', 'kept.own', 'lib/kept.own', 'notes'])
+})
+
+test('a working directory that is ignored as a whole is uploaded with a warning, and the other rules apply', async (t) => {
+  const project = empty('p/a/w/main.py p/a/w/lib/b.txt p/a/w/c.own')
+  for (const rule of ['*', '/*', 'a/', '*\n!*/', 'a/w/*', 'a/**']) {
+    const { files, notes } = await repository(t, { ...project, 'p/.gitignore': `${rule}\n*.own` }).upload('p/a/w')
+    t.deepEqual(files, ['lib/b.txt', 'main.py'], rule)
+    t.regex(notes, /^warning: .* \.\.\/\.\.\/\.gitignore \(.+\) ignores all/m)
+  }
+  t.deepEqual((await repository(t, { ...project, 'p/.gitignore': '*\n!*/\n!*.py' }).upload('p/a/w')).files, ['main.py'])
+})
+
+test('if git cannot read its settings, the default files apply, with a warning', async (t) => {
+  const { root, upload } = repository(t, { ...empty('p/a p/b'), 'p/.git/info/exclude': 'b' })
+  writeFileSync(join(root, 'p/.git/config'), '[')
+  const { files, notes } = await upload('p')
+  t.deepEqual(files, ['a'])
+  t.regex(notes, /^warning: cannot read git's settings/m)
+})
+
+test('passwords in URLs and join tokens are found by content, and never printed', async (t) => {
+  const notes = async (files: Record<string, string>): Promise<string> =>
+    (await packDirectory(folder(t, files), { into: folder(t, {}) })).leftOut.join('\n')
+  const url = (password: string): string => `url = "https://anna:${password}@lab.example/simple"\n`
+  const secret = url('s3cret')
+  const files = {
+    'pyproject.toml': secret,
+    'lib/uv.lock': '# a hash\n'.repeat(300_000) + secret,
+    'environment.yml': secret.replaceAll(/./g, '$&\0'),
+    'any-name': secret,
+    '.gitmodules': secret,
+    'join.md': `swarm-token-${'s3cret'.repeat(15)}`
+  }
+  const all = await notes({ ...files, '.gitignore': '!uv.lock', '.swarmignore': '!*.toml' })
+  for (const name of Object.keys(files)) t.true(all.includes(name), name)
+  t.notRegex(all, /s3cret/)
+  t.is(await notes({ Pipfile: secret, 'uv.toml': secret, '.swarmignore': '!Pipfile\nuv.toml' }), '')
+  const placeholders = [
+    `\${TOKEN}`,
+    '$token',
+    '$(TOKEN)',
+    '{{token}}',
+    '%(pw)s',
+    '%TOKEN%',
+    '<token>',
+    '****',
+    'YOUR_TOKEN'
+  ]
+  t.is(await notes({ Makefile: `${placeholders.map(url).join('')}["http://a:80","b@c"] ssh://git@a/b` }), '')
+})
+
+test('the refusal of a link to another directory advises --data', async (t) => {
+  const root = folder(t, empty('p/a disk/table'))
+  symlinkSync(join(root, 'disk'), join(root, 'p/data'))
+  await t.throwsAsync(selectEntries(join(root, 'p'), { maxEntries: 9 }), { message: /--data input=\/.*\/disk`/ })
 })

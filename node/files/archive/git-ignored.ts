@@ -1,5 +1,5 @@
 /**
- * Reports what only `.gitignore` keeps out of an upload. That is often data or weights, and a program that looks for them with
+ * Reports what only git's rules keep out of an upload. That is often data or weights, and a program that looks for them with
  * `glob` or `exists` succeeds without them.
  */
 import { readdir, stat } from 'node:fs/promises'
@@ -7,7 +7,8 @@ import { basename, dirname, join } from 'node:path'
 import { someNames } from '../../core/text/some-names.ts'
 import { pathIn, shownName } from './byte-names.ts'
 import { isCredentialFile } from './credential-files.ts'
-import { ENVIRONMENT_FILE, type IgnoreRules } from './ignore-rules.ts'
+import { ENVIRONMENT_FILE, type GitRule, type IgnoreRules } from './ignore-rules.ts'
+import { ruleText } from './ignore-files.ts'
 
 /** Hidden files, and what tools make for themselves. */
 const OF_TOOLS = /^\.|^(__pycache__|node_modules|swarm-results)$|\.(pyc|egg-info)$/
@@ -16,7 +17,7 @@ const MAX_NAMES = 10
 export class GitIgnored {
   /** Ignored credential files, which have advice of their own. */
   readonly credentials: string[] = []
-  readonly #paths: string[] = []
+  readonly #paths: Array<{ path: string; rule: GitRule }> = []
   readonly #top: string
   readonly #apart: ReadonlySet<string>
   /** The folders above the paths in `#apart`. */
@@ -32,7 +33,7 @@ export class GitIgnored {
   }
 
   /** Takes an ignored entry. @param rules those of the folder that it lies in */
-  async add(path: string, isFolder: boolean, rules: IgnoreRules): Promise<void> {
+  async add(path: string, isFolder: boolean, rules: IgnoreRules, rule: GitRule): Promise<void> {
     const slash = isFolder ? '/' : ''
     const whole = join(this.#top, path)
     if (rules.isIgnoredForSwarm(basename(path) + slash)) return
@@ -40,7 +41,7 @@ export class GitIgnored {
     if (isPartly && !(await this.#holdsMore(whole))) return
     if (!isFolder && (await isCredentialFile(whole))) this.credentials.push(path)
     else if (!(await this.isOfTool(path, isFolder)))
-      this.#paths.push(`${isPartly ? 'the rest of ' : ''}${path}${slash}`)
+      this.#paths.push({ path: `${isPartly ? 'the rest of ' : ''}${path}${slash}`, rule })
   }
 
   /** Whether nobody misses an entry: it is hidden, a cache or a virtual environment. */
@@ -51,10 +52,14 @@ export class GitIgnored {
   /** One sentence, or none. The paths nearest to the top come first. */
   notes(): string[] {
     const depth = (path: string): number => path.slice(0, -1).split('/').length
-    const names = this.#paths.toSorted((a, b) => depth(a) - depth(b)).map((path) => shownName(path))
+    const sorted = this.#paths.toSorted((a, b) => depth(a.path) - depth(b.path))
+    const names = sorted.map(({ path }) => shownName(path))
     if (names.length === 0) return []
+    const rules = [...Map.groupBy(sorted, ({ rule }) => rule.file)].map(([file, group]) =>
+      ruleText({ file, pattern: someNames([...new Set(group.map(({ rule }) => rule.pattern))], MAX_NAMES) })
+    )
     return [
-      `${someNames(names, MAX_NAMES)}: listed in .gitignore; if the program needs one, add !NAME to .swarmignore, or use --data`
+      `${someNames(names, MAX_NAMES)}: listed in ${someNames(rules, MAX_NAMES)}; if the program needs one, add !NAME to .swarmignore, or use --data`
     ]
   }
 

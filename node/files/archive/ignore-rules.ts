@@ -1,6 +1,6 @@
 /**
- * Applies `.gitignore` and `.swarmignore`, in the packed folder and in every folder below it, as git does. The page in the browser
- * has the same rules, so that it does not upload what is left out anyway.
+ * Applies git's ignore rules and `.swarmignore`. `git check-ignore` cannot do it: it has no answers inside a folder that only
+ * `.swarmignore` includes, outside a repository, or in the dashboard, which uses this in the browser.
  */
 import ignore, { type Ignore } from 'ignore'
 import { NamedCredentials } from './credentials.ts'
@@ -15,40 +15,107 @@ export const ENVIRONMENT_FILE = 'pyvenv.cfg'
 /** Never packed, whatever the ignore files say: git's own folder is large and may contain credentials. */
 const NEVER_PACKED = ['.git']
 
-function patternsOf(text: string): Ignore | undefined {
-  return text.trim() === '' ? undefined : ignore().add(text)
+/** The line that makes git ignore a path. */
+export interface GitRule {
+  file: string
+  pattern: string
+  /** Whether the file is another one than a `.gitignore` in the upload. */
+  isOuter: boolean
 }
+
+/** One of git's files with patterns. */
+export interface GitFile extends Omit<GitRule, 'pattern'> {
+  text: string
+  /** The path from where its patterns start to the folder in question: '' or `a/b/`. */
+  prefix: string
+}
+
+/** What applies in a folder besides the ignore files of the upload. */
+export interface OuterRules {
+  /** The first with a matching pattern decides. */
+  files: GitFile[]
+  ignoresCase: boolean
+  warnings: string[]
+}
+
+/** The patterns of a `GitFile`. */
+class GitPatterns {
+  readonly source: GitFile
+  readonly #patterns: Ignore
+  readonly #byDepth: Ignore[] = []
+
+  constructor(source: GitFile, ignoreCase: boolean) {
+    this.source = source
+    this.#patterns = ignore({ ignoreCase }).add(pastedPatterns(source.text))
+  }
+
+  /** Looks at the path alone. The library would also judge its parents, which another file may have included. */
+  test(path: string): ReturnType<Ignore['test']> {
+    const depth = path.slice(0, -1).split('/').length - 1
+    this.#byDepth[depth] ??= ignore()
+      .add(this.#patterns)
+      .add(Array.from({ length: depth }, (_, at) => `!/${'*/'.repeat(at + 1)}`))
+    return this.#byDepth[depth].test(path)
+  }
+}
+
+/** The rules of a folder's parent, and the folder's name there. */
+export interface Above {
+  rules: IgnoreRules
+  name: string
+}
+
+type Layer = { patterns: GitPatterns; prefix: string }
 
 /** The patterns that apply in one folder: its own, and those of the folders above it. */
 export class IgnoreRules {
-  readonly #own: Ignore | undefined
-  /** The patterns of `.swarmignore` alone. */
+  /** Sentences on rules of git that do not apply from this folder on. */
+  readonly warnings: readonly string[]
+  /** From the top of the upload: '' or `a/b/`. */
+  readonly #path: string
+  readonly #ignoresCase: boolean
+  readonly #forGit: Layer[]
   readonly #forSwarm: Ignore | undefined
   readonly #named: NamedCredentials
-  readonly #above: { rules: IgnoreRules; name: string } | undefined
+  readonly #above: Above | undefined
 
-  private constructor(texts: readonly string[], above: { rules: IgnoreRules; name: string } | undefined) {
-    const text = pastedPatterns(texts.join('\n'))
-    this.#own = patternsOf(text)
-    this.#forSwarm = patternsOf(pastedPatterns(texts[1] ?? ''))
+  private constructor([forGit = '', forSwarm = '']: readonly string[], above?: Above, outer?: OuterRules) {
+    this.warnings = outer?.warnings ?? []
+    this.#path = above === undefined ? '' : `${above.rules.#path}${above.name}/`
+    this.#ignoresCase = outer?.ignoresCase ?? (above === undefined || above.rules.#ignoresCase)
+    const own = { file: `${this.#path}.gitignore`, text: forGit, prefix: '', isOuter: false }
+    this.#forGit = [own, ...(outer?.files ?? [])]
+      .filter(({ text }) => text.trim() !== '')
+      .map((file) => ({ patterns: new GitPatterns(file, this.#ignoresCase), prefix: file.prefix }))
+      .concat(above === undefined ? [] : above.rules.#layersIn(`${above.name}/`))
+    this.#forSwarm = forSwarm.trim() === '' ? undefined : ignore().add(pastedPatterns(forSwarm))
     // `!requirements.txt` follows `*.txt` in many a `.gitignore`, and is no consent to upload a password.
-    const forGit = (texts[0] ?? '').replaceAll(/^!.*\.(txt|in)\s*$/gm, '')
-    this.#named = new NamedCredentials(pastedPatterns(`${forGit}\n${texts[1] ?? ''}`))
+    const naming = forGit.replaceAll(/^!.*\.(txt|in|gitmodules)\s*$/gm, '')
+    this.#named = new NamedCredentials(pastedPatterns(`${naming}\n${forSwarm}`))
     this.#above = above
   }
 
-  /** The rules of a folder, by the texts of its ignore files. `above` has those of its parent, and the folder's name there. */
-  static of(texts: readonly string[], above?: { rules: IgnoreRules; name: string }): IgnoreRules {
-    return new IgnoreRules(texts, above)
+  /** The rules of a folder, by the texts of its ignore files. */
+  static of(texts: readonly string[], above?: Above, outer?: OuterRules): IgnoreRules {
+    return new IgnoreRules(texts, above, outer)
   }
 
   /**
    * Whether an entry of this folder is left out. A folder that is left out is not searched, as in git.
-   * @param byGit whether git ignores it, where the patterns of `.gitignore` do not decide that
+   * @param byGit whether git ignores it, where its patterns do not decide that
    */
   ignores(name: string, isFolder: boolean, byGit?: boolean): boolean {
-    const path = isFolder ? `${name}/` : name
-    return NEVER_PACKED.includes(name) || (this.#verdictForSwarm(path) ?? byGit ?? this.#verdict(path) ?? false)
+    if (NEVER_PACKED.includes(name)) return true
+    return (
+      this.#verdictForSwarm(isFolder ? `${name}/` : name)?.ignored ??
+      byGit ??
+      this.gitRule(name, isFolder) !== undefined
+    )
+  }
+
+  /** The rule by which git ignores an entry of this folder, unless it is tracked. */
+  gitRule(name: string, isFolder: boolean): GitRule | undefined {
+    return this.#verdictForGit(isFolder ? `${name}/` : name) || undefined
   }
 
   /** Whether a `.swarmignore` leaves this path out, so that it was meant for jobs and not only for git. */
@@ -64,23 +131,37 @@ export class IgnoreRules {
 
   /** Whether an ignore file leaves out this entry, or includes it on purpose. */
   mentions(name: string, isFolder: boolean): boolean {
-    return this.#verdict(isFolder ? `${name}/` : name) !== undefined
+    const path = isFolder ? `${name}/` : name
+    return (this.#verdictForSwarm(path) ?? this.#verdictForGit(path)) !== undefined
   }
 
-  /** A `.swarmignore` decides before any `.gitignore`, also before a deeper one such as DVC writes. */
-  #verdictForSwarm(path: string): boolean | undefined {
+  /** A `.swarmignore` decides before any rule of git. `path` starts at the one that did. */
+  #verdictForSwarm(path: string): { ignored: boolean; path: string } | undefined {
     const { ignored, unignored } = this.#forSwarm?.test(path) ?? { ignored: false, unignored: false }
-    if (ignored || unignored) return ignored
+    if (ignored || unignored) return { ignored, path }
     return this.#above === undefined ? undefined : this.#above.rules.#verdictForSwarm(`${this.#above.name}/${path}`)
   }
 
-  /** The deepest folder with a matching pattern decides. */
-  #verdict(path: string): boolean | undefined {
-    const { ignored, unignored } = this.#own?.test(path) ?? { ignored: false, unignored: false }
-    // The entries of an ignored folder are asked for only if another ignore file has included that folder.
-    const folder = path.slice(0, path.lastIndexOf('/', path.length - 2) + 1)
-    const isOverruled = ignored && this.#above !== undefined && folder !== '' && this.#own?.ignores(folder) === true
-    if ((ignored || unignored) && !isOverruled) return ignored
-    return this.#above === undefined ? undefined : this.#above.rules.#verdict(`${this.#above.name}/${path}`)
+  /** False if a `!` line includes the path. */
+  #verdictForGit(path: string): GitRule | false | undefined {
+    for (const { patterns, prefix } of this.#forGit) {
+      const { ignored, unignored, rule } = patterns.test(prefix + path)
+      if (ignored) return { file: patterns.source.file, isOuter: patterns.source.isOuter, pattern: rule?.pattern ?? '' }
+      if (unignored) return false
+    }
+    return undefined
+  }
+
+  /** A `.swarmignore` that includes a folder against a deeper `.gitignore`, such as DVC writes, includes its files too. */
+  #layersIn(folder: string): Layer[] {
+    const verdict = this.#verdictForSwarm(folder)
+    const isOverruled = ({ patterns, prefix }: Layer): boolean =>
+      verdict?.ignored === false &&
+      !patterns.source.isOuter &&
+      prefix.length < verdict.path.length &&
+      patterns.test(prefix).ignored
+    return this.#forGit
+      .map(({ patterns, prefix }) => ({ patterns, prefix: prefix + folder }))
+      .filter((layer) => !isOverruled(layer))
   }
 }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { TextFileError } from '../../core/disk/text-file.ts'
-import { readRules } from './select.ts'
+import { readRules } from './ignore-files.ts'
 import type { IgnoreRules } from './ignore-rules.ts'
 
 async function rulesOf(t: ExecutionContext, content: Buffer): Promise<IgnoreRules> {

@@ -10,8 +10,10 @@ import { ARCHIVE_LIMITS, type ArchiveLimits, formatMib, limitsFor } from './limi
 import { EarlierArchive, type PackCache } from './pack-cache.ts'
 import { GroupPacker } from './pack-groups.ts'
 import { FRAME_END, FRAME_START } from './segments.ts'
-import { type SelectedEntry, selectEntries } from './select.ts'
+import { type SelectedEntry, type Selection, selectEntries } from './select.ts'
 import { ChangedError, type WrittenFiles } from './write-tar.ts'
+import { passwordWarnings } from './passwords.ts'
+import { UPLOAD_WARNING } from '../../core/text/upload-note.ts'
 
 export interface PackedArchive {
   /** Absolute path, `<into>/<sha256>.tar.zst`. */
@@ -21,7 +23,7 @@ export interface PackedArchive {
   sizeBytes: number
   /** Number of files, without folders and links. */
   files: number
-  /** One sentence for each socket, pipe, device, file that may contain secrets, and file that changed meanwhile. */
+  /** One sentence for each socket, pipe, device, file that may contain secrets, and file that changed meanwhile; and warnings. */
   leftOut: string[]
 }
 
@@ -47,7 +49,7 @@ const WRITE_BYTES = 1 << 20
 const MAX_TRIES = 3
 
 /**
- * Packs a folder without what `.gitignore` and `.swarmignore` leave out. If it fails, no file is left.
+ * Packs a folder without what git's rules and `.swarmignore` leave out. If it fails, no file is left.
  * @param dir '' for an archive without any files
  * @throws ArchiveError source, unsafe, tooLarge, diskFull
  */
@@ -72,8 +74,9 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
     maxBytes = ARCHIVE_LIMITS.maxBytes,
     maxEntries = ARCHIVE_LIMITS.maxEntries
   } = options
-  const { entries, leftOut } =
+  const { entries, leftOut }: Selection =
     dir === '' ? { entries: [], leftOut: [] } : await selectEntries(dir, { maxEntries, without, isOwn, signal })
+  if (isOwn !== false) leftOut.push(...(await passwordWarnings(dir, entries)).map((text) => UPLOAD_WARNING + text))
   const partial = join(into, `.partial-${randomUUID()}`)
   const written: WrittenFiles = { files: 0, bytes: 0, leftOut }
   using earlier = cache?.take(dir)

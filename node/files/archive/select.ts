@@ -1,16 +1,16 @@
 /** Selects what is packed of a folder, in an order that only depends on the names. */
-import { type Dirent, existsSync, lstatSync } from 'node:fs'
-import { readdir, readFile, readlink, realpath, stat } from 'node:fs/promises'
+import { type Dirent, lstatSync } from 'node:fs'
+import { readdir, readlink, realpath, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pacer } from '../../core/disk/file-calls.ts'
-import { decodeText } from '../../core/disk/text-file.ts'
-import { bytesOf, nameOf, pathIn, shownName } from './byte-names.ts'
+import { nameOf, pathIn, shownName } from './byte-names.ts'
 import { credentialNotes, isCredentialFile } from './credential-files.ts'
 import { isCredentialPath } from './credentials.ts'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
 import { GitIgnored } from './git-ignored.ts'
-import { trackedPaths } from './git-tracked.ts'
-import { ENVIRONMENT_FILE, IGNORE_FILES, IgnoreRules } from './ignore-rules.ts'
+import { TrackedFiles } from './git-repository.ts'
+import { readRules } from './ignore-files.ts'
+import { ENVIRONMENT_FILE, type GitRule, type IgnoreRules } from './ignore-rules.ts'
 import { pathProblem, targetProblem } from './names.ts'
 import { isNodeFolder, KEY_FILE, NODE_STAYS, nodeFolderProblem } from './node-folder.ts'
 
@@ -65,14 +65,15 @@ export async function selectEntries(
   const credentials: string[] = []
   const ignored = new GitIgnored(top, never)
   const pause = pacer()
-  let tracked: Set<string> | undefined
-  const isKeptByGit = async (path: string, child: Child, rules: IgnoreRules): Promise<boolean> => {
-    if (rules.ignores(child.name, child.isFolder, false)) return false
-    tracked ??= await trackedPaths(top)
-    return tracked.has(path) && !(child.entry.isSymbolicLink() && (await leadsOut(dir, path)))
+  const tracked = new TrackedFiles(top)
+  const isKeptByGit = async (path: string, child: Child, rules: IgnoreRules, rule?: GitRule): Promise<boolean> => {
+    if (rule === undefined || rules.ignores(child.name, child.isFolder, false)) return false
+    return (await tracked.exempts(path, rule)) && !(child.entry.isSymbolicLink() && (await leadsOut(dir, path)))
   }
-  /** @param isInIgnored set if the folder is searched only for its tracked files */
-  const walk = async (path: string, rules: IgnoreRules, isInIgnored?: true): Promise<void> => {
+  /** @param inherited the rule that ignores the folder, if it is searched only for its tracked files */
+  const walk = async (path: string, rules: IgnoreRules, inherited?: GitRule): Promise<void> => {
+    selection.leftOut.push(...rules.warnings)
+    const isInIgnored = inherited !== undefined
     const children = await list(dir, path, selection)
     if (path !== '' && children.some(({ name }) => name === KEY_FILE) && (await isNodeFolder(join(dir, path)))) {
       // The folder itself was added last.
@@ -82,15 +83,18 @@ export async function selectEntries(
     }
     // Tools, Swarm too, mark their own folders with a `.gitignore` that leaves out even itself. Users mark data that way.
     const isMarked = children.some(({ name }) => name === '.gitignore') && rules.ignores('.gitignore', false)
-    const isGenerated = path !== '' && (isInIgnored ?? isMarked) && (await ignored.isOfTool(path, true))
+    const isGenerated = path !== '' && (isInIgnored || isMarked) && (await ignored.isOfTool(path, true))
     for (const child of children) {
       await pause()
       signal?.throwIfAborted()
       const name = path === '' ? child.name : `${path}/${child.name}`
       if (never.has(join(top, name))) continue
-      const isIgnored = isInIgnored ?? rules.ignores(child.name, child.isFolder)
-      if (isIgnored && !(await isKeptByGit(name, child, rules))) {
-        if (isOwn && !isGenerated) await ignored.add(name, child.isFolder, rules)
+      const isIgnored = isInIgnored || rules.ignores(child.name, child.isFolder)
+      const own = isIgnored ? rules.gitRule(child.name, child.isFolder) : undefined
+      // A rule inside the upload exempts fewer tracked files.
+      const rule = own?.isOuter === false ? own : (inherited ?? own)
+      if (isIgnored && !(await isKeptByGit(name, child, rules, rule))) {
+        if (isOwn && !isGenerated && rule !== undefined) await ignored.add(name, child.isFolder, rules, rule)
         continue
       }
       if (!child.isFolder && (await isCredentialFile(join(top, name))) && !rules.namesCredential(child.name)) {
@@ -102,7 +106,7 @@ export async function selectEntries(
       if (selection.entries.length > maxEntries) throw tooMany(dir, maxEntries, selection)
       if (!added || !child.isFolder) continue
       try {
-        await walk(name, await readRules(join(dir, name), { rules, name: child.name }), isIgnored || undefined)
+        await walk(name, await readRules(join(dir, name), { rules, name: child.name }, isOwn), rule)
         // Nothing is left of a folder such as `.ssh`, unless a file in it was named.
         if (isCredentialPath(`${name}/`) && selection.entries.length === before + 1) selection.entries.pop()
       } catch (error) {
@@ -115,7 +119,7 @@ export async function selectEntries(
       }
     }
   }
-  await walk('', await readRules(dir))
+  await walk('', await readRules(dir, undefined, isOwn))
   selection.leftOut.unshift(...credentialNotes([...credentials, ...ignored.credentials]), ...ignored.notes())
   return selection
 }
@@ -156,7 +160,7 @@ async function addEntry(
   try {
     const target = type === 'link' ? nameOf(await readlink(pathIn(dir, path), { encoding: 'buffer' })) : undefined
     const wrong = target === undefined ? undefined : targetProblem(path, target)
-    if (wrong !== undefined) throw unsafe(path, wrong)
+    if (wrong !== undefined) throw unsafe(path, wrong, await linkAdvice(dir, path))
     entries.push({ path, type, sizeBytes: type === 'file' ? lstatSync(pathIn(dir, path)).size : 0 })
     return true
   } catch (cause) {
@@ -198,11 +202,18 @@ function isUnsafe(error: unknown): boolean {
   return error instanceof ArchiveError && error.code === ArchiveErrorCode.unsafe
 }
 
-function unsafe(path: string, problem: string): ArchiveError {
-  return new ArchiveError(
-    ArchiveErrorCode.unsafe,
-    `'${shownName(path)}' cannot be packed: ${problem}; replace it, or list it in .swarmignore`
-  )
+async function linkAdvice(dir: string, link: string): Promise<string | undefined> {
+  const target = await realpath(pathIn(dir, link)).catch(() => undefined)
+  if (target === undefined) return undefined
+  if (`${target}/`.startsWith(`${await realpath(dir)}/`))
+    return 'make it a direct, relative link, or list it in .swarmignore'
+  const value = `input=${shownName(target)}`
+  const word = /^[\w=/.-]+$/.test(value) ? value : `'${value.replaceAll("'", `'\\''`)}'`
+  return `send its target with \`--data ${word}\`, read that from $SWARM_DATA/input, and list the link in .swarmignore`
+}
+
+function unsafe(path: string, problem: string, advice = 'replace it, or list it in .swarmignore'): ArchiveError {
+  return new ArchiveError(ArchiveErrorCode.unsafe, `'${shownName(path)}' cannot be packed: ${problem}; ${advice}`)
 }
 
 /** Names the top-level folders with the most entries, which are probably the ones to leave out. */
@@ -213,27 +224,4 @@ function tooMany(dir: string, maxEntries: number, { entries }: Selection): Archi
     ArchiveErrorCode.tooLarge,
     `working directory: '${dir}' has more than ${maxEntries} files; list what the job does not need in .swarmignore (most are in ${largest.map(([name]) => shownName(name)).join(', ')})`
   )
-}
-
-/** @param above the rules of the parent folder, and the name of this one there */
-export async function readRules(path: string, above?: Parameters<typeof IgnoreRules.of>[1]): Promise<IgnoreRules> {
-  const texts = IGNORE_FILES.map(async (name) => await readPatterns(`${path}/${name}`))
-  return IgnoreRules.of(await Promise.all(texts), above)
-}
-
-/**
- * The text of an ignore file; '' if there is none.
- * @throws TextFileError if a pattern is not UTF-8. It would match nothing, and what it names would be packed
- */
-async function readPatterns(file: string): Promise<string> {
-  if (!existsSync(bytesOf(file))) return ''
-  const bytes = await readFile(bytesOf(file)).catch(() => new Uint8Array())
-  try {
-    return decodeText(bytes, shownName(file))
-  } catch (error) {
-    const text = new TextDecoder().decode(bytes)
-    const isComment = (line: string): boolean => line.startsWith('#')
-    if (text.split('\n').every((line) => isComment(line) || !/[\0\uFFFD]/.test(line))) return text
-    throw error
-  }
 }

@@ -21,6 +21,7 @@ import { Nobody } from './nobody.tsx'
 import { Reports } from './reports.tsx'
 import { StepTimes } from './step-times.tsx'
 import { Timeline } from './timeline.tsx'
+import { uploadNote } from '../../../core/text/upload-note.ts'
 
 const JOB_MS = 2000
 const ROAD_MS = 20_000
@@ -37,7 +38,7 @@ export function Job({ job }: { job: string }): JSX.Element {
       <Head view={view} />
       <Failed failure={failure} />
       {leftOutOf.get(job)?.map((note) => (
-        <p class="notice warn">Left out {note}</p>
+        <p class="notice warn">{uploadNote(note, 'Left out')}</p>
       ))}
       {road?.idle !== undefined && <p class="notice warn">{idleText(road.idle, (peer) => nameOf(view, peer))}</p>}
       <Nobody view={view} />

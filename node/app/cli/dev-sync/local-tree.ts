@@ -6,8 +6,10 @@ import { isCredentialFile } from '../../../files/archive/credential-files.ts'
 import { IGNORE_FILES, type IgnoreRules } from '../../../files/archive/ignore-rules.ts'
 import { ARCHIVE_LIMITS, formatMib } from '../../../files/archive/limits.ts'
 import { KEY_FILE } from '../../../files/archive/node-folder.ts'
-import { isGone, readRules, selectEntries, unreadable } from '../../../files/archive/select.ts'
+import { isGone, selectEntries, unreadable } from '../../../files/archive/select.ts'
 import { ABSENT, blocksOf, FOLDER, infoOf, versionOf } from './version.ts'
+import { readRules } from '../../../files/archive/ignore-files.ts'
+import { passwordWarnings } from '../../../files/archive/passwords.ts'
 
 /** Of Vim, Emacs, JetBrains, Kate, GNOME, Chrome, Jupyter, macOS, Python and Swarm. */
 const TEMPORARY =
@@ -28,6 +30,8 @@ export class LocalTree {
   readonly entries = new Map<string, { version: string; stamp: string; sizeBytes: number }>()
   /** What the last scan left out, and why. */
   leftOut: string[] = []
+  /** About secrets in the files that the last refresh found changed. */
+  warnings: string[] = []
   /** Set if a directory cannot be watched. */
   watchProblem: string | undefined
   needsScan = true
@@ -36,6 +40,7 @@ export class LocalTree {
   readonly #watchers = new Map<string, FSWatcher>()
   readonly #rules = new Map<string, IgnoreRules>()
   #touched = new Set<string>()
+  readonly #changed = new Map<string, { path: string; sizeBytes: number }>()
 
   /** @param dir a real path, as are those in `without` */
   constructor(dir: string, without: readonly string[], onChange: () => void) {
@@ -61,6 +66,11 @@ export class LocalTree {
         if (!this.needsScan && !(await this.#refreshFile(path))) this.needsScan = true
       }
       if (this.needsScan) await this.#scan()
+      this.warnings = await passwordWarnings(
+        this.dir,
+        [...this.#changed.values()].filter(({ path }) => this.entries.has(path))
+      )
+      this.#changed.clear()
     } catch (error) {
       this.needsScan = true
       throw error
@@ -141,7 +151,9 @@ export class LocalTree {
     const version = await versionOf(file, info).catch((cause: unknown) => {
       throw unreadable(this.dir, path, cause)
     })
-    this.entries.set(path, { version, stamp: isSettled ? stamp : '', sizeBytes: info.isFile() ? Number(info.size) : 0 })
+    const sizeBytes = info.isFile() ? Number(info.size) : 0
+    if (version !== this.version(path)) this.#changed.set(path, { path, sizeBytes })
+    this.entries.set(path, { version, stamp: isSettled ? stamp : '', sizeBytes })
   }
 
   async #rulesIn(folder: string): Promise<IgnoreRules> {

@@ -23,6 +23,7 @@ import {
 } from './session.ts'
 import { readStartLog } from './start-log.ts'
 import { NOTICES_FILE, type SyncStatus } from './sync-client.ts'
+import { uploadNote } from '../../../core/text/upload-note.ts'
 
 /** A save is several steps, such as truncate and write. They are sent together. */
 const QUIET_MS = 25
@@ -170,8 +171,11 @@ export class Syncer {
   }
 
   #report(sent: readonly string[]): void {
-    const { leftOut, watchProblem, dir } = this.#tree
-    const notes = leftOut.filter((note) => !note.includes('it was deleted while')).map((note) => `not synced: ${note}`)
+    const { leftOut, warnings, watchProblem, dir } = this.#tree
+    const notes = leftOut
+      .filter((note) => !note.includes('it was deleted while'))
+      .map((note) => uploadNote(note, 'not synced:'))
+    notes.push(...warnings)
     // The upload has printed the first ones.
     this.#known ??= new Set(notes)
     if (watchProblem !== undefined)

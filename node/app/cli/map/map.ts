@@ -24,7 +24,7 @@ import { plain } from '../format/text.ts'
 import { type MapFlags, readTyped } from './flags.ts'
 import { progressText, summary } from './text.ts'
 import { noteForget } from '../run/submission/forget-note.ts'
-import { chooseAudience } from '../run/submission/strangers.ts'
+import { chooseAudience, confirmSecrets } from '../run/submission/strangers.ts'
 import { withHubNotices } from '../run/submission/hub-notices.ts'
 
 /** The file with all outputs, in the folder for results. */
@@ -59,6 +59,7 @@ export async function map(given: Invocation<MapFlags>): Promise<number> {
   await waitForProviders(client, place, output.err)
   const from = resolve('.')
   const outgoing = { job, variables: Object.keys(made.env), map: { inputs, from } }
+  await confirmSecrets(invocation, [{ dir, without, job }])
   Object.assign(job, await chooseAudience(client, invocation, [outgoing]))
   noteForget(output.err, [job])
   await keepOutOfArchives(folder, dir)

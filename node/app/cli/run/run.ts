@@ -35,8 +35,9 @@ import { createSteps } from '../format/steps.ts'
 import { readSubmission, type RunFlags, type Submission } from './submission/submission.ts'
 import { printJobGoesOn } from './progress/summary.ts'
 import { watchJob, type WatchOptions } from './progress/watch.ts'
-import { chooseAudience } from './submission/strangers.ts'
+import { chooseAudience, confirmSecrets } from './submission/strangers.ts'
 import { withOwnFolder } from '../../../core/disk/own-folder.ts'
+import { UPLOAD_WARNING } from '../../../core/text/upload-note.ts'
 
 /** After Ctrl+C during a submission, the command waits this long for the job's id. The job may already be on its way. */
 const ID_TIMEOUT_MS = 500
@@ -86,7 +87,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
     // A program may succeed without a file, such as its `.env`, so this is not held back.
     const onPacked: NonNullable<Given['onPacked']> = (archive) => {
       given.onPacked?.(archive)
-      for (const reason of archive.leftOut ?? []) warn(invocation.output.err, `left out ${plain(reason)}`)
+      for (const reason of archive.leftOut ?? []) printUploadNote(invocation.output.err, reason, warn)
     }
     return await quietly(
       invocation.output,
@@ -117,6 +118,8 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   }
   const own = given.hasOwnVariables === true ? Object.keys(given.variables ?? {}) : []
   const outgoing = { job: asked, variables: Object.keys(read.env).filter((name) => !own.includes(name)) }
+  if ('dir' in read.source)
+    await confirmSecrets({ flags, output: given.terminal ?? output }, [{ ...read.source, job: asked }])
   const chosen = await chooseAudience(client, { flags, output: given.terminal ?? output }, [outgoing])
   const submission = {
     ...asked,
@@ -240,7 +243,12 @@ async function submit(
 
 /** Prints what was not packed of the working directory. @param leftOut absent if the node is older than this program */
 export function printLeftOut(err: Sink, leftOut: readonly string[] = []): void {
-  for (const reason of leftOut) printDetail(err, `left out ${plain(reason)}`)
+  for (const reason of leftOut) printUploadNote(err, reason, printDetail)
+}
+
+function printUploadNote(err: Sink, note: string, print: typeof warn): void {
+  if (note.startsWith(UPLOAD_WARNING)) warn(err, plain(note.slice(UPLOAD_WARNING.length)))
+  else print(err, `left out ${plain(note)}`)
 }
 
 /** A dataset's rule also restricts jobs that do not name the dataset. */

@@ -22,7 +22,7 @@ import { addServeFlags, type ServeFlags } from './flags.ts'
 import { PauseQuestion } from './pause-question.ts'
 import { readService, refuseMistyped, type ServiceBody } from './submission.ts'
 import { noteForget } from '../run/submission/forget-note.ts'
-import { chooseAudience, type Outgoing } from '../run/submission/strangers.ts'
+import { chooseAudience, confirmSecrets, type Outgoing } from '../run/submission/strangers.ts'
 import { withEngineOrigin } from './engines/origin.ts'
 import { withLeave } from './tuning.ts'
 
@@ -40,6 +40,7 @@ export async function serve(given: Invocation<ServeFlags>): Promise<number> {
   const body = { ...read, job, ...(flags.replace === true ? { mayPause: true } : {}) }
   const client = await ensureNode(place, invocation)
   await waitForProviders(client, place, output.err)
+  await confirmSecrets(invocation, [body])
   const chosen = await chooseAudience(client, invocation, outgoingOf(body, invocation))
   noteForget(output.err, [job])
   body.job = { ...chosen, ...job }

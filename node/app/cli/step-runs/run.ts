@@ -20,7 +20,7 @@ import type { RunFlags } from '../run/submission/submission.ts'
 import { readStepsFile, type StepsBody } from './steps-file.ts'
 import { changes, headline, stepTable, summary } from './text.ts'
 import { noteForget } from '../run/submission/forget-note.ts'
-import { chooseAudience } from '../run/submission/strangers.ts'
+import { chooseAudience, confirmSecrets } from '../run/submission/strangers.ts'
 import { jobAddress } from '../../../files/data/address.ts'
 
 /** @throws UsageError, CliError, and the node's errors */
@@ -51,6 +51,7 @@ export async function startSteps(invocation: Invocation<RunFlags>, body: StepsBo
     map: step.map,
     variables: Object.keys(step.env)
   }))
+  await confirmSecrets(invocation, body.steps)
   const chosen = await chooseAudience(client, invocation, outgoing)
   noteForget(
     output.err,

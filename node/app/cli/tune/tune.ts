@@ -17,7 +17,7 @@ import { type Board, createBoard } from './board.ts'
 import { printStudy } from './manage.ts'
 import { readStudyFile, type TuneFlags } from './study-file.ts'
 import { noteForget } from '../run/submission/forget-note.ts'
-import { chooseAudience } from '../run/submission/strangers.ts'
+import { chooseAudience, confirmSecrets } from '../run/submission/strangers.ts'
 
 /** Starts a study, or continues the one with the file's name. @throws UsageError, CliError, and the node's errors */
 export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
@@ -38,6 +38,7 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
   const place = await findNode(flags, env)
   const client = await ensureNode(place, invocation)
   await waitForProviders(client, place, output.err)
+  await confirmSecrets(invocation, [read])
   const chosen = await chooseAudience(client, invocation, [{ job, variables: Object.keys(read.env) }])
   noteForget(output.err, [job])
   const body = { ...read, job: { ...job, ...chosen } }

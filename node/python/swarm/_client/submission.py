@@ -121,7 +121,8 @@ def _report_left_out(answer: Mapping[str, Any]) -> None:
     for reason in answer.get("archive", answer).get("leftOut", []):
         if reason not in _reported:
             _reported.add(reason)
-            print(f"swarm: left out {reason}", file=sys.stderr)
+            lead = "" if reason.startswith("warning: ") else "left out "
+            print(f"swarm: {lead}{reason}", file=sys.stderr)
 
 
 def _asked(command: list[str], fields: Mapping[str, Any]) -> dict[str, Any]:

@@ -1,10 +1,10 @@
 /** Explains why a job lacked a file, by looking for it on this machine. */
-import { existsSync, readdirSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { isCredentialFile } from '../../../../files/archive/credential-files.ts'
-import { trackedPaths } from '../../../../files/archive/git-tracked.ts'
-import { readRules } from '../../../../files/archive/select.ts'
+import { TrackedFiles } from '../../../../files/archive/git-repository.ts'
+import { readRules, ruleText } from '../../../../files/archive/ignore-files.ts'
 import { Inside } from '../../../../lease/sandbox/spec.ts'
 import { shellWord } from '../../format/text.ts'
 
@@ -67,18 +67,25 @@ async function whyLeftOut(dir: string, inside: string): Promise<string | undefin
   const info = statSync(join(dir, inside))
   if (info.isFile() && (await isCredentialFile(join(dir, inside))))
     return `${inside} holds credentials, so it was not uploaded: use \`--env-file\`, or add the line \`!/${inside}\` to .swarmignore`
-  const byGit = info.isFile() && (await trackedPaths(dir)).has(inside) ? false : undefined
+  const tracked = new TrackedFiles(realpathSync(dir))
+  let source: string | undefined
   const ignored: string[] = []
   let rules = await readRules(dir)
   let path = ''
   for (const name of inside.split('/')) {
     if (name === '' || name === '.git') return undefined
     path = join(path, name)
-    if (rules.ignores(name, path !== inside || info.isDirectory(), byGit)) ignored.push(path)
+    const isFolder = path !== inside || info.isDirectory()
+    const rule = rules.gitRule(name, isFolder)
+    const byGit = rule !== undefined && !(info.isFile() && (await tracked.exempts(inside, rule)))
+    if (rules.ignores(name, isFolder, byGit)) {
+      ignored.push(path)
+      source ??= byGit && !rules.ignores(name, isFolder, false) ? ruleText(rule) : '.swarmignore'
+    }
     rules = await readRules(join(dir, path), { rules, name })
   }
   if (ignored.length === 0) return undefined
-  const why = `${inside} was not uploaded, because .gitignore or .swarmignore excludes it`
+  const why = `${inside} was not uploaded, because ${source} excludes it`
   if (info.size > MAX_UPLOAD_BYTES) return `${why}, and it is too large for an upload: ${asDataset(join(dir, inside))}`
   // A program that needs train.bin may use a default when meta.pkl beside it is missing.
   const folder = info.isFile() ? dirname(inside) : inside

@@ -8,7 +8,7 @@ const FOLDER = 'node_modules'
 export async function npmNote(dir: string): Promise<string | undefined> {
   if (!existsSync(join(dir, FOLDER))) return undefined
   // Most commands do without the package that reads patterns.
-  const { readRules } = await import('../../../../files/archive/select.ts')
+  const { readRules } = await import('../../../../files/archive/ignore-files.ts')
   if ((await readRules(dir)).mentions(FOLDER, true)) return undefined
   return `${FOLDER} will be uploaded; if the program does not need it, add ${FOLDER}/ to .swarmignore`
 }

@@ -10,6 +10,7 @@ import { capitalised, plain } from '../../format/text.ts'
 import { askAudience } from '../../terminal/audience-question.ts'
 import { warn } from '../../terminal/output.ts'
 import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
+import { ARCHIVE_LIMITS } from '../../../../files/archive/limits.ts'
 
 const ANSWER_MS = 10 * 60_000
 
@@ -78,4 +79,35 @@ export async function chooseAudience(
   }
   // A stored `anyone` would override a stricter setting that the user chooses later.
   return only === ANYONE ? {} : { only }
+}
+
+/**
+ * Asks at a terminal before files with passwords are uploaded. Elsewhere, the node's answer has a warning.
+ * @throws CliError unless the user agrees
+ */
+export async function confirmSecrets(
+  { flags, output }: Pick<Invocation<{ yes?: true; dryRun?: true }>, 'flags' | 'output'>,
+  uploads: ReadonlyArray<Pick<Outgoing, 'job'> & { dir: string; without?: readonly string[] | undefined }>
+): Promise<void> {
+  if (!canAsk(output) || flags.yes === true || flags.dryRun === true) return
+  const { selectEntries } = await import('../../../../files/archive/select.ts')
+  const { passwordWarnings } = await import('../../../../files/archive/passwords.ts')
+  const warnings = new Set<string>()
+  for (const { dir, without = [], job } of uploads.filter((upload) => upload.dir !== '')) {
+    const apart = [...without, ...(job.data ?? []).flatMap(({ path }) => path ?? [])]
+    // The node reports what cannot be packed.
+    const selection = await selectEntries(dir, { maxEntries: ARCHIVE_LIMITS.maxEntries, without: apart }).catch(
+      () => undefined
+    )
+    for (const warning of await passwordWarnings(dir, selection?.entries ?? [])) warnings.add(warning)
+  }
+  if (warnings.size === 0) return
+  for (const warning of warnings) warn(output.err, plain(warning))
+  if (!(await askConsent(output.err, 'Upload anyway? [y/N]', YES_NO, false, AbortSignal.timeout(ANSWER_MS))))
+    throw new CliError(
+      ExitCode.stopped,
+      'ERR_NO_ANSWER',
+      'nothing was sent',
+      'to upload without this question, add --yes'
+    )
 }

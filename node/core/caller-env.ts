@@ -1,0 +1,26 @@
+/** Carries the variables by which git finds a user's settings from a command to the node, which may have other ones. */
+import { AsyncLocalStorage } from 'node:async_hooks'
+
+/** Its value is encoded like a query string. */
+export const CALLER_HEADER = 'swarm-caller-env'
+
+/** The Python client has the same list. */
+const NAMES = ['HOME', 'XDG_CONFIG_HOME', 'GIT_CONFIG_GLOBAL', 'SUDO_UID']
+
+const caller = new AsyncLocalStorage<URLSearchParams | undefined>()
+
+export function callerHeaders(): Record<string, string> {
+  const set = Object.entries(callerEnv()).filter((pair): pair is [string, string] => pair[1] !== undefined)
+  return { [CALLER_HEADER]: new URLSearchParams(set).toString() }
+}
+
+/** Runs the work of a request with the variables of its header. */
+export function asCaller<T>(header: string | undefined, work: () => T): T {
+  return caller.run(header === undefined ? undefined : new URLSearchParams(header), work)
+}
+
+/** Those of the current request, or else of this process. */
+export function callerEnv(): NodeJS.ProcessEnv {
+  const sent = caller.getStore()
+  return Object.fromEntries(NAMES.map((name) => [name, sent ? (sent.get(name) ?? undefined) : process.env[name]]))
+}

@@ -1,0 +1,133 @@
+/** Asks git where a repository's ignore rules are, and which files it tracks. */
+import { execFile } from 'node:child_process'
+import { existsSync, statSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
+import { promisify } from 'node:util'
+import { callerEnv } from '../../core/caller-env.ts'
+import { nameOf } from './byte-names.ts'
+
+const TIMEOUT_MS = 30_000
+const MAX_LIST_BYTES = 256 << 20
+
+export interface GitSettings {
+  /** `info/exclude`, then the global files. They need not exist. */
+  excludeFiles: string[]
+  ignoresCase: boolean
+  /** Set if git did not answer, so that these are its defaults. */
+  problem?: string
+}
+
+/** Whether a folder is the top of a clone, a worktree or a submodule. */
+export function isRepository(dir: string): boolean {
+  const git = join(dir, '.git')
+  return existsSync(git) && (statSync(git).isFile() || existsSync(join(git, 'HEAD')))
+}
+
+/** The top of the repository that a folder lies in. @param dir a real path */
+export function repositoryOf(dir: string): string | undefined {
+  if (isRepository(dir)) return dir
+  return dirname(dir) === dir ? undefined : repositoryOf(dirname(dir))
+}
+
+export async function gitSettings(top: string): Promise<GitSettings> {
+  const users = await usersOf(top)
+  const ask = async (env: NodeJS.ProcessEnv, ...args: string[]): Promise<string> =>
+    nameOf(await git(top, [...named(top), ...args], env)).replace(/\n$/, '')
+  const globalFile = (env: NodeJS.ProcessEnv): string =>
+    join(env['XDG_CONFIG_HOME'] || `${env['HOME']}/.config`, 'git/ignore')
+  try {
+    const [ignoresCase, ...files] = await Promise.all([
+      ask(users[0], 'config', '--type=bool', '--default=false', 'core.ignoreCase'),
+      ask(users[0], 'rev-parse', '--git-path', 'info/exclude'),
+      ...users.map(
+        async (env) => await ask(env, 'config', '--type=path', '--default', globalFile(env), 'core.excludesFile')
+      )
+    ])
+    return { excludeFiles: files.map((file) => resolve(top, file)), ignoresCase: ignoresCase === 'true' }
+  } catch (error) {
+    const { code, stderr } = error as { code?: unknown; stderr?: Buffer }
+    const problem = code === 'ENOENT' ? 'git is not installed' : stderr?.toString().split('\n', 1)[0] || 'git failed'
+    return { excludeFiles: [join(top, '.git/info/exclude'), ...users.map(globalFile)], ignoresCase: true, problem }
+  }
+}
+
+/** The environments in which git finds the user's settings. Root works for whoever typed sudo, or owns the repository. */
+async function usersOf(top: string): Promise<[NodeJS.ProcessEnv, ...NodeJS.ProcessEnv[]]> {
+  const env = callerEnv()
+  const self = process.getuid?.() ?? 0
+  // systemd gives root's services no HOME.
+  const caller = { ...env, HOME: env['HOME'] || (await homeOf(self)) }
+  const uid = self === 0 ? Number(env['SUDO_UID']) || statSync(top).uid : 0
+  const home = uid === 0 ? undefined : await homeOf(uid)
+  if (home === undefined) return [caller]
+  return [{ HOME: home, XDG_CONFIG_HOME: undefined, GIT_CONFIG_GLOBAL: undefined }, caller]
+}
+
+async function homeOf(uid: number): Promise<string | undefined> {
+  const found = await promisify(execFile)('getent', ['passwd', String(uid)], { timeout: TIMEOUT_MS }).catch(
+    () => undefined
+  )
+  return found?.stdout.split(':')[5]
+}
+
+/**
+ * The tracked files below a folder and their parents, relative to it. Empty if git is missing or fails: the upload then
+ * lists what it leaves out.
+ * @param dir a real path
+ */
+export async function trackedPaths(dir: string, which: 'all' | 'unmodified'): Promise<Set<string>> {
+  const paths = new Set<string>()
+  const top = repositoryOf(dir)
+  if (top === undefined) return paths
+  const list = ['ls-files', '-z', '-v', '--cached']
+  // A comparison runs the repository's filters, so git has to check its owner.
+  const listed = await git(dir, which === 'all' ? [...named(top), ...list] : [...list, '--modified']).catch(() =>
+    Buffer.of()
+  )
+  for (const [file, lines] of Map.groupBy(listed.toString('latin1').split('\0').slice(0, -1), (line) =>
+    line.slice(2)
+  )) {
+    // A modified file is listed a second time, and one that git does not check has another tag than H.
+    if (which === 'unmodified' && !lines.every((line) => line.startsWith('H'))) continue
+    for (let path = nameOf(Buffer.from(file, 'latin1')); !paths.has(path); path = dirname(path)) paths.add(path)
+  }
+  return paths
+}
+
+/** The tracked files of a folder, and of the repositories inside it. Git is asked only when needed. */
+export class TrackedFiles {
+  readonly #dir: string
+  readonly #lists = new Map<string, Set<string>>()
+
+  /** @param dir a real path */
+  constructor(dir: string) {
+    this.#dir = dir
+  }
+
+  /**
+   * Whether a rule does not apply to a path, because git tracks it. People write their keys into tracked templates that
+   * their project ignores, so a `.gitignore` in the upload still applies to modified files.
+   */
+  async exempts(path: string, { isOuter }: { isOuter: boolean }): Promise<boolean> {
+    let folder = dirname(path)
+    while (folder !== '.' && !isRepository(join(this.#dir, folder))) folder = dirname(folder)
+    const which = isOuter ? 'all' : 'unmodified'
+    const list = this.#lists.get(`${which} ${folder}`) ?? (await trackedPaths(join(this.#dir, folder), which))
+    this.#lists.set(`${which} ${folder}`, list)
+    return list.has(folder === '.' ? path : path.slice(folder.length + 1))
+  }
+}
+
+/** With these flags, git also reads another user's repository. They are only for commands that run none of its programs. */
+function named(top: string): string[] {
+  return [`--git-dir=${join(top, '.git')}`, `--work-tree=${top}`]
+}
+
+async function git(cwd: string, args: string[], user: NodeJS.ProcessEnv = {}): Promise<Buffer> {
+  // A node that a git hook has started has these of another repository.
+  const ofHook = { GIT_DIR: undefined, GIT_COMMON_DIR: undefined, GIT_WORK_TREE: undefined, GIT_INDEX_FILE: undefined }
+  // A repository's settings can name a program as its monitor, or to fetch missing objects.
+  const env = { ...process.env, ...user, ...ofHook, GIT_ALLOW_PROTOCOL: 'none' }
+  const options = { cwd, env, encoding: 'buffer', timeout: TIMEOUT_MS, maxBuffer: MAX_LIST_BYTES } as const
+  return (await promisify(execFile)('git', ['-c', 'core.fsmonitor=false', ...args], options)).stdout
+}

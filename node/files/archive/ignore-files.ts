@@ -1,0 +1,117 @@
+/** Reads the ignore rules of a folder from the disk. */
+import { existsSync } from 'node:fs'
+import { readdir, readFile, realpath, stat } from 'node:fs/promises'
+import { dirname, join, relative } from 'node:path'
+import { decodeText } from '../../core/disk/text-file.ts'
+import { UPLOAD_WARNING } from '../../core/text/upload-note.ts'
+import { bytesOf, nameOf, shownName } from './byte-names.ts'
+import { gitSettings, isRepository, repositoryOf, trackedPaths } from './git-repository.ts'
+import { type Above, type GitFile, type GitRule, IGNORE_FILES, IgnoreRules, type OuterRules } from './ignore-rules.ts'
+
+/** A name that only patterns such as `*` match. */
+const ANY_NAME = '\u0001'.repeat(16)
+
+/** @param isOwn false for a folder that a node has made, to which no repository's rules apply */
+export async function readRules(path: string, above?: Above, isOwn = true): Promise<IgnoreRules> {
+  const texts = await Promise.all(IGNORE_FILES.map(async (name) => await readPatterns(`${path}/${name}`)))
+  const hasOuter = isOwn && (above === undefined || isRepository(path))
+  const outer = hasOuter ? await outerRules(await realpath(path).catch(() => path), above === undefined) : undefined
+  return IgnoreRules.of(texts, above, outer)
+}
+
+/** `.git/info/exclude (*.pt)` */
+export function ruleText({ file, pattern }: Pick<GitRule, 'file' | 'pattern'>): string {
+  return shownName(`${file} (${pattern})`)
+}
+
+/**
+ * The text of an ignore file; '' if there is none.
+ * @throws TextFileError if a pattern is not UTF-8. It would match nothing, and what it names would be packed
+ */
+export async function readPatterns(file: string): Promise<string> {
+  if (!existsSync(bytesOf(file))) return ''
+  const bytes = await readFile(bytesOf(file)).catch(() => new Uint8Array())
+  try {
+    return decodeText(bytes, shownName(file))
+  } catch (error) {
+    const text = new TextDecoder().decode(bytes)
+    const isComment = (line: string): boolean => line.startsWith('#')
+    if (text.split('\n').every((line) => isComment(line) || !/[\0\uFFFD]/.test(line))) return text
+    throw error
+  }
+}
+
+async function outerRules(dir: string, isWorkingDir: boolean): Promise<OuterRules | undefined> {
+  const top = repositoryOf(dir)
+  if (top === undefined) return undefined
+  const { excludeFiles, ignoresCase, problem } = await gitSettings(top)
+  const outer: OuterRules = { files: [], ignoresCase, warnings: [] }
+  const warn = (what: string, why: string): void => {
+    outer.warnings.push(
+      shownName(`${UPLOAD_WARNING}cannot read ${what} (${why}), so files that git ignores may be uploaded`)
+    )
+  }
+  if (problem !== undefined) warn(`git's settings for ${top}`, problem)
+  const add = async (path: string, base: string): Promise<void> => {
+    const file = isWorkingDir && path.startsWith(`${top}/`) ? relative(dir, path) : path
+    const prefix = base === dir ? '' : `${relative(base, dir)}/`
+    try {
+      if ((await stat(bytesOf(path))).isFile())
+        outer.files.push({ file, prefix, text: textOf(await readFile(bytesOf(path))), isOuter: true })
+    } catch (error) {
+      const { code = '' } = error as NodeJS.ErrnoException
+      if (!['ENOENT', 'ENOTDIR'].includes(code)) warn(file, code)
+    }
+  }
+  for (let at = dir; at !== top; at = dirname(at)) await add(join(dirname(at), '.gitignore'), dirname(at))
+  for (const path of new Set(excludeFiles)) await add(path, top)
+  const rule = isWorkingDir
+    ? (ruleAgainstFolder(outer, relative(top, dir)) ?? (await ruleAgainstFiles(outer, dir)))
+    : undefined
+  if (rule === undefined) return outer
+  // Whoever runs a job in such a folder does not want an empty upload.
+  outer.warnings.push(
+    `${UPLOAD_WARNING}the working directory is uploaded although ${ruleText(rule)} ignores all of it; list what must stay here in .swarmignore`
+  )
+  return { ...outer, files: outer.files.map((file) => withoutCatchAll(file, outer)) }
+}
+
+/** Git compares bytes, so it refuses no encoding. */
+function textOf(bytes: Buffer): string {
+  try {
+    return decodeText(bytes, '')
+  } catch {
+    return nameOf(bytes)
+  }
+}
+
+/** The rule that ignores a folder or one above it. @param path from the top of its repository */
+function ruleAgainstFolder(outer: OuterRules, path: string): GitRule | undefined {
+  let { files } = outer
+  for (const name of path.split('/').filter(Boolean).reverse()) {
+    files = files.flatMap((file) =>
+      file.prefix === '' ? [] : { ...file, prefix: file.prefix.slice(0, -name.length - 1) }
+    )
+    const rule = IgnoreRules.of([], undefined, { ...outer, files }).gitRule(name, true)
+    if (rule !== undefined) return rule
+  }
+  return undefined
+}
+
+/** A rule such as `scratch/*`, unless exceptions or tracked files show that it is meant to choose among the folder's files. */
+async function ruleAgainstFiles(outer: OuterRules, dir: string): Promise<GitRule | undefined> {
+  const rules = IgnoreRules.of([await readPatterns(`${dir}/.gitignore`)], undefined, outer)
+  const rule = rules.gitRule(ANY_NAME, false)
+  if (rule?.isOuter !== true) return undefined
+  const tracked = await trackedPaths(dir, 'all')
+  const visible = (await readdir(dir, { withFileTypes: true })).filter(({ name }) => !name.startsWith('.'))
+  return visible.some((each) => tracked.has(each.name) || (each.isFile() && !rules.ignores(each.name, false)))
+    ? undefined
+    : rule
+}
+
+function withoutCatchAll(file: GitFile, outer: OuterRules): GitFile {
+  const isCatchAll = (text: string): boolean =>
+    IgnoreRules.of([], undefined, { ...outer, files: [{ ...file, text }] }).ignores(ANY_NAME, true)
+  return { ...file, text: file.text.replaceAll(/^.+$/gm, (line) => (isCatchAll(line) ? '' : line)) }
+}
