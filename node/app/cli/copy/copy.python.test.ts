@@ -289,3 +289,15 @@ test('a file with holes takes no more room than before, in both directions', asy
     t.is((await readFile(file)).subarray(0, 6).toString(), 'begin\0')
   }
 })
+
+test('links that leave the copied directory are skipped, also through other links and those that are here', async (t) => {
+  const { job, here, get } = await setUp(t)
+  for (const side of [job, here]) await mkdir(join(side, 'out'))
+  await symlink('..', join(here, 'out', 'own'))
+  await writeFile(join(job, 'out', 'rows'), '')
+  const links = { up: '../private', chain: 'up', far: 'self/own/private', self: '.', good: 'self/rows' }
+  for (const [name, target] of Object.entries(links)) await symlink(target, join(job, 'out', name))
+  const { notes } = await get('out', here)
+  t.deepEqual((await readdir(join(here, 'out'))).sort(), ['good', 'own', 'rows', 'self'])
+  t.is(notes.length, 3)
+})

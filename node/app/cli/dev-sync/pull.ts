@@ -11,6 +11,7 @@ import { isTemporary, type LocalTree } from './local-tree.ts'
 import type { Mirror } from './mirror.ts'
 import { names, type Sides } from './push.ts'
 import { ABSENT, FOLDER, infoOf, isFile, versionOf } from './version.ts'
+import { endOfLink } from '../copy/links.ts'
 
 export interface PullRequest {
   /** Relative to the working directory. Empty for all. */
@@ -55,6 +56,9 @@ export async function pull(sides: Sides, { paths, dryRun }: PullRequest): Promis
   }
   refuseLarge([...sizes].filter(([path, size]) => size !== tree.entries.get(path)?.sizeBytes))
   const versions = await mirror.ask('versions', [...sizes.keys()])
+  const links = new Map<string, string>()
+  for (const [at, path] of [...sizes.keys()].entries())
+    if (versions[at]?.startsWith('l')) links.set(path, versions[at].slice(1))
   for (const [at, [path, sizeBytes]] of [...sizes].entries()) {
     const version = versions[at] ?? ABSENT
     if (version === ABSENT || baseline.possible(path).includes(version)) continue
@@ -62,6 +66,7 @@ export async function pull(sides: Sides, { paths, dryRun }: PullRequest): Promis
       // Otherwise a provider could have this machine send what the user has excluded.
       if (IGNORE_FILES.includes(basename(path).toLowerCase()) && !paths.includes(path))
         throw new Error('it decides what is uploaded, so it is pulled only by name')
+      await checkLink(tree, path, links)
       if (!dryRun) await fetchChange(sides, { path, version, sizeBytes })
       pulled.files.push(path)
     } catch (error) {
@@ -86,9 +91,27 @@ function isWithin(top: string, path: string): boolean {
 }
 
 async function isExcluded(tree: LocalTree, path: string): Promise<boolean> {
+  if (tree.entries.has(path)) return false
   // Some file systems ignore case.
   if (/(^|\/)\.git(\/|$)/i.test(path) || (await tree.ignores(path))) return true
-  return !tree.entries.has(path) && isCredentialPath(path)
+  return isCredentialPath(path)
+}
+
+/** A later `--data` follows links, so none may lead to what the user keeps here. @param links all of this pull */
+async function checkLink(tree: LocalTree, path: string, links: ReadonlyMap<string, string>): Promise<void> {
+  const target = links.get(path)
+  if (target === undefined) return
+  const problem = targetProblem(path, target)
+  if (problem !== undefined) throw new Error(problem)
+  // The other links may fail to arrive.
+  for (const incoming of [links, new Map([[path, target]])]) {
+    const end = await endOfLink(tree.dir, path, incoming)
+    if (end === undefined) throw new Error('it points outside through another link, or in a loop')
+    if (end === '.' || isWithin(end, path)) throw new Error('it points to a directory above itself')
+    const isUnsynced = !tree.entries.has(end) && infoOf(pathIn(tree.dir, end)) !== undefined
+    if (isUnsynced && ((await isExcluded(tree, end)) || (await tree.ignores(end, true))))
+      throw new Error('it points to a file that is excluded from the sync')
+  }
 }
 
 /** They would become part of every later upload. */
@@ -102,8 +125,7 @@ function refuseLarge(files: Array<[string, number]>): void {
 async function fetchChange({ tree, baseline, mirror }: Sides, change: Change): Promise<void> {
   const { path, version } = change
   const isLink = version.startsWith('l')
-  const problem = isLink ? targetProblem(path, version.slice(1)) : isFile(version) ? undefined : 'it cannot be read'
-  if (problem !== undefined) throw new Error(problem)
+  if (!isLink && !isFile(version)) throw new Error('it cannot be read')
   for (let parent = dirname(path); parent !== '.'; parent = dirname(parent))
     if (infoOf(pathIn(tree.dir, parent)) !== undefined && !baseline.is(parent, FOLDER))
       throw new Error(`${parent} is not a synced directory here`)

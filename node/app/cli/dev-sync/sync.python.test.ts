@@ -165,3 +165,11 @@ test('a pull brings remote changes, and spares local edits and excluded places',
   const named = await pull(sides, { ...ALL, paths: ['.cache/model', 'more', 'a'] })
   t.deepEqual([named.files, named.failed.map(({ path }) => path)], [['more/d'], ['.cache/model']])
 })
+
+test('a pull takes no link that leads to excluded files, or outside through other links', async (t) => {
+  const { here, there, sides } = await setUp(t, 'git init -q; printf "private\\ndisk" > .git/info/exclude; touch a')
+  await here('touch private; ln -s .. disk')
+  await there('mkdir out; cd out; ln -s ../private p; ln -s p chain; ln -s ../disk/x far; ln -s .. up; ln -s ../a good')
+  const { files, failed } = await pull(sides, ALL)
+  t.deepEqual([files, failed.length], [['out/good'], 4])
+})
