@@ -1,5 +1,5 @@
 /** Asks git where a repository's ignore rules are, and which files it tracks. */
-import { execFile } from 'node:child_process'
+import { execFile, spawnSync } from 'node:child_process'
 import { existsSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { promisify } from 'node:util'
@@ -116,6 +116,12 @@ export class TrackedFiles {
     this.#lists.set(`${which} ${folder}`, list)
     return list.has(folder === '.' ? path : path.slice(folder.length + 1))
   }
+}
+
+/** Whether git ignores anything in a folder. It blocks, so it is for commands and not for the node. */
+export function hasIgnoredFiles(cwd: string): boolean {
+  const args = ['-c', 'core.fsmonitor=false', 'ls-files', '--others', '--ignored', '--exclude-standard']
+  return Boolean(spawnSync('git', args, { cwd, encoding: 'latin1', timeout: TIMEOUT_MS }).stdout)
 }
 
 /** With these flags, git also reads another user's repository. They are only for commands that run none of its programs. */

@@ -54,7 +54,7 @@ test("an output directory with the user's files is named as left out of the uplo
   const notes = {
     data: /^data\/: it is the output/,
     marked: /^$/,
-    fresh: /^marked\/files\/.*listed in \.gitignore[^:]*$/
+    fresh: /^marked\/files\/.*listed in marked\/\.gitignore[^:]*$/
   }
   for (const [folder, expected] of Object.entries(notes)) {
     const { leftOut = [] } = await begin(['a'], COPY, { output: join(dir, folder) })

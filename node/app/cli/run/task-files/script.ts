@@ -7,6 +7,7 @@ import { rankVariables } from '../../../../lease/work/rank-variables.ts'
 import { shellWord } from '../../format/text.ts'
 import { type Conversion, isSet } from './conversion.ts'
 import { leaveOutVolumes } from './volumes.ts'
+import { hasIgnoredFiles } from '../../../../files/archive/git-repository.ts'
 
 export const NODE_IPS = `"$(echo "$SWARM_NODE_IPS" | tr , '\\n')"`
 
@@ -96,6 +97,8 @@ export function mountLines(task: Conversion, place: string, target: string, writ
     return refuse(
       `the files that ${rules} excludes would be uploaded; to allow that, pass --data ${shellWord(`${name}=${source}`)}`
     )
+  if (given === undefined && stats?.isDirectory() === true && hasIgnoredFiles(source))
+    task.notes.push(`all of ${source} is uploaded, including files that git ignores`)
   const isFile = stats?.isFile() === true
   if (!isFile && target.replace(/\/$/, '') === `/data/${name}`) {
     // The program reads it at this very path.
