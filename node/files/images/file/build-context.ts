@@ -1,4 +1,4 @@
-/** Keeps credential files out of the context of an image build, since `COPY . .` would take them to the providers. */
+/** Keeps credential files and results out of the context of an image build, since `COPY . .` would take them to the providers. */
 import { chmod, mkdir, readdir, readFile, readlink, realpath, stat, symlink } from 'node:fs/promises'
 import { join, posix } from 'node:path'
 import ignore from 'ignore'
@@ -9,11 +9,12 @@ import { isNodeFolder, NODE_STAYS } from '../../archive/node-folder.ts'
 export const DOCKERFILES = ['Dockerfile', 'Containerfile']
 /** Builders differ in which of them counts. */
 const IGNORE_FILES = ['.dockerignore', '.containerignore', 'Dockerfile.dockerignore', 'Containerfile.containerignore']
+const RESULTS = 'swarm-results'
 
 export interface BuildContext {
   /** Relative to the folder, parents first. */
   entries: Array<{ path: string; type: 'file' | 'folder' | 'link' }>
-  /** One sentence for each credential file that the builder would have read. */
+  /** One sentence for each thing that is kept from the builder. */
   leftOut: string[]
 }
 
@@ -23,7 +24,12 @@ export async function readContext(named: string): Promise<BuildContext> {
   const textsOf = async (names: readonly string[]): Promise<string[]> =>
     (await Promise.all(names.map(async (name) => await readFile(join(folder, name), 'utf8').catch(() => [])))).flat()
   const ignoreTexts = await textsOf(IGNORE_FILES)
-  const copied = (await textsOf(DOCKERFILES)).flatMap(copiedPaths).map((path) => `!/${path}`)
+  const dockerfiles = await textsOf(DOCKERFILES)
+  const copied = dockerfiles.flatMap(copiedPaths).map((path) => `!/${path}`)
+  // Each run adds results, so an image with them would never be the same twice.
+  const skipsResults =
+    copied.some((line) => ['!/', '!/*'].includes(line)) &&
+    ![...dockerfiles, ...ignoreTexts].some((text) => text.includes(RESULTS))
   const filter = await CredentialFilter.of(folder, [...ignoreTexts, ...copied].join('\n'))
   const isIgnored = ignoreTexts.length === 1 ? surelyIgnored(ignoreTexts[0] ?? '') : () => false
   const { entries, leftOut }: BuildContext = { entries: [], leftOut: [] }
@@ -36,6 +42,10 @@ export async function readContext(named: string): Promise<BuildContext> {
         if ((child.isFile() || child.isSymbolicLink()) && !(await filter.leavesOut(path)))
           entries.push({ path, type: child.isFile() ? 'file' : 'link' })
       } else if (await isNodeFolder(join(folder, path))) leftOut.push(`${path}: ${NODE_STAYS}`)
+      else if (skipsResults && child.name === RESULTS)
+        leftOut.push(
+          `${path}/: it changes with each run; add ${path} to .dockerignore, or !${path} if the image needs it`
+        )
       else {
         entries.push({ path, type: 'folder' })
         await walk(path)

@@ -123,3 +123,22 @@ test('buildah caches layers, unless a step reads files that its cache does not c
     await t.throwsAsync(images.resolve(folder), { message })
   }
 })
+
+test('COPY . . takes earlier results only if the user names them', async (t) => {
+  const { bin, images, folder } = await opened(t)
+  writeProgram(bin, 'docker', '#!/bin/sh\ncd "$5" && find . -name model.pt; exit 1')
+  for (const [lines, ignored, isSeen] of [
+    ['COPY . .', '', false],
+    ['COPY --chown=1 ["./", "/app"]', '*.log', false],
+    ['COPY . .', '!swarm-results', true],
+    ['COPY . .\nRUN cp swarm-results/a/model.pt /', '', true]
+  ] as const) {
+    await writeSet(folder, {
+      Dockerfile: `FROM x\n${lines}`,
+      '.dockerignore': ignored,
+      'swarm-results/a/model.pt': '1'
+    })
+    t.is((await t.throwsAsync(images.resolve(folder))).message.includes('model.pt'), isSeen, lines)
+    t.is((await leftOutOfImage(folder)).length, isSeen ? 0 : 1)
+  }
+})

@@ -43,7 +43,7 @@ export async function isBuilt(path: string): Promise<boolean> {
   return isFolder && !(await isThere(join(path, 'oci-layout'), constants.R_OK))
 }
 
-/** One sentence for each credential file that a build of this path leaves out. */
+/** One sentence for each thing that a build of this path leaves out. */
 export async function leftOutOfImage(path: string): Promise<string[]> {
   const found = await Promise.all(DOCKERFILES.map(async (name) => await isThere(join(path, name), constants.R_OK)))
   return found.includes(true) && (await isBuilt(path)) ? (await readContext(path)).leftOut : []
