@@ -8,6 +8,14 @@ import { nameOf } from './byte-names.ts'
 
 const TIMEOUT_MS = 30_000
 const MAX_LIST_BYTES = 256 << 20
+/** A repository's settings can name a program as its monitor. */
+const NO_MONITOR = ['-c', 'core.fsmonitor=false']
+const OWN_ENV = {
+  // They can also name one that fetches missing objects.
+  GIT_ALLOW_PROTOCOL: 'none',
+  // A node that a git hook has started has these of another repository.
+  ...{ GIT_DIR: undefined, GIT_COMMON_DIR: undefined, GIT_WORK_TREE: undefined, GIT_INDEX_FILE: undefined }
+}
 
 export interface GitSettings {
   /** `info/exclude`, then the global files. They need not exist. */
@@ -80,10 +88,9 @@ export async function trackedPaths(dir: string, which: 'all' | 'unmodified'): Pr
   const top = repositoryOf(dir)
   if (top === undefined) return paths
   const list = ['ls-files', '-z', '-v', '--cached']
-  // A comparison runs the repository's filters, so git has to check its owner.
-  const listed = await git(dir, which === 'all' ? [...named(top), ...list] : [...list, '--modified']).catch(() =>
-    Buffer.of()
-  )
+  const ask = async (): Promise<Buffer> =>
+    await git(dir, which === 'all' ? [...named(top), ...list] : [...(await withoutFilters(top)), ...list, '--modified'])
+  const listed = await ask().catch(() => Buffer.of())
   for (const [file, lines] of Map.groupBy(listed.toString('latin1').split('\0').slice(0, -1), (line) =>
     line.slice(2)
   )) {
@@ -92,6 +99,15 @@ export async function trackedPaths(dir: string, which: 'all' | 'unmodified'): Pr
     for (let path = nameOf(Buffer.from(file, 'latin1')); !paths.has(path); path = dirname(path)) paths.add(path)
   }
   return paths
+}
+
+/** Flags that turn off the filters of another user's repository. A comparison runs them, and under sudo git allows that. */
+async function withoutFilters(top: string): Promise<string[]> {
+  if (statSync(join(top, '.git')).uid === process.getuid?.()) return []
+  const keys = (await git(top, ['config', '-z', '--list', '--name-only'])).toString().split('\0')
+  const filters = keys.filter((key) => key.startsWith('filter.'))
+  if (filters.some((key) => /[=\uFFFD]/.test(key))) throw new Error('-c cannot name this filter')
+  return filters.flatMap((key) => ['-c', `${key}=`])
 }
 
 /** The tracked files of a folder, and of the repositories inside it. Git is asked only when needed. */
@@ -120,8 +136,10 @@ export class TrackedFiles {
 
 /** Whether git ignores anything in a folder. It blocks, so it is for commands and not for the node. */
 export function hasIgnoredFiles(cwd: string): boolean {
-  const args = ['-c', 'core.fsmonitor=false', 'ls-files', '--others', '--ignored', '--exclude-standard']
-  return Boolean(spawnSync('git', args, { cwd, encoding: 'latin1', timeout: TIMEOUT_MS }).stdout)
+  const args = [...NO_MONITOR, 'ls-files', '--others', '--ignored', '--exclude-standard']
+  return Boolean(
+    spawnSync('git', args, { cwd, env: { ...process.env, ...OWN_ENV }, encoding: 'latin1', timeout: TIMEOUT_MS }).stdout
+  )
 }
 
 /** With these flags, git also reads another user's repository. They are only for commands that run none of its programs. */
@@ -129,11 +147,9 @@ function named(top: string): string[] {
   return [`--git-dir=${join(top, '.git')}`, `--work-tree=${top}`]
 }
 
-async function git(cwd: string, args: string[], user: NodeJS.ProcessEnv = {}): Promise<Buffer> {
-  // A node that a git hook has started has these of another repository.
-  const ofHook = { GIT_DIR: undefined, GIT_COMMON_DIR: undefined, GIT_WORK_TREE: undefined, GIT_INDEX_FILE: undefined }
-  // A repository's settings can name a program as its monitor, or to fetch missing objects.
-  const env = { ...process.env, ...user, ...ofHook, GIT_ALLOW_PROTOCOL: 'none' }
+/** Runs git in a user's repository. */
+export async function git(cwd: string, args: string[], user: NodeJS.ProcessEnv = {}): Promise<Buffer> {
+  const env = { ...process.env, ...user, ...OWN_ENV }
   const options = { cwd, env, encoding: 'buffer', timeout: TIMEOUT_MS, maxBuffer: MAX_LIST_BYTES } as const
-  return (await promisify(execFile)('git', ['-c', 'core.fsmonitor=false', ...args], options)).stdout
+  return (await promisify(execFile)('git', [...NO_MONITOR, ...args], options)).stdout
 }

@@ -1,15 +1,13 @@
 /** Decides whether providers install the working directory itself, as `pip install -e . --no-deps` does. */
-import { execFile } from 'node:child_process'
 import { existsSync, readdirSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { searchableText } from '../../../core/disk/text-file.ts'
+import { git } from '../../../files/archive/git-repository.ts'
 import { normalName } from '../packages/requirements.ts'
 
-const GIT_TIMEOUT_MS = 10_000
 const VERSION_FROM_GIT =
   /setuptools[-_]scm|use_scm_version|hatch[-_]vcs|flit[-_]scm|dynamic-versioning|\bpbr\b|source\s*=\s*["']scm/
 
@@ -114,9 +112,7 @@ async function whyNotBuilt(dir: string, requires: readonly string[]): Promise<st
 /** The last tag, or after further commits the next version as setuptools-scm names it by default. */
 async function gitVersion(dir: string): Promise<string | undefined> {
   const describe = ['describe', '--tags', '--long', '--abbrev=9', '--match', '*[0-9]*']
-  const { stdout } = await promisify(execFile)('git', describe, { cwd: dir, timeout: GIT_TIMEOUT_MS }).catch(() => ({
-    stdout: ''
-  }))
+  const stdout = await git(dir, describe).then(String, () => '')
   const [, tag, distance, commit] =
     /^(?:[\w-]+-)?v?(\d+(?:\.\d+)*(?:[.-]?(?:a|b|rc|post|dev)\.?\d+)?)-(\d+)-(g\w+)$/m.exec(stdout) ?? []
   if (tag === undefined || distance === '0') return tag
