@@ -189,6 +189,8 @@ export interface PackedSource {
   sizeBytes: number
   files: number
   leftOut: string[]
+  /** About what the upload does contain, such as a password. */
+  uploadWarnings?: string[] | undefined
 }
 
 export const JobPhase = {

@@ -16,7 +16,6 @@ import { jobOf } from './job.ts'
 import type { Swarm } from './swarm.ts'
 import type { JobFields } from './types.ts'
 import { mapOf, serviceOf, studyOf } from './work.ts'
-import { uploadNote } from '../../core/text/upload-note.ts'
 
 /** Selects the node, and what to do if it is not running. */
 export interface ConnectOptions {
@@ -67,15 +66,16 @@ export async function connect({
     const sets = Object.entries(data).map(([name, path]) => ({ name, ...(path === null ? {} : { path }) }))
     return await withHubNotices(client, { image, apt, data: sets, uploadTo }, onNote, submit)
   }
-  const noteLeftOut = (reasons: readonly string[] = []): void => {
-    for (const reason of reasons) say(uploadNote(reason))
+  const noteUpload = (notes: Partial<Record<'leftOut' | 'uploadWarnings', string[] | undefined>>): void => {
+    for (const reason of notes.leftOut ?? []) say(`left out ${reason}`)
+    for (const warning of notes.uploadWarnings ?? []) say(`warning: ${warning}`)
   }
   return {
     socket: place.socket,
     async run(job) {
       const json = { folder: process.cwd(), job: withVariables(job) }
       const { job: id, archive } = await send(job, async () => await answer(client.run.job.$post({ json })))
-      noteLeftOut(archive.leftOut)
+      noteUpload(archive)
       const npm = archive.files === 0 ? undefined : await npmNote(resolve(job.workingDir ?? ''))
       if (npm !== undefined) onNote(npm)
       return jobOf(client, id)
@@ -83,21 +83,21 @@ export async function connect({
     job: (id) => jobOf(client, id),
     async map({ job, ...fields }) {
       const json = { ...fields, folder: process.cwd(), job: withVariables(job) }
-      const { name, leftOut } = await send(job, async () => await answer(client.run.map.$post({ json })), fields.inputs)
-      noteLeftOut(leftOut)
+      const { name, ...view } = await send(job, async () => await answer(client.run.map.$post({ json })), fields.inputs)
+      noteUpload(view)
       return mapOf(client, name)
     },
     async tune({ job, ...fields }) {
       const json = { ...fields, folder: process.cwd(), job: withVariables(job) }
-      const { name, leftOut } = await send(job, async () => await answer(client.run.study.$post({ json })))
-      noteLeftOut(leftOut)
+      const { name, ...view } = await send(job, async () => await answer(client.run.study.$post({ json })))
+      noteUpload(view)
       return studyOf(client, name)
     },
     async serve({ job = {}, ...fields }) {
       const json = { ...fields, folder: process.cwd(), job: withVariables(job) }
       const fetching = { ...job, data: { ...job.data, ...(fields.model === undefined ? {} : { model: fields.model }) } }
-      const { name, leftOut } = await send(fetching, async () => await answer(client.run.service.$post({ json })))
-      noteLeftOut(leftOut)
+      const { name, ...view } = await send(fetching, async () => await answer(client.run.service.$post({ json })))
+      noteUpload(view)
       return serviceOf(client, name)
     },
     call: async (name, ...[asked = {}]) => (await callOperation(place.socket, name, asked)) as never

@@ -653,6 +653,7 @@ export interface MapState {
   }>
   warnings?: Array<string> | undefined
   restrictedBy?: Array<string> | undefined
+  uploadWarnings?: Array<string> | undefined
   leftOut?: Array<string> | undefined
 }
 
@@ -686,6 +687,7 @@ export interface StepsState {
   note?: string | undefined
   warnings?: Array<string> | undefined
   restrictedBy?: Array<string> | undefined
+  uploadWarnings?: Array<string> | undefined
   leftOut?: Array<string> | undefined
   version: number
 }
@@ -714,6 +716,7 @@ export interface StudyState {
       }
     | undefined
   restrictedBy?: Array<string> | undefined
+  uploadWarnings?: Array<string> | undefined
   leftOut?: Array<string> | undefined
   endedAt?: number | undefined
   trials: Array<{
@@ -806,6 +809,7 @@ export interface ServiceState {
       }>
     | undefined
   restrictedBy?: Array<string> | undefined
+  uploadWarnings?: Array<string> | undefined
   leftOut?: Array<string> | undefined
 }
 
@@ -1484,6 +1488,7 @@ export interface Operations {
         sha256: string
         sizeBytes: number
         files: number
+        uploadWarnings?: Array<string> | undefined
         leftOut: Array<string>
       }
       restrictedBy?: Array<string> | undefined
@@ -1791,6 +1796,7 @@ export interface Operations {
         sha256: string
         sizeBytes: number
         files: number
+        uploadWarnings?: Array<string> | undefined
         leftOut: Array<string>
       }
       restrictedBy?: Array<string> | undefined
@@ -2296,6 +2302,7 @@ export interface Operations {
         sha256: string
         sizeBytes: number
         files: number
+        uploadWarnings?: Array<string> | undefined
         leftOut: Array<string>
       }
       restrictedBy?: Array<string> | undefined
@@ -3210,6 +3217,7 @@ export interface Operations {
         sha256: string
         sizeBytes: number
         files: number
+        uploadWarnings?: Array<string> | undefined
         leftOut: Array<string>
       }
       restrictedBy?: Array<string> | undefined
@@ -3242,6 +3250,7 @@ export interface Operations {
         sha256: string
         sizeBytes: number
         files: number
+        uploadWarnings?: Array<string> | undefined
         leftOut: Array<string>
       }
       restrictedBy?: Array<string> | undefined

@@ -62,6 +62,7 @@ const VALUES: Readonly<Record<string, string>> = {
   key: 'sk-swarm-0011223344556677',
   lastLines: 'loss 0.12',
   leftOut: 'secrets.env',
+  uploadWarnings: 'uv.lock has a password in a URL',
   log: '/home/ann/train/swarm-results/train/log.txt',
   map: 'transcripts',
   message: 'there is no job j-00112233445566aa',

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { chownSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { chownSync, existsSync, utimesSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
@@ -157,10 +157,11 @@ function repository(t: ExecutionContext, files: Record<string, string>, variable
   git('.', 'init p')
   const upload = async (dir: string) => {
     const select = async () => await selectEntries(join(root, dir), { maxEntries: 1000 })
-    const { entries, leftOut } = await asCaller(new URLSearchParams(user).toString(), select)
+    const { entries, leftOut, warnings } = await asCaller(new URLSearchParams(user).toString(), select)
     return {
       files: entries.flatMap(({ type, path }) => (type === 'folder' ? [] : path)).sort(),
-      notes: leftOut.join('\n')
+      notes: leftOut.join('\n'),
+      warnings: warnings.join('\n')
     }
   }
   const listed = (dir: string): string[] =>
@@ -222,9 +223,9 @@ test("worktrees, submodules and another user's repository have their rules, whic
 test('a working directory that is ignored as a whole is uploaded with a warning, and the other rules apply', async (t) => {
   const project = empty('p/a/w/main.py p/a/w/lib/b.txt p/a/w/c.own')
   for (const rule of ['*', '/*', 'a/', '*\n!*/', 'a/w/*', 'a/**']) {
-    const { files, notes } = await repository(t, { ...project, 'p/.gitignore': `${rule}\n*.own` }).upload('p/a/w')
+    const { files, warnings } = await repository(t, { ...project, 'p/.gitignore': `${rule}\n*.own` }).upload('p/a/w')
     t.deepEqual(files, ['lib/b.txt', 'main.py'], rule)
-    t.regex(notes, /^warning: .* \.\.\/\.\.\/\.gitignore \(.+\) ignores all/m)
+    t.regex(warnings, /^.* \.\.\/\.\.\/\.gitignore \(.+\) ignores all/m)
   }
   t.deepEqual((await repository(t, { ...project, 'p/.gitignore': '*\n!*/\n!*.py' }).upload('p/a/w')).files, ['main.py'])
 })
@@ -232,14 +233,20 @@ test('a working directory that is ignored as a whole is uploaded with a warning,
 test('if git cannot read its settings, the default files apply, with a warning', async (t) => {
   const { root, upload } = repository(t, { ...empty('p/a p/b'), 'p/.git/info/exclude': 'b' })
   writeFileSync(join(root, 'p/.git/config'), '[')
-  const { files, notes } = await upload('p')
+  const { files, warnings } = await upload('p')
   t.deepEqual(files, ['a'])
-  t.regex(notes, /^warning: cannot read git's settings/m)
+  t.regex(warnings, /^cannot read git's settings/m)
 })
 
 test('passwords in URLs and join tokens are found by content, and never printed', async (t) => {
-  const notes = async (files: Record<string, string>): Promise<string> =>
-    (await packDirectory(folder(t, files), { into: folder(t, {}) })).leftOut.join('\n')
+  const notes = async (files: Record<string, string>): Promise<string> => {
+    const { leftOut, uploadWarnings = [] } = await packDirectory(folder(t, files), { into: folder(t, {}) })
+    t.deepEqual(
+      leftOut.map((note) => note.split(':')[0]),
+      '.gitmodules' in files ? ['.gitmodules'] : []
+    )
+    return [...leftOut, ...uploadWarnings].join('\n')
+  }
   const url = (password: string): string => `url = "https://anna:${password}@lab.example/simple"\n`
   const secret = url('s3cret')
   const files = {
@@ -272,4 +279,24 @@ test('the refusal of a link to another directory advises --data', async (t) => {
   const root = folder(t, empty('p/a disk/table'))
   symlinkSync(join(root, 'disk'), join(root, 'p/data'))
   await t.throwsAsync(selectEntries(join(root, 'p'), { maxEntries: 9 }), { message: /--data input=\/.*\/disk`/ })
+})
+
+const asRoot = process.getuid?.() === 0 ? test.serial : test.serial.skip
+
+asRoot("a node under sudo runs no program that a user's repository configures", async (t) => {
+  const files = { 'p/.gitignore': '*.pt', 'p/.gitattributes': 'a.pt filter=a\nb.pt filter=b' }
+  const { root, git, upload } = repository(t, { ...files, 'p/a.pt': '1', 'p/b.pt': '1', 'p/c.pt': '1' })
+  git('p', 'add -f .')
+  writeFileSync(join(root, 'program'), `#!/bin/sh\ntouch ${root}/ran`, { mode: 0o755 })
+  for (const key of ['filter.a.clean', 'filter.b.process', 'core.fsmonitor']) git('p', `config ${key} ${root}/program`)
+  git('p', 'config filter.b.required true')
+  writeFileSync(join(root, 'p/c.pt'), '2')
+  for (const name of ['a.pt', 'b.pt', 'c.pt']) utimesSync(join(root, 'p', name), 1, 1)
+  execFileSync('chown', ['-R', '65534', root])
+  const { env } = process
+  t.teardown(() => void (process.env = env))
+  process.env = { ...env, SUDO_UID: '65534' }
+  const uploaded = await upload('p')
+  t.false(existsSync(join(root, 'ran')))
+  t.deepEqual(uploaded.files, ['.gitattributes', '.gitignore', 'a.pt', 'b.pt'])
 })

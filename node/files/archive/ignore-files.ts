@@ -3,7 +3,6 @@ import { existsSync } from 'node:fs'
 import { readdir, readFile, realpath, stat } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { decodeText } from '../../core/disk/text-file.ts'
-import { UPLOAD_WARNING } from '../../core/text/upload-note.ts'
 import { bytesOf, nameOf, shownName } from './byte-names.ts'
 import { gitSettings, isRepository, repositoryOf, trackedPaths } from './git-repository.ts'
 import { type Above, type GitFile, type GitRule, IGNORE_FILES, IgnoreRules, type OuterRules } from './ignore-rules.ts'
@@ -47,9 +46,7 @@ async function outerRules(dir: string, isWorkingDir: boolean): Promise<OuterRule
   const { excludeFiles, ignoresCase, problem } = await gitSettings(top)
   const outer: OuterRules = { files: [], ignoresCase, warnings: [] }
   const warn = (what: string, why: string): void => {
-    outer.warnings.push(
-      shownName(`${UPLOAD_WARNING}cannot read ${what} (${why}), so files that git ignores may be uploaded`)
-    )
+    outer.warnings.push(shownName(`cannot read ${what} (${why}), so files that git ignores may be uploaded`))
   }
   if (problem !== undefined) warn(`git's settings for ${top}`, problem)
   const add = async (path: string, base: string): Promise<void> => {
@@ -71,7 +68,7 @@ async function outerRules(dir: string, isWorkingDir: boolean): Promise<OuterRule
   if (rule === undefined) return outer
   // Whoever runs a job in such a folder does not want an empty upload.
   outer.warnings.push(
-    `${UPLOAD_WARNING}the working directory is uploaded although ${ruleText(rule)} ignores all of it; list what must stay here in .swarmignore`
+    `the working directory is uploaded although ${ruleText(rule)} ignores all of it; list what must stay here in .swarmignore`
   )
   return { ...outer, files: outer.files.map((file) => withoutCatchAll(file, outer)) }
 }

@@ -13,7 +13,6 @@ import { FRAME_END, FRAME_START } from './segments.ts'
 import { type SelectedEntry, type Selection, selectEntries } from './select.ts'
 import { ChangedError, type WrittenFiles } from './write-tar.ts'
 import { passwordWarnings } from './passwords.ts'
-import { UPLOAD_WARNING } from '../../core/text/upload-note.ts'
 
 export interface PackedArchive {
   /** Absolute path, `<into>/<sha256>.tar.zst`. */
@@ -23,8 +22,10 @@ export interface PackedArchive {
   sizeBytes: number
   /** Number of files, without folders and links. */
   files: number
-  /** One sentence for each socket, pipe, device, file that may contain secrets, and file that changed meanwhile; and warnings. */
+  /** One sentence for each socket, pipe, device, file that may contain secrets, and file that changed meanwhile. */
   leftOut: string[]
+  /** About what the upload does contain, such as a password. */
+  uploadWarnings?: string[] | undefined
 }
 
 export interface PackOptions extends Partial<Pick<ArchiveLimits, 'maxBytes' | 'maxEntries'>> {
@@ -74,9 +75,11 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
     maxBytes = ARCHIVE_LIMITS.maxBytes,
     maxEntries = ARCHIVE_LIMITS.maxEntries
   } = options
-  const { entries, leftOut }: Selection =
-    dir === '' ? { entries: [], leftOut: [] } : await selectEntries(dir, { maxEntries, without, isOwn, signal })
-  if (isOwn !== false) leftOut.push(...(await passwordWarnings(dir, entries)).map((text) => UPLOAD_WARNING + text))
+  const { entries, leftOut, warnings }: Selection =
+    dir === ''
+      ? { entries: [], leftOut: [], warnings: [] }
+      : await selectEntries(dir, { maxEntries, without, isOwn, signal })
+  if (isOwn !== false) warnings.push(...(await passwordWarnings(dir, entries)))
   const partial = join(into, `.partial-${randomUUID()}`)
   const written: WrittenFiles = { files: 0, bytes: 0, leftOut }
   using earlier = cache?.take(dir)
@@ -100,7 +103,14 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
     const file = join(into, `${sha256}.tar.zst`)
     await rename(partial, file)
     if (dir !== '') cache?.put(dir, new EarlierArchive(file, packer.groups))
-    return { file, sha256, sizeBytes, files: written.files, leftOut }
+    return {
+      file,
+      sha256,
+      sizeBytes,
+      files: written.files,
+      leftOut,
+      ...(warnings.length > 0 && { uploadWarnings: warnings })
+    }
   } catch (cause) {
     throw isDiskFull(cause) ? noRoom(into, cause) : cause
   } finally {

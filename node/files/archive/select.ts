@@ -18,6 +18,8 @@ import { isNodeFolder, KEY_FILE, NODE_STAYS, nodeFolderProblem } from './node-fo
 export interface Selection {
   entries: SelectedEntry[]
   leftOut: string[]
+  /** About rules of git that were not applied. */
+  warnings: string[]
 }
 
 /** One path that is packed, as `byte-names.ts` makes it. The size of folders and links is 0. */
@@ -59,7 +61,7 @@ export async function selectEntries(
   const belongs = isOwn ? await nodeFolderProblem(dir) : undefined
   if (belongs !== undefined)
     throw new ArchiveError(ArchiveErrorCode.source, `working directory: ${belongs}; use a directory outside it`)
-  const selection: Selection = { entries: [], leftOut: [] }
+  const selection: Selection = { entries: [], leftOut: [], warnings: [] }
   const top = await realpath(dir)
   const never = new Set(await Promise.all(without.map(async (path) => await realpath(path).catch(() => path))))
   const credentials: string[] = []
@@ -72,7 +74,7 @@ export async function selectEntries(
   }
   /** @param inherited the rule that ignores the folder, if it is searched only for its tracked files */
   const walk = async (path: string, rules: IgnoreRules, inherited?: GitRule): Promise<void> => {
-    selection.leftOut.push(...rules.warnings)
+    selection.warnings.push(...rules.warnings)
     const isInIgnored = inherited !== undefined
     const children = await list(dir, path, selection)
     if (path !== '' && children.some(({ name }) => name === KEY_FILE) && (await isNodeFolder(join(dir, path)))) {

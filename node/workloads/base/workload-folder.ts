@@ -52,14 +52,13 @@ export class WorkloadFolder<State> extends StateFile<State> {
 
   /**
    * Packs a working directory and passes it to `use`, which can save it. If that fails, all is as before.
-   * @returns what was not packed, in words
    * @throws ArchiveError
    */
   async pack(
     dir: string,
     options: Omit<PackOptions, 'into'>,
     use: (packed: PackedArchive) => Promise<void>
-  ): Promise<string[]> {
+  ): Promise<Pick<PackedArchive, 'leftOut' | 'uploadWarnings'>> {
     const isNew = (await this.read()) === undefined
     // A crash may have left a part of an earlier entry with this name.
     if (isNew) await this.remove()
@@ -69,7 +68,7 @@ export class WorkloadFolder<State> extends StateFile<State> {
       const { packDirectory } = await import('../../files/archive/pack.ts')
       const packed = await packDirectory(dir, { ...options, into })
       await use(packed)
-      return packed.leftOut
+      return packed
     } catch (error) {
       if (isNew) await this.remove()
       throw error

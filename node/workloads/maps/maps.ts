@@ -105,7 +105,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
       }
       const notes = await outputNote(dir, output)
       let rules: string[] = []
-      const leftOut = await folder.pack(dir, limits, async ({ file: archive }) => {
+      const { leftOut, uploadWarnings } = await folder.pack(dir, limits, async ({ file: archive }) => {
         const origin = { ...job.origin, paths: filesOf(sources) }
         rules = (await node.datasetRules.check({ ...job, origin }, archive)).restrictedBy
         const texts = [...Object.values(env), ...plan.inputs]
@@ -137,7 +137,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         await folder.save(saved, { archive, env })
         await this.#start(saved, false)
       })
-      return { ...(await this.view(name)), leftOut: [...leftOut, ...notes], ...restrictions(rules) }
+      return { ...(await this.view(name)), uploadWarnings, leftOut: [...leftOut, ...notes], ...restrictions(rules) }
     })
   }
 

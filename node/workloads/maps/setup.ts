@@ -123,6 +123,8 @@ export interface MapView extends PieceCounts {
   warnings?: string[] | undefined
   /** What was not packed of the program's folder, and why. Only in the answer to a submission. */
   leftOut?: string[]
+  /** About what the upload does contain, such as a password. */
+  uploadWarnings?: string[] | undefined
   /** The rules that restrict its providers. Only in the answer to a submission. */
   restrictedBy?: string[]
   /** Grows with each change, so that `wait` can wait for the next one. */

@@ -117,6 +117,8 @@ export interface StepsView {
   warnings?: string[]
   /** What was not packed of the programs' folders, and why. Only in the answer to a submission. */
   leftOut?: string[]
+  /** About what the upload does contain, such as a password. */
+  uploadWarnings?: string[] | undefined
   /** The rules that restrict its providers. Only in the answer to a submission. */
   restrictedBy?: string[]
   /** Grows with each change, so that `wait` can wait for the next one. */

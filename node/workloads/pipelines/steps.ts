@@ -71,7 +71,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
       const before = await this.folder(name).read()
       this.checkOutput(name, output, before?.output)
       await makeResultFolder(output)
-      const { packed, leftOut, rules } = await this.#pack(submission)
+      const { packed, leftOut, uploadWarnings, rules } = await this.#pack(submission)
       for (const step of packed) {
         // A new or renamed step must keep what all steps had.
         const same = before?.steps.find((one) => one.name === step.name)
@@ -94,7 +94,12 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
       await this.#prune(setup)
       warnings.push(...(await this.#removeResults(setup, left)))
       this.#start(warnings.length === 0 ? setup : { ...setup, warnings })
-      return { ...(await this.view(name)), leftOut, ...restrictions(rules) }
+      return {
+        ...(await this.view(name)),
+        ...(uploadWarnings.length > 0 && { uploadWarnings }),
+        leftOut,
+        ...restrictions(rules)
+      }
     })
   }
 
@@ -215,12 +220,13 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     output,
     steps,
     file: pipelineFile
-  }: StepsSubmission): Promise<{ packed: Packed[]; leftOut: string[]; rules: string[] }> {
+  }: StepsSubmission): Promise<{ packed: Packed[]; leftOut: string[]; uploadWarnings: string[]; rules: string[] }> {
     const { node } = this.#options
     const names = steps.map((step) => step.name)
     const { packDirectory } = await import('../../files/archive/pack.ts')
     const into = join(this.root, name, '.packed')
     const leftOut = new Set<string>()
+    const warnings = new Set<string>()
     const packed: Packed[] = []
     const rules: string[] = []
     const jobs: Array<(typeof steps)[number]['job']> = []
@@ -239,7 +245,12 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
           // Each provider gets only the files of its own pieces.
           without: [...without, ...(await filesBeside(job)), output, ...filesOfPieces(sources, job.command, step.env)]
         }
-        const { file, sha256: archive, leftOut: left } = await packDirectory(dir, { ...limits, into })
+        const {
+          file,
+          sha256: archive,
+          leftOut: left,
+          uploadWarnings = []
+        } = await packDirectory(dir, { ...limits, into })
         // The results of other steps do not exist yet. Their rules are added when this one starts.
         const data = (job.data ?? []).filter(({ path = '' }) => !names.includes(jobInAddress(path) ?? ''))
         const origin = { ...job.origin, paths: filesOf(sources) }
@@ -247,6 +258,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
         await makeFolder(join(this.root, name, 'programs'), 0o700)
         await moveIntoPlace(file, this.#archive(name, archive))
         for (const one of [...left, ...(await outputNote(dir, output))]) leftOut.add(one)
+        for (const one of uploadWarnings) warnings.add(one)
         const { env, map } = step
         const given = [...Object.values(env), ...(map?.inputs ?? [])]
         const otherCommands = steps.map((other) => other.job.command)
@@ -266,7 +278,12 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     const keys = new Map<string, string>()
     for (const { step, after } of ordered(packed))
       keys.set(step.name, after.length === 0 ? step.key : digestOf([step.key, after.map((before) => keys.get(before))]))
-    return { packed: packed.map((step) => ({ ...step, key: keys.get(step.name)! })), leftOut: [...leftOut], rules }
+    return {
+      packed: packed.map((step) => ({ ...step, key: keys.get(step.name)! })),
+      leftOut: [...leftOut],
+      uploadWarnings: [...warnings],
+      rules
+    }
   }
 
   async #prune({ name, steps }: StepsSetup): Promise<void> {

@@ -134,14 +134,14 @@ export class Services extends Workloads<Service, ServiceSetup> {
       without: [...without, ...(await filesBeside(asked.job))]
     }
     let rules: string[] = []
-    const leftOut = await folder.pack(dir, limits, async ({ file: archive }) => {
+    const { leftOut, uploadWarnings } = await folder.pack(dir, limits, async ({ file: archive }) => {
       rules = (await this.#options.node.datasetRules.check(asked.job, archive)).restrictedBy
       if (known !== undefined) return await known.replace(() => asked, { archive, env })
       const setup = { ...asked, generation: 1, openedAt: Date.now() }
       await folder.save(setup, { archive, env })
       this.#start(folder, setup, true)
     })
-    return { ...(await this.view(name)), leftOut, ...restrictions(rules) }
+    return { ...(await this.view(name)), uploadWarnings, leftOut, ...restrictions(rules) }
   }
 
   /** Pins the models, the image and the packages, so that later replicas get the same. @throws SwarmError */

@@ -91,6 +91,8 @@ export interface ServiceView {
   version: number
   /** What was not packed of the working directory. Only after a submission. */
   leftOut?: string[]
+  /** About what the upload does contain, such as a password. */
+  uploadWarnings?: string[] | undefined
   /** The rules that restrict its providers. Only in the answer to a submission. */
   restrictedBy?: string[]
 }

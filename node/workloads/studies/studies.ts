@@ -78,7 +78,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
       }
       const notes = await outputNote(dir, output)
       let rules: string[] = []
-      const leftOut = await folder.pack(dir, limits, async ({ file: archive }) => {
+      const { leftOut, uploadWarnings } = await folder.pack(dir, limits, async ({ file: archive }) => {
         rules = (await this.#options.node.datasetRules.check(job, archive)).restrictedBy
         const program = { archive, env }
         if (known === undefined) {
@@ -93,7 +93,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
           await this.#continue({ ...known, plan, job, reportTimeoutMs }, program, changed)
         }
       })
-      return { ...(await this.view(name)), leftOut: [...leftOut, ...notes], ...restrictions(rules) }
+      return { ...(await this.view(name)), uploadWarnings, leftOut: [...leftOut, ...notes], ...restrictions(rules) }
     })
   }
 

@@ -55,6 +55,8 @@ export interface StudyView
   asha?: { grace: number; max: number; eta: number }
   /** What was not packed of the program's folder, and why. Only set in the response to a submission. */
   leftOut?: string[]
+  /** About what the upload does contain, such as a password. */
+  uploadWarnings?: string[] | undefined
   /** The rules that restrict its providers. Only in the answer to a submission. */
   restrictedBy?: string[]
   /** How many trials there will be. */

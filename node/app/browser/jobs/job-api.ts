@@ -5,13 +5,13 @@ import { ask } from '../api.tsx'
 /** What happened to a job, without messages, reports and receipts. */
 export type TimelineView = Omit<JobEventHistory, 'receipts'>
 
-/** What was left out of the jobs that this page has submitted, by job. The node says it only once. */
-export const leftOutOf: Map<string, string[]> = new Map()
+/** Notes on the uploads of this page, by job. The node sends them only once. */
+export const uploadNotes: Map<string, string[]> = new Map()
 
 /** Submits a job and shows it. */
 export async function submitAndShow(path: string, body: object): Promise<void> {
   const { job, archive } = await ask<SubmittedJob>('POST', path, body)
-  leftOutOf.set(job, archive.leftOut)
+  uploadNotes.set(job, [...archive.leftOut.map((note) => `Left out ${note}`), ...(archive.uploadWarnings ?? [])])
   location.hash = `#/jobs/${job}`
 }
 

@@ -14,14 +14,13 @@ import { JobState } from '../parts/job-state.tsx'
 import { Card, Facts, Failed, Theirs, OnlyHere } from '../parts/layout.tsx'
 import { commandText } from './command.ts'
 import { Files } from './files.tsx'
-import { leftOutOf, type TimelineView, runAgain } from './job-api.ts'
+import { uploadNotes, type TimelineView, runAgain } from './job-api.ts'
 import { Log } from './log.tsx'
 import { Members } from './members.tsx'
 import { Nobody } from './nobody.tsx'
 import { Reports } from './reports.tsx'
 import { StepTimes } from './step-times.tsx'
 import { Timeline } from './timeline.tsx'
-import { uploadNote } from '../../../core/text/upload-note.ts'
 
 const JOB_MS = 2000
 const ROAD_MS = 20_000
@@ -37,8 +36,8 @@ export function Job({ job }: { job: string }): JSX.Element {
     <>
       <Head view={view} />
       <Failed failure={failure} />
-      {leftOutOf.get(job)?.map((note) => (
-        <p class="notice warn">{uploadNote(note, 'Left out')}</p>
+      {uploadNotes.get(job)?.map((note) => (
+        <p class="notice warn">{note}</p>
       ))}
       {road?.idle !== undefined && <p class="notice warn">{idleText(road.idle, (peer) => nameOf(view, peer))}</p>}
       <Nobody view={view} />

@@ -30,7 +30,7 @@ export class LocalTree {
   readonly entries = new Map<string, { version: string; stamp: string; sizeBytes: number }>()
   /** What the last scan left out, and why. */
   leftOut: string[] = []
-  /** About secrets in the files that the last refresh found changed. */
+  /** From the last refresh: rules of git that were not applied, and secrets in changed files. */
   warnings: string[] = []
   /** Set if a directory cannot be watched. */
   watchProblem: string | undefined
@@ -65,11 +65,13 @@ export class LocalTree {
         if (entry?.version === FOLDER) this.#unwatch(path)
         if (!this.needsScan && !(await this.#refreshFile(path))) this.needsScan = true
       }
+      this.warnings = []
       if (this.needsScan) await this.#scan()
-      this.warnings = await passwordWarnings(
+      const secrets = await passwordWarnings(
         this.dir,
         [...this.#changed.values()].filter(({ path }) => this.entries.has(path))
       )
+      this.warnings.push(...secrets)
       this.#changed.clear()
     } catch (error) {
       this.needsScan = true
@@ -122,10 +124,11 @@ export class LocalTree {
     if (!IS_RECURSIVE) this.#unwatch('')
     this.#watch('')
     const { maxEntries, maxUnpackedBytes } = ARCHIVE_LIMITS
-    const { entries, leftOut } = await selectEntries(this.dir, { maxEntries, without: this.#without })
+    const { entries, leftOut, warnings } = await selectEntries(this.dir, { maxEntries, without: this.#without })
     if (entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) > maxUnpackedBytes)
       throw new Error(`${this.dir} has more than ${formatMib(maxUnpackedBytes)}; list large files in .swarmignore`)
     this.leftOut = leftOut
+    this.warnings = warnings
     const selected = new Set(entries.map(({ path }) => path).filter((path) => !isTemporary(path)))
     for (const [path, { version }] of this.entries) {
       if (selected.has(path)) continue

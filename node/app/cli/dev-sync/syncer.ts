@@ -23,7 +23,6 @@ import {
 } from './session.ts'
 import { readStartLog } from './start-log.ts'
 import { NOTICES_FILE, type SyncStatus } from './sync-client.ts'
-import { uploadNote } from '../../../core/text/upload-note.ts'
 
 /** A save is several steps, such as truncate and write. They are sent together. */
 const QUIET_MS = 25
@@ -172,9 +171,7 @@ export class Syncer {
 
   #report(sent: readonly string[]): void {
     const { leftOut, warnings, watchProblem, dir } = this.#tree
-    const notes = leftOut
-      .filter((note) => !note.includes('it was deleted while'))
-      .map((note) => uploadNote(note, 'not synced:'))
+    const notes = leftOut.filter((note) => !note.includes('it was deleted while')).map((note) => `not synced: ${note}`)
     notes.push(...warnings)
     // The upload has printed the first ones.
     this.#known ??= new Set(notes)

@@ -16,7 +16,7 @@ import { type Output, printJson, processOutput, warn } from '../terminal/output.
 import { commandWords } from '../run/command-words.ts'
 import { printPackages, withProject } from '../run/submission/packages.ts'
 import { keepOutOfArchives, outputFolder } from '../run/submission/result-folder.ts'
-import { printLeftOut, printRestrictions } from '../run/run.ts'
+import { printUploadNotes, printRestrictions } from '../run/run.ts'
 import { readSubmission } from '../run/submission/submission.ts'
 import { ifGiven, readAs, whole } from '../run/submission/values.ts'
 import { createSteps } from '../format/steps.ts'
@@ -66,7 +66,7 @@ export async function map(given: Invocation<MapFlags>): Promise<number> {
   const body = { name, job, inputs, ...limits, dir, from, without, env: made.env, output: folder }
   const begin = async (): Promise<MapView> => await answer(client.maps.$post({ json: body }))
   const view = await withHubNotices(client, { data: job.data }, (text) => output.err.line(text), begin)
-  printLeftOut(output.err, view.leftOut)
+  printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
   printPackages(output.err, project)
   return await follow(client, output, view, flags.detach === true)

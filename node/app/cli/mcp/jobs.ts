@@ -24,7 +24,6 @@ import { lookUntil, type Session } from './session.ts'
 import { labelOf } from './tool-words.ts'
 import { findExposure } from '../run/submission/strangers.ts'
 import { agentOnly, PrivacyShape } from './privacy.ts'
-import { uploadNote } from '../../../core/text/upload-note.ts'
 
 /** Refusals and mistyped programs show within seconds, and the agent should hear of them at once. */
 const START_MS = 10_000
@@ -110,9 +109,10 @@ export async function run(session: Session, asked: z.output<typeof RunShape>, si
   })
   await lookUntil(START_MS, signal, async () => hasBegun(await viewOf(client, job)))
   const sent = `uploaded ${count(archive.files, 'file')} from ${folder}, ${bytes(archive.sizeBytes)}; at most ${credits(most)} credits per GPU hour, for at most ${count(asked.minutes, 'minute')}`
-  const leftOut = [...archive.leftOut, ...notes].map((reason) => uploadNote(plain(reason)))
+  const leftOut = [...archive.leftOut, ...notes].map((reason) => `left out ${plain(reason)}`)
   const warnings =
     exposure === undefined ? [] : [`warning: ${exposure}; tell the user, and restrict jobs with only: mine or friends`]
+  for (const warning of archive.uploadWarnings ?? []) warnings.push(`warning: ${plain(warning)}`)
   return [await jobText(client, job, 10), sent, ...warnings, ...leftOut].join('\n')
 }
 

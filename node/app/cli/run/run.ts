@@ -37,7 +37,6 @@ import { printJobGoesOn } from './progress/summary.ts'
 import { watchJob, type WatchOptions } from './progress/watch.ts'
 import { chooseAudience, confirmSecrets } from './submission/strangers.ts'
 import { withOwnFolder } from '../../../core/disk/own-folder.ts'
-import { UPLOAD_WARNING } from '../../../core/text/upload-note.ts'
 
 /** After Ctrl+C during a submission, the command waits this long for the job's id. The job may already be on its way. */
 const ID_TIMEOUT_MS = 500
@@ -75,7 +74,7 @@ export interface Given {
   /** Follows the job instead of `watchJob`. */
   follow?: (options: WatchOptions) => Promise<number>
   /** Called once the working directory is packed. */
-  onPacked?: (archive: { sha256: string; leftOut?: string[] }) => void
+  onPacked?: (archive: { sha256: string } & UploadNotes) => void
 }
 
 /** Submits a job and follows it, unless its flags say otherwise. */
@@ -87,7 +86,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
     // A program may succeed without a file, such as its `.env`, so this is not held back.
     const onPacked: NonNullable<Given['onPacked']> = (archive) => {
       given.onPacked?.(archive)
-      for (const reason of archive.leftOut ?? []) printUploadNote(invocation.output.err, reason, warn)
+      printUploadNotes(invocation.output.err, archive, warn)
     }
     return await quietly(
       invocation.output,
@@ -150,7 +149,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   const leftOut = [...(archive.leftOut ?? []), ...notes]
   given.onPacked?.({ ...archive, leftOut })
   if (flags.detach === true) {
-    printLeftOut(err, leftOut)
+    printUploadNotes(err, { ...archive, leftOut })
     printRestrictions(err, submitted.restrictedBy)
     if (output.json) printJson(output, { job, output: submitted.output })
     else out.line(job)
@@ -163,7 +162,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   const { submittedAt } = await answer(client.jobs[':job'].$get({ param: { job } }))
   const packed = `packed ${count(archive.files, 'file')}, ${bytes(archive.sizeBytes)}`
   steps.done('pack', dir === '' ? 'no directory to upload' : packed, submittedAt)
-  printLeftOut(err, archive.leftOut)
+  printUploadNotes(err, archive)
   printRestrictions(err, submitted.restrictedBy)
   const npm = dir === '' ? undefined : await npmNote(dir)
   if (npm !== undefined) printDetail(err, npm)
@@ -241,14 +240,13 @@ async function submit(
   }
 }
 
-/** Prints what was not packed of the working directory. @param leftOut absent if the node is older than this program */
-export function printLeftOut(err: Sink, leftOut: readonly string[] = []): void {
-  for (const reason of leftOut) printUploadNote(err, reason, printDetail)
-}
+/** An older node sends neither. */
+type UploadNotes = Partial<Record<'leftOut' | 'uploadWarnings', string[] | undefined>>
 
-function printUploadNote(err: Sink, note: string, print: typeof warn): void {
-  if (note.startsWith(UPLOAD_WARNING)) warn(err, plain(note.slice(UPLOAD_WARNING.length)))
-  else print(err, `left out ${plain(note)}`)
+/** Prints what was not packed of the working directory, and warnings about what was. */
+export function printUploadNotes(err: Sink, notes: UploadNotes, print: typeof warn = printDetail): void {
+  for (const reason of notes.leftOut ?? []) print(err, `left out ${plain(reason)}`)
+  for (const warning of notes.uploadWarnings ?? []) warn(err, plain(warning))
 }
 
 /** A dataset's rule also restricts jobs that do not name the dataset. */

@@ -13,7 +13,7 @@ import { canAsk } from '../terminal/question.ts'
 import { flagsAroundFile, isYamlFile } from '../run/after-file.ts'
 import { printPackages, withProject } from '../run/submission/packages.ts'
 import { printHubs, withHubNotices } from '../run/submission/hub-notices.ts'
-import { printLeftOut, printRestrictions } from '../run/run.ts'
+import { printUploadNotes, printRestrictions } from '../run/run.ts'
 import { failureLines, printPackageChanges } from '../run/progress/summary.ts'
 import { createSteps } from '../format/steps.ts'
 import { knownModel } from './model.ts'
@@ -47,7 +47,7 @@ export async function serve(given: Invocation<ServeFlags>): Promise<number> {
   if (body.tuning !== undefined) body.tuning.job = { ...chosen, ...body.tuning.job }
   const send = async (): Promise<ServiceView> => await answer(client.services.$post({ json: body }))
   const view = await withHubNotices(client, body.job, (text) => output.err.line(text), send)
-  printLeftOut(output.err, view.leftOut)
+  printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
   printHubs(output.err, body.job.data, place.config)
   printPackages(output.err, project)

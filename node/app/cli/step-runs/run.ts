@@ -15,7 +15,7 @@ import { addRunFlags } from '../run/submission/flags.ts'
 import { withHubNotices } from '../run/submission/hub-notices.ts'
 import { printPackages, withProject } from '../run/submission/packages.ts'
 import { keepOutOfArchives } from '../run/submission/result-folder.ts'
-import { printLeftOut, printRestrictions } from '../run/run.ts'
+import { printUploadNotes, printRestrictions } from '../run/run.ts'
 import type { RunFlags } from '../run/submission/submission.ts'
 import { readStepsFile, type StepsBody } from './steps-file.ts'
 import { changes, headline, stepTable, summary } from './text.ts'
@@ -66,7 +66,7 @@ export async function startSteps(invocation: Invocation<RunFlags>, body: StepsBo
   const data = body.steps.flatMap(({ job }) => job.data ?? [])
   const begin = async (): Promise<StepsView> => await answer(client.steps.$post({ json: body }))
   const view = await withHubNotices(client, { data }, (text) => output.err.line(text), begin)
-  printLeftOut(output.err, view.leftOut)
+  printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
   return await follow(client, output, view, flags.detach === true)
 }

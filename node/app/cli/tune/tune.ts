@@ -12,7 +12,7 @@ import { type Output, warn } from '../terminal/output.ts'
 import { withHubNotices } from '../run/submission/hub-notices.ts'
 import { printPackages, withProject } from '../run/submission/packages.ts'
 import { keepOutOfArchives } from '../run/submission/result-folder.ts'
-import { printLeftOut, printRestrictions } from '../run/run.ts'
+import { printUploadNotes, printRestrictions } from '../run/run.ts'
 import { type Board, createBoard } from './board.ts'
 import { printStudy } from './manage.ts'
 import { readStudyFile, type TuneFlags } from './study-file.ts'
@@ -45,7 +45,7 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
   await keepOutOfArchives(body.output, body.dir)
   const begin = async (): Promise<StudyView> => await answer(client.studies.$post({ json: body }))
   const view = await withHubNotices(client, body.job, (text) => output.err.line(text), begin)
-  printLeftOut(output.err, view.leftOut)
+  printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
   printPackages(output.err, project)
   return await followStudy(client, output, view, flags.detach === true)

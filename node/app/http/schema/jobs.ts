@@ -190,7 +190,13 @@ export const EarlierSubmissionSchema: z.ZodType<EarlierSubmission> = RecipeSchem
 
 export const SubmittedSchema = z.object({
   job: z.string(),
-  archive: z.object({ sha256: z.string(), sizeBytes: Count, files: Count, leftOut: z.array(z.string()) }),
+  archive: z.object({
+    sha256: z.string(),
+    sizeBytes: Count,
+    files: Count,
+    uploadWarnings: z.array(z.string()).optional(),
+    leftOut: z.array(z.string())
+  }),
   restrictedBy: z.array(z.string()).optional(),
   image: z.object({ name: z.string(), sizeBytes: Count, isPrivate: z.literal(true).optional() }).optional(),
   apt: z.object({ name: z.string(), count: Count, sizeBytes: Count }).optional()

@@ -37,6 +37,7 @@ export const MapSchema: z.ZodType<MapView> = z.object({
   failures: z.array(z.object({ piece: Count, input: z.string(), reason: z.string() })),
   warnings: z.array(z.string()).optional(),
   restrictedBy: z.array(z.string()).optional(),
+  uploadWarnings: z.array(z.string()).optional(),
   leftOut: z.array(z.string()).optional()
 }) as unknown as z.ZodType<MapView>
 

@@ -78,6 +78,7 @@ export const ServiceSchema: z.ZodType<ServiceView> = z.object({
   batches: z.array(BatchSchema).optional(),
   figures: z.array(FigureSchema).optional(),
   restrictedBy: z.array(z.string()).optional(),
+  uploadWarnings: z.array(z.string()).optional(),
   leftOut: z.array(z.string()).optional()
 }) as unknown as z.ZodType<ServiceView>
 

@@ -55,6 +55,7 @@ export const StepsSchema: z.ZodType<StepsView> = z.object({
   note: z.string().optional(),
   warnings: z.array(z.string()).optional(),
   restrictedBy: z.array(z.string()).optional(),
+  uploadWarnings: z.array(z.string()).optional(),
   leftOut: z.array(z.string()).optional(),
   version: Count
 }) as unknown as z.ZodType<StepsView>

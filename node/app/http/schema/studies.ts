@@ -73,6 +73,7 @@ export const StudySchema: z.ZodType<StudyView> = z.object({
   ...all(Count, 'seed', 'wanted', 'slots', 'openedAt', 'steps', 'version'),
   asha: AshaSchema.optional(),
   restrictedBy: z.array(z.string()).optional(),
+  uploadWarnings: z.array(z.string()).optional(),
   leftOut: z.array(z.string()).optional(),
   endedAt: Count.optional(),
   trials: z.array(TrialSchema),

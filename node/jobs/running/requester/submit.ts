@@ -104,7 +104,7 @@ async function packAndKeep(
     const data = await ownSets.resolve(submission.data ?? [], submission.command, signal)
     const maxBytes = config.maxArchiveMib * MIB
     const source = await packSource(submission, data, into, maxBytes, uploader.packCache)
-    const { file, blob, count, leftOut } = await withSentSources(source, submission.packages?.text, maxBytes)
+    const { file, blob, count, ...notes } = await withSentSources(source, submission.packages?.text, maxBytes)
     const system = systemOf(image, packages)
     const checkedFor = Object.fromEntries(library.names().map(({ name, addedAt }) => [name, addedAt]))
     const origin = { ...(await originOf(submission, data)), checkedWith: library.version, checkedFor }
@@ -146,7 +146,7 @@ async function packAndKeep(
     const conda = condaVariables(submission.packages?.conda, submission.needs.python)
     await files.create(record, { ...variables, ...conda, ...setupVariables(asked.setup, asked.setupInputs) }, notify)
     return {
-      ...{ job, trace, archive: { ...blob, files: count, leftOut } },
+      ...{ job, trace, archive: { ...blob, files: count, ...notes } },
       ...(only.length === 0 ? {} : { restrictedBy: only.map(({ label }) => label) }),
       spec: restricted(
         { ...specOf(submission, { archive: blob, archiveSketch, data, image, packages, wishes }, self), ...volumes },
@@ -201,7 +201,7 @@ async function packSource(
   into: string,
   maxBytes: number,
   cache: PackCache
-): Promise<{ file: string; blob: Blob; count: number; leftOut: string[] }> {
+): Promise<{ file: string; blob: Blob; count: number; leftOut: string[]; uploadWarnings?: string[] | undefined }> {
   // Imported only when there is something to pack, which saves an idle node 9 MB.
   const { inspectArchive } = await import('../../../files/archive/inspect.ts')
   const { packDirectory } = await import('../../../files/archive/pack.ts')
@@ -214,11 +214,11 @@ async function packSource(
       ...(await imageFiles(image)),
       output
     ]
-    const { file, sha256, sizeBytes, files, leftOut } = await packDirectory(source.dir, {
+    const { file, sha256, sizeBytes, files, ...notes } = await packDirectory(source.dir, {
       ...{ into, maxBytes, without, cache },
       alsoFrom: source.alsoFrom
     })
-    return { file, blob: { sha256, sizeBytes }, count: files, leftOut }
+    return { file, blob: { sha256, sizeBytes }, count: files, ...notes }
   }
   await checkSource(source.archive, 'file')
   const { positions } = await inspectArchive(source.archive, { maxBytes })

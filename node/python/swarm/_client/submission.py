@@ -42,7 +42,7 @@ def submit(command: list[str], fields: Mapping[str, Any]) -> str:
     _log_in(fields)
     _warn_of_strangers(fields)
     answer = node.ask("POST", "run/job", _asked(command, fields))
-    _report_left_out(answer)
+    _report_upload(answer)
     return str(answer["job"])
 
 
@@ -66,7 +66,7 @@ def submit_call(packed: Packed, fields: Mapping[str, Any], **more: Any) -> dict[
             asked["job"].setdefault("python", asked["callerPython"])
         asked |= {"alsoFrom": [folder], "imports": imports(working_folder(fields)), **more}
         answer: dict[str, Any] = node.ask("POST", "run/map" if more else "run/job", asked)
-        _report_left_out(answer)
+        _report_upload(answer)
         return answer
 
 
@@ -116,13 +116,13 @@ def _address(path: str | os.PathLike[str]) -> str:
     return text if text.startswith(("hf:", "job:")) or is_url(text) else os.path.abspath(os.path.expanduser(text))
 
 
-def _report_left_out(answer: Mapping[str, Any]) -> None:
-    """Prints what was not uploaded, once in a program: calls in a loop upload the same folder."""
-    for reason in answer.get("archive", answer).get("leftOut", []):
-        if reason not in _reported:
-            _reported.add(reason)
-            lead = "" if reason.startswith("warning: ") else "left out "
-            print(f"swarm: {lead}{reason}", file=sys.stderr)
+def _report_upload(answer: Mapping[str, Any]) -> None:
+    """Prints the notes on an upload, once in a program: calls in a loop upload the same folder."""
+    for field, lead in (("leftOut", "left out"), ("uploadWarnings", "warning:")):
+        for note in answer.get("archive", answer).get(field, []):
+            if note not in _reported:
+                _reported.add(note)
+                print(f"swarm: {lead} {note}", file=sys.stderr)
 
 
 def _asked(command: list[str], fields: Mapping[str, Any]) -> dict[str, Any]:

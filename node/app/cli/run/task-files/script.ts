@@ -98,7 +98,7 @@ export function mountLines(task: Conversion, place: string, target: string, writ
       `the files that ${rules} excludes would be uploaded; to allow that, pass --data ${shellWord(`${name}=${source}`)}`
     )
   if (given === undefined && stats?.isDirectory() === true && hasIgnoredFiles(source))
-    task.notes.push(`all of ${source} is uploaded, including files that git ignores`)
+    task.warnings.push(`all of ${source} is uploaded, including files that git ignores`)
   const isFile = stats?.isFile() === true
   if (!isFile && target.replace(/\/$/, '') === `/data/${name}`) {
     // The program reads it at this very path.
