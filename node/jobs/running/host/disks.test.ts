@@ -24,3 +24,12 @@ test('each other disk is watched once, and one that is too small for the reserve
   t.deepEqual([disks.watched, disks.unwatched], [['/home/layers'], ['/tmp']])
   t.is(await disks.offeredMib(900_000), 900_000)
 })
+
+test('with the default reserve, a small disk for jobs stops none, and a large one is watched', async (t) => {
+  for (const freeGib of [0.1, 3, 50]) {
+    const disks = disksOf({ data: 1000, var: freeGib }, 0)
+    await disks.find('/var/tmp', [])
+    t.deepEqual([disks.watched, disks.unwatched], freeGib === 50 ? [['/var/tmp'], []] : [[], ['/var/tmp']])
+    t.is(await disks.offeredMib(900_000), 900_000)
+  }
+})

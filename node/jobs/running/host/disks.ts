@@ -6,6 +6,8 @@ import { diskSpace } from '../../../core/disk/disk-space.ts'
 
 /** With less free disk, the machine is not offered: the node needs the rest for its own journal. */
 export const LEAST_DISK_MIB = 256
+/** With less free, the default reserve would end a job at half of the space. */
+const SMALL_DISK_MIB = 4096
 
 export interface Disk {
   /** A directory on it that exists. */
@@ -19,7 +21,7 @@ type Settings = Pick<Config, 'dataDir' | 'leaveFreeGib'>
 export class JobDisks {
   /** One directory for each disk on which the reserve holds. */
   readonly watched: string[] = []
-  /** The same for those that were below the owner's reserve at the start. */
+  /** The same for those that were too small for it at the start. */
   readonly unwatched: string[] = []
   /** The watched one that `offeredMib` last found full. */
   full: string | undefined
@@ -32,7 +34,7 @@ export class JobDisks {
   }
 
   /**
-   * @param scratch where all jobs have their files
+   * @param scratch where all jobs have their files. A reserve that the owner has set always holds there
    * @param others where some jobs write. A small disk among them, like a /tmp in memory, must not stop all jobs
    */
   async find(scratch: string | undefined, others: readonly string[]): Promise<void> {
@@ -42,7 +44,9 @@ export class JobDisks {
       const disk = await this.#read(dir)
       if (devices.has(disk.device)) continue
       devices.add(disk.device)
-      if (dir === scratch || this.#roomMib(disk) >= LEAST_DISK_MIB) this.watched.push(disk.dir)
+      const holds =
+        leaveFreeGib > 0 ? dir === scratch || this.#roomMib(disk) >= LEAST_DISK_MIB : disk.freeMib >= SMALL_DISK_MIB
+      if (holds) this.watched.push(disk.dir)
       else this.unwatched.push(dir)
     }
   }

@@ -26,5 +26,9 @@ test('each sandbox names the limits that it cannot enforce, if the owner has set
   const bare = { isolation: { ...PROCESS, hidesFiles: false } }
   t.is(flags(ALL, bare), `${shared} --gpu-ids --leave-free-gib`)
   t.is(flags(NONE, bare), '')
+  t.regex(
+    limitWarnings(NONE, { ...bare, disks: { unwatched: ['/var/tmp'] } }).join(),
+    /\/var\/tmp is too small.*TMPDIR/
+  )
   t.is(flags(ALL, {}), '')
 })

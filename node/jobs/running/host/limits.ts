@@ -38,7 +38,9 @@ export function limitWarnings(config: OwnerLimits, { isolation, limitsCpu, disks
     )
   for (const dir of disks?.unwatched ?? [])
     warnings.push(
-      `--leave-free-gib does not hold for ${dir}, where jobs can use space: its disk had no room beyond that reserve when the node started`
+      config.leaveFreeGib > 0
+        ? `--leave-free-gib does not hold for ${dir}, where jobs can use space: its disk had no room beyond that reserve when the node started`
+        : `--leave-free-gib is not set, and ${dir} is too small for the default reserve, so jobs can fill it: set TMPDIR to a short path on a larger disk, such as /scratch`
     )
   return warnings
 }
