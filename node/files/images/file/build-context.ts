@@ -3,8 +3,10 @@ import { chmod, mkdir, readdir, readFile, readlink, realpath, stat, symlink } fr
 import { join, posix } from 'node:path'
 import ignore from 'ignore'
 import { linkOrCopy } from '../../../core/disk/hard-link.ts'
+import { wideEncodingOf } from '../../../core/disk/text-file.ts'
 import { CredentialFilter } from '../../archive/credential-files.ts'
 import { isNodeFolder, NODE_STAYS } from '../../archive/node-folder.ts'
+import { ImageError, ImageErrorCode } from '../errors.ts'
 
 export const DOCKERFILES = ['Dockerfile', 'Containerfile']
 /** Builders differ in which of them counts. */
@@ -22,7 +24,7 @@ export interface BuildContext {
 export async function readContext(named: string): Promise<BuildContext> {
   const folder = await realpath(named)
   const textsOf = async (names: readonly string[]): Promise<string[]> =>
-    (await Promise.all(names.map(async (name) => await readFile(join(folder, name), 'utf8').catch(() => [])))).flat()
+    (await Promise.all(names.map(async (name) => await textOf(join(folder, name))))).flat()
   const ignoreTexts = await textsOf(IGNORE_FILES)
   const dockerfiles = await textsOf(DOCKERFILES)
   const copied = dockerfiles.flatMap(copiedPaths).map((path) => `!/${path}`)
@@ -54,6 +56,19 @@ export async function readContext(named: string): Promise<BuildContext> {
   }
   await walk('')
   return { entries, leftOut: [...leftOut, ...filter.notes()] }
+}
+
+/** Empty if the file is missing. A builder skips the patterns that it cannot read, and copies what they exclude. */
+async function textOf(file: string): Promise<string[]> {
+  const bytes = await readFile(file).catch(() => undefined)
+  if (bytes === undefined) return []
+  // PowerShell's `>>` appends UTF-16 to any file.
+  const encoding = wideEncodingOf(bytes) ?? (bytes.includes(0) ? 'partly UTF-16' : undefined)
+  if (encoding === undefined) return [new TextDecoder().decode(bytes)]
+  throw new ImageError(
+    ImageErrorCode.build,
+    `${file} is ${encoding}, which image builders cannot read: save it as UTF-8`
+  )
 }
 
 /** Makes a folder with these entries alone. That works with every builder, unlike an ignore file outside of the context. */
