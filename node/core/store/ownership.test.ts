@@ -40,6 +40,12 @@ test('the directory of an earlier release opens without its key, its store or it
   t.deepEqual(foreignNames(folderWith(t, 'slurm/code/current', 'environments/ray-2.0-numpy-2.0-py3.12-x86_64/')), [])
 })
 
+test('it also opens if the store was moved away, and the log is elsewhere or the key is gone', (t) => {
+  t.deepEqual(foreignNames(folderWith(t, 'jobs/a', 'identity.key', 'peers/MANIFEST-000002')), [])
+  t.deepEqual(foreignNames(folderWith(t, 'jobs/a', 'events.ndjson', 'peers-lab/MANIFEST-000002')), [])
+  t.deepEqual(foreignNames(folderWith(t, 'jobs/a', 'identity.key', 'peers/review')), ['jobs', 'peers'])
+})
+
 test('an interrupted restore is named as the cause', (t) => {
   t.throws(() => checkOwnership(folderWith(t, 'restoring/moving.json', 'blobs/a')), { message: /swarm restore/ })
 })

@@ -16,9 +16,11 @@ const MARKER_TEXT = 'Swarm manages this directory, and deletes files in it. Keep
 export function hasNodeStarted(dataDir: string): boolean {
   const has = (path: string): boolean => existsSync(join(dataDir, path))
   if (has(MARKER_FILE)) return true
-  // Releases up to 0.4.0 wrote no marker. One sign proves nothing, and any one may have been lost.
-  const hasDatabase = namesIn(storeFolder(dataDir))?.some((name) => /^MANIFEST-\d+$/.test(name))
-  const signs = [has('identity.key') || has('last-good/identity.key'), hasDatabase, has('events.ndjson')]
+  // Releases up to 0.4.0 wrote no marker. One sign proves nothing, and some may be lost or, like the log, elsewhere.
+  const isDatabase = (folder: string) => namesIn(folder)?.some((name) => /^MANIFEST-\d+$/.test(name))
+  const hasPeers = namesIn(dataDir)?.some((name) => /^peers(-|$)/.test(name) && isDatabase(join(dataDir, name)))
+  const hasKey = has('identity.key') || has('last-good/identity.key')
+  const signs = [hasKey, isDatabase(storeFolder(dataDir)), hasPeers, has('events.ndjson')]
   return signs.filter(Boolean).length >= 2
 }
 
