@@ -96,7 +96,7 @@ export async function renewNetwork(invocation: Invocation<object>): Promise<void
     )
   await enterWithNewSecret(invocation, name, [
     `${name} has a new secret, and this node has no peers in it until others run: swarm join INVITATION`,
-    'send the new invitation to everyone who should stay; nodes without it lose access'
+    'send the new invitation to everyone who should stay; until they join with it, the old one still reaches them'
   ])
 }
 
