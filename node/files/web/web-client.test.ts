@@ -1,4 +1,5 @@
 import test, { type ExecutionContext } from 'ava'
+import { addOwnNetworks } from '../../machine/egress/own-networks.ts'
 import { listen } from './_server.ts'
 import { WebClient } from './web-client.ts'
 
@@ -48,4 +49,15 @@ test('a login goes along with a redirect within the same server', async (t) => {
   const { body } = await client(t, new URL(url).host).get(url, { ...request(), authorization: 'Basic secret' })
   body.resume()
   t.deepEqual(asked, ['/ Basic secret', '/end Basic secret'])
+})
+
+test.serial("a route, as of a VPN, closes hosts that jobs name, but not the files of the owner's index", async (t) => {
+  t.teardown(addOwnNetworks(() => ['203.0.113.0/24']))
+  // Ends each request before it connects.
+  const onSend = (): never => {
+    throw new Error('allowed')
+  }
+  const ask = async (chosen?: string) => await client(t, chosen).get('https://203.0.113.9/', { ...request(), onSend })
+  await t.throwsAsync(ask(), { message: /not a public address/ })
+  await t.throwsAsync(ask('index.example'), { message: 'allowed' })
 })

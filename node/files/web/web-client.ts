@@ -107,7 +107,7 @@ export interface WebOptions {
   chosen?: string | undefined
   /** Replaces `chosen` where a job names the URL. It decides on each request and redirect. */
   access?: (url: URL) => HostAccess
-  /** Whether this node asks as a requester. Redirects may then lead to the public addresses of its own networks. */
+  /** Whether this node asks as a requester. Such requests stay out of the provider's history. */
   isRequester?: boolean
   /** For how long a connection may be silent. */
   silentMs?: number
@@ -170,7 +170,8 @@ export class WebClient {
     this.#chosen = chosen
     this.#access = access
     this.#isRequester = isRequester
-    this.#isPublic = isRequester ? isGlobalAddress : isPublicAddress
+    // A VPN or a campus may have a route to the CDN of the owner's hub or index, for which there is no other way.
+    this.#isPublic = chosen === undefined ? isPublicAddress : isGlobalAddress
     this.#tls = tls
     this.#busy = new BusyServers(onWait)
     this.#lookup = proxyEnv === undefined ? publicLookup(undefined, this.#isPublic) : undefined

@@ -73,7 +73,7 @@ async function releaseFolder(
 
 async function download(url: string, env: NodeJS.ProcessEnv): Promise<Buffer> {
   const { host } = new URL(url)
-  const web = new WebClient(host, { chosen: host, isRequester: true, ...ownWebOptions(env) })
+  const web = new WebClient(host, { chosen: host, ...ownWebOptions(env) })
   try {
     const { status, bytes } = await contentOf(
       await web.get(url, { signal: AbortSignal.timeout(TIMEOUT_MS) }),
