@@ -1,6 +1,7 @@
 /** A peer that chunks can be fetched from, whatever the transport. */
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { Bitfield } from './bitfield.ts'
+import { returnBuffer, takeBuffer } from './buffer-pool.ts'
 import type { Chunk, Manifest } from './manifest.ts'
 
 /** A chunk to read, with the size that it must have. */
@@ -95,8 +96,10 @@ export class LocalSource implements BlobSource {
   }
 }
 
-/** For how long a provider waits for one piece. After that it asks again. */
+/** The longest download of one chunk, and for how long a slow one is kept. */
 const READ_MS = 60_000
+/** A provider may have given up its stream during a download that takes longer. */
+const SLOW_MS = 10_000
 
 /**
  * A data set that its job's owner does not have: a list of files, which providers fetch from a hub. If not everybody can get
@@ -105,6 +108,8 @@ const READ_MS = 60_000
 export class ListedSet implements Holding {
   readonly #manifest: Manifest
   readonly #hub: BlobSource | undefined
+  /** By chunk. If each request started its own download, no chunk of a slow server would ever arrive in time. */
+  readonly #downloads = new Map<number, Promise<Uint8Array | undefined>>()
 
   /** @param hub where files come from if a provider asks for them */
   constructor(manifest: Manifest, hub?: BlobSource) {
@@ -122,6 +127,31 @@ export class ListedSet implements Holding {
   }
 
   async read(index: number): Promise<Uint8Array | undefined> {
+    const bytes = await (this.#downloads.get(index) ?? this.#start(index))
+    if (bytes === undefined) return undefined
+    // Each reader owns what it gets.
+    const copy = takeBuffer(bytes.length)
+    copy.set(bytes)
+    return copy
+  }
+
+  #start(index: number): Promise<Uint8Array | undefined> {
+    const slowMonoMs = performance.now() + SLOW_MS
+    const download = this.#download(index)
+    const forget = (bytes?: Uint8Array): void => {
+      this.#downloads.delete(index)
+      // By then, all readers have their copies.
+      if (bytes !== undefined) setImmediate(returnBuffer, bytes)
+    }
+    this.#downloads.set(index, download)
+    download.then(
+      (bytes) => (performance.now() < slowMonoMs ? forget(bytes) : void setTimeout(forget, READ_MS, bytes).unref()),
+      () => forget()
+    )
+    return download
+  }
+
+  async #download(index: number): Promise<Uint8Array | undefined> {
     const { digest, chunks } = this.#manifest
     const { length } = chunks[index]!
     for await (const { bytes } of this.#hub?.read(digest, [{ index, length }], AbortSignal.timeout(READ_MS)) ?? [])
