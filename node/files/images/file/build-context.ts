@@ -35,9 +35,11 @@ export async function readContext(named: string): Promise<BuildContext> {
   const filter = await CredentialFilter.of(folder, [...ignoreTexts, ...copied].join('\n'))
   const isIgnored = ignoreTexts.length === 1 ? surelyIgnored(ignoreTexts[0] ?? '') : () => false
   const { entries, leftOut }: BuildContext = { entries: [], leftOut: [] }
+  const unreadable: string[] = []
   const walk = async (parent: string): Promise<void> => {
-    // The builder says itself whether it needs a folder that cannot be read.
-    for (const child of await readdir(join(folder, parent), { withFileTypes: true }).catch(() => [])) {
+    const children = await readdir(join(folder, parent), { withFileTypes: true }).catch(() => undefined)
+    if (children === undefined) unreadable.push(`${parent}/: it cannot be read, so the build finds it empty`)
+    for (const child of children ?? []) {
       const path = posix.join(parent, child.name)
       if (isIgnored(path) && ![...DOCKERFILES, ...IGNORE_FILES].includes(path)) continue
       if (!child.isDirectory()) {
@@ -55,7 +57,9 @@ export async function readContext(named: string): Promise<BuildContext> {
     }
   }
   await walk('')
-  return { entries, leftOut: [...leftOut, ...filter.notes()] }
+  leftOut.push(...filter.notes())
+  // With nothing left out, the builder gets the folder itself, and reports what it cannot read.
+  return { entries, leftOut: leftOut.length === 0 ? [] : [...leftOut, ...unreadable] }
 }
 
 /** Empty if the file is missing. A builder skips the patterns that it cannot read, and copies what they exclude. */
