@@ -94,7 +94,6 @@ test('a refused data set names the path and the reason', async (t) => {
   const cases: Array<[string, string, RegExp]> = [
     ['none', 'ERR_DATA_MISSING', /none does not exist/],
     ['empty', 'ERR_DATA_EMPTY', /empty contains no files/],
-    ['hollow', 'ERR_DATA_EMPTY', /hollow contains only empty files/],
     ['marked', 'ERR_DATA_UNREADABLE', /\.complete.*reserved to mark a complete dataset/],
     ['line', 'ERR_DATA_UNREADABLE', /a\\nb.*control character/],
     ['loop', 'ERR_DATA_UNREADABLE', /loop\/again is a symlink to one of its parent directories/],
@@ -102,6 +101,7 @@ test('a refused data set names the path and the reason', async (t) => {
     ['latin', 'ERR_DATA_UNREADABLE', /the name of .*latin\/caf\\xe9 is not UTF-8: rename it/]
   ]
   for (const [path, code, message] of cases) await t.throwsAsync(made.hash(join(dir, path)), { code, message }, path)
+  t.like((await made.hash(join(dir, 'hollow/a'))).sealed, { sizeBytes: 0, files: [{ path: 'a' }] })
 })
 
 test('a reader never gets a changed file: its time, size or content differs, or it is gone', async (t) => {

@@ -61,11 +61,11 @@ export async function scan(root: string, isOwn = false, isResult = isOwn): Promi
   if (found.isFile()) files.push(foundFile(basename(root), root, found))
   else if (found.isDirectory()) await walk(root, '', { above: new Set([await realpath(root)]), files, refuse, filter })
   else throw new DataError(DataErrorCode.unreadable, `${root} is neither a file nor a directory`)
-  // An empty file is a valid result, such as a marker or a search without matches.
-  if (isResult ? files.length === 0 : files.every(({ stamp }) => stamp.sizeBytes === 0))
+  // An empty file is valid data, such as a marker or a search without matches.
+  if (files.length === 0)
     throw new DataError(
       DataErrorCode.empty,
-      `${root} contains ${files.length === 0 ? 'no files' : 'only empty files'}${filter?.leftOut.length ? ' besides credential files, which are excluded' : ''}: specify a file or directory that contains data`
+      `${root} contains no files${filter?.leftOut.length ? ' besides credential files, which are excluded' : ''}: specify a file or directory that contains data`
     )
   return files.sort((a, b) => (a.path < b.path ? -1 : 1))
 }
