@@ -25,7 +25,7 @@ export function ruleText({ file, pattern }: Pick<GitRule, 'file' | 'pattern'>): 
 
 /**
  * The text of an ignore file; '' if there is none.
- * @throws TextFileError if a pattern is not UTF-8. It would match nothing, and what it names would be packed
+ * @throws TextFileError if a pattern would match nothing in its encoding, so that what it names would be packed
  */
 export async function readPatterns(file: string): Promise<string> {
   if (!existsSync(bytesOf(file))) return ''
@@ -33,6 +33,8 @@ export async function readPatterns(file: string): Promise<string> {
   try {
     return decodeText(bytes, shownName(file))
   } catch (error) {
+    // Git compares bytes. A NUL shows UTF-16, which matches no name.
+    if (file.endsWith('/.gitignore') && !bytes.includes(0)) return nameOf(Buffer.from(bytes))
     const text = new TextDecoder().decode(bytes)
     const isComment = (line: string): boolean => line.startsWith('#')
     if (text.split('\n').every((line) => isComment(line) || !/[\0\uFFFD]/.test(line))) return text

@@ -6,10 +6,10 @@ import { TextFileError } from '../../core/disk/text-file.ts'
 import { readRules } from './ignore-files.ts'
 import type { IgnoreRules } from './ignore-rules.ts'
 
-async function rulesOf(t: ExecutionContext, content: Buffer): Promise<IgnoreRules> {
+async function rulesOf(t: ExecutionContext, content: Buffer, name = '.swarmignore'): Promise<IgnoreRules> {
   const folder = mkdtempSync(join(tmpdir(), 'swarm-ignore-'))
   t.teardown(() => rmSync(folder, { recursive: true }))
-  writeFileSync(join(folder, '.swarmignore'), content)
+  writeFileSync(join(folder, name), content)
   return await readRules(folder)
 }
 
@@ -25,4 +25,12 @@ test('a pattern that is not UTF-8 is refused, since it would match nothing', asy
   await t.throwsAsync(rulesOf(t, Buffer.from('a\nschlüssel.txt\n', 'latin1')), { instanceOf: TextFileError, message })
   const rules = await rulesOf(t, Buffer.from('# für Schlüssel\n*.key\n', 'latin1'))
   t.true(rules.ignores('a.key', false), 'a comment may have any letters')
+})
+
+test('a Latin-1 pattern in .gitignore matches the same bytes, as in git', async (t) => {
+  const rules = await rulesOf(t, Buffer.from('café\n*.csv\n', 'latin1'), '.gitignore')
+  t.deepEqual(
+    ['caf\udce9', 'a.csv', 'café'].map((name) => rules.ignores(name, false)),
+    [true, true, false]
+  )
 })
