@@ -13,6 +13,7 @@ import { readSubmission } from './run/submission/submission.ts'
 import type { Conversion } from './run/task-files/conversion.ts'
 import { asPipeline, convert, jobFileOf } from './run/task-files/convert.ts'
 import type { Tool } from './run/task-files/detect.ts'
+import { passwordsInMounts } from './run/task-files/mount-warnings.ts'
 import { startSteps } from './step-runs/run.ts'
 import { stepsBody } from './step-runs/steps-file.ts'
 import { type Output, printDetail, printJson, processOutput, warn } from './terminal/output.ts'
@@ -54,6 +55,7 @@ export async function runTask(tool: Tool, given: Invocation<RunFileFlags>): Prom
     {
       label,
       isConverted: true,
+      passwordWarnings: await passwordsInMounts(task),
       typedCommand: args.length === 0 ? [file] : [file, '--', ...args],
       variables: parts.env,
       ...(tool === 'Slurm' ? {} : { secretFiles: [resolve(file)], jobFile: resolve(file) })

@@ -1,4 +1,4 @@
-/** Adds to the answer of a submission which credential files stay out of its data sets, its image and its inputs. */
+/** Adds to the answer of a submission which credential files stay out of its data sets, its image and its inputs, and which passwords get into its image. */
 import { isAbsolute } from 'node:path'
 import type { JobSubmission, SubmittedJob } from '../../jobs/job.ts'
 import { leftOutOfInputs } from '../../workloads/maps/inputs/sources.ts'
@@ -8,6 +8,8 @@ import { withOwnFolder } from '../../core/disk/own-folder.ts'
 import type { Made } from './context.ts'
 
 type Uploading = Pick<JobSubmission, 'data' | 'image'>
+
+type UploadNotes = Partial<Record<'leftOut' | 'uploadWarnings', string[] | undefined>>
 
 interface Inputs {
   inputs?: readonly string[]
@@ -27,8 +29,9 @@ export async function submitJob(
   notes: readonly string[] = []
 ): Promise<SubmittedJob> {
   const more = [...notes, ...(await leftOutOf(node, asked))]
+  const warnings = await imageWarnings([asked])
   const made = await node.submit(asked, signal)
-  return { ...made, archive: { ...made.archive, leftOut: [...made.archive.leftOut, ...more] } }
+  return { ...made, archive: { ...withWarnings(made.archive, warnings), leftOut: [...made.archive.leftOut, ...more] } }
 }
 
 /** Submits a job of the `JobMaker`. */
@@ -41,7 +44,7 @@ export async function submitMade(
   return await (isDefaultOutput === true ? withOwnFolder(body.output, submit) : submit(body.output))
 }
 
-export async function beginWorkload<Asked extends Workload, View extends { leftOut?: string[] | undefined }>(
+export async function beginWorkload<Asked extends Workload, View extends UploadNotes>(
   node: SwarmNode,
   workloads: { begin: (asked: Asked) => Promise<View> },
   asked: Asked,
@@ -51,7 +54,8 @@ export async function beginWorkload<Asked extends Workload, View extends { leftO
   const results = 'output' in asked && typeof asked.output === 'string' ? resultPaths(asked.output, stepsOf(asked)) : []
   for (const { job, map: { inputs = [], from = '/' } = {} } of partsOf(asked))
     more.push(...(await leftOutOf(node, job)), ...(await leftOutOfInputs(inputs, { from, results })))
-  const view = await workloads.begin(asked)
+  const warnings = await imageWarnings(partsOf(asked).map(({ job }) => job))
+  const view = withWarnings(await workloads.begin(asked), warnings)
   return more.length === 0 ? view : { ...view, leftOut: [...new Set([...(view.leftOut ?? []), ...more])] }
 }
 
@@ -68,4 +72,15 @@ async function leftOutOf(node: SwarmNode, { data = [], image = '' }: Uploading):
   if (!isAbsolute(image)) return notes
   const { leftOutOfImage } = await import('../../files/images/file/build.ts')
   return [...notes, ...(await leftOutOfImage(image)).map((note) => `of the image: ${note}`)]
+}
+
+async function imageWarnings(jobs: readonly Uploading[]): Promise<string[]> {
+  const images = [...new Set(jobs.map(({ image = '' }) => image))].filter(isAbsolute)
+  if (images.length === 0) return []
+  const { passwordsInImage } = await import('../../files/images/file/build.ts')
+  return (await Promise.all(images.map(passwordsInImage))).flat()
+}
+
+function withWarnings<Notes extends UploadNotes>(notes: Notes, more: readonly string[]): Notes {
+  return more.length === 0 ? notes : { ...notes, uploadWarnings: [...(notes.uploadWarnings ?? []), ...more] }
 }

@@ -34,10 +34,12 @@ const NO_PASSWORD =
 /**
  * One sentence for each kind of secret, which names the files and nothing of their content.
  * @param files those of the upload. One that `.swarmignore` names with `!` is uploaded on purpose
+ * @param keepHere how to take a file out of this kind of upload
  */
 export async function passwordWarnings(
   dir: string,
-  files: ReadonlyArray<{ path: string; sizeBytes: number }>
+  files: ReadonlyArray<{ path: string; sizeBytes: number }>,
+  keepHere = (name: string): string => `add ${name} to .swarmignore to keep the file here, or !${name}`
 ): Promise<string[]> {
   const candidates = files
     .map(({ path, sizeBytes }) => ({ path, sizeBytes, isOfTool: OF_TOOL.test(path), depth: path.split('/').length }))
@@ -64,7 +66,7 @@ export async function passwordWarnings(
       MAX_NAMES
     )
     const [has, name] = group.length === 1 ? ['has', names] : ['have', 'NAME']
-    return `${names} ${has} ${secret}, which providers can read; remove that secret, or add ${name} to .swarmignore to keep the file here, or !${name} to allow its upload`
+    return `${names} ${has} ${secret}, which providers can read; remove that secret, or ${keepHere(name)} to allow its upload`
   })
 }
 

@@ -35,7 +35,7 @@ import { createSteps } from '../format/steps.ts'
 import { readSubmission, type RunFlags, type Submission } from './submission/submission.ts'
 import { printJobGoesOn } from './progress/summary.ts'
 import { watchJob, type WatchOptions } from './progress/watch.ts'
-import { chooseAudience, confirmSecrets } from './submission/strangers.ts'
+import { chooseAudience, confirmSecrets, warnOfUpload } from './submission/strangers.ts'
 import { withOwnFolder } from '../../../core/disk/own-folder.ts'
 
 /** After Ctrl+C during a submission, the command waits this long for the job's id. The job may already be on its way. */
@@ -60,6 +60,8 @@ export interface Given {
   terminal?: Output
   /** Files that hold variables. They are not packed. */
   secretFiles?: string[]
+  /** About a task's mounts, which are ordinary datasets to the node. */
+  passwordWarnings?: string[]
   jobFile?: string | undefined
   /** Whether the flags come from another tool's task file, whose user did not ask for `--per-node`. */
   isConverted?: boolean
@@ -118,7 +120,11 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   const own = given.hasOwnVariables === true ? Object.keys(given.variables ?? {}) : []
   const outgoing = { job: asked, variables: Object.keys(read.env).filter((name) => !own.includes(name)) }
   if ('dir' in read.source)
-    await confirmSecrets({ flags, output: given.terminal ?? output }, [{ ...read.source, job: asked }])
+    await confirmSecrets(
+      { flags, output: given.terminal ?? output },
+      [{ ...read.source, job: asked }],
+      given.passwordWarnings
+    )
   const chosen = await chooseAudience(client, { flags, output: given.terminal ?? output }, [outgoing])
   const submission = {
     ...asked,
@@ -246,7 +252,7 @@ type UploadNotes = Partial<Record<'leftOut' | 'uploadWarnings', string[] | undef
 /** Prints what was not packed of the working directory, and warnings about what was. */
 export function printUploadNotes(err: Sink, notes: UploadNotes, print: typeof warn = printDetail): void {
   for (const reason of notes.leftOut ?? []) print(err, `left out ${plain(reason)}`)
-  for (const warning of notes.uploadWarnings ?? []) warn(err, plain(warning))
+  warnOfUpload(err, notes.uploadWarnings)
 }
 
 /** A dataset's rule also restricts jobs that do not name the dataset. */

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import test from 'ava'
 import { folderWith } from '../../../core/store/_files.ts'
 import { readContext } from './build-context.ts'
+import { passwordsInImage } from './build.ts'
 
 test('a file that builders would misread is refused with its encoding', async (t) => {
   const wide = (text: string): Buffer => Buffer.from(text, 'utf16le')
@@ -21,4 +22,17 @@ test('a comment in Latin-1 stops no build', async (t) => {
   const folder = folderWith(t, 'private.csv')
   writeFileSync(join(folder, '.dockerignore'), '# für mich\nprivate.csv\n', 'latin1')
   t.deepEqual((await readContext(folder)).entries, [{ path: '.dockerignore', type: 'file' }])
+})
+
+test('a password in the context gives a warning, whose advice ends it', async (t) => {
+  for (const [file, line] of [
+    ['.dockerignore', 'Makefile'],
+    ['.swarmignore', '!Makefile']
+  ] as const) {
+    const folder = folderWith(t, 'Dockerfile')
+    writeFileSync(join(folder, 'Makefile'), 'URL = https://ann:s3cret@example.org')
+    t.regex((await passwordsInImage(folder)).join(), new RegExp(`Makefile has a password.* ${line} to ${file}`))
+    writeFileSync(join(folder, file), line)
+    t.deepEqual(await passwordsInImage(folder), [])
+  }
 })

@@ -5,10 +5,11 @@
 import { constants } from 'node:fs'
 import { access, mkdtemp, readFile, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { delimiter, join } from 'node:path'
+import { delimiter, isAbsolute, join } from 'node:path'
 import { ImageError, ImageErrorCode } from '../errors.ts'
 import { imageArchitecture } from '../image-manifest.ts'
 import type { LocalImage, StoredImages } from '../stored-images.ts'
+import { passwordWarnings } from '../../archive/passwords.ts'
 import { copyContext, DOCKERFILES, hasBindMount, readContext } from './build-context.ts'
 import { archivePlaces, hashImage } from './image-file.ts'
 
@@ -45,8 +46,24 @@ export async function isBuilt(path: string): Promise<boolean> {
 
 /** One sentence for each thing that a build of this path leaves out. */
 export async function leftOutOfImage(path: string): Promise<string[]> {
+  return (await hasContext(path)) ? (await readContext(path)).leftOut : []
+}
+
+/** Warns of the passwords that a build can copy into this image. */
+export async function passwordsInImage(image: string): Promise<string[]> {
+  if (!isAbsolute(image) || !(await hasContext(image))) return []
+  const files = []
+  for (const { path, type } of (await readContext(image)).entries)
+    if (type === 'file')
+      files.push({ path, sizeBytes: (await stat(join(image, path)).catch(() => undefined))?.size ?? 0 })
+  const keepHere = (name: string): string =>
+    `add ${name} to .dockerignore to keep the file out of the image, or !${name} to .swarmignore`
+  return (await passwordWarnings(image, files, keepHere)).map((warning) => `in the image's build context, ${warning}`)
+}
+
+async function hasContext(path: string): Promise<boolean> {
   const found = await Promise.all(DOCKERFILES.map(async (name) => await isThere(join(path, name), constants.R_OK)))
-  return found.includes(true) && (await isBuilt(path)) ? (await readContext(path)).leftOut : []
+  return found.includes(true) && (await isBuilt(path))
 }
 
 /** @throws ImageError build */

@@ -8,7 +8,7 @@ import { CliError, internalError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { capitalised, plain } from '../../format/text.ts'
 import { askAudience } from '../../terminal/audience-question.ts'
-import { warn } from '../../terminal/output.ts'
+import { type Sink, warn } from '../../terminal/output.ts'
 import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
 import { ARCHIVE_LIMITS } from '../../../../files/archive/limits.ts'
 
@@ -18,6 +18,7 @@ const ANSWER_MS = 10 * 60_000
 export interface Outgoing {
   job: {
     only?: string | undefined
+    image?: string | undefined
     needs?: { forget?: boolean | undefined }
     data?: JobContents['data'] | undefined
   }
@@ -81,18 +82,27 @@ export async function chooseAudience(
   return only === ANYONE ? {} : { only }
 }
 
+/** The warnings to which the user of this command has said yes. */
+const accepted = new Set<string>()
+
+export function warnOfUpload(err: Sink, warnings: readonly string[] = []): void {
+  for (const warning of warnings) if (!accepted.has(warning)) warn(err, plain(warning))
+}
+
 /**
  * Asks at a terminal before files with passwords are uploaded. Elsewhere, the node's answer has a warning.
+ * @param found warnings that the node's answer will not have
  * @throws CliError unless the user agrees
  */
 export async function confirmSecrets(
   { flags, output }: Pick<Invocation<{ yes?: true; dryRun?: true }>, 'flags' | 'output'>,
-  uploads: ReadonlyArray<Pick<Outgoing, 'job'> & { dir: string; without?: readonly string[] | undefined }>
+  uploads: ReadonlyArray<Pick<Outgoing, 'job'> & { dir: string; without?: readonly string[] | undefined }>,
+  found: readonly string[] = []
 ): Promise<void> {
-  if (!canAsk(output) || flags.yes === true || flags.dryRun === true) return
+  if (!canAsk(output) || flags.yes === true || flags.dryRun === true) return warnOfUpload(output.err, found)
   const { selectEntries } = await import('../../../../files/archive/select.ts')
   const { passwordWarnings } = await import('../../../../files/archive/passwords.ts')
-  const warnings = new Set<string>()
+  const warnings = new Set(found)
   for (const { dir, without = [], job } of uploads.filter((upload) => upload.dir !== '')) {
     const apart = [...without, ...(job.data ?? []).flatMap(({ path }) => path ?? [])]
     // The node reports what cannot be packed.
@@ -100,6 +110,10 @@ export async function confirmSecrets(
       () => undefined
     )
     for (const warning of await passwordWarnings(dir, selection?.entries ?? [])) warnings.add(warning)
+  }
+  for (const image of new Set(uploads.flatMap(({ job }) => job.image ?? []))) {
+    const { passwordsInImage } = await import('../../../../files/images/file/build.ts')
+    for (const warning of await passwordsInImage(image).catch(() => [])) warnings.add(warning)
   }
   if (warnings.size === 0) return
   for (const warning of warnings) warn(output.err, plain(warning))
@@ -110,4 +124,5 @@ export async function confirmSecrets(
       'nothing was sent',
       'to upload without this question, add --yes'
     )
+  for (const warning of warnings) accepted.add(warning)
 }

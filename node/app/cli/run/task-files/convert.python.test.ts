@@ -1,5 +1,5 @@
 /** Converts task files, and runs the printed job files with one local process for each node. */
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
@@ -14,6 +14,7 @@ import type { RunFlags } from '../submission/submission.ts'
 import type { Conversion } from './conversion.ts'
 import { convert, jobFileOf } from './convert.ts'
 import { notConvertible, type Tool, taskOf, toolOf } from './detect.ts'
+import { passwordsInMounts } from './mount-warnings.ts'
 import { limitMinutes, warningSignal } from './sbatch.ts'
 
 function converted(t: ExecutionContext, text: string, flags: RunFlags = {}, args: string[] = []): Conversion {
@@ -78,6 +79,25 @@ test('a mount is a writable copy that keeps its programs, and never uploads igno
   t.regex(String(inWorkdir.job.command), /cp -R \S+ ~\/sky_workdir\/x\/tools /)
   writeFileSync(join(folder, 'local/.gitignore'), '.env')
   t.regex(converted(t, text).refusals.join(), /\.gitignore excludes/)
+})
+
+test('a mount may be empty, and names its passwords and how it differs from the local files', async (t) => {
+  const folder = `${converted(t, 'run: x').file}.m`
+  const mounted = (target: string, file = ''): Conversion =>
+    converted(t, `run: cd ${target}\nfile_mounts: {${target}: ${folder}${file}}`)
+  mkdirSync(folder)
+  t.deepEqual(mounted('~/m').job.data, {})
+  t.like(await run(mounted('~/m')), [{ exitCode: 0 }])
+  writeFileSync(join(folder, 'x.sh'), 'echo https://ann:s3cret@example.org', { mode: 0o755 })
+  t.deepEqual(mounted('~/m').warnings, [])
+  t.regex(mounted('/data/m').warnings.join(), /extra file \.complete, and no executable bit on x\.sh/)
+  for (const file of ['', '/x.sh'])
+    t.regex((await passwordsInMounts(mounted('~/m', file))).join(), /x\.sh has a password/)
+  writeFileSync(join(folder, '.swarmignore'), '!x.sh\n*.csv')
+  t.deepEqual(await passwordsInMounts(mounted('~/m')), [])
+  symlinkSync('x.sh', join(folder, 'link'))
+  mkdirSync(join(folder, '.empty'))
+  t.regex(mounted('~/m').warnings.join(), /copies of their targets: link,.*missing: \.empty,.*excludes nothing/)
 })
 
 test('the three tools request the same resources in their own words', (t) => {
@@ -188,6 +208,7 @@ test('Slurm: the path of an executable script is a program, unless it follows sb
 test('a job has no volume that its mounts would write to, and keeps the others', (t) => {
   const folder = join(converted(t, 'run: x').file, '..')
   mkdirSync(join(folder, '.cache'))
+  writeFileSync(join(folder, '.cache/a'), '')
   const sky = (target: string): string => `run: x\nfile_mounts: {"${target}": ${folder}}`
   const dstack = (target: string): string => `type: task\ncommands: [x]\nfiles: ["${folder}:${target}"]`
   const cases: Array<[text: string, before: string[], after: string[]]> = [

@@ -6,6 +6,7 @@ import { indexVariables } from '../../../../lease/sandbox/index-variables.ts'
 import { rankVariables } from '../../../../lease/work/rank-variables.ts'
 import { shellWord } from '../../format/text.ts'
 import { type Conversion, isSet } from './conversion.ts'
+import { directoryWarnings, readOnlyWarning } from './mount-warnings.ts'
 import { leaveOutVolumes } from './volumes.ts'
 import { hasIgnoredFiles } from '../../../../files/archive/git-repository.ts'
 
@@ -56,14 +57,18 @@ export function setWorkingDir(task: Conversion, place: string, folder: string): 
 /** More names would not fit into a command. */
 const MAX_PROGRAMS = 20
 
-/** Datasets have no executable bits. Returns the commands that restore them in the copy. */
-function restorePrograms(source: string, files: string[], target: string): string[] {
-  const programs = files.filter((file) => {
+function programsIn(source: string, files: string[]): string[] {
+  return files.filter((file) => {
     const stats = statSync(join(source, file), { throwIfNoEntry: false })
     return stats?.isFile() === true && (stats.mode & 0o100) !== 0
   })
-  if (programs.length > MAX_PROGRAMS) return [`chmod -R +x ${remotePath(target)}`]
-  return programs.map((file) => `chmod +x ${remotePath(posix.join(target, file))}`)
+}
+
+/** Datasets have no executable bits. Returns the commands that restore them in the copy. */
+function restorePrograms(task: Conversion, programs: string[], target: string): string[] {
+  if (programs.length <= MAX_PROGRAMS) return programs.map((file) => `chmod +x ${remotePath(posix.join(target, file))}`)
+  task.warnings.push(`all files in ${target} become executable, because more than ${MAX_PROGRAMS} of them are`)
+  return [`chmod -R +x ${remotePath(target)}`]
 }
 
 /**
@@ -88,7 +93,8 @@ export function mountLines(task: Conversion, place: string, target: string, writ
     )
   const stats = statSync(source, { throwIfNoEntry: false })
   if (stats === undefined && given === undefined) return refuse(`${source} does not exist; pass --data ${name}=PATH`)
-  task.job.data = { ...task.job.data, [name]: source }
+  const others = task.job.data ?? {}
+  task.job.data = { ...others, [name]: source }
   if (written === undefined)
     task.notes.push(`${target} is a copy; only files in the working directory and $SWARM_OUTPUT are downloaded`)
   const files = stats?.isDirectory() === true ? readdirSync(source, { recursive: true, encoding: 'utf8' }) : ['']
@@ -99,23 +105,31 @@ export function mountLines(task: Conversion, place: string, target: string, writ
     )
   if (given === undefined && stats?.isDirectory() === true && hasIgnoredFiles(source))
     task.warnings.push(`all of ${source} is uploaded, including files that git ignores`)
+  if (stats?.isDirectory() === true) task.warnings.push(...directoryWarnings(source, files, target))
+  const programs = programsIn(source, files)
   const isFile = stats?.isFile() === true
   if (!isFile && target.replace(/\/$/, '') === `/data/${name}`) {
     // The program reads it at this very path.
     task.job.isolation = 'paths'
+    task.warnings.push(readOnlyWarning(target, programs))
     return []
   }
   if (/^\/data(\/|$)/.test(target) || (!task.hasImage && /^\/(?!(tmp|work)\/)/.test(target)))
     return refuse(
       `a job cannot create ${target}; use a path below ~ or /tmp, or /data/${name} for a read-only directory`
     )
+  if (files.length === 0 && given === undefined) {
+    // A dataset needs a file.
+    task.job.data = others
+    return [`mkdir -p ${remotePath(target)} || exit`]
+  }
   leaveOutVolumes(task, source, target)
   const [from, to, done] = [`"$SWARM_DATA"/${name}`, remotePath(target), `~/.mounted-${name}`]
   const copy = isFile
     ? `mkdir -p ${remotePath(posix.dirname(target))} && cp ${from}/${shellWord(basename(source))} ${to} && chmod u+w ${to}`
     : `mkdir -p ${to} && cp -R ${from}/. ${to} && chmod -R u+w ${to} && rm -f ${to}/.complete`
   return [
-    `[ -e ${done} ] || { ${[copy, ...restorePrograms(source, files, target)].join(' && ')} && : > ${done}; } || exit`
+    `[ -e ${done} ] || { ${[copy, ...restorePrograms(task, programs, target)].join(' && ')} && : > ${done}; } || exit`
   ]
 }
 
