@@ -85,7 +85,8 @@ export async function download(start: StartSending, options: DownloadOptions): P
     await moveInto(folder, ROOT, parent, as)
     const { entries, unpackedBytes, leftOut } = scan.contents
     const files = entries.filter(({ type }) => type !== 'folder').length - skipped.length
-    const notes = [...incoming.notes, ...leftOut, ...skipped, ...writer.leftOut, ...writer.renamed]
+    const named = [...leftOut, ...writer.leftOut].map((note) => note.replace(`"${ROOT}/`, '"'))
+    const notes = [...incoming.notes, ...[...named, ...skipped].map((note) => `skipped ${note}`), ...writer.renamed]
     return { files, bytes: unpackedBytes, notes }
   } finally {
     await rm(folder, { recursive: true, force: true })
