@@ -77,8 +77,8 @@ async function leftOutOf(node: SwarmNode, { data = [], image = '' }: Uploading):
 async function imageWarnings(jobs: readonly Uploading[]): Promise<string[]> {
   const images = [...new Set(jobs.map(({ image = '' }) => image))].filter(isAbsolute)
   if (images.length === 0) return []
-  const { passwordsInImage } = await import('../../files/images/file/build.ts')
-  return (await Promise.all(images.map(passwordsInImage))).flat()
+  const { imageWarnings } = await import('../../files/images/file/build.ts')
+  return (await Promise.all(images.map(imageWarnings))).flat()
 }
 
 function withWarnings<Notes extends UploadNotes>(notes: Notes, more: readonly string[]): Notes {

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import test from 'ava'
 import { folderWith } from '../../../core/store/_files.ts'
 import { readContext } from './build-context.ts'
-import { passwordsInImage } from './build.ts'
+import { imageWarnings } from './build.ts'
 
 test('a file that builders would misread is refused with its encoding', async (t) => {
   const wide = (text: string): Buffer => Buffer.from(text, 'utf16le')
@@ -31,8 +31,19 @@ test('a password in the context gives a warning, whose advice ends it', async (t
   ] as const) {
     const folder = folderWith(t, 'Dockerfile')
     writeFileSync(join(folder, 'Makefile'), 'URL = https://ann:s3cret@example.org')
-    t.regex((await passwordsInImage(folder)).join(), new RegExp(`Makefile has a password.* ${line} to ${file}`))
+    t.regex((await imageWarnings(folder)).join(), new RegExp(`Makefile has a password.* ${line} to ${file}`))
     writeFileSync(join(folder, file), line)
-    t.deepEqual(await passwordsInImage(folder), [])
+    t.deepEqual(await imageWarnings(folder), [])
   }
+})
+
+test('a file that only .swarmignore excludes gives a warning if the image copies it', async (t) => {
+  const folder = folderWith(t, 'private.csv')
+  writeFileSync(join(folder, '.swarmignore'), '*.csv')
+  writeFileSync(join(folder, 'Dockerfile'), 'COPY requirements.txt .')
+  t.deepEqual(await imageWarnings(folder), [])
+  writeFileSync(join(folder, 'Dockerfile'), 'COPY . .')
+  t.regex((await imageWarnings(folder)).join(), /private\.csv here, list them in \.dockerignore/)
+  writeFileSync(join(folder, '.dockerignore'), '*.csv')
+  t.deepEqual(await imageWarnings(folder), [])
 })

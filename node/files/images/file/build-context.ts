@@ -3,7 +3,7 @@ import { chmod, mkdir, readdir, readFile, readlink, realpath, stat, symlink } fr
 import { join, posix } from 'node:path'
 import ignore from 'ignore'
 import { linkOrCopy } from '../../../core/disk/hard-link.ts'
-import { wideEncodingOf } from '../../../core/disk/text-file.ts'
+import { peekText, wideEncodingOf } from '../../../core/disk/text-file.ts'
 import { CredentialFilter } from '../../archive/credential-files.ts'
 import { isNodeFolder, NODE_STAYS } from '../../archive/node-folder.ts'
 import { ImageError, ImageErrorCode } from '../errors.ts'
@@ -18,6 +18,8 @@ export interface BuildContext {
   entries: Array<{ path: string; type: 'file' | 'folder' | 'link' }>
   /** One sentence for each thing that is kept from the builder. */
   leftOut: string[]
+  /** Whether the Dockerfile copies the whole context. */
+  copiesAll: boolean
 }
 
 /** Lists what a builder may see of a folder. A file is named by `COPY` or `ADD`, or by a `!` line in an ignore file. */
@@ -28,13 +30,13 @@ export async function readContext(named: string): Promise<BuildContext> {
   const ignoreTexts = await textsOf(IGNORE_FILES)
   const dockerfiles = await textsOf(DOCKERFILES)
   const copied = dockerfiles.flatMap(copiedPaths).map((path) => `!/${path}`)
+  const copiesAll = copied.some((line) => ['!/', '!/*'].includes(line))
   // Each run adds results, so an image with them would never be the same twice.
-  const skipsResults =
-    copied.some((line) => ['!/', '!/*'].includes(line)) &&
-    ![...dockerfiles, ...ignoreTexts].some((text) => text.includes(RESULTS))
+  const skipsResults = copiesAll && ![...dockerfiles, ...ignoreTexts].some((text) => text.includes(RESULTS))
   const filter = await CredentialFilter.of(folder, [...ignoreTexts, ...copied].join('\n'))
   const isIgnored = ignoreTexts.length === 1 ? surelyIgnored(ignoreTexts[0] ?? '') : () => false
-  const { entries, leftOut }: BuildContext = { entries: [], leftOut: [] }
+  const entries: BuildContext['entries'] = []
+  const leftOut: string[] = []
   const unreadable: string[] = []
   const walk = async (parent: string): Promise<void> => {
     const children = await readdir(join(folder, parent), { withFileTypes: true }).catch(() => undefined)
@@ -59,7 +61,15 @@ export async function readContext(named: string): Promise<BuildContext> {
   await walk('')
   leftOut.push(...filter.notes())
   // With nothing left out, the builder gets the folder itself, and reports what it cannot read.
-  return { entries, leftOut: leftOut.length === 0 ? [] : [...leftOut, ...unreadable] }
+  return { entries, copiesAll, leftOut: leftOut.length === 0 ? [] : [...leftOut, ...unreadable] }
+}
+
+/** Builders do not read `.swarmignore`, although its author may expect that. */
+export function swarmignoreWarnings(folder: string, { entries, copiesAll }: BuildContext): string[] {
+  const rules = ignore({ allowRelativePaths: true }).add(peekText(join(folder, '.swarmignore')))
+  const listed = entries.filter(({ path, type }) => type === 'file' && rules.ignores(path))
+  if (!copiesAll || listed[0] === undefined) return []
+  return [`.swarmignore does not apply; to keep files such as ${listed[0].path} here, list them in .dockerignore`]
 }
 
 /** Empty if the file is missing. A builder skips the patterns that it cannot read, and copies what they exclude. */

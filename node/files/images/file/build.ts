@@ -10,7 +10,7 @@ import { ImageError, ImageErrorCode } from '../errors.ts'
 import { imageArchitecture } from '../image-manifest.ts'
 import type { LocalImage, StoredImages } from '../stored-images.ts'
 import { passwordWarnings } from '../../archive/passwords.ts'
-import { copyContext, DOCKERFILES, hasBindMount, readContext } from './build-context.ts'
+import { copyContext, DOCKERFILES, hasBindMount, readContext, swarmignoreWarnings } from './build-context.ts'
 import { archivePlaces, hashImage } from './image-file.ts'
 
 /** A program that builds, and how it writes what it has built. */
@@ -49,16 +49,18 @@ export async function leftOutOfImage(path: string): Promise<string[]> {
   return (await hasContext(path)) ? (await readContext(path)).leftOut : []
 }
 
-/** Warns of the passwords that a build can copy into this image. */
-export async function passwordsInImage(image: string): Promise<string[]> {
+/** Warns of the passwords and excluded files that a build can copy into this image. */
+export async function imageWarnings(image: string): Promise<string[]> {
   if (!isAbsolute(image) || !(await hasContext(image))) return []
+  const context = await readContext(image)
   const files = []
-  for (const { path, type } of (await readContext(image)).entries)
+  for (const { path, type } of context.entries)
     if (type === 'file')
       files.push({ path, sizeBytes: (await stat(join(image, path)).catch(() => undefined))?.size ?? 0 })
   const keepHere = (name: string): string =>
     `add ${name} to .dockerignore to keep the file out of the image, or !${name} to .swarmignore`
-  return (await passwordWarnings(image, files, keepHere)).map((warning) => `in the image's build context, ${warning}`)
+  const warnings = [...(await passwordWarnings(image, files, keepHere)), ...swarmignoreWarnings(image, context)]
+  return warnings.map((warning) => `in the image's build context, ${warning}`)
 }
 
 async function hasContext(path: string): Promise<boolean> {

@@ -112,8 +112,8 @@ export async function confirmSecrets(
     for (const warning of await passwordWarnings(dir, selection?.entries ?? [])) warnings.add(warning)
   }
   for (const image of new Set(uploads.flatMap(({ job }) => job.image ?? []))) {
-    const { passwordsInImage } = await import('../../../../files/images/file/build.ts')
-    for (const warning of await passwordsInImage(image).catch(() => [])) warnings.add(warning)
+    const { imageWarnings } = await import('../../../../files/images/file/build.ts')
+    for (const warning of await imageWarnings(image).catch(() => [])) warnings.add(warning)
   }
   if (warnings.size === 0) return
   for (const warning of warnings) warn(output.err, plain(warning))
