@@ -14,7 +14,7 @@ import {
   variableOf
 } from '../node/core/config/index.ts'
 import { settingOf } from '../node/core/config/setting.ts'
-import { flagLabel } from '../node/app/cli/run/submission/needs.ts'
+import { flagLabel } from '../node/app/submit/job/needs.ts'
 import { type Field, JOB_FIELDS, PHASES, SERVICE_FIELDS } from '../node/jobs/fields/table.ts'
 import { prometheusRules } from '../node/jobs/alerts/prometheus-rules.ts'
 import { ROOT } from './root.ts'

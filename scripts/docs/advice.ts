@@ -1,8 +1,8 @@
 /** Gives the commands and flags in a message to the CLI's parser, and their literal values to the readers of fields and settings. */
 import { type Command, CommanderError } from 'commander'
 import { createProgram } from '../../node/app/cli/program.ts'
-import { readNeeds } from '../../node/app/cli/run/submission/needs.ts'
-import { readAs } from '../../node/app/cli/run/submission/values.ts'
+import { readNeeds } from '../../node/app/submit/job/needs.ts'
+import { readAs } from '../../node/app/submit/job/values.ts'
 import { parseSetting } from '../../node/core/config/setting.ts'
 import { CONFIG_KEYS } from '../../node/core/config/table.ts'
 import { type Field, JOB_FIELDS, SERVICE_FIELDS } from '../../node/jobs/fields/table.ts'

@@ -1,8 +1,8 @@
 /** Parsers of what people type and of the files that they bring. */
 import { parseClaimedGpus, parseGpuRequest, GpuGrammarError } from '../../protocol/fit/gpu-grammar.ts'
-import { UsageError } from '../../node/app/cli/command/errors.ts'
-import { commandWords } from '../../node/app/cli/run/command-words.ts'
-import { memoryMib, price, time } from '../../node/app/cli/run/submission/values.ts'
+import { UsageError } from '../../node/app/command/errors.ts'
+import { commandWords } from '../../node/app/submit/command-words.ts'
+import { memoryMib, price, time } from '../../node/app/submit/job/values.ts'
 import { ConfigError } from '../../node/core/config/errors.ts'
 import { parseSetting } from '../../node/core/config/setting.ts'
 import { CONFIG_KEYS } from '../../node/core/config/table.ts'

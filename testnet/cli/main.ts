@@ -1,7 +1,7 @@
 /** The main file of `swarm-testnet`. */
 import '../../node/core/no-inspector.ts'
-import { execute } from '../../node/app/cli/command/command.ts'
-import { exitOnClosedPipe } from '../../node/app/cli/terminal/output.ts'
+import { execute } from '../../node/app/command/command.ts'
+import { exitOnClosedPipe } from '../../node/app/terminal/output.ts'
 import { mendUserFolders } from '../../node/core/disk/user-folders.ts'
 import { program } from './program.ts'
 

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { UsageError } from '../../node/app/cli/command/errors.ts'
+import { UsageError } from '../../node/app/command/errors.ts'
 import { readArrivals } from './arrivals.ts'
 
 for (const [what, text] of [

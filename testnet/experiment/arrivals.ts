@@ -1,7 +1,7 @@
 /** Reads when jobs arrive, from a file with one time in each line or from a table with a column of them. */
 import { readTable } from '../sim/churn/trace-table.ts'
 import { isTime, mayHaveThousands, momentMs, THOUSANDS, unitOf, wordsOf } from '../sim/churn/trace-time.ts'
-import { UsageError } from '../../node/app/cli/command/errors.ts'
+import { UsageError } from '../../node/app/command/errors.ts'
 
 /** Headings that name the column. */
 const NAMES = /^(arrivals?|arrived|submit|submitted|submission|time|timestamp|start|started)\b/

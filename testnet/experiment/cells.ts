@@ -1,7 +1,7 @@
 /** The cells of a sweep. Each is the scenario with some of its fields set to other values. */
 import { isDeepStrictEqual } from 'node:util'
 import type * as z from 'zod'
-import { UsageError } from '../../node/app/cli/command/errors.ts'
+import { UsageError } from '../../node/app/command/errors.ts'
 import { type FieldPath, innerIssues, keysAt } from '../../node/core/text/schema-fields.ts'
 import { nearestName } from '../../node/core/config/errors.ts'
 import { type ScenarioFile, ScenarioSchema } from './schema.ts'

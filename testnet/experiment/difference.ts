@@ -2,7 +2,7 @@
  * Paired differences of two cells. Runs are paired by seed, so that both runs of a pair had the same churn, delays and
  * workload.
  */
-import { UsageError } from '../../node/app/cli/command/errors.ts'
+import { UsageError } from '../../node/app/command/errors.ts'
 import { mean } from '../sim/math/statistics.ts'
 import { metricOf } from '../sim/metrics/metrics.ts'
 import { estimate } from './estimate.ts'

@@ -1,7 +1,7 @@
 /** Plans an experiment from its cells and seeds, runs it, and makes the text of its result files. */
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { UsageError } from '../../node/app/cli/command/errors.ts'
+import { UsageError } from '../../node/app/command/errors.ts'
 import { EDITION, type Edition } from '../sim/edition.ts'
 import { estimateMemory } from '../sim/memory.ts'
 import { createParts } from '../sim/parts.ts'

@@ -1,6 +1,6 @@
 /** Parses the fields and values that `--set` and `--param` give. */
 import { parse } from 'yaml'
-import { UsageError } from '../../node/app/cli/command/errors.ts'
+import { UsageError } from '../../node/app/command/errors.ts'
 import type { SweepValue } from './cells.ts'
 
 /** Splits `FIELD=TEXT` at its first `=`. @throws UsageError */

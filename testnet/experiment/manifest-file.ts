@@ -1,7 +1,7 @@
 /** Reads a `manifest.json`, so that its runs can be repeated. */
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { UsageError } from '../../node/app/cli/command/errors.ts'
+import { UsageError } from '../../node/app/command/errors.ts'
 import type { Cell } from './cells.ts'
 import type { DataFile } from './files.ts'
 import { copyPath, withCopies } from './inputs.ts'

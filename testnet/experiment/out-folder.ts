@@ -14,7 +14,7 @@ import {
   statSync
 } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { UsageError } from '../../node/app/cli/command/errors.ts'
+import { UsageError } from '../../node/app/command/errors.ts'
 import { makeFolder } from '../../node/core/disk/folder.ts'
 
 /** Files and folders that an experiment writes. */

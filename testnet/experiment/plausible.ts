@@ -2,7 +2,7 @@
  * Refuses scenarios that would run and mean nothing, such as a fault after the run's end, or an attack on jobs in a run
  * without jobs.
  */
-import { UsageError } from '../../node/app/cli/command/errors.ts'
+import { UsageError } from '../../node/app/command/errors.ts'
 import { durationMs, type Scenario } from '../sim/scenario/scenario.ts'
 import { lineBytesPerMs } from '../sim/workload/exchange.ts'
 import type { LocateField } from './resolve.ts'

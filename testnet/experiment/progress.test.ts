@@ -1,5 +1,5 @@
 import test from 'ava'
-import type { Sink } from '../../node/app/cli/terminal/output.ts'
+import type { Sink } from '../../node/app/terminal/output.ts'
 import { type ActiveRun, runAll } from './pool.ts'
 import { Progress } from './progress.ts'
 

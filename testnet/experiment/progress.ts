@@ -2,8 +2,8 @@
  * Shows on stderr how far an experiment is: a terminal gets one line that is redrawn, a file a new line every few
  * seconds.
  */
-import type { Sink } from '../../node/app/cli/terminal/output.ts'
-import { duration } from '../../node/app/cli/format/units.ts'
+import type { Sink } from '../../node/app/terminal/output.ts'
+import { duration } from '../../node/app/format/units.ts'
 import type { ActiveRun } from './pool.ts'
 
 /** How often the line is redrawn on a terminal. */

@@ -1,7 +1,7 @@
 /** Reads and checks scenario files, YAML or JSON. Errors name file, line and field, and say what is accepted. */
 import { dirname, resolve } from 'node:path'
-import { UsageError } from '../../node/app/cli/command/errors.ts'
-import { readYamlFile } from '../../node/app/cli/command/yaml-file.ts'
+import { UsageError } from '../../node/app/command/errors.ts'
+import { readYamlFile } from '../../node/app/command/yaml-file.ts'
 import { withShipped } from '../../node/core/installation.ts'
 import { type Cell, makeCells, type Sweep, type SweepValue, withValue } from './cells.ts'
 import { fieldAndText, valueOf, valuesOf } from './flag-values.ts'

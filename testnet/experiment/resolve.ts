@@ -3,7 +3,7 @@
  * are filled in.
  */
 import { type ClaimedGpu, parseClaimedGpus } from '../../protocol/fit/gpu-grammar.ts'
-import { UsageError } from '../../node/app/cli/command/errors.ts'
+import { UsageError } from '../../node/app/command/errors.ts'
 import type { FieldPath } from '../../node/core/text/schema-fields.ts'
 import { REGIONS } from '../sim/net/latency.ts'
 import type { GossipOptions } from '../sim/scenario/gossip-options.ts'

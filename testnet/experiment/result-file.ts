@@ -1,7 +1,7 @@
 /** Reads back the JSON files that `sim run` writes: `manifest.json` and `summary.json`. */
 import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { UsageError } from '../../node/app/cli/command/errors.ts'
+import { UsageError } from '../../node/app/command/errors.ts'
 import { readTextFile } from '../../node/core/disk/text-file.ts'
 
 /** What all these files have in common. */

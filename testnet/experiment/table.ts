@@ -1,5 +1,5 @@
 /** Shows a summary as a table in the terminal. */
-import { type Column, fits, table, type TableSink } from '../../node/app/cli/format/table.ts'
+import { type Column, fits, table, type TableSink } from '../../node/app/format/table.ts'
 import { type Metric, metricOf } from '../sim/metrics/metrics.ts'
 import { formatNumber } from './format.ts'
 import { cellName } from './cells.ts'

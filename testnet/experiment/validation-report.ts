@@ -1,5 +1,5 @@
 /** Writes the validation's results as a page, with what is needed to repeat them. */
-import { capitalised } from '../../node/app/cli/format/text.ts'
+import { capitalised } from '../../node/app/format/text.ts'
 import type { Row } from '../sim/validate/check.ts'
 import { canonical, codeOf, type Manifest, machineOf, sha256 } from './manifest.ts'
 

@@ -1,5 +1,5 @@
 /** Turns a scenario's field `workload` into what the simulator takes, with units as numbers and defaults filled in. */
-import { UsageError } from '../../node/app/cli/command/errors.ts'
+import { UsageError } from '../../node/app/command/errors.ts'
 import type { FieldPath } from '../../node/core/text/schema-fields.ts'
 import type { WorkloadSpec } from '../sim/scenario/scenario.ts'
 import { readArrivals } from './arrivals.ts'

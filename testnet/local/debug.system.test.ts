@@ -1,7 +1,7 @@
 /** Breakpoints in jobs on real nodes, with the CLI in a terminal or behind a pipe. */
 import { spawn } from 'node:child_process'
 import test, { type ExecutionContext } from 'ava'
-import { inTerminal } from '../../node/app/cli/terminal/_terminal.ts'
+import { inTerminal } from '../../node/app/terminal/_terminal.ts'
 import { Running } from './_running.ts'
 import { NEEDS, PATIENT_FLAGS, Stage, test as it } from './_stage.ts'
 import { cliMain, inNamespace, testnetEnvironment } from './process.ts'

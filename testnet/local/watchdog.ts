@@ -1,6 +1,6 @@
 /** Cleans up after a process that ends without doing so itself, such as a test that is interrupted or times out. */
 import { spawn } from 'node:child_process'
-import { shellWord } from '../../node/app/cli/format/text.ts'
+import { shellWord } from '../../node/app/format/text.ts'
 
 /** A shell that collects commands from a pipe, and runs them when the pipe closes: at any end of this process. */
 export class Watchdog {

@@ -1,6 +1,6 @@
 /** `report.html`: plots, tables, and how to repeat the experiment. The page is one file and loads nothing. */
 import { isDeepStrictEqual } from 'node:util'
-import { shellWord } from '../../node/app/cli/format/text.ts'
+import { shellWord } from '../../node/app/format/text.ts'
 import { TYPED } from '../../node/core/installation.ts'
 import type { Experiment, ExperimentResult } from '../experiment/experiment.ts'
 import { endsLine } from '../experiment/ends.ts'

@@ -2,7 +2,7 @@
 import { globSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { missingOutputs } from '../../node/app/cli/run/progress/summary.ts'
+import { missingOutputs } from '../../node/app/job-text/summary.ts'
 import { answer, type ApiClient, NodeAnswerError } from '../../node/app/http/client.ts'
 import type { JobView } from '../../node/jobs/job.ts'
 

@@ -1,7 +1,7 @@
 /** A Debian machine under qemu, without KVM. Commands reach it over ssh. */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { shellWord } from '../../node/app/cli/format/text.ts'
+import { shellWord } from '../../node/app/format/text.ts'
 import { GUEST, TAP } from './addresses.ts'
 import { OWNER } from './build/base.ts'
 import type { Disk } from './build/disk.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { shellWord } from '../../node/app/cli/format/text.ts'
+import { shellWord } from '../../node/app/format/text.ts'
 import type { NodeStatus } from '../../node/jobs/node.ts'
 import { HOST, NODE_FLAGS } from './addresses.ts'
 import { PIP_CONF } from './build/base.ts'

@@ -12,8 +12,8 @@ import { socketPath } from '../http/socket.ts'
 import { makePlace } from './_harness.ts'
 import { jobAgain, jobDescribed, jobIn } from './job/without-shell.ts'
 import { notebookIn } from './notebook/notebook.ts'
-import { serviceDescribed } from './serve/described.ts'
-import { studyDescribed } from './tune/described.ts'
+import { serviceDescribed } from '../engines/service/described.ts'
+import { studyDescribed } from '../submit/study/described.ts'
 
 const WAIT_MS = 60_000
 

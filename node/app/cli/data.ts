@@ -1,17 +1,17 @@
 /** `swarm data`: names data sets, so that jobs can ask for them by name. */
 import { resolve } from 'node:path'
 import { answer } from '../http/client.ts'
-import { ensureNode } from './connection/background.ts'
-import type { Invocation } from './command/command.ts'
-import { asking, connect, findNode } from './connection/connect.ts'
-import { printTable } from './format/table.ts'
-import { plain } from './format/text.ts'
-import { bytes, count } from './format/units.ts'
-import { printJson } from './terminal/output.ts'
-import { UsageError } from './command/errors.ts'
+import { ensureNode } from '../connection/background.ts'
+import type { Invocation } from '../command/command.ts'
+import { asking, connect, findNode } from '../connection/connect.ts'
+import { printTable } from '../format/table.ts'
+import { plain } from '../format/text.ts'
+import { bytes, count } from '../format/units.ts'
+import { printJson } from '../terminal/output.ts'
+import { UsageError } from '../command/errors.ts'
 import { ANYONE, ONLY, ONLY_PATTERN } from '../../core/text/only.ts'
 import { isUrl, parseBucketUrl } from '../../files/buckets/address.ts'
-import { giveBucketLogin } from './run/submission/bucket-login.ts'
+import { giveBucketLogin } from '../submit/job/bucket-login.ts'
 
 /** Names a file or folder, and reads it once to hash it. Like `swarm run`, this starts a node if none runs. */
 export async function addData(invocation: Invocation<{ only?: string }>): Promise<void> {

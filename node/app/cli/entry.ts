@@ -1,7 +1,7 @@
 /** Runs a command. For a node this file and all that it imports come from the node's own copy. */
 import type { Command } from 'commander'
-import { execute } from './command/command.ts'
-import { exitOnClosedPipe } from './terminal/output.ts'
+import { execute } from '../command/command.ts'
+import { exitOnClosedPipe } from '../terminal/output.ts'
 
 /** @param isNode whether the command is `start`, which keeps running if nobody reads its output any more */
 export async function runCommand(argv: string[], isNode: boolean): Promise<void> {

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { parseSetting } from '../../core/config/setting.ts'
-import { readJobFile, taskParts, withFlags } from './run/job-file.ts'
-import { convert } from './run/task-files/convert.ts'
-import { readNeeds } from './run/submission/needs.ts'
-import { readSubmission } from './run/submission/submission.ts'
-import { modelService } from './serve/model.ts'
+import { readJobFile, taskParts, withFlags } from '../submit/job-file.ts'
+import { convert } from '../submit/task-files/convert.ts'
+import { readNeeds } from '../submit/job/needs.ts'
+import { readSubmission } from '../submit/job/submission.ts'
+import { modelService } from '../engines/service/model.ts'
 
 function write(t: ExecutionContext, text: string): string {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-no-gpu-'))

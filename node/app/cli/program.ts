@@ -3,16 +3,16 @@ import { Command, Option } from 'commander'
 import { ALL_FIELDS } from '../../jobs/fields/parts.ts'
 import { MACHINE_FIELDS } from '../../jobs/fields/table.ts'
 import { addBackupCommands } from './backup/commands.ts'
-import { below, HELP_COMMAND } from './command/command.ts'
-import { EXIT_CODES } from './command/exit-codes.ts'
-import { COMMON_GROUP } from './command/help.ts'
+import { below, HELP_COMMAND } from '../command/command.ts'
+import { EXIT_CODES } from '../command/exit-codes.ts'
+import { COMMON_GROUP } from '../command/help.ts'
 import { addDevCommands } from './dev/commands.ts'
 import { addJobCommands } from './job/commands.ts'
 import { addMaintainerCommands } from './maintainer/commands.ts'
 import { addSlurmCommands } from './slurm/commands.ts'
 import { addMapCommands } from './map/commands.ts'
 import { addPeopleCommands } from './people/commands.ts'
-import { addFlags, addRunFileFlags, addRunFlags, several } from './run/submission/flags.ts'
+import { addFlags, addRunFileFlags, addRunFlags, several } from '../submit/job/flags.ts'
 import { addServeCommands } from './serve/commands.ts'
 import { addShortcuts } from './shortcuts/commands.ts'
 import { addSettings, addStartCommand, swarm } from './start/command.ts'
@@ -74,7 +74,7 @@ function addWorkloadGroup(program: Command): void {
   addTuneCommands(program)
   addStepsCommands(program)
   below(program)('mcp', 'run an MCP server on stdio, so that coding agents can run jobs and serve models')
-    .runs(() => import('./mcp/mcp.ts'), 'serveAgents')
+    .runs(() => import('../mcp/mcp.ts'), 'serveAgents')
     .option('--max-cost <CREDITS>', 'spending limit for agents per 24 hours (default: 5)')
 }
 

@@ -1,10 +1,10 @@
 /** Compares commands, flags, exit codes and the fields of job and study files with those of all releases so far. */
 import test from 'ava'
 import { commandsOf, fieldsOf, holdsGolden } from '../../core/_golden.ts'
-import { EXIT_CODES } from './command/exit-codes.ts'
+import { EXIT_CODES } from '../command/exit-codes.ts'
 import { createProgram } from './program.ts'
-import { jobJsonSchema } from './run/job-schema.ts'
-import { studyJsonSchema } from './tune/study-schema.ts'
+import { jobJsonSchema } from '../submit/job-schema.ts'
+import { studyJsonSchema } from '../submit/study/study-schema.ts'
 
 test('every command and flag that a release had is still there', async (t) => {
   const program = await createProgram(['start'])
@@ -13,7 +13,7 @@ test('every command and flag that a release had is still there', async (t) => {
 
 test('exit codes keep their numbers and names', (t) => {
   const codes = EXIT_CODES.map(({ code, name }) => `${code} ${name}`)
-  holdsGolden(t, new URL('command/exit-codes.golden.txt', import.meta.url), codes)
+  holdsGolden(t, new URL('../command/exit-codes.golden.txt', import.meta.url), codes)
 })
 
 test('every field that job files could have is still read, and none has become required', (t) => {

@@ -1,11 +1,11 @@
 /** `swarm run`: one program, the steps of a file, or the task file of another tool. */
 import { withShipped } from '../../core/installation.ts'
-import type { Invocation } from './command/command.ts'
-import { plain, shellWord } from './format/text.ts'
-import { isYamlFile } from './run/after-file.ts'
-import type { RunFileFlags } from './run/submission/flags.ts'
-import { notConvertible, taskOf, toolOf } from './run/task-files/detect.ts'
-import { warn } from './terminal/output.ts'
+import type { Invocation } from '../command/command.ts'
+import { plain, shellWord } from '../format/text.ts'
+import { isYamlFile } from '../submit/after-file.ts'
+import type { RunFileFlags } from '../submit/job/flags.ts'
+import { notConvertible, taskOf, toolOf } from '../submit/task-files/detect.ts'
+import { warn } from '../terminal/output.ts'
 
 export async function runProgramOrSteps(given: Invocation<RunFileFlags>): Promise<number> {
   const [first = '', second = ''] = given.args
@@ -21,7 +21,7 @@ export async function runProgramOrSteps(given: Invocation<RunFileFlags>): Promis
       `this batch script runs as an ordinary program; for #SBATCH and srun to work, use: swarm run sbatch ${shellWord(plain(script))}`
     )
   if (isYamlFile(first)) {
-    const { hasSteps } = await import('./step-runs/steps-file.ts')
+    const { hasSteps } = await import('../submit/pipeline/steps-file.ts')
     if (hasSteps(withShipped(first))) return await (await import('./step-runs/run.ts')).runSteps(given)
   }
   return await (await import('./run/run.ts')).run(given)

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { fileListText, fileText } from '../cli/mcp/files.ts'
+import { fileListText, fileText } from '../mcp/files.ts'
 import type { ApiClient } from '../http/client.ts'
 import { jobOf } from './job.ts'
 

@@ -1,6 +1,6 @@
 /** The client's handles for maps, studies and services. */
 import { SwarmError } from '../../../protocol/errors.ts'
-import { isSettled } from '../cli/serve/text.ts'
+import { isSettled } from '../format/service.ts'
 import { answer, type ApiClient } from '../http/client.ts'
 import type { ServiceAddress, Work } from './swarm.ts'
 import type { MapState, StudyState } from './types.ts'

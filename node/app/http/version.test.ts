@@ -16,8 +16,8 @@ test('an error that another version may cause says which versions these are and 
 
 test('a command notes once that the node has another version', async (t) => {
   // A copy of the module, since the commands of other tests in this worker may have used up the one note.
-  const copy = new URL('../cli/connection/other-version.ts?copy', import.meta.url).href
-  const { noteOtherVersion } = (await import(copy)) as typeof import('../cli/connection/other-version.ts')
+  const copy = new URL('../connection/other-version.ts?copy', import.meta.url).href
+  const { noteOtherVersion } = (await import(copy)) as typeof import('../connection/other-version.ts')
   const node = createNodeDouble()
   const absent = undefined as never
   const parts = {

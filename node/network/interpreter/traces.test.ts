@@ -1,6 +1,6 @@
 import test from 'ava'
 import { samples } from '../../../protocol/messages/_samples.ts'
-import { notice } from '../../app/cli/start/notices.ts'
+import { notice } from '../../app/daemon/notices.ts'
 import { interpret, scripted } from './_fakes.ts'
 
 const JOB = 'j-0123456789abcdef'

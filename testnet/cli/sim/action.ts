@@ -1,8 +1,8 @@
 /** What all commands of `sim` share: output, errors, exit codes, and interrupts. */
-import { printFailure } from '../../../node/app/cli/command/errors.ts'
-import { INTERRUPT_EXIT_CODE } from '../../../node/app/cli/terminal/interrupt.ts'
-import { ExitCode } from '../../../node/app/cli/command/exit-codes.ts'
-import { type Output, processOutput } from '../../../node/app/cli/terminal/output.ts'
+import { printFailure } from '../../../node/app/command/errors.ts'
+import { INTERRUPT_EXIT_CODE } from '../../../node/app/terminal/interrupt.ts'
+import { ExitCode } from '../../../node/app/command/exit-codes.ts'
+import { type Output, processOutput } from '../../../node/app/terminal/output.ts'
 
 /** Exit code of a command that worked and found something wrong, such as a broken invariant or a different hash. */
 export const FOUND_EXIT_CODE = 1

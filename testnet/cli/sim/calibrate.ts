@@ -1,8 +1,8 @@
 /** `sim calibrate`: compares the models with real libp2p in virtual time, and that with real processes. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { table } from '../../../node/app/cli/format/table.ts'
-import type { Output, Sink } from '../../../node/app/cli/terminal/output.ts'
+import { table } from '../../../node/app/format/table.ts'
+import type { Output, Sink } from '../../../node/app/terminal/output.ts'
 import type { LevelFigure } from '../../sim/validate/levels.ts'
 import { runAction, FOUND_EXIT_CODE } from './action.ts'
 import {

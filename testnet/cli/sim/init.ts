@@ -1,7 +1,7 @@
 /** `sim init`: writes a commented scenario to start from. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { UsageError } from '../../../node/app/cli/command/errors.ts'
+import { UsageError } from '../../../node/app/command/errors.ts'
 import { CODE_FOLDER, IS_PACKAGE, TYPED } from '../../../node/core/installation.ts'
 import { runAction } from './action.ts'
 

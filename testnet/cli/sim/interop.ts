@@ -1,6 +1,6 @@
 /** `sim interop`: runs a script of gossipsub-interop (libp2p/test-plans) on the simulator's GossipSub model. */
-import { table } from '../../../node/app/cli/format/table.ts'
-import { readGivenText } from '../../../node/app/cli/command/given-file.ts'
+import { table } from '../../../node/app/format/table.ts'
+import { readGivenText } from '../../../node/app/command/given-file.ts'
 import { runInterop } from '../../sim/interop/run.ts'
 import { readInteropScript } from '../../sim/interop/script.ts'
 import { runAction } from './action.ts'

@@ -1,6 +1,6 @@
 /** `sim merge PARTS…`: makes one result of the runs that several machines have done. */
 import { join } from 'node:path'
-import { UsageError } from '../../../node/app/cli/command/errors.ts'
+import { UsageError } from '../../../node/app/command/errors.ts'
 import { planExperiment, resultOf, tasksOf } from '../../experiment/experiment.ts'
 import { runsIn } from '../../experiment/finished-runs.ts'
 import { codeOf } from '../../experiment/manifest.ts'

@@ -1,5 +1,5 @@
 /** `sim metrics`: lists the metrics of a run. */
-import { table } from '../../../node/app/cli/format/table.ts'
+import { table } from '../../../node/app/format/table.ts'
 import { METRICS } from '../../sim/metrics/metrics.ts'
 import { runAction } from './action.ts'
 

@@ -1,5 +1,5 @@
 /** `sim models`: lists the churn models that a scenario can name, with their means and sources. */
-import { type Column, table } from '../../../node/app/cli/format/table.ts'
+import { type Column, table } from '../../../node/app/format/table.ts'
 import { formatSpan } from '../../experiment/format.ts'
 import { CHURN_MODELS, type ChurnClass, type ChurnModel } from '../../sim/churn/model.ts'
 import { runAction } from './action.ts'

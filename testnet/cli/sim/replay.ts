@@ -1,6 +1,6 @@
 /** `sim replay RUN --node N`: repeats a run and shows what one node saw and decided. */
-import { UsageError } from '../../../node/app/cli/command/errors.ts'
-import type { Sink } from '../../../node/app/cli/terminal/output.ts'
+import { UsageError } from '../../../node/app/command/errors.ts'
+import type { Sink } from '../../../node/app/terminal/output.ts'
 import type { TraceEntry } from '../../sim/result.ts'
 import { durationMs, nodeCount } from '../../sim/scenario/scenario.ts'
 import { changedData, readManifest } from '../../experiment/manifest-file.ts'

@@ -1,8 +1,8 @@
 /** `sim run` and `sim sweep`: run a scenario, print a table, and write the result files. */
 import { join } from 'node:path'
-import { UsageError } from '../../../node/app/cli/command/errors.ts'
-import { duration } from '../../../node/app/cli/format/units.ts'
-import type { Output } from '../../../node/app/cli/terminal/output.ts'
+import { UsageError } from '../../../node/app/command/errors.ts'
+import { duration } from '../../../node/app/format/units.ts'
+import type { Output } from '../../../node/app/terminal/output.ts'
 import { checkDeterminism, describeDivergence } from '../../sim/determinism.ts'
 import type { Cell } from '../../experiment/cells.ts'
 import { cellName } from '../../experiment/cells.ts'
@@ -24,7 +24,7 @@ import { Progress } from '../../experiment/progress.ts'
 import { cellsOf, readScenario, seedsOf } from '../../experiment/read.ts'
 import { summarize } from '../../experiment/summary.ts'
 import { summaryTable } from '../../experiment/table.ts'
-import { INTERRUPT_EXIT_CODE } from '../../../node/app/cli/terminal/interrupt.ts'
+import { INTERRUPT_EXIT_CODE } from '../../../node/app/terminal/interrupt.ts'
 import { runAction, FOUND_EXIT_CODE, onInterrupt } from './action.ts'
 
 /** Flags of both commands. */

@@ -1,13 +1,13 @@
 /** `sim verify manifest.json`: repeats the runs and compares every hash. */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { UsageError } from '../../../node/app/cli/command/errors.ts'
-import type { Output } from '../../../node/app/cli/terminal/output.ts'
+import { UsageError } from '../../../node/app/command/errors.ts'
+import type { Output } from '../../../node/app/terminal/output.ts'
 import { type Experiment, planExperiment, resultTexts, runExperiment } from '../../experiment/experiment.ts'
 import { editionOf, sha256 } from '../../experiment/manifest.ts'
 import { changedData, type ManifestFile, readManifest } from '../../experiment/manifest-file.ts'
 import { Progress } from '../../experiment/progress.ts'
-import { INTERRUPT_EXIT_CODE } from '../../../node/app/cli/terminal/interrupt.ts'
+import { INTERRUPT_EXIT_CODE } from '../../../node/app/terminal/interrupt.ts'
 import { runAction, FOUND_EXIT_CODE, onInterrupt } from './action.ts'
 
 /** One compared hash. */

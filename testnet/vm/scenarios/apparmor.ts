@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { shellWord } from '../../../node/app/cli/format/text.ts'
+import { shellWord } from '../../../node/app/format/text.ts'
 import type { Scenario } from '../scenario.ts'
 import { image, requirements } from './contents.ts'
 import { diagnose } from './diagnosis.ts'

@@ -1,7 +1,7 @@
 /** The audit trail: which providers have had a dataset. */
 import type { JSX } from 'preact'
-import { coverageText, deletionText, NOT_PROOF, untilText } from '../../cli/format/deletion.ts'
-import { dateTime, shortPeer } from '../../cli/format/units.ts'
+import { coverageText, deletionText, NOT_PROOF, untilText } from '../../format/deletion.ts'
+import { dateTime, shortPeer } from '../../format/units.ts'
 import type { DatasetTrailJson } from '../../http/schema/audit.ts'
 import { useLive } from '../api.tsx'
 import { Confirm } from '../parts/controls.tsx'

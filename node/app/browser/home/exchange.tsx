@@ -1,6 +1,6 @@
 /** What this machine gave others in this month, and what its owner took of theirs. */
 import type { JSX } from 'preact'
-import { hours } from '../../cli/format/units.ts'
+import { hours } from '../../format/units.ts'
 import type { Exchanged, GivenTaken } from '../../../jobs/receipts/given-taken.ts'
 import { useLive } from '../api.tsx'
 import { Card, Failed, Figure, Numbers } from '../parts/layout.tsx'

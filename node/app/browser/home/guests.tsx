@@ -1,7 +1,7 @@
 /** The jobs that run on this machine, and whose they are. */
 import type { JSX } from 'preact'
-import { units } from '../../cli/format/gpus.ts'
-import { shortPeer } from '../../cli/format/units.ts'
+import { units } from '../../format/gpus.ts'
+import { shortPeer } from '../../format/units.ts'
 import { CPU_METER } from '../../../core/usage/view.ts'
 import type { LeaseView, NodeStatus } from '../../../jobs/node.ts'
 import { Confirm } from '../parts/controls.tsx'

@@ -1,7 +1,7 @@
 /** What an owner wants to see and change after dinner: their own jobs, the machine, who uses it, and on which terms. */
 import type { JSX } from 'preact'
 import type { NodeStatus } from '../../../jobs/node.ts'
-import { capitalised } from '../../cli/format/text.ts'
+import { capitalised } from '../../format/text.ts'
 import { Exchange } from './exchange.tsx'
 import { Guests } from './guests.tsx'
 import { Machine } from './machine.tsx'

@@ -1,6 +1,6 @@
 /** How busy this machine is and was in the last day, whoever uses it. */
 import type { JSX } from 'preact'
-import { dateTime, roughly } from '../../cli/format/units.ts'
+import { dateTime, roughly } from '../../format/units.ts'
 import { CPU_METER, type Levels, type UsageMeter } from '../../../core/usage/view.ts'
 import { useLive } from '../api.tsx'
 import { Card, Failed, Numbers } from '../parts/layout.tsx'

@@ -1,8 +1,8 @@
 /** Whether this machine takes jobs of others, with the buttons that change it. */
 import type { JSX } from 'preact'
 import { momentText } from '../../../core/offering/moment.ts'
-import { count, credits, HOUR_MS } from '../../cli/format/units.ts'
-import { units } from '../../cli/format/gpus.ts'
+import { count, credits, HOUR_MS } from '../../format/units.ts'
+import { units } from '../../format/gpus.ts'
 import type { NodeStatus, ProviderView } from '../../../jobs/node.ts'
 import { ask } from '../api.tsx'
 import { Ask, Button, Confirm } from '../parts/controls.tsx'

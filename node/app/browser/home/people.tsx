@@ -1,7 +1,7 @@
 /** Friends, whose jobs may run here, and people whose jobs never do. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { count, DAY_MS } from '../../cli/format/units.ts'
+import { count, DAY_MS } from '../../format/units.ts'
 import type { PeopleView } from '../../../jobs/people/people.ts'
 import { ask, useLive } from '../api.tsx'
 import { Ask, Button, Confirm, Field, STAYS, textIn } from '../parts/controls.tsx'

@@ -1,8 +1,8 @@
 /** The pool that this node is, and those that have joined with its tokens. */
 import type { JSX } from 'preact'
 import type { NodeStatus } from '../../../jobs/node.ts'
-import { poolCause, poolText } from '../../cli/format/pools.ts'
-import { capitalised } from '../../cli/format/text.ts'
+import { poolCause, poolText } from '../../format/pools.ts'
+import { capitalised } from '../../format/text.ts'
 import { Card, Theirs } from '../parts/layout.tsx'
 
 export function Pools({ status: { name, provider, pools = [] } }: { status: NodeStatus }): JSX.Element | null {

@@ -1,11 +1,11 @@
 /** On which terms jobs of others run here. Changes also hold after a restart of the node. */
 import type { JSX } from 'preact'
-import { credits } from '../../cli/format/units.ts'
+import { credits } from '../../format/units.ts'
 import type { ProviderView } from '../../../jobs/node.ts'
 import { ask, Failure } from '../api.tsx'
 import { Ask, Field, type FieldProps, textIn } from '../parts/controls.tsx'
 import { Card, OnlyHere } from '../parts/layout.tsx'
-import { sandboxFields } from '../../cli/format/sandbox.ts'
+import { sandboxFields } from '../../format/sandbox.ts'
 
 const MICRO = 1e6
 

@@ -1,7 +1,7 @@
 /** The files that came back of a job: pictures, tables and text to look at, and all of them to fetch. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { bytes } from '../../cli/format/units.ts'
+import { bytes } from '../../format/units.ts'
 import { useLive } from '../api.tsx'
 import { Ask, Button } from '../parts/controls.tsx'
 import { Card, Empty, Failed, Table, Theirs } from '../parts/layout.tsx'

@@ -2,9 +2,9 @@
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { JobView } from '../../../jobs/job.ts'
-import { plain } from '../../cli/format/text.ts'
-import { count } from '../../cli/format/units.ts'
-import { labelLine } from '../../cli/run/progress/labels.ts'
+import { plain } from '../../format/text.ts'
+import { count } from '../../format/units.ts'
+import { labelLine } from '../../job-text/labels.ts'
 import { Card, Empty } from '../parts/layout.tsx'
 import { LogLines } from './log-lines.ts'
 

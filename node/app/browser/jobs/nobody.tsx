@@ -1,12 +1,12 @@
 /** Why no provider takes a job, and what would change that. */
 import type { JSX } from 'preact'
-import { funnelAdvice, poolProblemLines, refusalLines } from '../../cli/run/progress/refusals.ts'
+import { funnelAdvice, poolProblemLines, refusalLines } from '../../job-text/refusals.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { Button } from '../parts/controls.tsx'
 import { Card, ONLY_LOOKS } from '../parts/layout.tsx'
 import { runAgain } from './job-api.ts'
 import { isPoolStarting } from '../../../core/text/waiting-for-busy.ts'
-import { capitalised } from '../../cli/format/text.ts'
+import { capitalised } from '../../format/text.ts'
 
 /** For some refusals, one changed flag is enough. Null leaves it out. */
 const REMEDIES: Readonly<Record<string, [text: string, flags: Record<string, string | boolean | null>]>> = {

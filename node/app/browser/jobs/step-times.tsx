@@ -1,8 +1,8 @@
 /** Compute against communication for each provider of a training run. */
 import type { JSX } from 'preact'
 import type { JobView } from '../../../jobs/job.ts'
-import { networkWarning, STEP_ROWS_NOTE, stepRows } from '../../cli/format/step-times.ts'
-import { bytes, duration } from '../../cli/format/units.ts'
+import { networkWarning, STEP_ROWS_NOTE, stepRows } from '../../format/step-times.ts'
+import { bytes, duration } from '../../format/units.ts'
 import { Card, Table, Theirs } from '../parts/layout.tsx'
 import type { TimelineView } from './job-api.ts'
 

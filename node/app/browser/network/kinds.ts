@@ -1,7 +1,7 @@
 /** What there is of each kind of machine. */
 import type { ProviderListing } from '../../../jobs/node.ts'
-import { units } from '../../cli/format/gpus.ts'
-import { unitCounts, withoutPoolProviders } from '../../cli/format/pools.ts'
+import { units } from '../../format/gpus.ts'
+import { unitCounts, withoutPoolProviders } from '../../format/pools.ts'
 
 export interface Kind {
   /** As `--gpus` takes it. */

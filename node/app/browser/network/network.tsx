@@ -4,14 +4,14 @@ import { useState } from 'preact/hooks'
 import type { NodeStatus, ProviderListing, ProviderQueryResult } from '../../../jobs/node.ts'
 import { isDirect } from '../../../network/direct.ts'
 import type { PeerView } from '../../../network/p2p/p2p.ts'
-import { coresAndMemory, units } from '../../cli/format/gpus.ts'
-import { count, credits, hours } from '../../cli/format/units.ts'
+import { coresAndMemory, units } from '../../format/gpus.ts'
+import { count, credits, hours } from '../../format/units.ts'
 import { useLive } from '../api.tsx'
 import { EVERYBODY, kindsOf } from './kinds.ts'
 import { Button } from '../parts/controls.tsx'
 import { Card, Empty, Failed, Figure, Table, Theirs } from '../parts/layout.tsx'
-import { sandboxText } from '../../cli/format/sandbox.ts'
-import { poolLine, unitCounts, withoutPoolProviders } from '../../cli/format/pools.ts'
+import { sandboxText } from '../../format/sandbox.ts'
+import { poolLine, unitCounts, withoutPoolProviders } from '../../format/pools.ts'
 
 const PEERS_MS = 4000
 /** A search asks other nodes. */

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import uPlot from 'uplot'
-import { metricValue } from '../../cli/format/units.ts'
+import { metricValue } from '../../format/units.ts'
 import { Numbers } from './layout.tsx'
 
 export interface Curve {

@@ -1,8 +1,8 @@
 /** A program from this browser on machines of others. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { count } from '../../cli/format/units.ts'
-import { commandWords } from '../../cli/run/command-words.ts'
+import { count } from '../../format/units.ts'
+import { commandWords } from '../../submit/command-words.ts'
 import { submitAndShow } from '../jobs/job-api.ts'
 import { Field, flagsIn, textIn, useWork } from '../parts/controls.tsx'
 import { Card, Empty, Failed } from '../parts/layout.tsx'

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import type { ServiceList } from '../../../workloads/serving/services.ts'
 import type { ServiceView } from '../../../workloads/serving/setup.ts'
-import { count, duration } from '../../cli/format/units.ts'
+import { count, duration } from '../../format/units.ts'
 import { ask, useLive } from '../api.tsx'
 import { Ask, Confirm, Field, textIn } from '../parts/controls.tsx'
 import { Card, Empty, Facts, Failed, Figure, State, Table, Theirs } from '../parts/layout.tsx'

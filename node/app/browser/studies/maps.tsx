@@ -1,7 +1,7 @@
 /** Programs that run once for each of many inputs: pieces that fill a grid. */
 import type { JSX } from 'preact'
 import type { MapView } from '../../../workloads/maps/setup.ts'
-import { count, duration } from '../../cli/format/units.ts'
+import { count, duration } from '../../format/units.ts'
 import { Confirm } from '../parts/controls.tsx'
 import { Card, State, Table, Theirs } from '../parts/layout.tsx'
 

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import type { MapView } from '../../../workloads/maps/setup.ts'
 import type { StudyView, TrialView } from '../../../workloads/studies/view.ts'
-import { count } from '../../cli/format/units.ts'
+import { count } from '../../format/units.ts'
 import { ask, useLive } from '../api.tsx'
 import { Button, Confirm } from '../parts/controls.tsx'
 import { Chart, type Curve } from '../parts/chart.tsx'

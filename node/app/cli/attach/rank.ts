@@ -1,4 +1,4 @@
-import { UsageError } from '../command/errors.ts'
+import { UsageError } from '../../command/errors.ts'
 
 /** `--rank` as the API wants it. Without it, the provider that runs the program is meant. */
 export function rankQuery(rank: string | undefined): { rank?: string } {

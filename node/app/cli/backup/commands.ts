@@ -1,6 +1,6 @@
 /** Defines `swarm backup` and `swarm restore`. */
 import type { Command } from 'commander'
-import { below } from '../command/command.ts'
+import { below } from '../../command/command.ts'
 
 const PASSPHRASE = ['--passphrase-file <PATH>', 'read the passphrase from a file, or from stdin with -'] as const
 

@@ -1,9 +1,9 @@
 /** `swarm completion SHELL`: prints a script with which a shell completes the commands, flags and jobs of `swarm`. */
 import { answer, apiClient } from '../../http/client.ts'
-import type { Invocation } from '../command/command.ts'
-import { findNode } from '../connection/connect.ts'
-import { UsageError } from '../command/errors.ts'
-import { plain } from '../format/text.ts'
+import type { Invocation } from '../../command/command.ts'
+import { findNode } from '../../connection/connect.ts'
+import { UsageError } from '../../command/errors.ts'
+import { plain } from '../../format/text.ts'
 import { bashScript } from './bash.ts'
 import { fishScript } from './fish.ts'
 import { placesOf } from './places.ts'

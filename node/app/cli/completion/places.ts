@@ -1,7 +1,7 @@
 /** What can be typed at each place of the command line, taken from the commands themselves. */
 import type { Command, Option } from 'commander'
 import { ALL_FIELDS } from '../../../jobs/fields/parts.ts'
-import { flagLabel } from '../run/submission/needs.ts'
+import { flagLabel } from '../../submit/job/needs.ts'
 
 /** A word that can be typed, and what it means. */
 export interface Word {

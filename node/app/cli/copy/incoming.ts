@@ -1,6 +1,6 @@
 /** Receives what a job sends as one stream. After a lost connection it goes on where it was. */
-import { CliError } from '../command/errors.ts'
-import { ExitCode } from '../command/exit-codes.ts'
+import { CliError } from '../../command/errors.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
 import type { RemoteProgram } from './remote-program.ts'
 
 const MAX_HEAD_BYTES = 1024

@@ -1,8 +1,8 @@
 /** Gives copied files their place, once all of them are there. */
 import { lstat, readdir, rename } from 'node:fs/promises'
 import { nameOf, pathIn, shownName } from '../../../files/archive/byte-names.ts'
-import { CliError } from '../command/errors.ts'
-import { ExitCode } from '../command/exit-codes.ts'
+import { CliError } from '../../command/errors.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
 
 const isFolder = async (path: string | Buffer): Promise<boolean> =>
   (await lstat(path).catch(() => undefined))?.isDirectory() === true

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { basename, posix, resolve } from 'node:path'
 import { PROGRAM_NAME } from '../../../workloads/base/workload-folder.ts'
-import { UsageError } from '../command/errors.ts'
+import { UsageError } from '../../command/errors.ts'
 
 /** What is copied where. */
 export interface CopyPlaces {

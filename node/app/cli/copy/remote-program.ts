@@ -1,9 +1,9 @@
 /** Runs a program in a job over an attachment, with its input and output as streams. */
 import { Duplex } from 'node:stream'
 import { frame, FrameReader, Received, Sent } from '../../../files/transfer/shell-frames.ts'
-import { CliError } from '../command/errors.ts'
-import { ExitCode } from '../command/exit-codes.ts'
-import { plain } from '../format/text.ts'
+import { CliError } from '../../command/errors.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
+import { plain } from '../../format/text.ts'
 
 /** Enough for the last words of a program that failed. */
 const MAX_ERRORS_CHARACTERS = 4096

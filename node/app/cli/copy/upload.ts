@@ -6,7 +6,7 @@ import { CredentialFilter } from '../../../files/archive/credential-files.ts'
 import { isNodeFolder, KEY_FILE, NODE_STAYS, nodeFolderProblem } from '../../../files/archive/node-folder.ts'
 import type { SelectedEntry } from '../../../files/archive/select.ts'
 import { writeTar } from '../../../files/archive/write-tar.ts'
-import { UsageError } from '../command/errors.ts'
+import { UsageError } from '../../command/errors.ts'
 import type { Copied } from './download.ts'
 
 /** The last bytes of an upload, behind the stream. By them the job knows that nothing is missing. */

@@ -1,6 +1,6 @@
 /** Shares one prompt among the stopped threads of a job, in the order in which they stopped. */
-import { coloured, plain } from '../format/text.ts'
-import type { Sink } from '../terminal/output.ts'
+import { coloured, plain } from '../../format/text.ts'
+import type { Sink } from '../../terminal/output.ts'
 import type { Link, Message, Request } from './link.ts'
 import { Prompt } from './prompt.ts'
 

@@ -1,7 +1,7 @@
 /** Reads debugger commands. Lines are edited here, so typing has no latency and the job never controls the terminal. */
 import { createInterface, type Interface } from 'node:readline'
 import { PassThrough } from 'node:stream'
-import type { Sink } from '../terminal/output.ts'
+import type { Sink } from '../../terminal/output.ts'
 
 const CTRL_D = '\u0004'
 /** Keys that arrive this soon were typed before the prompt. They may be meant for the shell, so no provider gets them. */

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { byRank } from '../../../../protocol/messages/roster.ts'
 import { attach } from '../../http/attach-client.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
-import { plain } from '../format/text.ts'
+import { plain } from '../../format/text.ts'
 import { type ConsoleOptions, DebugConsole } from './console.ts'
 import { Link } from './link.ts'
 

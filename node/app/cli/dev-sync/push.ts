@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { someNames } from '../../../core/text/some-names.ts'
 import { pathIn, shownName } from '../../../files/archive/byte-names.ts'
-import { bytes, count } from '../format/units.ts'
+import { bytes, count } from '../../format/units.ts'
 import type { Baseline } from './baseline.ts'
 import type { LocalTree } from './local-tree.ts'
 import type { Mirror } from './mirror.ts'

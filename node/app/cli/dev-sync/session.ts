@@ -7,7 +7,7 @@ import { replaceFileSync } from '../../../core/disk/replace-file.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { Inside, RUNTIME_PYTHON } from '../../../lease/sandbox/spec.ts'
 import { answer, type ApiClient, NodeAnswerError } from '../../http/client.ts'
-import type { NodePlace } from '../connection/connect.ts'
+import type { NodePlace } from '../../connection/connect.ts'
 
 export type Place = Pick<NodePlace, 'dataDir' | 'socket'>
 

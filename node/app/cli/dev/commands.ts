@@ -1,8 +1,8 @@
 /** `swarm dev` with its subcommands. */
 import { Command } from 'commander'
-import { below } from '../command/command.ts'
-import { COMMON_GROUP } from '../command/help.ts'
-import { addRunFlags } from '../run/submission/flags.ts'
+import { below } from '../../command/command.ts'
+import { COMMON_GROUP } from '../../command/help.ts'
+import { addRunFlags } from '../../submit/job/flags.ts'
 
 /** What some flags of `swarm run` mean here. */
 const MEANINGS: Readonly<Record<string, string>> = {

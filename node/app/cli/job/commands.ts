@@ -1,7 +1,7 @@
 /** `swarm job` with its subcommands. */
 import { Argument, type Command, Option } from 'commander'
-import { below, HELP_COMMAND } from '../command/command.ts'
-import { addRunFlags } from '../run/submission/flags.ts'
+import { below, HELP_COMMAND } from '../../command/command.ts'
+import { addRunFlags } from '../../submit/job/flags.ts'
 
 const JOB = new Argument('<job>', 'job ID, ID prefix, or name')
 const RANK = new Option('--rank <N>', 'use the provider with this rank (default: the one that runs the program)')

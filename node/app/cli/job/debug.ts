@@ -1,17 +1,17 @@
 /** `swarm job debug JOB`: gives the pdb prompts of a job to this terminal, or runs commands from a pipe at them. */
 import { answer, type ApiClient, bytes } from '../../http/client.ts'
 import { rankQuery } from '../attach/rank.ts'
-import type { Invocation } from '../command/command.ts'
-import { UsageError } from '../command/errors.ts'
-import { ExitCode } from '../command/exit-codes.ts'
+import type { Invocation } from '../../command/command.ts'
+import { UsageError } from '../../command/errors.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
 import { DebugSession } from '../debug/session.ts'
-import { plain } from '../format/text.ts'
-import { count } from '../format/units.ts'
+import { plain } from '../../format/text.ts'
+import { count } from '../../format/units.ts'
 import { stopDetector } from '../run/progress/breakpoints.ts'
-import { logPrinter } from '../run/progress/labels.ts'
-import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../terminal/interrupt.ts'
-import type { Sink } from '../terminal/output.ts'
-import { connectToJob } from './resolve.ts'
+import { logPrinter } from '../../job-text/labels.ts'
+import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../../terminal/interrupt.ts'
+import type { Sink } from '../../terminal/output.ts'
+import { connectToJob } from '../../connection/resolve-job.ts'
 
 export async function debugJob(invocation: Invocation<{ rank?: string }>): Promise<number> {
   const { out, err, json } = invocation.output

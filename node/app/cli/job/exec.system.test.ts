@@ -5,7 +5,7 @@ import test, { type ExecutionContext } from 'ava'
 import { JOB } from '../../http/_samples.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { makePlace, serveDouble, start } from '../_harness.ts'
-import { inTerminal } from '../terminal/_terminal.ts'
+import { inTerminal } from '../../terminal/_terminal.ts'
 
 const SHELL = fileURLToPath(new URL('../../../python/_swarm_attach/shell.py', import.meta.url))
 async function setUp(t: ExecutionContext) {

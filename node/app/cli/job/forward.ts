@@ -1,13 +1,13 @@
 /** `swarm job forward JOB PORT…`: makes ports of a running job available on this machine. */
 import { answer, serverEvents } from '../../http/client.ts'
 import type { ForwardEvent } from '../../http/forward/forwarding.ts'
-import type { Invocation } from '../command/command.ts'
-import { internalError } from '../command/errors.ts'
-import { ExitCode } from '../command/exit-codes.ts'
-import { plain } from '../format/text.ts'
-import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../terminal/interrupt.ts'
-import { connectToJob } from './resolve.ts'
-import type { Output } from '../terminal/output.ts'
+import type { Invocation } from '../../command/command.ts'
+import { internalError } from '../../command/errors.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
+import { plain } from '../../format/text.ts'
+import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../../terminal/interrupt.ts'
+import { connectToJob } from '../../connection/resolve-job.ts'
+import type { Output } from '../../terminal/output.ts'
 import { parseForward } from './port-argument.ts'
 
 /** Stays until Ctrl+C or the job's end. With `--json` each event is one JSON object in a line. */

@@ -1,10 +1,10 @@
 /** `swarm job logs JOB`: prints the log of a job. */
 import { answer, type ApiClient, bytes } from '../../http/client.ts'
-import type { Invocation } from '../command/command.ts'
-import { UsageError } from '../command/errors.ts'
-import type { Sink } from '../terminal/output.ts'
-import { jobLogPrinter, type LogForm } from '../run/progress/labels.ts'
-import { connectToJob } from './resolve.ts'
+import type { Invocation } from '../../command/command.ts'
+import { UsageError } from '../../command/errors.ts'
+import type { Sink } from '../../terminal/output.ts'
+import { jobLogPrinter, type LogForm } from '../../job-text/labels.ts'
+import { connectToJob } from '../../connection/resolve-job.ts'
 
 export interface LogsFlags {
   follow?: true

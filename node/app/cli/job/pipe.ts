@@ -1,9 +1,9 @@
 /** `swarm job pipe JOB`: connects standard input and output with the SSH server of a running job. `ssh` calls it. */
 import { once } from 'node:events'
 import { attach } from '../../http/attach-client.ts'
-import type { Invocation } from '../command/command.ts'
+import type { Invocation } from '../../command/command.ts'
 import { syncIfSession } from '../dev-sync/sync-client.ts'
-import { connectToJob } from './resolve.ts'
+import { connectToJob } from '../../connection/resolve-job.ts'
 import { rankQuery } from '../attach/rank.ts'
 import { parseHost } from '../attach/ssh-host.ts'
 

@@ -1,6 +1,6 @@
 import test from 'ava'
 import type { PairView } from '../../../network/paths/view.ts'
-import { processOutput } from '../terminal/output.ts'
+import { processOutput } from '../../terminal/output.ts'
 import { networkText } from './show-network.ts'
 
 const { out } = processOutput(false)

@@ -1,10 +1,10 @@
 /** `swarm job show --network`: how the members of a job reached each other. */
 import type { JobNetwork, JobView } from '../../../jobs/job.ts'
 import { type CandidateView, pairWords, relayWord } from '../../../network/paths/view.ts'
-import { table } from '../format/table.ts'
-import { placed, plain } from '../format/text.ts'
-import { bandwidth, shortPeer } from '../format/units.ts'
-import type { Output, Sink } from '../terminal/output.ts'
+import { table } from '../../format/table.ts'
+import { placed, plain } from '../../format/text.ts'
+import { bandwidth, shortPeer } from '../../format/units.ts'
+import type { Output, Sink } from '../../terminal/output.ts'
 
 type Path = JobNetwork['paths'][number]
 

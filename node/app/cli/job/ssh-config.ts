@@ -2,11 +2,11 @@
 import { join } from 'node:path'
 import { answer } from '../../http/client.ts'
 import { COMMANDS_FOLDER } from '../../../core/installation.ts'
-import { type CommonFlags, type Invocation } from '../command/command.ts'
-import { placeFlags } from '../connection/connect.ts'
-import { shellWord } from '../format/text.ts'
-import { connectToJob } from './resolve.ts'
-import { printJson } from '../terminal/output.ts'
+import { type CommonFlags, type Invocation } from '../../command/command.ts'
+import { placeFlags } from '../../connection/connect.ts'
+import { shellWord } from '../../format/text.ts'
+import { connectToJob } from '../../connection/resolve-job.ts'
+import { printJson } from '../../terminal/output.ts'
 import { sshHost } from '../attach/ssh-host.ts'
 
 /** A host that `ssh` reaches through `swarm job pipe`. */

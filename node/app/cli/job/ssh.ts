@@ -5,9 +5,9 @@ import { constants } from 'node:os'
 import { answer } from '../../http/client.ts'
 import { rankQuery } from '../attach/rank.ts'
 import { sshHost } from '../attach/ssh-host.ts'
-import type { Invocation } from '../command/command.ts'
-import { internalError, UsageError } from '../command/errors.ts'
-import { connectToJob } from './resolve.ts'
+import type { Invocation } from '../../command/command.ts'
+import { internalError, UsageError } from '../../command/errors.ts'
+import { connectToJob } from '../../connection/resolve-job.ts'
 import { sshSettings } from './ssh-config.ts'
 
 /** The exit code is that of `ssh`: the command's, or 255 if the connection fails. */

@@ -1,8 +1,8 @@
 /** `swarm job show --timing`: shows how long each step of a job took, as a table with a chart. */
 import type { Span } from '../../../jobs/job.ts'
-import { tableOf } from '../format/table.ts'
-import { duration } from '../format/units.ts'
-import type { Sink } from '../terminal/output.ts'
+import { tableOf } from '../../format/table.ts'
+import { duration } from '../../format/units.ts'
+import type { Sink } from '../../terminal/output.ts'
 
 /** Width of the table in characters. The chart gets the rest of the terminal, within these limits. */
 const TABLE_WIDTH = 48

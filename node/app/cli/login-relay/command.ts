@@ -1,6 +1,6 @@
 /** Defines `swarm slurm relay`. */
 import { type Command, Option } from 'commander'
-import { below } from '../command/command.ts'
+import { below } from '../../command/command.ts'
 
 export function addRelayCommand(slurm: Command): void {
   below(slurm)('relay', 'let providers on compute nodes without internet connect through this login node')

@@ -11,10 +11,10 @@ import { until } from '../../../machine/privileged/host/wait.ts'
 import { type Relay, readRelay, relayFile } from '../../../network/login-relay/file.ts'
 import { findRelay } from '../../../network/login-relay/link.ts'
 import { serveRelay } from '../../../network/login-relay/server.ts'
-import type { Invocation } from '../command/command.ts'
-import { type ErrorReport, internalError, UsageError } from '../command/errors.ts'
-import { PROGRAM } from '../connection/background.ts'
-import { type Output, printJson } from '../terminal/output.ts'
+import type { Invocation } from '../../command/command.ts'
+import { type ErrorReport, internalError, UsageError } from '../../command/errors.ts'
+import { PROGRAM } from '../../connection/background.ts'
+import { type Output, printJson } from '../../terminal/output.ts'
 
 const POLL_MS = 2000
 /** NFS may show a deleted file for a minute. */

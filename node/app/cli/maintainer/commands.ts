@@ -1,8 +1,8 @@
 /** Defines `swarm maintainer`: for the people who maintain an open network. */
 import { type Command, Option } from 'commander'
-import { below } from '../command/command.ts'
-import { formerly } from '../command/help.ts'
-import { several } from '../run/submission/flags.ts'
+import { below } from '../../command/command.ts'
+import { formerly } from '../../command/help.ts'
+import { several } from '../../submit/job/flags.ts'
 
 export function addMaintainerCommands(program: Command): void {
   const add = below(

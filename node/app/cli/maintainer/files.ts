@@ -7,9 +7,9 @@ import { replaceFileSync } from '../../../core/disk/replace-file.ts'
 import { NetworkFileError, problemText } from '../../../network/maintainers/errors.ts'
 import { readNetworkFile } from '../../../network/maintainers/read-file.ts'
 import { answer } from '../../http/client.ts'
-import type { Invocation } from '../command/command.ts'
-import { connect } from '../connection/connect.ts'
-import { UsageError } from '../command/errors.ts'
+import type { Invocation } from '../../command/command.ts'
+import { connect } from '../../connection/connect.ts'
+import { UsageError } from '../../command/errors.ts'
 
 /** The file that the user names, or that of the running node. @throws NetworkFileError */
 export async function givenFile(path: string | undefined, invocation: Invocation<object>): Promise<FileParcel> {

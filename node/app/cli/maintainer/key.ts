@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { closeKeyFile, loadOrCreateIdentity } from '../../../network/p2p/identity.ts'
-import type { Invocation } from '../command/command.ts'
-import { shellWord } from '../format/text.ts'
-import { printJson } from '../terminal/output.ts'
+import type { Invocation } from '../../command/command.ts'
+import { shellWord } from '../../format/text.ts'
+import { printJson } from '../../terminal/output.ts'
 
 export const KEY_FILE = 'swarm-keeper.key'
 

@@ -6,7 +6,7 @@ import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import type { SignedFile } from '../../../../protocol/network/file.ts'
 import { replaceFileSync } from '../../../core/disk/replace-file.ts'
-import { UsageError } from '../command/errors.ts'
+import { UsageError } from '../../command/errors.ts'
 
 type Signed = Record<string, string>
 

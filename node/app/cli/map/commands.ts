@@ -1,6 +1,6 @@
 /** `swarm map` and its subcommands. */
 import { Argument, type Command } from 'commander'
-import { below } from '../command/command.ts'
+import { below } from '../../command/command.ts'
 import { addMapFlags } from './flags.ts'
 
 const MAP = new Argument('<map>', 'name of a map')

@@ -2,10 +2,10 @@
 import { Command } from 'commander'
 import { reworded } from '../../../jobs/fields/parts.ts'
 import { FIELD_HEADINGS, MACHINE_FIELDS, PROGRAM_FIELDS } from '../../../jobs/fields/table.ts'
-import { type CommonFlags, withCommonFlags } from '../command/command.ts'
-import { UsageError } from '../command/errors.ts'
-import { addFlags, withPrivacyQuestion } from '../run/submission/flags.ts'
-import type { RunFlags } from '../run/submission/submission.ts'
+import { type CommonFlags, withCommonFlags } from '../../command/command.ts'
+import { UsageError } from '../../command/errors.ts'
+import { addFlags, withPrivacyQuestion } from '../../submit/job/flags.ts'
+import type { RunFlags } from '../../submit/job/submission.ts'
 
 export interface MapFlags extends RunFlags, CommonFlags {
   chunk?: string

@@ -1,8 +1,8 @@
 /** `swarm map list`, `show`, `stop` and `remove`. */
-import { asking } from '../connection/connect.ts'
-import { printTable } from '../format/table.ts'
-import { plain } from '../format/text.ts'
-import { ago } from '../format/units.ts'
+import { asking } from '../../connection/connect.ts'
+import { printTable } from '../../format/table.ts'
+import { plain } from '../../format/text.ts'
+import { ago } from '../../format/units.ts'
 import { summary } from './text.ts'
 
 export const listMaps = asking((client) => client.maps.$get()).telling(({ maps }, output) => {

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { makePlace, start } from '../_harness.ts'
-import { inTerminal } from '../terminal/_terminal.ts'
+import { inTerminal } from '../../terminal/_terminal.ts'
 
 const END = ['running; Ctrl+C stops it', '\x03'] as const
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { loadConfig } from '../../../core/config/index.ts'
-import { processOutput } from '../terminal/output.ts'
+import { processOutput } from '../../terminal/output.ts'
 import { askBeforeStart } from './questions.ts'
 
 /** Starts a node again and again, with answers of its owner. An undefined answer stands for none. */

@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import { configFileOf, type LoadedConfig, patchConfigFile } from '../../../core/config/index.ts'
 import { TYPED } from '../../../core/installation.ts'
 import { CONSENT } from '../../../core/offering/sandbox.ts'
-import type { Invocation } from '../command/command.ts'
-import { warn } from '../terminal/output.ts'
-import { askConsent, canAsk, YES_NO } from '../terminal/question.ts'
+import type { Invocation } from '../../command/command.ts'
+import { warn } from '../../terminal/output.ts'
+import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
 
 const PATIENCE_MS = 60_000
 

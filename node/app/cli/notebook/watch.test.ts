@@ -9,8 +9,8 @@ import { socketPath } from '../../http/socket.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { serveDouble } from '../_harness.ts'
 import { MEMBERS } from '../_play.ts'
-import type { Sink } from '../terminal/output.ts'
-import { createSteps } from '../format/steps.ts'
+import type { Sink } from '../../terminal/output.ts'
+import { createSteps } from '../../format/steps.ts'
 import { watchNotebook } from './watch.ts'
 
 function sinkOf(): Sink & { text: string } {

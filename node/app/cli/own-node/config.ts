@@ -3,10 +3,10 @@ import { listConfig, loadConfig } from '../../../core/config/index.ts'
 import type { ConfigRow } from '../../../core/config/options.ts'
 import { answer, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
-import type { Invocation } from '../command/command.ts'
-import { configuredSocket } from '../connection/connect.ts'
-import { printTable } from '../format/table.ts'
-import { printJson, warn } from '../terminal/output.ts'
+import type { Invocation } from '../../command/command.ts'
+import { configuredSocket } from '../../connection/connect.ts'
+import { printTable } from '../../format/table.ts'
+import { printJson, warn } from '../../terminal/output.ts'
 
 /** Prints the settings of the running node, or those that a node would have if it were started now. */
 export async function showConfig({ flags, env, output }: Invocation<unknown>): Promise<void> {

@@ -1,12 +1,12 @@
 /** `swarm dashboard`: opens the node's page in a browser, here or on a phone. */
 import { networkInterfaces } from 'node:os'
 import { answer, type ApiClient } from '../../http/client.ts'
-import type { Invocation } from '../command/command.ts'
-import { connect } from '../connection/connect.ts'
-import { UsageError } from '../command/errors.ts'
+import type { Invocation } from '../../command/command.ts'
+import { connect } from '../../connection/connect.ts'
+import { UsageError } from '../../command/errors.ts'
 import { openBrowser } from '../notebook/browser.ts'
-import { type Output, printJson } from '../terminal/output.ts'
-import { printInvitation } from '../terminal/print-invitation.ts'
+import { type Output, printJson } from '../../terminal/output.ts'
+import { printInvitation } from '../../terminal/print-invitation.ts'
 
 export interface DashboardFlags {
   browser: boolean

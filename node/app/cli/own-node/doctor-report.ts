@@ -4,10 +4,10 @@ import { rm, writeFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { type LoadedConfig, loadConfig, resolveConfig } from '../../../core/config/index.ts'
 import { bugReport, type Examined } from '../../doctor/report/bug-report.ts'
-import type { CommonFlags } from '../command/command.ts'
+import type { CommonFlags } from '../../command/command.ts'
 import type { CheckContext } from '../../doctor/check.ts'
-import { internalError } from '../command/errors.ts'
-import { type Output, printJson } from '../terminal/output.ts'
+import { internalError } from '../../command/errors.ts'
+import { type Output, printJson } from '../../terminal/output.ts'
 
 /** The settings, or the defaults for the same data directory if they cannot be read. */
 export function settingsForReport(

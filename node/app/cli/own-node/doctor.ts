@@ -7,10 +7,10 @@ import type { GpuReport } from '../../doctor/gpu.ts'
 import { answer, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
-import type { Invocation } from '../command/command.ts'
-import { ANSWER_MS, configuredSocket } from '../connection/connect.ts'
-import { ExitCode } from '../command/exit-codes.ts'
-import { type Output, printJson, type Sink, warn } from '../terminal/output.ts'
+import type { Invocation } from '../../command/command.ts'
+import { ANSWER_MS, configuredSocket } from '../../connection/connect.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
+import { type Output, printJson, type Sink, warn } from '../../terminal/output.ts'
 
 export interface DoctorFlags {
   gpu?: true

@@ -1,12 +1,12 @@
 /** `swarm peers`: prints the connected peers and, with `--all`, those that are remembered. */
 import type { PeerView } from '../../../network/p2p/p2p.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
-import type { Invocation } from '../command/command.ts'
-import { connect } from '../connection/connect.ts'
-import { printTable } from '../format/table.ts'
-import { plain } from '../format/text.ts'
-import { ago } from '../format/units.ts'
-import { printJson, type Sink } from '../terminal/output.ts'
+import type { Invocation } from '../../command/command.ts'
+import { connect } from '../../connection/connect.ts'
+import { printTable } from '../../format/table.ts'
+import { plain } from '../../format/text.ts'
+import { ago } from '../../format/units.ts'
+import { printJson, type Sink } from '../../terminal/output.ts'
 
 export async function showPeers(invocation: Invocation<{ all?: true }>): Promise<void> {
   const { flags, output } = invocation

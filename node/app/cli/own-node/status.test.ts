@@ -1,6 +1,6 @@
 import test from 'ava'
 import { statusOf } from '../../http/_samples.ts'
-import { processOutput } from '../terminal/output.ts'
+import { processOutput } from '../../terminal/output.ts'
 import { identity, offer, work } from './status.ts'
 
 const { out } = processOutput(false)

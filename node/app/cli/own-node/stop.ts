@@ -4,14 +4,14 @@ import { answer, type ApiClient, apiClient, serverEvents } from '../../http/clie
 import { isAlive } from '../../http/socket.ts'
 import { until } from '../../../machine/privileged/host/wait.ts'
 import { holderOf } from '../../../core/store/holder.ts'
-import type { Invocation } from '../command/command.ts'
-import { ANSWER_MS, backgroundLog, findNode, notRunning, placeFlags } from '../connection/connect.ts'
+import type { Invocation } from '../../command/command.ts'
+import { ANSWER_MS, backgroundLog, findNode, notRunning, placeFlags } from '../../connection/connect.ts'
 import { deadlineOf, drain, type DrainFlags, interrupted, offersAgain } from './drain.ts'
-import { type CliError, internalError } from '../command/errors.ts'
-import { END_MS, isRunning } from '../connection/node-process.ts'
-import { ExitCode } from '../command/exit-codes.ts'
-import { plain } from '../format/text.ts'
-import { printJson } from '../terminal/output.ts'
+import { type CliError, internalError } from '../../command/errors.ts'
+import { END_MS, isRunning } from '../../connection/node-process.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
+import { plain } from '../../format/text.ts'
+import { printJson } from '../../terminal/output.ts'
 
 export interface StopFlags extends DrainFlags {
   force?: true

@@ -1,6 +1,6 @@
 /** Defines the commands about friends, bans and projects. */
 import type { Command } from 'commander'
-import { below } from '../command/command.ts'
+import { below } from '../../command/command.ts'
 
 export function addPeopleCommands(program: Command): void {
   const load = () => import('./people.ts')

@@ -7,12 +7,12 @@ import { checkNotRestoring, isUnconfirmedRestore } from '../../../core/disk/rest
 import { People } from '../../../jobs/people/people.ts'
 import { answer, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
-import type { Invocation } from '../command/command.ts'
-import { UsageError } from '../command/errors.ts'
-import { findNode, placeFlags } from '../connection/connect.ts'
-import { plain } from '../format/text.ts'
-import { printJson } from '../terminal/output.ts'
-import { askConsent, canAsk, YES_NO } from '../terminal/question.ts'
+import type { Invocation } from '../../command/command.ts'
+import { UsageError } from '../../command/errors.ts'
+import { findNode, placeFlags } from '../../connection/connect.ts'
+import { plain } from '../../format/text.ts'
+import { printJson } from '../../terminal/output.ts'
+import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
 import { checkNotStray } from '../../../core/networks/networks.ts'
 
 const RESTORE_QUESTIONS = [

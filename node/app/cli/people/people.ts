@@ -4,17 +4,17 @@ import type { Friend } from '../../../jobs/people/people.ts'
 import { isDirect } from '../../../network/direct.ts'
 import { answer, type ApiClient, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
-import type { Invocation } from '../command/command.ts'
-import { asking, connect, findNode, type NodePlace } from '../connection/connect.ts'
-import { UsageError } from '../command/errors.ts'
-import { table } from '../format/table.ts'
-import { plain } from '../format/text.ts'
-import { count, DAY_MS, dateTime } from '../format/units.ts'
+import type { Invocation } from '../../command/command.ts'
+import { asking, connect, findNode, type NodePlace } from '../../connection/connect.ts'
+import { UsageError } from '../../command/errors.ts'
+import { table } from '../../format/table.ts'
+import { plain } from '../../format/text.ts'
+import { count, DAY_MS, dateTime } from '../../format/units.ts'
 import type { Target } from '../network/enter.ts'
-import { printJson, type Sink } from '../terminal/output.ts'
-import { printInvitation } from '../terminal/print-invitation.ts'
-import { askConsent, canAsk, YES_NO } from '../terminal/question.ts'
-import { time } from '../run/submission/values.ts'
+import { printJson, type Sink } from '../../terminal/output.ts'
+import { printInvitation } from '../../terminal/print-invitation.ts'
+import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
+import { time } from '../../submit/job/values.ts'
 import { pastedToken } from '../../../core/text/pasted.ts'
 import { warnOfRunningJobs } from './running-jobs.ts'
 
@@ -120,7 +120,7 @@ async function mayMove(
  * sides are here for.
  */
 async function ownNode(invocation: Invocation<object>) {
-  const { ensureNode, waitForAddresses } = await import('../connection/background.ts')
+  const { ensureNode, waitForAddresses } = await import('../../connection/background.ts')
   const place = await findNode(invocation.flags, invocation.env)
   const { offersMachine } = await import('../network/sandbox-consent.ts')
   const offers = await offersMachine(place, invocation)

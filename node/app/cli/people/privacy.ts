@@ -1,12 +1,12 @@
 /** `swarm only` and `swarm own`: which providers may see this node's jobs. */
 import { ANYONE } from '../../../core/text/only.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
-import type { Invocation } from '../command/command.ts'
-import { ensureNode } from '../connection/background.ts'
-import { findNode } from '../connection/connect.ts'
-import { printTable } from '../format/table.ts'
-import { plain } from '../format/text.ts'
-import { printJson } from '../terminal/output.ts'
+import type { Invocation } from '../../command/command.ts'
+import { ensureNode } from '../../connection/background.ts'
+import { findNode } from '../../connection/connect.ts'
+import { printTable } from '../../format/table.ts'
+import { plain } from '../../format/text.ts'
+import { printJson } from '../../terminal/output.ts'
 import { warnOfRunningJobs } from './running-jobs.ts'
 
 export async function only(invocation: Invocation<object>): Promise<void> {

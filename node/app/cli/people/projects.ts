@@ -1,12 +1,12 @@
 /** `swarm project add`, `list` and `remove`: keys with which fresh machines, such as those of a CI, use those of friends. */
 import { answer } from '../../http/client.ts'
-import type { Invocation } from '../command/command.ts'
-import { asking, connect } from '../connection/connect.ts'
-import { printTable } from '../format/table.ts'
-import { plain } from '../format/text.ts'
-import { count, DAY_MS, dateTime, HOUR_MS, hours } from '../format/units.ts'
-import { printJson } from '../terminal/output.ts'
-import { readAs, time } from '../run/submission/values.ts'
+import type { Invocation } from '../../command/command.ts'
+import { asking, connect } from '../../connection/connect.ts'
+import { printTable } from '../../format/table.ts'
+import { plain } from '../../format/text.ts'
+import { count, DAY_MS, dateTime, HOUR_MS, hours } from '../../format/units.ts'
+import { printJson } from '../../terminal/output.ts'
+import { readAs, time } from '../../submit/job/values.ts'
 import { amount } from '../../../jobs/fields/kinds.ts'
 
 const USUAL_TERM_MS = 90 * DAY_MS

@@ -1,7 +1,7 @@
 /** A ban or a removed friend keeps new attempts away from a provider. Running programs stay until their owner stops them. */
 import { answer, type ApiClient } from '../../http/client.ts'
-import { plain } from '../format/text.ts'
-import type { Sink } from '../terminal/output.ts'
+import { plain } from '../../format/text.ts'
+import type { Sink } from '../../terminal/output.ts'
 
 export async function warnOfRunningJobs(client: ApiClient, err: Sink): Promise<void> {
   const { jobs } = await answer(client.jobs.$get({ query: {} }))

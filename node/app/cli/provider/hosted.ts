@@ -2,13 +2,13 @@
 import { csvLine } from '../../../core/text/csv.ts'
 import type { ContactedView, HostedView } from '../../../jobs/node.ts'
 import { answer } from '../../http/client.ts'
-import type { Invocation } from '../command/command.ts'
-import { connect } from '../connection/connect.ts'
-import { UsageError } from '../command/errors.ts'
-import { printTable } from '../format/table.ts'
-import { plain } from '../format/text.ts'
-import { bytes, count, credits, dateTime, duration, HOUR_MS, shortPeer } from '../format/units.ts'
-import { printJson } from '../terminal/output.ts'
+import type { Invocation } from '../../command/command.ts'
+import { connect } from '../../connection/connect.ts'
+import { UsageError } from '../../command/errors.ts'
+import { printTable } from '../../format/table.ts'
+import { plain } from '../../format/text.ts'
+import { bytes, count, credits, dateTime, duration, HOUR_MS, shortPeer } from '../../format/units.ts'
+import { printJson } from '../../terminal/output.ts'
 
 const GB = 1e9
 

@@ -1,14 +1,14 @@
 /** `swarm provider pause` and `resume`: this machine takes no new jobs of others for a while. */
 import { answer } from '../../http/client.ts'
-import type { Invocation } from '../command/command.ts'
-import { asking, connect, placeFlags } from '../connection/connect.ts'
+import type { Invocation } from '../../command/command.ts'
+import { asking, connect, placeFlags } from '../../connection/connect.ts'
 import { printLeases, untilIdle } from '../own-node/drain.ts'
-import { ExitCode } from '../command/exit-codes.ts'
-import { plain } from '../format/text.ts'
-import { count } from '../format/units.ts'
-import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../terminal/interrupt.ts'
-import { printJson } from '../terminal/output.ts'
-import { time } from '../run/submission/values.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
+import { plain } from '../../format/text.ts'
+import { count } from '../../format/units.ts'
+import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../../terminal/interrupt.ts'
+import { printJson } from '../../terminal/output.ts'
+import { time } from '../../submit/job/values.ts'
 
 export interface PauseFlags {
   for?: string

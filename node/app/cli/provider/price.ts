@@ -1,14 +1,14 @@
 /** `swarm provider price`: what others ask for such a machine, and what this one's price has cost. */
 import type { ProviderListing } from '../../../jobs/node.ts'
 import { answer } from '../../http/client.ts'
-import type { Invocation } from '../command/command.ts'
-import { connect } from '../connection/connect.ts'
-import { printTable } from '../format/table.ts'
-import { plain } from '../format/text.ts'
-import { count, credits } from '../format/units.ts'
-import { printJson } from '../terminal/output.ts'
-import { readNeeds } from '../run/submission/needs.ts'
-import { withoutPoolProviders } from '../format/pools.ts'
+import type { Invocation } from '../../command/command.ts'
+import { connect } from '../../connection/connect.ts'
+import { printTable } from '../../format/table.ts'
+import { plain } from '../../format/text.ts'
+import { count, credits } from '../../format/units.ts'
+import { printJson } from '../../terminal/output.ts'
+import { readNeeds } from '../../submit/job/needs.ts'
+import { withoutPoolProviders } from '../../format/pools.ts'
 
 const DAYS = 30
 const MOST_PROVIDERS = 1024

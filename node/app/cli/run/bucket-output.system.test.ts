@@ -12,7 +12,7 @@ import { listen } from '../../../files/web/_server.ts'
 import type { JobResult } from '../../../jobs/job.ts'
 import { whyNot } from '../../../machine/privileged/_lab.ts'
 import { makePlace, swarm } from '../_harness.ts'
-import { ExitCode } from '../command/exit-codes.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
 
 const RELEASE_0_3 = 'ce02738c'
 const git = execa({ cwd: INSTALLED_IN, reject: false, buffer: false })

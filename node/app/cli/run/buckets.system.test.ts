@@ -10,7 +10,7 @@ import { KEYS, SEAWEED_MISSING, startSeaweed } from '../../../files/buckets/_sea
 import { listen } from '../../../files/web/_server.ts'
 import { whyNot } from '../../../machine/privileged/_lab.ts'
 import { socketPath } from '../../http/socket.ts'
-import { ExitCode } from '../command/exit-codes.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
 import { makePlace, swarm } from '../_harness.ts'
 import { INSTALLED_IN } from '../../../core/installation.ts'
 

@@ -2,17 +2,17 @@
 import { answer, type ApiClient } from '../../http/client.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { EndCause } from '../../../../protocol/messages/messages.ts'
-import { ExitCode, exitCodeName } from '../command/exit-codes.ts'
-import { type Output, printJson } from '../terminal/output.ts'
+import { ExitCode, exitCodeName } from '../../command/exit-codes.ts'
+import { type Output, printJson } from '../../terminal/output.ts'
 
-import { exitCodeOf, outcomeText } from './progress/outcome.ts'
-import { relaxedText } from './submission/packages.ts'
-import { broughtBy, planNotes, type PlanRow, planTable, timeLine } from './progress/plan.ts'
-import { funnelLine, poolRoom } from './progress/refusals.ts'
-import type { Steps } from '../format/steps.ts'
-import type { Submission } from './submission/submission.ts'
-import { printJobFailure } from './progress/summary.ts'
-import { count } from '../format/units.ts'
+import { exitCodeOf, outcomeText } from '../../job-text/outcome.ts'
+import { relaxedText } from '../../submit/job/packages.ts'
+import { broughtBy, planNotes, type PlanRow, planTable, timeLine } from '../../job-text/plan.ts'
+import { funnelLine, poolRoom } from '../../job-text/refusals.ts'
+import type { Steps } from '../../format/steps.ts'
+import type { Submission } from '../../submit/job/submission.ts'
+import { printJobFailure } from '../../job-text/summary.ts'
+import { count } from '../../format/units.ts'
 
 /** Waits for the plan and prints it to stdout. The exit code is 0, or 121 if there is no plan and no pool would make one possible. */
 export async function printDryRun(options: {

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import test from 'ava'
 import { Command } from 'commander'
 import { makePlace, serveDouble } from '../_harness.ts'
-import { plainSink } from '../terminal/output.ts'
+import { plainSink } from '../../terminal/output.ts'
 import { submitAndFollow } from './run.ts'
 
 for (const mode of [{ quiet: true }, { detach: true }] as const)

@@ -1,6 +1,6 @@
 /** `--quiet`: what Swarm says of a run is shown only if it fails, so that cron sends no mail for a run that went well. */
-import { ExitCode } from '../command/exit-codes.ts'
-import { type Output, plainSink } from '../terminal/output.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
+import { type Output, plainSink } from '../../terminal/output.ts'
 
 /** With `--json`, the program's log is among it. Its end says why a run has failed. */
 const MAX_CHARS = 256 * 1024

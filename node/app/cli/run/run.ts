@@ -3,19 +3,19 @@ import { answer, type ApiClient } from '../../http/client.ts'
 import type { PackedSource, SubmittedJob } from '../../../jobs/job.ts'
 import { withShipped } from '../../../core/installation.ts'
 import { isMpiLocal, mpiWarning } from '../../../lease/mpi/command.ts'
-import { ensureNode, waitForProviders } from '../connection/background.ts'
-import type { CommonFlags, Invocation } from '../command/command.ts'
-import { findNode } from '../connection/connect.ts'
-import { ExitCode } from '../command/exit-codes.ts'
-import { plain } from '../format/text.ts'
-import { bytes, count } from '../format/units.ts'
-import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../terminal/interrupt.ts'
-import { type Output, printDetail, printJson, processOutput, type Sink, warn } from '../terminal/output.ts'
-import { canAsk } from '../terminal/question.ts'
-import { flagsAroundFile, isYamlFile } from './after-file.ts'
+import { ensureNode, waitForProviders } from '../../connection/background.ts'
+import type { CommonFlags, Invocation } from '../../command/command.ts'
+import { findNode } from '../../connection/connect.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
+import { plain } from '../../format/text.ts'
+import { bytes, count } from '../../format/units.ts'
+import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../../terminal/interrupt.ts'
+import { type Output, printDetail, printJson, processOutput, type Sink, warn } from '../../terminal/output.ts'
+import { canAsk } from '../../terminal/question.ts'
+import { flagsAroundFile, isYamlFile } from '../../submit/after-file.ts'
 import { printDryRun } from './dry-run.ts'
-import { inputWarning, scratchWarning } from './submission/differences.ts'
-import { addRunFlags } from './submission/flags.ts'
+import { inputWarning, scratchWarning } from '../../submit/job/differences.ts'
+import { addRunFlags } from '../../submit/job/flags.ts'
 import {
   printApt,
   printHubs,
@@ -23,19 +23,19 @@ import {
   printModelsByName,
   warnOfAptModules,
   withHubNotices
-} from './submission/hub-notices.ts'
-import type { LabelOf } from './submission/needs.ts'
-import { npmNote } from './submission/npm-packages.ts'
-import { printPackages, withProject } from './submission/packages.ts'
+} from '../../submit/job/hub-notices.ts'
+import type { LabelOf } from '../../submit/job/needs.ts'
+import { npmNote } from '../../submit/job/npm-packages.ts'
+import { printPackages, withProject } from '../../submit/job/packages.ts'
 import { quietly } from './quiet.ts'
-import { recipeOf } from './submission/recipe.ts'
-import { keepOutOfArchives } from './submission/result-folder.ts'
-import { liftVariables } from './submission/runner-options.ts'
-import { createSteps } from '../format/steps.ts'
-import { readSubmission, type RunFlags, type Submission } from './submission/submission.ts'
-import { printJobGoesOn } from './progress/summary.ts'
+import { recipeOf } from '../../submit/job/recipe.ts'
+import { keepOutOfArchives } from '../../submit/job/result-folder.ts'
+import { liftVariables } from '../../submit/job/runner-options.ts'
+import { createSteps } from '../../format/steps.ts'
+import { readSubmission, type RunFlags, type Submission } from '../../submit/job/submission.ts'
+import { printJobGoesOn } from '../../job-text/summary.ts'
 import { watchJob, type WatchOptions } from './progress/watch.ts'
-import { chooseAudience, confirmSecrets, warnOfUpload } from './submission/strangers.ts'
+import { chooseAudience, confirmSecrets, warnOfUpload } from '../../submit/job/strangers.ts'
 import { withOwnFolder } from '../../../core/disk/own-folder.ts'
 
 /** After Ctrl+C during a submission, the command waits this long for the job's id. The job may already be on its way. */
@@ -197,7 +197,7 @@ async function withJobFile(given: Invocation<RunFlags>): Promise<{
 }> {
   const [first, ...rest] = given.args
   if (first === undefined || !isYamlFile(first)) return { invocation: given }
-  const { readJobFile, withFlags } = await import('./job-file.ts')
+  const { readJobFile, withFlags } = await import('../../submit/job-file.ts')
   const { flags: typed, args: words } = flagsAroundFile('run', given.flags, rest, addRunFlags)
   const file = readJobFile(withShipped(first), given.env, typed)
   const { flags, label } = withFlags(file, typed)

@@ -1,8 +1,8 @@
 /** `swarm serve` and its subcommands. */
 import { Argument, type Command } from 'commander'
-import { below } from '../command/command.ts'
-import { several } from '../run/submission/flags.ts'
-import { addServeFlags } from './flags.ts'
+import { below } from '../../command/command.ts'
+import { several } from '../../submit/job/flags.ts'
+import { addServeFlags } from '../../engines/flags.ts'
 
 const SERVICE = new Argument('<service>', 'name of a service')
 const manage = () => import('./manage.ts')

@@ -1,7 +1,7 @@
 /** `swarm serve logs SERVICE`: prints the logs of all its replicas. */
 import { answer } from '../../http/client.ts'
-import type { Invocation } from '../command/command.ts'
-import { connect } from '../connection/connect.ts'
+import type { Invocation } from '../../command/command.ts'
+import { connect } from '../../connection/connect.ts'
 import { printLog } from '../job/logs.ts'
 
 /** With `--follow`, all logs at one time, otherwise one after the other. */

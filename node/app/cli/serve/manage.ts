@@ -2,14 +2,14 @@
 import { answer } from '../../http/client.ts'
 import type { JoinedView } from '../../../workloads/serving/joined.ts'
 import type { ServiceView } from '../../../workloads/serving/setup.ts'
-import type { Invocation } from '../command/command.ts'
-import { asking, connect } from '../connection/connect.ts'
-import { fieldList, printTable, tableOf } from '../format/table.ts'
-import { plain } from '../format/text.ts'
-import { ago, credits, dateTime } from '../format/units.ts'
-import { printJson } from '../terminal/output.ts'
-import { readReplicas, replicasText } from './replica-count.ts'
-import { batchText, doingText, firstByte, nowText, printAddress } from './text.ts'
+import type { Invocation } from '../../command/command.ts'
+import { asking, connect } from '../../connection/connect.ts'
+import { fieldList, printTable, tableOf } from '../../format/table.ts'
+import { plain } from '../../format/text.ts'
+import { ago, credits, dateTime } from '../../format/units.ts'
+import { printJson } from '../../terminal/output.ts'
+import { readReplicas, replicasText } from '../../engines/service/replica-count.ts'
+import { batchText, doingText, firstByte, nowText, printAddress } from '../../format/service.ts'
 import { usedTable } from './used.ts'
 
 export const listServices = asking((client) => client.services.$get()).telling((list, output) => {
@@ -62,7 +62,7 @@ export const stopService = asking((client, service) =>
 ).telling((_stopped, { err }, service) => err.line(`${plain(service)} is stopped; its replicas are shutting down`))
 
 export async function showServiceSchema({ output }: Invocation<object>): Promise<void> {
-  const { serviceJsonSchema } = await import('./service-schema.ts')
+  const { serviceJsonSchema } = await import('../../engines/service/service-schema.ts')
   output.out.line(JSON.stringify(serviceJsonSchema(), null, 2))
 }
 

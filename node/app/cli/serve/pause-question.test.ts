@@ -1,7 +1,7 @@
 import test from 'ava'
 import type { ApiClient } from '../../http/client.ts'
 import type { ServiceView } from '../../../workloads/serving/setup.ts'
-import type { Sink } from '../terminal/output.ts'
+import type { Sink } from '../../terminal/output.ts'
 import { PauseQuestion } from './pause-question.ts'
 
 function setUp(isAllowed: boolean) {

@@ -1,8 +1,8 @@
 /** Asks whether a service may pause, once no provider has room for a changed program beside the old one. */
 import { answer, type ApiClient } from '../../http/client.ts'
 import type { ServiceView } from '../../../workloads/serving/setup.ts'
-import { plain } from '../format/text.ts'
-import type { Sink } from '../terminal/output.ts'
+import { plain } from '../../format/text.ts'
+import type { Sink } from '../../terminal/output.ts'
 import { askYesNo } from '../run/progress/confirm.ts'
 
 export class PauseQuestion {

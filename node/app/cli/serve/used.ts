@@ -1,8 +1,8 @@
 /** What the requests of each key to a service took, as a table. */
 import type { FigureRow } from '../../../workloads/serving/metrics.ts'
-import { table, type TableSink } from '../format/table.ts'
-import { plain } from '../format/text.ts'
-import { duration } from '../format/units.ts'
+import { table, type TableSink } from '../../format/table.ts'
+import { plain } from '../../format/text.ts'
+import { duration } from '../../format/units.ts'
 
 const COLUMNS = [
   { head: 'WHO', least: 8 },

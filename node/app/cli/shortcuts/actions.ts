@@ -1,13 +1,13 @@
 /** `swarm logs` and `swarm cancel`: as `swarm job logs` and `job stop`, but people also give them the names of workloads. */
 import { answer, type ApiClient } from '../../http/client.ts'
-import type { Invocation } from '../command/command.ts'
-import { UsageError } from '../command/errors.ts'
-import { connect, placeFlags } from '../connection/connect.ts'
-import { shellWord } from '../format/text.ts'
+import type { Invocation } from '../../command/command.ts'
+import { UsageError } from '../../command/errors.ts'
+import { connect, placeFlags } from '../../connection/connect.ts'
+import { shellWord } from '../../format/text.ts'
 import { showServiceLogs } from '../serve/logs.ts'
 import { type LogsFlags, showLogs } from '../job/logs.ts'
 import { stopJobs } from '../job/manage.ts'
-import { resolveJob } from '../job/resolve.ts'
+import { resolveJob } from '../../connection/resolve-job.ts'
 
 /** The command that manages each kind of workload. */
 const COMMANDS = { service: 'serve', map: 'map', study: 'tune', pipeline: 'pipeline' } as const

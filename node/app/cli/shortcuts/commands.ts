@@ -1,6 +1,6 @@
 /** The shortcuts `swarm ps`, `logs`, `cancel`, `exec` and `ssh`. They have the flags of their counterparts in `swarm job`. */
 import { type Command, Option } from 'commander'
-import { below } from '../command/command.ts'
+import { below } from '../../command/command.ts'
 import { asList, asLogs, asShell, asStop, EXEC, LIST } from '../job/commands.ts'
 
 export function addShortcuts(program: Command): void {

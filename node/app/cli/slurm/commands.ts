@@ -1,7 +1,7 @@
 /** `swarm slurm` and its subcommands. */
 import type { Command } from 'commander'
-import { below } from '../command/command.ts'
-import { COMMON_GROUP } from '../command/help.ts'
+import { below } from '../../command/command.ts'
+import { COMMON_GROUP } from '../../command/help.ts'
 import { addRelayCommand } from '../login-relay/command.ts'
 
 export function addSlurmCommands(program: Command): void {

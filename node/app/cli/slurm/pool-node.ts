@@ -13,10 +13,10 @@ import { slurmEnvironment } from '../../../jobs/pool/slurm/client.ts'
 import { until } from '../../../machine/privileged/host/wait.ts'
 import { answer, apiClient } from '../../http/client.ts'
 import { isAlive, socketPath } from '../../http/socket.ts'
-import { internalError } from '../command/errors.ts'
-import { type BackgroundNode, startInBackground } from '../connection/background.ts'
-import { ANSWER_MS, backgroundLog } from '../connection/connect.ts'
-import { END_MS, isRunning } from '../connection/node-process.ts'
+import { internalError } from '../../command/errors.ts'
+import { type BackgroundNode, startInBackground } from '../../connection/background.ts'
+import { ANSWER_MS, backgroundLog } from '../../connection/connect.ts'
+import { END_MS, isRunning } from '../../connection/node-process.ts'
 
 const AddressSchema = z.object({ host: z.string(), port: z.number() })
 

@@ -1,8 +1,8 @@
 /** What one allocation requests from Slurm. */
 import { MINUTE_MS, parseDuration } from '../../../core/text/duration.ts'
-import { UsageError } from '../command/errors.ts'
-import { plain } from '../format/text.ts'
-import { limitMinutes } from '../run/task-files/sbatch.ts'
+import { UsageError } from '../../command/errors.ts'
+import { plain } from '../../format/text.ts'
+import { limitMinutes } from '../../submit/task-files/sbatch.ts'
 import { readSbatchFlags, type SbatchFlags, writeSbatchFlags } from './sbatch-flags.ts'
 
 /** For each GPU. Slurm's own defaults are often one core, and either little memory or all of it. */

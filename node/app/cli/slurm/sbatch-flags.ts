@@ -1,7 +1,7 @@
 /** Reads the user's flags for sbatch, and refuses those with which an allocation would not be one provider. */
-import { UsageError } from '../command/errors.ts'
-import { plain } from '../format/text.ts'
-import { LONG_NAMES } from '../run/task-files/sbatch.ts'
+import { UsageError } from '../../command/errors.ts'
+import { plain } from '../../format/text.ts'
+import { LONG_NAMES } from '../../submit/task-files/sbatch.ts'
 
 const WITHOUT_VALUE = `contiguous exclusive hold ignore-pbs nice no-kill no-requeue overcommit oversubscribe parsable
   propagate reboot requeue spread-job use-min-nodes verbose`.split(/\s+/)

@@ -7,11 +7,11 @@ import { replaceFile } from '../../../core/disk/replace-file.ts'
 import { DAY_MS } from '../../../core/text/duration.ts'
 import { readToken } from '../../../jobs/tokens/token.ts'
 import { answer } from '../../http/client.ts'
-import type { Invocation } from '../command/command.ts'
-import { UsageError } from '../command/errors.ts'
-import { ensureNode, waitForAddresses } from '../connection/background.ts'
-import { findNode } from '../connection/connect.ts'
-import { givenText } from '../connection/join-token.ts'
+import type { Invocation } from '../../command/command.ts'
+import { UsageError } from '../../command/errors.ts'
+import { ensureNode, waitForAddresses } from '../../connection/background.ts'
+import { findNode } from '../../connection/connect.ts'
+import { givenText } from '../../connection/join-token.ts'
 
 /** A pool admits providers for as long as it runs. */
 const TERM_MS = 365 * DAY_MS

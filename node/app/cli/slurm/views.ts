@@ -3,10 +3,10 @@ import { readdir, readFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Allocation, Allocations } from '../../../jobs/pool/slurm/allocations.ts'
 import { pauseMs } from '../../../jobs/pool/slurm/backend.ts'
-import { createSteps } from '../format/steps.ts'
-import { printTable } from '../format/table.ts'
-import { plain } from '../format/text.ts'
-import type { Sink } from '../terminal/output.ts'
+import { createSteps } from '../../format/steps.ts'
+import { printTable } from '../../format/table.ts'
+import { plain } from '../../format/text.ts'
+import type { Sink } from '../../terminal/output.ts'
 
 export interface AllocationView extends Allocation {
   /** Its name, once it accepts jobs. */

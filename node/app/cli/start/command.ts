@@ -1,8 +1,8 @@
 /** Defines `swarm start`. A node makes no other command, since all of them together take a tenth of its start. */
 import { Command, Option } from 'commander'
 import { swarmVersion, versionLine } from '../../../core/installation.ts'
-import { below, withCommonFlags } from '../command/command.ts'
-import { COMMON_GROUP, GLOBAL_GROUP } from '../command/help.ts'
+import { below, withCommonFlags } from '../../command/command.ts'
+import { COMMON_GROUP, GLOBAL_GROUP } from '../../command/help.ts'
 
 /** The program without its commands. */
 export function swarm(argv: readonly string[]): Command {
@@ -17,7 +17,7 @@ export function swarm(argv: readonly string[]): Command {
     .enablePositionalOptions()
     .hook('preAction', async (_, command) => {
       if (process.platform !== 'linux' || process.getuid?.() === 0) return
-      await (await import('../connection/connect.ts')).noteRootsNode(command)
+      await (await import('../../connection/connect.ts')).noteRootsNode(command)
     })
 }
 

@@ -12,10 +12,10 @@ import { JobPhase } from '../../../jobs/job.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
 import { readText } from '../../../machine/privileged/host/read.ts'
 import { printLeases } from '../own-node/drain.ts'
-import { ExitCode } from '../command/exit-codes.ts'
-import { listed } from '../format/units.ts'
-import type { NodeOutput } from './log-file.ts'
-import type { Sink } from '../terminal/output.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
+import { listed } from '../../format/units.ts'
+import type { NodeOutput } from '../../daemon/log-file.ts'
+import type { Sink } from '../../terminal/output.ts'
 
 /**
  * Two interrupts within this time count as one: a terminal sends Ctrl+C to a whole process group, and a wrapper in it may pass

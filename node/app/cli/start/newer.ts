@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { SwarmNode } from '../../../jobs/node.ts'
 import { newerVersion } from '../own-node/status.ts'
-import type { NodeLog } from './log.ts'
+import type { NodeLog } from '../../daemon/log.ts'
 
 const INTERVAL_MS = 10 * 60_000
 

@@ -8,30 +8,30 @@ import type { ApiContext } from '../../http/context.ts'
 import { isAlive } from '../../http/socket.ts'
 import { JobPhase } from '../../../jobs/job.ts'
 import type { NodeStatus, SwarmNode } from '../../../jobs/node.ts'
-import { startInBackground, notifyReady } from '../connection/background.ts'
-import type { CommonFlags, Invocation } from '../command/command.ts'
-import { ANSWER_MS, backgroundLog, configuredSocket, placeFlags } from '../connection/connect.ts'
-import { type CliError, internalError } from '../command/errors.ts'
-import { ExitCode } from '../command/exit-codes.ts'
+import { startInBackground, notifyReady } from '../../connection/background.ts'
+import type { CommonFlags, Invocation } from '../../command/command.ts'
+import { ANSWER_MS, backgroundLog, configuredSocket, placeFlags } from '../../connection/connect.ts'
+import { type CliError, internalError } from '../../command/errors.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
 import { howToMeet } from '../network/open.ts'
-import { canAsk } from '../terminal/question.ts'
+import { canAsk } from '../../terminal/question.ts'
 import { OPEN_NETWORK } from '../../../../protocol/network/names.ts'
-import { printFields } from '../format/table.ts'
-import { plain } from '../format/text.ts'
+import { printFields } from '../../format/table.ts'
+import { plain } from '../../format/text.ts'
 import { ReachKind } from '../../../network/reach.ts'
-import { type Output, printJson, warn } from '../terminal/output.ts'
+import { type Output, printJson, warn } from '../../terminal/output.ts'
 import { identity, offer } from '../own-node/status.ts'
 import { settleWithin } from '../../../core/waiting.ts'
 import { swarmVersion, TYPED } from '../../../core/installation.ts'
-import { isStartedAgain, startAgain } from './again.ts'
-import { setUpIfFresh, takeJoinToken } from '../connection/join-token.ts'
+import { isStartedAgain, startAgain } from '../../daemon/again.ts'
+import { setUpIfFresh, takeJoinToken } from '../../connection/join-token.ts'
 import { exitOnStopSignal, lifecycle } from './lifecycle.ts'
-import { createNodeLog } from './log.ts'
-import { nodeOutput } from './log-file.ts'
-import { collectWhenIdle, trackIdle } from './memory.ts'
+import { createNodeLog } from '../../daemon/log.ts'
+import { nodeOutput } from '../../daemon/log-file.ts'
+import { collectWhenIdle, trackIdle } from '../../daemon/memory.ts'
 import { logNewerVersions } from './newer.ts'
-import { logNotices } from './notices.ts'
-import { withFreePort } from './shared-port.ts'
+import { logNotices } from '../../daemon/notices.ts'
+import { withFreePort } from '../../daemon/shared-port.ts'
 import { checkOwnership } from '../../../core/store/ownership.ts'
 
 /** How long the API may take to close, and the process to end by itself after that. */
@@ -122,7 +122,9 @@ async function runHere(given: Output, loaded: LoadedConfig, socket: string, howT
   const output = { ...given, err }
   const starting = exitOnStopSignal()
   const wayOut =
-    config.loginRelay === undefined ? undefined : new (await import('./way-out.ts')).WayOut(config.loginRelay, err)
+    config.loginRelay === undefined
+      ? undefined
+      : new (await import('../../daemon/way-out.ts')).WayOut(config.loginRelay, err)
   await wayOut?.refresh()
   // Only this import loads libp2p, level and the rest of the node.
   const { createNode } = await import('../../../jobs/create.ts')
@@ -167,8 +169,9 @@ async function runHere(given: Output, loaded: LoadedConfig, socket: string, howT
         again: async (...asked) => await (await import('../job/without-shell.ts')).jobAgain(...asked),
         explain: async (...asked) => (await import('../job/without-shell.ts')).explain(...asked),
         described: async (...asked) => await (await import('../job/without-shell.ts')).jobDescribed(...asked),
-        study: async (...asked) => await (await import('../tune/described.ts')).studyDescribed(...asked),
-        service: async (asked) => await (await import('../serve/described.ts')).serviceDescribed(asked, config),
+        study: async (...asked) => await (await import('../../submit/study/described.ts')).studyDescribed(...asked),
+        service: async (asked) =>
+          await (await import('../../engines/service/described.ts')).serviceDescribed(asked, config),
         run: async (...asked) => await (await import('../job/without-shell.ts')).jobIn(...asked),
         notebook: async (...asked) => await (await import('../notebook/notebook.ts')).notebookIn(...asked)
       },

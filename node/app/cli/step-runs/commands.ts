@@ -1,7 +1,7 @@
 /** `swarm pipeline` and its subcommands. */
 import { Argument, type Command } from 'commander'
-import { below } from '../command/command.ts'
-import { formerly } from '../command/help.ts'
+import { below } from '../../command/command.ts'
+import { formerly } from '../../command/help.ts'
 
 const PIPELINE = new Argument('<pipeline>', 'name of a pipeline')
 

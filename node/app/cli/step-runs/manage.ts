@@ -1,9 +1,9 @@
 /** `swarm steps list`, `show`, `stop` and `remove`. */
 import { StepPhase } from '../../../../protocol/steps/order.ts'
-import { asking } from '../connection/connect.ts'
-import { printTable } from '../format/table.ts'
-import { plain } from '../format/text.ts'
-import { ago } from '../format/units.ts'
+import { asking } from '../../connection/connect.ts'
+import { printTable } from '../../format/table.ts'
+import { plain } from '../../format/text.ts'
+import { ago } from '../../format/units.ts'
 import { summary } from './text.ts'
 
 export const listSteps = asking((client) => client.steps.$get()).telling(({ steps }, output) => {

@@ -1,11 +1,11 @@
 /** Steps in words. */
 import { StepPhase } from '../../../../protocol/steps/order.ts'
 import { StepsState, type StepsView, type StepView } from '../../../workloads/pipelines/setup.ts'
-import { tableOf } from '../format/table.ts'
-import { plain } from '../format/text.ts'
-import { duration } from '../format/units.ts'
-import type { Sink } from '../terminal/output.ts'
-import { shortPath } from '../run/progress/summary.ts'
+import { tableOf } from '../../format/table.ts'
+import { plain } from '../../format/text.ts'
+import { duration } from '../../format/units.ts'
+import type { Sink } from '../../terminal/output.ts'
+import { shortPath } from '../../job-text/summary.ts'
 
 /** All steps in a table, in the order of their file. */
 export function stepTable(sink: Sink, { steps }: StepsView, now: number): string {

@@ -1,6 +1,6 @@
 import test from 'ava'
 import type { StudyView, TrialView } from '../../../workloads/studies/view.ts'
-import type { Sink } from '../terminal/output.ts'
+import type { Sink } from '../../terminal/output.ts'
 import { changes, createBoard } from './board.ts'
 import { headline, studySummary } from './table.ts'
 

@@ -1,9 +1,9 @@
 /** Shows a running study: on a terminal as a table that is updated in place, elsewhere as a line for each change. */
 import { shortNumber } from '../../../workloads/studies/tables.ts'
 import type { StudyView, TrialView } from '../../../workloads/studies/view.ts'
-import { plain } from '../format/text.ts'
-import { liveLines } from '../terminal/live-lines.ts'
-import type { Sink } from '../terminal/output.ts'
+import { plain } from '../../format/text.ts'
+import { liveLines } from '../../terminal/live-lines.ts'
+import type { Sink } from '../../terminal/output.ts'
 import { headline, trialTable } from './table.ts'
 
 export interface Board {

@@ -1,8 +1,8 @@
 /** `swarm tune` and its subcommands. */
 import { Argument, type Command, Option } from 'commander'
 import { JOB_FIELDS, MACHINE_FIELDS } from '../../../jobs/fields/table.ts'
-import { below } from '../command/command.ts'
-import { addFlags, withPrivacyQuestion } from '../run/submission/flags.ts'
+import { below } from '../../command/command.ts'
+import { addFlags, withPrivacyQuestion } from '../../submit/job/flags.ts'
 
 const STUDY = new Argument('<study>', 'name of a study')
 const DETACH = new Option('-d, --detach', 'do not wait; the study keeps running in the background')

@@ -2,13 +2,13 @@
 import { answer, type ApiClient } from '../../http/client.ts'
 import { shortNumber } from '../../../workloads/studies/tables.ts'
 import type { StudyView } from '../../../workloads/studies/view.ts'
-import type { Invocation } from '../command/command.ts'
-import { asking, connect } from '../connection/connect.ts'
-import { printTable } from '../format/table.ts'
-import { plain } from '../format/text.ts'
-import { ago } from '../format/units.ts'
-import { type Output, printJson } from '../terminal/output.ts'
-import { missingOutputs, printMissingOutputs, printPackageChanges } from '../run/progress/summary.ts'
+import type { Invocation } from '../../command/command.ts'
+import { asking, connect } from '../../connection/connect.ts'
+import { printTable } from '../../format/table.ts'
+import { plain } from '../../format/text.ts'
+import { ago } from '../../format/units.ts'
+import { type Output, printJson } from '../../terminal/output.ts'
+import { missingOutputs, printMissingOutputs, printPackageChanges } from '../../job-text/summary.ts'
 import { studySummary } from './table.ts'
 
 export const listStudies = asking((client) => client.studies.$get()).telling(({ studies }, output) => {
@@ -84,6 +84,6 @@ export const removeStudy = asking((client, study) => client.studies[':study'].$d
 )
 
 export async function showSchema({ output }: Invocation<object>): Promise<void> {
-  const { studyJsonSchema } = await import('./study-schema.ts')
+  const { studyJsonSchema } = await import('../../submit/study/study-schema.ts')
   output.out.line(JSON.stringify(studyJsonSchema(), null, 2))
 }

@@ -2,11 +2,11 @@
 
 import { parameterNames, ranked, shortNumber, summary } from '../../../workloads/studies/tables.ts'
 import type { StudyView, TrialView } from '../../../workloads/studies/view.ts'
-import { fieldList, tableOf } from '../format/table.ts'
-import { plain } from '../format/text.ts'
-import { duration } from '../format/units.ts'
-import type { Sink } from '../terminal/output.ts'
-import { shortPath } from '../run/progress/summary.ts'
+import { fieldList, tableOf } from '../../format/table.ts'
+import { plain } from '../../format/text.ts'
+import { duration } from '../../format/units.ts'
+import type { Sink } from '../../terminal/output.ts'
+import { shortPath } from '../../job-text/summary.ts'
 
 /** @param nowAt the current time, for trials that run */
 export function trialTable(sink: Sink, view: StudyView, trials: readonly TrialView[], nowAt: number): string {

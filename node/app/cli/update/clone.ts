@@ -4,9 +4,9 @@ import { accessSync, constants, existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { quietly, step } from '../../setup/progress.mjs'
 import { TYPED } from '../../../core/installation.ts'
-import { internalError } from '../command/errors.ts'
-import { shellWord } from '../format/text.ts'
-import { count } from '../format/units.ts'
+import { internalError } from '../../command/errors.ts'
+import { shellWord } from '../../format/text.ts'
+import { count } from '../../format/units.ts'
 
 const SHOWN_FILES = 5
 

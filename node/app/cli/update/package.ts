@@ -3,8 +3,8 @@ import { accessSync, constants, existsSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { asRoot } from '../../../core/installation.ts'
 import { quietly, step } from '../../setup/progress.mjs'
-import { internalError, UsageError } from '../command/errors.ts'
-import { shellWord } from '../format/text.ts'
+import { internalError, UsageError } from '../../command/errors.ts'
+import { shellWord } from '../../format/text.ts'
 
 /**
  * @param root the folder of the installed package

@@ -4,13 +4,13 @@ import { answer, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
 import { COPY, INSTALLED_IN, ROOT, TYPED } from '../../../core/installation.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
-import type { Invocation } from '../command/command.ts'
-import { backgroundLog, findNode, placeFlags } from '../connection/connect.ts'
+import type { Invocation } from '../../command/command.ts'
+import { backgroundLog, findNode, placeFlags } from '../../connection/connect.ts'
 import { drain, interrupted, offersAgain, printLeases } from '../own-node/drain.ts'
-import { ExitCode } from '../command/exit-codes.ts'
-import { count } from '../format/units.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
+import { count } from '../../format/units.ts'
 import { askYesNo } from '../run/progress/confirm.ts'
-import { newStatus } from '../connection/node-process.ts'
+import { newStatus } from '../../connection/node-process.ts'
 
 export interface RestartFlags {
   yes?: true

@@ -3,11 +3,11 @@ import { readFileSync } from 'node:fs'
 import { DEBUGGER_NOTE } from '../../../../files/transfer/log-notes.ts'
 import type { ApiClient } from '../../../http/client.ts'
 import type { DebugSession } from '../../debug/session.ts'
-import type { Steps } from '../../format/steps.ts'
-import { plain } from '../../format/text.ts'
-import { type Output, warn } from '../../terminal/output.ts'
-import { canAsk } from '../../terminal/question.ts'
-import type { LogPrinter } from './labels.ts'
+import type { Steps } from '../../../format/steps.ts'
+import { plain } from '../../../format/text.ts'
+import { type Output, warn } from '../../../terminal/output.ts'
+import { canAsk } from '../../../terminal/question.ts'
+import type { LogPrinter } from '../../../job-text/labels.ts'
 
 export interface BreakpointOptions {
   client: ApiClient

@@ -2,9 +2,9 @@
 import type { LogEvent } from '../../../../core/events/events.ts'
 import { answer, type ApiClient } from '../../../http/client.ts'
 import type { JobView } from '../../../../jobs/job.ts'
-import type { Sink } from '../../terminal/output.ts'
-import { askWord, YES_NO } from '../../terminal/question.ts'
-import type { PlanRow } from './plan.ts'
+import type { Sink } from '../../../terminal/output.ts'
+import { askWord, YES_NO } from '../../../terminal/question.ts'
+import type { PlanRow } from '../../../job-text/plan.ts'
 import { isPoolStarting } from '../../../../core/text/waiting-for-busy.ts'
 
 const EXPIRED = 'the bids have expired; requesting new bids'

@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type HolderView, isFinal } from '../../../../jobs/audit/holder.ts'
 import { answer, type ApiClient } from '../../../http/client.ts'
-import { deletionText } from '../../format/deletion.ts'
-import { plain } from '../../format/text.ts'
+import { deletionText } from '../../../format/deletion.ts'
+import { plain } from '../../../format/text.ts'
 
 const ANSWERS_MS = 10_000
 const POLL_MS = 250

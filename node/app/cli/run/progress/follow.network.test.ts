@@ -2,7 +2,7 @@ import test from 'ava'
 import { JOB } from '../../../http/_samples.ts'
 import { apiClient } from '../../../http/client.ts'
 import { makePlace, serveDouble } from '../../_harness.ts'
-import { findNode } from '../../connection/connect.ts'
+import { findNode } from '../../../connection/connect.ts'
 import { followJob } from './follow.ts'
 
 test('the log of a running job is shown although the node has forgotten the event of its start', async (t) => {

@@ -4,8 +4,8 @@ import { answer, type ApiClient, bytes, NodeAnswerError, serverEvents } from '..
 import { NodeUnreachableError } from '../../../http/unix-fetch.ts'
 import type { LogEvent } from '../../../../core/events/events.ts'
 import type { JobView } from '../../../../jobs/job.ts'
-import { internalError } from '../../command/errors.ts'
-import type { LogPrinter } from './labels.ts'
+import { internalError } from '../../../command/errors.ts'
+import type { LogPrinter } from '../../../job-text/labels.ts'
 
 export interface FollowOptions {
   client: ApiClient

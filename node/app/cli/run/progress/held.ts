@@ -1,7 +1,7 @@
 /** What the command line says about a program that failed and whose sandbox is kept (`--hold`). */
 import type { JobView } from '../../../../jobs/job.ts'
-import { duration } from '../../format/units.ts'
-import { outcomeText } from './outcome.ts'
+import { duration } from '../../../format/units.ts'
+import { outcomeText } from '../../../job-text/outcome.ts'
 
 /** How the program failed, for how long its sandbox is kept, and what the user can do now. */
 export function heldLines(view: Pick<JobView, 'job' | 'members' | 'startedAt' | 'held'>, now: number): string[] {

@@ -1,9 +1,9 @@
 /** Without a terminal, prints what providers are preparing. A short preparation prints nothing. */
 import type { LogEvent } from '../../../../core/events/events.ts'
 import { preparingText } from '../../../../core/preparing.ts'
-import { plain } from '../../format/text.ts'
-import type { Sink } from '../../terminal/output.ts'
-import type { Steps } from '../../format/steps.ts'
+import { plain } from '../../../format/text.ts'
+import type { Sink } from '../../../terminal/output.ts'
+import type { Steps } from '../../../format/steps.ts'
 
 const INTERVAL_MS = 10_000
 /** An unchanged activity is repeated this often, so that a log shows that the job is alive. */

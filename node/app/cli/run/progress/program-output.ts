@@ -1,8 +1,8 @@
 /** Prints of a job's log what the program wrote, byte for byte, so that it can be piped. */
 import { StreamSplitter } from '../../../../files/transfer/log-marks.ts'
 import { DEBUGGER_NOTE, HUB_NOTE, NOTE, SAVING_NOTE, VOLUME_NOTE } from '../../../../files/transfer/log-notes.ts'
-import type { Sink } from '../../terminal/output.ts'
-import { type LogPrinter, RANK_PREFIX } from './labels.ts'
+import type { Sink } from '../../../terminal/output.ts'
+import { type LogPrinter, RANK_PREFIX } from '../../../job-text/labels.ts'
 
 /** So much of an unfinished line is held back, since a note may have begun in it. No note is longer. */
 const HELD_BYTES = 8 * 1024

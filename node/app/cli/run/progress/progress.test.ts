@@ -2,9 +2,9 @@ import { mock } from 'node:test'
 import test from 'ava'
 import type { LogEvent } from '../../../../core/events/events.ts'
 import { jobOf } from '../../../http/_samples.ts'
-import { type Sink, processOutput } from '../../terminal/output.ts'
+import { type Sink, processOutput } from '../../../terminal/output.ts'
 import { createProgress, createReporter } from './progress.ts'
-import type { Steps } from '../../format/steps.ts'
+import type { Steps } from '../../../format/steps.ts'
 
 function stage(isTerminal: boolean) {
   const printed: string[] = []

@@ -5,21 +5,40 @@ import type { JobView, ProgressView } from '../../../../jobs/job.ts'
 import { busyText, isPoolStarting, poolWaitText, type WaitingForBusy } from '../../../../core/text/waiting-for-busy.ts'
 import { preparingText } from '../../../../core/preparing.ts'
 import type { Idle } from '../../../../core/usage/idle.ts'
-import { heldUpText } from '../../format/held-up.ts'
-import { plain } from '../../format/text.ts'
-import { idleText } from '../../format/usage.ts'
-import { bytes, count, duration, listed, metricsText } from '../../format/units.ts'
-import type { Sink } from '../../terminal/output.ts'
+import { heldUpText } from '../../../format/held-up.ts'
+import { plain } from '../../../format/text.ts'
+import { idleText } from '../../../format/usage.ts'
+import { bytes, count, duration, listed, metricsText } from '../../../format/units.ts'
+import type { Sink } from '../../../terminal/output.ts'
 import { heldLines } from './held.ts'
-import { outcomeText } from './outcome.ts'
-import { relaxedText } from '../submission/packages.ts'
-import { broughtBy, planNotes, type PlanRow, planTable, readinessLine, timeLine, withRelation } from './plan.ts'
-import { again, connection, leased, memberLost, nameOf, names, reason, relayOf, roles, memberChange } from './text.ts'
-import { funnelLine } from './refusals.ts'
-import type { Steps } from '../../format/steps.ts'
+import { outcomeText } from '../../../job-text/outcome.ts'
+import { relaxedText } from '../../../submit/job/packages.ts'
+import {
+  broughtBy,
+  planNotes,
+  type PlanRow,
+  planTable,
+  readinessLine,
+  timeLine,
+  withRelation
+} from '../../../job-text/plan.ts'
+import {
+  again,
+  connection,
+  leased,
+  memberLost,
+  nameOf,
+  names,
+  reason,
+  relayOf,
+  roles,
+  memberChange
+} from '../../../job-text/text.ts'
+import { funnelLine } from '../../../job-text/refusals.ts'
+import type { Steps } from '../../../format/steps.ts'
 import { type LatestScalar, latestScalars, type ScalarCurve } from '../../../../../protocol/messages/scalars.ts'
 import { createPreparationPrinter } from './preparation.ts'
-import { scalarsText } from '../../format/scalars.ts'
+import { scalarsText } from '../../../format/scalars.ts'
 
 /** Without a terminal, reports of the program are printed at most this often. */
 const REPORT_INTERVAL_MS = 10_000

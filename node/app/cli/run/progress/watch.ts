@@ -4,20 +4,20 @@ import type { ReceiptJson } from '../../../http/schema/receipts.ts'
 import type { LogEvent } from '../../../../core/events/events.ts'
 import type { JobResult, JobView } from '../../../../jobs/job.ts'
 import { EndCause } from '../../../../../protocol/messages/messages.ts'
-import { ExitCode, exitCodeName } from '../../command/exit-codes.ts'
-import { INTERRUPT_EXIT_CODE } from '../../terminal/interrupt.ts'
-import { type Output, printJson, type Sink } from '../../terminal/output.ts'
+import { ExitCode, exitCodeName } from '../../../command/exit-codes.ts'
+import { INTERRUPT_EXIT_CODE } from '../../../terminal/interrupt.ts'
+import { type Output, printJson, type Sink } from '../../../terminal/output.ts'
 import { type BreakpointOptions, Breakpoints } from './breakpoints.ts'
 import { createConfirmer } from './confirm.ts'
 
 import { deletionLines, holdersOf, retentionText, waitForAnswers } from './deletion.ts'
 import { followJob } from './follow.ts'
-import { jobLogPrinter, type LogPrinter, logPrinter } from './labels.ts'
-import { exitCodeOf, exitNameOf, outcomeText } from './outcome.ts'
+import { jobLogPrinter, type LogPrinter, logPrinter } from '../../../job-text/labels.ts'
+import { exitCodeOf, exitNameOf, outcomeText } from '../../../job-text/outcome.ts'
 import { byStream, programOutput } from './program-output.ts'
 import { createProgress } from './progress.ts'
-import type { Steps } from '../../format/steps.ts'
-import type { Submission } from '../submission/submission.ts'
+import type { Steps } from '../../../format/steps.ts'
+import type { Submission } from '../../../submit/job/submission.ts'
 import {
   endLines,
   missingOutputs,
@@ -27,7 +27,7 @@ import {
   printLeftBehind,
   printMissingOutputs,
   resultPlace
-} from './summary.ts'
+} from '../../../job-text/summary.ts'
 
 export interface WatchOptions extends Pick<BreakpointOptions, 'socket' | 'terminal'> {
   client: ApiClient

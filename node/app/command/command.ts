@@ -1,0 +1,137 @@
+/** Makes commands with what all of them share: common flags, printed errors, and modules that load only when they run. */
+import { Command, CommanderError, Option, type ParseOptionsResult } from 'commander'
+import { takeDotEnv } from '../../core/config/dot-env.ts'
+import { printFailure, UsageError } from './errors.ts'
+import { ExitCode } from './exit-codes.ts'
+import { GLOBAL_GROUP, HELP_LAYOUT } from './help.ts'
+import { cleanArguments, cleanFlags } from './pasted-arguments.ts'
+import { type Output, processOutput } from '../terminal/output.ts'
+
+/** Flags that every command has. */
+export interface CommonFlags {
+  json?: true
+  dataDir?: string
+  apiSocket?: string
+}
+
+/** The arguments of a command's action. */
+export interface Invocation<F> {
+  flags: F & CommonFlags
+  args: string[]
+  output: Output
+  env: NodeJS.ProcessEnv
+  /** The parsed command, which knows whether a value is a default. */
+  command: Command
+}
+
+/** Runs a command and resolves with its exit code. Without one the exit code is 0. */
+export type Action<F> = (invocation: Invocation<F>) => Promise<number | void>
+
+/** Name and description of the `help` below commands that have subcommands. */
+export const HELP_COMMAND = ['help [command]', 'show help for a command'] as const
+
+/** A command whose action is imported when it runs, since most of Swarm is not needed for any one of them. */
+class LazyCommand extends Command {
+  #takesCommand = false
+
+  /** Treats everything from the second argument on as a command to run, even without `--`: `swarm exec JOB ls -l`. */
+  takesCommand(): this {
+    this.#takesCommand = true
+    return this
+  }
+
+  override parseOptions(argv: string[]): ParseOptionsResult {
+    if (!this.#takesCommand) return super.parseOptions(argv)
+    const takesValue = (word = ''): boolean => this.options.some(({ long, required }) => required && long === word)
+    const [, start] = [...argv.keys()].filter((at) => !argv[at]?.startsWith('-') && !takesValue(argv[at - 1]))
+    const isMarked = start === undefined || argv.slice(0, start).includes('--')
+    return super.parseOptions(isMarked ? argv : argv.toSpliced(start, 0, '--'))
+  }
+
+  /** @param load imports the module with the action @param name of the action in it */
+  runs<Name extends string>(load: () => Promise<Record<Name, Action<never>>>, name: Name): this {
+    return this.helpCommand(false).action(async () => {
+      this.#refuseIgnoredPrivacy()
+      const { [name]: action } = await load()
+      const flags = cleanFlags(this, this.optsWithGlobals<CommonFlags>())
+      const output = processOutput(flags.json === true)
+      const common = { args: cleanArguments(this), output, env: process.env, command: this }
+      process.exitCode = (await action({ ...common, flags: flags as never })) ?? ExitCode.ok
+    })
+  }
+
+  /** `swarm map --only mine resume NAME` parses, but would go on with the stored rule. */
+  #refuseIgnoredPrivacy(): void {
+    const flag = ['only', 'forget'].find((key) => this.parent?.getOptionValueSource(key) === 'cli')
+    if (flag === undefined) return
+    throw new UsageError(`${this.name()} cannot change --${flag}`, `run the original command again with --${flag}`)
+  }
+}
+
+/** Returns a function that adds subcommands to a command, each with the common flags. */
+export function below(parent: Command): (name: string, summary: string) => LazyCommand {
+  return (name, summary) => {
+    const made = withCommonFlags(new LazyCommand(name)).description(summary).summary(summary)
+    parent.addCommand(made.helpCommand(...HELP_COMMAND))
+    return made
+  }
+}
+
+/** Adds the common flags, and makes the command throw instead of ending the process. */
+export function withCommonFlags<C extends Command>(command: C): C {
+  const global = (flags: string, description: string): Option => new Option(flags, description).helpGroup(GLOBAL_GROUP)
+  return command
+    .addOption(global('--json', 'print the result as JSON on stdout'))
+    .addOption(global('--data-dir <PATH>', 'data directory of the node (SWARM_DATA_DIR)'))
+    .addOption(
+      global('--api-socket <PATH>', 'API socket of the node, if it is not in the data directory (SWARM_API_SOCKET)')
+    )
+    .exitOverride()
+    .configureOutput({ writeErr: () => {}, outputError: () => {} })
+    .addHelpOption(global('-h, --help', 'show this help'))
+    .configureHelp(HELP_LAYOUT)
+}
+
+/** Runs a program to its end, prints any error, and returns the exit code. */
+export async function execute(program: Command, argv: string[]): Promise<number> {
+  try {
+    takeDotEnv(process.env)
+    await program.parseAsync(argv, { from: 'user' })
+    return Number(process.exitCode ?? ExitCode.ok)
+  } catch (error) {
+    if (error instanceof CommanderError && error.exitCode === 0) return ExitCode.ok
+    if (error instanceof CommanderError && error.code === 'commander.help') {
+      const writeErr = (text: string): void => void process.stderr.write(text)
+      findCommand(program, argv).configureOutput({ writeErr }).outputHelp({ error: true })
+      return ExitCode.usage
+    }
+    const json = argv.slice(0, argv.includes('--') ? argv.indexOf('--') : undefined).includes('--json')
+    return printFailure(
+      toUsageError(error, findCommand(program, argv)),
+      processOutput(json),
+      (process.env['DEBUG'] ?? '').includes('swarm')
+    )
+  }
+}
+
+/** Turns an error of commander into a UsageError. Other errors stay as they are. */
+function toUsageError(error: unknown, command: Command): unknown {
+  if (!(error instanceof CommanderError)) return error
+  const text = error.message.replace(/^error: /, '').replaceAll('\n', ' ')
+  return new UsageError(text, `see \`${pathOf(command)} --help\``, { cause: error })
+}
+
+/** The command that the first words name, such as `job show`. */
+function findCommand(program: Command, argv: string[]): Command {
+  let found = program
+  for (const word of argv) {
+    const next = found.commands.find((one) => one.name() === word || one.aliases().includes(word))
+    if (next !== undefined) found = next
+    else if (!word.startsWith('-')) break
+  }
+  return found
+}
+
+function pathOf(command: Command): string {
+  return command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`
+}

@@ -1,0 +1,23 @@
+/** Cleans the ids, names and values on a command line of what a chat or a script with CRLF has added to them. */
+import type { Command } from 'commander'
+import { pastedValue } from '../../core/text/pasted.ts'
+
+/** Arguments that name something of Swarm. Programs, paths and inputs are the user's own text, and stay as they are. */
+const NAMES = /^(?:job|name|who|provider|network|service|study|map|pipeline|replicas|port|address)$/
+/** The same for flags, by their placeholders. */
+const OWN_TEXT = /PATH|FILE|DIR|FOLDER|TEXT|HOW|=/
+
+export function cleanArguments({ args, registeredArguments: known }: Command): string[] {
+  return args.map((word, at) => {
+    const argument = known[at] ?? known.find(({ variadic }) => variadic)
+    return NAMES.test(argument?.name() ?? '') ? pastedValue(word) : word
+  })
+}
+
+export function cleanFlags<Flags extends object>({ options }: Command, flags: Flags): Flags {
+  const names = options.filter((option) => !OWN_TEXT.test(option.flags)).map((option) => option.attributeName())
+  const clean = (value: unknown): unknown =>
+    Array.isArray(value) ? value.map(clean) : typeof value === 'string' ? pastedValue(value) : value
+  const entries = Object.entries(flags).map(([name, value]) => [name, names.includes(name) ? clean(value) : value])
+  return Object.fromEntries(entries) as Flags
+}

@@ -1,0 +1,138 @@
+/** Moves a join token from the environment into the data directory, which no job can read, before a node starts. */
+import { closeSync, existsSync, openSync, readFileSync, realpathSync, statSync, writeSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import type { Config, LoadedConfig } from '../../core/config/index.ts'
+import {
+  type Membership,
+  readMembership,
+  saveMembership,
+  TOKEN_FILE_VARIABLE,
+  TOKEN_VARIABLE
+} from '../../core/config/membership.ts'
+import { expandPath } from '../../core/config/paths.ts'
+import { makeFolderSync } from '../../core/disk/folder.ts'
+import { readTextFile, TextFileError } from '../../core/disk/text-file.ts'
+import { checkDisk } from '../../core/disk/unwritable.ts'
+import { knownNetwork } from '../../core/networks/networks.ts'
+import { readToken, TOKEN_BEGINNING } from '../../jobs/tokens/token.ts'
+import { UsageError } from '../command/errors.ts'
+import { plain, shellWord } from '../format/text.ts'
+import { type Sink, warn } from '../terminal/output.ts'
+
+/** Sandboxes show parts of these to jobs, which may run as the node's user. */
+const SHARED_WITH_JOBS = /^\/(?:etc|usr|opt|dev\/shm)\//
+
+/** @returns whether the settings have changed by it @throws UsageError */
+export async function takeJoinToken(loaded: LoadedConfig, env: NodeJS.ProcessEnv, err: Sink): Promise<boolean> {
+  const { dataDir, offer } = loaded.config
+  const text = givenText(loaded, env)
+  if (text === undefined) return false
+  delete env[TOKEN_VARIABLE]
+  delete env[TOKEN_FILE_VARIABLE]
+  eraseStartVariable(TOKEN_VARIABLE)
+  const token = readToken(text)
+  if (token === undefined)
+    throw new UsageError(
+      'the join token is incomplete or mistyped',
+      `copy the whole line that \`swarm token create\` printed, which starts with ${TOKEN_BEGINNING}`
+    )
+  if (!offer || token.owner === (await ownPeer(dataDir))) {
+    warn(err, `the join token is ignored, because this node ${offer ? 'created it' : 'is not offered'}`)
+    return false
+  }
+  checkNetwork(token, loaded)
+  const saved = readMembership(dataDir)
+  // A machine that was refused after it joined has neither, and tries the token again.
+  if (saved?.token === token.token && (saved.roster ?? saved.key) !== undefined) return false
+  checkDisk(dataDir)
+  makeFolderSync(dataDir, 0o700)
+  saveMembership(dataDir, token)
+  return true
+}
+
+/** Nobody is at such a machine to read that `swarm setup` is needed. @throws SetupError */
+export async function setUpIfFresh(config: Config, err: Sink): Promise<void> {
+  if (!config.offer || config.pool !== undefined || (config.sandbox === 'full' && process.getuid?.() !== 0)) return
+  const { environmentOfNode } = await import('../../lease/environment/environment.ts')
+  if ((await environmentOfNode(config)) !== undefined) return
+  err.line('first start: running `swarm setup`, which can take a few minutes …')
+  await (await import('../setup/setup.ts')).setUp(config)
+}
+
+export function givenText({ config }: LoadedConfig, env: NodeJS.ProcessEnv): string | undefined {
+  const { [TOKEN_VARIABLE]: text = '', [TOKEN_FILE_VARIABLE]: named = '' } = env
+  if (named === '') return text === '' ? undefined : text
+  if (text !== '') throw new UsageError(`both ${TOKEN_VARIABLE} and ${TOKEN_FILE_VARIABLE} are set`, 'unset one')
+  if (named.startsWith(TOKEN_BEGINNING) && !existsSync(named))
+    throw new UsageError(`${TOKEN_FILE_VARIABLE} takes the path of a file`, `put a token into ${TOKEN_VARIABLE}`)
+  const file = expandPath(named, env)
+  // Careful people delete it after the first start.
+  if (!existsSync(file) && readMembership(config.dataDir) !== undefined) return undefined
+  let content: string
+  try {
+    content = readTextFile(file)
+  } catch (error) {
+    if (error instanceof TextFileError) throw error
+    const reason = (error as NodeJS.ErrnoException).code
+    throw new UsageError(
+      `the join token cannot be read from ${plain(file)} (${reason})`,
+      reason === 'EACCES'
+        ? "let this user read it; in Kubernetes, set the pod's securityContext.fsGroup"
+        : `check ${TOKEN_FILE_VARIABLE}`
+    )
+  }
+  if (!statSync(file).isFile()) return content
+  const real = realpathSync(file)
+  const exposed = `jobs could read the join token in ${plain(file)}`
+  if (config.sandbox !== 'full' && SHARED_WITH_JOBS.test(real))
+    throw new UsageError(exposed, 'move it to /run/secrets or to your home directory')
+  // A pod without root cannot change its secret's mode, and its jobs run as its own user, whom no mode keeps out.
+  const isGivenByRoot = process.geteuid?.() !== 0 && statSync(real).uid === 0
+  if (!isGivenByRoot && isOpenToOthers(real))
+    throw new UsageError(
+      exposed,
+      `make it private: chmod 600 ${shellWord(plain(file))} (in Kubernetes: defaultMode: 0400)`
+    )
+  return content
+}
+
+function isOpenToOthers(path: string, right = 0o004): boolean {
+  return (statSync(path).mode & right) !== 0 && (path === '/' || isOpenToOthers(dirname(path), 0o001))
+}
+
+function checkNetwork({ network, secret }: Membership, { config, sources }: LoadedConfig): void {
+  const known = knownNetwork(config.dataDir, network)
+  const isOtherName = sources.network !== 'default' && config.network !== network
+  if (!isOtherName && (known === undefined || Buffer.from(known.secret).toString('base64url') === secret)) return
+  throw new UsageError(
+    `the join token is for the network ${plain(network)}, but this node is in ${isOtherName ? config.network : 'another one with that name'}`,
+    isOtherName && sources.network !== 'file'
+      ? 'start it without --network and SWARM_NETWORK'
+      : 'start a separate node for the token with --data-dir'
+  )
+}
+
+async function ownPeer(dataDir: string): Promise<string | undefined> {
+  const file = join(dataDir, 'identity.key')
+  if (!existsSync(file) || !existsSync(join(dataDir, 'tokens.json'))) return undefined
+  return (await import('../../network/p2p/identity.ts')).loadOrCreateIdentity(file).peer
+}
+
+/** Linux shows the variables that a process started with in /proc/PID/environ, even deleted ones, until they are overwritten. */
+function eraseStartVariable(name: string): void {
+  try {
+    const found = new RegExp(`(?<=^|\0)${name}=[^\0]*`).exec(readFileSync('/proc/self/environ', 'latin1'))
+    if (found === null) return
+    // env_start is field 50 in proc_pid_stat(5), and the name in brackets is field 2.
+    const start = Number(readFileSync('/proc/self/stat', 'latin1').split(') ').at(-1)?.split(' ')[47])
+    if (!Number.isSafeInteger(start) || start === 0) return
+    const memory = openSync('/proc/self/mem', 'r+')
+    try {
+      writeSync(memory, Buffer.alloc(found[0].length), 0, found[0].length, start + found.index)
+    } finally {
+      closeSync(memory)
+    }
+  } catch {
+    // Some kernels forbid it. Another uid, a PID namespace or Landlock still keeps jobs from that file.
+  }
+}

@@ -1,0 +1,38 @@
+/** The process of a running node: whether it is there, and how it starts again. */
+import { readFileSync } from 'node:fs'
+import { setTimeout as delay } from 'node:timers/promises'
+import { isAlive } from '../../core/disk/file-lock.ts'
+import type { NodeStatus } from '../../jobs/node.ts'
+import { answer, type ApiClient } from '../http/client.ts'
+import { internalError } from '../command/errors.ts'
+
+/** A stopping node ends itself after this time at the latest (running/closing.ts), with some room for a busy machine. */
+export const END_MS = 210_000
+/** After it has closed. A node keeps its pid when it starts again. */
+const START_MS = 60_000
+const POLL_MS = 100
+
+/** Waits until a node answers that was asked to start again. */
+export async function newStatus(client: ApiClient, before: NodeStatus, log: string): Promise<NodeStatus> {
+  const deadline = performance.now() + END_MS + START_MS
+  while (performance.now() < deadline && isRunning(before.pid)) {
+    const status = await answer(client.status.$get()).catch(() => undefined)
+    if (status !== undefined && status.startedAt > before.startedAt) return status
+    await delay(POLL_MS)
+  }
+  throw internalError(
+    'ERR_NODE_START',
+    isRunning(before.pid) ? `the node (pid ${before.pid}) is not responding` : 'the node stopped and did not restart',
+    `see its log: ${log}`
+  )
+}
+
+/** Whether a process runs. One that has ended, and that its parent has not yet waited for (state Z), does not. */
+export function isRunning(pid: number): boolean {
+  if (!isAlive(pid)) return false
+  try {
+    return !readFileSync(`/proc/${pid}/stat`, 'utf8').includes(') Z ')
+  } catch {
+    return true
+  }
+}

@@ -1,0 +1,42 @@
+/** A provider's node runs as root. A command without sudo has another data directory, and so addresses another node. */
+import { statSync } from 'node:fs'
+import { asRoot } from '../../core/installation.ts'
+import { readText } from '../../machine/privileged/host/read.ts'
+import { plain, shellWord } from '../format/text.ts'
+
+export interface RootsNode {
+  pid: number
+  dataDir: string
+}
+
+const ROOTS_DATA_DIR = '/root/.local/share/swarm'
+
+/**
+ * A running node of root, unless this process is root's too. Only root can enter its data directory, but Linux shows
+ * everybody the name under which its socket was bound, which ends in the pid (see `listenOn`).
+ */
+export function findRootsNode(): RootsNode | undefined {
+  if (process.getuid?.() === 0) return undefined
+  return [...readText('/proc/net/unix').matchAll(/^(?:\S+ +){7}(\/.*)\/swarm\.sock\.([0-9]+)$/gm)]
+    .map(([, dataDir = '', pid]) => ({ pid: Number(pid), dataDir }))
+    .find(isRoots)
+}
+
+/** With the mount option `hidepid`, processes of other users are invisible. */
+function isRoots({ pid, dataDir }: RootsNode): boolean {
+  try {
+    return statSync(`/proc/${pid}`).uid === 0
+  } catch {
+    return dataDir === ROOTS_DATA_DIR
+  }
+}
+
+/** How to reach it. @param words the command without `swarm` */
+export function withSudo({ dataDir }: RootsNode, words = '…'): string {
+  return asRoot(dataDir === ROOTS_DATA_DIR ? words : `${words} --data-dir ${shellWord(plain(dataDir))}`)
+}
+
+/** Tells a user that what she does now does not concern root's node. */
+export function rootsNodeNote(node: RootsNode, words?: string): string {
+  return `root's node is running on this machine (pid ${node.pid}), but without sudo you use a separate node of your own; for root's: ${withSudo(node, words)}`
+}

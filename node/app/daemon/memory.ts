@@ -1,0 +1,78 @@
+/**
+ * Keeps an idle node small by collecting its memory. V8 itself does not collect while little is allocated, so that the 30-40
+ * MiB that the start leaves behind would stay for hours. A collection takes 50-100 ms and drops compiled code, so it must not
+ * happen during a job.
+ */
+import { flushCompileCache } from 'node:module'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import type { LogEvent } from '../../core/events/events.ts'
+
+/**
+ * The first collection comes this long after the start. The wait doubles after each one, up to the maximum: every half minute, they
+ * would take a third of an idle node's processor time.
+ */
+const FIRST_MS = 10_000
+const MAX_WAIT_MS = 240_000
+/** If the node is busy, it is checked again after this time. */
+const BUSY_MS = 60_000
+/** A node counts as idle after this time without work, because more work often follows soon. */
+const IDLE_AFTER_MS = 60_000
+/** Events at which work for others or a job of this node begins or ends. */
+const WORK_EVENTS = new Set(['hold:granted', 'hold:released', 'work:stopped', 'job:submitted', 'job:ended'])
+
+/** V8's garbage collection, with the options that also return memory to the system. */
+type Collect = (options: { type: 'major'; execution: 'sync'; flavor: 'last-resort' }) => void
+
+/** Replacements for tests. */
+export interface CollectOptions {
+  /** @default V8's own */
+  collect?: Collect
+  /** @default 10000 */
+  firstMs?: number
+  /** @default 60000 */
+  busyMs?: number
+}
+
+/** Collects at intervals while `isIdle`, until the signal aborts. Does not keep the process alive. */
+export function collectWhenIdle(isIdle: () => boolean, signal: AbortSignal, options: CollectOptions = {}): void {
+  const { collect = exposeGc(), firstMs = FIRST_MS, busyMs = BUSY_MS } = options
+  let timer: NodeJS.Timeout
+  const next = (afterMs: number): void => {
+    timer = setTimeout(() => {
+      const idle = isIdle()
+      if (idle) {
+        // Otherwise Node keeps a copy of all that it has read from its cache of compiled code: 3 MiB.
+        flushCompileCache()
+        collect({ type: 'major', execution: 'sync', flavor: 'last-resort' })
+      }
+      next(idle ? Math.min(afterMs * 2, MAX_WAIT_MS) : busyMs)
+    }, afterMs)
+    timer.unref()
+  }
+  next(firstMs)
+  signal.addEventListener('abort', () => clearTimeout(timer), { once: true })
+}
+
+/**
+ * Follows the node's events to tell whether it has been idle for a minute, or since its start.
+ * @param atWork whether the node works now
+ * `ended` resolves when the events end.
+ */
+export function trackIdle(
+  events: AsyncIterable<LogEvent>,
+  atWork: () => boolean,
+  now: () => number = () => performance.now()
+): { isIdle: () => boolean; ended: Promise<void> } {
+  let lastMs = -Infinity
+  const follow = async (): Promise<void> => {
+    for await (const { event } of events) if (WORK_EVENTS.has(event)) lastMs = now()
+  }
+  return { isIdle: () => !atWork() && now() - lastMs >= IDLE_AFTER_MS, ended: follow() }
+}
+
+/** Returns V8's `gc`. Only contexts that are made after the flag was set have it, so this program's own does not. */
+function exposeGc(): Collect {
+  setFlagsFromString('--expose-gc')
+  return runInNewContext('gc') as Collect
+}

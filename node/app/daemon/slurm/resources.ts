@@ -1,0 +1,32 @@
+/** Limits a provider to its allocation. Many clusters have no cgroups that would do so. */
+import { SlurmError } from '../../../jobs/pool/slurm/client.ts'
+import { offeredMemoryMib } from '../../../machine/gpu/shares.ts'
+
+export interface ComputeNode {
+  memoryMib: number
+  hasOnlyAmdGpus: boolean
+}
+
+/** Changes to the environment of a batch script. @param gpus as requested @throws SlurmError */
+export function resourceVariables(env: NodeJS.ProcessEnv, gpus: number, host: ComputeNode): NodeJS.ProcessEnv {
+  const number = (name: string): number => Number(env[`SLURM_${name}`])
+  const cpus = number('CPUS_ON_NODE') || 1
+  const allocatedMib = number('MEM_PER_NODE') || number('MEM_PER_GPU') * gpus || number('MEM_PER_CPU') * cpus
+  return {
+    SWARM_CPUS: String(cpus),
+    SWARM_MEMORY_MIB: String(offeredMemoryMib(Math.min(allocatedMib || Infinity, host.memoryMib))),
+    ...gpuVariables(env, gpus, host)
+  }
+}
+
+function gpuVariables(env: NodeJS.ProcessEnv, gpus: number, { hasOnlyAmdGpus }: ComputeNode): NodeJS.ProcessEnv {
+  if (gpus === 0) return { CUDA_VISIBLE_DEVICES: '-1' }
+  // Slurm sets all three alike, but ROCm applies the other two to what the first has left.
+  if (hasOnlyAmdGpus && env['ROCR_VISIBLE_DEVICES'])
+    return { CUDA_VISIBLE_DEVICES: undefined, GPU_DEVICE_ORDINAL: undefined }
+  // Slurm counts GPUs in this order.
+  if (env['CUDA_VISIBLE_DEVICES']) return { CUDA_DEVICE_ORDER: 'PCI_BUS_ID' }
+  throw new SlurmError(
+    "Slurm did not set CUDA_VISIBLE_DEVICES, so this allocation's GPUs are unknown; ask the administrators about gres.conf"
+  )
+}

@@ -1,0 +1,60 @@
+/** Keeps a provider on a compute node linked to its login node's relay, and ends it if no job can reach it. */
+import { multiaddr } from '@multiformats/multiaddr'
+import { pause } from '../../core/waiting.ts'
+import type { NodeStatus, SwarmNode } from '../../jobs/node.ts'
+import { RelayLink } from '../../network/login-relay/link.ts'
+import { addressKind } from '../../network/p2p/addresses.ts'
+import { type CliError, internalError } from '../command/errors.ts'
+import { type Sink, warn } from '../terminal/output.ts'
+
+const POLL_MS = 3000
+const JOIN_MS = 60_000
+/** Time to restart the relay or the owner's node. */
+const CUT_OFF_MS = 180_000
+
+export class WayOut {
+  readonly #link: RelayLink
+  readonly #err: Sink
+
+  constructor(file: string, err: Sink) {
+    this.#link = new RelayLink(file, process.env)
+    this.#err = err
+  }
+
+  async refresh(): Promise<void> {
+    const relay = await this.#link.refresh()
+    if (relay !== undefined) this.#err.line(`connecting through the relay on ${relay.host}, port ${relay.port}`)
+  }
+
+  /** Resolves with the reason to give the allocation back. Rejects when the node stops. */
+  async watch(node: Pick<SwarmNode, 'status' | 'peers'>, signal: AbortSignal): Promise<CliError> {
+    let usefulAt = performance.now()
+    let hasWarned = false
+    for (;;) {
+      await pause(POLL_MS, signal)
+      await this.refresh()
+      const status = await node.status(Infinity)
+      const { owner, provider, reach } = status
+      const isReached = reach !== undefined && (reach.isPublic || reach.relays.length > 0)
+      const seesOwner = node.peers().some(({ peer, connected }) => connected && peer === owner?.peer)
+      if (!hasWarned && !isReached && !this.#link.isUsed && missesInternet(status)) {
+        hasWarned = true
+        warn(this.#err, `jobs from outside the cluster cannot reach this provider; ${await this.#link.advice()}`)
+      }
+      if (owner === undefined || provider.leases.length > 0 || (owner.hasJoined && (seesOwner || isReached)))
+        usefulAt = performance.now()
+      else if (performance.now() - usefulAt > (owner.hasJoined ? CUT_OFF_MS : JOIN_MS))
+        return seesOwner
+          ? internalError(
+              'ERR_NOT_ADMITTED',
+              "the owner's node does not admit this provider",
+              status.warnings.join('; ')
+            )
+          : internalError('ERR_NO_WAY_OUT', "this provider cannot reach its owner's node", await this.#link.advice())
+    }
+  }
+}
+
+function missesInternet({ joinFailures }: NodeStatus): boolean {
+  return joinFailures.some(({ address }) => ['public', 'name'].includes(addressKind(multiaddr(address))))
+}

@@ -1,0 +1,39 @@
+/** The flags of `swarm serve`, which are also accepted after a service file. */
+import type { Command } from 'commander'
+import { type AsFlags, reworded } from '../../jobs/fields/parts.ts'
+import {
+  DEFAULT_TERM,
+  FIELD_HEADINGS,
+  MACHINE_FIELDS,
+  PROGRAM_FIELDS,
+  SERVICE_FIELDS
+} from '../../jobs/fields/table.ts'
+import type { ServicePlan } from '../../workloads/serving/setup.ts'
+import { addFlags, withPrivacyQuestion } from '../submit/job/flags.ts'
+import type { RunFlags } from '../submit/job/submission.ts'
+
+/** The flags as commander returns them. They replace fields of the file. */
+export interface ServeFlags extends RunFlags, AsFlags<typeof SERVICE_FIELDS> {
+  replicas?: string | ServicePlan['replicas']
+  replace?: true
+}
+
+export function addServeFlags<C extends Command>(serve: C): C {
+  serve
+    .optionsGroup(FIELD_HEADINGS.common)
+    .option(
+      '--name <NAME>',
+      "service name; reusing a name updates that service without downtime (default: the program's name)"
+    )
+    .option('--replicas <N>', 'number of replicas (one job each), or an autoscaling range like 1..8 (default: 1)')
+  const ofReplica = reworded({
+    maxTime: `replace a replica after this time (default: ${DEFAULT_TERM})`,
+    nodes: 'providers per replica, for a model that does not fit on one (default: 1)'
+  })
+  return addFlags(withPrivacyQuestion(serve), { ...SERVICE_FIELDS, ...MACHINE_FIELDS, ...PROGRAM_FIELDS, ...ofReplica })
+    .option(
+      '--replace',
+      'when updating, stop the old replica first if no provider has room for both (default: ask, or wait)'
+    )
+    .option('-d, --detach', 'do not wait for the service to become ready')
+}

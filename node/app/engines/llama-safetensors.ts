@@ -1,0 +1,53 @@
+/**
+ * llama.cpp on CPUs, for small models of the most common kinds in safetensors. It starts in seconds, where vLLM takes a minute,
+ * and needs a quarter of the memory. Each provider first writes the model as a GGUF file, see
+ * `engine/gguf_from_safetensors.py`, which has to know the same kinds.
+ */
+import { objectIn } from '../../files/models/known-model.ts'
+import { configOf, type Engine, isSpread, type Wanted } from './engine.ts'
+import { llamaService } from './llama.ts'
+import { weightsGb } from './memory.ts'
+import { hasFile } from './model-server.ts'
+
+/** Larger models take long to write, and room for a copy on the provider's disk. */
+const MAX_GB = 8
+/** Other flags after the dashes are vLLM's. */
+const OWN_FLAG = /^--(n_\w+|cache_\w+|use_jinja)=/
+/** What sets positions apart in a model's texts, by the names in its configuration. */
+const ROPES: readonly unknown[] = [undefined, 'default', 'llama3']
+/** What the converter knows: kinds of models, with the classes of their tokenizers. */
+const KNOWN: ReadonlyArray<{ model: string; tokenizer: RegExp; words?: number }> = [
+  { model: 'GPT2LMHeadModel', tokenizer: /^$|^GPT2Tokenizer/ },
+  { model: 'LlamaForCausalLM', tokenizer: /^GPT2Tokenizer/ },
+  // Llama 3 has the only tokenizer of this size. Its class says nothing.
+  { model: 'LlamaForCausalLM', tokenizer: /^PreTrainedTokenizerFast$/, words: 128_256 },
+  { model: 'Qwen2ForCausalLM', tokenizer: /^Qwen2Tokenizer/ },
+  { model: 'Qwen3ForCausalLM', tokenizer: /^Qwen2Tokenizer/ }
+]
+
+export const LLAMA_SAFETENSORS: Engine = {
+  fits: (wanted) => {
+    const { flags, words } = wanted
+    const isForVllm = flags.requirements !== undefined || words.some((word) => !OWN_FLAG.test(word))
+    return flags.gpus === undefined && !isSpread(wanted) && !isForVllm && isKnown(wanted)
+  },
+  service: (wanted) => llamaService(wanted, 'llama-safetensors.txt')
+}
+
+function isKnown(wanted: Wanted): boolean {
+  const { model } = wanted
+  const gb = weightsGb(wanted)
+  if (model === undefined || gb === undefined || gb > MAX_GB || !hasFile(wanted, 'tokenizer.json')) return false
+  if (!model.files.some(({ path }) => path.endsWith('.safetensors'))) return false
+  const config = configOf(wanted)
+  const rope = Object(config['rope_parameters'] ?? config['rope_scaling']) as Record<string, unknown>
+  if (!ROPES.includes(rope['rope_type'] ?? rope['type'])) return false
+  if (config['quantization_config'] !== undefined || config['use_sliding_window'] === true) return false
+  const { tokenizer_class: found } = objectIn(model, 'tokenizer_config.json')
+  return KNOWN.some(
+    (kind) =>
+      kind.model === String(config['architectures']) &&
+      kind.tokenizer.test(typeof found === 'string' ? found : '') &&
+      (kind.words === undefined || kind.words === config['vocab_size'])
+  )
+}

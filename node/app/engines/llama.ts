@@ -1,0 +1,64 @@
+/** llama.cpp, for models in GGUF files. */
+import { join } from 'node:path'
+import { flagLabel } from '../submit/job/needs.ts'
+import { memoryMib } from '../submit/job/values.ts'
+import {
+  cacheMib,
+  type Engine,
+  isSpread,
+  PROGRAMS,
+  refuseGpus,
+  type Service,
+  USUAL_MEMORY,
+  type Wanted
+} from './engine.ts'
+import { LLAMA_GB, llamaContextGb, memoryFor, type Taken } from './memory.ts'
+
+/** It reads weights again that its memory has no room for. That is slow, and yet it answers. */
+export const LLAMA_TAKES: Taken = { usual: USUAL_MEMORY, engineGb: LLAMA_GB, leastShare: 0.5 }
+
+export const LLAMA: Engine = {
+  fits: (wanted) => hasGguf(wanted) && !isSpread(wanted),
+  service: (wanted) => {
+    // The build that the Python index has uses no NVIDIA GPU.
+    if (wanted.flags.requirements === undefined)
+      refuseGpus(wanted, 'GGUF files', 'remove --gpus, or list a GPU build of xllamacpp in a --requirements file')
+    return llamaService(wanted, 'llama.txt')
+  }
+}
+
+/** @param requirements the file with its packages */
+export function llamaService(wanted: Wanted, requirements: string): Service {
+  const { repository, flags, words } = wanted
+  // On GPUs the weights lie elsewhere.
+  const memory =
+    flags.gpus === undefined
+      ? memoryFor(wanted, { ...LLAMA_TAKES, contextGb: llamaContextGb })
+      : (flags.memory ?? USUAL_MEMORY)
+  // By itself, it keeps up to 8 GiB of earlier prompts.
+  const cache = `--cache_ram_mib=${cacheMib(memory)}`
+  return {
+    flags: {
+      requirements: join(PROGRAMS, requirements),
+      parallelRequests: parallelIn(words),
+      ...flags,
+      memory,
+      workingDir: PROGRAMS
+    },
+    command: ['python', 'llama_server.py', repository, cache, ...words],
+    variables:
+      flags.gpus === undefined
+        ? { MODEL_MEMORY_MIB: String(memoryMib(flagLabel('memory'), memory)) }
+        : { MODEL_ON_GPUS: '1' }
+  }
+}
+
+/** How many requests it answers at one time. */
+function parallelIn(words: readonly string[]): string {
+  return /--n_parallel[= ](\d+)/.exec(words.join(' '))?.[1] ?? '1'
+}
+
+/** Without an answer of a hub, the address has to tell it. */
+export function hasGguf({ model, address }: Wanted): boolean {
+  return model === undefined ? /gguf/i.test(address) : model.files.some(({ path }) => /\.gguf$/i.test(path))
+}

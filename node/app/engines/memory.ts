@@ -1,0 +1,87 @@
+/** Whether a model fits into the memory that a replica asks for. It is known before anybody installs packages. */
+import { formatGpuRequest } from '../../../protocol/fit/gpu-grammar.ts'
+import { marketedSizes } from '../../../protocol/fit/gpu-models.ts'
+import { sizeOfModel } from '../../files/models/known-model.ts'
+import { UsageError } from '../command/errors.ts'
+import { flagLabel } from '../submit/job/needs.ts'
+import { gpus, memoryMib } from '../submit/job/values.ts'
+import { CACHE_SHARE, configOf, type Wanted } from './engine.ts'
+
+const GB = 1e9
+const MIB = 2 ** 20
+/** What vLLM takes on CPUs without a model, and llama.cpp. */
+export const VLLM_GB = 2
+export const LLAMA_GB = 0.2
+/** The context of small models takes more than their weights, and that of others about a GB. */
+export const llamaContextGb = (gb: number): number => Math.min(1, 2 * gb) + gb / 10
+/** vLLM leaves a tenth of a GPU alone, and computes in some of it. */
+const GPU_SHARE = 0.9
+const GPU_BESIDE_GB = 1
+/** Flags with which weights take less memory than their files do. */
+const SMALLER = /^--(quantization|cpu-offload|kv-offloading|offload|load-format|hf-overrides|config-format)\b|^-q\b/
+
+/** How many GB each provider has of the weights. Undefined if nobody knows. */
+export function weightsGb(wanted: Wanted): number | undefined {
+  const { model, flags, words } = wanted
+  const bytes = model && sizeOfModel(model)
+  if (model === undefined || bytes === undefined || words.some((word) => SMALLER.test(word))) return undefined
+  const config = configOf(wanted)
+  // Engines compute in halves of such numbers.
+  const isWide = [config['dtype'], config['torch_dtype']].includes('float32')
+  return bytes / (isWide ? 2 : 1) / GB / Number(flags.nodes ?? 1)
+}
+
+/**
+ * The request for GPUs, with the memory that the weights need if the user has not said how much.
+ * @throws UsageError if the user has, and it is too little
+ */
+export function gpusFor(wanted: Wanted): string {
+  const { flags } = wanted
+  const typed = String(flags.gpus ?? '')
+  const asked = gpus(flagLabel('gpus'), typed)
+  const gb = weightsGb(wanted)
+  if (gb === undefined) return typed
+  const minMemoryGb = Math.ceil((gb / asked.count + GPU_BESIDE_GB) / GPU_SHARE)
+  const { minMemoryGb: min, maxMemoryGb: max } = asked
+  if (min >= minMemoryGb) return typed
+  const needed = formatGpuRequest({ ...asked, models: [], minMemoryGb, maxMemoryGb: 0 })
+  // Of most models of GPUs there is only one size.
+  const sizes = asked.models.map((name) => Math.max(0, ...marketedSizes(name)) || Infinity)
+  const most = Math.min(max || Infinity, sizes.length === 0 ? Infinity : Math.max(...sizes))
+  if (min === 0 && most >= minMemoryGb) return formatGpuRequest({ ...asked, minMemoryGb })
+  throw tooLittle(wanted, gb, `--gpus ${typed}`, `each GPU needs ${minMemoryGb} GB: --gpus ${needed}`)
+}
+
+/** What an engine needs on CPUs. */
+export interface Taken {
+  /** What it gets at least if the user has not said how much. */
+  usual: string
+  /** What it takes besides the weights. */
+  engineGb: number
+  /** What prompts and answers take besides the part of the memory that every engine has for them. */
+  contextGb?: (weightsGb: number) => number
+  /** What the weights take, if that is not their size. */
+  gb?: number | undefined
+  /** The part of all this with which it still runs. @default 1 */
+  leastShare?: number
+}
+
+/**
+ * The memory of a replica on CPUs.
+ * @throws UsageError if the user has said how much, and it is too little
+ */
+export function memoryFor(wanted: Wanted, taken: Taken): string {
+  const { usual, engineGb, contextGb = () => 0, gb = weightsGb(wanted), leastShare = 1 } = taken
+  const { flags } = wanted
+  if (gb === undefined) return flags.memory ?? usual
+  const needed = `${Math.ceil((gb + engineGb + contextGb(gb)) / (1 - CACHE_SHARE))}GB`
+  const mib = (text: string): number => memoryMib(flagLabel('memory'), text)
+  if (flags.memory === undefined) return mib(needed) > mib(usual) ? needed : usual
+  if ((mib(flags.memory) * MIB) / GB >= (gb + engineGb) * leastShare) return flags.memory
+  throw tooLittle(wanted, gb, `--memory ${flags.memory}`, `request more: --memory ${needed}`)
+}
+
+function tooLittle({ repository, flags }: Wanted, gb: number, asked: string, fix: string): UsageError {
+  const part = Number(flags.nodes ?? 1) > 1 ? ' on each provider' : ''
+  return new UsageError(`${repository} has ${gb.toFixed(1)} GB of weights${part}, which do not fit in ${asked}`, fix)
+}

@@ -1,0 +1,36 @@
+/** The number of replicas as people write it: `2`, or `1..8` if it shall follow demand. */
+import { MAX_REPLICAS } from '../../../jobs/fields/table.ts'
+import type { ReplicaRange } from '../../../workloads/base/replicas/plan.ts'
+import type { ServicePlan } from '../../../workloads/serving/setup.ts'
+import { UsageError } from '../../command/errors.ts'
+import { count } from '../../format/units.ts'
+
+type Replicas = ServicePlan['replicas']
+
+/**
+ * @param label how messages call the value
+ * @param written the text of a flag, or what a file has
+ * @param least 0 if the service may rest
+ */
+export function readReplicas(label: string, written: string | Replicas, least: 0 | 1 = 1): Replicas {
+  const replicas = typeof written === 'string' ? parse(written) : written
+  const [min, max] = typeof replicas === 'number' ? [least, replicas] : [Math.max(1, replicas.min), replicas.max]
+  if (min <= max && max <= MAX_REPLICAS) return replicas
+  const shown = typeof written === 'object' ? `${written.min}..${written.max}` : written
+  throw new UsageError(
+    `${label}: '${shown}' is not accepted; use a whole number from ${least} to ${MAX_REPLICAS}, or a range like 1..8 or 0..4`
+  )
+}
+
+/** NaN for text that is neither a number nor a range. */
+function parse(text: string): Replicas {
+  const [, first, last] = /^(\d{1,4})(?:\.\.(\d{1,4}))?$/.exec(text) ?? []
+  return last === undefined ? Number(first) : { min: Number(first), max: Number(last) }
+}
+
+/** `2 replicas` or `1 to 8 replicas`. */
+export function replicasText(replicas: number | ReplicaRange): string {
+  return typeof replicas === 'number'
+    ? count(replicas, 'replica')
+    : `${replicas.min} to ${count(replicas.max, 'replica')}`
+}

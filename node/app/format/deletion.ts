@@ -1,0 +1,33 @@
+/** The wording of the audit trail, for the CLI and the dashboard. */
+import type { DeletionState, HolderView } from '../../jobs/audit/holder.ts'
+import type { TrailGap } from '../../jobs/audit/trail.ts'
+import { dateTime } from './units.ts'
+
+export const NOT_PROOF = "A confirmed deletion is the provider's signed statement, not proof."
+
+export function coverageText({ sinceAt, gaps = [] }: { sinceAt: number; gaps?: TrailGap[] | undefined }): string {
+  const lost = gaps.map(
+    ({ fromAt, untilAt }) =>
+      ` This node was restored from a backup, so it has no records from ${dateTime(fromAt)} to ${dateTime(untilAt)}.`
+  )
+  return `The trail began ${dateTime(sinceAt)}. Older jobs lack spares and earlier attempts. They, and jobs from before the dataset was named, are listed only if they got its files, or results derived from them, through --data.${lost.join('')}`
+}
+
+/** It can contain a provider's text. */
+export function deletionText({ deletion, reason, remaining = [] }: HolderView): string {
+  const kinds = new Set(remaining.map(({ kind }) => (kind === 'data' ? 'data' : 'a Python environment')))
+  const texts: Record<DeletionState, string> = {
+    'not-requested': 'not requested',
+    deferred: `deferred: ${reason}`,
+    open: `open: ${reason}`,
+    unable: 'unable: it runs Swarm 0.3.0 or older',
+    shared: `says it deleted all but ${[...kinds].join(' and ')} that another requester also uses`,
+    confirmed: 'says it deleted'
+  }
+  return texts[deletion]
+}
+
+/** Until it confirms the deletion, a provider may still have the data. */
+export function untilText({ confirmedAt, remaining = [] }: HolderView): string {
+  return confirmedAt === undefined || remaining.some(({ kind }) => kind === 'data') ? 'now' : dateTime(confirmedAt)
+}

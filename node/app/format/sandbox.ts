@@ -1,0 +1,65 @@
+/** Describes a provider's sandbox, for its owner and for requesters. */
+import { Feature } from '../../../protocol/fit/features.ts'
+import { FULL_SANDBOX, type Guarantee, GUARANTEES } from '../../../protocol/fit/isolation.ts'
+import type { Versions } from '../../../protocol/messages/messages.ts'
+import type { Isolation } from '../../machine/privileged/isolation.ts'
+import { plain } from './text.ts'
+import type { ProviderView } from '../../jobs/node.ts'
+import { isolationText } from '../../core/offering/sandbox.ts'
+
+const GUARANTEE_NAMES: Record<Guarantee, string> = {
+  network: 'network isolation (jobs reach the internet)',
+  memory: 'hard memory limits',
+  paths: 'fixed paths like /work',
+  user: 'a separate user',
+  files: 'file isolation'
+}
+
+/** What jobs can reach that the full sandbox keeps from them. Empty if nothing. */
+function reachText({ sandbox, hasOwnNetwork, hasOwnUser, hidesFiles }: Isolation, hasEgress: boolean): string {
+  const network = "the internet, the local network and this machine's ports"
+  return [
+    ...(hasOwnNetwork ? [] : [network]),
+    ...(hasOwnNetwork && hasEgress && sandbox === 'userns' ? [`${network}, if they request --egress internet`] : []),
+    ...(hidesFiles ? [] : [hasOwnUser ? 'files that every user can read' : "all your files, including the node's key"]),
+    ...(sandbox === 'process' && !hasOwnUser
+      ? ['possibly your Unix sockets, such as tmux and ssh-agent, and so your whole account']
+      : [])
+  ].join('; ')
+}
+
+/** What a provider lacks of the full sandbox. Empty if it has that. */
+function lacksText({ sandbox = FULL_SANDBOX, lacks = '', images, libc, features = [] }: Versions): string {
+  if (sandbox === FULL_SANDBOX) return ''
+  return [
+    ...GUARANTEES.filter((word) => lacks.split(',').includes(word)).map((word) => GUARANTEE_NAMES[word]),
+    ...(images === true ? [] : ['images']),
+    ...(libc ? [] : ['--apt']),
+    ...(features.includes(Feature.volumes) ? [] : ['volumes'])
+  ].join(', ')
+}
+
+/** What an owner sees of her sandbox, by title. Empty texts are not shown. */
+export function sandboxFields({ isolation, unavailable, settings }: ProviderView): Record<string, string> {
+  if (isolation === undefined) return {}
+  const better = unavailable?.at(-1)
+  return {
+    sandbox: isolationText(isolation),
+    because: better === undefined ? '' : `--sandbox ${better.sandbox} needs ${plain(better.missing.join('; '))}`,
+    lacks: lacksText(settings.versions),
+    'jobs can reach': reachText(isolation, settings.egress === 'internet')
+  }
+}
+
+/** `process sandbox, without images, --apt`. Empty for the full sandbox. */
+export function sandboxText(versions: Versions): string {
+  const lacks = lacksText(versions)
+  return lacks === '' ? '' : `${plain(versions.sandbox ?? '')} sandbox, without ${lacks}`
+}
+
+/** One line for each weaker sandbox among these providers. */
+export function sandboxLines(providers: ReadonlyArray<{ name: string; versions: Versions }>): string[] {
+  return [...Map.groupBy(providers, ({ versions }) => sandboxText(versions))]
+    .filter(([text]) => text !== '')
+    .map(([text, rows]) => `${rows.map(({ name }) => plain(name)).join(', ')}: ${text}`)
+}

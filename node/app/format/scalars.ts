@@ -1,0 +1,26 @@
+/** Names and prints the scalars that a program logs. */
+import type { LatestScalar } from '../../../protocol/messages/scalars.ts'
+import { plain } from './text.ts'
+import { metricValue } from './units.ts'
+
+/** What tells a run from the others with the same tag: `train` of `logs/train`. Empty if there is no other. */
+export function runLabel({ run, tag }: Named, all: readonly Named[]): string {
+  const others = all.filter((each) => each.tag === tag && each.run !== run).map((each) => each.run.split('/'))
+  if (others.length === 0) return ''
+  const parts = run.split('/')
+  return parts.slice(parts.findIndex((part, at) => others.some((other) => other[at] !== part))).join('/')
+}
+
+type Named = Pick<LatestScalar, 'run' | 'tag'>
+
+/** `step 200  loss 0.25  lr 0.001 | step 2  accuracy 0.9`: each value stands behind its own step. */
+export function scalarsText(latest: readonly LatestScalar[], most = 8): string {
+  const bySteps = new Map<number, string>()
+  for (const scalar of latest.slice(0, most)) {
+    const { tag, step, value } = scalar
+    const label = runLabel(scalar, latest)
+    const name = plain(label === '' ? tag : `${tag} (${label})`)
+    bySteps.set(step, `${bySteps.get(step) ?? `step ${step}`}  ${name} ${metricValue(value)}`)
+  }
+  return [...bySteps.values()].join(' | ')
+}

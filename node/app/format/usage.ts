@@ -1,0 +1,120 @@
+/** Shows how busy the GPUs, cores and memory of leases are, and why GPUs idle. */
+import { type Idle, IdleReason } from '../../core/usage/idle.ts'
+import { CPU_METER, type Levels, LEVELS, type UsageMeter } from '../../core/usage/view.ts'
+import type { Sink } from '../terminal/output.ts'
+import { sparkLine } from './spark-line.ts'
+import { tableOf } from './table.ts'
+import { plain } from './text.ts'
+import { count, duration, listed } from './units.ts'
+
+const LINE_WIDTH = 16
+/** With more rows, the equal GPUs of a provider share one. */
+const MAX_ROWS = 16
+/** More providers than this are counted and not named. */
+const MAX_NAMES = 3
+
+export interface UsageRow {
+  /** A provider, or a job. */
+  name: string
+  meters: readonly UsageMeter[]
+}
+
+/** Empty if nothing is known. `head` is that of the first column. */
+export function usageTable(sink: Sink, head: string, all: readonly UsageRow[]): string {
+  const meters = all.flatMap((row) => row.meters)
+  if (meters.every(({ mean }) => Object.keys(mean).length === 0)) return ''
+  const isOver = meters.every(({ now }) => Object.keys(now).length === 0)
+  const rows = meters.length <= MAX_ROWS ? all : all.map((row) => ({ ...row, meters: joinEqual(row.meters) }))
+  const parts = isOver ? (['mean', 'peak'] as const) : (['now', 'mean', 'peak'] as const)
+  const isKnown = (level: keyof Levels): boolean => meters.some(({ peak }) => peak[level] !== undefined)
+  const values = (level: keyof Levels, meter: UsageMeter, unit: string, scale = 1): string => {
+    const told = parts.map((part) => meter[part][level])
+    if (told.every((value) => value === undefined)) return '–'
+    return `${told.map((value) => (value === undefined ? '–' : short(value * scale))).join('/')} ${unit}`
+  }
+  const memory = (meter: UsageMeter): string => {
+    const gbPerMib = meter.unit === CPU_METER ? GB_PER_MIB : GPU_GB_PER_MIB
+    const total = meter.memoryTotalMib === undefined ? '' : `of ${short(meter.memoryTotalMib * gbPerMib)} `
+    return values('memoryMib', meter, `${total}GB`, gbPerMib)
+  }
+  const shown = rows.flatMap(({ name, meters }) => meters.map((meter, at) => ({ name: at === 0 ? name : '', meter })))
+  const known = <C>(level: keyof Levels, column: C): C[] => (isKnown(level) ? [column] : [])
+  const text = tableOf(sink, shown, [
+    { head, least: 10, cell: ({ name }) => plain(name) },
+    { head: 'UNIT', cell: ({ meter }) => (meter.unit === CPU_METER ? 'CPU' : plain(meter.model.toUpperCase())) },
+    { head: 'BUSY', right: true, cell: ({ meter }) => values('utilisationPct', meter, '%') },
+    { head: 'MEMORY', right: true, leaveOut: 3, cell: ({ meter }) => memory(meter) },
+    ...known('temperatureC', {
+      ...{ head: 'TEMPERATURE', right: true, leaveOut: 1 },
+      cell: ({ meter }: { meter: UsageMeter }) => values('temperatureC', meter, '°C')
+    }),
+    ...known('powerW', {
+      ...{ head: 'POWER', right: true, leaveOut: 2 },
+      cell: ({ meter }: { meter: UsageMeter }) => values('powerW', meter, 'W')
+    }),
+    {
+      head: 'AVG BUSY',
+      leaveOut: 4,
+      cell: ({ meter }) => sparkLine(meter.series?.utilisationPct ?? [], 100, LINE_WIDTH)
+    }
+  ])
+  return `${text}\n${sink.colors.dim(`each value: ${parts.join('/')}`)}`
+}
+
+const GB_PER_MIB = 1_048_576 / 1e9
+/** GPUs are sold by powers of two: one with 24 GB has 24,564 MiB. */
+const GPU_GB_PER_MIB = 1 / 1024
+
+/** With one decimal below 10. */
+function short(value: number): string {
+  return value < 10 ? String(Math.round(value * 10) / 10) : String(Math.round(value))
+}
+
+/** Makes one meter of the GPUs of a model: the mean of what they do, and the highest peak. */
+function joinEqual(meters: readonly UsageMeter[]): UsageMeter[] {
+  return [...Map.groupBy(meters, ({ model }) => model).values()].map((equal) => {
+    const [first] = equal as [UsageMeter, ...UsageMeter[]]
+    if (equal.length === 1) return first
+    const join = (part: 'now' | 'mean' | 'peak'): Levels =>
+      Object.fromEntries(
+        LEVELS.flatMap((level) => {
+          const told = equal.flatMap((meter) => meter[part][level] ?? [])
+          const sum = told.reduce((all, value) => all + value, 0)
+          return told.length === 0 ? [] : [[level, part === 'peak' ? Math.max(...told) : sum / told.length]]
+        })
+      )
+    const length = Math.max(...equal.map(({ series }) => series?.utilisationPct?.length ?? 0))
+    const line = Array.from({ length }, (_, at) => {
+      const told = equal.flatMap(({ series }) => series?.utilisationPct?.[at] ?? [])
+      return told.length === 0 ? null : told.reduce((all, value) => all + value, 0) / told.length
+    })
+    return {
+      ...first,
+      model: `${equal.length} × ${first.model}`,
+      now: join('now'),
+      mean: join('mean'),
+      peak: join('peak'),
+      ...(first.series && { series: { ...first.series, utilisationPct: line } })
+    }
+  })
+}
+
+/** `GPUs idle for 3 min on amber-newt: data that has not come yet (34 % is there)` */
+export function idleText({ reason, peers, busy, idleMs, dataPct }: Idle, nameOf: (peer: string) => string): string {
+  const names = (some: readonly string[]): string =>
+    some.length > MAX_NAMES ? count(some.length, 'provider') : listed(some.map(nameOf))
+  const minutes = Math.floor(idleMs / 60_000) * 60_000
+  return `GPUs idle for ${duration(minutes)} on ${names(peers)}: ${WHY[reason](names(busy), busy.length, dataPct)}`
+}
+
+const WHY: Readonly<Record<IdleReason, (busy: string, busyCount: number, dataPct: number | undefined) => string>> = {
+  [IdleReason.data]: (_busy, _count, dataPct) => `waiting for data (${dataPct ?? 0} % transferred)`,
+  [IdleReason.behind]: (busy, busyCount) =>
+    busyCount === 1
+      ? `one rank is behind: ${busy} is computing while the others wait`
+      : `waiting for ${busy} to finish computing`,
+  [IdleReason.unused]: () => 'the program uses no GPU',
+  [IdleReason.cpu]: (_busy, busyCount) =>
+    `the program is CPU-bound there${busyCount === 0 ? '' : ', and the others wait'}`,
+  [IdleReason.unknown]: () => 'the program is waiting for something else; check its log'
+}

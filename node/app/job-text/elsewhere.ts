@@ -1,0 +1,90 @@
+/** Finds providers with other GPUs or in other regions for a job that found none. */
+import { EndCause, RefusalCode } from '../../../protocol/messages/messages.ts'
+import { gpuClass, MARKETED_GPUS } from '../../../protocol/fit/gpu-models.ts'
+import { isGpu } from '../../../protocol/fit/units.ts'
+import { editDistance } from '../../core/config/errors.ts'
+import { answer, type ApiClient } from '../http/client.ts'
+import type { JobView } from '../../jobs/job.ts'
+import type { ProviderQueryResult } from '../../jobs/node.ts'
+import { plain } from '../format/text.ts'
+import { count, listed } from '../format/units.ts'
+import type { Submission } from '../submit/job/submission.ts'
+
+/** More differences than this, and a name is another one and not a slip. */
+const MOST_SLIPS = 2
+
+/** Advice for a job that named GPUs and found nobody. Empty if the names are not the reason. */
+export async function gpuAdvice(
+  client: ApiClient,
+  view: JobView,
+  needs: Submission['needs'] | undefined
+): Promise<string> {
+  const models = needs?.gpus?.models ?? []
+  if (needs?.gpus === undefined || models.length === 0) return ''
+  if (!isOnlyReason(view, RefusalCode.gpuModel)) return ''
+  const any = { ...needs, gpus: { ...needs.gpus, models: [], minMemoryGb: 0, maxMemoryGb: 0 } }
+  const found = await answer(client.providers.search.$post({ json: { needs: any } })).catch(() => undefined)
+  return found === undefined ? '' : otherGpus(models, found)
+}
+
+/** Names the GPUs that there are, and the one that was probably meant. Empty if there are none. */
+export function otherGpus(
+  models: readonly string[],
+  {
+    providers
+  }: { providers: ReadonlyArray<{ advert: Pick<ProviderQueryResult['providers'][number]['advert'], 'units'> }> }
+): string {
+  const there = new Set(
+    providers.flatMap(({ advert }) => advert.units.filter(isGpu).map(({ model }) => gpuClass(model)))
+  )
+  if (there.size === 0) return ''
+  const shown = (model: string): string => plain(model).toUpperCase()
+  const known = new Set([...there, ...MARKETED_GPUS.map(({ model }) => model)])
+  const meant = models.flatMap((model) =>
+    known.has(model) ? [] : (nearest(model, there) ?? nearest(model, known) ?? [])
+  )
+  const slip = meant.length === 0 ? '' : `did you mean ${listed(meant.map(shown))}? `
+  const names = [...there].sort().map(shown)
+  return `${slip}No provider has ${listed(models.map(shown))}; the ${count(providers.length, 'provider')} with GPUs have ${listed(names)}. Use --gpus 24GB.. to accept any model with that much memory`
+}
+
+function nearest(name: string, all: Iterable<string>): string | undefined {
+  const rated = [...all].map((each) => ({ each, slips: editDistance(name, each) })).sort((a, b) => a.slips - b.slips)
+  const [best] = rated
+  return best !== undefined && best.slips <= MOST_SLIPS && best.slips < name.length / 2 ? best.each : undefined
+}
+
+/** Advice for a job that asked for a region and found nobody there. Empty if the region is not the reason. */
+export async function regionAdvice(
+  client: ApiClient,
+  view: JobView,
+  needs: Submission['needs'] | undefined
+): Promise<string> {
+  if (needs === undefined || needs.region === '') return ''
+  if (!isOnlyReason(view, RefusalCode.region)) return ''
+  const json = { needs: { ...needs, region: '' } }
+  const found = await answer(client.providers.search.$post({ json })).catch(() => undefined)
+  return found === undefined ? '' : otherRegions(needs.region, found)
+}
+
+/** Names the regions that do have providers. Empty if there are none anywhere. */
+export function otherRegions(
+  region: string,
+  { providers, seen }: Pick<ProviderQueryResult, 'providers' | 'seen'>
+): string {
+  const none = `region ${region} has no provider for this job`
+  if (seen === 0) return ''
+  if (providers.length === 0)
+    return `${none}, and none of ${count(seen, 'provider')} elsewhere matches; \`swarm providers\` lists them`
+  const regions = [...new Set(providers.map(({ advert }) => plain(advert.region)))].filter((name) => name !== '').sort()
+  if (regions.length === 0) return `${none}; the available ones have no region, so remove --region`
+  return `${none}; there are some in ${regions.join(', ')}; pass one of these to --region, or remove the flag`
+}
+
+/** Whether nobody fits, and all for this reason. A provider that is paused or too dear may well have what was asked for. */
+function isOnlyReason({ outcome, funnel, restrictedBy }: JobView, reason: RefusalCode): boolean {
+  // A search would show the job's requirements to DHT servers, and find providers that it may not use.
+  if (restrictedBy !== undefined) return false
+  const { matched, refusals } = funnel
+  return outcome?.cause === EndCause.noProvider && matched === 0 && refusals.every(({ code }) => code === reason)
+}

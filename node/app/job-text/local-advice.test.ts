@@ -1,0 +1,91 @@
+import { truncateSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { selectEntries } from '../../files/archive/select.ts'
+import { projectFolder } from '../../lease/environment/project/_project.ts'
+import { localAdvice } from './local-advice.ts'
+
+function desk(t: ExecutionContext, files: Record<string, string>) {
+  const root = projectFolder(t, { 'p/a.py': '', ...files })
+  const dir = join(root, 'p')
+  const earlier = [{ job: 'j-1', output: join(root, 'results') }]
+  const local = {
+    dir,
+    earlier,
+    datasets: ['corpus'],
+    command: ['python', 'a.py'],
+    unsent: ['API_KEY'],
+    hasImage: false
+  }
+  return { root, dir, advice: async (error: string) => (await localAdvice(error, local)) ?? '' }
+}
+
+const notFound = (path: string) => `FileNotFoundError: [Errno 2] No such file or directory: '${path}'`
+
+test('the lines suggested for .swarmignore get an ignored file and its siblings uploaded', async (t) => {
+  for (const ignored of ['*.bin\n*.pkl', 'data/', 'data/*', 'data\n*.pkl']) {
+    const files = { 'p/data/x/train.bin': '1', 'p/data/x/meta.pkl': '1', 'p/data/x/.env': 'KEY=1' }
+    const { dir, advice } = desk(t, { 'p/.gitignore': ignored, ...files })
+    writeFileSync(
+      join(dir, '.swarmignore'),
+      (await advice(notFound('/work/data/x/train.bin'))).match(/![^`]+/g)!.join('\n')
+    )
+    const { entries } = await selectEntries(dir, { maxEntries: 100 })
+    const sent = entries.map(({ path }) => path).filter((path) => path.startsWith('data/x/'))
+    t.deepEqual(sent, ['data/x/meta.pkl', 'data/x/train.bin'], ignored)
+    t.is(await advice(notFound('data/x/train.bin')), '')
+  }
+})
+
+test('each way in which a job lacks a file or variable has its own fix', async (t) => {
+  const files = { 'p/.gitignore': '*.pt', 'p/big.pt': '', 'table.csv': '', 'results/fox/out/ckpt.pt': '' }
+  const { root, dir, advice } = desk(t, files)
+  truncateSync(join(dir, 'big.pt'), 2 ** 30)
+  t.regex(await advice(notFound('big.pt')), /too large.*--data input=/)
+  t.true((await advice('cat: ../table.csv: No such file or directory')).includes(`--data input=${root}/table.csv`))
+  t.regex(await advice(notFound('out/ckpt.pt')), /--data earlier=job:j-1 --setup 'cp .*earlier\/out \.'/)
+  t.regex(await advice(notFound(join(dir, 'a.py'))), /a path of this machine.*use `a\.py`/)
+  for (const path of ['/corpus/a.txt', '$SWARM_DATA/corpus']) t.regex(await advice(notFound(path)), /single quotes/)
+  t.regex(await advice("KeyError: 'API_KEY'"), /--env API_KEY/)
+  for (const error of [notFound('typo.txt'), "KeyError: 'LOSS'", '/bin/sh: 1: x: not found'])
+    t.is(await advice(error), '')
+})
+
+test('a missing module is answered with its requirements file, or with all imports at once', async (t) => {
+  const error = "ModuleNotFoundError: No module named 'torch'"
+  const program = { 'p/a.py': 'import os, numpy, torch\nimport model', 'p/model.py': 'import sklearn' }
+  t.regex(await desk(t, program).advice(error), /no requirements file: add `--with torch,scikit-learn`/)
+  const listed = desk(t, { ...program, 'p/requirements/train.txt': 'torch>=2' })
+  t.regex(await listed.advice(error), /--requirements \S+requirements\/train\.txt/)
+})
+
+test("an example gets its repository's own package, not the release in the index", async (t) => {
+  const error = "ModuleNotFoundError: No module named 'torch'"
+  const files = { 'p/a.py': 'import torch, solver', 'src/solver/__init__.py': '' }
+  const packaged = desk(t, { ...files, 'setup.py': '' })
+  t.true((await packaged.advice(error)).includes(`--with torch,${packaged.root}\``))
+  for (const more of [{}, { 'setup.py': '', 'p/__init__.py': '' }] as Array<Record<string, string>>) {
+    const { root, advice } = desk(t, { ...files, ...more })
+    t.true((await advice(error)).includes(`-C ${root} -- 'cd p && python a.py'`))
+  }
+})
+
+test('a module of an extra is answered with that extra', async (t) => {
+  const { advice } = desk(t, {
+    'p/pyproject.toml': '[project.optional-dependencies]\nhf = ["torch>=2"]\nui = ["rich"]'
+  })
+  t.regex(await advice("ModuleNotFoundError: No module named 'torch'"), /add `--extra hf`$/)
+})
+
+test('a module that an unused setup.py requires is installed by --with .', async (t) => {
+  const setup = 'setup(install_requires=["einops>=0.7"], extras_require={"plots": ["seaborn"]})'
+  const { advice } = desk(t, { 'p/requirements.txt': 'rich', 'p/setup.py': setup })
+  t.regex(await advice("No module named 'einops'"), /setup\.py.*add `--with \.`$/)
+  t.regex(await advice("No module named 'seaborn'"), /`--with seaborn`/)
+})
+
+test('a module of a dependency group, or of an older setuptools, gets its flag', async (t) => {
+  const { advice } = desk(t, { 'p/pyproject.toml': '[dependency-groups]\ntest = ["flask"]' })
+  t.regex(await advice("No module named 'flask'"), /add `--group test`$/)
+  t.regex(await advice("No module named 'pkg_resources'"), /`--with 'setuptools<81'`$/)
+})

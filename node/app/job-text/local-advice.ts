@@ -1,0 +1,134 @@
+/** Advice for a failed program that depends on what this machine has and the job had not: files, variables, packages. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { dirname, join, relative } from 'node:path'
+import { EndCause } from '../../../protocol/messages/messages.ts'
+import { readTextFile } from '../../core/disk/text-file.ts'
+import { reasonIn } from '../../core/text/last-words.ts'
+import type { JobView } from '../../jobs/job.ts'
+import { normalName } from '../../lease/environment/packages/requirements.ts'
+import { projectNeeds } from '../../lease/environment/project/pyproject.ts'
+import { programNeeds } from '../../lease/environment/project/program/imports.ts'
+import { filesOf } from '../../lease/environment/project/packages.ts'
+import { KNOWN_MODULES, packageOf, provides } from '../../lease/environment/project/program/python-modules.ts'
+import { answer, type ApiClient } from '../http/client.ts'
+import { shellWord } from '../format/text.ts'
+import { type LocalFiles, missingFileAdvice } from './missing-file.ts'
+
+const UNSET = /^KeyError: '\w+'$|unbound variable|not set|environment variable/i
+const PACKAGE_FILES = ['pyproject.toml', 'setup.py']
+const LIST_FILES = ['requirements.txt', 'environment.yml', 'environment.yaml']
+const PROJECT_FILES = [...PACKAGE_FILES, ...LIST_FILES]
+
+export interface LocalRun extends LocalFiles {
+  command: readonly string[]
+  /** The variables of this shell that the job did not get. */
+  unsent: readonly string[]
+  hasImage: boolean
+  /** The values of `--with`. */
+  added?: readonly unknown[]
+}
+
+export async function localAdviceFor(client: ApiClient, view: JobView): Promise<string | undefined> {
+  const { job, command, outcome } = view
+  const { flags, variables } = await answer(client.jobs[':job'].submission.$get({ param: { job } }))
+  const { workingDir: dir, data } = flags
+  if (typeof dir !== 'string') return undefined
+  const { jobs } = await answer(client.jobs.$get({ query: { limit: '50' } }))
+  return await localAdvice(reasonIn(outcome?.lastLines ?? []) ?? '', {
+    dir,
+    command,
+    datasets: Array.isArray(data) ? data.map((pair) => pair.replace(/=.*/s, '')) : [],
+    earlier: jobs.filter(
+      (each) => each.outcome?.cause === EndCause.succeeded && each.nodes === 1 && each.dryRun !== true
+    ),
+    unsent: Object.keys(process.env).filter((name) => !variables.includes(name)),
+    added: [flags['with']].flat(),
+    hasImage: view.image !== undefined
+  })
+}
+
+/** @param error the line with which the program ended */
+export async function localAdvice(error: string, local: LocalRun): Promise<string | undefined> {
+  const module = /No module named '?(\w+)'?$/.exec(error)?.[1]
+  if (module !== undefined) return await missingModuleAdvice(module, local)
+  const words = UNSET.test(error) ? error.match(/\b[A-Z][A-Z\d_]+\b/g) : undefined
+  const variable = words?.find((word) => local.unsent.includes(word) && !/^(PATH|HOME|USER)$/.test(word))
+  if (variable === undefined) return await missingFileAdvice(error, local)
+  return `${variable} is set in your shell, but jobs get only the variables that you pass: add \`--env ${variable}\` if the provider may see it`
+}
+
+async function missingModuleAdvice(module: string, local: LocalRun): Promise<string | undefined> {
+  const { dir, command, hasImage } = local
+  const folders = [dirname(command.find((word) => word.endsWith('.py')) ?? ''), '.']
+  const places = folders.flatMap((folder) => [join(folder, module), join(folder, `${module}.py`)])
+  const own = places.find((path) => existsSync(join(dir, path)))
+  const leftOut = own && (await missingFileAdvice(`No such file: '${own}'`, local))
+  // A directory such as wandb/ has a package's name without being one.
+  if (own !== undefined && (own.endsWith('.py') || readdirSync(join(dir, own)).some((name) => name.endsWith('.py'))))
+    return leftOut ?? `\`${module}\` was uploaded, but is not on Python's path: add \`--env PYTHONPATH=/work\``
+  if (hasImage) return undefined
+  if (module === 'pkg_resources')
+    return "new releases of setuptools have no `pkg_resources`: add `--with 'setuptools<81'`"
+  const flags = flagsFor(dir, module)
+  if (flags.length > 0) return `\`${module}\` is optional in pyproject.toml: add ${flags.join(' or ')}`
+  const isSetupUnused = hasAny(dir, LIST_FILES) && local.added?.includes('.') !== true
+  const setup = isSetupUnused && ['setup.py', 'setup.cfg'].find((name) => setupLists(join(dir, name), module))
+  if (setup) return `\`${module}\` is listed in ${setup}, whose dependencies were not installed: add \`--with .\``
+  const file = [...folders, 'requirements']
+    .flatMap((folder) => requirementFiles(dir, folder))
+    .find((path) => lists(readTextFile(join(dir, path)), module))
+  if (file !== undefined)
+    return `\`${module}\` is listed in ${file}, which was not installed: add \`--requirements ${shellWord(join(dir, file))}\``
+  const { firmImports } = await programNeeds(dir, command, async () => await filesOf(dir, []))
+  const others = [...firmImports].filter((name) => !KNOWN_MODULES.has(name))
+  const modules = [module, ...others].map((name) => ({ name, root: parentWith(dir, name) }))
+  for (const { name, root } of modules) {
+    if (root === undefined || (hasAny(root, PACKAGE_FILES) && !hasAny(dir, ['__init__.py']))) continue
+    const line = `cd ${shellWord(relative(root, dir))} && ${command.map(shellWord).join(' ')}`
+    return `\`${name}\` needs the upload of ${root}: use \`-C ${shellWord(root)} -- ${shellWord(line)}\``
+  }
+  // The index may have a release of the user's own package, which is other code.
+  const packages = shellWord([...new Set(modules.map(({ name, root }) => root ?? packageOf(name)))].join())
+  const why = hasAny(dir, PROJECT_FILES)
+    ? `the project's files do not list \`${module}\``
+    : 'the working directory has no requirements file'
+  return `${why}: add \`--with ${packages}\` if these are the packages that the program imports`
+}
+
+/** The nearest directory above `dir` that has a module, up to the root of the repository. */
+function parentWith(dir: string, module: string): string | undefined {
+  const places = ['.', 'src'].flatMap((folder) => [join(folder, module, '__init__.py'), join(folder, `${module}.py`)])
+  const parent = dirname(dir)
+  if (parent === dir || hasAny(dir, ['.git'])) return undefined
+  return hasAny(parent, places) ? parent : parentWith(parent, module)
+}
+
+function hasAny(dir: string, paths: readonly string[]): boolean {
+  return paths.some((path) => existsSync(join(dir, path)))
+}
+
+function requirementFiles(dir: string, folder: string): string[] {
+  const paths = existsSync(`${join(dir, folder)}/`)
+    ? readdirSync(join(dir, folder)).map((name) => join(folder, name))
+    : []
+  return paths.filter((path) => /requirements.*\.txt$/.test(path))
+}
+
+/** The flags for the extras and groups that have a module. */
+function flagsFor(dir: string, module: string): string[] {
+  const file = join(dir, 'pyproject.toml')
+  return (existsSync(file) ? projectNeeds(file).sets : [])
+    .filter(({ needs }) => needs.some(({ name }) => provides(name, module)))
+    .map(({ kind, name }) => `\`--${kind} ${shellWord(name)}\``)
+}
+
+/** Whether a string or an indented line outside the extras names the module's package. */
+function setupLists(file: string, module: string): boolean {
+  const text = existsSync(file) ? readFileSync(file, 'latin1') : ''
+  const main = text.replaceAll(/extras_require[^]*?(?=install_requires|$)/g, '')
+  return main.includes('install_requires') && lists(main.replaceAll(/["']|^[ \t]+/gm, '\n'), module)
+}
+
+function lists(text: string, module: string): boolean {
+  return (text.match(/^\w[\w.-]*/gm) ?? []).some((name) => provides(normalName(name), module))
+}

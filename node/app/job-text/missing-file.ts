@@ -1,0 +1,105 @@
+/** Explains why a job lacked a file, by looking for it on this machine. */
+import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
+import { homedir } from 'node:os'
+import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
+import { isCredentialFile } from '../../files/archive/credential-files.ts'
+import { TrackedFiles } from '../../files/archive/git-repository.ts'
+import { readRules, ruleText } from '../../files/archive/ignore-files.ts'
+import { Inside } from '../../lease/sandbox/spec.ts'
+import { shellWord } from '../format/text.ts'
+
+const MISSING =
+  /no such file|NotFound|not found|(?:not|n't) exist|(?:not|n't|unable to) (?:open|find)|non-existent|not a (?:directory|file)|read-only file system|permission denied/i
+const PATHS = /(?<!\w)'([^']+)'|"([^"]+)"|([^\s'":,()=]*[/.][^\s'":,()]*[\w/])/g
+/** Files of the operating system come from packages, not from datasets. */
+const SYSTEM = /^\/(?:usr|bin|sbin|lib|lib64|etc|proc|sys|dev)(?:\/|$)/
+/** See `rootOf`. */
+const SANDBOX_ROOT = /^[\w./-]*\/swarm-[0-9a-f]{10}(?=\/(?:work|ray)\/)/
+/** What providers accept by default. */
+const MAX_UPLOAD_BYTES = 512 * 2 ** 20
+
+export interface LocalFiles {
+  /** The working directory. */
+  dir: string
+  /** The names of the job's datasets. */
+  datasets: readonly string[]
+  /** Recent jobs that succeeded, the newest first. */
+  earlier: ReadonlyArray<{ job: string; output: string }>
+}
+
+/** Undefined unless the error names a file whose absence can be explained. */
+export async function missingFileAdvice(error: string, local: LocalFiles): Promise<string | undefined> {
+  if (!MISSING.test(error)) return undefined
+  for (const [, single, double, bare] of error.matchAll(PATHS)) {
+    const advice = await adviceFor(single ?? double ?? bare ?? '', local)
+    if (advice !== undefined) return advice
+  }
+  return undefined
+}
+
+async function adviceFor(named: string, { dir, datasets, earlier }: LocalFiles): Promise<string | undefined> {
+  if (/\$\{?SWARM_/.test(named) || datasets.some((name) => `${named}/`.startsWith(`/${name}/`) && !existsSync(named)))
+    return "only a shell in the job can expand $SWARM_DATA and $SWARM_OUTPUT: put the whole command in single quotes, as in `-- 'python train.py $SWARM_DATA/NAME'`"
+  const path = localPath(named.replace(SANDBOX_ROOT, ''), dir)
+  const inside = relative(dir, path)
+  if (/^\.\.(\/|$)/.test(inside))
+    return existsSync(path) && !SYSTEM.test(path)
+      ? `${path} is outside the working directory, so it was not uploaded: ${asDataset(path)}`
+      : undefined
+  if (isAbsolute(named) && path === resolve(named) && dir !== Inside.work)
+    return `${named} is a path of this machine, and the job runs in ${Inside.work}: use \`${inside || '.'}\``
+  return existsSync(path) ? await whyLeftOut(dir, inside) : fromEarlierJob(inside, earlier)
+}
+
+/** Where a path of the job would be in a local run. */
+function localPath(named: string, dir: string): string {
+  if (named.startsWith(`${dir}/`)) return resolve(named)
+  if (named.startsWith(`${Inside.work}/`)) return join(dir, named.slice(Inside.work.length))
+  if (named.startsWith(`${Inside.ray}/`)) return join(homedir(), named.slice(Inside.ray.length))
+  return resolve(dir, named)
+}
+
+function asDataset(path: string): string {
+  return `add \`--data ${shellWord(`input=${path}`)}\`, and read it from \`$SWARM_DATA/input\``
+}
+
+async function whyLeftOut(dir: string, inside: string): Promise<string | undefined> {
+  const info = statSync(join(dir, inside))
+  if (info.isFile() && (await isCredentialFile(join(dir, inside))))
+    return `${inside} holds credentials, so it was not uploaded: use \`--env-file\`, or add the line \`!/${inside}\` to .swarmignore`
+  const tracked = new TrackedFiles(realpathSync(dir))
+  let source: string | undefined
+  const ignored: string[] = []
+  let rules = await readRules(dir)
+  let path = ''
+  for (const name of inside.split('/')) {
+    if (name === '' || name === '.git') return undefined
+    path = join(path, name)
+    const isFolder = path !== inside || info.isDirectory()
+    const rule = rules.gitRule(name, isFolder)
+    const byGit = rule !== undefined && !(info.isFile() && (await tracked.exempts(inside, rule)))
+    if (rules.ignores(name, isFolder, byGit)) {
+      ignored.push(path)
+      source ??= byGit && !rules.ignores(name, isFolder, false) ? ruleText(rule) : '.swarmignore'
+    }
+    rules = await readRules(join(dir, path), { rules, name })
+  }
+  if (ignored.length === 0) return undefined
+  const why = `${inside} was not uploaded, because ${source} excludes it`
+  if (info.size > MAX_UPLOAD_BYTES) return `${why}, and it is too large for an upload: ${asDataset(join(dir, inside))}`
+  // A program that needs train.bin may use a default when meta.pkl beside it is missing.
+  const folder = info.isFile() ? dirname(inside) : inside
+  const patterns =
+    folder === '.' ? ignored : [...ignored.filter((each) => each.length <= folder.length), `${folder}/**`]
+  const lines = patterns.map((pattern) => `\`!/${pattern}\``).join(' and ')
+  return `${why}: add ${lines} to .swarmignore. If other files were left out, check them too: a program may skip one without an error`
+}
+
+function fromEarlierJob(inside: string, earlier: LocalFiles['earlier']): string | undefined {
+  const hasFile = (output: string): boolean =>
+    existsSync(output) && readdirSync(output).some((provider) => existsSync(join(output, provider, inside)))
+  const job = earlier.find(({ output }) => hasFile(output))?.job
+  if (job === undefined) return undefined
+  const copy = `cp -r --no-preserve=mode $SWARM_DATA/earlier/${shellWord(inside.split('/')[0] ?? '')} .`
+  return `${inside} is a result of an earlier job, and not in the working directory: add \`--data earlier=job:${job} --setup ${shellWord(copy)}\``
+}

@@ -1,0 +1,106 @@
+/** Translates the end of a job into an exit code and into a sentence. */
+import { EndCause, type Outcome } from '../../../protocol/messages/messages.ts'
+import { SETUP_FAILURE } from '../../files/transfer/log-notes.ts'
+import type { JobView } from '../../jobs/job.ts'
+import { placed, plain } from '../format/text.ts'
+import { ExitCode, exitCodeName } from '../command/exit-codes.ts'
+
+/** Causes for which the program's own exit code counts. */
+const OF_PROGRAM: ReadonlySet<EndCause> = new Set([EndCause.succeeded, EndCause.failed, EndCause.outOfMemory])
+
+const SIGKILL = 9
+/** Numbers of signals. Like shells, Swarm ends with 128 plus this number. */
+const SIGNALS: Record<string, number> = {
+  SIGHUP: 1,
+  SIGINT: 2,
+  SIGQUIT: 3,
+  SIGILL: 4,
+  SIGABRT: 6,
+  SIGBUS: 7,
+  SIGFPE: 8,
+  SIGKILL,
+  SIGSEGV: 11,
+  SIGPIPE: 13,
+  SIGTERM: 15
+}
+
+/**
+ * The exit code for an outcome.
+ * @param started whether the program had started: a provider that fails before that means `not-started`, later `lost`
+ */
+export function exitCodeOf({ cause, exitCode, signal }: Outcome, started: boolean): number {
+  if (cause === EndCause.stopped || cause === EndCause.termOver) return ExitCode.stopped
+  if (cause === EndCause.noProvider) return ExitCode.noProvider
+  if (!OF_PROGRAM.has(cause)) return started ? ExitCode.lost : ExitCode.notStarted
+  if (cause === EndCause.succeeded) return ExitCode.ok
+  if (signal !== '') return 128 + (SIGNALS[signal] ?? 9)
+  if (exitCode > 0 && exitCode < 256) return exitCode
+  // If the kernel has killed Ray first, the program itself has no exit code.
+  return cause === EndCause.outOfMemory ? 128 + SIGKILL : 1
+}
+
+/** The name of the exit code in `--json`: `program` if it is the program's own, even if Swarm uses the same number. */
+export function exitNameOf(outcome: Outcome, started: boolean): string {
+  const code = exitCodeOf(outcome, started)
+  return OF_PROGRAM.has(outcome.cause) && code !== ExitCode.ok ? 'program' : exitCodeName(code)
+}
+
+/** Whether an attempt ended because no packet passed between two of its providers. */
+export function isApart({ apart = '' }: Outcome): boolean {
+  return apart !== ''
+}
+
+/** The provider that an outcome refers to, by default the lead. */
+export function providerOf({ members }: Pick<JobView, 'members'>, { peer }: Outcome): string {
+  const member = members.find((one) => one.peer === peer) ?? members.find((one) => one.roles.includes('driver'))
+  return plain(member?.name ?? '')
+}
+
+/** What of a job could not be made, by what its provider says. */
+function unmade(detail: string): string {
+  if (detail.startsWith('volume')) return 'the job could not start'
+  if (detail.startsWith('packages ')) return 'the --apt packages could not be installed'
+  return detail.includes('image')
+    ? 'the program cannot start in its image'
+    : 'the Python environment could not be built'
+}
+
+/** One sentence: `the program ended with 3 on alice`. */
+export function outcomeText(view: Pick<JobView, 'members' | 'startedAt'>, outcome: Outcome): string {
+  const { cause, exitCode, signal } = outcome
+  // The sentence already says these.
+  const detail = [`exit code ${exitCode}`, `ended by ${signal}`].includes(outcome.detail) ? '' : outcome.detail
+  const where = providerOf(view, outcome)
+  const on = where === '' ? '' : ` on ${where}`
+  const why = detail === '' ? '' : `: ${plain(detail)}`
+  // The detail names both providers.
+  if (isApart(outcome)) return `two providers could not connect to each other${placed(why, where)}`
+  if (detail.startsWith(SETUP_FAILURE)) {
+    const advice = cause === EndCause.outOfMemory ? '; request more with --memory' : ''
+    return `the setup script failed${on}: ${plain(detail.slice(SETUP_FAILURE.length))}${advice}`
+  }
+  const texts: Record<EndCause, string> = {
+    [EndCause.succeeded]:
+      view.startedAt === undefined
+        ? plain(detail)
+        : `the program exited with 0${detail === '' ? on : ` ${plain(detail)}`}`,
+    [EndCause.failed]: `the program exited with ${signal === '' ? exitCode : signal}${on}${why}`,
+    [EndCause.outOfMemory]: `the program failed${on}${why}; request more with --memory, or use more --nodes`,
+    [EndCause.stopped]: `stopped by its requester${why}`,
+    [EndCause.termOver]: 'the time limit was reached (--max-time)',
+    [EndCause.providerLost]: `lost the provider ${where}${why}`,
+    [EndCause.driverLost]: `lost the provider that ran the program${where === '' ? '' : `, ${where}`}${why}`,
+    [EndCause.runtimeFailed]: `the runtime of the job failed${on}${why}`,
+    [EndCause.lapsed]: `the lease expired${on}${why}`,
+    [EndCause.restarted]: `the node of a provider restarted${where === '' ? '' : `: ${where}`}${why}`,
+    [EndCause.released]: `the lease was released${on}${why}`,
+    // If providers were asked, the next line shows how many, so the detail is left out.
+    [EndCause.noProvider]: `no provider accepted the job${detail.includes('asked') ? '' : why}`,
+    [EndCause.notStarted]: `the program never started${on}${why}`,
+    [EndCause.withdrawn]: `a provider withdrew before the start${on}${why}`,
+    [EndCause.preparing]: `setup failed${on}${why}`,
+    [EndCause.environmentFailed]: `${unmade(detail)}${on}${why}`,
+    [EndCause.dataFailed]: `a dataset transfer failed${on}${why}`
+  }
+  return texts[cause]
+}

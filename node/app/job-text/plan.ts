@@ -1,0 +1,243 @@
+/** Prints a job's plan as a table: who offered what at which price, and who was chosen. */
+import { type Link, worstOf } from '../../../protocol/market/links.ts'
+import { DataFiles } from '../../../protocol/messages/messages.ts'
+import type { PlanRow } from '../../../protocol/requester/job.ts'
+import { CONFIG_TABLE } from '../../core/config/table.ts'
+import type { LogEvent } from '../../core/events/events.ts'
+import type { JobMember } from '../../jobs/job.ts'
+import { tableOf } from '../format/table.ts'
+import { expectedTime, runTimeText } from '../format/running-time.ts'
+import { plain } from '../format/text.ts'
+import { bandwidth, bytes, credits, duration, listed, roughly, shortPeer } from '../format/units.ts'
+import type { Sink } from '../terminal/output.ts'
+import { roleNames } from './text.ts'
+import { sandboxLines } from '../format/sandbox.ts'
+
+export type { PlanRow }
+
+/** Printed with the plan of a job whose requirements or image need a driver or certain GPUs. */
+function driverLine(reason: string, brings?: Brought): string {
+  const flags = brings === 'image' ? '--min-cuda 0' : '--min-driver 0 --min-compute 0'
+  return `${plain(reason)}; other providers are excluded (${flags} accepts any)`
+}
+
+/**
+ * What a job brings that providers may still have to fetch or to build: packages of Python, a container image, or packages of
+ * Debian.
+ */
+export type Brought = 'packages' | 'image' | 'apt'
+
+/** Reads it from a `job:planned` event. */
+export function broughtBy(event: Partial<LogEvent> = {}): Brought | undefined {
+  if (event['image'] !== undefined) return 'image'
+  if (event['apt'] !== undefined) return 'apt'
+  return event['requirements'] === undefined ? undefined : 'packages'
+}
+
+/** What becomes of the files that the program saves, for a job that may start again. */
+export function savedLine(rows: readonly PlanRow[]): string {
+  const chosen = rows.filter(({ role }) => role === 'member')
+  // Versions that do not say this save nothing either.
+  const older = chosen.filter(({ versions }) => (versions.dataFiles ?? '') === '')
+  if (older.length > 0)
+    return `an older version of Swarm runs on ${listed(older.map(({ name }) => plain(name)))}: files saved there are lost if the provider is lost, unless the program uses swarm.storage`
+  const where = chosen.length === 1 ? 'this machine' : 'a second provider'
+  return `saved files are copied to ${where} and restored if a provider is lost: up to ${Number(CONFIG_TABLE.savedMib.default) / 1024} GiB, unless its --saved-mib is lower`
+}
+
+/** What the program will see of its data sets at the chosen providers, unless it sees all files and waits for them. */
+export function dataLines(rows: readonly PlanRow[]): string[] {
+  const chosen = rows.filter(({ role }) => role === 'member')
+  const those = (files: string): string =>
+    listed(chosen.filter(({ versions }) => (versions.dataFiles ?? '') === files).map(({ name }) => plain(name)))
+  const [whole, older] = [those(DataFiles.whole), those('')]
+  return [
+    ...(whole === '' ? [] : [`the program starts once all its data has been transferred to ${whole}`]),
+    ...(older === ''
+      ? []
+      : [
+          `an older version of Swarm runs on ${older}: there the program sees only files that are already transferred, so call swarm.data.wait_all first`
+        ])
+  ]
+}
+
+function syncLine(mode: string, rows: readonly PlanRow[]): string {
+  if (rows.filter(({ role }) => role === 'member').length === 1) return '--sync has no effect on one provider'
+  const how = mode === 'local' ? 'take local steps and exchange updates in the background' : 'exchange 4-bit gradients'
+  return `--sync ${mode}: the providers ${how}, so the result differs from that of plain DDP`
+}
+
+/** The slowest link between the chosen providers, if earlier jobs have measured any. */
+function linkLines(rows: readonly PlanRow[]): string[] {
+  const chosen = rows.filter(({ role }) => role === 'member')
+  const worst = worstOf(chosen.flatMap(({ link }) => link ?? []))
+  if (worst === undefined) return []
+  const rest = chosen.every(({ link }) => link?.peers === chosen.length - 1) ? '' : '; some links are not measured yet'
+  const what = chosen.length === 2 ? 'link' : 'slowest link'
+  return [`${what} between the providers in earlier jobs: ${linkText(worst)} round trip${rest}`]
+}
+
+/** `volume models: 3.5 GB on birch-otter, empty on amber-crane`. An empty default cache is not worth a line. */
+function volumeLines(rows: readonly PlanRow[]): string[] {
+  const states = rows
+    .filter(({ role }) => role === 'member')
+    .flatMap(({ name, volumes = [] }) => volumes.map((volume) => ({ ...volume, provider: plain(name) })))
+  return [...Map.groupBy(states, ({ name }) => name)].flatMap(([name, all]) => {
+    if (all.every(({ isDefault, sizeBytes }) => isDefault && sizeBytes === 0)) return []
+    const places = all.map(
+      ({ sizeBytes, provider }) => `${sizeBytes === 0 ? 'empty' : bytes(sizeBytes)} on ${provider}`
+    )
+    return [`volume ${name}${all[0]?.isDefault === true ? ' (~/.cache)' : ''}: ${places.join(', ')}`]
+  })
+}
+
+function volumesOf({ volumes = [] }: PlanRow): string {
+  return volumes.flatMap(({ name, sizeBytes }) => (sizeBytes === 0 ? [] : [name])).join(', ')
+}
+
+function linkText({ mbps, rttMs }: Link): string {
+  return `${mbps === undefined ? '' : `${bandwidth(mbps)}, `}${Math.ceil(rttMs)} ms`
+}
+
+/** What a person should know of a plan, line by line. @param isElastic whether the job may start again after a loss */
+export function planNotes(planned: Partial<LogEvent>, rows: readonly PlanRow[], isElastic: boolean): string[] {
+  const { egress, data, driver, sync } = planned as Record<string, unknown>
+  return [
+    ...(egress === 'internet' ? ['the program has internet access through these providers'] : []),
+    ...sandboxLines(rows.filter(({ role }) => role === 'member' || role === 'spare')).map(
+      (line) => `${line}; see --isolation`
+    ),
+    ...linkLines(rows),
+    ...volumeLines(rows),
+    ...(data === true ? dataLines(rows) : []),
+    ...(typeof driver === 'string' ? [driverLine(driver, broughtBy(planned))] : []),
+    ...(typeof sync === 'string' ? [syncLine(sync, rows)] : []),
+    ...(isElastic ? [savedLine(rows)] : [])
+  ]
+}
+
+/**
+ * The table, with the best bid first.
+ * @param members the chosen providers with their roles
+ * @param brings what providers may first have to get
+ */
+export function planTable(
+  sink: Pick<Sink, 'colors'>,
+  rows: readonly PlanRow[],
+  members: readonly JobMember[],
+  brings?: Brought
+): string {
+  const { title, stateOf } = READINESS[brings ?? 'packages']
+  const isTimeKnown = rows.some(({ expected }) => expected !== undefined)
+  return tableOf(sink, rows, [
+    { head: 'PROVIDER', least: 10, cell: ({ name }) => plain(name) },
+    ...ownerColumn(sink, rows),
+    { head: 'PEER', leaveOut: 1, cell: ({ peer }) => shortPeer(peer) },
+    { head: 'UNITS', cell: unitsOf },
+    { head: 'REGION', leaveOut: 2, cell: ({ region }) => plain(region) },
+    { head: 'PRICE/h', right: true, cell: ({ priceMicroPerGpuHour }) => credits(priceMicroPerGpuHour) },
+    ...(brings === undefined ? [] : [{ head: title.toUpperCase(), wraps: true, cell: stateOf }]),
+    ...(rows.some((row) => volumesOf(row) !== '') ? [{ head: 'VOLUMES', leaveOut: 3, cell: volumesOf }] : []),
+    ...(isTimeKnown ? [{ head: 'EST. TIME', leaveOut: 2, right: true, cell: runsFor }] : []),
+    ...(rows.some(({ link }) => link !== undefined)
+      ? [{ head: 'LINK', leaveOut: 2, cell: ({ link }: PlanRow) => (link === undefined ? '' : linkText(link)) }]
+      : []),
+    { head: 'READY IN', leaveOut: 3, right: true, cell: readyIn },
+    { head: 'CHOSEN', cell: (row) => mark(sink, row, members) }
+  ])
+}
+
+type Owned = Pick<JobMember, 'relation'>
+
+/** Marks providers as mine, friend or stranger. Older nodes and jobs do not record that. */
+export function ownerColumn(
+  { colors }: Pick<Sink, 'colors'>,
+  rows: readonly Owned[]
+): Array<{ head: string; cell: (row: Owned) => string }> {
+  if (rows.every(({ relation }) => relation === undefined)) return []
+  return [
+    { head: 'OWNER', cell: ({ relation = '' }) => (relation === 'stranger' ? colors.yellow(relation) : relation) }
+  ]
+}
+
+/** `stranger amber-newt`. The relation comes first, so that a provider cannot imitate it with its name. */
+export function withRelation(name: string, { relation }: Owned): string {
+  return relation === undefined ? name : `${relation === 'mine' ? 'your machine' : relation} ${name}`
+}
+
+/** How long the program will probably run: `1 h (40 min to 90 min)`. */
+function runsFor({ expected }: PlanRow): string {
+  return expected === undefined ? '' : runTimeText(expected)
+}
+
+/** How long the job will take at the chosen providers. They wait for each other, so the slowest one decides. */
+export function timeLine(rows: readonly PlanRow[]): string {
+  const chosen = rows.filter(({ role }) => role === 'member')
+  const startMs = Math.max(...chosen.map((row) => row.startWaitMs + row.transferMs))
+  const [run] = chosen.flatMap(({ expected }) => expected ?? []).sort((a, b) => b.ms - a.ms)
+  return expectedTime({ startMs, run, dataMs: Math.max(...chosen.map(({ dataMs = 0 }) => dataMs)) })
+}
+
+/** The time is that of the provider's earlier builds: nobody knows yet how large this one is. */
+function environmentOf({ startWaitMs }: PlanRow): string {
+  return startWaitMs === 0 ? 'ready' : `needs a build, usually ${roughly(startWaitMs)}`
+}
+
+function imageOf({ imageBytes = 0, startWaitMs }: PlanRow): string {
+  return imageBytes === 0 ? 'ready' : `downloads ${bytes(imageBytes)}, about ${roughly(startWaitMs)}`
+}
+
+/** A job can have packages of Python too. */
+function packagesOf(row: PlanRow): string {
+  return (row.imageBytes ?? 0) === 0 ? environmentOf(row) : imageOf(row)
+}
+
+/** What the plan calls it, and what it says of a provider. */
+const READINESS: Readonly<Record<Brought, { title: string; stateOf: (row: PlanRow) => string }>> = {
+  packages: { title: 'environment', stateOf: environmentOf },
+  image: { title: 'image', stateOf: imageOf },
+  apt: { title: 'packages', stateOf: packagesOf }
+}
+
+/**
+ * What the chosen providers have: `environment: ready at birch-otter; amber-crane builds first, usually 30 s`, or `image: ready at
+ * birch-otter; amber-crane fetches 3.5 GB, about 5 min`.
+ */
+export function readinessLine(rows: readonly PlanRow[], brings: Brought): string {
+  const { title, stateOf } = READINESS[brings]
+  const chosen = rows.filter(({ role }) => role === 'member')
+  const ready = chosen.filter((row) => stateOf(row) === 'ready').map(({ name }) => plain(name))
+  const building = chosen.filter((row) => stateOf(row) !== 'ready').map((row) => `${plain(row.name)} ${stateOf(row)}`)
+  const parts =
+    ready.length === chosen.length
+      ? ['ready']
+      : ready.length === 0
+        ? building
+        : [`ready on ${ready.join(', ')}`, ...building]
+  return `${title}: ${parts.join('; ')}`
+}
+
+function unitsOf({ units, model }: PlanRow): string {
+  const claimed = units.some((unit) => unit.startsWith('claimed:')) ? ' (claimed)' : ''
+  const name = units.every((unit) => unit.startsWith('cpu:')) ? 'CPU' : plain(model).toUpperCase()
+  return `${units.length === 1 ? '' : `${units.length} × `}${name}${claimed}`
+}
+
+/** The time until the provider could begin, including the transfer of the archive. */
+function readyIn({ startWaitMs, transferMs }: PlanRow): string {
+  const ms = startWaitMs + transferMs
+  return ms < 100 ? 'now' : duration(ms)
+}
+
+function mark({ colors }: Pick<Sink, 'colors'>, row: PlanRow, members: readonly JobMember[]): string {
+  const { role, failedAgoMs, isTrial } = row
+  const member = members.find(({ peer }) => peer === row.peer)
+  const last = failedAgoMs === undefined ? '' : `ranked last: failed your job ${roughly(failedAgoMs)} ago`
+  const trial = isTrial === true ? 'to measure its speed' : ''
+  if (role === 'member')
+    return [colors.green(['✓', ...(member === undefined ? [] : roleNames(member))].join(' ')), last || trial]
+      .join(' ')
+      .trim()
+  const text = [role === 'spare' ? 'spare' : '', last].join(' ').trim()
+  return text === '' ? '' : colors.dim(text)
+}

@@ -1,0 +1,147 @@
+/** Explains why no provider took a job, and what the user can do. */
+import type { JobFunnel, JobView } from '../../jobs/job.ts'
+import { UDP_ADVICE } from '../../../protocol/fit/udp.ts'
+import { RefusalCode } from '../../../protocol/messages/messages.ts'
+import { plain } from '../format/text.ts'
+import { count } from '../format/units.ts'
+
+/** What each refusal means, and what to do about it. `who` is this requester's peer id, for the command that allows it. */
+const EXPLANATIONS: Record<RefusalCode, (who: string, example: string) => string> = {
+  [RefusalCode.notAllowed]: (who) =>
+    `does not accept your jobs; if you are friends, its owner sees why in \`swarm status\`; otherwise the owner can allow them with: swarm provider set --allow ${who}`,
+  [RefusalCode.busy]: () => 'is busy; queue the job with --wait 10m',
+  [RefusalCode.gpuModel]: () =>
+    'has a different GPU model or none; list more models in --gpus (A100,H100), or specify only the memory (24GB..)',
+  [RefusalCode.gpuMemory]: () => 'has GPUs with a different memory size; widen the range in --gpus, for example 24GB..',
+  [RefusalCode.gpuCount]: () => 'has too few GPUs; lower the count in --gpus and raise --nodes',
+  [RefusalCode.gpuCompute]: () =>
+    'has GPUs that are too old or too new; lower --min-compute, or use packages that are built for them',
+  [RefusalCode.driver]: () =>
+    'has an older NVIDIA driver, which its owner can update; lower --min-driver or --min-cuda, or use packages for an older CUDA',
+  [RefusalCode.claimed]: () => 'has only claimed GPUs, which are for testing; accept them with --accept-claimed',
+  [RefusalCode.cpus]: () => 'has too few CPU cores; lower --cpus',
+  [RefusalCode.memory]: () => 'has too little memory; lower --memory',
+  [RefusalCode.region]: () => 'is in another region; change or remove --region',
+  [RefusalCode.price]: () => 'is too expensive; raise or remove --max-price',
+  [RefusalCode.term]: () => 'does not allow leases that long; lower --max-time',
+  [RefusalCode.archive]: () => 'does not accept an upload this large; exclude files with .swarmignore',
+  [RefusalCode.disk]: () =>
+    'has too little free disk space for the datasets or the image; use fewer --data datasets or a smaller image',
+  [RefusalCode.environment]: () =>
+    'does not install requirements, or not from the index they specify; remove --requirements or the index line',
+  [RefusalCode.hub]: () =>
+    'does not download from model hubs, or runs an older version of Swarm; download the model and pass its directory with --data',
+  [RefusalCode.forget]: () =>
+    'runs an older version of Swarm, which cannot delete a job on request; its owner can run `swarm update`, or remove --forget',
+  [RefusalCode.feature]: (_, example) =>
+    example.includes('asked sync')
+      ? 'runs an older version of Swarm, which has no --sync; its owner can run `swarm update`'
+      : example.includes('asked volumes')
+        ? 'keeps no volumes: its owner has disabled them, it runs without root, or its Swarm or Linux is too old; remove --volume'
+        : 'lacks a feature that the job needs: it runs without root, or its owner has disabled it, or has to run `swarm update`',
+  [RefusalCode.image]: (_, example) => {
+    const [, arch] = /^image\.arch: .*have (\w+)$/.exec(example) ?? []
+    return arch === undefined
+      ? 'cannot run this container image: it runs without root, its owner does not allow the registry, its CPU architecture differs, or it runs an older version of Swarm'
+      : `has another CPU architecture than the image; use an image from \`docker build --platform linux/${arch === 'x64' ? 'amd64' : arch}\``
+  },
+  [RefusalCode.packages]: () =>
+    'does not install Debian 12 packages: it runs without root, its OS is older or different, its owner disabled them, or it runs an older version of Swarm; remove --apt, or use --image with a container image that has the programs',
+  [RefusalCode.only]: () =>
+    'runs an older version of Swarm, which would show the command of a multi-node job to relays; its owner can run: swarm update',
+  [RefusalCode.isolation]: (_, example) =>
+    example.includes('asked paths,')
+      ? 'has no fixed paths like /work or /data, which the job names or requires; use relative paths, $SWARM_DATA and $SWARM_OUTPUT, or pass --isolation any'
+      : 'runs without the full sandbox, and lacks isolation that the job requires; relax --isolation, or remove --egress none',
+  [RefusalCode.egress]: () => 'does not allow internet access from jobs; remove --egress',
+  [RefusalCode.versions]: () =>
+    'has a different Ray or Python version or, with --requirements, a different architecture; remove --ray, --python and the ray version in the requirements, or lower --nodes',
+  [RefusalCode.udp]: () =>
+    `cannot connect to the other providers because UDP or WireGuard is missing, and not all of them have streams; update them, ${UDP_ADVICE}`,
+  [RefusalCode.noRuntime]: () => 'cannot run jobs now; its owner can find out why with: swarm doctor',
+  [RefusalCode.draining]: () =>
+    'is not accepting new jobs: it is paused, outside its hours, or disabled; its owner can check with: swarm provider',
+  [RefusalCode.preempted]: () => 'leased its units to another job at the same moment; try again',
+  [RefusalCode.unknown]: () => 'does not know this job',
+  [RefusalCode.holdExpired]: () => 'released its reservation because the reply came too late; try again',
+  [RefusalCode.superseded]: () => 'has seen a newer attempt of this job',
+  [RefusalCode.notMember]: () => 'is not a member of this job',
+  [RefusalCode.badRequest]: () => 'did not understand the offer; it may run another version of Swarm'
+}
+
+/**
+ * The funnel as one line: `5 seen → 3 match → 3 asked → 2 answered → 1 bid`. If enough providers answered the offer by gossip
+ * before the search found any, the line is `3 answered the gossip → 3 bids`.
+ */
+export function funnelLine({ seen, matched, asked, answered, bids }: JobFunnel): string {
+  if (seen === 0 && asked === 0 && answered > 0) return `${answered} answered the broadcast → ${count(bids, 'bid')}`
+  return `${seen} seen → ${matched} match → ${asked} asked → ${answered} answered → ${count(bids, 'bid')}`
+}
+
+/** What a search for providers saw. It finds only adverts, and a provider that takes no jobs has none. */
+export function searchLine({ seen, matched }: Pick<JobFunnel, 'seen' | 'matched'>, connected: number): string {
+  if (seen > 0 || connected === 0) return `${count(seen, 'provider')} seen, ${matched} match`
+  return `connected to ${count(connected, 'node')}, but no provider is available; providers that are paused or outside their hours are not listed`
+}
+
+/** One line for each kind of refusal, the most frequent first. */
+export function refusalLines({ refusals }: Pick<JobFunnel, 'refusals'>, who: string): string[] {
+  return refusals
+    .toSorted((a, b) => b.count - a.count)
+    .map(({ code, count: times, example }) => {
+      const text = Object.hasOwn(EXPLANATIONS, code) ? EXPLANATIONS[code as RefusalCode](who, example) : 'refused'
+      return `${times} × ${code}: ${text}${example === '' ? '' : `  (${plain(example)})`}`
+    })
+}
+
+/** Why pools that fit have started no providers. */
+export function poolProblemLines({ pools = [] }: Pick<JobFunnel, 'pools'>): string[] {
+  return pools.flatMap(({ problem }) =>
+    problem === undefined ? [] : `a pool cannot start providers: ${plain(problem)}`
+  )
+}
+
+/** How many providers the pools that fit could start now. */
+export function poolRoom({ pools = [] }: Pick<JobFunnel, 'pools'>): number {
+  return pools.reduce((sum, { room, problem }) => sum + (problem === undefined ? room : 0), 0)
+}
+
+/** Why some providers were not asked. The node says so at the end of the outcome. */
+export function restrictionLines({ outcome }: Pick<JobView, 'outcome'>): string[] {
+  const why = /; ((?:the job is restricted|providers that you have banned) .*)$/.exec(outcome?.detail ?? '')?.[1]
+  return why === undefined ? [] : [`  ${plain(why)}`]
+}
+
+/**
+ * What to try if the refusals do not tell, because no provider got that far or too few bid. Empty otherwise.
+ * @param elsewhere advice about other regions or GPUs, which goes before the general one
+ */
+export function funnelAdvice(
+  { seen, matched, asked, answered, bids, couldShare, refusals, pools = [] }: JobFunnel,
+  nodes: number,
+  elsewhere = ''
+): string {
+  const busy = refusals.find(({ code }) => code === RefusalCode.busy)?.count ?? 0
+  if (pools.some(({ problem }) => problem !== undefined))
+    return "the pool's owner sees its state in `swarm status`; --wait 1h keeps trying"
+  const room = poolRoom({ pools })
+  if (room > 0 && bids + busy + room < nodes)
+    return `the job needs ${nodes} providers, but there are at most ${bids + busy + room}, including those that pools can start; lower --nodes`
+  if (room > 0) return 'queue the job with --wait 1h to give the pool more time'
+  const fitting = Math.max(matched, bids + busy)
+  if (couldShare === true && fitting < nodes)
+    return `the job needs ${nodes} providers, but only ${fitting} would fit even when idle; relax its requirements, or lower --nodes`
+  if (couldShare === true && bids < nodes)
+    return 'the job needs a provider with no other CPU job or service; set --memory to share a machine that has the full sandbox'
+  if (bids > 0) return bids < nodes ? `${count(bids, 'provider')} bid, but the job needs ${nodes}; lower --nodes` : ''
+  if (elsewhere !== '') return elsewhere
+  if (seen === 0 && answered > 0)
+    return `no provider was found: the ${count(answered, 'connected node')} that answered had nothing to offer. Offer a machine with \`swarm start\`; \`swarm peers\` shows this node's connections`
+  if (seen === 0 && asked === 0)
+    return "no provider was found. `swarm providers` lists providers in all regions (--region searches only one), and `swarm peers` shows this node's connections. Join a network with SWARM_BOOTSTRAP, or offer a machine with `swarm start`"
+  if (asked > 0 && answered === 0)
+    return `none of the ${matched > 0 ? 'providers' : 'nodes that were asked'} answered in time; \`swarm peers\` shows this node's connections`
+  if (matched === 0 && answered === 0)
+    return 'relax the requirements (--gpus, --cpus, --memory, --region, --max-price); `swarm providers` lists what is available'
+  return ''
+}

@@ -1,0 +1,24 @@
+import test from 'ava'
+import { EndCause } from '../../../protocol/messages/messages.ts'
+import { judgeClocks } from '../../network/clocks.ts'
+import { jobOf, OTHER, statusOf } from '../http/_samples.ts'
+import { DONE } from '../cli/_ended-job.ts'
+import { printJobFailure } from './summary.ts'
+
+test('a wrong clock is named after the ends that it can cause, and only after those', async (t) => {
+  const printed = async (cause: EndCause, aheadMs: number): Promise<string> => {
+    const status = { ...statusOf(), clock: judgeClocks([{ peer: OTHER, aheadMs }]) }
+    const client = { status: { $get: async () => Response.json(status) } }
+    const lines: string[] = []
+    const colors = new Proxy({}, { get: () => (text: string) => text })
+    const err = { line: (text = '') => lines.push(text), colors, width: 80 }
+    const view = { ...jobOf(), outcome: { ...DONE, cause } }
+    await printJobFailure(client as never, err as never, view, undefined)
+    return lines.join('\n')
+  }
+  for (const cause of [EndCause.driverLost, EndCause.termOver]) {
+    t.regex(await printed(cause, 7_200_000), /clock and that of \S+ \(2 h.* ahead\) differ/)
+    t.notRegex(await printed(cause, 0), /clock/)
+  }
+  t.notRegex(await printed(EndCause.stopped, 7_200_000), /clock/)
+})

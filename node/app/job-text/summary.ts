@@ -1,0 +1,235 @@
+/** The end of a run for people: results, receipts, why it failed, and what to do next. */
+import { basename, relative } from 'node:path'
+import { answer, type ApiClient } from '../http/client.ts'
+import type { ReceiptJson } from '../http/schema/receipts.ts'
+import type { JobResult, JobView } from '../../jobs/job.ts'
+import { UDP_ADVICE } from '../../../protocol/fit/udp.ts'
+import { EndCause } from '../../../protocol/messages/messages.ts'
+import { UNWELCOME } from '../../core/config/project-key.ts'
+import { clockWarnings } from '../../network/clocks.ts'
+import { ReachKind } from '../../network/reach.ts'
+import { printHowToReturn } from '../connection/background-work.ts'
+import { fieldList } from '../format/table.ts'
+import { plain, shellWord } from '../format/text.ts'
+import { bytes, count, credits, dateTime, duration } from '../format/units.ts'
+import { type Sink, warn } from '../terminal/output.ts'
+import { isApart, outcomeText } from './outcome.ts'
+import { gpuAdvice, regionAdvice } from './elsewhere.ts'
+import { programAdvice } from './program-advice.ts'
+import { nameOf } from './text.ts'
+import { funnelAdvice, funnelLine, poolProblemLines, refusalLines, restrictionLines } from './refusals.ts'
+import type { Submission } from '../submit/job/submission.ts'
+
+/** One line for each provider whose files did not all come back. @param result undefined if the node has none */
+export function missingOutputs(result: JobResult | undefined): string[] {
+  if (result === undefined) return ['the node has no result for this job']
+  const { job, upload } = result
+  const missing = result.providers
+    .filter(({ missing, reason }) => missing || reason !== '')
+    .map(({ name, reason }) => `${plain(name)}: ${plain(reason)}`)
+  if (upload?.problem === undefined) return missing
+  const again = `swarm job result ${job} --output ${shellWord(plain(upload.url))}`
+  return [...missing, `not uploaded: ${plain(upload.problem)}. The local files are kept; upload them with: ${again}`]
+}
+
+export function printMissingOutputs({ colors, line }: Sink, missing: readonly string[]): void {
+  for (const one of missing) line(`${colors.red('incomplete result:')} ${one}`)
+}
+
+/** Names what had no room of the working directory, and how to get it. That does not make a result incomplete. */
+export function printLeftBehind({ colors, line }: Sink, result: JobResult | undefined): void {
+  for (const key of result?.upload?.skipped ?? [])
+    line(`${colors.yellow('not uploaded:')} ${plain(key)} is a symbolic link to no file of the result`)
+  const rows = result?.providers.filter(({ leftBehind }) => leftBehind !== undefined) ?? []
+  for (const { name, leftBehind = '' } of rows)
+    line(`${colors.yellow('not downloaded:')} ${plain(name)}: ${plain(leftBehind)}`)
+  if (rows.length > 0)
+    line(
+      `${colors.dim('→')} while a job runs, \`swarm job copy JOB:/work/DIR .\` downloads any file; files in $SWARM_OUTPUT have priority`
+    )
+}
+
+export function printPackageChanges(err: Sink, changes: readonly string[] = []): void {
+  if (changes.length > 0) warn(err, `packages differ from those of the project: ${changes.map(plain).join('; ')}`)
+}
+
+/** How a successful run differs from a local one. `--quiet` holds back all else, but not this. */
+export function printDifferences(err: Sink, { job, logParts, sync }: JobView, result: JobResult | undefined): void {
+  printPackageChanges(err, result?.packageChanges)
+  for (const note of sync?.notes ?? []) warn(err, plain(note))
+  if (logParts?.some(({ offset }) => offset > 0) === true)
+    warn(err, `the program was restarted, so the output includes every attempt; see \`swarm job show ${job}\``)
+  printLeftBehind(err, result)
+}
+
+/** The folders and the log of a result, one line each. */
+export function resultLines({ job, providers, log, upload }: JobResult): string {
+  const rows = providers.map(({ name, folder, sizeBytes, missing, reason, keptUntilAt, downloadedTo }) => {
+    if (missing) return `${plain(name)}: nothing (${plain(reason)})`
+    const size = sizeBytes === 0 ? 'empty' : bytes(sizeBytes)
+    const download = downloadedTo === undefined ? undefined : `it was downloaded to ${shortPath(downloadedTo)}`
+    if (folder === '' && keptUntilAt !== undefined && keptUntilAt <= Date.now())
+      return `no longer stored on ${plain(name)} since ${dateTime(keptUntilAt)}; ${download ?? 'run the job again to get its result'}`
+    if (folder === '' && keptUntilAt === undefined) return `uploaded directly by ${plain(name)}, ${size}`
+    if (folder === '')
+      return `stored on ${plain(name)} until ${dateTime(keptUntilAt ?? 0)}, ${size}; download it with: swarm job result ${job} --output DIR`
+    return `${shortPath(folder)}  ${size}${reason === '' ? '' : ', incomplete'}`
+  })
+  if (upload?.files !== undefined)
+    rows.unshift(`${plain(upload.url)}  ${count(upload.files, 'file')}, ${bytes(upload.sizeBytes ?? 0)}`)
+  return [...rows, shortPath(log)].join('\n')
+}
+
+/** Where a result lies. If the folder held an earlier result, the new files have other names, which are listed. */
+export function resultPlace({ output, providers, log }: JobResult): string {
+  const present = providers.filter(({ folder }) => folder !== '')
+  const isRenamed =
+    basename(log) !== 'log.txt' || present.some(({ name, folder }) => /^-\d+$/.test(basename(folder).replace(name, '')))
+  if (!isRenamed) return output
+  const names = [...present.map(({ folder }) => folder), log].map((path) => basename(path))
+  return `${output}, next to earlier results: ${names.join(', ')}`
+}
+
+/** A path relative to the current folder, if it lies in it. */
+export function shortPath(path: string): string {
+  const from = relative(process.cwd(), path)
+  return from.startsWith('..') ? path : from
+}
+
+/** One line for each receipt: the provider, the use, and who signed. */
+export function receiptLines(receipts: readonly ReceiptJson[], view: Pick<JobView, 'members'>): string {
+  return receipts
+    .map(({ provider, units, unitMs, amountMicro, signed, dispute }) => {
+      const by =
+        dispute === '' ? `signed by ${signed === 'both' ? 'both' : 'the provider only'}` : `disputed: ${plain(dispute)}`
+      return `${nameOf(view, provider)}  ${count(units.length, 'unit')}, ${duration(unitMs)} of unit time, ${credits(amountMicro)} credits, ${by}`
+    })
+    .join('\n')
+}
+
+export function syncLines({ sync }: Pick<JobView, 'sync'>): string {
+  return sync === undefined ? '' : [sync.mode, ...sync.notes.map(plain)].join('\n')
+}
+
+/** The results, the receipts, and the command that shows more. */
+export function endLines(
+  sink: Sink,
+  view: JobView,
+  result: JobResult | undefined,
+  receipts: readonly ReceiptJson[],
+  deletion = ''
+): string {
+  const received = result?.providers.filter(({ missing }) => !missing).length ?? 0
+  const isLost = view.outcome?.cause === EndCause.driverLost && received < Math.max(1, view.members.length)
+  return fieldList(sink, {
+    result: result === undefined ? '' : resultLines(result),
+    packages: result?.packageChanges?.map(plain).join('\n') ?? '',
+    sync: syncLines(view),
+    receipts: receiptLines(receipts, view),
+    deletion,
+    later: isLost ? `if the provider comes back, download its files with: swarm job result ${view.job}` : '',
+    next: `swarm job show ${view.job}${view.startedAt === undefined ? '' : ' --timing'}`
+  })
+}
+
+/** Prints why a job failed. @param needs what the job asked for, if known, to look for providers in other regions */
+export async function printJobFailure(
+  client: ApiClient,
+  err: Sink,
+  view: JobView,
+  needs: Submission['needs'] | undefined
+): Promise<void> {
+  const { peer, reach, clock, warnings, connectedPeers } = await answer(client.status.$get())
+  const elsewhere =
+    (await regionAdvice(client, view, needs)) ||
+    (await gpuAdvice(client, view, needs)) ||
+    slowSearchAdvice(view, connectedPeers)
+  for (const line of failureLines(err, view, peer, elsewhere, await adviceFromHere(client, view))) err.line(line)
+  const { cause } = view.outcome ?? {}
+  if (clock !== undefined && cause !== undefined && BY_WRONG_CLOCK.includes(cause))
+    for (const warning of clockWarnings(clock)) err.line(`${err.colors.yellow('→')} ${plain(warning)}`)
+  if (cause === EndCause.noProvider)
+    for (const warning of warnings.filter((text) => text.startsWith(UNWELCOME)))
+      err.line(`${err.colors.yellow('→')} ${plain(warning)}`)
+  const isUnheard = view.outcome?.cause === EndCause.noProvider && view.funnel.answered === 0
+  if (isUnheard && reach !== undefined && LONELY.includes(reach.kind))
+    err.line(
+      `${err.colors.dim('→')} other nodes may be unable to reach this one: ${plain(reach.text)}. Run \`swarm doctor\` for advice`
+    )
+}
+
+/** Advice is optional: a job from the API has no stored flags, and its directory may be gone. */
+async function adviceFromHere(client: ApiClient, view: JobView): Promise<string | undefined> {
+  if (view.outcome?.cause !== EndCause.failed) return undefined
+  const { localAdviceFor } = await import('./local-advice.ts')
+  return await localAdviceFor(client, view).then(
+    (advice) => advice && plain(advice),
+    () => undefined
+  )
+}
+
+/** How a wrong clock can end a job. Older versions drop the messages of a running job for their time too. */
+const BY_WRONG_CLOCK: readonly EndCause[] = [
+  EndCause.noProvider,
+  EndCause.notStarted,
+  EndCause.driverLost,
+  EndCause.providerLost,
+  EndCause.lapsed,
+  EndCause.termOver
+]
+
+/** For a search that has neither seen nor asked anybody although this node is in a network. Empty otherwise. */
+function slowSearchAdvice({ funnel }: JobView, connectedPeers: number): string {
+  if (connectedPeers === 0 || funnel.seen > 0 || funnel.asked > 0 || funnel.answered > 0) return ''
+  return `no provider was found in time, and this node is now connected to ${count(connectedPeers, 'peer')} (\`swarm peers\`); try again, or search longer with --timeout bids=10s`
+}
+
+/** How a node is reached if nobody, or only its own network, can answer its offers. */
+const LONELY: readonly ReachKind[] = [ReachKind.unknown, ReachKind.local, ReachKind.unreached]
+
+/**
+ * Why a job failed, and what the user can do. Empty for a success.
+ * @param who this requester's peer id
+ * @param elsewhere advice about other regions, for a job without providers
+ * @param local advice that replaces the general one about the program's error
+ */
+export function failureLines(
+  { colors }: Pick<Sink, 'colors'>,
+  view: JobView,
+  who: string,
+  elsewhere = '',
+  local?: string
+): string[] {
+  const { outcome, funnel } = view
+  if (outcome === undefined || outcome.cause === EndCause.succeeded || outcome.cause === EndCause.stopped) return []
+  const lines: string[] = []
+  if (isApart(outcome))
+    lines.push(`${colors.dim('→')} ${UDP_ADVICE}. \`swarm job show ${view.job} --network\` shows what was tried`)
+  else if (outcome.cause === EndCause.noProvider || outcome.cause === EndCause.notStarted) {
+    lines.push(funnelLine(funnel), ...refusalLines(funnel, who).map((line) => `  ${line}`))
+    lines.push(...poolProblemLines(funnel).map((line) => `  ${line}`))
+    const advice = funnelAdvice(funnel, view.nodes, elsewhere)
+    lines.push(...restrictionLines(view))
+    if (advice !== '') lines.push(`${colors.dim('→')} ${advice}`)
+  }
+  // The exit code does not show this cause, and the last step may have named another provider.
+  if (outcome.cause === EndCause.outOfMemory) lines.push(colors.red(outcomeText(view, outcome)))
+  if (outcome.lastLines.length > 0) {
+    lines.push(colors.dim('last lines:'), ...outcome.lastLines.map((line) => `  ${plain(line)}`))
+  }
+  // Builds are isolated, so advice about their missing modules would not help.
+  const missingTools = outcome.lastLines.filter((line) => line.includes('failed: No such file'))
+  const said = { [EndCause.failed]: outcome.lastLines, [EndCause.environmentFailed]: [...missingTools, outcome.detail] }
+  const advice = local ?? programAdvice(said[outcome.cause as keyof typeof said] ?? [], view.image !== undefined)
+  if (advice !== undefined) lines.push(`${colors.yellow('→')} ${advice}`)
+  return lines
+}
+
+/** Prints the commands for a job that continues in the background. */
+export function printJobGoesOn(err: Sink, job: string): void {
+  printHowToReturn(err, 'the job continues in the background', job, {
+    'job wait': 'follow it until it finishes',
+    'job logs -f': 'follow only its log',
+    'job stop': 'stop it'
+  })
+}

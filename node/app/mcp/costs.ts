@@ -1,0 +1,67 @@
+/** What the jobs and services of agents have cost, and can still cost. */
+import type { JobView } from '../../jobs/job.ts'
+import { hourlyCost } from '../../workloads/base/replicas/budget.ts'
+import { answer, type ApiClient, NodeAnswerError } from '../http/client.ts'
+import { HOUR_MS } from '../format/units.ts'
+import { type CostOf, END_MS, type Expense } from './spending.ts'
+
+/** Providers that have not sent a receipt by then will send none. */
+const RECEIPT_MS = 10 * 60_000
+const MAX_JOBS = 1000
+
+export function costsOf(client: () => Promise<ApiClient>): CostOf {
+  return async (expense) => {
+    const node = await client()
+    try {
+      return await (expense.kind === 'job' ? costOfJob(node, expense) : costOfService(node, expense))
+    } catch (error) {
+      // The node has forgotten it.
+      if (error instanceof NodeAnswerError && error.status === 404) return { micro: expense.mostMicro, isOver: true }
+      throw error
+    }
+  }
+}
+
+async function costOfJob(client: ApiClient, { name: job, startedAt, endsAt, mostMicro }: Expense): ReturnType<CostOf> {
+  const view = await answer(client.jobs[':job'].$get({ param: { job } }))
+  if (view.phase === 'ended') return await paid(client, view)
+  // Before the program has started, other providers can still take the place of these.
+  if (view.startedAt === undefined) return { micro: mostMicro, isOver: false }
+  const most = (hourlyCost(view.members) * (endsAt - startedAt + END_MS)) / HOUR_MS
+  return { micro: Math.min(mostMicro, Math.ceil(most)), isOver: false }
+}
+
+/** What providers have billed. Where a receipt is missing, all the time counts. */
+async function paid(client: ApiClient, view: JobView): ReturnType<CostOf> {
+  const { receipts } = await answer(client.receipts.$get({ query: { job: view.job } }))
+  const billed = receipts.reduce((sum, { amountMicro }) => sum + amountMicro, 0)
+  if (view.startedAt === undefined) return { micro: billed, isOver: true }
+  const endedAt = view.endedAt ?? Date.now()
+  const unsigned = view.members.filter(({ peer }) => !receipts.some(({ provider }) => provider === peer))
+  const more = (hourlyCost(unsigned) * (endedAt - view.submittedAt)) / HOUR_MS
+  return { micro: billed + Math.ceil(more), isOver: more === 0 || Date.now() > endedAt + RECEIPT_MS }
+}
+
+async function costOfService(client: ApiClient, { name, startedAt, endsAt }: Expense): ReturnType<CostOf> {
+  const query = { name, sinceAt: String(startedAt), limit: String(MAX_JOBS) }
+  const { jobs } = await answer(client.jobs.$get({ query }))
+  const costs = await Promise.all(
+    jobs.map(async (view) => {
+      if (view.phase === 'ended') return await paid(client, view)
+      return { micro: (hourlyCost(view.members) * (Date.now() - view.submittedAt)) / HOUR_MS, isOver: false }
+    })
+  )
+  const soFar = Math.ceil(costs.reduce((sum, { micro }) => sum + micro, 0))
+  const left = await perHour(client, name)
+  const later = left === 0 ? 0 : (left * Math.max(0, endsAt + END_MS - Date.now())) / HOUR_MS
+  return { micro: soFar + Math.ceil(later), isOver: left === 0 && costs.every(({ isOver }) => isOver) }
+}
+
+/** What a service may cost in an hour from now on. 0 if it has ended. */
+async function perHour(client: ApiClient, service: string): Promise<number> {
+  const { services } = await answer(client.services.$get())
+  const view = services.find(({ name }) => name === service)
+  return view === undefined || view.state === 'resting' || view.state === 'failed'
+    ? 0
+    : (view.budget?.mostMicroPerHour ?? 0)
+}

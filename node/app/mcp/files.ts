@@ -1,0 +1,66 @@
+/** What agents read of the files that a job has written. */
+import { answer, type ApiClient, bytes as bodyOf } from '../http/client.ts'
+import { bytes } from '../format/units.ts'
+import { nameText, quoted } from './program-output.ts'
+
+const PAGE_BYTES = 16 * 1024
+
+export async function fileListText(client: ApiClient, job: string): Promise<string> {
+  const { folders } = await answer(client.jobs[':job'].files.$get({ param: { job } }))
+  if (folders.length > 0 && folders.every(({ folder }) => folder === '')) return notHereText(job, folders)
+  const lists = folders.flatMap(({ name, folder, files, isCut, reason }) => [
+    `from ${nameText(name)}, in ${folder}${reason === '' ? '' : ` (${nameText(reason)})`}:`,
+    ...quoted(
+      'files',
+      files.map(({ path, sizeBytes }) => `${path} (${bytes(sizeBytes)})`)
+    ),
+    ...(isCut ? [`only the first ${files.length} files are listed; the others are in that directory too`] : [])
+  ])
+  return [...lists, 'next: read them there, or name one as file'].join('\n')
+}
+
+function notHereText(job: string, folders: ReadonlyArray<{ reason: string }>): string {
+  const reasons = new Set(folders.map(({ reason }) => reason || 'stored on its provider'))
+  return [`the result of ${job} is not on this machine`, ...quoted('reason', [...reasons])].join('\n')
+}
+
+/** A page of a file. @param offset in bytes */
+export async function fileText(client: ApiClient, job: string, path: string, offset: number): Promise<string> {
+  const { folders } = await answer(client.jobs[':job'].files.$get({ param: { job } }))
+  if (folders.length > 0 && folders.every(({ folder }) => folder === '')) return notHereText(job, folders)
+  const [place, ...others] = folders.filter(({ files }) => files.some((file) => file.path === path))
+  if (place === undefined) {
+    const unlisted = folders.flatMap(({ isCut, folder }) => (isCut ? folder : []))
+    return unlisted.length === 0
+      ? `${job} has no such file; next: call files without a name`
+      : `it is not among the listed files; next: look for it in ${unlisted.join(' and ')}`
+  }
+  const namesakes = others.map(({ name, folder }) => `${nameText(name)}'s in ${folder}`).join(', ')
+  const whole = place.files.find((file) => file.path === path)?.sizeBytes ?? 0
+  if (offset > 0 && offset >= whole) return `the file has only ${whole} bytes; next: call files with a smaller offset`
+  const query = { peer: place.peer, path, limit: String(offset + PAGE_BYTES) }
+  const chunks: Uint8Array[] = []
+  let read = 0
+  for await (const chunk of bodyOf(client.jobs[':job'].file.$get({ param: { job }, query }))) {
+    if (read + chunk.length > offset) chunks.push(chunk.subarray(Math.max(0, offset - read)))
+    read += chunk.length
+  }
+  const page = Buffer.concat(chunks)
+  if (page.includes(0)) return `it is not a text file; next: read it in ${place.folder}`
+  const content = read < whole ? page.subarray(0, endOfPage(page)) : page
+  const end = offset + content.length
+  return [
+    ...(namesakes === '' ? [] : [`this file is from ${nameText(place.name)}; others have the same name: ${namesakes}`]),
+    ...quoted('content of the file', content.toString().trimEnd().split('\n'), Infinity),
+    ...(end < whole
+      ? [`this ends at byte ${end} of ${whole}; next: call files with offset ${end}, or read it in ${place.folder}`]
+      : [])
+  ].join('\n')
+}
+
+/** After the last whole line. Without one, before the last character of UTF-8, which may be incomplete. */
+function endOfPage(page: Buffer): number {
+  const lineEnd = page.lastIndexOf('\n') + 1
+  const lastCharacter = page.findLastIndex((byte) => (byte & 0xc0) !== 0x80)
+  return lineEnd > 0 ? lineEnd : lastCharacter > 0 ? lastCharacter : page.length
+}

@@ -1,0 +1,31 @@
+/** The working directory of an agent's job. */
+import { realpathSync } from 'node:fs'
+import { isAbsolute, resolve } from 'node:path'
+import { homeFolder } from '../../core/disk/user-folders.ts'
+import { UsageError } from '../command/errors.ts'
+
+/** `/`, and the usual home directories of any user, also those of Windows as WSL shows them. */
+const HOMES = /^(?:\/|\/root|(?:\/var)?\/home(?:\/[^/]+)?|(?:\/mnt\/[a-z])?\/Users(?:\/[^/]+)?)$/
+
+/**
+ * Editors start their servers in the home directory or in `/`, where nobody means to upload everything.
+ * @throws UsageError if that would be the folder, and the agent has not given its absolute path
+ */
+export function agentFolder(asked: string | undefined, env: NodeJS.ProcessEnv, cwd = process.cwd()): string {
+  const folder = resolve(cwd, asked ?? '.')
+  if (asked !== undefined && isAbsolute(asked)) return folder
+  const real = withoutLinks(folder)
+  if (!HOMES.test(real) && !`${withoutLinks(homeFolder(env))}/`.startsWith(`${real}/`)) return folder
+  throw new UsageError(
+    `folder: ${folder} is a home directory or contains one, and all of it would be uploaded`,
+    "set folder to the absolute path of the program's directory"
+  )
+}
+
+function withoutLinks(path: string): string {
+  try {
+    return realpathSync(path)
+  } catch {
+    return path
+  }
+}

@@ -1,0 +1,145 @@
+/** What agents read of a job: what it does, what its program said last, and what to call next. */
+import { EndCause, RefusalCode } from '../../../protocol/messages/messages.ts'
+import { JobPhase, type JobView } from '../../jobs/job.ts'
+import { answer, type ApiClient, bytes } from '../http/client.ts'
+import { credits, duration, listed, metricsText } from '../format/units.ts'
+import { labelLine } from '../job-text/labels.ts'
+import { exitCodeOf, outcomeText } from '../job-text/outcome.ts'
+import { programAdvice } from '../job-text/program-advice.ts'
+import { funnelAdvice, funnelLine, poolProblemLines, refusalLines } from '../job-text/refusals.ts'
+import { fittingLines, MAX_ANSWER_BYTES } from './long-answers.ts'
+import { nameText, quoted } from './program-output.ts'
+import { inToolWords } from './tool-words.ts'
+import { withRelation } from '../job-text/plan.ts'
+
+/** What is kept of each line of a log. */
+const MAX_LINE_CHARS = 4000
+/** Of a page of the log. It leaves room for the lines around it. */
+const PAGE_BYTES = MAX_ANSWER_BYTES - 2000
+
+/**
+ * The last lines of a log, and the number of the last one. Of several providers, each line begins with the name of its own.
+ * @param before the number of the first line that is left out. The log begins with line 1
+ */
+async function lastLines(
+  client: ApiClient,
+  view: JobView,
+  most: number,
+  before = Infinity
+): Promise<{ lines: string[]; last: number }> {
+  if (view.startedAt === undefined || most === 0) return { lines: [], last: 0 }
+  const log = client.jobs[':job'].logs.$get({ param: { job: view.job }, query: { follow: 'false' } })
+  let tail: string[] = []
+  let last = 0
+  for await (const line of linesIn(bytes(log))) {
+    if (last + 1 >= before) break
+    last++
+    if (tail.push(line) >= 2 * most) tail = tail.slice(-most)
+  }
+  const lines = tail.slice(-most).map((line) => {
+    const { provider, text } = labelLine(line, view.members)
+    return view.members.length > 1 ? `${nameText(provider)}: ${text}` : text
+  })
+  return { lines, last }
+}
+
+async function* linesIn(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
+  const decoder = new TextDecoder()
+  let line = ''
+  for await (const chunk of chunks) {
+    const lines = (line + decoder.decode(chunk, { stream: true })).split('\n').map(bounded)
+    line = lines.pop() ?? ''
+    yield* lines
+  }
+  if (line !== '') yield line
+}
+
+/** A progress bar can make one line of megabytes. Its beginning names the provider, and its last state is what counts. */
+function bounded(line: string): string {
+  const cut = (text: string): string => (text.length > MAX_LINE_CHARS ? `${text.slice(0, MAX_LINE_CHARS)}…` : text)
+  const lastState = line.lastIndexOf('\r', line.length - 2)
+  return lastState === -1 ? cut(line) : cut(line.slice(0, line.indexOf('\r'))) + cut(line.slice(lastState))
+}
+
+/** As many of the last lines of a log as fit into one answer, and how to get earlier ones. */
+export async function logText(client: ApiClient, view: JobView, most: number, before?: number): Promise<string> {
+  const { lines, last } = await lastLines(client, view, most, before)
+  if (last === 0) return `${jobLine(view)}\nits program has written nothing`
+  const count = fittingLines(lines.map((line) => `| ${line}`).reverse(), PAGE_BYTES)
+  const first = last - count + 1
+  return [
+    jobLine(view),
+    ...quoted(`lines ${first} to ${last} of the program's output`, lines.slice(-count), Infinity),
+    ...(first > 1 ? [`next: for earlier lines, call logs with before ${first}`] : [])
+  ].join('\n')
+}
+
+/** A job in one line. */
+export function jobLine(view: JobView): string {
+  return `${view.job} (${nameText(view.name)}) ${stateText(view)}`
+}
+
+function stateText(view: JobView): string {
+  const { phase, startedAt, progress, preparing, waiting, outcome, members } = view
+  const where = listed(members.map(({ name }) => nameText(name)))
+  if (view.dryRun === true) return 'is a dry run, which starts nothing'
+  if (phase === JobPhase.ended && outcome !== undefined)
+    return `has ended: ${outcomeText(view, outcome)} (exit code ${exitCodeOf(outcome, startedAt !== undefined)})`
+  if (phase === JobPhase.finishing) return `has ended on ${where}, and its files are being downloaded`
+  if (phase === JobPhase.running) {
+    const report = progress === undefined ? '' : `; its program reports ${metricsText(progress)}`
+    return `has run for ${duration(Date.now() - (startedAt ?? Date.now()))} on ${where}${report}`
+  }
+  if (waiting?.pools !== undefined) return 'is waiting for a pool to start providers'
+  if (waiting !== undefined) return `is queued for a free provider: ${nameText(waiting.why)}`
+  if (preparing !== undefined) return `is being prepared on ${where}: ${nameText(preparing)}`
+  return where === '' ? 'is looking for providers' : `is starting on ${where}`
+}
+
+/** A job with the end of its log. */
+export async function jobText(client: ApiClient, job: string, mostLines: number): Promise<string> {
+  const view = await answer(client.jobs[':job'].$get({ param: { job } }))
+  const { lines } = await lastLines(client, view, mostLines).catch(() => ({ lines: view.outcome?.lastLines ?? [] }))
+  const providers = view.members.map((member) => withRelation(nameText(member.name), member))
+  const log = [
+    ...(providers.length === 0 ? [] : [`providers: ${providers.join(', ')}`]),
+    ...(view.packageChanges === undefined ? [] : quoted('warning: differences from the project', view.packageChanges)),
+    ...quoted('reported by the pool', view.waiting?.pools === undefined ? [] : [view.waiting.why]),
+    ...quoted(`last lines of the program's output`, lines)
+  ]
+  if (view.phase !== JobPhase.ended) return [jobLine(view), ...log, `next: wait for ${job}, or stop it`].join('\n')
+  const { cause } = view.outcome ?? {}
+  if (cause === EndCause.noProvider || cause === EndCause.notStarted) return await whyNone(client, view)
+  const advice = programAdvice(lines, view.image !== undefined)
+  return [
+    jobLine(view),
+    ...log,
+    ...(advice === undefined ? [] : [`advice: ${advice}`]),
+    await costText(client, job),
+    `next: files of ${job} lists the downloaded files (in ${view.output}); logs shows more of its output`
+  ].join('\n')
+}
+
+async function costText(client: ApiClient, job: string): Promise<string> {
+  const { receipts } = await answer(client.receipts.$get({ query: { job } }))
+  return `cost: ${credits(receipts.reduce((sum, { amountMicro }) => sum + amountMicro, 0))} credits`
+}
+
+/** Why no provider ran it, and what would change that. */
+async function whyNone(client: ApiClient, view: JobView): Promise<string> {
+  const { peer } = await answer(client.status.$get())
+  const advice = funnelAdvice(view.funnel, view.nodes)
+  const isPrice = view.funnel.refusals.some(({ code }) => code === RefusalCode.price)
+  return [
+    jobLine(view),
+    `providers: ${funnelLine(view.funnel)}`,
+    ...quoted('why they refused', [
+      ...refusalLines(view.funnel, peer).map(inToolWords),
+      ...poolProblemLines(view.funnel)
+    ]),
+    ...(advice === '' ? [] : [`advice: ${inToolWords(advice)}`]),
+    isPrice
+      ? 'next: request fewer minutes or a higher max_cost, so that the job can pay a higher hourly price'
+      : 'next: request hardware that the providers tool lists'
+  ].join('\n')
+}

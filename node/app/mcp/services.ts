@@ -1,0 +1,82 @@
+/** The tool of `swarm mcp` that serves a model, and what agents read of a service. */
+import * as z from 'zod'
+import { unitsPerNode } from '../../../protocol/market/bid.ts'
+import type { ServiceView } from '../../workloads/serving/setup.ts'
+import { answer, type ApiClient } from '../http/client.ts'
+import { waitForProviders } from '../connection/background.ts'
+import { credits, dateTime } from '../format/units.ts'
+import { withHubNotices } from '../submit/job/hub-notices.ts'
+import type { ServeFlags } from '../engines/flags.ts'
+import { knownModel } from '../engines/service/model.ts'
+import { readService } from '../engines/service/submission.ts'
+import { nowText } from '../format/service.ts'
+import { CostShape, MachineShape, microOf } from './jobs.ts'
+import { nameText } from './program-output.ts'
+import type { Session } from './session.ts'
+import { findExposure } from '../submit/job/strangers.ts'
+import { agentOnly, PrivacyShape } from './privacy.ts'
+
+export const ServeShape = z.object({
+  model: z.string().describe('a Hugging Face model, like Qwen/Qwen3-0.6B'),
+  gpus: MachineShape.gpus,
+  memory: MachineShape.memory,
+  minutes: z.number().positive().max(1440).default(60).describe('the service stops after this time'),
+  ...CostShape,
+  ...PrivacyShape,
+  name: z.string().optional().describe("name of the service (default: the model's name)")
+})
+
+export async function serve(session: Session, asked: z.output<typeof ServeShape>): Promise<string> {
+  const { invocation, place, spending } = session
+  const { minutes, max_cost: maxCost, gpus, memory, name, forget } = asked
+  const only = await agentOnly(session, asked.only)
+  const model = asked.model.startsWith('hf:') ? asked.model : `hf:${asked.model}`
+  const flags: ServeFlags = { maxTime: '24h', gpus, memory, name, only, forget }
+  const { env, output } = invocation
+  const read = readService(flags, [model], env, await knownModel([model], place.config, env))
+  const client = await session.client()
+  const known = (await servicesOf(client)).services.find((service) => service.name === read.name)
+  if (known !== undefined && known.state !== 'resting' && known.state !== 'failed')
+    return `a service named ${read.name} already exists:\n${await serviceText(client, read.name)}`
+  await waitForProviders(client, place, output.err)
+  // A model has nothing to warn of, but an old node must not ignore `forget`.
+  await findExposure(client, [{ job: read.job, variables: [] }])
+  const units = read.job.needs.nodes * unitsPerNode(read.job.needs)
+  const forMs = minutes * 60_000
+  const plan = { kind: 'service', units, forMs, wishMicro: microOf(maxCost) } as const
+  await spending.spend(plan, async ({ perHourMicro }) => {
+    const body = { ...read, budgetMicroPerHour: perHourMicro, endsAt: Date.now() + forMs }
+    const send = async () => await answer(client.services.$post({ json: body }))
+    await withHubNotices(client, body.job, (text) => output.err.line(text), send)
+    return { name: read.name }
+  })
+  return await serviceText(client, read.name)
+}
+
+export async function servicesOf(
+  client: ApiClient
+): Promise<{ address: string; key: string; services: ServiceView[] }> {
+  const { address, key, services } = await answer(client.services.$get())
+  return { address, key, services: services as ServiceView[] }
+}
+
+/** A service in one line. */
+export function serviceLine(view: ServiceView): string {
+  const { name, state, endsAt, budget } = view
+  const now = nowText(view, Date.now())
+  const end = endsAt === undefined ? '' : `; it stops at ${dateTime(endsAt)}`
+  const cost = budget === undefined ? '' : `; costs ${credits(budget.spentMicroPerHour)} credits per hour at most`
+  return `service ${name} is ${state}${now === '' ? '' : `: ${nameText(now)}`}${end}${cost}`
+}
+
+export async function serviceText(client: ApiClient, name: string): Promise<string> {
+  const { address, key, services } = await servicesOf(client)
+  const view = services.find((service) => service.name === name)
+  if (view === undefined) return `there is no service ${name}`
+  if (view.state !== 'ready') return `${serviceLine(view)}\nnext: wait for ${name}; logs shows its output`
+  return [
+    serviceLine(view),
+    `it serves an OpenAI-compatible API at ${address} with the key ${key}; the model name is ${name}`,
+    `next: call it from any program on this machine, and stop ${name} when it is no longer needed`
+  ].join('\n')
+}

@@ -1,0 +1,128 @@
+/**
+ * What agents have spent through `swarm mcp`, and may still spend. Clients start their servers again all the time, so this is
+ * kept beside the node's data, and all servers of one node share it.
+ */
+import { randomUUID } from 'node:crypto'
+import { withFileLock } from '../../core/disk/file-lock.ts'
+import { readLists, saveLists } from '../../jobs/people/lists-file.ts'
+import { CliError } from '../command/errors.ts'
+import { ExitCode } from '../command/exit-codes.ts'
+import { credits, DAY_MS, HOUR_MS } from '../format/units.ts'
+
+/** The limit is for this time, and begins anew with each moment. */
+export const WINDOW_MS = DAY_MS
+/** A job ends after its time, saves its work and packs its files, which counts too. */
+export const END_MS = 5 * 60_000
+/** The lowest price that a job can name. 0 stands for any price. */
+const LEAST_PRICE_MICRO = 1
+
+/** A job or a service that an agent has started. */
+export interface Expense {
+  id: string
+  kind: 'job' | 'service'
+  /** The job's id, or the service's name. Empty while it is being submitted. */
+  name: string
+  startedAt: number
+  endsAt: number
+  /** The most that it can cost. */
+  mostMicro: number
+  /** What it has cost. Absent until that is known for good. */
+  paidMicro?: number
+}
+
+/** What an expense has cost or can still cost, as the node knows it now. `isOver`: it will not cost more. */
+export type CostOf = (expense: Expense) => Promise<{ micro: number; isOver: boolean }>
+
+export class Spending {
+  readonly limitMicro: number
+  readonly #file: string
+  readonly #costOf: CostOf
+
+  constructor({ file, limitMicro, costOf }: { file: string; limitMicro: number; costOf: CostOf }) {
+    this.limitMicro = limitMicro
+    this.#file = file
+    this.#costOf = costOf
+  }
+
+  /** What may still be spent. What runs counts with all that it can cost. */
+  async leftMicro(): Promise<number> {
+    return await this.#change((expenses) => ({ expenses, result: this.#left(expenses) }))
+  }
+
+  /**
+   * Sets credits aside for a job or a service, and starts it with the highest price of a GPU hour that they allow. If it is not
+   * started, they are free again.
+   * @param wishMicro default: half of what is left, so that another one can start beside it
+   * @param start resolves with its id or name
+   * @throws CliError if nothing is left, or less than the wish
+   */
+  async spend<T extends { name: string }>(
+    plan: Pick<Expense, 'kind'> & { units: number; forMs: number; wishMicro?: number | undefined },
+    start: (limit: { priceMicro: number; perHourMicro: number }) => Promise<T>
+  ): Promise<T> {
+    const { kind, units, forMs, wishMicro } = plan
+    const unitHours = (units * (forMs + END_MS)) / HOUR_MS
+    const id = randomUUID()
+    const priceMicro = await this.#change((expenses) => {
+      const left = this.#left(expenses)
+      const wish = wishMicro ?? Math.floor(left / 2)
+      if (wish > left) throw this.#tooMuch(wish, left)
+      const price = Math.max(LEAST_PRICE_MICRO, Math.floor(wish / unitHours))
+      const startedAt = Date.now()
+      const made = { id, kind, name: '', startedAt, endsAt: startedAt + forMs, mostMicro: Math.ceil(price * unitHours) }
+      return { expenses: [...expenses, made], result: price }
+    })
+    try {
+      const started = await start({ priceMicro, perHourMicro: priceMicro * units })
+      await this.#change((expenses) => ({
+        expenses: expenses.map((one) => (one.id === id ? { ...one, name: started.name } : one)),
+        result: undefined
+      }))
+      return started
+    } catch (error) {
+      await this.#change((expenses) => ({ expenses: expenses.filter((one) => one.id !== id), result: undefined }))
+      throw error
+    }
+  }
+
+  #left(expenses: readonly Expense[]): number {
+    return Math.max(
+      0,
+      this.limitMicro - expenses.reduce((sum, { mostMicro, paidMicro }) => sum + (paidMicro ?? mostMicro), 0)
+    )
+  }
+
+  #tooMuch(wishMicro: number, leftMicro: number): CliError {
+    const message = `${credits(wishMicro)} credits exceed the ${credits(leftMicro)} left of the agents' 24-hour budget of ${credits(this.limitMicro)}`
+    const hint =
+      'request less, stop what is no longer needed, or ask the user to start `swarm mcp` with a higher --max-cost'
+    return new CliError(ExitCode.usage, 'ERR_AGENT_LIMIT', message, hint)
+  }
+
+  /** Brings the expenses up to date, and changes them while no other server does. */
+  async #change<T>(decide: (expenses: Expense[]) => { expenses: Expense[]; result: T }): Promise<T> {
+    return await withFileLock(
+      `${this.#file}.lock`,
+      async () => {
+        const before = readLists<{ expenses: Expense[] }>(this.#file, { expenses: [] })
+        const known = await Promise.all(before.expenses.map(async (one) => await this.#updated(one)))
+        const { expenses, result } = decide(known.filter(isRecent))
+        saveLists(this.#file, { expenses })
+        return result
+      },
+      () => {}
+    )
+  }
+
+  async #updated(expense: Expense): Promise<Expense> {
+    if (expense.paidMicro !== undefined || expense.name === '') return expense
+    const { micro, isOver } = await this.#costOf(expense)
+    return isOver
+      ? { ...expense, paidMicro: micro, endsAt: Math.min(expense.endsAt, Date.now()) }
+      : { ...expense, mostMicro: micro }
+  }
+}
+
+function isRecent({ endsAt }: Expense): boolean {
+  return endsAt > Date.now() - WINDOW_MS
+}

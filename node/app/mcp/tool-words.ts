@@ -1,0 +1,19 @@
+/** The command line's advice, in the words of the tools. */
+import { flagLabel, type LabelOf } from '../submit/job/needs.ts'
+
+/** Arguments of tools that are called differently than the flags of `swarm run`. */
+const LABELS: Readonly<Record<string, string>> = {
+  workingDir: 'folder',
+  maxTime: 'minutes',
+  maxPrice: 'max_cost',
+  egress: 'internet'
+}
+
+export const labelOf: LabelOf = (key) => LABELS[key] ?? flagLabel(key).replace('--', '')
+
+/** `--max-time` → `minutes` */
+export function inToolWords(text: string): string {
+  return text.replaceAll(/--([a-z]+(?:-[a-z]+)*)/g, (_, flag: string) =>
+    labelOf(flag.replaceAll(/-([a-z])/g, (_dash, letter: string) => letter.toUpperCase()))
+  )
+}

@@ -1,0 +1,242 @@
+/** The tools that `swarm mcp` offers to agents. Each answers with a few lines of text that say what to call next. */
+import type { McpServer } from '@modelcontextprotocol/server'
+import * as z from 'zod'
+import type { JobView } from '../../jobs/job.ts'
+import { answer, type ApiClient } from '../http/client.ts'
+import { describeFailure, UsageError } from '../command/errors.ts'
+import { coresAndMemory, units } from '../format/gpus.ts'
+import { count, credits } from '../format/units.ts'
+import { readNeeds } from '../submit/job/needs.ts'
+import { refusalLines, searchLine } from '../job-text/refusals.ts'
+import { resolveJob } from '../connection/resolve-job.ts'
+import { fileListText, fileText } from './files.ts'
+import { jobLine, jobText, logText } from './job-text.ts'
+import { MachineShape, run, RunShape, viewOf } from './jobs.ts'
+import { nameText, quoted } from './program-output.ts'
+import { inToolWords, labelOf } from './tool-words.ts'
+import { serve, serviceLine, ServeShape, servicesOf, serviceText } from './services.ts'
+import { lookUntil, type Session } from './session.ts'
+import { poolLine, unitCounts, withoutPoolProviders } from '../format/pools.ts'
+
+/** Clients give up after a minute, and some tell their user nothing until then. */
+const MAX_WAIT_SECONDS = 50
+/** How often a client is told what a tool waits for. */
+const TELL_MS = 3000
+const MAX_LISTED = 200
+
+const Id = z.string().min(1).describe('ID of a job (j-…), or name of a service')
+
+/** How a tool tells the client what it waits for. */
+type Tell = (text: string) => void
+
+interface Tool<Shape extends z.ZodObject> {
+  description: string
+  shape: Shape
+  isReadOnly: boolean
+  call: (session: Session, asked: z.output<Shape>, signal: AbortSignal, tell: Tell) => Promise<string>
+}
+
+function tool<Shape extends z.ZodObject>(made: Tool<Shape>): Tool<Shape> {
+  return made
+}
+
+const TOOLS = {
+  status: tool({
+    description:
+      'Lists running jobs and services with their IDs, and the remaining budget for agents. Call it first, and after a restart.',
+    shape: z.object({}),
+    isReadOnly: true,
+    async call({ client: connect, spending }) {
+      const client = await connect()
+      const { network, connectedPeers } = await answer(client.status.$get())
+      const active = await answer(client.jobs.$get({ query: { state: 'active', limit: String(MAX_LISTED) } }))
+      const latest = await answer(client.jobs.$get({ query: { limit: '5' } }))
+      const ended = latest.jobs.filter(({ phase }) => phase === 'ended')
+      const { services } = await servicesOf(client)
+      const left = await spending.leftMicro()
+      const running = [...services.map(serviceLine), ...active.jobs.map(jobLine)]
+      return [
+        `connected to ${count(connectedPeers, 'machine')} in the network ${nameText(network)}`,
+        `agents may still spend ${credits(left)} of ${credits(spending.limitMicro)} credits in 24 hours; free machines can always be used`,
+        ...(running.length === 0 ? ['nothing is running'] : running),
+        ...ended.map(jobLine),
+        'next: providers shows the available machines, and run starts a program'
+      ].join('\n')
+    }
+  }),
+  providers: tool({
+    description: 'Lists machines that can run a program with these requirements now, with their GPUs and prices.',
+    shape: z.object({ ...MachineShape }),
+    isReadOnly: true,
+    async call({ client: connect }, { gpus, cpus = 0.1, memory }) {
+      const flags = { cpus, gpus, memory }
+      const read = readNeeds(flags, labelOf)
+      const needs = { ...read, termMs: 1, ...(read.gpus === undefined ? { acceptClaimed: true } : {}) }
+      const client = await connect()
+      const { connectedPeers } = await answer(client.status.$get())
+      const found = await answer(client.providers.search.$post({ json: { needs, limit: MAX_LISTED } }))
+      const lines = withoutPoolProviders(found.providers).map((listing) => {
+        const { advert, friend, pool } = listing
+        const { free, all } = unitCounts(listing)
+        const { name, region, priceMicroPerGpuHour: price, units: offered } = advert
+        const parts = [
+          units(offered),
+          `${free} of ${all} free`,
+          coresAndMemory(offered),
+          `${credits(price)} credits per hour`,
+          ...(region === '' ? [] : [region]),
+          ...(friend === undefined ? [] : [`owned by ${friend}`]),
+          ...(pool === undefined ? [] : [`a pool that starts such providers on demand: ${poolLine(pool)}`])
+        ]
+        return `${name}: ${parts.join(', ')}`
+      })
+      return [
+        searchLine(found, connectedPeers),
+        ...quoted('self-reported by the providers', lines),
+        ...quoted('why others do not match', refusalLines({ refusals: found.unfit }, '').map(inToolWords))
+      ].join('\n')
+    }
+  }),
+  run: tool({
+    description:
+      "Runs a program on other people's machines. Returns a job ID within seconds, and the job continues in the background; use wait to wait for it. Everything that the program writes to its working directory is downloaded.",
+    shape: RunShape,
+    isReadOnly: false,
+    call: run
+  }),
+  wait: tool({
+    description:
+      'Waits up to a timeout until a job has ended or a service is ready, and reports its progress. Call it again if it is not done.',
+    shape: z.object({
+      id: Id,
+      seconds: z.number().min(0).default(30).describe(`timeout in seconds, up to ${MAX_WAIT_SECONDS}`)
+    }),
+    isReadOnly: true,
+    async call({ client: connect }, { id, seconds }, signal, tell) {
+      const client = await connect()
+      const forMs = Math.min(seconds, MAX_WAIT_SECONDS) * 1000
+      const service = await serviceNamed(client, id)
+      if (service !== undefined) {
+        await lookUntil(forMs, signal, async () => {
+          const view = (await servicesOf(client)).services.find(({ name }) => name === service)
+          if (view !== undefined) tell(serviceLine(view))
+          return view === undefined || ['ready', 'failed', 'resting'].includes(view.state)
+        })
+        return await serviceText(client, service)
+      }
+      const job = await jobNamed(client, id)
+      await lookUntil(forMs, signal, async () => {
+        const view = await viewOf(client, job)
+        tell(jobLine(view))
+        return view.phase === 'ended'
+      })
+      return await jobText(client, job, 20)
+    }
+  }),
+  logs: tool({
+    description: "Returns the last lines of a program's output, as many as fit into one answer.",
+    shape: z.object({
+      id: Id,
+      lines: z.number().int().min(1).max(1000).default(100).describe('number of lines'),
+      before: z.number().int().min(2).optional().describe('a line number, to get the lines before it')
+    }),
+    isReadOnly: true,
+    async call({ client: connect }, { id, lines, before }) {
+      const client = await connect()
+      const service = await serviceNamed(client, id)
+      const view =
+        service === undefined ? await viewOf(client, await jobNamed(client, id)) : await newestJob(client, service)
+      if (view === undefined) return `${id} has no log yet; next: wait for ${id}`
+      return await logText(client, view, lines, before)
+    }
+  }),
+  files: tool({
+    description: 'Lists the downloaded files of a finished job, or shows a page of one of them.',
+    shape: z.object({
+      id: z.string().min(1).describe('ID of a job (j-…)'),
+      file: z.string().optional().describe('a file from the list to read'),
+      offset: z.number().int().min(0).default(0).describe('the byte at which to start reading the file')
+    }),
+    isReadOnly: true,
+    async call({ client: connect }, { id, file, offset }) {
+      const client = await connect()
+      const job = await jobNamed(client, id)
+      return file === undefined ? await fileListText(client, job) : await fileText(client, job, file, offset)
+    }
+  }),
+  stop: tool({
+    description: 'Stops a job or a service. The files that a job has written so far are downloaded.',
+    shape: z.object({ id: Id }),
+    isReadOnly: false,
+    async call({ client: connect }, { id }, signal) {
+      const client = await connect()
+      const service = await serviceNamed(client, id)
+      if (service !== undefined) {
+        await answer(client.services[':service'].$delete({ param: { service } }))
+        return `service ${service} is stopped`
+      }
+      const job = await jobNamed(client, id)
+      await answer(client.jobs[':job'].stop.$post({ param: { job } }))
+      await lookUntil(10_000, signal, async () => (await viewOf(client, job)).phase === 'ended')
+      return await jobText(client, job, 0)
+    }
+  }),
+  serve: tool({
+    description:
+      "Serves an LLM on other people's machines, with an OpenAI-compatible API at a local address. Use wait until it is ready, and stop when it is no longer needed.",
+    shape: ServeShape,
+    isReadOnly: false,
+    call: serve
+  }),
+  more: tool({
+    description: 'Returns the next part of an answer that was too long.',
+    shape: z.object({ cursor: z.string().describe('from the last line of that answer') }),
+    isReadOnly: true,
+    call: async ({ answers }, { cursor }) => answers.next(cursor)
+  })
+}
+
+export function registerTools(server: McpServer, session: Session): void {
+  for (const [name, made] of Object.entries(TOOLS)) {
+    const { description, shape, isReadOnly, call } = made as unknown as Tool<z.ZodObject>
+    const config = { description, inputSchema: shape, annotations: { readOnlyHint: isReadOnly } }
+    server.registerTool(name, config, async (asked, { mcpReq }) => {
+      const { _meta: about, signal } = mcpReq
+      const token = about?.progressToken
+      let progress = 0
+      let toldAt = -TELL_MS
+      const tell: Tell = (message) => {
+        if (token === undefined || performance.now() < toldAt + TELL_MS) return
+        toldAt = performance.now()
+        const params = { progressToken: token, progress: ++progress, message }
+        void mcpReq.notify({ method: 'notifications/progress', params }).catch(() => {})
+      }
+      try {
+        return { content: [{ type: 'text', text: session.answers.first(await call(session, asked, signal, tell)) }] }
+      } catch (error) {
+        const { message, hint } = describeFailure(error)
+        const text = session.answers.first(inToolWords(`${message}${hint === '' ? '' : `\nnext: ${hint}`}`))
+        return { isError: true, content: [{ type: 'text', text }] }
+      }
+    })
+  }
+}
+
+/** @throws UsageError */
+async function jobNamed(client: ApiClient, id: string): Promise<string> {
+  try {
+    return await resolveJob(client, id)
+  } catch (cause) {
+    if (!(cause instanceof UsageError)) throw cause
+    throw new UsageError(`there is no job or service ${id}`, 'call status, which lists them', { cause })
+  }
+}
+
+async function serviceNamed(client: ApiClient, id: string): Promise<string | undefined> {
+  return (await servicesOf(client)).services.find(({ name }) => name === id)?.name
+}
+
+async function newestJob(client: ApiClient, name: string): Promise<JobView | undefined> {
+  const { jobs } = await answer(client.jobs.$get({ query: { name, limit: '5' } }))
+  return jobs.find(({ startedAt }) => startedAt !== undefined)
+}

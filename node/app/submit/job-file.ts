@@ -1,0 +1,146 @@
+/** Reads job files. Their fields become flags, which those of the command line can replace. */
+import { dirname, resolve } from 'node:path'
+import { ALL_FIELDS, type FieldName, type JobFile } from '../../jobs/fields/parts.ts'
+import { type Field, JOB_FIELDS } from '../../jobs/fields/table.ts'
+import { UsageError } from '../command/errors.ts'
+import type { FieldPath } from '../../core/text/schema-fields.ts'
+import { readYamlFile } from '../command/yaml-file.ts'
+import { commandWords } from './command-words.ts'
+import { readEnvironment } from './job/environment.ts'
+import { readExtras } from './job/extras.ts'
+import { JobFileSchema } from './job-schema.ts'
+import { type LabelOf, flagLabel, readNeeds } from './job/needs.ts'
+import type { RunFlags } from './job/submission.ts'
+import type { Conversion } from './task-files/conversion.ts'
+import { convert } from './task-files/convert.ts'
+import { toolOf } from './task-files/detect.ts'
+
+/** The content of a job file. */
+export interface JobFileParts {
+  flags: RunFlags
+  command: string[]
+  /** The program's variables. Their values are secret. */
+  env: Record<string, string>
+  /** How messages call a flag that came from the file. */
+  label: LabelOf
+  /** Absolute paths of the job file and its env files. They hold variables in plain text and are never packed. */
+  secretFiles: string[]
+}
+
+/** Fields that keep the digits that were typed: 12.10 is no 12.1. */
+export const AS_WRITTEN: readonly string[] = ALL_FIELDS.filter(([, field]) => isAsWritten(field)).map(([name]) => name)
+
+function isAsWritten({ kind }: Field): boolean {
+  const { written } = kind
+  return written.type === 'written' || ('of' in written && written.of.type === 'written')
+}
+
+/**
+ * Reads and checks a job file. Paths in it are relative to its folder, which is also the default working directory.
+ * @param own this process's environment, for variables without a value
+ * @param flags of the command line, whose variables are used for those without a value too
+ * @throws UsageError with the file, the line, the field and what is accepted
+ */
+export function readJobFile(
+  file: string,
+  own: NodeJS.ProcessEnv,
+  flags: Pick<RunFlags, 'env' | 'envFile'> = {}
+): JobFileParts {
+  const { value, at } = readYamlFile(file, JobFileSchema, { asWritten: AS_WRITTEN, secret: ['env'] })
+  const set = readEnvironment(flags.env ?? [], flags.envFile ?? [], own)
+  return jobParts(value, resolve(file), at, { ...own, ...set })
+}
+
+/** Reads a converted task like a job file in the current directory. */
+export function taskParts({ job, at }: Pick<Conversion, 'job' | 'at'>, own: NodeJS.ProcessEnv): JobFileParts {
+  return { ...jobParts(job, resolve('job.yaml'), at, own), secretFiles: [] }
+}
+
+/** The variables of a job file or task file. */
+export function readFileVariables(file: string, own: NodeJS.ProcessEnv, flags: RunFlags): Record<string, string> {
+  const tool = toolOf(file)
+  if (tool === undefined) return readJobFile(file, own, flags).env
+  const variables = readEnvironment(flags.env ?? [], flags.envFile ?? [], own)
+  const { job, at } = convert(tool, file, { flags, args: [], variables, own })
+  return taskParts({ job: { env: job.env ?? {} }, at }, { ...own, ...variables }).env
+}
+
+/**
+ * Reads the content of a job file, which can also be a part of a study file.
+ * @param file absolute
+ * @param at returns file, line and field of a path, for messages
+ */
+export function jobParts(
+  value: JobFile,
+  file: string,
+  at: (path: FieldPath) => string,
+  own: NodeJS.ProcessEnv
+): JobFileParts {
+  const folder = dirname(file)
+  const label: LabelOf = (key) => at([(JOB_FIELDS as Record<string, Field>)[key]?.inFiles ?? key])
+  const flags = flagsOf(value, folder)
+  // These are read again later, with the flags of the command line. Reading them here reports mistakes with their line.
+  readNeeds(flags, label)
+  readExtras(flags, label)
+  const { env = {}, envFile = [] } = value
+  const missing = Object.keys(env).find((name) => env[name] === null && own[name] === undefined)
+  if (missing !== undefined)
+    throw new UsageError(
+      `${at(['env', missing])}: this environment variable is not set`,
+      'set it, or give its value in the file'
+    )
+  const pairs = Object.entries(env).map(([name, set]) => (set === null ? name : `${name}=${String(set)}`))
+  const files = [envFile].flat().map((path) => resolve(folder, path))
+  return {
+    flags,
+    command: commandWords(value.command, at(['command'])),
+    env: readEnvironment(pairs, files, own, at(['envFile'])),
+    label,
+    secretFiles: [file, ...files]
+  }
+}
+
+/** Tells the user of something that does not stop the command. */
+export type Warn = (warning: string) => void
+
+/** Warns of each field that the job of a study or service file has in vain. */
+export function warnOfIgnored({ flags, label }: JobFileParts, warn?: Warn): void {
+  for (const [name, { ignored }] of ALL_FIELDS)
+    if (ignored !== undefined && flags[name] !== undefined) warn?.(`${label(name)} ${ignored}`)
+}
+
+/** Fields that are no flags: the command, and variables, which are read at once. */
+const NO_FLAGS: ReadonlySet<FieldName> = new Set(['command', 'env', 'envFile'])
+
+function flagsOf(file: JobFile, folder: string): RunFlags {
+  const given = ALL_FIELDS.flatMap(([flag, { kind, inFiles = flag }]) => {
+    const written = file[inFiles as keyof JobFile] as never
+    return written === undefined || NO_FLAGS.has(flag) ? [] : [[flag, kind.flagOf?.(written, folder) ?? written]]
+  })
+  return { workingDir: folder, ...(Object.fromEntries(given) as RunFlags) }
+}
+
+/**
+ * Adds the flags of the command line to those of a file, and replaces equal ones. Of flags that can be repeated, one replaces
+ * another with the same name before its `=`.
+ */
+export function withFlags<F extends RunFlags>(
+  file: Pick<JobFileParts, 'flags' | 'label'>,
+  flags: F
+): { flags: F; label: LabelOf } {
+  const given = defined({ ...flags })
+  const nameOf = (pair: string): string => pair.split('=', 1)[0] ?? ''
+  const merged = (key: 'data' | 'timeout'): string[] => {
+    const replaced = new Set((given[key] ?? []).map(nameOf))
+    return [...(file.flags[key] ?? []).filter((pair) => !replaced.has(nameOf(pair))), ...(given[key] ?? [])]
+  }
+  return {
+    flags: { ...file.flags, ...given, data: merged('data'), timeout: merged('timeout') },
+    label: (key) => (Object.hasOwn(given, key) || !Object.hasOwn(file.flags, key) ? flagLabel(key) : file.label(key))
+  }
+}
+
+/** Removes undefined values. */
+function defined<T extends object>(object: T): T {
+  return Object.fromEntries(Object.entries(object).filter(([, value]) => value !== undefined)) as T
+}

@@ -1,0 +1,18 @@
+/**
+ * The zod schema of job files, from the table of fields. `job-file.ts` reads files with it, and `npm run gen` writes
+ * `job.schema.json` from it, for editors.
+ */
+import * as z from 'zod'
+import { jobSchema } from '../../jobs/fields/schema.ts'
+
+export const JobFileSchema = jobSchema()
+
+/** The JSON Schema for editors, which find it by `# yaml-language-server: $schema=…` in the first line of a file. */
+export function editorSchema(schema: z.ZodType, title: string): unknown {
+  const made = z.toJSONSchema(schema, { io: 'input' }) as Record<string, unknown>
+  return { $schema: made['$schema'], title, ...made }
+}
+
+export function jobJsonSchema(): unknown {
+  return editorSchema(JobFileSchema, 'Job file of swarm run')
+}

@@ -1,0 +1,112 @@
+/** Decides whether a job asks for a conda environment, and says so. */
+import { existsSync } from 'node:fs'
+import { basename, dirname, join, relative } from 'node:path'
+import { readTextFile } from '../../../core/disk/text-file.ts'
+import { isPlace } from '../../../files/data/address.ts'
+import type { CondaSpec } from '../../../lease/environment/conda/spec.ts'
+import { UsageError } from '../../command/errors.ts'
+import { plain } from '../../format/text.ts'
+import { count, listed } from '../../format/units.ts'
+import type { PackageChoice } from './extras.ts'
+import type { Submission } from './submission.ts'
+
+const PIXI_LOCK = 'pixi.lock'
+
+export interface FoundConda {
+  from: string
+  /** Absent if the job does not get the environment. */
+  spec?: CondaSpec
+  /** The minor version that the file asks for, if providers can run Ray with it. */
+  python?: string | undefined
+  /** How the job differs from the file. */
+  differences: string[]
+}
+
+type CondaFields = Pick<Submission, 'requirements' | 'packages' | 'command' | 'image'> & {
+  data?: ReadonlyArray<{ path?: string | undefined }> | undefined
+  needs?: object | undefined
+}
+
+export function isCondaFile(requirements: string | undefined): boolean {
+  return /\.ya?ml$/i.test(requirements ?? '') || basename(requirements ?? '') === PIXI_LOCK
+}
+
+/** @throws UsageError if `--requirements` names a conda file that cannot be installed, or `conda run` another environment */
+export async function findConda(job: CondaFields, dir = '', isNotebook = false): Promise<FoundConda | undefined> {
+  const { sets, added, prefersScript, condaName, runner } = (job.packages ?? {}) as PackageChoice
+  const isRequired = isCondaFile(job.requirements)
+  const readsProject = sets !== undefined || job.packages === undefined
+  const detects = dir !== '' && readsProject && prefersScript !== true && (job.requirements === undefined || isNotebook)
+  const path = isRequired ? job.requirements : detects ? fileFor(dir, runner?.tool) : undefined
+  if (path === undefined || job.image !== undefined) return undefined
+  const from = plain(relative(dir, path))
+  const isPixi = basename(path) === PIXI_LOCK
+  try {
+    if (!existsSync(path)) throw new Error('it does not exist; run `pixi lock`')
+    if (isNotebook) throw new Error('notebooks use only wheels')
+    if (sets !== undefined && sets.extras.length + sets.groups.length > 0)
+      throw new Error('--extra and --group select from pyproject.toml')
+    const first =
+      isRequired || (isPixi ? runner?.tool === 'pixi' : condaName !== undefined) ? undefined : precedingFile(dir, path)
+    if (first !== undefined) throw new Error(`${first} comes first; to change that, add --requirements ${from}`)
+    const without = (job.data ?? []).flatMap((set) => set.path ?? []).filter(isPlace)
+    const options = { dir, command: job.command, without, added, isRequired }
+    if (isPixi) {
+      const { readPixiLock } = await import('../../../lease/environment/conda/pixi.ts')
+      const { python = '' } = (job.needs ?? {}) as { python?: string }
+      return { from, spec: await readPixiLock(path, { ...options, python }), differences: [] }
+    }
+    const { readCondaProject } = await import('../../../lease/environment/conda/project.ts')
+    const found = await readCondaProject(path, options)
+    const { name } = found.spec
+    if (!isRequired && condaName && name !== undefined && name !== condaName)
+      throw new UsageError(
+        `the command runs in the conda environment '${plain(condaName)}', but ${from} describes '${plain(name)}'`,
+        "name the environment's file with --requirements FILE"
+      )
+    const others = plain(listed(found.spec.replaced))
+    const differences = others === '' ? [] : [`providers use conda-forge instead of ${others}`]
+    if (!isRequired && condaName === undefined && existsSync(join(dir, PIXI_LOCK)))
+      differences.push(`it comes before ${PIXI_LOCK}; to change that, add --requirements ${PIXI_LOCK}`)
+    return { from, ...found, differences }
+  } catch (cause) {
+    if (cause instanceof UsageError) throw cause
+    const why = plain((cause as Error).message.split('\n')[0] ?? '')
+    if (!isRequired) return { from, differences: [`not installed from conda-forge, because ${why}`] }
+    throw new UsageError(
+      `${from} cannot be installed: ${why}`,
+      'change the file, or build it into an image with --image .',
+      { cause }
+    )
+  }
+}
+
+/** @param runner the tool of `pixi run`, `uv run` and the like */
+function fileFor(dir: string, runner: string | undefined): string | undefined {
+  const names = ['environment.yml', 'environment.yaml', ...(runner === undefined ? [PIXI_LOCK] : [])]
+  return (runner === 'pixi' ? pixiLockFor(dir) : undefined) ?? names.map((name) => join(dir, name)).find(existsSync)
+}
+
+/** Where pixi would keep its lock: beside the nearest manifest. */
+function pixiLockFor(dir: string): string | undefined {
+  const pyproject = join(dir, 'pyproject.toml')
+  const hasOwnFile = ['pixi.toml', PIXI_LOCK].some((name) => existsSync(join(dir, name)))
+  if (hasOwnFile || (existsSync(pyproject) && readTextFile(pyproject).includes('[tool.pixi')))
+    return join(dir, PIXI_LOCK)
+  return dirname(dir) === dir ? undefined : pixiLockFor(dirname(dir))
+}
+
+/** A `requirements.txt` that the conda file includes is only a part of the environment. */
+function precedingFile(dir: string, path: string): string | undefined {
+  const includes = /^\s*-\s*["']?(-r|--requirement)[\s=]*(file:)?(\.\/)?requirements\.txt/m.test(readTextFile(path))
+  return ['uv.lock', 'poetry.lock', ...(includes ? [] : ['requirements.txt'])].find((name) =>
+    existsSync(join(dir, name))
+  )
+}
+
+export function condaLine(from: string, { lock, specs, pip, isRequired }: CondaSpec): string {
+  if (lock !== undefined)
+    return `using the default environment of ${from}${isRequired ? '' : '; --requirements none skips it'}`
+  const section = pip.length === 0 ? '' : ', and its pip section'
+  return `using ${count(specs.length, 'conda-forge package')} from ${from}${section}${isRequired ? '' : '; --requirements none skips them'}`
+}

@@ -1,0 +1,146 @@
+/** Reads the flags of `swarm run` for requirements, data sets, and how long each phase may take. */
+import { statSync } from 'node:fs'
+import { resolve } from 'node:path'
+import type { JobTimes } from '../../../../protocol/machine.ts'
+import { MAX_DATASETS } from '../../../../protocol/messages/shape.ts'
+import { isPlace } from '../../../files/data/address.ts'
+import { isHubAddress, parseHubAddress } from '../../../files/models/address.ts'
+import { isNone, oneOf, plainName } from '../../../jobs/fields/kinds.ts'
+import { type FieldFlags, type PartOf } from '../../../jobs/fields/parts.ts'
+import { PHASES } from '../../../jobs/fields/table.ts'
+import { UsageError } from '../../command/errors.ts'
+import { type LabelOf, flagLabel, readPart } from './needs.ts'
+import { readAs } from './values.ts'
+import { condaRunName, readsScriptMetadata, runnerOf } from './typed-command.ts'
+import { checkDataUrl, isUrl } from '../../../files/buckets/address.ts'
+
+/** A part of the submission to the node. Paths are absolute. */
+export interface Extras extends PartOf<'job'> {
+  requirements?: string
+  /** Set, and empty, if nothing is to be installed. `withProject` fills it as the other fields say. */
+  packages?: { text: '' } & PackageChoice
+  data: Array<{ name: string; path?: string; hub?: string }>
+  times: JobTimes
+}
+
+export interface PackageChoice {
+  /** Set if the project's files are read. */
+  sets?: PackageSets | undefined
+  runner?: ReturnType<typeof runnerOf>
+  /** The lines of `--with`. */
+  added?: string[] | undefined
+  /** Set if a script's inline metadata replaces the project's files, as for `uv run`. */
+  prefersScript?: true | undefined
+  /** Set by `conda run`: the environment's name, or ''. */
+  condaName?: string | undefined
+}
+
+/** The extras and dependency groups that the user asks for. */
+export interface PackageSets {
+  extras: string[]
+  groups: string[]
+}
+
+const PHASE = oneOf(Object.keys(PHASES) as Array<keyof typeof PHASES>)
+
+/** @throws UsageError for a value that is not accepted, and for a file that does not exist */
+export function readExtras(flags: FieldFlags, label: LabelOf = flagLabel, typed: readonly string[] = []): Extras {
+  const [prefersScript, condaName] = [readsScriptMetadata(typed), condaRunName(typed)]
+  const { requirements } = flags
+  const added = readAdded(flags, label('with'))
+  const runner = runnerOf(typed)
+  const choice = {
+    ...(runner && { runner }),
+    ...(added.length > 0 && { added }),
+    ...(prefersScript && { prefersScript }),
+    ...(condaName !== undefined && { condaName })
+  }
+  const hasChoice = Object.keys(choice).length > 0
+  const detects = hasChoice && !isNone(requirements ?? '')
+  const sets = readSets(flags, label) ?? (detects ? { extras: [], groups: [] } : undefined)
+  return {
+    ...readPart('job', flags, label),
+    ...(requirements === undefined
+      ? {}
+      : isNone(requirements)
+        ? { packages: { text: '' } }
+        : { requirements: existing(label('requirements'), requirements, 'file') }),
+    ...((sets !== undefined || hasChoice) && { packages: { text: '', ...(sets && { sets }), ...choice } }),
+    data: readData(flags.data ?? [], label('data')),
+    times: { ...readTimeouts(flags.timeout ?? [], label('timeout')), ...readPart('times', flags, label) }
+  }
+}
+
+/** As for uv, a comma separates packages unless it is part of extras or of a version range. */
+function readAdded({ with: given = [] }: FieldFlags, flag: string): string[] {
+  const lines = [given].flat().flatMap((text) => text.split(/,(?![^[]*\]|\s*[<>=!~])/).map((line) => line.trim()))
+  if (lines.some((line) => !/^[\w./][^\r\n]*$/.test(line)))
+    throw new UsageError(
+      `${flag} takes a package, like tqdm or numpy==2.1.0`,
+      'put options of pip into a requirements file'
+    )
+  return lines
+}
+
+function readSets(flags: FieldFlags, label: LabelOf): PackageSets | undefined {
+  const [extras = [], groups = []] = [flags.extra, flags.group].map((given = []) =>
+    [given].flat().flatMap((names) => names.split(',').map((name) => name.trim()))
+  )
+  if (extras.length + groups.length === 0) return undefined
+  if (flags.requirements === undefined || !isNone(flags.requirements)) return { extras, groups }
+  const flag = label(extras.length > 0 ? 'extra' : 'group')
+  throw new UsageError(`${flag} cannot be combined with ${label('requirements')} none`, 'remove one of them')
+}
+
+/** A path of this machine, or an address as it is written. */
+function placeOf(flag: string, text: string): string {
+  if (isPlace(text)) return existing(flag, text, 'file or directory')
+  try {
+    // The node knows its jobs.
+    if (isHubAddress(text)) parseHubAddress(text)
+    else if (isUrl(text)) checkDataUrl(text)
+  } catch (error) {
+    throw new UsageError(`${flag}: ${(error as Error).message}`)
+  }
+  return text
+}
+
+/** Reads `NAME=PATH`, or the `NAME` of a data set that the node knows from `swarm data add`. */
+function readData(pairs: readonly string[], flag: string): Array<{ name: string; path?: string }> {
+  const sets = new Map<string, string | undefined>()
+  for (const pair of pairs) {
+    if (isUrl(pair)) throw new UsageError(`${flag}: a URL needs a name`, `use ${flag} NAME=URL`)
+    const [name, path] = pair.includes('=')
+      ? split(flag, pair, `NAME=PATH, like ${flag} corpus=./corpus, or the NAME of a dataset from \`swarm data list\``)
+      : [pair, undefined]
+    readAs(plainName, flag, name)
+    if (sets.has(name)) throw new UsageError(`${flag}: two datasets are named ${name}; use different names`)
+    sets.set(name, path === undefined ? undefined : placeOf(`${flag} ${name}`, path))
+  }
+  if (sets.size > MAX_DATASETS)
+    throw new UsageError(`${flag}: a job can have at most ${MAX_DATASETS} datasets; combine several in one directory`)
+  return [...sets].map(([name, path]) => ({ name, ...(path === undefined ? {} : { path }) }))
+}
+
+function readTimeouts(pairs: readonly string[], flag: string): JobTimes {
+  const entries = pairs.map((pair) => {
+    const [name, value] = split(flag, pair, `PHASE=TIME, like ${flag} start=5m`)
+    const phase = readAs(PHASE, flag, name as keyof typeof PHASES)
+    return [`${phase}Ms`, readAs(PHASES[phase].kind, `${flag} ${name}`, value)]
+  })
+  return Object.fromEntries(entries) as JobTimes
+}
+
+function split(flag: string, pair: string, accepted: string): [string, string] {
+  const at = pair.indexOf('=')
+  if (at > 0 && at < pair.length - 1) return [pair.slice(0, at), pair.slice(at + 1)]
+  throw new UsageError(`${flag}: '${pair}' is not accepted; use ${accepted}`)
+}
+
+function existing(flag: string, given: string, kind: 'file' | 'file or directory'): string {
+  const path = resolve(given)
+  const found = statSync(path, { throwIfNoEntry: false })
+  if (found === undefined) throw new UsageError(`${flag}: ${path} does not exist`)
+  if (kind === 'file' && !found.isFile()) throw new UsageError(`${flag}: ${path} is not a file`)
+  return path
+}

@@ -1,0 +1,60 @@
+/** The flags of `swarm run`, which are also accepted after a job file. */
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { isRepeated } from '../../../jobs/fields/parts.ts'
+import { type Field, FIELD_HEADINGS, JOB_FIELDS } from '../../../jobs/fields/table.ts'
+import { flagLabel } from './needs.ts'
+import type { RunFlags } from './submission.ts'
+
+/** Collects the values of a flag that can be repeated. */
+export function several(value: string, before?: string[]): string[] {
+  return [...(before ?? []), value]
+}
+
+/** The last value of a flag usually wins, which here could widen a rule unnoticed. */
+function onlyOnce(value: string, before?: string): string {
+  if (before === undefined || before === value) return value
+  throw new InvalidArgumentError('Pass --only once, and separate names with commas.')
+}
+
+/** Adds a flag for each field, under the heading of its topic. */
+export function addFlags<C extends Command>(command: C, fields: Readonly<Record<string, Field>>): C {
+  const order = ({ topic = 'common' }: Field): number => Object.keys(FIELD_HEADINGS).indexOf(topic)
+  for (const [name, field] of Object.entries(fields).toSorted(([, a], [, b]) => order(a) - order(b))) {
+    const { kind, meaning, short, topic } = field
+    const value = kind.placeholder === '' ? '' : ` <${kind.placeholder}>`
+    const flags = `${short === undefined ? '' : `${short}, `}${flagLabel(name)}${value}`
+    const option = isRepeated(field)
+      ? new Option(flags, `${meaning}; can be repeated`).argParser(several)
+      : new Option(flags, meaning)
+    if (name === 'only') option.argParser(onlyOnce)
+    command.addOption(topic === undefined ? option : option.helpGroup(FIELD_HEADINGS[topic]))
+  }
+  return command
+}
+
+/** Adds `--yes` to the command of a workload. */
+export function withPrivacyQuestion<C extends Command>(command: C): C {
+  return command.option('-y, --yes', 'warn instead of asking if strangers may receive variables or data')
+}
+
+/** Adds all flags of `swarm run` to a command. */
+export function addRunFlags<C extends Command>(run: C): C {
+  const { command: _, ...fields } = JOB_FIELDS
+  return addFlags(run, fields)
+    .optionsGroup(FIELD_HEADINGS.multiNode)
+    .option('--no-per-node', 'run the program only once, even if the job file sets perNode')
+    .optionsGroup(FIELD_HEADINGS.common)
+    .option('--dry-run', 'show the plan without running anything')
+    .option('-d, --detach', 'print the job ID and return without waiting')
+    .option('-q, --quiet', "print only the program's output unless the run fails; useful for cron")
+    .option('-y, --yes', 'run without asking to confirm the plan, or who may see the job')
+}
+
+export interface RunFileFlags extends RunFlags {
+  convert?: true
+}
+
+/** Adds `--convert` too, which commands that repeat a job do not have. */
+export function addRunFileFlags<C extends Command>(run: C): C {
+  return addRunFlags(run).option('--convert', 'print the job file for a SkyPilot task, dstack task or Slurm script')
+}

@@ -1,0 +1,51 @@
+/** What a job's container image leaves out, asks for and says: its program, its packages and its versions are its own. */
+import { basename } from 'node:path'
+import { NO_RAY } from '../../../../protocol/fit/versions.ts'
+import { isNone } from '../../../jobs/fields/kinds.ts'
+import type { FieldFlags } from '../../../jobs/fields/parts.ts'
+import { UsageError } from '../../command/errors.ts'
+import type { LabelOf } from './needs.ts'
+import { placeInside } from './typed-command.ts'
+
+/** @throws UsageError for what a job in an image cannot have, before anybody is asked */
+export function refuseBesideImage(flags: FieldFlags, label: LabelOf): void {
+  const { image, apt, requirements, ray, python, nodes, perNode } = flags
+  if (image === undefined) return
+  const refused = (flag: string, why: string, fix: string): never => {
+    throw new UsageError(`${label(flag)} cannot be combined with ${label('image')}: ${why}`, fix)
+  }
+  if (requirements !== undefined && !isNone(requirements))
+    refused(
+      'requirements',
+      'an image has its own packages',
+      'install them in the Dockerfile with `RUN pip install …` and build with --image .'
+    )
+  if (flags.with !== undefined)
+    refused('with', 'an image has its own packages', "install them with --setup 'pip install …', or in the Dockerfile")
+  if (apt !== undefined)
+    refused(
+      'apt',
+      'an image has its own packages',
+      'install them in the Dockerfile with `RUN apt-get install …` and build with --image .'
+    )
+  if (python !== undefined)
+    refused('python', 'an image has its own Python', 'use an image with this version, such as python:3.12')
+  if (Number(nodes ?? 1) > 1 && perNode !== true && flags.sync === undefined && (ray === undefined || ray === NO_RAY))
+    throw new UsageError(
+      `${label('nodes')}: without Ray, a program in an image uses one provider`,
+      "add --per-node to run it once on each node, as torchrun expects, or specify the image's Ray version, such as --ray 2.60.0"
+    )
+}
+
+/** The command as it runs in an image, which has programs of its own. Files of the folder are in `/work` there. */
+export function commandInImage(typed: readonly string[], folder: string): string[] {
+  const [line = '', ...others] = typed
+  // Small images have no bash.
+  if (others.length === 0 && /\s/.test(line.trim())) return ['sh', '-c', line]
+  return typed.map((word) => placeInside(word, folder))
+}
+
+/** What a job is called that runs the image's own program: `vllm-openai` for `docker.io/vllm/vllm-openai:v0.11`. */
+export function imageWord(image: string): string {
+  return basename(image).replace(/(\.tar.*|\.tgz|[:@].*)$/, '')
+}

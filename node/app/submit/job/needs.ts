@@ -1,0 +1,43 @@
+/** Reads what a job needs from providers. `swarm providers` has some of these flags too. */
+import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
+import { type FieldFlags, fieldsOf, type Part, type PartOf } from '../../../jobs/fields/parts.ts'
+import type { NeedsInput } from '../../http/schema/common.ts'
+import { gpus, readAs, whole } from './values.ts'
+import { withSync } from '../../../jobs/fields/sync.ts'
+import { UsageError } from '../../command/errors.ts'
+import { withGuarantee } from '../../../../protocol/fit/isolation.ts'
+
+/** Returns how messages call a flag: `--max-price`, or file, line and field if a job file set it. */
+export type LabelOf = (key: string) => string
+
+/** `maxPrice` → `--max-price` */
+export const flagLabel: LabelOf = (key) => `--${key.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`
+
+/** Flags about the driver and the generation of GPUs. They say nothing without `--gpus`. */
+export const MINIMA = ['minDriver', 'minCuda', 'minCompute'] as const
+
+/** Reads all fields that the node gets in one place. @throws UsageError with the flag, its value and what is accepted */
+export function readPart<P extends Part>(part: P, flags: object, label: LabelOf): PartOf<P> {
+  const values = fieldsOf(part).map(([name, flag, { kind, unset }]) => {
+    const given = (flags as Record<string, unknown>)[flag]
+    return [name, given === undefined ? unset : readAs(kind, label(flag), given as never)] as const
+  })
+  return Object.fromEntries(values.filter(([, value]) => value !== undefined)) as PartOf<P>
+}
+
+/** @throws UsageError */
+export function readNeeds(flags: FieldFlags, label: LabelOf = flagLabel): NeedsInput {
+  const typed = withSync(readPart('needs', flags, label))
+  // Who spells out the default counts on it.
+  const needs = flags.egress === 'none' ? withGuarantee(typed, 'network') : typed
+  if (needs.sync !== undefined && flags.perNode === false)
+    throw new UsageError(
+      `${label('sync')} runs the program on every provider`,
+      'remove --no-per-node or perNode: false'
+    )
+  if (flags.minNodes !== undefined) whole(label('minNodes'), flags.minNodes, 1, needs.nodes)
+  const minima = readPart('gpus', flags, label)
+  if (flags.gpus === undefined || isNoGpu(flags.gpus))
+    return { ...needs, gpus: undefined, ...(flags.memory === undefined ? {} : { packed: true }) }
+  return { ...needs, gpus: { ...gpus(label('gpus'), flags.gpus), ...minima } }
+}

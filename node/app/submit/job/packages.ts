@@ -1,0 +1,232 @@
+/** Takes along the packages of a project as it lies in its folder, and says so. */
+import { existsSync } from 'node:fs'
+import { basename, resolve } from 'node:path'
+import { devNull } from 'node:os'
+import { LayerError } from '../../../lease/environment/errors.ts'
+import type { FoundProject, ProjectOptions } from '../../../lease/environment/project/packages.ts'
+import { readScriptMetadata, type ScriptMetadata } from '../../../lease/environment/project/program/script-metadata.ts'
+import { isPlace } from '../../../files/data/address.ts'
+import { isDevSession } from '../../../../protocol/fit/features.ts'
+import { given } from '../../../core/given.ts'
+import { UsageError } from '../../command/errors.ts'
+import { plain } from '../../format/text.ts'
+import { bytes, count, listed } from '../../format/units.ts'
+import { printDetail, type Sink } from '../../terminal/output.ts'
+import { condaLine, findConda, isCondaFile } from './conda.ts'
+import type { Extras } from './extras.ts'
+import type { Submission } from './submission.ts'
+
+/** More names would fill the screen. */
+const MAX_NAMES = 5
+
+const OTHER_WAYS =
+  'list the packages to install with --requirements FILE, install none with --requirements none, or build them into an image with --image .'
+
+/** The parts of a job that are about packages and modules, as jobs, studies and services have them. */
+type ProjectFields = Pick<
+  Submission,
+  'requirements' | 'packages' | 'modulesIn' | 'project' | 'command' | 'image' | 'setup'
+> &
+  Partial<Pick<Submission, 'source' | 'env'>> & {
+    data?: ReadonlyArray<{ path?: string | undefined }> | undefined
+    needs?: object | undefined
+  }
+
+/**
+ * Adds to a job what lies in its folder. Packages that the user has named, or does not want, stay as they are. A container
+ * image has its own.
+ * @param isOpen whether anything may be imported later, as in a notebook
+ * @returns `notes` name the files whose packages or Python the job does not get, for clients that print no `packageLines`
+ * @throws UsageError if the program needs a package that providers cannot install from its own source
+ */
+export async function withProject<T extends ProjectFields>(
+  job: T,
+  dir: string | undefined,
+  isOpen = false
+): Promise<{ job: T; project: FoundProject; notes: string[] }> {
+  // A conda file that the user names has no wheels to fall back to.
+  const found = await withWheels(isCondaFile(job.requirements) ? { ...job, requirements: devNull } : job, dir, isOpen)
+  const conda = await findConda({ ...job, command: found.job.command }, dir, isOpen && !isDevSession(job.command))
+  if (conda === undefined) return found
+  const { from, spec, python, differences } = conda
+  const notes = differences.map((text) => `${from}: ${text}`)
+  if (spec === undefined)
+    return {
+      job: { ...found.job, packages: { text: '', ...found.job.packages, lostConda: true } },
+      project: { ...found.project, condaLines: notes },
+      notes: [...found.notes, ...notes]
+    }
+  // How the wheels differ from the project says nothing about its conda environment.
+  const { changes: _, ...wheels } = found.job.packages ?? { text: '' }
+  const packages = { ...(spec.isRequired ? { text: '', python } : wheels), conda: spec }
+  const { notInstalled } = found.project
+  const project = { ...given({ notInstalled }), leftOut: [], condaLines: [condaLine(from, spec), ...notes] }
+  return { job: { ...found.job, requirements: undefined, packages }, project, notes }
+}
+
+async function withWheels<T extends ProjectFields>(
+  job: T,
+  dir: string | undefined,
+  isOpen: boolean
+): Promise<{ job: T; project: FoundProject; notes: string[] }> {
+  if (dir === undefined || dir === '') return { job, project: { leftOut: [] }, notes: [] }
+  const { findProject, NOT_NEEDED, UNREAD_WHY } = await import('../../../lease/environment/project/packages.ts')
+  const { sets, added, prefersScript, runner } = (job.packages as Extras['packages']) ?? {}
+  const isReplaced = job.image !== undefined || (job.requirements !== undefined && !isOpen)
+  if (isReplaced && sets !== undefined && sets.extras.length + sets.groups.length > 0)
+    throw new UsageError(
+      "--extra and --group select from the project's packages, so they cannot be combined with a requirements file or an image",
+      'remove one of them'
+    )
+  const detects = job.image === undefined && (job.packages === undefined || sets !== undefined)
+  const script = detects && !isReplaced ? await scriptOf(dir, job.command).catch(asUsageError) : undefined
+  const isScriptAlone = prefersScript === true && (script?.dependencies.length ?? 0) > 0
+  const wantsPackages = detects && !isReplaced && !isScriptAlone
+  const without = (job.data ?? []).flatMap(({ path }) => (path !== undefined && isPlace(path) ? path : []))
+  if (job.source !== undefined && 'dir' in job.source) without.push(...(job.source.without ?? []))
+  const isInImage = job.image !== undefined
+  const options = { wantsPackages, isOpen, isInImage, without, pythonPath: job.env?.['PYTHONPATH'], ...sets }
+  const requirements = isInImage ? undefined : job.requirements
+  const named = requirements === undefined ? undefined : await namedFile(requirements, dir).catch(asUsageError)
+  const exported = isScriptAlone && script?.problem !== undefined ? await exportedScript(script, dir) : undefined
+  const project = await findProject(dir, job.command, {
+    ...options,
+    added,
+    runner,
+    script: exported === undefined ? script : undefined,
+    setup: job.setup,
+    named: named ?? exported,
+    hasRequirements: requirements !== undefined,
+    env: process.env
+  }).catch(asUsageError)
+  const { packages, usesSrc, command, unused, isOptional, raylessImports } = project
+  const unread = unused?.why === UNREAD_WHY ? [`${unused.from} was not read`] : []
+  const differences = (project.changes ?? []).map(plain)
+  const changes = differences.length + unread.length === 0 ? undefined : [...differences, ...unread]
+  const notes = unused === undefined || unused.why === NOT_NEEDED ? [] : [`${unused.from}: ${unused.why}`]
+  notes.push(...(project.unfetched ?? []).map(plain), ...differences)
+  const { projectPython, scriptPython } = await import('../../../lease/environment/project/python-version.ts')
+  const ofProject = detects ? await projectPython(dir) : undefined
+  const isOwnPython = prefersScript === true || ofProject?.python === undefined
+  const asked = script?.python !== undefined && isOwnPython ? scriptPython(script.name, script.python) : ofProject
+  const allowed = asked?.python === undefined ? [] : [asked.python, ...(asked.others ?? [])]
+  // A lock file can exclude the oldest versions, or all of them.
+  const [python = packages?.python, ...others] = allowed.filter((minor) => minor >= (packages?.python ?? ''))
+  const versions = given({ python, otherPythons: others.length === 0 ? undefined : others })
+  const isNamed = job.needs !== undefined && 'python' in job.needs && Boolean(job.needs.python)
+  const unmetPython = isNamed ? undefined : asked?.unmet
+  if (unmetPython !== undefined) notes.push(`the Python version in ${unmetPython.from}: ${plain(unmetPython.why)}`)
+  const mayInstall =
+    detects && !isScriptAlone && ['pyproject.toml', 'setup.py'].some((name) => existsSync(resolve(dir, name)))
+  const own = mayInstall
+    ? await (await import('../../../lease/environment/project/installable.ts')).installableProject(
+        dir,
+        job.requirements
+      )
+    : {}
+  if (own.why !== undefined) notes.push(`the project itself: ${plain(own.why)}`)
+  const found = given({
+    project: own.project,
+    packages:
+      (packages ?? job.packages ?? python ?? changes ?? raylessImports) === undefined
+        ? undefined
+        : {
+            text: packages?.text ?? job.packages?.text ?? '',
+            ...versions,
+            ...given({ isOptional, raylessImports, changes })
+          },
+    modulesIn: usesSrc && ['src'],
+    command
+  })
+  const cpuBuilds = packages && (await cpuBuildsFor(job, packages.text))
+  return {
+    job: { ...job, ...found, ...(named && { requirements: undefined }) },
+    project: { ...project, ...given({ notInstalled: own.why, unmetPython, cpuBuilds }) },
+    notes
+  }
+}
+
+async function namedFile(path: string, dir: string): Promise<ProjectOptions['named']> {
+  const { readNamedFile } = await import('../../../lease/environment/project/named-file.ts')
+  const file = await readNamedFile(path, dir, process.env)
+  return file && { from: basename(path), file }
+}
+
+async function exportedScript({ name, path }: ScriptMetadata, cwd: string): Promise<ProjectOptions['named']> {
+  const { exportScript } = await import('../../../lease/environment/project/uv-project.ts')
+  const file = await exportScript(path, { cwd, env: process.env }).catch((cause: Error) => {
+    throw new UsageError(plain(`uv cannot export the packages of ${name}: ${cause.message}`), OTHER_WAYS, { cause })
+  })
+  return { from: name, file }
+}
+
+function asUsageError(cause: unknown): never {
+  throw cause instanceof LayerError ? new UsageError(plain(cause.message), OTHER_WAYS, { cause }) : cause
+}
+
+/** The metadata of the first Python file that the command names. `uv run` that stays in a command reads it itself. */
+async function scriptOf(dir: string, command: readonly string[]): Promise<ScriptMetadata | undefined> {
+  const file = command.find((word) => word.endsWith('.py') && !word.includes('\n'))
+  if (file === undefined || !/^(python[\d.]*|torchrun|accelerate)$/.test(command[0] ?? '')) return undefined
+  return await readScriptMetadata(resolve(dir, file.replace(/^\/work\//, '')))
+}
+
+async function cpuBuildsFor({ needs = {} }: ProjectFields, text: string): Promise<string[] | undefined> {
+  if ('gpus' in needs && needs.gpus !== undefined) return undefined
+  return (await import('../../../lease/environment/project/fetch/download-size.ts')).cpuBuilds(text)
+}
+
+/** What a person should know of them, line by line. */
+export function packageLines({
+  packages,
+  notInstalled,
+  condaLines = [],
+  leftOut,
+  unfetched = [],
+  changes = [],
+  unused,
+  unmetPython,
+  cpuBuilds = []
+}: FoundProject): string[] {
+  const names = listed([
+    ...leftOut.slice(0, MAX_NAMES).map(plain),
+    ...(leftOut.length > MAX_NAMES ? [`${leftOut.length - MAX_NAMES} more`] : [])
+  ])
+  const sets = packages?.chosen === undefined ? '' : ` (with ${plain(listed(packages.chosen))})`
+  const size = packages?.downloadBytes === undefined ? '' : `, a download of about ${bytes(packages.downloadBytes)}`
+  const origins = [`${packages?.from}${sets}`, ...(packages?.alsoFrom ?? [])]
+  const built = packages?.isDynamic === true ? ", and the dependencies that the project's build reports" : ''
+  const skip = origins.includes('--with') ? '' : '; --requirements none skips them'
+  return [
+    ...condaLines,
+    ...(packages === undefined
+      ? []
+      : [`using ${count(packages.count, 'package')} from ${plain(listed(origins))}${size}${built}${skip}`]),
+    ...(cpuBuilds.length === 0
+      ? []
+      : [
+          `this job has no GPUs, but torch usually downloads about 3 GB of CUDA; for a CPU build, add --with ${cpuBuilds.join()}`
+        ]),
+    ...(packages?.sent === undefined ? [] : [`sending ${plain(listed(packages.sent))} from this machine with the job`]),
+    ...[...unfetched, ...changes].map(plain),
+    ...(leftOut.length === 0 ? [] : [`skipped, because providers cannot install them: ${names}`]),
+    ...(notInstalled === undefined ? [] : [`the project itself is not installed: ${plain(notInstalled)}`]),
+    ...(unused === undefined ? [] : [`${unused.from} is not used: ${plain(unused.why)}`]),
+    ...(unmetPython === undefined
+      ? []
+      : [`the Python version in ${unmetPython.from} is not used: ${plain(unmetPython.why)}`])
+  ]
+}
+
+/** Says that a job could not have what its folder asks for, and goes on. */
+export function relaxedText({ why, packages, conda }: Record<string, unknown>): string {
+  if (conda === false)
+    return `the job uses wheels instead of conda-forge, without the environment's own Python, programs and variables: ${plain(String(why))}`
+  return packages === true
+    ? `no provider took the job with the project's Python version, so other versions are tried: ${plain(String(why))}`
+    : `the project's packages cannot be installed, so the job continues without them: ${plain(String(why))}`
+}
+
+export function printPackages(err: Sink, project: FoundProject): void {
+  for (const line of packageLines(project)) printDetail(err, line)
+}

@@ -1,0 +1,98 @@
+/** Finds the tasks that a project defines for `pixi run`, `pdm run` and the like. */
+import { existsSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { parse } from 'smol-toml'
+import { readTextFile } from '../../../core/disk/text-file.ts'
+import { UsageError } from '../../command/errors.ts'
+
+interface TaskTables {
+  /** The tool's own file. `pyproject.toml` has the same tables below `tool.NAME`. */
+  file?: string
+  /** `*` stands for any key. */
+  tables: string[]
+}
+
+const TASK_TABLES: Readonly<Record<string, TaskTables>> = {
+  hatch: { file: 'hatch.toml', tables: ['envs.*.scripts', 'envs.*.extra-scripts', 'scripts'] },
+  pdm: { tables: ['scripts'] },
+  pipenv: { file: 'Pipfile', tables: ['scripts'] },
+  pixi: { file: 'pixi.toml', tables: ['tasks', 'target.*.tasks', 'feature.*.tasks', 'feature.*.target.*.tasks'] },
+  rye: { tables: ['scripts'] }
+}
+
+const POETRY_SCRIPTS = ['project.scripts', 'tool.poetry.scripts']
+const OTHER_ENTRY_POINTS = ['project.gui-scripts', 'tool.poetry.plugins.console_scripts']
+/** Names that Swarm takes for an interpreter or its file, whatever the project says. */
+const RESERVED = /^(python[\d.]*|bash|sh|.*\.py)$/
+/** The commands of Ray, which every job has. */
+const RAY_COMMANDS = /^(ray|serve|tune)$/
+
+/**
+ * Providers do not have these tools, and without them the task `test` would run `/usr/bin/test`.
+ * @param folder like the tools, the search goes up from here to the nearest file that configures the tool
+ * @throws UsageError if `word` names a task
+ */
+export function refuseTask(tool: string, word: string, folder: string): void {
+  if (tool === 'poetry') refusePoetryScript(word, folder)
+  const { file, tables = [] } = TASK_TABLES[tool] ?? {}
+  if (tables.length === 0) return
+  // Hatch takes `ENVIRONMENT:TASK`.
+  const name = tool === 'hatch' ? word.slice(word.indexOf(':') + 1) : word
+  const places = { ...(file !== undefined && { [file]: [] }), 'pyproject.toml': ['tool', tool] }
+  let isTop = dirname(folder) === folder || existsSync(join(folder, '.git'))
+  for (const [place, prefix] of Object.entries(places)) {
+    const content = readToml(join(folder, place))
+    isTop ||= valuesAt(content, prefix)[0] !== undefined
+    const [task] = tables.flatMap((table) => valuesAt(content, [...prefix, ...table.split('.'), name]))
+    if (task !== undefined)
+      throw new UsageError(
+        `'${word}' is a ${tool} task in ${join(folder, place)}, and providers cannot run ${tool}'s tasks`,
+        `pass its command instead, with its variables and the tasks that it depends on. It is defined as ${JSON.stringify(task)}`
+      )
+  }
+  if (!isTop) refuseTask(tool, word, dirname(folder))
+}
+
+/**
+ * Swarm itself calls a script of the form `module:function`. Other forms exist only once the project is installed, and a
+ * job also runs after a failed installation.
+ */
+function refusePoetryScript(name: string, workingDir: string): void {
+  let folder = workingDir
+  while (!existsSync(join(folder, 'pyproject.toml')) && dirname(folder) !== folder) folder = dirname(folder)
+  const path = join(folder, 'pyproject.toml')
+  const content = readToml(path)
+  const find = (tables: string[]): unknown =>
+    tables.flatMap((table) => valuesAt(content, [...table.split('.'), name]))[0]
+  const script = find(POETRY_SCRIPTS)
+  if ((script ?? find(OTHER_ENTRY_POINTS)) === undefined) return
+  const what = `'${name}' is a Poetry script in ${path}`
+  if (folder !== workingDir) throw new UsageError(`${what}, which is not uploaded`, `add --working-dir ${folder}`)
+  if (RESERVED.test(name))
+    throw new UsageError(`${what}, but providers would run another program of that name`, 'rename the script')
+  if (typeof script === 'string' && /^[\w.]+:[\w.]+$/.test(script)) return
+  const isPackage = valuesAt(content, ['tool', 'poetry', 'package-mode'])[0] !== false
+  // Poetry's build backend skips the old form `{ callable = … }`.
+  const isInstalled = isPackage && valuesAt(script, ['callable']).length === 0
+  const hasNamesake = RAY_COMMANDS.test(name) || ['/usr/bin', '/bin'].some((bin) => existsSync(join(bin, name)))
+  if (!isInstalled || hasNamesake)
+    throw new UsageError(
+      `${what}, and in this form providers ${isInstalled ? 'could run another program of that name' : 'do not install it'}`,
+      `write it as ${name} = "module:function" in the project's scripts, or pass its command instead`
+    )
+}
+
+function readToml(path: string): unknown {
+  if (!existsSync(path)) return undefined
+  try {
+    return parse(readTextFile(path))
+  } catch (error) {
+    throw new UsageError(`cannot read ${path}: ${(error as Error).message.split('\n')[0]}`, 'correct the file')
+  }
+}
+
+function valuesAt(value: unknown, [key, ...rest]: string[]): unknown[] {
+  if (key === undefined) return [value]
+  if (typeof value !== 'object' || value === null) return []
+  return Object.entries(value).flatMap(([name, inner]) => (key === '*' || key === name ? valuesAt(inner, rest) : []))
+}

@@ -1,0 +1,96 @@
+/** Checks the working directory and the command of a job before anything is sent, and derives the job's name from them. */
+import { existsSync, statSync } from 'node:fs'
+import { basename, extname, isAbsolute, join, relative, resolve } from 'node:path'
+import { JOB_FIELDS } from '../../../jobs/fields/table.ts'
+import { withShipped } from '../../../core/installation.ts'
+import { isMpiLauncher } from '../../../lease/mpi/command.ts'
+import { Inside } from '../../../lease/sandbox/spec.ts'
+import { UsageError } from '../../command/errors.ts'
+
+/** Interpreters that are usually given a file of the working directory. */
+const INTERPRETERS = /^(python|python3|python3\.\d+|bash|sh)$/
+/**
+ * Their options that take the program from elsewhere (`-c`, `-m`), and those that are followed by a value. Both can also be
+ * the last of several letters, as in `-lc`.
+ */
+const PYTHON_OPTIONS = { elsewhere: /^-[^-WX]*[cm]/, withValue: /^(-[^-cm]*[WX]|--check-hash-based-pycs)$/ }
+const SHELL_OPTIONS = { elsewhere: /^-[^-]*c/, withValue: /^([-+][^-]*[oO]|--rcfile|--init-file)$/ }
+
+/** The absolute path of the working directory. @throws UsageError if it is not a folder */
+export function workingFolder(given: string | undefined, flag = '--working-dir'): string {
+  const folder = resolve(withShipped(given ?? '.'))
+  if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() === true) return folder
+  const why = existsSync(folder) ? 'is not a directory' : 'does not exist'
+  throw new UsageError(
+    `${flag}: ${folder} ${why}`,
+    'specify the directory that contains the program, such as --working-dir ./train'
+  )
+}
+
+/**
+ * The file that a command runs, relative to the working directory. Empty if there is none, as in `python -m x`.
+ * @param hasImage whether the program runs in a container image, which has files of its own
+ * @throws UsageError if it is not in the working directory, since only that is sent to the providers
+ */
+export function entryPoint(command: readonly string[], folder: string, hasImage = false, hasSetup = false): string {
+  const [program = ''] = command
+  const isFile = program.includes('/') || extname(program) === '.py'
+  const named = isFile ? program : INTERPRETERS.test(program) ? operand(command) : undefined
+  if (named === undefined) return ''
+  const file = named.startsWith(`${Inside.work}/`) ? relative(Inside.work, named) : named
+  // A setup script may create the file.
+  if ((hasImage || hasSetup) && isAbsolute(file)) return ''
+  const inside = relative(folder, resolve(folder, file))
+  if (isAbsolute(file) || inside.startsWith('..')) {
+    throw new UsageError(
+      `${file} is outside the working directory ${folder}, so it is not uploaded to the providers`,
+      `use a path relative to that directory, or choose another with --working-dir`
+    )
+  }
+  if (!hasSetup && !existsSync(join(folder, inside))) {
+    const found = existsSync(resolve(file))
+      ? `; it is in ${resolve('.')}: remove --working-dir, or set it to that directory`
+      : ''
+    const next = hasImage
+      ? `for a file in the image, use its absolute path, such as ${join('/app', inside)}`
+      : undefined
+    throw new UsageError(`${file} is not in the working directory ${folder}${found}`, next)
+  }
+  if (isFile && extname(program) === '.py')
+    throw new UsageError(
+      `${program} cannot be run directly`,
+      `run it with Python: swarm run … -- python ${command.join(' ')}`
+    )
+  return inside
+}
+
+/** The first argument of an interpreter that is not an option. Undefined if an option takes the program from elsewhere. */
+function operand([interpreter = '', ...args]: readonly string[]): string | undefined {
+  const { elsewhere, withValue } = interpreter.startsWith('python') ? PYTHON_OPTIONS : SHELL_OPTIONS
+  for (let at = 0; at < args.length; at++) {
+    const arg = args[at] as string
+    if (arg === '-' || elsewhere.test(arg)) return undefined
+    if (withValue.test(arg)) at++
+    else if (!/^[-+]/.test(arg)) return arg
+  }
+  return undefined
+}
+
+/** The default name of a job: `train` for `python src/train.py`. */
+export function jobName(command: readonly string[], entry: string): string {
+  const file = isMpiLauncher(command) ? launchedProgram(command) : entry
+  const words =
+    file === '' ? command.filter((word) => !word.startsWith('-')).slice(0, 2) : [basename(file, extname(file))]
+  const name = basename(words.at(-1) ?? '')
+    .normalize()
+    .replaceAll(/[^\p{L}\p{M}\p{N}._-]+/gu, '-')
+    .replace(/^[^\p{L}\p{N}]+/u, '')
+  return JOB_FIELDS.name.kind.read?.(name.slice(0, 32)) ?? 'job'
+}
+
+/** The first word after a launcher that is no option, value of one or interpreter. Otherwise the launcher itself. */
+function launchedProgram([launcher = '', ...args]: readonly string[]): string {
+  const isProgram = (word: string, at: number): boolean =>
+    !/^[-\d]/.test(word) && !args[at - 1]?.startsWith('-') && !INTERPRETERS.test(word)
+  return args.find(isProgram) ?? launcher
+}

@@ -1,0 +1,128 @@
+/** Asks or warns before variables and data can go to strangers. Everything that starts jobs calls it before it submits them. */
+import { TYPED } from '../../../core/installation.ts'
+import { ANYONE } from '../../../core/text/only.ts'
+import type { JobContents } from '../../http/exposure.ts'
+import { answer, type ApiClient, NodeAnswerError } from '../../http/client.ts'
+import type { Invocation } from '../../command/command.ts'
+import { CliError, internalError } from '../../command/errors.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
+import { capitalised, plain } from '../../format/text.ts'
+import { askAudience } from '../../terminal/audience-question.ts'
+import { type Sink, warn } from '../../terminal/output.ts'
+import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
+import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
+
+const ANSWER_MS = 10 * 60_000
+
+/** A job that is about to be submitted. */
+export interface Outgoing {
+  job: {
+    only?: string | undefined
+    image?: string | undefined
+    needs?: { forget?: boolean | undefined }
+    data?: JobContents['data'] | undefined
+  }
+  /** Names of the user's variables, without those that Swarm adds. */
+  variables: string[]
+  map?: { inputs: readonly string[]; from: string } | undefined
+}
+
+/**
+ * What strangers may receive, as a sentence. Undefined if nothing, or if the user has chosen.
+ * @throws CliError if the node would ignore `only` or `forget`
+ */
+export async function findExposure(client: ApiClient, outgoing: readonly Outgoing[]): Promise<string | undefined> {
+  const jobs = outgoing.filter(({ job }) => job.only === undefined).map(contentsOf)
+  const callerOnly = process.env['SWARM_ONLY'] || undefined
+  try {
+    const { warning } = await answer(client.privacy.check.$post({ json: { jobs, callerOnly } }))
+    return warning && plain(warning)
+  } catch (cause) {
+    if (!(cause instanceof NodeAnswerError) || cause.code !== 'ERR_NO_ROUTE') throw cause
+    // Nodes up to 0.3.0 drop the fields that they do not know.
+    if (outgoing.every(({ job }) => (job.only ?? callerOnly ?? ANYONE) === ANYONE && job.needs?.forget !== true))
+      return undefined
+    const problem = 'the running node is too old for --only and --forget, so nothing was sent'
+    throw internalError('ERR_OLD_NODE', problem, `restart it with this version: ${TYPED.swarm} update`, { cause })
+  }
+}
+
+function contentsOf({ job, variables, map }: Outgoing): JobContents {
+  return { variables, data: job.data ?? [], inputs: [...(map?.inputs ?? [])], from: map?.from ?? '/' }
+}
+
+/**
+ * Asks at a terminal, and warns elsewhere. Returns the fields to add to the jobs that have no `only`.
+ * @throws CliError if the question gets no answer
+ */
+export async function chooseAudience(
+  client: ApiClient,
+  { flags, output }: Pick<Invocation<{ yes?: true; dryRun?: true }>, 'flags' | 'output'>,
+  outgoing: readonly Outgoing[]
+): Promise<{ only?: string }> {
+  const { err } = output
+  const exposure = await findExposure(client, outgoing)
+  if (exposure === undefined || flags.dryRun === true) return {}
+  if (!canAsk(output) || flags.yes === true) {
+    warn(err, `${exposure}; choose with --only mine, friends or anyone, or for all jobs with \`swarm only\``)
+    return {}
+  }
+  err.line(`${capitalised(exposure)}.`)
+  const only = await askAudience(err, 'Whose machines may run this?', ANSWER_MS)
+  if (only === undefined) {
+    const hint = 'run the command again with --only mine, friends or anyone'
+    throw new CliError(ExitCode.stopped, 'ERR_NO_ANSWER', 'no answer, so nothing was sent', hint)
+  }
+  if (await askConsent(err, 'Remember this for all jobs? [y/N]', YES_NO, false, AbortSignal.timeout(ANSWER_MS))) {
+    await answer(client.privacy.$put({ json: { only } }))
+    err.line('saved; to change that later: swarm only mine, friends or anyone')
+    return {}
+  }
+  // A stored `anyone` would override a stricter setting that the user chooses later.
+  return only === ANYONE ? {} : { only }
+}
+
+/** The warnings to which the user of this command has said yes. */
+const accepted = new Set<string>()
+
+export function warnOfUpload(err: Sink, warnings: readonly string[] = []): void {
+  for (const warning of warnings) if (!accepted.has(warning)) warn(err, plain(warning))
+}
+
+/**
+ * Asks at a terminal before files with passwords are uploaded. Elsewhere, the node's answer has a warning.
+ * @param found warnings that the node's answer will not have
+ * @throws CliError unless the user agrees
+ */
+export async function confirmSecrets(
+  { flags, output }: Pick<Invocation<{ yes?: true; dryRun?: true }>, 'flags' | 'output'>,
+  uploads: ReadonlyArray<Pick<Outgoing, 'job'> & { dir: string; without?: readonly string[] | undefined }>,
+  found: readonly string[] = []
+): Promise<void> {
+  if (!canAsk(output) || flags.yes === true || flags.dryRun === true) return warnOfUpload(output.err, found)
+  const { selectEntries } = await import('../../../files/archive/select.ts')
+  const { passwordWarnings } = await import('../../../files/archive/passwords.ts')
+  const warnings = new Set(found)
+  for (const { dir, without = [], job } of uploads.filter((upload) => upload.dir !== '')) {
+    const apart = [...without, ...(job.data ?? []).flatMap(({ path }) => path ?? [])]
+    // The node reports what cannot be packed.
+    const selection = await selectEntries(dir, { maxEntries: ARCHIVE_LIMITS.maxEntries, without: apart }).catch(
+      () => undefined
+    )
+    for (const warning of await passwordWarnings(dir, selection?.entries ?? [])) warnings.add(warning)
+  }
+  for (const image of new Set(uploads.flatMap(({ job }) => job.image ?? []))) {
+    const { imageWarnings } = await import('../../../files/images/file/build.ts')
+    for (const warning of await imageWarnings(image).catch(() => [])) warnings.add(warning)
+  }
+  if (warnings.size === 0) return
+  for (const warning of warnings) warn(output.err, plain(warning))
+  if (!(await askConsent(output.err, 'Upload anyway? [y/N]', YES_NO, false, AbortSignal.timeout(ANSWER_MS))))
+    throw new CliError(
+      ExitCode.stopped,
+      'ERR_NO_ANSWER',
+      'nothing was sent',
+      'to upload without this question, add --yes'
+    )
+  for (const warning of warnings) accepted.add(warning)
+}

@@ -1,0 +1,139 @@
+/** Reads the flags of `swarm run` into a submission for the node. */
+import { accessSync, constants } from 'node:fs'
+import { resolve } from 'node:path'
+import type { InferRequestType } from 'hono/client'
+import type { ApiClient } from '../../http/client.ts'
+import { isHubAddress } from '../../../files/models/address.ts'
+import { namedHub } from '../../../files/models/named-hub.ts'
+import { isNone } from '../../../jobs/fields/kinds.ts'
+import { type FieldFlags } from '../../../jobs/fields/parts.ts'
+import { JOB_FIELDS } from '../../../jobs/fields/table.ts'
+import { absoluteTarget, parseTarget, TARGETS } from '../../../core/notify/target.ts'
+import { UsageError } from '../../command/errors.ts'
+import { shellWord } from '../../format/text.ts'
+import { parseVolumes, volumesProblem } from '../../../lease/volumes/spec.ts'
+import { readEnvironment } from './environment.ts'
+import { type Extras, readExtras } from './extras.ts'
+import { commandInImage, imageWord, refuseBesideImage } from './image.ts'
+import { type LabelOf, flagLabel, MINIMA, readNeeds } from './needs.ts'
+import { jobOutput } from './result-folder.ts'
+import { liftUvOptions } from './runner-options.ts'
+import { entryPoint, jobName, workingFolder } from './source.ts'
+import { typedCommand } from './typed-command.ts'
+import { readAs } from './values.ts'
+import { syncProblem } from '../../../jobs/fields/sync.ts'
+
+/** The flags as commander returns them. */
+export interface RunFlags extends FieldFlags {
+  dryRun?: true
+  detach?: true
+  yes?: true
+  quiet?: true
+}
+
+/** The body of the request that submits a job. */
+export type Submission = InferRequestType<ApiClient['jobs']['$post']>['json']
+
+/**
+ * Reads flags and command, without changing anything on the disk.
+ * @param asks whether the user is asked to confirm the plan
+ * @param label returns how messages call a flag
+ * @param variables for the program; those of the flags replace them
+ * @param secretFiles files that hold these variables; like those of `--env-file` they are not packed
+ * @throws UsageError
+ */
+export function readSubmission(
+  given: RunFlags,
+  words: string[],
+  env: NodeJS.ProcessEnv,
+  asks: boolean,
+  {
+    label = flagLabel,
+    variables = {},
+    secretFiles = []
+  }: { label?: LabelOf; variables?: Record<string, string>; secretFiles?: string[] } = {}
+): Submission {
+  const { flags, typed } = liftUvOptions(given, words)
+  const { image } = flags
+  if (typed.length === 0 && image === undefined)
+    throw new UsageError(
+      'no program specified',
+      'put it after two dashes: swarm run --nodes 2 -- python train.py; or pass a job file: swarm run job.yaml'
+    )
+  refuseBesideImage(flags, label)
+  const needs = readNeeds(flags, label)
+  // `--gpus 0` also overrides what a file says about their driver.
+  const idle =
+    flags.gpus === undefined ? MINIMA.find((key) => flags[key] !== undefined && flags[key] !== '0') : undefined
+  if (idle !== undefined)
+    throw new UsageError(`${label(idle)} applies to GPUs, but the job requests none`, 'add --gpus, such as --gpus 1')
+  if (flags.replaceSlow === true && flags.minNodes === undefined)
+    throw new UsageError(
+      `${label('replaceSlow')} restarts the program, but this job does not allow restarts`,
+      'add --min-nodes N, and make the program resume from a checkpoint'
+    )
+  if (flags.setup === undefined && (flags.setupInputs ?? []).length > 0)
+    throw new UsageError(
+      `${label('setupInputs')} applies to a setup script, but the job has none`,
+      'add --setup SCRIPT'
+    )
+  // The own program of an image gets files only if somebody names their folder.
+  const isAlone = flags.workingDir === undefined ? typed.length === 0 : isNone(flags.workingDir)
+  const dir = isAlone ? '' : workingFolder(flags.workingDir, label('workingDir'))
+  const command =
+    image === undefined ? typedCommand(typed, dir, flags.egress === 'internet') : commandInImage(typed, dir)
+  const entry = isAlone ? '' : entryPoint(command, dir, image !== undefined, flags.setup !== undefined)
+  const name =
+    flags.name === undefined
+      ? jobName(image !== undefined && command.length === 0 ? [imageWord(image)] : command, entry)
+      : readAs(JOB_FIELDS.name.kind, label('name'), flags.name)
+  const programEnv = { ...variables, ...readEnvironment(flags.env ?? [], flags.envFile ?? [], env) }
+  const problem =
+    syncProblem({ needs, command, env: programEnv, image }) ??
+    volumesProblem(parseVolumes(readAs(JOB_FIELDS.volume.kind, label('volume'), flags.volume ?? [])))
+  if (problem !== undefined) throw new UsageError(...problem)
+  return {
+    name,
+    needs,
+    command,
+    source: { dir, without: [...secretFiles, ...(flags.envFile ?? []).map((file) => resolve(file))] },
+    env: programEnv,
+    ...jobOutput(flags.output, name, label('output')),
+    dryRun: flags.dryRun === true,
+    confirm: asks,
+    ...(flags.after === undefined ? {} : { after: [flags.after].flat() }),
+    ...(flags.notify === undefined ? {} : { notify: flags.notify.map((how) => notifyTarget(label('notify'), how)) }),
+    ...withHub(readExtras(flags, label, image === undefined ? typed : []), env)
+  }
+}
+
+/** Adds the hub that the user has named for models. @throws UsageError */
+function withHub(extras: Extras, env: NodeJS.ProcessEnv): Extras {
+  if (!extras.data.some(({ path = '' }) => isHubAddress(path))) return extras
+  try {
+    const hub = namedHub(env)
+    const data = extras.data.map((set) => (hub !== undefined && isHubAddress(set.path ?? '') ? { ...set, hub } : set))
+    return { ...extras, data }
+  } catch (error) {
+    throw new UsageError((error as Error).message)
+  }
+}
+
+function notifyTarget(flag: string, how: string): string {
+  const text = absoluteTarget(how)
+  const target = text === undefined ? undefined : parseTarget(text)
+  if (text === undefined || target === undefined)
+    throw new UsageError(`${flag}: '${how}' is not accepted; use ${TARGETS}`)
+  const program = target.type === 'command' ? (target.words[0] ?? '') : ''
+  if (!program.includes('/')) return text
+  try {
+    // Otherwise nobody would notice before the job has ended.
+    accessSync(program, constants.X_OK)
+  } catch (cause) {
+    const { code } = cause as NodeJS.ErrnoException
+    const fix =
+      code === 'EACCES' ? `make it executable: chmod +x ${shellWord(program)}` : 'specify a program that exists'
+    throw new UsageError(`${flag}: ${program} cannot be run (${code})`, fix, { cause })
+  }
+  return text
+}

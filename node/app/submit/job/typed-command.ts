@@ -1,0 +1,104 @@
+/** Reads a command as people type it at home, and makes of it what runs at a provider. */
+import { existsSync, realpathSync, statSync } from 'node:fs'
+import { isAbsolute, join, relative, resolve } from 'node:path'
+import { peekText } from '../../../core/disk/text-file.ts'
+import type { Runner } from '../../../lease/environment/project/extras.ts'
+import { Inside } from '../../../lease/sandbox/spec.ts'
+import { UsageError } from '../../command/errors.ts'
+import { refuseTask } from './runner-tasks.ts'
+
+/** Tools that run a program in the environment of its project, as in `uv run`. A job has these packages already. */
+const RUNNERS = /^(uv|poetry|pdm|pipenv|pixi|rye|hatch|conda|mamba|micromamba)$/
+
+/** Flags of `conda run` and its like that are followed by an environment. */
+const ENVIRONMENT = /^(-n|--name|-p|--prefix)$/
+
+/** Switches of these tools that change nothing where the packages are there already. */
+const SWITCHES =
+  /^--(active|exact|frozen|isolated|locked|no-dev|no-project|no-sync|offline|no-capture-output|live-stream)$/
+
+/** How a script begins the list of its own packages, which only uv and a few others read. */
+const OWN_PACKAGES = /^# \/\/\/ script\s*$/m
+
+/**
+ * Returns the command for the providers:
+ * - without `uv run`, `poetry run` and the like in front, unless uv can install there what it is asked for;
+ * - with `bash -c` before a whole shell line that was typed as one word;
+ * - with the places that the files of the working directory have there, where they were named by their path on this machine.
+ * @param hasInternet whether the program can reach the internet
+ * @throws UsageError for a runner's tasks, and for its options that mean something only on this machine
+ */
+export function typedCommand(command: readonly string[], folder: string, hasInternet = false): string[] {
+  const [line = '', ...others] = command
+  if (others.length === 0 && /\s/.test(line.trim()) && !existsSync(resolve(folder, line))) return ['bash', '-c', line]
+  return withoutRunner(command, folder, hasInternet).map((word) => placeInside(word, folder))
+}
+
+/** Whether the command's runner gives a script with inline metadata its own environment. */
+export function readsScriptMetadata([tool = '', verb, ...rest]: readonly string[]): boolean {
+  return (
+    /^(uv|pdm|hatch)$/.test(tool) &&
+    verb === 'run' &&
+    rest.find((word) => !word.startsWith('-'))?.endsWith('.py') === true
+  )
+}
+
+/** The runner of a Python project in front of a command. */
+export function runnerOf([tool = '', verb, ...rest]: readonly string[]): Runner | undefined {
+  if (verb !== 'run' || !/^(uv|poetry|pdm|pixi)$/.test(tool)) return undefined
+  return {
+    tool,
+    switches: rest.slice(
+      0,
+      rest.findIndex((word) => !SWITCHES.test(word))
+    )
+  }
+}
+
+/** The environment that `conda run` and its like name, or '' if they name none. Undefined for other commands. */
+export function condaRunName([tool = '', verb, ...rest]: readonly string[]): string | undefined {
+  if (verb !== 'run' || !/^(conda|mamba|micromamba)$/.test(tool)) return undefined
+  const [flag = '', name = ''] = rest.filter((word) => !SWITCHES.test(word))
+  return flag === '-n' || flag === '--name' ? name : ''
+}
+
+function withoutRunner(command: readonly string[], folder: string, hasInternet: boolean): string[] {
+  const [tool = '', run] = command
+  if (run !== 'run' || !RUNNERS.test(tool)) return [...command]
+  let rest = command.slice(2)
+  const withValue = /(conda|mamba)$/.test(tool) ? ENVIRONMENT : undefined
+  for (let [first = ''] = rest; withValue?.test(first) === true || SWITCHES.test(first); [first = ''] = rest)
+    rest = rest.slice(SWITCHES.test(first) ? 1 : 2)
+  if (rest[0] === '--') rest = rest.slice(1)
+  const [program] = rest
+  // Every provider has uv.
+  const mayInstall = tool === 'uv' && hasInternet
+  if (mayInstall && program !== undefined && (program.startsWith('-') || hasOwnPackages(resolve(folder, program))))
+    return [...command]
+  if (tool === 'uv' && program === '-m') return ['python', ...rest]
+  if (tool === 'uv' && program === '--script') return ['python', ...rest.slice(1)]
+  if (program === undefined || program.startsWith('-'))
+    throw new UsageError(
+      `\`${tool} run\` is removed from the command on providers, and ${program === undefined ? 'no program follows it' : `its option ${program} has no meaning there`}`,
+      `specify only the program: swarm run … -- python train.py; its packages come from the project's own files, or from --requirements${tool === 'uv' ? '. With --egress internet, uv can install them itself' : ''}`
+    )
+  refuseTask(tool, program, resolve(folder))
+  return program.endsWith('.py') ? ['python', ...rest] : rest
+}
+
+function hasOwnPackages(file: string): boolean {
+  return statSync(file, { throwIfNoEntry: false })?.isFile() === true && OWN_PACKAGES.test(peekText(file))
+}
+
+/** `/home/ann/project/train.py` is `/work/train.py` at a provider. */
+export function placeInside(word: string, folder: string): string {
+  if (!isAbsolute(word) || folder === '/' || !existsSync(word)) return word
+  for (const [path, top] of [
+    [word, folder],
+    [realpathSync(word), realpathSync(folder)]
+  ] as const) {
+    const inside = relative(top, path)
+    if (!inside.startsWith('..') && !isAbsolute(inside)) return join(Inside.work, inside)
+  }
+  return word
+}

@@ -1,0 +1,149 @@
+/** Reads files with steps into a request for the node. */
+import { statSync } from 'node:fs'
+import { basename, dirname, resolve } from 'node:path'
+import type { InferRequestType } from 'hono/client'
+import { parse } from 'yaml'
+import type * as z from 'zod'
+import { NO_RAY } from '../../../../protocol/fit/versions.ts'
+import { inFolder, plainName } from '../../../jobs/fields/kinds.ts'
+import type { JobFile } from '../../../jobs/fields/parts.ts'
+import type { FieldPath } from '../../../core/text/schema-fields.ts'
+import type { ApiClient } from '../../http/client.ts'
+import { UsageError } from '../../command/errors.ts'
+import { readGivenText } from '../../command/given-file.ts'
+import { commandWords } from '../command-words.ts'
+import { AS_WRITTEN, jobParts, withFlags } from '../job-file.ts'
+import { outputFolder } from '../job/result-folder.ts'
+import { readSubmission, type RunFlags } from '../job/submission.ts'
+import { readAs } from '../job/values.ts'
+import { readYamlFile, type YamlFile } from '../../command/yaml-file.ts'
+import { StepsFileSchema } from './steps-schema.ts'
+import { withOwnRule } from '../job/own-rule.ts'
+
+/** The body of the request that starts steps. */
+export type StepsBody = InferRequestType<ApiClient['steps']['$post']>['json']
+
+/** Whether a file has steps, and not the fields of one job. A pipe can be read only once, and has a job. */
+export function hasSteps(file: string): boolean {
+  if (statSync(file, { throwIfNoEntry: false })?.isFile() !== true) return false
+  return /^(steps|'steps'|"steps")\s*:/m.test(readGivenText(file))
+}
+
+/**
+ * Reads and checks a file with steps. Paths in it are relative to its folder.
+ * @param flags `name` and `output` are those of all steps together. The others count before the fields of each step
+ * @throws UsageError with the file, the line, the field and what is accepted
+ */
+export function readStepsFile(file: string, flags: RunFlags, own: NodeJS.ProcessEnv): StepsBody {
+  const names = namesIn(file)
+  const read = readYamlFile(file, StepsFileSchema, {
+    asWritten: [
+      ...AS_WRITTEN.map((field) => [field]),
+      ...names.flatMap((name) => [...AS_WRITTEN, 'map'].map((field) => ['steps', name, field]))
+    ],
+    secret: ['env', ...names.map((name) => `steps.${name}.env`)],
+    example: '  steps:\n    prepare:\n      command: python prepare.py'
+  })
+  return stepsBody(read, file, flags, own)
+}
+
+/** The request for the content of a file with steps. */
+export function stepsBody(
+  { value, at }: Pick<YamlFile<z.infer<typeof StepsFileSchema>>, 'value' | 'at'>,
+  file: string,
+  flags: RunFlags,
+  own: NodeJS.ProcessEnv
+): StepsBody {
+  const { steps, name: named, output, ...shared } = value
+  const fromFile = basename(file).replace(/\.ya?ml$/i, '')
+  const name =
+    flags.name === undefined
+      ? readAs(plainName, at(['name']), named ?? plainName.read?.(fromFile) ?? 'steps')
+      : readAs(plainName, '--name', flags.name)
+  const folder = resolve(file, '..')
+  const { name: _, output: __, ...typed } = flags
+  const results =
+    flags.output ?? (output === undefined ? resolve(folder, 'swarm-results', name) : inFolder(output, folder))
+  return {
+    name,
+    file: resolve(file),
+    output: outputFolder(results, name, new Date()),
+    steps: Object.entries(steps).map(([step, fields]) => {
+      const { map, chunk, header, ...stepFields } = fields as StepFields
+      const place = (path: FieldPath): string =>
+        at(Object.hasOwn(fields, String(path[0])) || path.length === 0 ? ['steps', step, ...path] : path)
+      const all = { ...withShared(shared as JobFile, stepFields), map, chunk, header }
+      return readStep(step, all, {
+        file: resolve(file),
+        place,
+        own,
+        typed: withOwnRule(typed, stepFields.only, place(['only']))
+      })
+    })
+  }
+}
+
+/** The fields of a step as the file has them. */
+type StepFields = JobFile & {
+  map?: string | string[] | undefined
+  chunk?: number | undefined
+  header?: boolean | undefined
+}
+
+/** The names of the steps, before anything is checked. */
+function namesIn(file: string): string[] {
+  try {
+    const { steps } = parse(readGivenText(file)) as { steps?: object }
+    return Object.keys(steps ?? {})
+  } catch {
+    // Whoever reads the file next says what is wrong.
+    return []
+  }
+}
+
+/** What holds for all steps counts where a step says nothing else. Variables and data sets are added up. */
+function withShared(shared: JobFile, step: JobFile): JobFile {
+  const env = { ...shared.env, ...step.env }
+  const data = { ...shared.data, ...step.data }
+  return {
+    ...shared,
+    ...step,
+    ...(Object.keys(env).length === 0 ? {} : { env }),
+    ...(Object.keys(data).length === 0 ? {} : { data })
+  }
+}
+
+interface StepPlace {
+  file: string
+  place: (path: FieldPath) => string
+  own: NodeJS.ProcessEnv
+  typed: RunFlags
+}
+
+function readStep(
+  name: string,
+  { map, chunk, header, ...fields }: StepFields,
+  { file, place, own, typed }: StepPlace
+): StepsBody['steps'][number] {
+  if (map === undefined && chunk !== undefined)
+    throw new UsageError(
+      `${place(['chunk'])}: this splits the input files of a map into pieces`,
+      'specify them: map: lines.jsonl'
+    )
+  if (header === true && chunk === undefined)
+    throw new UsageError(`${place(['header'])}: this repeats the first line of a file in each chunk`, 'add chunk: 500')
+  const { command, env: variables, secretFiles, ...written } = jobParts(fields, file, place, own)
+  const { flags, label } = withFlags(written, typed)
+  if (command.length === 0 && flags.image === undefined)
+    throw new UsageError(`${place([])}: no program specified`, `add: command: python ${name}.py`)
+  // The pieces of a map need no Ray.
+  const needed = map === undefined ? flags : { ray: NO_RAY, ...flags }
+  const made = readSubmission({ ...needed, name }, command, own, false, { label, variables, secretFiles })
+  const { name: _, source, env, output: __, dryRun: ___, confirm: ____, after = [], ...job } = made
+  const inputs = commandWords(map, place(['map']))
+  return {
+    ...{ name, after, job, env },
+    ...('dir' in source ? source : { dir: '' }),
+    ...(map === undefined ? {} : { map: { inputs, chunk, header, from: dirname(file) } })
+  }
+}

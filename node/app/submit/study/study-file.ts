@@ -1,0 +1,110 @@
+/** Reads study files and the flags of `swarm tune` into a request for the node. */
+import { dirname, resolve } from 'node:path'
+import type { InferRequestType } from 'hono/client'
+import type { Space } from '../../../../protocol/tune/space.ts'
+import type { StudyPlan } from '../../../../protocol/tune/study.ts'
+import type { ApiClient } from '../../http/client.ts'
+import { programJob } from '../../../jobs/job.ts'
+import { UsageError } from '../../command/errors.ts'
+import { AS_WRITTEN, jobParts, type Warn, warnOfIgnored } from '../job-file.ts'
+import { type LabelOf, flagLabel } from '../job/needs.ts'
+import { outputFolder } from '../job/result-folder.ts'
+import { readSubmission } from '../job/submission.ts'
+import { time, whole } from '../job/values.ts'
+import { readYamlFile, type YamlFile } from '../../command/yaml-file.ts'
+import { type StudyFileContent, StudyFileSchema } from '../../../jobs/fields/study-file.ts'
+import { given } from '../../../core/given.ts'
+import { inFolder } from '../../../jobs/fields/kinds.ts'
+
+/** Flags of `swarm tune`, which replace fields of the file. */
+export interface TuneFlags {
+  maxTrials?: string
+  maxPrice?: string
+  parallel?: string
+  output?: string
+  only?: string
+  forget?: true
+  yes?: true
+  detach?: true
+}
+
+/** The body of the request that starts a study. */
+export type StudyBody = Omit<InferRequestType<ApiClient['studies']['$post']>['json'], 'plan'> & { plan: StudyPlan }
+
+/**
+ * Reads and checks a study file. Paths in it are relative to its folder.
+ * @throws UsageError with the file, the line, the field and what is accepted
+ */
+export function readStudyFile(file: string, flags: TuneFlags, own: NodeJS.ProcessEnv, warn?: Warn): StudyBody {
+  const fields = AS_WRITTEN.map((field) => `job.${field}`)
+  const read = readYamlFile(file, StudyFileSchema, { asWritten: fields, secret: ['job.env'], intoAlternatives: true })
+  return studyBody(read, file, flags, own, warn)
+}
+
+/**
+ * The request for what a study file says.
+ * @throws UsageError
+ */
+export function studyBody(
+  { value, at, digits }: YamlFile<StudyFileContent>,
+  file: string,
+  flags: TuneFlags,
+  own: NodeJS.ProcessEnv,
+  warn?: Warn
+): StudyBody {
+  const folder = dirname(resolve(file))
+  const parts = jobParts(value.job, resolve(file), (path) => at(['job', ...path]), own)
+  warnOfIgnored(parts, warn)
+  if (parts.command.length === 0 && parts.flags.image === undefined)
+    throw new UsageError(`${at(['job', 'command'])}: no program specified`, 'add: command: python trial.py')
+  const typed = given({ maxPrice: flags.maxPrice, only: flags.only, forget: flags.forget })
+  const jobFlags = { ...parts.flags, ...typed }
+  const label: LabelOf = (key) => (Object.hasOwn(typed, key) ? flagLabel(key) : parts.label(key))
+  const output = flags.output ?? (value.output === undefined ? undefined : inFolder(value.output, folder))
+  const from = { label, variables: parts.env, secretFiles: parts.secretFiles }
+  const made = readSubmission({ ...jobFlags, name: value.name }, parts.command, own, false, from)
+  const { env, source } = made
+  const job = programJob(made)
+  return {
+    name: value.name,
+    plan: { ...planOf(value, flags), space: spaceOf(value, digits) },
+    job: { ...job, needs: { ...job.needs, nodes: 1, minNodes: 1 } },
+    ...('dir' in source ? source : { dir: folder }),
+    env,
+    output: outputFolder(output, value.name, new Date()),
+    reportTimeoutMs: time(at(['reportTimeout']), value.reportTimeout, ['1s', '7d'])
+  }
+}
+
+/** Keeps the digits of listed numbers that JavaScript would write otherwise, such as `1.0`. */
+function spaceOf({ space }: StudyFileContent, digits: YamlFile<unknown>['digits']): Space {
+  const withDigits = Object.entries(space as Space).map(([name, distribution]) => {
+    if (distribution.type !== 'choice') return [name, distribution] as const
+    const json = distribution.values.map((value) => JSON.stringify(value))
+    const written = json.map((text, at) => jsonNumber(digits(['space', name, 'values', at])) ?? text)
+    return [name, String(written) === String(json) ? distribution : { ...distribution, written }] as const
+  })
+  return Object.fromEntries(withDigits)
+}
+
+/** A number of YAML in JSON. Undefined if JSON has none like it, such as `.inf`. */
+function jsonNumber(text: string | undefined): string | undefined {
+  if (text === undefined) return undefined
+  if (/^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/i.test(text)) return text
+  return /^\+?(\d+|0o[0-7]+|0x[\da-f]+)$/i.test(text) ? String(BigInt(text.replace('+', ''))) : undefined
+}
+
+function planOf(file: StudyFileContent, flags: TuneFlags): Omit<StudyPlan, 'space'> {
+  const { searcher, metric, mode, scheduler, maxLosses, maxFailures } = file
+  const { maxTrials, parallel } = flags
+  return {
+    searcher: typeof searcher === 'string' ? { name: searcher, seed: 0 } : searcher,
+    metric,
+    mode,
+    trials: maxTrials === undefined ? file.trials : whole('--max-trials', maxTrials, 1, 10_000),
+    asha: scheduler === 'none' ? undefined : { grace: scheduler.grace, max: scheduler.max, eta: scheduler.eta },
+    parallel: parallel === undefined ? (file.parallel ?? 0) : whole('--parallel', parallel, 1, 10_000),
+    maxLosses,
+    maxFailures
+  }
+}

@@ -1,0 +1,111 @@
+/** Collects the job that a task file stands for, and everything in the file that Swarm ignores or refuses. */
+import type { FieldPath } from '../../../core/text/schema-fields.ts'
+import type { JobFile } from '../../../jobs/fields/parts.ts'
+import type { RunFlags } from '../job/submission.ts'
+
+/** The command line around a task file. */
+export interface Typed {
+  flags: RunFlags
+  args: string[]
+  /** The values of `--env` and `--env-file`. */
+  variables: Record<string, string>
+  /** This process's environment. */
+  own: NodeJS.ProcessEnv
+}
+
+export class Conversion {
+  readonly file: string
+  /** A copy, whose `--volume` the conversion can change. */
+  readonly typed: Typed
+  /** Paths are relative to the current directory. None of the tools starts Ray for the program. */
+  readonly job: JobFile = { perNode: true, ray: 'none' }
+  /** The inputs, if the job is a map. */
+  map: string[] | undefined
+  /** Where the script starts, and relative mount targets begin. */
+  startDir = '.'
+  readonly ignored: string[] = []
+  readonly notes: string[] = []
+  /** Unlike notes, they are also printed with `--quiet`. */
+  readonly warnings: string[] = []
+  readonly refusals: string[] = []
+  readonly #places = new Map<string, string>()
+
+  constructor(file: string, typed: Typed) {
+    this.file = file
+    this.typed = { ...typed, flags: { ...typed.flags } }
+  }
+
+  get nodes(): number {
+    return Number(this.typed.flags.nodes ?? this.job.nodes ?? 1)
+  }
+
+  get hasImage(): boolean {
+    return (this.typed.flags.image ?? this.job.image) !== undefined
+  }
+
+  /** File and line from which a job field came. */
+  readonly at = ([field = '', ...rest]: FieldPath): string =>
+    [this.#places.get(String(field)) ?? `${this.file}: ${field}`, ...rest].join('.')
+
+  /** Sets a field, unless a flag overrides it. */
+  set<F extends keyof JobFile & keyof RunFlags>(field: F, place: string, value: JobFile[F] | undefined): void {
+    if (value === undefined || (field !== 'env' && this.typed.flags[field] !== undefined)) return
+    this.job[field] = value
+    this.#places.set(field, place)
+  }
+
+  /** The name must also suit a pipeline. */
+  setName(name: string): void {
+    const plain = name.replace(/[^\w.-]+/g, '-').replace(/^[._-]+/, '')
+    this.set('name', this.file, plain.slice(0, 24) || 'task')
+  }
+
+  /** @param unless the flag that replaces the refused value */
+  refuse(place: string, why: string, unless?: keyof RunFlags): undefined {
+    if (unless === undefined || this.typed.flags[unless] === undefined) this.refusals.push(`${place}: ${why}`)
+    return undefined
+  }
+
+  /** Sorts the fields that were not converted. An unknown one is refused, because it might change the result. */
+  sortOthers(fields: object, rules: OtherFields, placeOf: (name: string) => string): void {
+    for (const [name, value] of Object.entries(fields)) {
+      if (value === null || value === false) continue
+      const why = Object.hasOwn(rules.refused, name) ? rules.refused[name] : undefined
+      if (rules.ignored.includes(name)) this.ignored.push(name)
+      else this.refuse(placeOf(name), why ?? 'not supported; check the spelling, or remove it')
+    }
+  }
+}
+
+export interface OtherFields {
+  ignored: readonly string[]
+  /** The reason and the next step, by field. */
+  refused: Readonly<Record<string, string>>
+}
+
+/** A YAML field without a value is null. */
+export function isSet<T>(value: T): value is NonNullable<T> {
+  return value !== undefined && value !== null
+}
+
+export function names(text: string): string[] {
+  return text.trim().split(/\s+/)
+}
+
+const UNIT_MIB: Record<string, number> = { K: 1 / 1024, M: 1, G: 1024, T: 1024 ** 2 }
+
+/** All three tools count in powers of 1024. NaN if the text is no size. */
+export function sizeMib(text: string, defaultUnit: 'M' | 'G'): number {
+  const [, digits, unit = defaultUnit] = /^([\d.]+)\s*(?:([KMGT])I?B?)?$/.exec(text.toUpperCase()) ?? []
+  return Math.ceil(Number(digits) * (UNIT_MIB[unit] ?? Number.NaN))
+}
+
+export function setMemory(task: Conversion, place: string, mib: number): void {
+  if (mib > 0) task.set('memory', place, mib % 1024 === 0 ? `${mib / 1024}GiB` : `${Math.ceil(mib)}MiB`)
+  else task.refuse(place, 'this is not an amount of memory; pass one, such as --memory 16GB', 'memory')
+}
+
+export function setCount(task: Conversion, field: 'cpus' | 'nodes', place: string, count: number): void {
+  if (Number.isInteger(count) && count > 0) task.set(field, place, count)
+  else task.refuse(place, `this is not a positive whole number; pass one, such as --${field} 2`, field)
+}

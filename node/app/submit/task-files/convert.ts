@@ -1,0 +1,49 @@
+/** Converts the task file of another tool, and writes the result as a job file. */
+import { Document } from 'yaml'
+import { ALL_FIELDS } from '../../../jobs/fields/parts.ts'
+import { Conversion, type Typed } from './conversion.ts'
+import type { Tool } from './detect.ts'
+import { convertDstack } from './dstack.ts'
+import { convertSkyPilot } from './skypilot.ts'
+import { convertSlurm } from './slurm.ts'
+
+const CONVERTERS = { SkyPilot: convertSkyPilot, dstack: convertDstack, Slurm: convertSlurm }
+
+/** The caller reports `refusals`. @throws UsageError if the file is malformed */
+export function convert(tool: Tool, file: string, typed: Typed): Conversion {
+  const task = new Conversion(file, typed)
+  CONVERTERS[tool](task)
+  if (typed.flags.perNode === false)
+    task.refuse('--no-per-node', `${tool} decides what each node runs; remove the flag`)
+  if (task.ignored.length > 0)
+    task.notes.unshift(`ignored, because they have no meaning in Swarm: ${task.ignored.join(', ')}`)
+  return task
+}
+
+/** An array is a pipeline with one map step. */
+export function asPipeline<J extends { name?: unknown; output?: unknown }>(
+  { name, output, ...step }: J,
+  map: string[]
+) {
+  return { name: name as J['name'], output: output as J['output'], steps: { array: { map, ...step } } }
+}
+
+/** The job file, with the flags of the command line in it. */
+export function jobFileOf({ job, map, typed }: Conversion): Document {
+  const fields: Record<string, unknown> = {}
+  for (const [flag, { inFiles = flag }] of ALL_FIELDS) {
+    const [given, converted] = [typed.flags[flag], job[inFiles as keyof typeof job]]
+    if (Array.isArray(given) && ['env', 'data', 'timeout'].includes(flag)) {
+      const pairs = given.map((pair) => pair.split(/=(.*)/s)).map(([name, value = null]) => [name, value])
+      fields[inFiles] = { ...withoutTyped(flag, converted, typed), ...Object.fromEntries(pairs) }
+    } else fields[inFiles] = given ?? (flag === 'env' && converted ? withoutTyped(flag, converted, typed) : converted)
+  }
+  const { command, ...rest } = fields
+  const ordered: Record<string, unknown> = { ...rest, command }
+  return new Document(map === undefined ? ordered : asPipeline(ordered, map))
+}
+
+/** In a job file `env` overrides `envFile`, whereas `--env-file` overrides the task. */
+function withoutTyped(flag: string, pairs: unknown, { variables }: Typed): object {
+  return Object.fromEntries(Object.entries(pairs ?? {}).filter(([name]) => flag !== 'env' || !(name in variables)))
+}

@@ -1,0 +1,73 @@
+/** Recognizes the task files of other tools by their content. */
+import { existsSync, statSync } from 'node:fs'
+import { peekText } from '../../../core/disk/text-file.ts'
+import { UsageError } from '../../command/errors.ts'
+import { readGivenText } from '../../command/given-file.ts'
+import { plain, shellWord } from '../../format/text.ts'
+import { isYamlFile } from '../after-file.ts'
+
+export type Tool = 'SkyPilot' | 'dstack' | 'Slurm'
+
+const MAX_BYTES = 1 << 20
+const OWN_KEYS = 'command|steps'
+
+/** Undefined for everything else, such as job files and programs. */
+export function toolOf(file: string): Tool | undefined {
+  const text = peek(file)
+  if (!isYamlFile(file)) {
+    const isNamed = /\.(slurm|sbatch|slrm)$/.test(file) && text !== ''
+    return isNamed || /^#SBATCH\s/m.test(text) ? 'Slurm' : undefined
+  }
+  if (hasKey(text, OWN_KEYS)) return undefined
+  if (hasKey(text, 'type')) return 'dstack'
+  return hasKey(text, 'run|resources|num_nodes|file_mounts') ? 'SkyPilot' : undefined
+}
+
+/**
+ * The task file that the arguments of `swarm run` name, with the arguments from that file on.
+ * @param isAfterDashes whether `--` precedes them
+ */
+export function taskOf(
+  words: string[],
+  isAfterDashes: boolean,
+  converts = false
+): { tool: Tool; args: string[] } | undefined {
+  const [first = '', second = ''] = words
+  if (first === 'sbatch' && peek(second) !== '') return { tool: 'Slurm', args: words.slice(1) }
+  const tool = toolOf(first)
+  if (tool === undefined) return undefined
+  // What a shell would execute is a program whatever its comments say, as it was in 0.3.0.
+  const isProgram = isAfterDashes || (first.includes('/') && (statSync(first).mode & 0o111) !== 0)
+  return tool === 'Slurm' && isProgram && !converts ? undefined : { tool, args: words }
+}
+
+/** Why `--convert` cannot take a file that is no task file. */
+export function notConvertible(file: string): UsageError {
+  const name = shellWord(plain(file))
+  const next = '--convert needs the file of a SkyPilot task, a dstack task or a Slurm batch script'
+  if (file === '') return new UsageError(next, 'name one: swarm run --convert task.yaml')
+  if (!existsSync(file)) return new UsageError(`${name} does not exist`, next)
+  const stats = statSync(file)
+  if (!stats.isFile() || stats.size > MAX_BYTES)
+    return new UsageError(`${name} is not a regular file of at most 1 MiB`, next)
+  const text = readGivenText(file)
+  if (text.trim() === '') return new UsageError(`${name} is empty`, next)
+  if (!isYamlFile(file)) return new UsageError(`${name} has no #SBATCH line, and does not end in .yaml or .yml`, next)
+  if (hasKey(text, OWN_KEYS))
+    return new UsageError(`${name} is already a Swarm job file`, `run it as it is: swarm run ${name}`)
+  return new UsageError(`${name} has neither SkyPilot's run field nor dstack's type field`, next)
+}
+
+function hasKey(text: string, keys: string): boolean {
+  return new RegExp(`^["']?(${keys})["']?\\s*:`, 'm').test(text)
+}
+
+/** A pipe can be read only once, and the next reader reports a file that cannot be read. */
+function peek(file: string): string {
+  try {
+    const stats = statSync(file)
+    return stats.isFile() && stats.size <= MAX_BYTES ? peekText(file) : ''
+  } catch {
+    return ''
+  }
+}
