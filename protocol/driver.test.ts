@@ -1,6 +1,8 @@
 import test from 'ava'
 import { Driver, type DriverOptions } from './driver.ts'
-import type { Effect, Input, JournalRecord } from './machine.ts'
+import type { Effect } from './effects.ts'
+import type { Input } from './inputs.ts'
+import type { JournalRecord } from './machine.ts'
 import { createRng } from './rng.ts'
 
 type Options = DriverOptions<string[], JournalRecord>

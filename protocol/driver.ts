@@ -9,7 +9,9 @@
  * the machine has replaced or cleared it. Such a timer is stale, and never reaches the machine.
  */
 import { isDurable } from './journal.ts'
-import type { Decision, Effect, Input, JournalRecord, Machine, Moment } from './machine.ts'
+import type { Effect } from './effects.ts'
+import type { Input } from './inputs.ts'
+import type { Decision, JournalRecord, Machine, Moment } from './machine.ts'
 
 /** What surrounds a machine. `S` and `R` are its state and its records. */
 export interface DriverOptions<S, R extends JournalRecord> {

@@ -15,7 +15,8 @@ import type {
   UsageReceipt,
   SyncMode
 } from '../../protocol/messages/messages.ts'
-import type { JobTimes, Relation } from '../../protocol/machine.ts'
+import type { Relation } from '../../protocol/contacts.ts'
+import type { JobTimes } from '../../protocol/job-spec.ts'
 import type { RunTime } from '../../protocol/market/run-time.ts'
 import type { DatasetUse, JobOrigin } from '../files/data/dataset-use.ts'
 import type { JobDataView } from '../files/data/progress.ts'

@@ -1,7 +1,7 @@
 /** Peers, offers and messages for the provider's tests. */
 import { createHash } from 'node:crypto'
 import { jobIdOf } from '../job-id.ts'
-import type { ProviderSettings } from '../machine.ts'
+import type { ProviderSettings } from '../provider-settings.ts'
 import {
   type Award,
   type Commit,

@@ -2,7 +2,8 @@
  * Several providers and a scripted requester in one virtual time. Messages arrive at once, and effects are reported as
  * done at once.
  */
-import type { Effect, Report } from '../machine.ts'
+import type { Effect } from '../effects.ts'
+import type { Report } from '../inputs.ts'
 import type { Commit, Message, MessageType, PeerId, Terms } from '../messages/messages.ts'
 import { Bench } from './_bench.ts'
 import { awardOf, commitOf, named, NEEDS, peers, REQUESTER, SETTINGS, signedBy, TERMS } from './_fixtures.ts'

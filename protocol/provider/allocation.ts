@@ -1,7 +1,7 @@
 /** Chooses the units, or the slot, that a job gets beside the holds, leases and reservations of others. */
 import { fitsBeside, nextSlot, sharedUnitFor, type Taken } from '../fit/slots.ts'
 import { selectUnits } from '../fit/units.ts'
-import type { ProviderSettings } from '../machine.ts'
+import type { ProviderSettings } from '../provider-settings.ts'
 import type { Requirements, UnitOffer } from '../messages/messages.ts'
 import { takesUnits } from './lease-phases.ts'
 import type { LeaseRow } from './state.ts'

@@ -1,5 +1,5 @@
 /** The fold: the only way in which a provider's state changes. A record that does not fit the state has no effect. */
-import type { LeaseKey } from '../machine.ts'
+import type { LeaseKey } from '../effects.ts'
 import { applyErased } from './erase.ts'
 import type { DurableRecord, ProviderRecord } from './record.ts'
 import type { LeaseRow, ProviderLive, ProviderState, ProviderTable, Copy, Gang } from './state.ts'

@@ -1,5 +1,5 @@
 /** Whether this provider gives a job what it needs besides units: packages, an image, data sets, the internet. */
-import type { ProviderSettings } from '../machine.ts'
+import type { ProviderSettings } from '../provider-settings.ts'
 import { forbiddenIndex } from '../fit/indexes.ts'
 import { type Commit, RefusalCode, type Requirements, Egress } from '../messages/messages.ts'
 import type { LeaseRow } from './state.ts'

@@ -1,5 +1,5 @@
 /** Removes a job's name, command and log lines from the provider's state (README, section 10.4). */
-import type { LeaseKey } from '../machine.ts'
+import type { LeaseKey } from '../effects.ts'
 import type { Commit, JobId, Outcome, PeerId, Result } from '../messages/messages.ts'
 import { GangPhase } from './gang-phases.ts'
 import { takesUnits } from './lease-phases.ts'

@@ -1,5 +1,5 @@
 import test from 'ava'
-import type { ProviderSettings } from '../machine.ts'
+import type { ProviderSettings } from '../provider-settings.ts'
 import type { JobOffer } from '../messages/messages.ts'
 import { Bench, running } from './_bench.ts'
 import { alice, JOB, NEEDS, REQUESTER, SETTINGS, TRACE } from './_fixtures.ts'

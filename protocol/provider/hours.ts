@@ -1,6 +1,6 @@
 /** What a provider says and refuses because its machine is offered only at some times. */
 import { DEFAULT_TERM_MS } from '../limits.ts'
-import type { ProviderSettings } from '../machine.ts'
+import type { ProviderSettings } from '../provider-settings.ts'
 import { type Heartbeat, RefusalCode, type Requirements } from '../messages/messages.ts'
 import type { RefusalReason } from '../messages/make.ts'
 

@@ -2,7 +2,7 @@
  * Introductions (README, section 5.2): a peer that owes a requester something, and to which a busy provider owes something,
  * lets the requester have its place there. The same amount passes on both pairs, so no debt is made out of nothing.
  */
-import type { LeaseKey } from '../machine.ts'
+import type { LeaseKey } from '../effects.ts'
 import type { JobId, JobOffer, MessageOf, PeerId, ReceiptSignature, Signed } from '../messages/messages.ts'
 import { roomAt, roomOf } from '../reputation/ledger.ts'
 import { expectedWorthMs, speedOfUnits } from '../reputation/worth.ts'

@@ -1,6 +1,6 @@
 import test from 'ava'
 import { decodeRecords, encodeRecords } from '../journal.ts'
-import type { Effect } from '../machine.ts'
+import type { Effect } from '../effects.ts'
 import type { Message } from '../messages/messages.ts'
 import { samples } from '../messages/_samples.ts'
 import { programExits, Net } from './_net.ts'

@@ -1,5 +1,7 @@
 /** The provider's machine: bids, holds and leases, the tasks of a member, and those of the lead. */
-import type { Command, Decision, Input, LeaseKey, Moment, PeerOptions } from '../machine.ts'
+import type { LeaseKey } from '../effects.ts'
+import type { Command, Input } from '../inputs.ts'
+import type { Decision, Moment, PeerOptions } from '../machine.ts'
 import type { Message, Signed } from '../messages/messages.ts'
 import { noteHeard } from './gang/heartbeat.ts'
 import { settleExits } from './gang/exits.ts'

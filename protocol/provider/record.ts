@@ -1,5 +1,6 @@
 /** The records of a provider. Volatile ones only change `live` and are lost in a restart. */
-import type { JournalRecord, LeaseKey } from '../machine.ts'
+import type { LeaseKey } from '../effects.ts'
+import type { JournalRecord } from '../machine.ts'
 import type {
   Blob,
   Commit,

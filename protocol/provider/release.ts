@@ -1,5 +1,5 @@
 /** Holds and leases that end on request: the requester's Release, and the provider's own stop. */
-import type { Command } from '../machine.ts'
+import type { Command } from '../inputs.ts'
 import { type EndCause, type MessageOf, RefusalCode } from '../messages/messages.ts'
 import { sendLatest, decideOutcome, endUnstarted } from './gang/gang.ts'
 import { endLease } from './lease/ending.ts'

@@ -2,7 +2,8 @@
  * Finds the handler for a report of the interpreter. A report with another epoch than its lease is outdated and dropped
  * (I3).
  */
-import type { LeaseKey, Report } from '../machine.ts'
+import type { LeaseKey } from '../effects.ts'
+import type { Report } from '../inputs.ts'
 import { announce } from './bidding/advert.ts'
 import { onPoolReport } from './bidding/pool.ts'
 import { onTunnelFailed } from './gang/apart.ts'

@@ -3,7 +3,7 @@
  * no longer exists is ignored.
  */
 import { PREPARING_AGAIN_MS } from '../limits.ts'
-import type { LeaseKey } from '../machine.ts'
+import type { LeaseKey } from '../effects.ts'
 import { EndCause, RefusalCode } from '../messages/messages.ts'
 import { onHeartbeatTimer } from './gang/heartbeat.ts'
 import { onCopyTimer } from './gang/copy.ts'

@@ -4,7 +4,8 @@
  */
 import type { PoolState } from '../pool/state.ts'
 import type { HeldArchive } from '../messages/held-archives.ts'
-import type { LeaseKey, ProviderSettings } from '../machine.ts'
+import type { LeaseKey } from '../effects.ts'
+import type { ProviderSettings } from '../provider-settings.ts'
 import type {
   Blob,
   Commit,

@@ -3,7 +3,7 @@
  * could ever begin (README, section 5.1).
  */
 import { DEFAULT_TERM_MS } from '../limits.ts'
-import type { LeaseKey } from '../machine.ts'
+import type { LeaseKey } from '../effects.ts'
 import type { Requirements } from '../messages/messages.ts'
 import { takesUnits } from './lease-phases.ts'
 import type { Turn } from './turn.ts'

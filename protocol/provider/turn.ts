@@ -2,7 +2,8 @@
  * One turn of the provider's machine. Each record is applied at once, so that later steps of the turn see its effect.
  */
 import { MESSAGE_TTL_MS } from '../limits.ts'
-import type { Effect, LeaseKey, Moment, PeerOptions } from '../machine.ts'
+import type { Effect, LeaseKey } from '../effects.ts'
+import type { Moment, PeerOptions } from '../machine.ts'
 import type { Message, OfAttempt, PeerId, Signed } from '../messages/messages.ts'
 import { apply, without } from './apply.ts'
 import { backoffMs } from '../market/backoff.ts'

@@ -1,6 +1,6 @@
 /** Which units of this provider are free, which an attempt could take, and how much of their use is signed. */
 import { wholeUnitOf } from '../fit/slots.ts'
-import type { ProviderSettings } from '../machine.ts'
+import type { ProviderSettings } from '../provider-settings.ts'
 import type { UnitId, UnitOffer, UsageReceipt } from '../messages/messages.ts'
 import { LeasePhase, takesUnits } from './lease-phases.ts'
 import { type Attempt, attemptKey, type LeaseRow, type Usage } from './state.ts'

@@ -3,7 +3,7 @@
  * (README, section 5.1). A restart forgets it; those that still wait ask again within a minute.
  */
 import { WAITING_MS } from '../limits.ts'
-import type { LeaseKey } from '../machine.ts'
+import type { LeaseKey } from '../effects.ts'
 import type { JobOffer, PeerId, Requirements, UnitId } from '../messages/messages.ts'
 import { NO_SHARE, type Share } from './strangers-share.ts'
 import { type Attempt, type Introducer, leaseKey } from './state.ts'

@@ -1,6 +1,8 @@
 /** Drives one requester in a test: passes inputs in, and collects sent messages and events. */
 import { createHash } from 'node:crypto'
-import type { Effect, Input, JobSpec, Report, SwarmEvent } from '../machine.ts'
+import type { Effect, SwarmEvent } from '../effects.ts'
+import type { Input, Report } from '../inputs.ts'
+import type { JobSpec } from '../job-spec.ts'
 import type { Bid, Commit, LeaseGrant, Message, Requirements, Signed, UnitOffer } from '../messages/messages.ts'
 import { PLAIN_PROGRAM } from '../messages/messages.ts'
 import { createRng } from '../rng.ts'

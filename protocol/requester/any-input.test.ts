@@ -1,6 +1,6 @@
 import test from 'ava'
 import { samples } from '../messages/_samples.ts'
-import type { Input, Report } from '../machine.ts'
+import type { Input, Report } from '../inputs.ts'
 import { EndCause, type Message } from '../messages/messages.ts'
 import { deepFreeze, difference } from '../simulate/equal.ts'
 import { JobState, nextJobState } from './job-states.ts'

@@ -1,5 +1,6 @@
 /** Which providers may see a job (README, section 5.3). */
-import type { AudienceRule, Contacts, Relation } from '../machine.ts'
+import type { Contacts, Relation } from '../contacts.ts'
+import type { AudienceRule } from '../job-spec.ts'
 import type { PeerId } from '../messages/messages.ts'
 
 export const NO_CONTACTS: Contacts = Object.freeze({ mine: [], friends: {}, banned: [] })

@@ -2,7 +2,8 @@
 import type { Funnel } from '../market/funnel.ts'
 import type { Link } from '../market/links.ts'
 import type { RunTime } from '../market/run-time.ts'
-import type { JobSpec, Relation } from '../machine.ts'
+import type { Relation } from '../contacts.ts'
+import type { JobSpec } from '../job-spec.ts'
 import type {
   Commit,
   Digest,

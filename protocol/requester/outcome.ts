@@ -1,5 +1,5 @@
 /** Outcomes, and what their causes mean for a job. */
-import type { JobSpec } from '../machine.ts'
+import type { JobSpec } from '../job-spec.ts'
 import { EndCause, type Outcome } from '../messages/messages.ts'
 
 const ATTEMPT_CAUSES: readonly EndCause[] = [

@@ -1,6 +1,6 @@
 /** The records of a requester. */
 import type { Funnel } from '../market/funnel.ts'
-import type { JobSpec } from '../machine.ts'
+import type { JobSpec } from '../job-spec.ts'
 import type { Commit, Digest, JobId, Loss, Outcome, Output, PeerId, Result } from '../messages/messages.ts'
 import type { Introduced } from '../reputation/ledger.ts'
 import type { Headway, Judged } from './headway.ts'

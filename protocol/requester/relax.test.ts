@@ -1,5 +1,5 @@
 import test from 'ava'
-import type { JobSpec } from '../machine.ts'
+import type { JobSpec } from '../job-spec.ts'
 import { EndCause, RefusalCode } from '../messages/messages.ts'
 import { finish, leadOf, leaseEnd, peersOf, refusal } from './_messages.ts'
 import { bidOf, needsOf, Script, specOf, versions } from './_script.ts'

@@ -3,7 +3,7 @@
  * may take wheels in place of a conda environment. It gives up its packages only if it was submitted with that fallback.
  */
 import { CONDA_UNSOLVED, needsConda } from '../fit/features.ts'
-import type { Demands } from '../machine.ts'
+import type { Demands } from '../job-spec.ts'
 import { EndCause, type JobId, RefusalCode } from '../messages/messages.ts'
 import type { Job } from './job.ts'
 import { lastStarted } from './losses.ts'

@@ -3,7 +3,8 @@
  * and 10). All promises are in the journal, so the volatile state may be lost at any time.
  */
 import { emptyLedger } from '../reputation/ledger.ts'
-import type { Command, Decision, Input, Moment, Report } from '../machine.ts'
+import type { Command, Input, Report } from '../inputs.ts'
+import type { Decision, Moment } from '../machine.ts'
 import type { Message, MessageOf, MessageType, Signed } from '../messages/messages.ts'
 import { EndCause, RefusalCode } from '../messages/messages.ts'
 import { restartWhenEnded, onMembers } from './running/recovery.ts'

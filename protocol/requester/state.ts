@@ -12,7 +12,7 @@ import { NO_CONTACTS, withPoolProviders } from './audience.ts'
 import type { Job } from './job.ts'
 import type { Introducing } from './introductions.ts'
 import type { MemberPace } from './pace.ts'
-import type { AudienceRule } from '../machine.ts'
+import type { AudienceRule } from '../job-spec.ts'
 import type { LatestScalar } from '../messages/scalars.ts'
 
 /**

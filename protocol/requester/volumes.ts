@@ -1,6 +1,7 @@
 /** Which volumes a job gets at a provider. */
 import { Feature } from '../fit/features.ts'
-import type { Contacts, JobSpec } from '../machine.ts'
+import type { Contacts } from '../contacts.ts'
+import type { JobSpec } from '../job-spec.ts'
 import type { ReceivedBid } from '../market/bid.ts'
 import { heldBytes, type JobVolume } from '../market/volumes.ts'
 import type { PeerId, Versions } from '../messages/messages.ts'

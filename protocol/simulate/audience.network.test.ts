@@ -1,5 +1,6 @@
 import test from 'ava'
-import type { AudienceRule, Contacts } from '../machine.ts'
+import type { Contacts } from '../contacts.ts'
+import type { AudienceRule } from '../job-spec.ts'
 import { createRng } from '../rng.ts'
 import { hash, ONE_SEED, SEEDS } from './_seeds.ts'
 import { simulate } from './run.ts'

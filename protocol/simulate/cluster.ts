@@ -1,5 +1,5 @@
 /** A simulated cluster, in which a pool starts whole nodes. */
-import type { ProviderSettings } from '../machine.ts'
+import type { ProviderSettings } from '../provider-settings.ts'
 import { EndCause, type PeerId } from '../messages/messages.ts'
 import {
   type ClusterSlot,

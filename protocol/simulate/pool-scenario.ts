@@ -1,7 +1,7 @@
 /** Parts of scenarios with pools. Every provider has one GPU. */
 import { jobIdOf } from '../job-id.ts'
 import { DEFAULT_TERM_MS } from '../limits.ts'
-import type { JobSpec } from '../machine.ts'
+import type { JobSpec } from '../job-spec.ts'
 import type { Hash } from '../messages/envelope.ts'
 import type { PeerId, Requirements } from '../messages/messages.ts'
 import type { PoolPolicy } from '../pool/types.ts'

@@ -1,6 +1,9 @@
 /** Scenarios of simulated runs, drawn at random from a seed. */
 import { jobIdOf } from '../job-id.ts'
-import type { Contacts, Edition, JobSpec, ProviderSettings } from '../machine.ts'
+import type { Contacts } from '../contacts.ts'
+import type { JobSpec } from '../job-spec.ts'
+import type { Edition } from '../machine.ts'
+import type { ProviderSettings } from '../provider-settings.ts'
 import type { Hash } from '../messages/envelope.ts'
 import type { JobId, PeerId, UnitOffer } from '../messages/messages.ts'
 import { PLAIN_PROGRAM } from '../messages/messages.ts'

@@ -1,5 +1,6 @@
 /** Checks that no stale timer acts (I12), by what a machine has decided and regardless of when its effects ran. */
-import type { Decision, Input, Moment } from '../machine.ts'
+import type { Input } from '../inputs.ts'
+import type { Decision, Moment } from '../machine.ts'
 import type { PeerRecord, PeerState } from '../peer.ts'
 import { isRunning } from '../provider/lease-phases.ts'
 import { parseTimerKey } from '../requester/phases.ts'

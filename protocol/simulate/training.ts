@@ -2,7 +2,7 @@
 import { outcomeOf } from '../messages/make.ts'
 import { jobIdOf } from '../job-id.ts'
 import type { LogLine } from '../checker/checker.ts'
-import type { JobSpec } from '../machine.ts'
+import type { JobSpec } from '../job-spec.ts'
 import type { Hash } from '../messages/envelope.ts'
 import { EndCause, type PeerId } from '../messages/messages.ts'
 import { createRng } from '../rng.ts'

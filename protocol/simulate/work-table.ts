@@ -1,5 +1,5 @@
 /** The work that runs under the leases of a simulated node, from its preparation to its stop. */
-import type { LeaseKey } from '../machine.ts'
+import type { LeaseKey } from '../effects.ts'
 import type { Blob, PeerId, UnitId, UnitOffer } from '../messages/messages.ts'
 
 /** The work under one lease. */

@@ -1,6 +1,7 @@
 /** What surrounds a simulated node besides the network: its sandboxes, its disk and its directory. */
 import { overlaps } from '../fit/slots.ts'
-import type { Effect, LeaseKey, Report } from '../machine.ts'
+import type { Effect, LeaseKey } from '../effects.ts'
+import type { Report } from '../inputs.ts'
 import { EndCause, type JobId, type Outcome, type Output, type PeerId } from '../messages/messages.ts'
 import type { Rng } from '../rng.ts'
 import type { Kernel } from './kernel.ts'

@@ -4,7 +4,8 @@
  */
 import { randomBytes } from 'node:crypto'
 import type { TransferEffect, TransferHandler, WorkEffect, WorkHandler } from '../../node/network/interpreter/world.ts'
-import type { LeaseKey, Report } from '../../protocol/machine.ts'
+import type { LeaseKey } from '../../protocol/effects.ts'
+import type { Report } from '../../protocol/inputs.ts'
 import { EndCause, type PeerId } from '../../protocol/messages/messages.ts'
 import { WorkTable } from '../../protocol/simulate/work-table.ts'
 import {

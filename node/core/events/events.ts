@@ -3,7 +3,7 @@
  * and live subscriptions.
  */
 import { EventEmitter, on } from 'node:events'
-import type { SwarmEvent } from '../../../protocol/machine.ts'
+import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { Clock } from '../clock.ts'
 import { EventFile } from './event-file.ts'
 import { redacted } from './redact.ts'

@@ -1,6 +1,6 @@
 /** Tells the user when a job has ended, when this machine is no longer offered, and what else is wrong with it. */
 import { setTimeout as delay } from 'node:timers/promises'
-import type { SwarmEvent } from '../../../protocol/machine.ts'
+import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { EventLog, LogEvent } from '../events/events.ts'
 import type { Notification } from './send.ts'
 import { parseTarget, targetName } from './target.ts'

@@ -1,6 +1,6 @@
 import test from 'ava'
 import { isolationMismatch, olderRequesterMismatch } from '../../../protocol/fit/isolation.ts'
-import type { ProviderSettings } from '../../../protocol/machine.ts'
+import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import { isWelcome } from '../../../protocol/provider/bidding/offer.ts'
 import { FULL_ISOLATION, type Isolation } from '../../machine/privileged/isolation.ts'
 import { narrowAudience, sandboxVersions } from './sandbox.ts'

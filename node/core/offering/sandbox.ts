@@ -1,6 +1,6 @@
 /** The setting `sandbox`: the owner's consent to run jobs with less than root and WireGuard give. */
 import type { Guarantee } from '../../../protocol/fit/isolation.ts'
-import type { ProviderSettings } from '../../../protocol/machine.ts'
+import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { Versions } from '../../../protocol/messages/messages.ts'
 import { FULL_ISOLATION, type Isolation } from '../../machine/privileged/isolation.ts'
 import { EVERYBODY } from './allowed.ts'

@@ -1,5 +1,5 @@
 import test from 'ava'
-import type { Effect } from '../../../protocol/machine.ts'
+import type { Effect } from '../../../protocol/effects.ts'
 import { systemClock } from '../../core/clock.ts'
 import type { BlobStore } from './blobs.ts'
 import type { TransferClient } from './client.ts'

@@ -1,7 +1,7 @@
 /** Fetches the output of one provider to the requester, and unpacks it into the user's folder. */
 import { stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import type { Effect } from '../../../protocol/machine.ts'
+import type { Effect } from '../../../protocol/effects.ts'
 import { OLD_RESULT_BYTES } from '../../../protocol/messages/gang.ts'
 import type { Blob, JobId, Output } from '../../../protocol/messages/messages.ts'
 import { formatMib } from '../archive/limits.ts'

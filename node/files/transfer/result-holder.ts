@@ -2,7 +2,7 @@
  * The provider's side of a result. The lead and one other member fetch the outputs of all members, and keep them until
  * the requester has them.
  */
-import type { Effect } from '../../../protocol/machine.ts'
+import type { Effect } from '../../../protocol/effects.ts'
 import type { Blob, JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { EmitTo, ReportTo } from '../../network/interpreter/world.ts'

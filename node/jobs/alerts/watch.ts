@@ -1,5 +1,5 @@
 /** Looks at the rules now and then, and remembers what they have found. */
-import type { SwarmEvent } from '../../../protocol/machine.ts'
+import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { Metrics } from '../../core/events/metrics.ts'
 import type { AlertView } from '../node.ts'
 import { type Facts, type Rule, type RuleName, RULES } from './rules.ts'

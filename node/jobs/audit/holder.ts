@@ -1,5 +1,5 @@
 /** A holder is a provider that got an Award for a job, and so could have received its content. */
-import type { Relation } from '../../../protocol/machine.ts'
+import type { Relation } from '../../../protocol/contacts.ts'
 import type { Digest, JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { Remaining, SignedDeletion } from '../../files/transfer/deletion.ts'
 

@@ -1,6 +1,6 @@
 /** Counts the jobs that this machine could have run, had it cost less: what its owner has to know to choose a price. */
 import { DAY_MS } from '../../core/text/duration.ts'
-import type { ProviderSettings } from '../../../protocol/machine.ts'
+import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { JobId, Message, PeerId, Signed } from '../../../protocol/messages/messages.ts'
 import { isWelcome, needsProblem } from '../../../protocol/provider/bidding/offer.ts'
 import type { Section } from '../../core/store/database.ts'

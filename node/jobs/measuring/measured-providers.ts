@@ -7,7 +7,7 @@ import type { Duplex } from 'node:stream'
 import { DAY_MS } from '../../core/text/duration.ts'
 import { judgeSpeed, type SpeedVerdict } from '../../../protocol/market/measured.ts'
 import type { PeerId, Requirements, ResourceAdvert, UnitOffer } from '../../../protocol/messages/messages.ts'
-import type { SwarmEvent } from '../../../protocol/machine.ts'
+import type { SwarmEvent } from '../../../protocol/effects.ts'
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
 import { measure, WrongProductError } from './measure.ts'
 

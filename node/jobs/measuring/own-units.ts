@@ -1,6 +1,6 @@
 /** Lets requesters measure this machine before their first job here. No job gets a unit meanwhile. */
 import type { Duplex } from 'node:stream'
-import type { ProviderSettings } from '../../../protocol/machine.ts'
+import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { PeerId, UnitId } from '../../../protocol/messages/messages.ts'
 import { isWelcome } from '../../../protocol/provider/bidding/offer.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'

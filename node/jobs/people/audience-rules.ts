@@ -1,5 +1,6 @@
 /** Turns `--only`, the setting and the rules of datasets into the rules that the protocol enforces. */
-import type { AudienceRule, Contacts } from '../../../protocol/machine.ts'
+import type { Contacts } from '../../../protocol/contacts.ts'
+import type { AudienceRule } from '../../../protocol/job-spec.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { audienceOf, describeAudience } from '../../../protocol/requester/audience.ts'
 import { given } from '../../core/given.ts'

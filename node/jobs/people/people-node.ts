@@ -1,7 +1,7 @@
 /** Friends and bans as the API sees them: invites people, accepts invitations, and tells the node's other parts. */
 import type { Duplex } from 'node:stream'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import type { Contacts, Relation } from '../../../protocol/machine.ts'
+import type { Contacts, Relation } from '../../../protocol/contacts.ts'
 import { relationOf } from '../../../protocol/requester/audience.ts'
 import type { Config } from '../../core/config/index.ts'
 import type { Roster } from '../../core/config/membership.ts'

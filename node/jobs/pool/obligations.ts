@@ -1,6 +1,6 @@
 /** What a pool's provider still owes its requesters. Its disk may be deleted with it, so it stays until nothing is left. */
 import { MAX_RETENTION_MS } from '../../../protocol/limits.ts'
-import type { LeaseKey } from '../../../protocol/machine.ts'
+import type { LeaseKey } from '../../../protocol/effects.ts'
 import { GangPhase } from '../../../protocol/provider/gang-phases.ts'
 import { takesUnits } from '../../../protocol/provider/lease-phases.ts'
 import type { LeaseRow, ProviderTable } from '../../../protocol/provider/state.ts'

@@ -2,7 +2,7 @@
 import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
-import type { ProviderSettings } from '../../../protocol/machine.ts'
+import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { type PoolAction, type PoolInput, type PoolView, REPORT_EVERY_MS } from '../../../protocol/pool/types.ts'
 import { poolViewOf } from '../../../protocol/provider/bidding/pool.ts'

@@ -1,7 +1,7 @@
 /** A provider that a pool has started: reports to it, drains when it says so, and exits if it is gone. */
 import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { ProviderSettings } from '../../../protocol/machine.ts'
+import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { POOL_OF_NOTE, REPORT_EVERY_MS } from '../../../protocol/pool/types.ts'
 import { Changes } from '../../core/changes.ts'

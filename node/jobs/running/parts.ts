@@ -1,6 +1,6 @@
 /** The parts of a running node, in the order in which `create.ts` makes them. */
 import type { AuditNode } from '../audit/audit.ts'
-import type { ProviderSettings } from '../../../protocol/machine.ts'
+import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { DataNode } from '../../files/data/data-node.ts'
 import type { TransferServer } from '../../files/transfer/server.ts'
 import type { Alerts } from '../alerts/watch.ts'

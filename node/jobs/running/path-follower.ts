@@ -3,7 +3,7 @@
  * it when their leases end, and their owners may have gone home by then.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import type { SwarmEvent } from '../../../protocol/machine.ts'
+import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import type { EventLog, LogEvent } from '../../core/events/events.ts'

@@ -1,6 +1,6 @@
 /** A node's part in a pool: it is the pool, or one of its providers. */
 import type { Duplex } from 'node:stream'
-import type { ProviderSettings } from '../../../protocol/machine.ts'
+import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { PoolAction, PoolView } from '../../../protocol/pool/types.ts'
 import type { Isolation } from '../../machine/privileged/isolation.ts'

@@ -1,5 +1,5 @@
 import test from 'ava'
-import type { Input } from '../../../protocol/machine.ts'
+import type { Input } from '../../../protocol/inputs.ts'
 import { systemClock } from '../../core/clock.ts'
 import type { NodeParts } from './parts.ts'
 import { ProviderSide } from './provider-side.ts'

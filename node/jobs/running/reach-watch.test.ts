@@ -1,5 +1,5 @@
 import test from 'ava'
-import type { SwarmEvent } from '../../../protocol/machine.ts'
+import type { SwarmEvent } from '../../../protocol/effects.ts'
 import { resolveConfig } from '../../core/config/index.ts'
 import type { Reach } from '../../network/p2p/p2p.ts'
 import { ReachWatch } from './reach-watch.ts'

@@ -2,7 +2,7 @@
  * Follows how this node is reached. Behind a router it asks for forwarded ports, and people are told in one line what was
  * found once that is settled.
  */
-import type { SwarmEvent } from '../../../protocol/machine.ts'
+import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { Endpoint } from '../../../protocol/messages/messages.ts'
 import { given } from '../../core/given.ts'
 import type { Config } from '../../core/config/index.ts'

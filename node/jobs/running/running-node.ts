@@ -1,7 +1,7 @@
 /** Implements `SwarmNode` on the parts that `create.ts` made. */
 import type { AuditNode } from '../audit/audit.ts'
 import { DAY_MS } from '../../core/text/duration.ts'
-import type { SwarmEvent } from '../../../protocol/machine.ts'
+import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import { clockWarnings } from '../../network/clocks.ts'
 import type { Maintainers } from '../../network/maintainers/maintainers.ts'

@@ -3,7 +3,7 @@
  * and to tell the user if GPUs idle.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Report } from '../../../protocol/machine.ts'
+import type { Report } from '../../../protocol/inputs.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import type { Clock } from '../../core/clock.ts'

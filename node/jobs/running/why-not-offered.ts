@@ -1,5 +1,5 @@
 /** Says why a machine is not offered. */
-import type { ProviderSettings } from '../../../protocol/machine.ts'
+import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { Closed, OfferTimes } from '../../core/offering/times.ts'
 import { withheldText } from '../../lease/gpus/withheld.ts'
 import type { NodeParts } from './parts.ts'

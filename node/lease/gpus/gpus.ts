@@ -2,7 +2,7 @@
  * The GPUs of a provider while its node runs: which of them may be offered right now, and how they are doing. A machine
  * without GPUs has none of this.
  */
-import type { ProviderSettings } from '../../../protocol/machine.ts'
+import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import { EndCause, type UnitId } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { takesUnits } from '../../../protocol/provider/lease-phases.ts'

@@ -1,6 +1,6 @@
 import { setTimeout as wait } from 'node:timers/promises'
 import test from 'ava'
-import type { SwarmEvent } from '../../../protocol/machine.ts'
+import type { SwarmEvent } from '../../../protocol/effects.ts'
 import { GpuTester } from './tester.ts'
 import type { GpuVerdict } from './test-gpu.ts'
 

@@ -3,7 +3,7 @@
  * A test runs only while nobody uses the card, and no job can get the card until it has passed. A card that fails is
  * withheld, and tested again after growing pauses.
  */
-import type { SwarmEvent } from '../../../protocol/machine.ts'
+import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { UnitId } from '../../../protocol/messages/messages.ts'
 import type { GpuDevice } from '../../machine/privileged/verbs.ts'
 import type { GpuVerdict } from './test-gpu.ts'

@@ -3,7 +3,7 @@
  * owner's programs) has its own list, so that one cannot release what another one withholds.
  */
 import { isDeepStrictEqual } from 'node:util'
-import type { WithheldUnit } from '../../../protocol/machine.ts'
+import type { WithheldUnit } from '../../../protocol/provider-settings.ts'
 import type { UnitId, UnitOffer } from '../../../protocol/messages/messages.ts'
 
 /** Who withholds units. If several do, the reason of the first in this list is told. */

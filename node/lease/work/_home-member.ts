@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
-import type { TunnelPeerSpec } from '../../../protocol/machine.ts'
+import type { TunnelPeerSpec } from '../../../protocol/effects.ts'
 import type { Endpoint, UdpReach } from '../../../protocol/messages/messages.ts'
 import { type DatagramPort, datagramPort } from '../../network/paths/datagram-port.ts'
 import { Mirror } from '../../network/paths/mirror-server.ts'

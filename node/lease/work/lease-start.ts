@@ -1,5 +1,5 @@
 /** Gets a member ready for its job's program: starts Ray, and lets the program start before Ray is up where that is safe. */
-import type { Effect } from '../../../protocol/machine.ts'
+import type { Effect } from '../../../protocol/effects.ts'
 import { canWaitForRay } from '../runtime/driver.ts'
 import { preparingCause } from './parts/environment.ts'
 import type { LeaseWorkOptions } from './parts/parts.ts'

@@ -1,5 +1,5 @@
 /** Does the work of one lease: network, sandbox, working directory, mesh, Ray, program and output. */
-import type { Effect, LeaseKey } from '../../../protocol/machine.ts'
+import type { Effect, LeaseKey } from '../../../protocol/effects.ts'
 import { EndCause } from '../../../protocol/messages/messages.ts'
 import type { RayEvent } from '../runtime/runtime.ts'
 import { lastLines } from '../runtime/tail.ts'

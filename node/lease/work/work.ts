@@ -3,7 +3,7 @@
  * key and epoch. A restarted node takes over no leases: the sweep at its start removes everything of earlier ones.
  */
 import { RESTOP_MS } from '../../../protocol/limits.ts'
-import type { LeaseKey } from '../../../protocol/machine.ts'
+import type { LeaseKey } from '../../../protocol/effects.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { WorkEffect, WorkHandler } from '../../network/interpreter/world.ts'
 import type { LocalLease } from '../../files/transfer/local.ts'

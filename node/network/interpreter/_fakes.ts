@@ -1,5 +1,7 @@
 /** An interpreter whose effects are only recorded, for its tests. */
-import type { Effect, Input, JournalRecord, Machine } from '../../../protocol/machine.ts'
+import type { Effect } from '../../../protocol/effects.ts'
+import type { Input } from '../../../protocol/inputs.ts'
+import type { JournalRecord, Machine } from '../../../protocol/machine.ts'
 import type { Message } from '../../../protocol/messages/messages.ts'
 import { EventLog } from '../../core/events/events.ts'
 import { createMetrics } from '../../core/events/prometheus.ts'

@@ -1,5 +1,5 @@
 import test from 'ava'
-import type { Input } from '../../../protocol/machine.ts'
+import type { Input } from '../../../protocol/inputs.ts'
 import { openEnvelope, sealEnvelope } from '../../../protocol/messages/envelope.ts'
 import type { Message } from '../../../protocol/messages/messages.ts'
 import { PLAIN_PROGRAM } from '../../../protocol/messages/messages.ts'

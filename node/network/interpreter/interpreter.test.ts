@@ -1,6 +1,6 @@
 import { setImmediate as tick } from 'node:timers/promises'
 import test from 'ava'
-import type { Input } from '../../../protocol/machine.ts'
+import type { Input } from '../../../protocol/inputs.ts'
 import type { Message } from '../../../protocol/messages/messages.ts'
 import { ack, interpret, scripted } from './_fakes.ts'
 

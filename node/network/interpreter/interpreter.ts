@@ -3,16 +3,9 @@ import { Driver } from '../../../protocol/driver.ts'
 import { recordSummary } from '../../../protocol/journal.ts'
 import { MESSAGE_TTL_MS } from '../../../protocol/limits.ts'
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
-import type {
-  Decision,
-  Effect,
-  Input,
-  JournalRecord,
-  Machine,
-  Moment,
-  Report,
-  SwarmEvent
-} from '../../../protocol/machine.ts'
+import type { Effect, SwarmEvent } from '../../../protocol/effects.ts'
+import type { Input, Report } from '../../../protocol/inputs.ts'
+import type { Decision, JournalRecord, Machine, Moment } from '../../../protocol/machine.ts'
 import type { Message, PeerId, Signed } from '../../../protocol/messages/messages.ts'
 import type { PoolAction } from '../../../protocol/pool/types.ts'
 import type { Clock } from '../../core/clock.ts'

@@ -4,7 +4,7 @@
  */
 import type { Sign } from '../../../protocol/messages/envelope.ts'
 import { openEnvelope, sealEnvelope } from '../../../protocol/messages/envelope.ts'
-import type { Effect } from '../../../protocol/machine.ts'
+import type { Effect } from '../../../protocol/effects.ts'
 import type { Message, PeerId, ResourceAdvert, Signed } from '../../../protocol/messages/messages.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { EventLog } from '../../core/events/events.ts'

@@ -1,5 +1,6 @@
 /** What the interpreter acts on: the network, the work on this host, and the files of results. Tests use fakes. */
-import type { Effect, Report, SwarmEvent } from '../../../protocol/machine.ts'
+import type { Effect, SwarmEvent } from '../../../protocol/effects.ts'
+import type { Report } from '../../../protocol/inputs.ts'
 import type { PeerId, Requirements } from '../../../protocol/messages/messages.ts'
 import type { Channel, LookupResult } from '../p2p/p2p.ts'
 

@@ -4,7 +4,7 @@
  */
 import { isGpu } from '../../fit/units.ts'
 import { MAX_SLOTS_PER_REQUESTER, WAITING_MS } from '../../limits.ts'
-import type { ProviderSettings } from '../../machine.ts'
+import type { ProviderSettings } from '../../provider-settings.ts'
 import type { Requirements } from '../../messages/messages.ts'
 import { allocate, sharedUnit, takenUnits } from '../allocation.ts'
 import { takesUnits } from '../lease-phases.ts'

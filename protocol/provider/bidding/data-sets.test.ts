@@ -1,5 +1,5 @@
 import test from 'ava'
-import type { ProviderSettings } from '../../machine.ts'
+import type { ProviderSettings } from '../../provider-settings.ts'
 import { type Commit, NO_REQUIREMENTS } from '../../messages/messages.ts'
 import { peers } from '../_fixtures.ts'
 import { Net } from '../_net.ts'

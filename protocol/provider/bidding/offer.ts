@@ -1,6 +1,6 @@
 /** Bids: compares a job's offer with what this node offers and has free. */
 import { BID_VALID_MS, ENDING_SOON_MS, HOLD_TTL_MS, MAX_BUSY_MS } from '../../limits.ts'
-import type { ProviderSettings } from '../../machine.ts'
+import type { ProviderSettings } from '../../provider-settings.ts'
 import { jobIdOf } from '../../job-id.ts'
 import { answersTo } from '../../market/answers.ts'
 import { NO_PROVIDER_FIELD } from '../../market/funnel.ts'

@@ -1,5 +1,5 @@
 import test from 'ava'
-import type { ProviderSettings } from '../../machine.ts'
+import type { ProviderSettings } from '../../provider-settings.ts'
 import type { JobOffer } from '../../messages/messages.ts'
 import { Bench } from '../_bench.ts'
 import { JOB, NEEDS, REQUESTER, SETTINGS } from '../_fixtures.ts'

@@ -3,7 +3,7 @@
  * (README, section 5.1).
  */
 import { CALL_MS } from '../../limits.ts'
-import type { ProviderSettings } from '../../machine.ts'
+import type { ProviderSettings } from '../../provider-settings.ts'
 import { isSlot } from '../../fit/slots.ts'
 import type { JobOffer, MessageOf, Refusal, Requirements, UnitOffer } from '../../messages/messages.ts'
 import { allocate, takenUnits } from '../allocation.ts'

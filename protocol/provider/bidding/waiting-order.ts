@@ -3,7 +3,7 @@
  * something, then strangers.
  */
 import { CALL_MS } from '../../limits.ts'
-import type { ProviderSettings } from '../../machine.ts'
+import type { ProviderSettings } from '../../provider-settings.ts'
 import type { PeerId, Requirements } from '../../messages/messages.ts'
 import { roomOf } from '../../reputation/ledger.ts'
 import { expectedRunMs, speedOfUnits } from '../../reputation/worth.ts'

@@ -3,7 +3,7 @@
  * ends before the start, so nothing is billed, and its outcome names the pair.
  */
 import { LOST_ALL_MS, RESPONDER_TUNNEL_MS, TUNNEL_MS } from '../../limits.ts'
-import type { Report } from '../../machine.ts'
+import type { Report } from '../../inputs.ts'
 import { type Commit, EndCause, type PeerId } from '../../messages/messages.ts'
 import { endLease } from '../lease/ending.ts'
 import { failBeforeStart } from './gang.ts'

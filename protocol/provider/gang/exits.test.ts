@@ -1,5 +1,5 @@
 import test from 'ava'
-import type { Effect } from '../../machine.ts'
+import type { Effect } from '../../effects.ts'
 import { JOB, peers } from '../_fixtures.ts'
 import { exited, Net, programExits } from '../_net.ts'
 

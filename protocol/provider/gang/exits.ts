@@ -4,7 +4,7 @@
  */
 import { outcomeOf } from '../../messages/make.ts'
 import { BACKOFF_END_CAP_MS, RANK_START_MS } from '../../limits.ts'
-import type { Report } from '../../machine.ts'
+import type { Report } from '../../inputs.ts'
 import { EndCause, type MessageOf, type Outcome, type PeerId } from '../../messages/messages.ts'
 import type { Gang, LeaseRow } from '../state.ts'
 import { isRunning } from '../lease-phases.ts'

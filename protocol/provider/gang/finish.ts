@@ -1,7 +1,7 @@
 /** After the outcome: every member ends its lease, and the lead collects the outputs and sends the Result. */
 import { outcomeOf } from '../../messages/make.ts'
 import { ANSWER_TTL_MS, BACKOFF_END_CAP_MS, LOST_MS, REFETCH_MS } from '../../limits.ts'
-import type { Report } from '../../machine.ts'
+import type { Report } from '../../inputs.ts'
 import {
   type Blob,
   type MessageOf,

@@ -1,6 +1,6 @@
 /** Members whose heartbeats are missing although they are there: they get more time (README, section 9). */
 import { HEARD_MS } from '../../limits.ts'
-import type { LeaseKey } from '../../machine.ts'
+import type { LeaseKey } from '../../effects.ts'
 import type { PeerId } from '../../messages/messages.ts'
 import { LeasePhase } from '../lease-phases.ts'
 import { epochOf } from '../lease/mesh.ts'

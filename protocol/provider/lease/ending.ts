@@ -11,7 +11,7 @@ import {
   GRACE_MS,
   MAX_GRACE_MS
 } from '../../limits.ts'
-import type { Report } from '../../machine.ts'
+import type { Report } from '../../inputs.ts'
 import {
   type LeaseEnd,
   type MessageOf,

@@ -1,7 +1,7 @@
 /** Awards turn free units into a hold. The LeaseGrant is sent before anything is prepared. */
 import { mismatch } from '../../fit/mismatch.ts'
 import { ANSWER_TTL_MS, ENDING_SOON_MS, HOLD_TTL_MS } from '../../limits.ts'
-import type { ProviderSettings } from '../../machine.ts'
+import type { ProviderSettings } from '../../provider-settings.ts'
 import { minorVersion, NO_RAY, versionsFor } from '../../fit/versions.ts'
 import {
   type LeaseGrant,

@@ -2,7 +2,8 @@
  * The mesh of a lease: a tunnel for each pair of members. The member with the smaller SHA-256 of its peer id initiates
  * it.
  */
-import type { Report, MeshMember } from '../../machine.ts'
+import type { MeshMember } from '../../effects.ts'
+import type { Report } from '../../inputs.ts'
 import type {
   Commit,
   MessageOf,

@@ -1,5 +1,6 @@
 /** Applies a change of friends, bans and rules to the jobs that have not started yet. */
-import type { AudienceRule, Contacts } from '../../machine.ts'
+import type { Contacts } from '../../contacts.ts'
+import type { AudienceRule } from '../../job-spec.ts'
 import { outcomeOf } from '../../messages/make.ts'
 import { EndCause, type JobId, type PeerId } from '../../messages/messages.ts'
 import { failAttempt } from '../attempt.ts'

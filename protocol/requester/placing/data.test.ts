@@ -1,5 +1,5 @@
 import test from 'ava'
-import type { JobSpec } from '../../machine.ts'
+import type { JobSpec } from '../../job-spec.ts'
 import { EndCause } from '../../messages/messages.ts'
 import { leadOf, finish, leaseEnd, outcome, peersOf } from '../_messages.ts'
 import { Script, specOf } from '../_script.ts'

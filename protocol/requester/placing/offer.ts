@@ -10,7 +10,7 @@ import {
 } from '../../limits.ts'
 import { neighboursOf } from '../../fit/slots.ts'
 import { offerTopics } from '../../advert/keys.ts'
-import type { Command, Report } from '../../machine.ts'
+import type { Command, Report } from '../../inputs.ts'
 import { oneInFor } from '../../market/answers.ts'
 import { backoffMs } from '../../market/backoff.ts'
 import { bidFault, type ReceivedBid } from '../../market/bid.ts'

@@ -1,6 +1,6 @@
 /** Plans: which providers an attempt shall use. */
 import { BID_VALID_MS, MAX_PLANS } from '../../limits.ts'
-import type { JobSpec } from '../../machine.ts'
+import type { JobSpec } from '../../job-spec.ts'
 import type { ReceivedBid } from '../../market/bid.ts'
 import type { Funnel } from '../../market/funnel.ts'
 import { hasOwnSystem } from '../../fit/image.ts'

@@ -2,7 +2,7 @@
 import { FINISH_ASK_MS, LOST_MS, MAX_FETCHES } from '../../limits.ts'
 import type { Finish, JobId, Outcome, Output, PeerId, Result, Signed } from '../../messages/messages.ts'
 import { EndCause } from '../../messages/messages.ts'
-import type { Report } from '../../machine.ts'
+import type { Report } from '../../inputs.ts'
 import { pairOf } from '../apart.ts'
 import { endJob, failAttempt, outcomeFields, participants, release, retryAttempt } from '../attempt.ts'
 import { restartWhenEnded, loseAttempt } from './recovery.ts'

@@ -2,7 +2,7 @@
 import { shareCarrier } from '../../fit/udp.ts'
 import { minorVersion } from '../../fit/versions.ts'
 import { AWARD_MS, BID_VALID_MS, longestStartMs, MAX_ASKED } from '../../limits.ts'
-import type { Report } from '../../machine.ts'
+import type { Report } from '../../inputs.ts'
 import { bidFault, type ReceivedBid } from '../../market/bid.ts'
 import { EndCause, type Loss, type MessageOf, type PeerId } from '../../messages/messages.ts'
 import { byRank, isOriginal } from '../../messages/roster.ts'

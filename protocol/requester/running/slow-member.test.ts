@@ -1,5 +1,5 @@
 import test from 'ava'
-import type { JobSpec } from '../../machine.ts'
+import type { JobSpec } from '../../job-spec.ts'
 import { EndCause, type Requirements } from '../../messages/messages.ts'
 import { leadOf, leaseEnd, others, outcome } from '../_messages.ts'
 import { bidOf, JOB, Script, specOf } from '../_script.ts'

@@ -3,7 +3,7 @@
  * section 9.1). That happens right after the program has stored something, and only if a quicker provider bids for it.
  */
 import { MAX_ASKED } from '../../limits.ts'
-import type { Report } from '../../machine.ts'
+import type { Report } from '../../inputs.ts'
 import { bidFault, type ReceivedBid } from '../../market/bid.ts'
 import { findSlowMember, type SlowMember } from '../../market/slow-member.ts'
 import { speedOf } from '../../market/speeds.ts'

@@ -4,7 +4,9 @@
  * leases the same units twice.
  */
 import { HOLD_TTL_MS } from '../../../protocol/limits.ts'
-import type { Effect, Input, LeaseKey, Moment } from '../../../protocol/machine.ts'
+import type { Effect, LeaseKey } from '../../../protocol/effects.ts'
+import type { Input } from '../../../protocol/inputs.ts'
+import type { Moment } from '../../../protocol/machine.ts'
 import type { PeerMachine, PeerMachineOptions, PeerRecord, PeerState } from '../../../protocol/peer.ts'
 import { createPeer } from '../../../protocol/peer.ts'
 import type { World } from '../part.ts'

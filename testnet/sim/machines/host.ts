@@ -1,5 +1,5 @@
 /** What a simulated node needs from the run around it. */
-import type { Effect, SwarmEvent } from '../../../protocol/machine.ts'
+import type { Effect, SwarmEvent } from '../../../protocol/effects.ts'
 import type { Message, PeerId, ResourceAdvert } from '../../../protocol/messages/messages.ts'
 import type { PeerRecord } from '../../../protocol/peer.ts'
 import type { Kernel } from '../kernel.ts'

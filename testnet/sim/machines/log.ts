@@ -1,7 +1,7 @@
 /** The event logs of all nodes. Each line goes to the checker of invariants, to the metrics and to replays. */
 import { type Checker, createChecker, type LogLine, type Violation } from '../../../protocol/checker/checker.ts'
 import { recordSummary } from '../../../protocol/journal.ts'
-import type { SwarmEvent } from '../../../protocol/machine.ts'
+import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { Message } from '../../../protocol/messages/messages.ts'
 import type { PeerRecord } from '../../../protocol/peer.ts'
 import type { Kernel } from '../kernel.ts'

@@ -2,7 +2,7 @@
  * Runs a machine's lookup of providers: the directory is asked at once, and the answer is delivered when the directory
  * says.
  */
-import type { Effect } from '../../../protocol/machine.ts'
+import type { Effect } from '../../../protocol/effects.ts'
 import type { Directory } from './directory.ts'
 import type { Host } from './host.ts'
 import type { MachineNode } from './node.ts'

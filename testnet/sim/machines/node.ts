@@ -3,7 +3,10 @@
  * after their turn. A crash keeps what is on disk and loses the rest. A hanging node handles nothing until it resumes.
  */
 import { Driver } from '../../../protocol/driver.ts'
-import type { Effect, Input, Moment, PeerOptions, ProviderSettings } from '../../../protocol/machine.ts'
+import type { Effect } from '../../../protocol/effects.ts'
+import type { Input } from '../../../protocol/inputs.ts'
+import type { Moment, PeerOptions } from '../../../protocol/machine.ts'
+import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import { MAX_SKEW_MS, HEARTBEAT_EVERY_MS, MESSAGE_TTL_MS } from '../../../protocol/limits.ts'
 import type { Heartbeat, Message, PeerId, Signed } from '../../../protocol/messages/messages.ts'
 import type { PeerMachine, PeerMachineOptions, PeerRecord, PeerState } from '../../../protocol/peer.ts'

@@ -6,7 +6,7 @@ import { advertKeys, lookupKeys, subscriptionTopics } from '../../../protocol/ad
 import { advertMismatch } from '../../../protocol/fit/advert.ts'
 import { udpNotes, type UdpWord } from '../../../protocol/fit/udp.ts'
 import { needsProblem } from '../../../protocol/provider/bidding/offer.ts'
-import type { ProviderSettings } from '../../../protocol/machine.ts'
+import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { Requirements, ResourceAdvert, UdpReach, UnitOffer } from '../../../protocol/messages/messages.ts'
 import { REGIONS } from '../net/latency.ts'
 import { RESERVATIONS } from '../net/relays.ts'

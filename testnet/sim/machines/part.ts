@@ -4,7 +4,7 @@
  * advert and a subscription.
  */
 import type { Violation } from '../../../protocol/checker/checker.ts'
-import type { Effect } from '../../../protocol/machine.ts'
+import type { Effect } from '../../../protocol/effects.ts'
 import type { JobId, Message, PeerId } from '../../../protocol/messages/messages.ts'
 import type { Kernel } from '../kernel.ts'
 import type { Part, World } from '../part.ts'

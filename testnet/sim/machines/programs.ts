@@ -3,7 +3,7 @@
  * stop. Work since the last checkpoint is lost when the program goes on without that member or restarts.
  */
 import { outcomeOf } from '../../../protocol/messages/make.ts'
-import type { LeaseKey } from '../../../protocol/machine.ts'
+import type { LeaseKey } from '../../../protocol/effects.ts'
 import { EndCause, type JobId, type Outcome, type PeerId } from '../../../protocol/messages/messages.ts'
 import type { Recorder } from '../metrics/recorder.ts'
 import type { NodeClass } from '../scenario/scenario.ts'

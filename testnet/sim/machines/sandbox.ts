@@ -1,7 +1,8 @@
 /**
  * Simulates what a node runs for its leases: devices, sandboxes, Ray and the program, with the time that each takes.
  */
-import type { Effect, LeaseKey, Report } from '../../../protocol/machine.ts'
+import type { Effect, LeaseKey } from '../../../protocol/effects.ts'
+import type { Report } from '../../../protocol/inputs.ts'
 import { EndCause, type Output, type PeerId } from '../../../protocol/messages/messages.ts'
 import { WorkTable } from '../../../protocol/simulate/work-table.ts'
 import type { Host } from './host.ts'

@@ -6,7 +6,7 @@
  * The tests run scenarios with and without this, and expect the same traces.
  */
 import { LEAD_HEARD_MS, LOST_MS, STALLED_MS } from '../../../protocol/limits.ts'
-import type { Input } from '../../../protocol/machine.ts'
+import type { Input } from '../../../protocol/inputs.ts'
 import type { Heartbeat, JobId, PeerId, Signed } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { SteadyJob, SteadyLease } from './steady-parts.ts'

@@ -1,5 +1,5 @@
 /** Timers of machines in the kernel. A machine identifies a timer by text, and an event of the kernel by a number. */
-import type { LeaseKey } from '../../../protocol/machine.ts'
+import type { LeaseKey } from '../../../protocol/effects.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { timerKey } from '../../../protocol/provider/turn.ts'
 import type { Kernel } from '../kernel.ts'

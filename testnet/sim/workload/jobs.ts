@@ -4,7 +4,7 @@
  */
 import { hash } from 'node:crypto'
 import { jobIdOf } from '../../../protocol/job-id.ts'
-import type { JobSpec } from '../../../protocol/machine.ts'
+import type { JobSpec } from '../../../protocol/job-spec.ts'
 import { type JobId, type PeerId, PLAIN_PROGRAM } from '../../../protocol/messages/messages.ts'
 import { exp } from '../../../protocol/math.ts'
 import type { Stream } from '../math/random.ts'

@@ -1,6 +1,6 @@
 /** Schemas of a node: its status, page, peers and provider, and the file that the keepers of its network sign. */
 import * as z from 'zod'
-import type { ProviderSettings } from '../../../../protocol/machine.ts'
+import type { ProviderSettings } from '../../../../protocol/provider-settings.ts'
 import { Egress, UdpReach } from '../../../../protocol/messages/messages.ts'
 import type { LeaseView, NodeStatus, ProviderView } from '../../../jobs/node.ts'
 import { MAX_LIST_BYTES } from '../../../../protocol/network/file-exclusions.ts'

@@ -1,7 +1,7 @@
 /** Reads the flags of `swarm run` for requirements, data sets, and how long each phase may take. */
 import { statSync } from 'node:fs'
 import { resolve } from 'node:path'
-import type { JobTimes } from '../../../../protocol/machine.ts'
+import type { JobTimes } from '../../../../protocol/job-spec.ts'
 import { MAX_DATASETS } from '../../../../protocol/messages/shape.ts'
 import { isPlace } from '../../../files/data/address.ts'
 import { isHubAddress, parseHubAddress } from '../../../files/models/address.ts'

@@ -1,4 +1,4 @@
-import type { ProviderSettings } from '../../../../protocol/machine.ts'
+import type { ProviderSettings } from '../../../../protocol/provider-settings.ts'
 import type { Clock } from '../../../core/clock.ts'
 import type { Host } from '../host/host.ts'
 import type { MachineChanges } from '../host/machine.ts'

@@ -1,7 +1,7 @@
 /** The Python environments that a provider builds for jobs: whether it builds any, and what its bids say about them. */
 import { existsSync, watch } from 'node:fs'
 import { join } from 'node:path'
-import type { ProviderSettings } from '../../../../protocol/machine.ts'
+import type { ProviderSettings } from '../../../../protocol/provider-settings.ts'
 import { PYTORCH } from '../../../../protocol/fit/indexes.ts'
 import type { Clock } from '../../../core/clock.ts'
 import type { Config } from '../../../core/config/index.ts'

@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import type { ProviderSettings } from '../../../../protocol/machine.ts'
+import type { ProviderSettings } from '../../../../protocol/provider-settings.ts'
 import type { PeerId, UnitId } from '../../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import type { Duplex } from 'node:stream'

@@ -1,6 +1,6 @@
 /** The versions of Python that a provider runs besides its own. It installs one when the first job asks for it. */
 import { dirname } from 'node:path'
-import type { ProviderSettings } from '../../../../protocol/machine.ts'
+import type { ProviderSettings } from '../../../../protocol/provider-settings.ts'
 import type { Config } from '../../../core/config/index.ts'
 import { usableBytes } from '../../../core/disk/disk-space.ts'
 import { SharedWork } from '../../../core/shared-work.ts'

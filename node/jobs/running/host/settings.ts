@@ -1,6 +1,6 @@
 /** Derives what a node offers from its configuration and its host, without IO. */
 import { Feature } from '../../../../protocol/fit/features.ts'
-import type { ProviderSettings } from '../../../../protocol/machine.ts'
+import type { ProviderSettings } from '../../../../protocol/provider-settings.ts'
 import { DataFiles, type Versions } from '../../../../protocol/messages/messages.ts'
 import { given } from '../../../core/given.ts'
 import type { Config } from '../../../core/config/index.ts'

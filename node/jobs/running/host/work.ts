@@ -1,6 +1,6 @@
 /** Picks the work runtime for this host: the real one, or one that can do nothing. */
 import { condaAccess } from '../../../lease/environment/conda/consent.ts'
-import type { LeaseKey } from '../../../../protocol/machine.ts'
+import type { LeaseKey } from '../../../../protocol/effects.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import type { Config } from '../../../core/config/index.ts'
 import { limitsFor } from '../../../core/offering/power-limit.ts'

@@ -1,6 +1,6 @@
 /** A job with a conda environment first asks for providers that install it, and then for its wheels. */
 import { Feature } from '../../../../protocol/fit/features.ts'
-import type { Demands } from '../../../../protocol/machine.ts'
+import type { Demands } from '../../../../protocol/job-spec.ts'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'
 import type { CondaSpec } from '../../../lease/environment/conda/spec.ts'
 import { takeIndexes } from '../../../lease/environment/packages/indexes.ts'

@@ -1,5 +1,5 @@
 /** Applies the rules of datasets outside of a submission: before a workload starts, and to jobs that already run. */
-import type { AudienceRule } from '../../../../protocol/machine.ts'
+import type { AudienceRule } from '../../../../protocol/job-spec.ts'
 import type { JobId } from '../../../../protocol/messages/messages.ts'
 import { audienceOf, isInAudience, withPoolProviders } from '../../../../protocol/requester/audience.ts'
 import { ANYONE } from '../../../core/text/only.ts'

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { Feature, withFeature } from '../../../../protocol/fit/features.ts'
 import { isMpiLocal, mpiLaunches } from '../../../lease/mpi/command.ts'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
-import type { Demands } from '../../../../protocol/machine.ts'
+import type { Demands } from '../../../../protocol/job-spec.ts'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'
 import {
   type Blob,

@@ -1,6 +1,6 @@
 /** `swarm job replace`: another provider takes the place of one of a running job. */
 import { advertMismatch } from '../../../../protocol/fit/advert.ts'
-import type { Contacts } from '../../../../protocol/machine.ts'
+import type { Contacts } from '../../../../protocol/contacts.ts'
 import { NO_REQUIREMENTS, type PeerId } from '../../../../protocol/messages/messages.ts'
 import { isInAudience } from '../../../../protocol/requester/audience.ts'
 import { gangOf, type Job } from '../../../../protocol/requester/job.ts'

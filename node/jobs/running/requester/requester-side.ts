@@ -1,7 +1,7 @@
 /** The requester of a running node: its jobs, from their submission to their results. */
 import type { Duplex } from 'node:stream'
 import type { JobId, PeerId, Requirements } from '../../../../protocol/messages/messages.ts'
-import type { AudienceRule } from '../../../../protocol/machine.ts'
+import type { AudienceRule } from '../../../../protocol/job-spec.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import * as Job from '../../job.ts'

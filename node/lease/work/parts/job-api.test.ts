@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events'
 import test from 'ava'
-import type { Report } from '../../../../protocol/machine.ts'
+import type { Report } from '../../../../protocol/inputs.ts'
 import { systemClock } from '../../../core/clock.ts'
 import { hostNetwork } from '../../../files/job-api/_listener.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'

@@ -5,7 +5,7 @@
  */
 import { createHmac } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Report } from '../../../../protocol/machine.ts'
+import type { Report } from '../../../../protocol/inputs.ts'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { JobApiServer } from '../../../files/job-api/server.ts'
 import { MESH_JOB_API_PORT, MeshAgent } from '../../../files/job-api/mesh-agent.ts'

@@ -2,7 +2,7 @@
  * The network of a lease on this host: its namespace and device, this member's addresses, and a tunnel or streams
  * to each other member.
  */
-import type { Effect } from '../../../../protocol/machine.ts'
+import type { Effect } from '../../../../protocol/effects.ts'
 import {
   type Endpoint,
   type PathHints,

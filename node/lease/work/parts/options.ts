@@ -1,6 +1,6 @@
 /** What the work of leases is given: the parts of the node that it uses, and what it has to know of each lease. */
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
-import type { LeaseKey } from '../../../../protocol/machine.ts'
+import type { LeaseKey } from '../../../../protocol/effects.ts'
 import type {
   Blob,
   Dataset,

@@ -1,5 +1,5 @@
 /** The parts that do the work of one lease, and what they share. `LeaseWork` says when each does what. */
-import type { Effect } from '../../../../protocol/machine.ts'
+import type { Effect } from '../../../../protocol/effects.ts'
 import type { JobName } from '../../../machine/privileged/names.ts'
 import type { LeaseBandwidth, RecentBandwidths } from '../../bandwidth/bandwidth.ts'
 import type { RayNode } from '../../runtime/lease.ts'

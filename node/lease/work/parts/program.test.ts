@@ -1,5 +1,5 @@
 import test from 'ava'
-import type { Effect } from '../../../../protocol/machine.ts'
+import type { Effect } from '../../../../protocol/effects.ts'
 import type { Driver, DriverExit, DriverOptions } from '../../runtime/driver.ts'
 import { epoch, JOB, lease } from '../_fakes.ts'
 import type { LeaseFiles } from './files.ts'

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import test from 'ava'
-import type { Report, SwarmEvent } from '../../../../protocol/machine.ts'
+import type { SwarmEvent } from '../../../../protocol/effects.ts'
+import type { Report } from '../../../../protocol/inputs.ts'
 import { EndCause } from '../../../../protocol/messages/messages.ts'
 import { RayError, RayErrorCode } from '../../runtime/errors.ts'
 import { LeaseReports } from './reports.ts'

@@ -1,5 +1,6 @@
 /** Reports the progress of a lease's work to the protocol, and writes it to the event log. */
-import type { Effect, LeaseKey, Report } from '../../../../protocol/machine.ts'
+import type { Effect, LeaseKey } from '../../../../protocol/effects.ts'
+import type { Report } from '../../../../protocol/inputs.ts'
 import { EndCause } from '../../../../protocol/messages/messages.ts'
 import type { Clock } from '../../../core/clock.ts'
 import type { EmitTo, ReportTo } from '../../../network/interpreter/world.ts'

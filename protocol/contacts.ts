@@ -1,0 +1,15 @@
+import type { PeerId } from './messages/messages.ts'
+
+/** What this peer's owner has said about other peers. Nothing in it is a peer's own claim. */
+export interface Contacts {
+  /** This peer and its owner's other machines. */
+  mine: readonly PeerId[]
+  /** The name of the friend who owns each machine. */
+  friends: Readonly<Record<PeerId, string>>
+  /** Peers that get no jobs: those that are banned, and those whose join token was revoked. */
+  banned: readonly PeerId[]
+  /** Set to this peer while the lists may be outdated. Jobs then go nowhere else. */
+  confinedTo?: PeerId
+}
+
+export type Relation = 'mine' | 'friend' | 'stranger'

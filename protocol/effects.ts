@@ -1,0 +1,128 @@
+/** The IO that a state machine asks its interpreter to do. */
+import type {
+  Blob,
+  Egress,
+  Endpoint,
+  JobId,
+  Member,
+  Message,
+  Output,
+  PathHints,
+  PeerId,
+  Requirements,
+  ResourceAdvert,
+  UnitOffer
+} from './messages/messages.ts'
+import type { PoolAction } from './pool/types.ts'
+
+/** Names a lease on its provider: `${job}/${attempt}`. Effects and reports about a lease also carry its epoch. */
+export type LeaseKey = string
+
+/** The other end of a tunnel, as the WireGuard device needs it. */
+export interface TunnelPeerSpec extends PathHints {
+  peer: PeerId
+  index: number
+  publicKey: Uint8Array
+  presharedKey: Uint8Array
+  endpoints: Endpoint[]
+  initiate: boolean
+  isHead: boolean
+}
+
+export type MeshMember = Pick<Member, 'peer' | 'index' | 'name' | 'replaces'>
+
+export type Effect =
+  /** The interpreter signs it with its wall clock and `ttlMs`. A message to this peer itself comes back as an input. */
+  | { type: 'send'; to: PeerId; body: Message; ttlMs: number }
+  | { type: 'publish'; topics: string[]; body: Message; ttlMs: number }
+  /** Replaces a timer with the same key. */
+  | { type: 'setTimer'; key: string; afterMs: number }
+  | { type: 'clearTimer'; key: string }
+  | { type: 'advertise'; advert: ResourceAdvert }
+  | { type: 'pool'; action: PoolAction }
+  /** Finds providers that fit, in the DHT and among remembered peers. The answer is a `candidates` report. */
+  | { type: 'lookup'; job: JobId; attempt: number; needs: Requirements; limit: number }
+  /** At the hold: creates namespace, keys, device and sandbox, and downloads the archive, all in parallel. */
+  | {
+      type: 'prepareWork'
+      lease: LeaseKey
+      epoch: number
+      requester: PeerId
+      units: UnitOffer[]
+      /** What is reserved for a packed job. `units` is then the unit that it shares. */
+      slot?: UnitOffer
+      archive: Blob
+      job: JobId
+      attempt: number
+      trace: string
+      /** Default: none. */
+      egress?: Egress
+      /** The program needs no Ray. Default: it does. */
+      withoutRay?: boolean
+      /** The minor version of Python that the job asks for. Default: the provider's own. */
+      python?: string
+    }
+  /** After the Commit: sets this member's address, which follows from its index. The head also gets 100.64.255.1. */
+  | {
+      type: 'joinMesh'
+      lease: LeaseKey
+      epoch: number
+      self: PeerId
+      members: MeshMember[]
+      head: PeerId
+      /** The envelope of the Commit, by which relays know the members. */
+      commit?: Uint8Array
+    }
+  /** The running attempt has another lead or a new member. Relays know a new member by this `commit`. */
+  | { type: 'changeMembers'; lease: LeaseKey; epoch: number; members: MeshMember[]; head: PeerId; commit?: Uint8Array }
+  | { type: 'openTunnel'; lease: LeaseKey; epoch: number; peer: TunnelPeerSpec }
+  | { type: 'closeTunnel'; lease: LeaseKey; epoch: number; peer: PeerId }
+  /** Starts Ray on this member, with the attempt's token. */
+  | { type: 'startWork'; lease: LeaseKey; epoch: number; role: 'head' | 'worker'; token: Uint8Array }
+  /** Starts the program, once: on the lead, or with `rank` (`perNode`) this member's own process. */
+  | { type: 'startProgram'; lease: LeaseKey; epoch: number; command: string[]; requester: PeerId; rank?: number }
+  /**
+   * Packs the output if `pack` is set, then ends and removes everything of the lease. The answer is always a `stopped`
+   * report, even if there was nothing to stop. A stop overtakes a start. A running program gets `graceMs` to save its
+   * work, or less if this host allows less. Default: hardly any time. With `afterLead`, the program at the lead has this
+   * time too, and everything that it uses here stays until it has ended. With `goesOn`, another attempt of the job may go on
+   * from what the program saves.
+   */
+  | {
+      type: 'stopWork'
+      lease: LeaseKey
+      epoch: number
+      pack: boolean
+      graceMs?: number
+      afterLead?: boolean
+      goesOn?: boolean
+      /** Kills the sandbox first, without SIGTERM: the other members train on. */
+      kill?: true
+    }
+  /** At the lead and the holder of the copy: fetches these outputs and the log from their members and keeps them. */
+  | {
+      type: 'keepOutputs'
+      job: JobId
+      attempt: number
+      outputs: Output[]
+      log: Blob | undefined
+      from: PeerId[]
+      requester: PeerId
+    }
+  | { type: 'dropOutputs'; job: JobId; attempt: number }
+  /** At the requester: copies the growing log from the lead until the job ends. Idempotent. */
+  | { type: 'followLogs'; job: JobId; attempt: number; from: PeerId }
+  /** At the requester: fetches outputs and the rest of the log from the first holder that has them. Idempotent. */
+  | { type: 'fetchResult'; job: JobId; attempt: number; outputs: Output[]; log: Blob; holders: PeerId[] }
+  | { type: 'emit'; event: SwarmEvent }
+
+/** One line of the event log without its time stamps, which the interpreter adds. `event` has the form `noun:verb`. */
+export interface SwarmEvent {
+  event: string
+  trace?: string
+  job?: JobId
+  attempt?: number
+  epoch?: number
+  peer?: PeerId
+  [field: string]: unknown
+}

@@ -1,0 +1,166 @@
+/** What a state machine reacts to: messages, timers, commands, and reports about its effects. */
+import type { Contacts } from './contacts.ts'
+import type { LeaseKey } from './effects.ts'
+import type { MismatchCount } from './fit/advert.ts'
+import type { AudienceRule, JobSpec } from './job-spec.ts'
+import type { PastLinks } from './market/links.ts'
+import type { PastFailures } from './market/past-failures.ts'
+import type { SeenRun } from './market/speeds.ts'
+import type { HeldArchive } from './messages/held-archives.ts'
+import type {
+  Blob,
+  EndCause,
+  Endpoint,
+  JobId,
+  Message,
+  Outcome,
+  Output,
+  PathHints,
+  PeerId,
+  Signed,
+  SpeedNote
+} from './messages/messages.ts'
+import type { ScalarCurve } from './messages/scalars.ts'
+import type { SyncEvent } from './messages/sync.ts'
+import type { PoolInput } from './pool/types.ts'
+import type { ProviderSettings } from './provider-settings.ts'
+import type { Ledger } from './reputation/ledger.ts'
+
+export type Input =
+  /** `origin` is the network that the sender is in, such as `203.0.113.0/24`. Absent if it is not known. */
+  | { type: 'message'; message: Signed<Message>; via: 'gossip' | 'direct'; origin?: string }
+  | { type: 'timer'; key: string }
+  | { type: 'command'; command: Command }
+  | { type: 'peerDown'; peer: PeerId }
+  | { type: 'report'; report: Report }
+  /** The first input after a replay. Timers and idempotent effects start again; a provider's holds and leases end. */
+  | { type: 'restarted' }
+
+/** What a person or the API asks this peer to do. */
+export type Command =
+  /** `job` must be the id that `jobIdOf` gives for this peer and the trace: providers accept no other. */
+  | { type: 'submitJob'; job: JobId; trace: string; spec: JobSpec }
+  | { type: 'confirmPlan'; job: JobId; accept: boolean }
+  | { type: 'stopJob'; job: JobId }
+  /** Another provider takes the place of `peer`, `now` or once the program has stored something. */
+  | { type: 'replaceMember'; job: JobId; peer: PeerId; now: boolean }
+  /** Removes an ended job from the state, if nothing about it can change any more. */
+  | { type: 'forgetJob'; job: JobId }
+  /** Removes the text of a job that has ended here from the provider's state. */
+  | { type: 'eraseJob'; job: JobId; requester: PeerId }
+  /** Replaces what this node's provider offers: units, price, region, who is allowed, and more. */
+  | { type: 'setProvider'; settings: ProviderSettings }
+  /** Ends the holds and leases of a job or of these requesters. Without either: all, as after a second Ctrl+C. */
+  | { type: 'endLeases'; cause: EndCause; job?: JobId; requesters?: readonly PeerId[] }
+
+/**
+ * What the interpreter reports about effects. Reports about a lease carry its key and epoch; outdated ones are dropped.
+ */
+export type Report =
+  /** The approximate number of nodes in the network. 0: not known. */
+  | { type: 'networkSize'; nodes: number }
+  /** This host has slept, or its wall clock was set ahead. Its network may need a while to come back. */
+  | { type: 'woke' }
+  | { type: 'pool'; input: PoolInput }
+  /** This peer's messages are missing, but it or its host still answers. Repeated every second while that lasts. */
+  | { type: 'peerSlow'; peer: PeerId }
+  /** The owner's machines, friends and bans. Reported right after `restarted`, and when they change. */
+  | { type: 'contacts'; contacts: Contacts }
+  /** Rules that a job must meet besides `spec.only`. Reported when it gets them, and right after `restarted`. */
+  | { type: 'jobRules'; job: JobId; rules: AudienceRule[] }
+  /** Providers that failed earlier jobs of this peer. It asks them last. */
+  | { type: 'pastFailures'; failures: PastFailures }
+  /** How fast providers were in earlier jobs of this peer. */
+  | { type: 'pastRuns'; runs: readonly SeenRun[] }
+  /** How well providers were connected in earlier jobs of this peer. */
+  | { type: 'pastLinks'; links: PastLinks }
+  /** What passed with each peer by the receipts of earlier releases. It makes an unread ledger complete. */
+  | { type: 'pastStanding'; accounts: Ledger['accounts'] }
+  /** All peers that are known to have leased a unit twice, and until when that counts. */
+  | { type: 'brokenPromises'; broken: NonNullable<Ledger['broken']> }
+  /** What requesters wrote about this provider's speed before the node's start. */
+  | { type: 'speedNotes'; notes: ReadonlyArray<Signed<SpeedNote>> }
+  /**
+   * Others have a newer advert of this node, with this sequence number: its clock was set back, or its key is copied.
+   * `ended`: it says that the node offers nothing any more.
+   */
+  | { type: 'advertSeen'; seq: number; ended: boolean }
+  /** The result of a `lookup`. `unfit` says why other providers do not fit, if fewer fit than are needed. */
+  | {
+      type: 'candidates'
+      job: JobId
+      attempt: number
+      peers: Array<{ peer: PeerId; name: string }>
+      seen: number
+      matched: number
+      unfit?: MismatchCount[]
+      failed: string[]
+    }
+  /** What a member's node has measured: the number of finished steps, and the compute time of a typical one. */
+  | { type: 'stepsMeasured'; job: JobId; attempt: number; peer: PeerId; step: number; computeMs: number }
+  | { type: 'unreachable'; peer: PeerId; messageType: string; job: JobId; attempt: number; reason: string }
+  /** Device, keys and namespace exist. The sandbox may still be starting; `startWork` waits for it. */
+  | ({ type: 'prepared'; lease: LeaseKey; epoch: number; publicKey: Uint8Array; endpoints: Endpoint[] } & PathHints)
+  /** The device has the peer. The responder answers a TunnelOffer only after this. */
+  | { type: 'tunnelOpen'; lease: LeaseKey; epoch: number; peer: PeerId }
+  /** The first authenticated packet has arrived. */
+  | { type: 'tunnelUp'; lease: LeaseKey; epoch: number; peer: PeerId }
+  /**
+   * No packet has arrived, and none will: no path to the peer is left to try. `reason` says in a few words what the node
+   * knows about the cause, e.g. `no UDP gets out here`, or is empty. Without this report the attempt waits `TUNNEL_MS`
+   * (`limits.ts`). It is ignored after `tunnelUp`.
+   */
+  | { type: 'tunnelFailed'; lease: LeaseKey; epoch: number; peer: PeerId; reason: string }
+  /** The job's archive came from its requester at this rate. Not reported if it is too small to measure. */
+  | { type: 'archiveFetched'; lease: LeaseKey; epoch: number; bytesPerSecond: number }
+  /** All archives that this provider keeps for incremental uploads. */
+  | { type: 'heldArchives'; archives: readonly HeldArchive[] }
+  /** Ray's head accepts connections, so the other members may join. */
+  | { type: 'headListening'; lease: LeaseKey; epoch: number }
+  | { type: 'workReady'; lease: LeaseKey; epoch: number }
+  /**
+   * The preparation, a tunnel, or Ray failed. `cause` goes to the requester unchanged. With `unbilled`, the hardware of
+   * this provider failed, and it bills nothing for the lease.
+   */
+  | {
+      type: 'workFailed'
+      lease: LeaseKey
+      epoch: number
+      cause: EndCause
+      detail: string
+      lastLines: string[]
+      unbilled?: true
+    }
+  | { type: 'programExited'; lease: LeaseKey; epoch: number; outcome: Outcome }
+  /** The program reported its progress: at most 32 metrics (NaN for a diverged loss), about twice a second at most. */
+  | { type: 'reported'; lease: LeaseKey; epoch: number; metrics: Record<string, number>; step: number }
+  /** The program logged scalars: the new points, and a summary of all so far. */
+  | { type: 'scalarsLogged'; lease: LeaseKey; epoch: number; curves: ScalarCurve[]; summary: ScalarCurve[] }
+  | { type: 'syncReported'; lease: LeaseKey; epoch: number; reported: SyncEvent }
+  /** The job's environment is being made. `line` says what is done now, for people. */
+  | { type: 'preparing'; lease: LeaseKey; epoch: number; line: string }
+  /** At the head: the run's storage has seen this many changes, in all attempts. Reported at most once a second. */
+  | { type: 'stored'; lease: LeaseKey; epoch: number; changes: number }
+  /** With `perNode`, at the lead: the last lines that another member's process has written. */
+  | { type: 'rankSaid'; lease: LeaseKey; epoch: number; peer: PeerId; lastLines: string[] }
+  /**
+   * All processes of the lease are confirmed dead and everything else is removed. The output was packed before. If the
+   * kernel killed a process for lack of memory, `outOfMemory` says so in a sentence. `lost` says why there is no output
+   * although the program ran.
+   */
+  | {
+      type: 'stopped'
+      lease: LeaseKey
+      epoch: number
+      output: Blob | undefined
+      log: Blob | undefined
+      outOfMemory?: string
+      lost?: string
+    }
+  /** The outputs of all members are on this disk. Reported at the lead and at the holder of the copy. */
+  | { type: 'kept'; job: JobId; attempt: number; outputs: Output[]; missing: PeerId[] }
+  /**
+   * At the requester: the files of the result that could be fetched are on this disk. With `isFinal`, asking again for
+   * the missing ones is pointless.
+   */
+  | { type: 'resultFetched'; job: JobId; attempt: number; missing: Output[]; isFinal?: boolean }

@@ -1,0 +1,80 @@
+/** A job as its requester describes it. */
+import type { Preference } from './market/ranker.ts'
+import type { JobVolume } from './market/volumes.ts'
+import type { Blob, Dataset, PeerId, Requirements } from './messages/messages.ts'
+
+/** What the user asked for, as the requester's node stores it. */
+export interface JobSpec {
+  name: string
+  needs: Requirements
+  command: string[]
+  archive: Blob
+  /** The requirements file, whose digest is `needs.requirements`. */
+  requirements?: Blob
+  /** Why `needs.gpus.minDriver` follows from the requirements file, for people. Absent: the user has named it. */
+  driverReason?: string
+  /** What the job asks for, one after the other, if it cannot start with what stands above. Default: it ends then. */
+  otherwise?: Demands[]
+  /** Set on the fallback of a job that may run without its project's packages. */
+  withoutPackages?: true
+  /** Data sets that the members fetch while the job runs. Default: none. */
+  data?: Dataset[]
+  /** The image in which the program runs. Its list of files is `needs.image.list`. Default: none. */
+  image?: Dataset
+  /** How long to keep asking while all providers are busy. 0: the job fails at once. */
+  waitMs: number
+  /** Stop after the ranking and show the plan. Nothing is committed. */
+  dryRun: boolean
+  /** Wait for `confirmPlan` before Awards are sent. */
+  confirm: boolean
+  /**
+   * With `minNodes`: how many times in a row the job may start again after a loss without having got further (README,
+   * section 9.1). Default: what the requester's node says.
+   */
+  maxRestarts?: number
+  /** Whether another provider may take the place of one that holds up the others. @default false */
+  replaceSlow?: boolean
+  times?: JobTimes
+  /** @default fast */
+  prefer?: Preference
+  /** When the job should be done (wall clock). Default: no such time. */
+  doneBy?: number
+  /** Only providers that meet all of these rules learn of the job. Default: anyone who is not banned. */
+  only?: AudienceRule[]
+  /** Directories that providers keep for later jobs. Default: none. */
+  volumes?: JobVolume[]
+  /** Providers that have had one of its named volumes. They are asked directly. */
+  volumeHolders?: PeerId[]
+}
+
+/** Allows the providers that any of its fields names. */
+export interface AudienceRule {
+  /** Where the rule comes from, for people: `--only anna`. */
+  label: string
+  /** `friends` includes `mine`. */
+  group?: 'mine' | 'friends'
+  /** Friends, as `Contacts.friends` names them. */
+  names: string[]
+  peers: PeerId[]
+}
+
+/** What a job asks for, with the packages that it brings. */
+export type Demands = Pick<JobSpec, 'needs' | 'requirements' | 'driverReason' | 'withoutPackages'>
+
+/** How long phases of one job may take, in ms, as a person set them. A missing value means the requester's default. */
+export interface JobTimes {
+  /** How long bids are collected at most. */
+  bidsMs?: number | undefined
+  /** The least time allowed for preparation (environment, transfer), even if bids expect less. */
+  prepareMs?: number | undefined
+  /** The time from Lease to Started, after the preparation. */
+  startMs?: number | undefined
+  /** How long a provider continues while nobody signs its renewals. */
+  orphanMs?: number | undefined
+  /** How long a result is kept for its requester. */
+  retentionMs?: number | undefined
+  /** How long the program may save its work when it is stopped. */
+  graceMs?: number | undefined
+  /** How long the sandbox of a program that failed is kept, so that one can look into it. */
+  holdMs?: number | undefined
+}

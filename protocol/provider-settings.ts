@@ -1,0 +1,91 @@
+import type { ReusableEnvironment } from './fit/package-sketch.ts'
+import type { Egress, PeerId, UdpReach, UnitId, UnitOffer, Versions } from './messages/messages.ts'
+import type { PoolPolicy } from './pool/types.ts'
+
+/**
+ * What this node offers and to whom. `allow` has peer ids, or `*` for everybody. `runtimeMissing` says why no job can
+ * run here, or is empty.
+ */
+export interface ProviderSettings {
+  offering: boolean
+  units: UnitOffer[]
+  /** How many packed jobs may share the CPU unit. Default: every job gets the whole unit. */
+  maxSlots?: number
+  region: string
+  name: string
+  priceMicroPerGpuHour: number
+  allow: string[]
+  /** Peers whose owner is a friend. Their jobs run here too. Default: none. */
+  friends?: PeerId[]
+  /** Peers whose jobs never run here, whatever else allows them. Default: none. */
+  banned?: PeerId[]
+  /** How much of the time strangers get while others wait, as a share of 1. Default: 0.03. */
+  strangersPart?: number
+  maxTermMs: number
+  maxArchiveBytes: number
+  /** Whether requesters may look into their running jobs, with a shell or a connection. Default true. */
+  attach?: boolean
+  /** Most power that GPUs draw during jobs, as the owner wrote it. Default: that of the start. */
+  powerLimit?: string
+  diskMib: number
+  versions: Versions
+  addrs: string[]
+  runtimeMissing: string
+  notes: Record<string, string>
+  /** Space for data sets of jobs: the cap of the cache, or less if the disk has less. Default: `diskMib`. */
+  dataMib?: number
+  /** What jobs may reach outside their sandbox if they ask for it. Default: nothing. */
+  egress?: Egress
+  /** Whether this provider builds the environment that a job's requirements file describes. Default: false. */
+  builds?: boolean
+  /** Package indexes that jobs may choose (`protocol/fit/indexes.ts`). Default: none. */
+  indexes?: string[]
+  /** Digests of requirements files whose environment is already built here. Default: none. */
+  environments?: string[]
+  /** Those of `versions.pythons` that are installed, each with its own `environments`. Default: none. */
+  installedPythons?: Record<string, string[]>
+  /** How long a build takes here, judged by earlier ones. Default: a minute. */
+  buildMs?: number
+  /** Environments that shorten a build. Default: none. */
+  reusable?: ReusableEnvironment[]
+  /** Where images of jobs may come from: `on` for everywhere, `off`, or registries (`protocol/fit/image.ts`). Default: on. */
+  images?: string[]
+  /** Space for unpacked images: the cap of the store, or less if the disk has less. Default: `diskMib`. */
+  imageMib?: number
+  /** Digests of the lists of images whose layers are all unpacked here. Default: none. */
+  heldImages?: string[]
+  /** The volumes that are not empty, by requester. */
+  heldVolumes?: Record<PeerId, Array<{ name: string; sizeBytes: number }>>
+  /** What UDP can do here. Absent or empty: not known yet. */
+  udp?: UdpReach | ''
+  /** How many relays for tunnels this provider can use. Default: 0. */
+  relays?: number
+  /** When leases have to be over, because the machine is offered only in some hours (wall clock). Default: no such time. */
+  leasesEndAt?: number
+  /** When the node exits, if it runs only for a set time. */
+  exitsAt?: number
+  /** Whether jobs should go elsewhere if they can, because the owner has paused or drained the machine. Default: false. */
+  leaving?: boolean
+  /** When a machine that is not offered now will be offered again (wall clock). Default: not known. */
+  offeredAgainAt?: number
+  /** GPUs that this machine has and does not offer now. Default: none. */
+  withheld?: WithheldUnit[]
+  /**
+   * Units that no job can get for the next seconds, because they are being tested. An offer that only they fit gets no
+   * answer until then: a refusal would end the job, and its requester asks again. Default: none.
+   */
+  testing?: UnitId[]
+  /** Makes this node a pool. The other settings then describe one of the providers that it can start. */
+  pool?: PoolPolicy
+  /** A cause outside the cluster for which the pool can start nothing, such as a revoked join token. */
+  poolProblem?: string
+}
+
+/** A GPU that is not offered. `reason` is the end of a sentence such as "the rtx4090 is not offered: …". */
+export interface WithheldUnit {
+  unit: UnitId
+  model: string
+  reason: string
+  /** Present if the owner uses the GPU: what runs there, and what becomes of a job. Others are not told. */
+  ownUse?: string
+}
