@@ -1,4 +1,4 @@
-/** How the ledger of standing follows from the journal: each countersigned receipt is booked once, by both of its sides. */
+/** How the reputation ledger follows from the journal: each countersigned receipt is booked once, by both of its sides. */
 import type { ReceiptSignature, Signed } from './messages/messages.ts'
 import type { ProviderRecord } from './provider/record.ts'
 import type { RequesterRecord } from './requester/records.ts'
@@ -19,10 +19,10 @@ export interface ReputationBroken {
   broken: NonNullable<Ledger['broken']>
 }
 
-type StandingSource = ProviderRecord | RequesterRecord | ReputationRead | ReputationBroken
+type ReputationSource = ProviderRecord | RequesterRecord | ReputationRead | ReputationBroken
 
 /** The ledger after these records. The snapshot of an earlier release has none. */
-export function bookRecords(ledger: Ledger | undefined, records: readonly StandingSource[]): Ledger {
+export function bookRecords(ledger: Ledger | undefined, records: readonly ReputationSource[]): Ledger {
   let next = ledger ?? unreadLedger()
   for (const record of records) {
     if (record.type === 'standing/read') next = withPast(next, record.accounts)
@@ -38,7 +38,7 @@ export function bookRecords(ledger: Ledger | undefined, records: readonly Standi
   return next
 }
 
-function receiptIn(record: StandingSource): SignedReceipt | undefined {
+function receiptIn(record: ReputationSource): SignedReceipt | undefined {
   if (record.type === 'provider/leaseAcked') return betweenPeers('provider', record.signature, record)
   if (record.type === 'requester/leaseEnded') return betweenPeers('requester', record.ended.signature, record)
   return undefined

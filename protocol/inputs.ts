@@ -75,7 +75,7 @@ export type Report =
   /** How well providers were connected in earlier jobs of this peer. */
   | { type: 'pastLinks'; links: PastLinks }
   /** What passed with each peer by the receipts of earlier releases. It makes an unread ledger complete. */
-  | { type: 'pastStanding'; accounts: Ledger['accounts'] }
+  | { type: 'pastReputation'; accounts: Ledger['accounts'] }
   /** All peers that are known to have leased a unit twice, and until when that counts. */
   | { type: 'brokenPromises'; broken: NonNullable<Ledger['broken']> }
   /** What requesters wrote about this provider's speed before the node's start. */

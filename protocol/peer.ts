@@ -128,20 +128,20 @@ export function createPeer(options: PeerMachineOptions): PeerMachine {
   return {
     initial: initialPeer,
     decide(before: PeerState, input: Input, at: Moment): Turn {
-      if (input.type === 'report' && input.report.type === 'pastStanding') {
+      if (input.type === 'report' && input.report.type === 'pastReputation') {
         const read: ReputationRead = { type: 'standing/read', volatile: true, accounts: input.report.accounts }
-        return { records: [read], effects: [], state: withStanding(before, [read]) }
+        return { records: [read], effects: [], state: withReputation(before, [read]) }
       }
       if (input.type === 'report' && input.report.type === 'brokenPromises') {
         const known: ReputationBroken = { type: 'standing/broken', volatile: true, broken: input.report.broken }
-        return { records: [known], effects: [], state: withStanding(before, [known]) }
+        return { records: [known], effects: [], state: withReputation(before, [known]) }
       }
       const turn = decideRoles(before, input, at)
-      const state = withStanding(turn.state, turn.records)
+      const state = withReputation(turn.state, turn.records)
       return state === turn.state ? turn : { ...turn, state }
     },
     apply(state: PeerState, record: PeerRecord): PeerState {
-      const next = withStanding(state, [record])
+      const next = withReputation(state, [record])
       if (isRequesterRecord(record)) return { ...next, requester: requester.apply(state.requester, record) }
       if (isProviderRecord(record)) return { ...next, provider: provider.apply(state.provider, record) }
       return next
@@ -159,7 +159,7 @@ export function applyAllPeer(state: PeerState, records: readonly PeerRecord[]): 
   return {
     requester: applyAllRequester(state.requester, records.filter(isRequesterRecord)),
     provider: records.filter(isProviderRecord).reduce(applyProvider, state.provider),
-    standing: withStanding(state, records).standing
+    standing: withReputation(state, records).standing
   }
 }
 
@@ -177,7 +177,7 @@ export function withoutVolatile({ requester, provider, standing }: PeerState): P
   }
 }
 
-function withStanding(state: PeerState, records: readonly PeerRecord[]): PeerState {
+function withReputation(state: PeerState, records: readonly PeerRecord[]): PeerState {
   const standing = bookRecords(state.standing, records)
   return standing === state.standing ? state : { ...state, standing }
 }

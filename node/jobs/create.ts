@@ -185,7 +185,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   await startUpkeep(parts, cleanup)
 
   await p2p.start()
-  await parts.keepers.start()
+  await parts.maintainers.start()
   people.remember()
   reach.start()
   interpreter.input({ type: 'restarted' })
@@ -211,11 +211,11 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const settings = { ...providerSettings(config, host, self, version), ...built, ...overrides.settings }
   // Until this is done, everybody is a stranger here. If it fails, the next start does it.
   void pastReputation({ receipts: parts.receipts, stateOf, units: settings.units, wallMs: now })
-    .then((accounts) => accounts && report({ type: 'pastStanding', accounts }))
+    .then((accounts) => accounts && report({ type: 'pastReputation', accounts }))
     .catch(() => {})
   const lost = noLongerOffered(config, host.missing)
   if (lost !== undefined) events.emit({ event: 'provider:withdrawn', reason: lost })
-  parts.keepers.onChange(() => node.provider.refreshPeople())
+  parts.maintainers.onChange(() => node.provider.refreshPeople())
   const alerts = new Alerts({ emit: (event) => events.emit(event), gauge: parts.metrics.alerts })
   const resultPlaces = new ResultPlaces(parts.store.data)
   const audit = cleanup.adopt(new Audit({ ...parts, stateOf, resultPlaces }), async (one) => await one.stop())

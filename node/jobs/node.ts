@@ -135,7 +135,7 @@ export interface NodeStatus {
     trafficUsedBytes: number
     powerLimit: string
   }
-  /** What the keepers of an open network have signed. Absent in other networks. */
+  /** What the maintainers of an open network have signed. Absent in other networks. */
   networkFile?: NetworkFileView
   /** Another machine that uses this node's key. The network sees only one of the two. */
   twin?: TwinView
@@ -187,7 +187,7 @@ export interface ProviderListing {
   known?: KnownProvider
   /** How fast its units were when this node measured them. */
   measured?: Omit<MeasuredProvider, 'units'>
-  /** It leased a unit twice at the same time. `proof` is base64, for the keepers of a network. */
+  /** It leased a unit twice at the same time. `proof` is base64, for the maintainers of a network. */
   broken?: DoubleLease & { proof: string }
   /** Present for a pool, whose advert describes one of its providers. `freeUnits` includes those that it could start. */
   pool?: Pick<PoolView, 'max' | 'pending' | 'problem'> & { running: number; freeUnits: number }
@@ -350,8 +350,8 @@ export interface SwarmNode {
   readonly invited: Pick<Invited, 'invite' | 'read' | 'connect' | 'onConnection'>
 
   /** Friends and bans. */
-  /** What the keepers of this node's network have signed. */
-  readonly keepers: Pick<Maintainers, 'pack' | 'publish'>
+  /** What the maintainers of this node's network have signed. */
+  readonly maintainers: Pick<Maintainers, 'pack' | 'publish'>
   readonly people: Pick<
     PeopleNode,
     | 'view'

@@ -1,4 +1,4 @@
-/** Keepers with real keys, for tests. */
+/** Maintainers with real keys, for tests. */
 import { createPrivateKey, createPublicKey, verify as verifyData, sign as signData } from 'node:crypto'
 import type { Verify } from '../messages/envelope.ts'
 import type { PeerId } from '../messages/messages.ts'
@@ -13,8 +13,8 @@ export interface Maintainer {
 const SPKI_HEADER = Buffer.from('302a300506032b6570032100', 'hex')
 const PKCS8_HEADER = Buffer.from('302e020100300506032b657004220420', 'hex')
 
-/** The same number gives the same keeper. */
-export function keeper(number: number): Maintainer {
+/** The same number gives the same maintainer. */
+export function maintainer(number: number): Maintainer {
   const key = createPrivateKey({
     key: Buffer.concat([PKCS8_HEADER, Buffer.alloc(32, number)]),
     format: 'der',
@@ -32,17 +32,26 @@ export const verify: Verify = (signer, data, signature) => {
 export const MADE_AT = Date.UTC(2027, 0, 1)
 export const DAY_MS = 86_400_000
 
-/** Five keepers, of whom three have to sign. */
-export const FIVE = [1, 2, 3, 4, 5].map(keeper)
+/** Five maintainers, of whom three have to sign. */
+export const FIVE = [1, 2, 3, 4, 5].map(maintainer)
 
 export function fileOf(changes: Partial<NetworkFile> = {}): NetworkFile {
-  const keepers = FIVE.map(({ peer }) => peer)
+  const maintainers = FIVE.map(({ peer }) => peer)
   const dates = { madeAt: MADE_AT, endsAt: MADE_AT + 365 * DAY_MS }
-  return { network: 'open', version: 1, ...dates, keepers, threshold: 3, seeds: [], rules: USUAL_RULES, ...changes }
+  return {
+    network: 'open',
+    version: 1,
+    ...dates,
+    keepers: maintainers,
+    threshold: 3,
+    seeds: [],
+    rules: USUAL_RULES,
+    ...changes
+  }
 }
 
-export function signedBy(keepers: readonly Maintainer[], changes: Partial<NetworkFile> = {}): SignedFile {
+export function signedBy(maintainers: readonly Maintainer[], changes: Partial<NetworkFile> = {}): SignedFile {
   const file = fileOf(changes)
   const bytes = encodeFile(file)
-  return { file, bytes, signatures: keepers.map(({ sign }) => sign(signedBytes({ file, bytes }))) }
+  return { file, bytes, signatures: maintainers.map(({ sign }) => sign(signedBytes({ file, bytes }))) }
 }

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { DAY_MS, fileOf, keeper, MADE_AT } from './_maintainers.ts'
+import { DAY_MS, fileOf, maintainer, MADE_AT } from './_maintainers.ts'
 import {
   encodeExclusions,
   type Exclusion,
@@ -9,7 +9,7 @@ import {
   readExclusions
 } from './file-exclusions.ts'
 
-const peer = keeper(50).peer
+const peer = maintainer(50).peer
 const proof = new Uint8Array([1, 2, 3])
 const unproven: Exclusion = { peer, why: 'sent junk to everybody', untilMs: MADE_AT + 90 * DAY_MS }
 const proven: Exclusion = { ...unproven, untilMs: MADE_AT + 900 * DAY_MS, proof }
@@ -25,7 +25,7 @@ test('an exclusion without a proof is refused if it lasts longer than 90 days', 
   t.like(readExclusions(new Uint8Array([255, 1]), file), { field: 'exclusions' })
 })
 
-/** On how many days of `days` a node holds to an exclusion that the keepers sign anew each day. */
+/** On how many days of `days` a node holds to an exclusion that the maintainers sign anew each day. */
 function daysExcluded(days: number, exclusion: (nowMs: number) => Exclusion, isProven = false): number {
   let firstSeen: FirstSeen = {}
   let excluded = 0
@@ -38,7 +38,7 @@ function daysExcluded(days: number, exclusion: (nowMs: number) => Exclusion, isP
   return excluded
 }
 
-test('keepers who exclude somebody again and again without a proof get 90 days a year', (t) => {
+test('maintainers who exclude somebody again and again without a proof get 90 days a year', (t) => {
   const renewed = (nowMs: number): Exclusion => ({ ...unproven, untilMs: nowMs + 90 * DAY_MS })
   t.is(daysExcluded(365, renewed), 90)
   t.is(

@@ -1,5 +1,5 @@
 /**
- * Who may not take part in a network for a time, as its keepers have signed it. Keepers who agree to abuse this could exclude
+ * Who may not take part in a network for a time, as its maintainers have signed it. Maintainers who agree to abuse this could exclude
  * anybody. So an exclusion needs a proof that every node checks itself, or it ends after 90 days in a year.
  */
 import { wire } from '../../proto/wire.ts'

@@ -16,7 +16,7 @@ import {
 const PEER_PREFIX = new Uint8Array([0, 36, 8, 1, 18, 32])
 const KEY_BYTES = 32
 const SIGNATURE_BYTES = 64
-/** Each keeper of two versions, and some that do not count. More would only cost time. */
+/** Each maintainer of two versions, and some that do not count. More would only cost time. */
 const MAX_SIGNATURES = 24
 
 /** The Ed25519 key in a peer id, or undefined if it has none. */
@@ -31,7 +31,7 @@ export function peerOfKey(key: Uint8Array): PeerId {
   return toString(concat([PEER_PREFIX, key]), 'base58btc')
 }
 
-/** The bytes that keepers sign. Peer ids must have their key in them. */
+/** The bytes that maintainers sign. Peer ids must have their key in them. */
 export function encodeFile(file: NetworkFile): Uint8Array {
   const { keepers, seeds, rules, ...rest } = file
   const keyOf = (peer: PeerId): Uint8Array => keyOfPeer(peer) ?? new Uint8Array()
@@ -67,11 +67,11 @@ export function readFile(bytes: Uint8Array, signatures: Uint8Array[] = []): Sign
   return fileProblem(file) ?? { file, bytes: new Uint8Array(bytes), signatures: usable }
 }
 
-/** A signed file as keepers send it to each other, and as nodes keep it. */
+/** A signed file as maintainers send it to each other, and as nodes keep it. */
 export interface FileParcel extends SignedFile {
   /** The bytes of its list of exclusions, if it came along. */
   list?: Uint8Array
-  /** The version that it follows. It comes along while keepers sign, so that they see what changes. */
+  /** The version that it follows. It comes along while maintainers sign, so that they see what changes. */
   before?: SignedFile
 }
 

@@ -1,15 +1,15 @@
 import test from 'ava'
-import { DAY_MS, FIVE, fileOf, keeper, MADE_AT, signedBy, verify } from './_maintainers.ts'
+import { DAY_MS, FIVE, fileOf, maintainer, MADE_AT, signedBy, verify } from './_maintainers.ts'
 import { fileProblem, MAX_FILE_BYTES, newestOf, nextProblem, signersProblem } from './file.ts'
 import { packFile, readFile, unpackFile } from './file-wire.ts'
 
 const three = FIVE.slice(0, 3)
 const seeds = Array.from({ length: 8 }, (_, number) => ({
-  peer: keeper(100 + number).peer,
+  peer: maintainer(100 + number).peer,
   address: `203.0.${100 + number}.77:41010`
 }))
 
-test('a file with five keepers, eight seeds, exclusions and three signatures fits into one value of the public DHT', (t) => {
+test('a file with five maintainers, eight seeds, exclusions and three signatures fits into one value of the public DHT', (t) => {
   const signed = signedBy(three, {
     network: 'our-network',
     version: 300,
@@ -21,18 +21,26 @@ test('a file with five keepers, eight seeds, exclusions and three signatures fit
   t.deepEqual(unpackFile(packed), signed)
 })
 
-test('the next version needs enough signatures of the keepers before it, and of its own', (t) => {
+test('the next version needs enough signatures of the maintainers before it, and of its own', (t) => {
   const before = fileOf()
   const problemOf = (...given: Parameters<typeof signedBy>) => nextProblem(before, signedBy(...given), verify)?.field
   t.is(problemOf(three, { version: 2 }), undefined)
   t.is(problemOf(FIVE.slice(0, 2), { version: 2 }), 'signatures')
-  t.is(problemOf([keeper(1), keeper(1), keeper(1)], { version: 2 }), 'signatures', 'one keeper three times')
-  t.is(problemOf([keeper(1), keeper(8), keeper(9)], { version: 2 }), 'signatures', 'a keeper and two strangers')
-  const taken = [keeper(11), keeper(12), keeper(13)]
-  const keepers = taken.map(({ peer }) => peer)
-  t.is(problemOf(taken, { version: 2, keepers, threshold: 2 }), 'signatures')
-  t.is(problemOf(three, { version: 2, keepers, threshold: 2 }), 'signatures')
-  t.is(problemOf([...three, ...taken.slice(1)], { version: 2, keepers, threshold: 2 }), undefined)
+  t.is(
+    problemOf([maintainer(1), maintainer(1), maintainer(1)], { version: 2 }),
+    'signatures',
+    'one maintainer three times'
+  )
+  t.is(
+    problemOf([maintainer(1), maintainer(8), maintainer(9)], { version: 2 }),
+    'signatures',
+    'a maintainer and two strangers'
+  )
+  const taken = [maintainer(11), maintainer(12), maintainer(13)]
+  const maintainers = taken.map(({ peer }) => peer)
+  t.is(problemOf(taken, { version: 2, keepers: maintainers, threshold: 2 }), 'signatures')
+  t.is(problemOf(three, { version: 2, keepers: maintainers, threshold: 2 }), 'signatures')
+  t.is(problemOf([...three, ...taken.slice(1)], { version: 2, keepers: maintainers, threshold: 2 }), undefined)
 })
 
 test('older and skipped versions, those of other networks and rules out of bounds are refused, whoever has signed them', (t) => {
@@ -45,22 +53,22 @@ test('older and skipped versions, those of other networks and rules out of bound
     t.is(problemOf({ version: 5, rules: { strangersPercent } })?.field, 'strangersPercent')
 })
 
-test('no file lets one keeper decide, or depends on all of them', (t) => {
-  const keepers = FIVE.map(({ peer }) => peer)
+test('no file lets one maintainer decide, or depends on all of them', (t) => {
+  const maintainers = FIVE.map(({ peer }) => peer)
   t.is(fileProblem(fileOf()), undefined)
   t.is(fileProblem(fileOf({ threshold: 4 })), undefined)
   for (const threshold of [0, 1, 2, 5, 6]) t.is(fileProblem(fileOf({ threshold }))?.field, 'threshold')
-  t.is(fileProblem(fileOf({ keepers: keepers.slice(0, 2), threshold: 2 }))?.field, 'keepers')
-  t.is(fileProblem(fileOf({ keepers: [...keepers.slice(1), keepers[1] as string] }))?.field, 'keepers')
+  t.is(fileProblem(fileOf({ keepers: maintainers.slice(0, 2), threshold: 2 }))?.field, 'keepers')
+  t.is(fileProblem(fileOf({ keepers: [...maintainers.slice(1), maintainers[1] as string] }))?.field, 'keepers')
 })
 
 test('whoever was away for long goes through all versions, in whatever order they come', (t) => {
   const start = signedBy(three)
-  // In each version a keeper is replaced. In the last one nobody of the first is left.
-  const keepersOf = (version: number) => Array.from({ length: 5 }, (_, place) => keeper(version + place))
+  // In each version a maintainer is replaced. In the last one nobody of the first is left.
+  const maintainersOf = (version: number) => Array.from({ length: 5 }, (_, place) => maintainer(version + place))
   const others = [6, 4, 2, 5, 3].map((version) => {
-    const keepers = keepersOf(version)
-    return signedBy(keepers.slice(0, 3), { version, keepers: keepers.map(({ peer }) => peer) })
+    const maintainers = maintainersOf(version)
+    return signedBy(maintainers.slice(0, 3), { version, keepers: maintainers.map(({ peer }) => peer) })
   })
   const way = newestOf(start, others, verify)
   t.deepEqual(

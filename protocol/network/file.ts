@@ -1,7 +1,7 @@
 /**
- * The network file: what the keepers of an open network agree on. It names the keepers, the seeds through which newcomers get
- * in, and the rules of the network. Each version is signed by enough keepers of the version before and of its own, so whoever
- * has any version can check the way to the newest one. One keeper alone can do nothing.
+ * The network file: what the maintainers of an open network agree on. It names the maintainers, the seeds through which newcomers get
+ * in, and the rules of the network. Each version is signed by enough maintainers of the version before and of its own, so whoever
+ * has any version can check the way to the newest one. One maintainer alone can do nothing.
  *
  * No decision here depends on the time, so that a node whose clock is wrong still gets in.
  */
@@ -29,9 +29,9 @@ export interface NetworkFile {
   /** 1 for the first one. */
   version: number
   madeAt: number
-  /** When the keepers should have made the next one. The file goes on working, since a network must not end with its keepers. */
+  /** When the maintainers should have made the next one. The file goes on working, since a network must not end with its maintainers. */
   endsAt: number
-  /** Each keeper's public key, written as a peer id. */
+  /** Each maintainer's public key, written as a peer id. */
   keepers: PeerId[]
   /** How many of them have to sign. */
   threshold: number
@@ -49,7 +49,7 @@ export interface SignedFile {
   signatures: Uint8Array[]
 }
 
-/** What the keepers may set. Files with other values are refused, whoever has signed them. */
+/** What the maintainers may set. Files with other values are refused, whoever has signed them. */
 export const RULE_BOUNDS: Readonly<Record<keyof NetworkRules, { least: number; most: number; usual: number }>> = {
   strangersPercent: { least: 1, most: 20, usual: 3 }
 }
@@ -61,7 +61,7 @@ export const MAX_FILE_BYTES = 996
 const MAINTAINERS = { least: 3, most: 9 }
 export const MAX_SEEDS = 16
 const DAY_MS = 86_400_000
-/** Somebody has to look at the seeds and keepers at least this often. */
+/** Somebody has to look at the seeds and maintainers at least this often. */
 export const MAX_TERM_MS: number = 2 * 366 * DAY_MS
 /** Host and port of a seed. IPv6 stands in brackets. */
 export const SEED_PATTERN: RegExp = /^(?:\[[0-9a-f:]{2,39}\]|[a-z0-9](?:[a-z0-9.-]{0,62}[a-z0-9])?):([1-9][0-9]{0,4})$/
@@ -115,25 +115,29 @@ export function publicValueBytes(name: Uint8Array, seq: number, value: Uint8Arra
 }
 
 /**
- * What keepers sign: the same as for a value in the public DHT. So whoever has a signed file can put it there, under the key of
- * each keeper who signed it, and needs no keeper for that.
+ * What maintainers sign: the same as for a value in the public DHT. So whoever has a signed file can put it there, under the key of
+ * each maintainer who signed it, and needs no maintainer for that.
  */
 export function signedBytes({ file, bytes }: Pick<SignedFile, 'file' | 'bytes'>): Uint8Array {
   return publicValueBytes(publicNameOf(file.network, file.version), file.version, bytes)
 }
 
-/** Who of these keepers has signed, with the signature. Each counts once. */
-export function signaturesOf(signed: SignedFile, keepers: readonly PeerId[], verify: Verify): Map<PeerId, Uint8Array> {
+/** Who of these maintainers has signed, with the signature. Each counts once. */
+export function signaturesOf(
+  signed: SignedFile,
+  maintainers: readonly PeerId[],
+  verify: Verify
+): Map<PeerId, Uint8Array> {
   const message = signedBytes(signed)
   const found = new Map<PeerId, Uint8Array>()
   for (const signature of signed.signatures) {
-    const signer = keepers.find((keeper) => !found.has(keeper) && verify(keeper, message, signature))
+    const signer = maintainers.find((maintainer) => !found.has(maintainer) && verify(maintainer, message, signature))
     if (signer !== undefined) found.set(signer, signature)
   }
   return found
 }
 
-/** Why too few keepers of `by` have signed, or undefined if enough have. */
+/** Why too few maintainers of `by` have signed, or undefined if enough have. */
 export function signersProblem(signed: SignedFile, by: NetworkFile, verify: Verify): Malformed | undefined {
   const count = signaturesOf(signed, by.keepers, verify).size
   if (count >= by.threshold) return undefined
@@ -156,7 +160,7 @@ export function nextProblem(before: NetworkFile, next: SignedFile, verify: Verif
   return fileProblem(file) ?? signersProblem(next, before, verify) ?? signersProblem(next, file, verify)
 }
 
-/** Why keepers have not finished a file yet, or undefined if nodes take it. Only the first version has none before it. */
+/** Why maintainers have not finished a file yet, or undefined if nodes take it. Only the first version has none before it. */
 export function unfinished(signed: SignedFile & { before?: SignedFile }, verify: Verify): Malformed | undefined {
   return signed.before === undefined
     ? signersProblem(signed, signed.file, verify)

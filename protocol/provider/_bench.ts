@@ -37,7 +37,7 @@ export class Bench {
   /** The job that methods without a job are about. */
   job = JOB
   readonly timers = new Map<string, number>()
-  standing: Ledger = emptyLedger()
+  reputation: Ledger = emptyLedger()
   /** The fold of the journal, extended with each new record. */
   #folded: ProviderState
   #rng: Rng
@@ -62,7 +62,7 @@ export class Bench {
     const before = this.state
     const folded = this.#folded
     const at = { monoMs: this.mono, wallMs: this.wall, rng: this.#rng }
-    const { records, effects } = this.machine.decide(before, input, at, this.standing)
+    const { records, effects } = this.machine.decide(before, input, at, this.reputation)
     assert.equal(this.state, before)
     this.records = records
     this.effects = effects

@@ -18,7 +18,7 @@ class Friend extends Bench {
   constructor() {
     super(alice, SETTINGS, 1, 2)
     const passed = { wallMs: WALL_START }
-    this.standing = book(emptyLedger(), [
+    this.reputation = book(emptyLedger(), [
       { peer: 'asker', gaveMs: 10 * HOUR_MS, ...passed },
       { peer: 'host', tookMs: 10 * HOUR_MS, ...passed },
       { peer: 'other', tookMs: 20 * HOUR_MS, ...passed }

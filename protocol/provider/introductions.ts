@@ -48,11 +48,11 @@ export function introduce(turn: Turn, to: PeerId, offer: JobOffer): void {
   if (Object.keys(introductions).length >= MAX_OPEN) return
   const { wallMs } = turn.at
   const leastMs = expectedWorthMs(needs)
-  const mine = Math.min(MOST_SPEED * leastMs, roomOf(turn.standing, to, wallMs))
+  const mine = Math.min(MOST_SPEED * leastMs, roomOf(turn.reputation, to, wallMs))
   // The requester names the one first that it would like best.
   const found = introduceAt
     .filter((at) => at !== to && at !== turn.options.self)
-    .map((at) => ({ at, unitMs: Math.floor(Math.min(mine, roomAt(turn.standing, at, wallMs))) }))
+    .map((at) => ({ at, unitMs: Math.floor(Math.min(mine, roomAt(turn.reputation, at, wallMs))) }))
     .find(({ unitMs }) => unitMs >= leastMs)
   if (found === undefined) return
   const issued = { to, ...found, attempt, untilAt: wallMs + VALID_MS + LATE_MS, termMs: needs.termMs }

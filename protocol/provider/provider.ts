@@ -35,14 +35,14 @@ export function createProvider(options: PeerOptions) {
   return {
     initial: initialState,
     apply,
-    /** Its turns can also read the peer's ledger of standing. */
+    /** Its turns can also read the peer's reputation ledger. */
     decide(
       state: ProviderState,
       input: Input,
       at: Moment,
-      standing = emptyLedger()
+      reputation = emptyLedger()
     ): Decision<ProviderState, ProviderRecord> {
-      const turn = new Turn(options, state, at, { standing, origin: input.type === 'message' ? input.origin : '' })
+      const turn = new Turn(options, state, at, { reputation, origin: input.type === 'message' ? input.origin : '' })
       for (const lease of handle(turn, input)) settle(turn, lease)
       callWaiting(turn)
       return turn

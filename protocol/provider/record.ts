@@ -85,7 +85,7 @@ export type DurableRecord = About &
         by: PeerId
         signature?: Signed<ReceiptSignature>
         dispute: string
-        /** With a signature: what the use was worth, for the ledger of standing. */
+        /** With a signature: what the use was worth, for the reputation ledger. */
         worthMs?: number
         introduced?: Introduced
       }

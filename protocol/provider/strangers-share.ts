@@ -8,7 +8,7 @@ import type { Requirements } from '../messages/messages.ts'
 import { takesUnits } from './lease-phases.ts'
 import type { Turn } from './turn.ts'
 
-/** Strangers' part of the time, unless the keepers of the network have set another one. */
+/** Strangers' part of the time, unless the maintainers of the network have set another one. */
 const USUAL_PART = 0.03
 /** The most time for each unit that can be saved up for them. */
 const MOST_SAVED_MS = 7_200_000

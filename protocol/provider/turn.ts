@@ -17,7 +17,7 @@ type Subject = Pick<LeaseRow | Gang, 'job' | 'attempt' | 'epoch' | 'trace'>
 /** What else is known in a turn. */
 interface TurnContext {
   /** What this peer and others gave each other before this turn. */
-  standing: Ledger
+  reputation: Ledger
   /** The network that the message of this turn came from. Empty or absent: not known. */
   origin?: string | undefined
 }
@@ -29,12 +29,12 @@ export class Turn {
   readonly options: PeerOptions
   readonly records: ProviderRecord[] = []
   readonly effects: Effect[] = []
-  readonly standing: Ledger
+  readonly reputation: Ledger
   readonly origin: string
 
-  constructor(options: PeerOptions, state: ProviderState, at: Moment, { standing, origin = '' }: TurnContext) {
+  constructor(options: PeerOptions, state: ProviderState, at: Moment, { reputation, origin = '' }: TurnContext) {
     this.options = options
-    this.standing = standing
+    this.reputation = reputation
     this.state = state
     this.at = at
     this.origin = origin

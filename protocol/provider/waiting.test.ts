@@ -89,7 +89,7 @@ function gave(hours: Record<string, number>): Ledger {
 test('peers that this provider owes something come before strangers, the one with the most room first', (t) => {
   for (let seed = 0; seed < 8; seed++) {
     const bench = busy(SETTINGS, seed)
-    bench.standing = gave({ little: 1, much: 9 })
+    bench.reputation = gave({ little: 1, much: 9 })
     // Strangers have a part of the time, but not for runs that may take longer than an hour.
     const needs = { ...NEEDS, termMs: 2 * HOUR_MS }
     for (const peer of ['r1', 'little', 'r2', 'much', 'r3']) bench.hear(peer, offerOf(peer, { needs }))
@@ -101,7 +101,7 @@ test('peers that this provider owes something come before strangers, the one wit
 
 test('a peer has room only for jobs that are short enough, and those that run count already', (t) => {
   const bench = busy({ ...SETTINGS, units: [gpu('GPU-0'), gpu('GPU-1')] })
-  bench.standing = gave({ little: 25, much: 30 })
+  bench.reputation = gave({ little: 25, much: 30 })
   const needs = { ...NEEDS, durationMs: 9 * HOUR_MS }
   const first = named('first', 'much')
   bench.hear('much', commitOf([bench.granted({ ...first, needs }, 'much')], first))
@@ -109,10 +109,10 @@ test('a peer has room only for jobs that are short enough, and those that run co
   t.deepEqual(called(end(bench)), ['little'])
 })
 
-test('strangers get 3 % of the time while peers with room wait, for runs of at most an hour, or what their keepers have set', (t) => {
+test('strangers get 3 % of the time while peers with room wait, for runs of at most an hour, or what their maintainers have set', (t) => {
   const count = (termMs: number, runs: number, settings = SETTINGS): number => {
     const bench = new Bench(alice, settings, 3, 2)
-    bench.standing = gave({ friendly: 9_000 })
+    bench.reputation = gave({ friendly: 9_000 })
     const needs = { ...NEEDS, termMs }
     const run = (by: string, asked: { job: string; trace: string }, attempt: number): void => {
       const grant = bench.granted({ needs, ...asked, attempt }, by)

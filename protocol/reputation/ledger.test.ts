@@ -31,7 +31,7 @@ test('credit ends at 100 h', (t) => {
   t.is(hours(roomOf(bob!, 'alice', NOW)), 1_000 + hours(MOST_CREDIT_MS))
 })
 
-test('standing halves every 90 days', (t) => {
+test('reputation halves every 90 days', (t) => {
   const { bob } = give({}, 'alice', 'bob', 10)
   t.is(hours(roomOf(bob!, 'alice', NOW + 90 * DAY_MS)), 10)
   t.is(hours(roomOf(bob!, 'alice', NOW + 180 * DAY_MS)), 5)

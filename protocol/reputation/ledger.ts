@@ -1,5 +1,5 @@
 /**
- * Standing: what this peer and others gave each other. Each peer counts for itself, from receipts that both sides have
+ * Reputation: what this peer and others gave each other. Each peer counts for itself, from receipts that both sides have
  * signed, so nobody can gain anything by what others say. When machines are short, a provider serves those first who
  * have room with it (`roomOf`).
  *

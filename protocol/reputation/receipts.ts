@@ -46,7 +46,7 @@ export function bookingOf({ role, signature, worthMs }: SignedReceipt): Booking 
   return { peer: provider, gaveMs: worth, wallMs: signature.issuedAt }
 }
 
-/** What a peer does for itself is no standing. */
+/** What a peer does for itself is no reputation. */
 export function isOwn({ provider, requester }: Record<'provider' | 'requester', PeerId>): boolean {
   return provider === requester
 }

@@ -92,7 +92,7 @@ export class Script {
   effects: Effect[] = []
   events: SwarmEvent[] = []
   timers = new Map<string, number>()
-  standing: Ledger = emptyLedger()
+  reputation: Ledger = emptyLedger()
   journal: RequesterRecord[] = []
 
   constructor(options: Partial<RequesterOptions> = {}) {
@@ -102,7 +102,7 @@ export class Script {
 
   input(input: Input): this {
     const { monoMs, wallMs, rng } = this
-    const { records, effects } = this.machine.decide(this.state, input, { monoMs, wallMs, rng }, this.standing)
+    const { records, effects } = this.machine.decide(this.state, input, { monoMs, wallMs, rng }, this.reputation)
     for (const record of records) this.state = this.machine.apply(this.state, record)
     this.journal.push(...records.filter((record) => !('volatile' in record)))
     this.records = records

@@ -11,7 +11,7 @@ const NEEDS = { durationMs: HOUR_MS, gpus: { models: [], minMemoryGb: 0, maxMemo
 function waiting(): Script {
   const script = new Script({ edition: 2 })
   const passed = { wallMs: script.wallMs, tookMs: 5 * HOUR_MS }
-  script.standing = book(
+  script.reputation = book(
     emptyLedger(),
     ['known', 'f1', 'f2', 'f3'].map((peer) => ({ peer, ...passed }))
   )

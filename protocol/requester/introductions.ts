@@ -30,15 +30,15 @@ export interface Introducing {
  * more providers may call, the sooner one does.
  */
 export function seekIntroductions(turn: Turn, job: Job, busy: readonly PeerId[]): void {
-  const { standing, at } = turn
+  const { reputation, at } = turn
   if (job.spec.needs.nodes > 1) return
   const given = (turn.live(job.job).introducing?.given ?? []).filter(({ body }) => body.expiresAt > at.wallMs)
   for (const introduction of given) show(turn, job, introduction)
   const neededMs = expectedWorthMs(job.spec.needs)
-  const room = (peer: PeerId): number => roomAt(standing, peer, at.wallMs)
+  const room = (peer: PeerId): number => roomAt(reputation, peer, at.wallMs)
   const closed = busy.filter((peer) => room(peer) < neededMs && !given.some(({ body }) => body.at === peer))
   if (closed.length === 0) return
-  const creditors = Object.keys(standing.accounts)
+  const creditors = Object.keys(reputation.accounts)
     .filter((peer) => room(peer) >= neededMs && turn.allows(job, peer))
     .toSorted((a, b) => room(b) - room(a))
     .slice(0, CHOSEN_FROM)

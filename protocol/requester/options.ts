@@ -14,7 +14,7 @@ export interface RequesterOptions extends PeerOptions {
   /** @default `DEFAULT_TERMS` */
   terms?: Partial<Terms>
   /**
-   * Among strangers: providers gain standing only by use for which they can be convicted if they lie (`reputation/proof.ts`), and
+   * Among strangers: providers gain reputation only by use for which they can be convicted if they lie (`reputation/proof.ts`), and
    * what others say about their speed does not count.
    * @default false
    */

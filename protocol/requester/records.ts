@@ -83,7 +83,7 @@ export type RequesterDurable =
   | { type: 'requester/joined'; job: JobId; attempt: number; peer: PeerId }
   | { type: 'requester/synced'; job: JobId; attempt: number; sync: NonNullable<Gang['sync']> }
   | ({ type: 'requester/resulted'; job: JobId; attempt: number; result: Result } & Judged)
-  /** `worthMs`: what the use was worth, for the ledger of standing. Present if the receipt is countersigned. */
+  /** `worthMs`: what the use was worth, for the reputation ledger. Present if the receipt is countersigned. */
   | {
       type: 'requester/leaseEnded'
       job: JobId

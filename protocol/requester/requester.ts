@@ -64,14 +64,14 @@ export function createRequester(options: RequesterOptions) {
   return {
     initial: initialRequester,
     apply: applyRequester,
-    /** Its turns can also read the peer's ledger of standing. */
+    /** Its turns can also read the peer's reputation ledger. */
     decide(
       state: RequesterState,
       input: Input,
       at: Moment,
-      standing = emptyLedger()
+      reputation = emptyLedger()
     ): Decision<RequesterState, RequesterRecord> {
-      const turn = new Turn(state, at, context, standing)
+      const turn = new Turn(state, at, context, reputation)
       handle(turn, input)
       return turn
     }

@@ -20,15 +20,15 @@ export class Turn {
   readonly at: Moment
   readonly context: RequesterContext
   /** What this peer and others gave each other before this turn. */
-  readonly standing: Ledger
+  readonly reputation: Ledger
   readonly records: RequesterRecord[] = []
   readonly effects: Effect[] = []
 
-  constructor(state: RequesterState, at: Moment, context: RequesterContext, standing: Ledger) {
+  constructor(state: RequesterState, at: Moment, context: RequesterContext, reputation: Ledger) {
     this.state = state
     this.at = at
     this.context = context
-    this.standing = standing
+    this.reputation = reputation
   }
 
   /** The job, which must exist: callers check this first. */

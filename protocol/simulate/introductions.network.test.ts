@@ -59,7 +59,7 @@ const served = (log: readonly LogLine[]): unknown[] =>
 
 test('a requester is served before strangers where a peer that owes it something introduces it, and both pairs book the same', (t) => {
   for (let seed = 0; seed < Math.ceil(SEEDS / 30); seed++) {
-    const { problems, log, standings } = simulate(seed, {
+    const { problems, log, ledgers } = simulate(seed, {
       hash,
       faulty: false,
       scenario: chain(seed, 0),
@@ -70,12 +70,12 @@ test('a requester is served before strangers where a peer that owes it something
     t.is(order[order.indexOf('s1') + 1], 'asker', `seed ${seed}: ${order.join()}`)
     const { t: wallMs } = log.at(-1)!
     const passed = (self: string, peer: string): number =>
-      Math.round(balanceOf(standings[self]!, peer, wallMs).introducedMs)
+      Math.round(balanceOf(ledgers[self]!, peer, wallMs).introducedMs)
     const ms = passed('friend', 'host')
     t.true(ms > 0 && ms < 20_000, `seed ${seed}: ${ms}`)
     t.deepEqual([passed('host', 'friend'), passed('friend', 'asker')], [-ms, -ms])
     t.true(passed('asker', 'friend') > 0)
-    t.is(balanceOf(standings['host']!, 'asker', wallMs).tookMs, 0)
+    t.is(balanceOf(ledgers['host']!, 'asker', wallMs).tookMs, 0)
   }
 })
 
@@ -87,15 +87,15 @@ test('with lost messages, and a restart at any moment, both sides of a use book 
       const plain = chain(seed, 30)
       const faults: Scenario['faults'] = [{ type: 'crash', atMs, peer, downMs: 600 }]
       const scenario = { ...plain, faults, healAtMs: 120_000 }
-      const { problems, standings, log } = simulate(seed, { hash, faulty: true, scenario, keepLog: true })
+      const { problems, ledgers, log } = simulate(seed, { hash, faulty: true, scenario, keepLog: true })
       const title = `seed ${seed}, ${peer} restarts after ${atMs} ms`
       t.deepEqual(problems, [], title)
       const { t: wallMs } = log.at(-1)!
-      const ofHost = balanceOf(standings['host']!, 'asker', wallMs)
-      const ofAsker = balanceOf(standings['asker']!, 'host', wallMs)
+      const ofHost = balanceOf(ledgers['host']!, 'asker', wallMs)
+      const ofAsker = balanceOf(ledgers['asker']!, 'host', wallMs)
       t.is(ofHost.tookMs > 0, ofAsker.gaveMs > 0, title)
       const [given, taken] = (['host', 'asker'] as const).map(
-        (self) => balanceOf(standings[self]!, 'friend', wallMs).introducedMs
+        (self) => balanceOf(ledgers[self]!, 'friend', wallMs).introducedMs
       )
       t.is(given! < 0, taken! > 0, title)
       if (taken! > 0) introduced++

@@ -59,14 +59,14 @@ function shortage(seed: number): Scenario {
 test('who gave to a provider is served before one that only takes and before fakes that praise each other', (t) => {
   for (const seed of seeds) {
     const scenario = shortage(seed)
-    const { standings, log, problems } = simulate(seed, { hash, faulty: false, scenario, keepLog: true })
+    const { ledgers, log, problems } = simulate(seed, { hash, faulty: false, scenario, keepLog: true })
     t.deepEqual(problems, [], `seed ${seed}`)
     const started = log.filter(({ event, node: at }) => event === 'program:started' && at === 'owner')
     const requesterOf = new Map(scenario.jobs.map((plan) => [plan.job, plan.requester]))
     const order = started.map((line) => requesterOf.get(line.job ?? ''))
     t.deepEqual(order.slice(0, 3), ['taker', 'owner', 'giver'], `seed ${seed}: ${order.join()}`)
-    for (const stranger of ['taker', 'ring1', 'ring2']) t.true(roomOf(standings['owner']!, stranger, NOW) < 0)
-    t.true(roomOf(standings['ring1']!, 'ring2', NOW) > 0, 'they praise each other')
+    for (const stranger of ['taker', 'ring1', 'ring2']) t.true(roomOf(ledgers['owner']!, stranger, NOW) < 0)
+    t.true(roomOf(ledgers['ring1']!, 'ring2', NOW) > 0, 'they praise each other')
   }
 })
 
@@ -75,11 +75,11 @@ test('after lost messages and crashes both sides of each pair have booked the sa
   const speed = speedOfGpu({ model: 'a100', memoryGb: 40 })
   let pairs = 0
   for (const seed of seeds) {
-    const { standings } = runSeed(t, seed, true)
-    for (const [provider, ledger] of Object.entries(standings))
+    const { ledgers } = runSeed(t, seed, true)
+    for (const [provider, ledger] of Object.entries(ledgers))
       for (const requester of Object.keys(ledger.accounts)) {
         const { tookMs } = balanceOf(ledger, requester, NOW)
-        const { gaveMs } = balanceOf(standings[requester]!, provider, NOW)
+        const { gaveMs } = balanceOf(ledgers[requester]!, provider, NOW)
         pairs += gaveMs > 0 ? 1 : 0
         t.true(
           Math.abs(tookMs - speed * gaveMs) < 50,

@@ -54,7 +54,7 @@ export interface RunReport {
   /** Providers that can be convicted of having leased a unit twice at once. */
   convicted: PeerId[]
   /** The ledger of each node at the end. */
-  standings: Record<PeerId, Ledger>
+  ledgers: Record<PeerId, Ledger>
   /** By pool. */
   clusters: Record<PeerId, ClusterReport>
   log: LogLine[]
@@ -374,7 +374,7 @@ class Run {
       crashes: this.#nodes.reduce((sum, node) => sum + node.crashes, 0),
       effects: Object.fromEntries(this.#nodes.map((node) => [node.self, node.effectsRun])),
       convicted: [...this.#promises.broken],
-      standings: Object.fromEntries(this.#nodes.map((node) => [node.self, node.state.standing])),
+      ledgers: Object.fromEntries(this.#nodes.map((node) => [node.self, node.state.standing])),
       clusters: Object.fromEntries([...this.#clusters].map(([pool, { report }]) => [pool, report])),
       log: this.#log
     }

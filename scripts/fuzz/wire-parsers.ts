@@ -6,7 +6,7 @@ import { peekEnvelope, openEnvelope, sealEnvelope } from '../../protocol/message
 import { MAX_ENVELOPE_BYTES } from '../../protocol/messages/codec.ts'
 import type { MessageType } from '../../protocol/messages/messages.ts'
 import { capabilityKey } from '../../protocol/advert/keys.ts'
-import { keeper } from '../../protocol/network/_maintainers.ts'
+import { maintainer } from '../../protocol/network/_maintainers.ts'
 import { USUAL_RULES } from '../../protocol/network/file.ts'
 import { readExclusions } from '../../protocol/network/file-exclusions.ts'
 import { packFile, unpackFile } from '../../protocol/network/file-wire.ts'
@@ -121,19 +121,19 @@ const json = (parse: (value: Record<string, unknown>) => unknown) => (input: Buf
 }
 const JSON_WORDS = ['{', '}', '[', ']', ',', ':', 'null', '{}', '"a"']
 
-/** A network file with seeds and exclusions, as keepers send it to each other. */
+/** A network file with seeds and exclusions, as maintainers send it to each other. */
 const networkFile = packFile(
   signFile(
     makeFile(
       {
-        ...{ keepers: [1, 2, 3].map((seed) => keeper(seed).peer), threshold: 2, rules: USUAL_RULES },
-        seeds: [{ peer: keeper(4).peer, address: '203.0.113.7:4101' }],
-        exclusions: [{ peer: keeper(5).peer, why: 'junk', untilMs: 2, proof: new Uint8Array(9) }]
+        ...{ keepers: [1, 2, 3].map((seed) => maintainer(seed).peer), threshold: 2, rules: USUAL_RULES },
+        seeds: [{ peer: maintainer(4).peer, address: '203.0.113.7:4101' }],
+        exclusions: [{ peer: maintainer(5).peer, why: 'junk', untilMs: 2, proof: new Uint8Array(9) }]
       },
       { madeAt: 1, endsAt: 2 },
       { network: NETWORK }
     ),
-    keeper(1)
+    maintainer(1)
   )
 )
 

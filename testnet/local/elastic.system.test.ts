@@ -69,12 +69,12 @@ it(`${NEEDS} the lead is killed, and the program succeeds in a second attempt on
   // then another provider is preferred.
   const holder = stage.peerOf(others[0] ?? lead)
   if (again.attempt === 2 && view.members.some(({ peer }) => peer === holder)) t.is(again['head'], holder)
-  const keeper = stage.byPeer(view.members.find(({ roles }) => roles.includes('driver'))?.peer)
+  const newLead = stage.byPeer(view.members.find(({ roles }) => roles.includes('driver'))?.peer)
   await run.waitFor('stdout', /round 1 on \d nodes[\s\S]*round 1 on \d nodes/)
   signalProgram(
     await until(
       'the program of the second attempt',
-      () => programOf(stage.peerOf(keeper), job, view.attempt),
+      () => programOf(stage.peerOf(newLead), job, view.attempt),
       TIMEOUT_MS
     )
   )

@@ -250,7 +250,7 @@ export function createNodeDouble(): NodeDouble {
       sign: identity.sign,
       verify: createVerify()
     }),
-    keepers: {
+    maintainers: {
       pack: () => new Uint8Array([1]),
       publish: () => ({ version: 1, madeAt: 1, endsAt: 2, keepers: [], threshold: 2, seeds: [], exclusions: [] })
     },

@@ -45,7 +45,7 @@ export interface ArrivingSetOptions {
   /** The source that is the job's requester. */
   requester: string
   /** Who keeps the set, if it is the result of an earlier job. The requester is asked only if these do not answer. */
-  keepers?: readonly BlobSource[]
+  mirrors?: readonly BlobSource[]
   /** The model hub as a source, for a set whose files are there. Undefined if this node asks none. */
   hub?: ((manifest: Manifest) => BlobSource | undefined) | undefined
   /** The bucket or web server as a source. Undefined if this node may not ask it: the requester then passes the files on. */
@@ -303,12 +303,12 @@ export class ArrivingSet implements ServedSet {
   /** The hub, or who keeps the result of an earlier job. With these, the files need not pass through the requester. */
   get #firstSources(): readonly BlobSource[] {
     if (this.#isStoreRefused) return []
-    return this.#hub === undefined ? (this.#options.keepers ?? []) : [this.#hub]
+    return this.#hub === undefined ? (this.#options.mirrors ?? []) : [this.#hub]
   }
 
   async #fetchManifest(): Promise<Manifest> {
-    const { signal, keepers = [] } = this.#options
-    const sources = [...this.#sources.values(), ...keepers]
+    const { signal, mirrors = [] } = this.#options
+    const sources = [...this.#sources.values(), ...mirrors]
     return await this.#retry(async () => await fetchManifest(this.address, sources, signal))
   }
 

@@ -152,13 +152,13 @@ one = Member("one")
 one.write("again.csv")
 one.rest()
 for path in "state", "data/state", "checkpoint-1/state": one.write(path)
-keeper = """
+script = """
 files = [open(name, "a") for name in ("again.csv", "rows.csv", "train.log", "data/large.h5", "checkpoint-1/model")]
 for file in files: print("row", file=file, flush=True)
 files[3].truncate(65 << 20)
 print(flush=True); input()
 """
-writer = subprocess.Popen([sys.executable, "-c", keeper], cwd=one.places["work"], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+writer = subprocess.Popen([sys.executable, "-c", script], cwd=one.places["work"], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
 writer.stdout.readline()
 one.rest()
 print(one.problems)
@@ -181,8 +181,8 @@ test('a file that was opened just before a stop is named, with the folder that w
 import subprocess
 one = Member("one")
 one.write("optimizer.pt")
-keeper = 'file = open("model.pt", "w"); print("half", file=file, flush=True); print(flush=True); input()'
-writer = subprocess.Popen([sys.executable, "-c", keeper], cwd=one.places["work"], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+script = 'file = open("model.pt", "w"); print("half", file=file, flush=True); print(flush=True); input()'
+writer = subprocess.Popen([sys.executable, "-c", script], cwd=one.places["work"], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
 writer.stdout.readline()
 one.look(1, is_urgent=True)
 print(one.names(), *set(one.problems), sep="\\n")

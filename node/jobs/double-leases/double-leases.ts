@@ -100,7 +100,7 @@ export class DoubleLeases {
     this.#stopping.abort()
   }
 
-  /** Tells the protocol whose standing is lost. */
+  /** Tells the protocol whose reputation is lost. */
   reportBroken(): void {
     const broken = Object.fromEntries(this.#options.proofs.all.map(({ peer, untilAt }) => [peer, untilAt]))
     this.#options.report({ type: 'brokenPromises', broken })

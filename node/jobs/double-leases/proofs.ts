@@ -65,7 +65,7 @@ export class Proofs {
   }
 }
 
-/** A proof as people and the keepers of a network get it. */
+/** A proof as people and the maintainers of a network get it. */
 export function shownProof({ bytes, ...promise }: Proof): DoubleLease & { proof: string } {
   return { ...promise, proof: Buffer.from(bytes).toString('base64') }
 }

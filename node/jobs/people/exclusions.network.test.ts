@@ -7,11 +7,11 @@ import { encodeExclusions } from '../../../protocol/network/file-exclusions.ts'
 import { packFile } from '../../../protocol/network/file-wire.ts'
 import { TestNetwork } from '../running/_network.ts'
 
-test('jobs of a peer that the keepers exclude do not run, unless the owner lets it in by name', async (t) => {
+test('jobs of a peer that the maintainers exclude do not run, unless the owner lets it in by name', async (t) => {
   const network = await TestNetwork.create(t, { program: async () => 0 })
-  const keepers = FIVE.slice(0, 3)
+  const maintainers = FIVE.slice(0, 3)
   const networkFile = join(network.dir, 'first.network')
-  writeFileSync(networkFile, packFile(signedBy(keepers, { network: network.name })))
+  writeFileSync(networkFile, packFile(signedBy(maintainers, { network: network.name })))
   const anna = await network.start('anna', 'provider', {}, { networkFile })
   const ben = await network.start('ben', 'requester', {}, { networkFile })
   const needs = { ...(await network.submission()).needs, nodes: 1 }
@@ -24,8 +24,11 @@ test('jobs of a peer that the keepers exclude do not run, unless the owner lets 
 
   const list = encodeExclusions([{ peer: ben.peer, why: 'returns junk', untilMs: Date.now() + 60_000_000 }])
   const exclusions = hash('sha256', list, 'buffer')
-  const next = { ...signedBy(keepers, { network: network.name, version: 2, exclusions }), list }
-  t.like(anna.keepers.publish(packFile(next)), { version: 2, exclusions: [{ peer: ben.peer, why: 'returns junk' }] })
+  const next = { ...signedBy(maintainers, { network: network.name, version: 2, exclusions }), list }
+  t.like(anna.maintainers.publish(packFile(next)), {
+    version: 2,
+    exclusions: [{ peer: ben.peer, why: 'returns junk' }]
+  })
   t.is(await run(), 'not-allowed')
   await anna.provider.set({ allow: ['*', ben.peer] })
   t.is(await run(), 'succeeded')

@@ -42,7 +42,7 @@ function receipt(id: number, role: ReceiptView['role'], change: Partial<ReceiptV
   }
 }
 
-function read(receipts: ReceiptView[], standing: Ledger, onEach: () => Promise<void> = nextTurn) {
+function read(receipts: ReceiptView[], reputation: Ledger, onEach: () => Promise<void> = nextTurn) {
   const list = async function* () {
     for (const one of receipts) {
       await onEach()
@@ -51,7 +51,7 @@ function read(receipts: ReceiptView[], standing: Ledger, onEach: () => Promise<v
   }
   return pastReputation({
     receipts: { collect: async () => {}, list },
-    stateOf: () => ({ standing }) as PeerState,
+    stateOf: () => ({ standing: reputation }) as PeerState,
     units: [UNIT],
     wallMs: () => NOW
   })

@@ -1,4 +1,4 @@
-/** Fills the ledger of standing of a node that has receipts from before there was one. */
+/** Fills the reputation ledger of a node that has receipts from before there was one. */
 import type { UnitOffer } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { book, type Booking, isComplete, type Ledger, unreadLedger } from '../../../protocol/reputation/ledger.ts'

@@ -1,4 +1,4 @@
-/** Standing as people see it: what this machine gave others, and what it can take before strangers for it. */
+/** Reputation as people see it: what this machine gave others, and what it can take before strangers for it. */
 import { type Ledger, roomAt } from '../../../protocol/reputation/ledger.ts'
 
 /** Times are those of the reference GPU (`protocol/reputation/worth.ts`). */

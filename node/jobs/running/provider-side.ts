@@ -205,7 +205,7 @@ export class ProviderSide implements Provider {
   }
 
   #apply(own: ProviderSettings, whyNot?: WhyNot): void {
-    const { interpreter, p2p, bulk, people, keepers, hosting, poolRole } = this.#parts
+    const { interpreter, p2p, bulk, people, maintainers, hosting, poolRole } = this.#parts
     const settings = poolRole?.settings(own) ?? own
     const { reason, isPlanned } = whyNot ?? this.#whyNot(settings)
     const dataMib = cacheRoomMib(settings.diskMib, bulk.cache.forJobs)
@@ -221,11 +221,11 @@ export class ProviderSide implements Provider {
       dataMib,
       ...addressesOf(p2p),
       friends,
-      banned: [...new Set([...people.banned, ...keepers.excludedBut([...settings.allow, ...friends])])],
+      banned: [...new Set([...people.banned, ...maintainers.excludedBut([...settings.allow, ...friends])])],
       ...this.#timeSettings(),
       ...given({
         imageMib: imageSpace && cacheRoomMib(settings.diskMib, imageSpace),
-        strangersPart: keepers.rules && keepers.rules.strangersPercent / 100,
+        strangersPart: maintainers.rules && maintainers.rules.strangersPercent / 100,
         leaving: leaving || undefined
       })
     }

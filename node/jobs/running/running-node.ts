@@ -47,7 +47,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   readonly projects: ProjectNode
   readonly tokens: TokenNode
   readonly ownerLink: OwnerLink
-  readonly keepers: Maintainers
+  readonly maintainers: Maintainers
   readonly provider: ProviderSide
   #closing: Promise<void> | undefined
   #closed = Promise.withResolvers<void>()
@@ -63,7 +63,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     this.projects = parts.projects
     this.tokens = parts.tokens
     this.ownerLink = parts.ownerLink
-    this.keepers = parts.keepers
+    this.maintainers = parts.maintainers
     this.closed = this.#closed.promise
     this.closed.catch(() => {})
     parts.failed.catch((error: unknown) => void this.#onFailure(error))
@@ -74,8 +74,8 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   async status(installedFreshMs?: number): Promise<Node.NodeStatus> {
     this.parts.stopping.signal.throwIfAborted()
     const provider = this.provider.view()
-    const { p2p, reach, relays, config, closedNetwork, version, startedAt, warnings, hosting, keepers } = this.parts
-    const networkFile = keepers.view
+    const { p2p, reach, relays, config, closedNetwork, version, startedAt, warnings, hosting, maintainers } = this.parts
+    const networkFile = maintainers.view
     const [installed, relaying] = await Promise.all([installedView(ROOT, installedFreshMs), relays?.usage()])
     const clock = this.parts.clocks.view()
     const twin = this.parts.twins.view()
@@ -104,7 +104,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
         ...(twin === undefined ? [] : [twinWarning(this.peer, twin)]),
         ...clockWarnings(clock),
         ...this.parts.promises.warnings,
-        ...keepers.warnings,
+        ...maintainers.warnings,
         ...this.projects.warnings,
         ...this.ownerLink.warnings,
         ...(this.parts.poolRole?.warnings ?? []),

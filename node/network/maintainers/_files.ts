@@ -8,7 +8,7 @@ import type { FileParcel } from '../../../protocol/network/file-wire.ts'
 import { createVerify } from '../p2p/identity.ts'
 import { NetworkFiles, type NetworkFilesOptions } from './network-files.ts'
 
-/** A version that three of five keepers have signed. */
+/** A version that three of five maintainers have signed. */
 export function version(
   number: number,
   changes: Parameters<typeof signedBy>[1] = {},

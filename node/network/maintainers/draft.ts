@@ -1,4 +1,4 @@
-/** Makes network files, and joins the signatures of several keepers. The command line and the testnet use it. */
+/** Makes network files, and joins the signatures of several maintainers. The command line and the testnet use it. */
 import { hash } from 'node:crypto'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import {
@@ -19,7 +19,7 @@ import { encodeFile, type FileParcel, readFile } from '../../../protocol/network
 import type { Identity } from '../p2p/identity.ts'
 import { NetworkFileError, problemText } from './errors.ts'
 
-/** What keepers decide. The rest of a file follows from the version before it. */
+/** What maintainers decide. The rest of a file follows from the version before it. */
 export interface Draft {
   keepers: PeerId[]
   threshold: number
@@ -42,7 +42,7 @@ export function draftOf({ file, list }: FileParcel, nowMs: number): Draft {
   return { keepers, threshold, seeds, rules, exclusions: exclusions.filter(({ untilMs }) => untilMs > nowMs) }
 }
 
-/** A file that nobody has signed yet. @throws NetworkFileError if keepers may not decide that */
+/** A file that nobody has signed yet. @throws NetworkFileError if maintainers may not decide that */
 export function makeFile(
   { exclusions, ...decided }: Draft,
   when: Pick<NetworkFile, 'madeAt' | 'endsAt'>,
@@ -70,17 +70,17 @@ export function makeFile(
   }
 }
 
-/** Adds a keeper's signature. @throws NetworkFileError if the key is not that of a keeper */
+/** Adds a maintainer's signature. @throws NetworkFileError if the key is not that of a maintainer */
 export function signFile(parcel: FileParcel, { peer, sign }: Pick<Identity, 'peer' | 'sign'>): FileParcel {
-  const keepers = [...parcel.file.keepers, ...(parcel.before?.file.keepers ?? [])]
-  if (!keepers.includes(peer))
+  const maintainers = [...parcel.file.keepers, ...(parcel.before?.file.keepers ?? [])]
+  if (!maintainers.includes(peer))
     throw new NetworkFileError(
       `${peer} is not a maintainer of the network ${parcel.file.network}, so this key cannot sign: pass a maintainer's key with --key`
     )
   return joinSignatures([parcel, { ...parcel, signatures: [sign(signedBytes(parcel))] }])
 }
 
-/** Joins what several keepers have signed in different places. @throws NetworkFileError if they are not copies of one file */
+/** Joins what several maintainers have signed in different places. @throws NetworkFileError if they are not copies of one file */
 export function joinSignatures(copies: readonly [FileParcel, ...FileParcel[]]): FileParcel {
   const [first] = copies
   const other = copies.find(({ bytes }) => !Buffer.from(bytes).equals(first.bytes))

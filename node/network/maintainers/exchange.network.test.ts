@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import test, { type ExecutionContext } from 'ava'
-import { keeper } from '../../../protocol/network/_maintainers.ts'
+import { maintainer } from '../../../protocol/network/_maintainers.ts'
 import { encodeExclusions } from '../../../protocol/network/file-exclusions.ts'
 import { connected, makeNode, until } from '../p2p/_net.ts'
 import type { SwarmLibp2p } from '../p2p/swarm-libp2p.ts'
@@ -30,7 +30,7 @@ test('a new version reaches nodes over others, with its exclusions, and those th
   const first = await makeMember(t)
   const second = await makeMember(t, first.p2p)
   const third = await makeMember(t, first.p2p)
-  const excluded = keeper(70).peer
+  const excluded = maintainer(70).peer
   const list = encodeExclusions([{ peer: excluded, why: 'junk', untilMs: Date.now() + 60_000 }])
   const next = version(2, { madeAt: Date.now(), endsAt: Date.now() + 1e9, exclusions: hash('sha256', list, 'buffer') })
   second.files.take([{ ...next, list }])

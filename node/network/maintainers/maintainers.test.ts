@@ -1,14 +1,14 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { keeper } from '../../../protocol/network/_maintainers.ts'
+import { maintainer } from '../../../protocol/network/_maintainers.ts'
 import { packFile } from '../../../protocol/network/file-wire.ts'
 import { systemClock } from '../../core/clock.ts'
 import { createVerify } from '../p2p/identity.ts'
 import { scratch, version } from './_files.ts'
 import { Maintainers, type MaintainersOptions } from './maintainers.ts'
 
-const first = version(1, { seeds: [{ peer: keeper(80).peer, address: '127.0.0.1:4101' }] })
+const first = version(1, { seeds: [{ peer: maintainer(80).peer, address: '127.0.0.1:4101' }] })
 
 function open(t: ExecutionContext, changes: Partial<MaintainersOptions>): Maintainers {
   return new Maintainers({
@@ -19,7 +19,8 @@ function open(t: ExecutionContext, changes: Partial<MaintainersOptions>): Mainta
 }
 
 test('seeds that come with Swarm are only known to nodes that a person has started', (t) => {
-  const namesOf = (keepers: Maintainers): string[] => keepers.sources(undefined, () => false).map(({ name }) => name)
+  const namesOf = (maintainers: Maintainers): string[] =>
+    maintainers.sources(undefined, () => false).map(({ name }) => name)
   t.deepEqual(namesOf(open(t, {})), ['seeds'])
   const outside = { closed: 'a test has started it' }
   t.deepEqual(namesOf(open(t, { outside })), [])
@@ -29,14 +30,14 @@ test('seeds that come with Swarm are only known to nodes that a person has start
 })
 
 test('a node has all versions of its package, so that it can give them to nodes with an older one', (t) => {
-  const keepers = open(t, { shipped: () => [first, version(2), version(3)] })
-  t.is(keepers.view?.version, 3)
+  const maintainers = open(t, { shipped: () => [first, version(2), version(3)] })
+  t.is(maintainers.view?.version, 3)
 })
 
 test('an expired file warns, and its seeds still count', (t) => {
   const clock = { ...systemClock, wallMs: () => first.file.endsAt + 1 }
-  const keepers = open(t, { clock })
-  t.regex(keepers.warnings.join(), /expired on .* The network keeps working/)
-  t.is(keepers.sources(undefined, () => false).length, 1)
+  const maintainers = open(t, { clock })
+  t.regex(maintainers.warnings.join(), /expired on .* The network keeps working/)
+  t.is(maintainers.sources(undefined, () => false).length, 1)
   t.deepEqual(open(t, {}).warnings, [])
 })

@@ -1,4 +1,4 @@
-/** What the keepers of this node's network have signed, as the other parts of the node see it. Usual networks have no keepers. */
+/** What the maintainers of this node's network have signed, as the other parts of the node see it. Usual networks have no maintainers. */
 import { join } from 'node:path'
 import type { Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -30,7 +30,7 @@ export interface MaintainersOptions {
   verifyProof: VerifyProof
   clock: Clock
   onUnwritten: (reason: string) => void
-  /** Whether the owner of this machine has let this peer in by name. What she says counts more than what keepers say. */
+  /** Whether the owner of this machine has let this peer in by name. What she says counts more than what maintainers say. */
   isWelcome: (peer: PeerId) => boolean
 }
 
@@ -79,7 +79,7 @@ export class Maintainers {
     })
   }
 
-  /** Whether this network has keepers, and so everybody may find it. */
+  /** Whether this network has maintainers, and so everybody may find it. */
   get isOpen(): boolean {
     return this.#files !== undefined
   }
@@ -112,12 +112,12 @@ export class Maintainers {
     await this.#exchange?.stop()
   }
 
-  /** Whether this node dials a peer, as far as the keepers have a say in it. */
+  /** Whether this node dials a peer, as far as the maintainers have a say in it. */
   mayDial(peer: PeerId): boolean {
     return this.#files?.isExcluded(peer) !== true || this.#options.isWelcome(peer)
   }
 
-  /** Peers whose jobs do not run here because the keepers have excluded them, but for those whom the owner has let in. */
+  /** Peers whose jobs do not run here because the maintainers have excluded them, but for those whom the owner has let in. */
   excludedBut(welcome: readonly PeerId[]): PeerId[] {
     const peers = this.#files?.exclusions.map(({ peer }) => peer) ?? []
     return peers.filter((peer) => !welcome.includes(peer))

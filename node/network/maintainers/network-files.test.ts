@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { DAY_MS, fileOf, FIVE, keeper, MADE_AT } from '../../../protocol/network/_maintainers.ts'
+import { DAY_MS, fileOf, FIVE, maintainer, MADE_AT } from '../../../protocol/network/_maintainers.ts'
 import { encodeExclusions } from '../../../protocol/network/file-exclusions.ts'
 import { filesIn, scratch, version } from './_files.ts'
 
@@ -31,14 +31,14 @@ test('a newer version in the package or the settings counts, and what was kept l
   const folder = scratch(t)
   filesIn(folder).take([version(2), version(3), version(4)])
   t.is(filesIn(folder, { trusted: version(3) }).newest.version, 4)
-  // People have begun anew with other keepers. What the old ones had signed does not count any more.
-  const others = [21, 22, 23].map(keeper)
+  // People have begun anew with other maintainers. What the old ones had signed does not count any more.
+  const others = [21, 22, 23].map(maintainer)
   const trusted = version(3, { keepers: others.map(({ peer }) => peer), threshold: 2 }, others)
   t.is(filesIn(folder, { trusted }).newest.version, 3)
 })
 
 test('exclusions hold once their list has come, and end with their time', (t) => {
-  const peer = keeper(60).peer
+  const peer = maintainer(60).peer
   const list = encodeExclusions([{ peer, why: 'junk', untilMs: MADE_AT + 30 * DAY_MS }])
   const folder = scratch(t)
   let wallMs = MADE_AT
@@ -46,7 +46,7 @@ test('exclusions hold once their list has come, and end with their time', (t) =>
   files.take([version(2, { exclusions: hash('sha256', list, 'buffer') })])
   t.true(files.needsList)
   t.false(files.isExcluded(peer))
-  t.false(files.takeList(encodeExclusions([{ peer: keeper(61).peer, why: 'junk', untilMs: MADE_AT }])))
+  t.false(files.takeList(encodeExclusions([{ peer: maintainer(61).peer, why: 'junk', untilMs: MADE_AT }])))
   t.true(files.takeList(list))
   t.true(files.isExcluded(peer))
   t.true(filesIn(folder, { wallMs: () => wallMs }).isExcluded(peer), 'also after a restart')

@@ -80,7 +80,7 @@ export class NetworkFiles {
       .map(({ file, bytes, signatures }) => ({ file, bytes, signatures }))
   }
 
-  /** The last versions, each with the keepers of the one before it. */
+  /** The last versions, each with the maintainers of the one before it. */
   last(count: number): Array<{ signed: FileParcel; before: PeerId[] }> {
     const all = this.#way.map((signed, at) => ({ signed, before: this.#way[at - 1]?.file.keepers ?? [] }))
     return all.slice(-count)
@@ -122,7 +122,7 @@ export class NetworkFiles {
     return exclusions !== undefined && hash('sha256', list, 'buffer').equals(exclusions)
   }
 
-  /** Who may not take part now, as the keepers have signed it. */
+  /** Who may not take part now, as the maintainers have signed it. */
   get exclusions(): Exclusion[] {
     return this.#nowOf(this.#exclusions)
   }
@@ -148,7 +148,7 @@ export class NetworkFiles {
   #readList(): void {
     const { list, file } = this.parcel
     const read = list === undefined || !this.#isList(list) ? [] : readExclusions(list, file)
-    // Keepers may have signed a list that breaks the rules. Then nobody is excluded.
+    // Maintainers may have signed a list that breaks the rules. Then nobody is excluded.
     this.#exclusions = Array.isArray(read) ? read : []
     this.#firstSeen = noteSeen(this.#firstSeen, this.#exclusions, this.#options.wallMs())
     if (Object.keys(this.#firstSeen).length > 0) this.#write(this.#seenFile, JSON.stringify(this.#firstSeen))

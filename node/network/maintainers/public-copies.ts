@@ -1,6 +1,6 @@
 /**
- * Copies of the network file in the public DHT, for nodes whose seeds have all gone while they were away. A keeper's signature of
- * a file is also what the DHT wants for a value under that keeper's key. So any node can store it, and no keeper has to be there.
+ * Copies of the network file in the public DHT, for nodes whose seeds have all gone while they were away. A maintainer's signature of
+ * a file is also what the DHT wants for a value under that maintainer's key. So any node can store it, and no maintainer has to be there.
  */
 import type { Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -31,11 +31,13 @@ export interface PublicCopiesOptions {
 export function createPublicCopies({ dht, files, verify, isPublic }: PublicCopiesOptions) {
   let timer: NodeJS.Timeout | undefined
 
-  /** What these keepers have signed as this version. */
-  const ask = async (keepers: readonly PeerId[], version: number): Promise<SignedFile[]> => {
+  /** What these maintainers have signed as this version. */
+  const ask = async (maintainers: readonly PeerId[], version: number): Promise<SignedFile[]> => {
     const salt = new TextDecoder().decode(publicNameOf(files.newest.network, version))
     const found = await Promise.all(
-      keepers.map(async (keeper) => await dht.get(keyOfPeer(keeper) ?? new Uint8Array(), salt).catch(() => undefined))
+      maintainers.map(
+        async (maintainer) => await dht.get(keyOfPeer(maintainer) ?? new Uint8Array(), salt).catch(() => undefined)
+      )
     )
     return found
       .map((value) => value && readFile(new Uint8Array(value.value), [new Uint8Array(value.signature)]))
@@ -43,13 +45,13 @@ export function createPublicCopies({ dht, files, verify, isPublic }: PublicCopie
   }
   const fetch = async (): Promise<void> => {
     for (;;) {
-      const { keepers, version } = files.newest
-      const signed = await ask(keepers, version + 1)
-      // One keeper may have stored something else, so each text is looked at with the signatures that it has.
+      const { keepers: maintainers, version } = files.newest
+      const signed = await ask(maintainers, version + 1)
+      // One maintainer may have stored something else, so each text is looked at with the signatures that it has.
       const texts = Map.groupBy(signed, ({ bytes }) => Buffer.from(bytes).toString('base64'))
       for (const same of texts.values()) {
         const [first] = same as [SignedFile, ...SignedFile[]]
-        const joined = first.file.keepers.filter((keeper) => !keepers.includes(keeper))
+        const joined = first.file.keepers.filter((maintainer) => !maintainers.includes(maintainer))
         const more = (await ask(joined, version + 1)).filter(({ bytes }) => Buffer.from(bytes).equals(first.bytes))
         files.take([{ ...first, signatures: [...same, ...more].flatMap(({ signatures }) => signatures) }])
       }
@@ -58,10 +60,10 @@ export function createPublicCopies({ dht, files, verify, isPublic }: PublicCopie
   }
   const store = async (): Promise<void> => {
     for (const { signed, before } of files.last(MAX_REPEATED)) {
-      const keepers = [...new Set([...signed.file.keepers, ...before])]
+      const maintainers = [...new Set([...signed.file.keepers, ...before])]
       const salt = new TextDecoder().decode(publicNameOf(signed.file.network, signed.file.version))
-      const copies = [...signaturesOf(signed, keepers, verify)].map(async ([keeper, signature]) => {
-        const publicKey = keyOfPeer(keeper) ?? new Uint8Array()
+      const copies = [...signaturesOf(signed, maintainers, verify)].map(async ([maintainer, signature]) => {
+        const publicKey = keyOfPeer(maintainer) ?? new Uint8Array()
         await dht.put({ publicKey, salt, seq: signed.file.version, value: signed.bytes, signature })
       })
       await Promise.all(copies)

@@ -6,7 +6,7 @@ import { type FileParcel, unpackFile } from '../../../protocol/network/file-wire
 import { NetworkFileError, notFinished, problemText } from './errors.ts'
 import { shippedFiles } from './shipped.ts'
 
-/** Reads a file that keepers have sent, whoever has signed it. @throws NetworkFileError */
+/** Reads a file that maintainers have sent, whoever has signed it. @throws NetworkFileError */
 export function readNetworkFile(path: string): FileParcel {
   let bytes: Buffer
   try {

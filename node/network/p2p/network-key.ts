@@ -25,7 +25,7 @@ export function localTagOf({ name, secret }: NetworkKey): string {
 
 /**
  * The key, 20 bytes, under which nodes of this network find each other in public. A network without a secret has none, except
- * the open one and others with keepers: its nodes were never asked whether strangers may find them.
+ * the open one and others with maintainers: its nodes were never asked whether strangers may find them.
  */
 export function meetingKeyOf({ name, secret, isOpen }: NetworkKey & { isOpen?: boolean }): Uint8Array | undefined {
   if (secret === undefined && name !== OPEN_NETWORK && isOpen !== true) return undefined

@@ -90,7 +90,7 @@ function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'd
   dequeue(turn, asking)
   const notes = notesFor(turn.state.live.speeds, from, body.needs.family)
   // Notes name those who have worked here. A stranger only learns of those that run the same program.
-  const isOpen = turn.options.edition !== 2 || isAtHome(turn, from) || turn.standing.accounts[from] !== undefined
+  const isOpen = turn.options.edition !== 2 || isAtHome(turn, from) || turn.reputation.accounts[from] !== undefined
   const speeds = isOpen ? notes : notes.filter((note) => note.body.family === body.needs.family)
   const transferBytesPerSecond = expectedRate(turn, from)
   const missing = imageBytes(settings, body.needs)

@@ -75,7 +75,7 @@ export function isAtHome(turn: Turn, requester: PeerId): boolean {
  * jobs that run here have no receipts yet and count too.
  */
 function roomFor(turn: Turn, requester: PeerId, needs: Requirements): number {
-  const { standing, at } = turn
+  const { reputation, at } = turn
   const running = rows(turn).filter(
     (row) => (row.introduced?.by ?? row.requester) === requester && takesUnits(row.phase)
   )
@@ -83,7 +83,7 @@ function roomFor(turn: Turn, requester: PeerId, needs: Requirements): number {
     const ms = Math.max(row.needs.durationMs, at.monoMs - row.heldMono)
     return ms * row.grant.units.length * speedOfUnits(row.grant.units, row.needs)
   })
-  const roomMs = takenMs.reduce((left, ms) => left - ms, roomOf(standing, requester, at.wallMs))
+  const roomMs = takenMs.reduce((left, ms) => left - ms, roomOf(reputation, requester, at.wallMs))
   return roomMs > 0 && roomMs >= worthOf(turn, needs) ? roomMs : 0
 }
 

@@ -41,7 +41,7 @@ function introducedBy({ context }: Turn, { peer, introduced }: GangMember): { in
   return introduced === undefined ? {} : { introduced: { ...introduced, to: context.self, at: peer } }
 }
 
-/** How much an hour at this member counts for the ledger of standing. */
+/** How much an hour at this member counts for the reputation ledger. */
 function speedOfMember({ state }: Turn, job: Job, { peer, speed = 1 }: GangMember): number {
   const gpu = job.plan.find((row) => row.peer === peer)?.model ?? ''
   const run = seenRun(job, state.progress[job.job])

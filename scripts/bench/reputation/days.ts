@@ -1,5 +1,5 @@
 /**
- * `standing_network_*`: the same question as `standing_*`, asked of the whole protocol: two days of 64 peers that have
+ * `reputation_network_*`: the same question as `reputation_*`, asked of the whole protocol: two days of 64 peers that have
  * known each other for ten days, beside the same givers without anybody who only takes.
  */
 import type { Bench } from '../bench.ts'
@@ -12,10 +12,10 @@ const HOURS = 48
 
 export const bench: Bench = {
   figures: [
-    { name: 'standing_network_wait_min', unit: 'min', goal: 10, better: 'less' },
-    { name: 'standing_network_wait_p95_min', unit: 'min', goal: 45, better: 'less' },
+    { name: 'reputation_network_wait_min', unit: 'min', goal: 10, better: 'less' },
+    { name: 'reputation_network_wait_p95_min', unit: 'min', goal: 45, better: 'less' },
     /** The part of the GPU time that ten fakes take, which are a sixth of all peers. */
-    { name: 'standing_network_fakes', unit: '1', goal: 0.1, better: 'less' }
+    { name: 'reputation_network_fakes', unit: '1', goal: 0.1, better: 'less' }
   ],
   async run(report) {
     const run = (name: string, onlyGivers: boolean): ReputationMarketResult => {
@@ -28,9 +28,9 @@ export const bench: Bench = {
     const { waitP50, waitP95, fakes, newcomers } = run('all peers', false)
     report(`${(100 * newcomers).toFixed(0)} % of new peers were served`)
     return {
-      standing_network_wait_min: [waitP50],
-      standing_network_wait_p95_min: [waitP95],
-      standing_network_fakes: [fakes]
+      reputation_network_wait_min: [waitP50],
+      reputation_network_wait_p95_min: [waitP95],
+      reputation_network_fakes: [fakes]
     }
   }
 }

@@ -1,6 +1,6 @@
 /**
  * A market in which GPUs are short, with the ledger of nodes and none of their messages. It takes seconds
- * for weeks, so it shows what the rules of standing lead to. Providers follow them as nodes do: those with room first,
+ * for weeks, so it shows what the rules of reputation lead to. Providers follow them as nodes do: those with room first,
  * the largest first; then those whom a common partner introduces; then strangers, who also get 3 % of the time when
  * others wait.
  */

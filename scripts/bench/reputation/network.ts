@@ -1,6 +1,6 @@
 /**
  * A network of 64 peers in which GPUs are short: the very machines that nodes run, with all their messages, over
- * simulated links. People ask again whenever their job found no free machine. Standing needs days to grow, and days of
+ * simulated links. People ask again whenever their job found no free machine. Reputation needs days to grow, and days of
  * all messages take long, so the peers begin with the ledgers that the market without messages leaves them.
  */
 import { quantile } from '../bench.ts'
@@ -70,7 +70,7 @@ class Network {
     const world = { ...SMALL_WORLD, counts: SMALL_WORLD.counts.filter(([kind]) => kind !== 'newcomer') }
     const ledgers = days === 0 ? [] : ledgersAfter({ seed, load: LOAD, days, onlyGivers, world, endAt: EPOCH_AT })
     this.#part = new MachinesPart({
-      standingOf: (node) => ledgers[node],
+      ledgerOf: (node) => ledgers[node],
       // The fakes belong to one attacker, who has one network.
       originOf: (node) => (this.#kinds[node] === 'fake' ? 'fakes' : `network ${node}`),
       onLine: ({ event, job = '' }) => {

@@ -5,16 +5,16 @@ import type { Entry } from '../bench.ts'
 export const REPUTATION_BENCHES: Entry[] = [
   {
     names: [
-      'standing_wait_min',
-      'standing_wait_p95_min',
-      'standing_fakes',
-      'standing_newcomers',
-      'standing_newcomers_full'
+      'reputation_wait_min',
+      'reputation_wait_p95_min',
+      'reputation_fakes',
+      'reputation_newcomers',
+      'reputation_newcomers_full'
     ],
     load: async () => (await import('./reputation.ts')).bench
   },
   {
-    names: ['standing_network_wait_min', 'standing_network_wait_p95_min', 'standing_network_fakes'],
+    names: ['reputation_network_wait_min', 'reputation_network_wait_p95_min', 'reputation_network_fakes'],
     load: async () => (await import('./days.ts')).bench
   }
 ]

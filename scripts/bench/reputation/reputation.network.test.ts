@@ -10,7 +10,7 @@ test('without free riders nobody waits, and with them the fakes get little', (t)
   t.true(fakes > 0 && fakes < 0.06, String(fakes))
 })
 
-test('the benches of standing measure the figures that their list names', async (t) => {
+test('the benches of reputation measure the figures that their list names', async (t) => {
   for (const { names, load } of REPUTATION_BENCHES) {
     const { figures } = await load()
     t.deepEqual(

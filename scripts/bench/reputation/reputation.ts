@@ -1,5 +1,5 @@
 /**
- * `standing_*`: whether those who give are served first when GPUs are short, with 500 peers of whom 150 give, for 40
+ * `reputation_*`: whether those who give are served first when GPUs are short, with 500 peers of whom 150 give, for 40
  * days. Only the second half counts. It has the ledger of nodes, and none of their messages.
  */
 import type { Bench, FigureSpec } from '../bench.ts'
@@ -19,13 +19,13 @@ function textOf({ waitP50, waitP95, fakes, newcomers }: ReputationMarketResult):
 
 export const bench: Bench = {
   figures: [
-    less('standing_wait_min', 'min', 10),
-    less('standing_wait_p95_min', 'min', 45),
+    less('reputation_wait_min', 'min', 10),
+    less('reputation_wait_p95_min', 'min', 45),
     /** The part of all GPU time that 100 fake identities take, which give nothing. */
-    less('standing_fakes', '1', 0.025),
+    less('reputation_fakes', '1', 0.025),
     /** The part of those who come with nothing and get their first job done within a day, also at a load of 0.95. */
-    more('standing_newcomers', 0.97),
-    more('standing_newcomers_full', 0.75)
+    more('reputation_newcomers', 0.97),
+    more('reputation_newcomers_full', 0.75)
   ],
   async run(report) {
     const results: ReputationMarketResult[] = []
@@ -41,11 +41,11 @@ export const bench: Bench = {
       }
     }
     return {
-      standing_wait_min: results.map(({ waitP50 }) => waitP50),
-      standing_wait_p95_min: results.map(({ waitP95 }) => waitP95),
-      standing_fakes: results.map(({ fakes }) => fakes),
-      standing_newcomers: results.map(({ newcomers }) => newcomers),
-      standing_newcomers_full: full.map(({ newcomers }) => newcomers)
+      reputation_wait_min: results.map(({ waitP50 }) => waitP50),
+      reputation_wait_p95_min: results.map(({ waitP95 }) => waitP95),
+      reputation_fakes: results.map(({ fakes }) => fakes),
+      reputation_newcomers: results.map(({ newcomers }) => newcomers),
+      reputation_newcomers_full: full.map(({ newcomers }) => newcomers)
     }
   }
 }

@@ -1,4 +1,4 @@
-/** Who is in the simulated markets of `standing_*`, and what they want. */
+/** Who is in the simulated markets of `reputation_*`, and what they want. */
 
 export type Kind = 'giver' | 'rider' | 'fake' | 'newcomer'
 

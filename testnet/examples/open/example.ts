@@ -25,7 +25,7 @@ const statusOf = ({ stdout }: StepRun): NodeStatus => JSON.parse(stdout) as Node
 const signed = (name: string): Example['steps'][number] => ({
   name: `${name} signs`,
   args: (network) => [
-    'keeper',
+    'maintainer',
     'sign',
     fileIn(network, 'open-2.network'),
     '--key',
@@ -34,7 +34,7 @@ const signed = (name: string): Example['steps'][number] => ({
   ]
 })
 
-/** An open network: strangers, keepers and seeds, but no address that anybody has to know. */
+/** An open network: strangers, maintainers and seeds, but no address that anybody has to know. */
 export const example: Example = {
   about:
     'An open network: a new node joins without an address, runs a job on a stranger’s machine, and another joins after all original bootstrap nodes are gone',
@@ -61,14 +61,14 @@ export const example: Example = {
     {
       name: 'draft',
       args: (network) => {
-        const keeper = (name: string): string => keyOf(network.testnet.dir, name)
+        const maintainer = (name: string): string => keyOf(network.testnet.dir, name)
         const publicNodes = network.testnet.nodes.filter(isPublic)
         const { peer, address } = seedOf(publicNodes.at(-1) ?? network.requester)
         const [host = '', port = ''] = address.split(':')
         return [
-          ...['keeper', 'draft', fileIn(network, 'open-1.network'), '--output', fileIn(network, 'open-2.network')],
+          ...['maintainer', 'draft', fileIn(network, 'open-1.network'), '--output', fileIn(network, 'open-2.network')],
           // Emil has lost his key, and Frida takes his place.
-          ...['--without-keeper', keeper('emil'), '--keeper', keeper('frida')],
+          ...['--without-maintainer', maintainer('emil'), '--maintainer', maintainer('frida')],
           ...['--seed', `/ip4/${host}/tcp/${port}/p2p/${peer}`]
         ]
       }
@@ -77,13 +77,13 @@ export const example: Example = {
     signed('ben'),
     {
       name: 'publish too early',
-      args: (network) => ['keeper', 'publish', fileIn(network, 'open-2.network')],
+      args: (network) => ['maintainer', 'publish', fileIn(network, 'open-2.network')],
       exitCode: 2
     },
     signed('clara'),
     {
       name: 'publish',
-      args: (network) => ['keeper', 'publish', fileIn(network, 'open-2.network')],
+      args: (network) => ['maintainer', 'publish', fileIn(network, 'open-2.network')],
       check: async ({ network: { testnet } }, expect) => {
         const areAll = async (): Promise<true | undefined> => {
           const all = await Promise.all(testnet.nodes.map(async (node) => await testnet.status(node)))

@@ -1,4 +1,4 @@
-/** Founds the network of this example: its keepers, and their first network file. */
+/** Founds the network of this example: its maintainers, and their first network file. */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { packFile } from '../../../protocol/network/file-wire.ts'
@@ -10,10 +10,10 @@ import { startDht } from './public-dht.ts'
 export const MAINTAINERS = ['anna', 'ben', 'clara', 'dora', 'emil'] as const
 const DAY_MS = 86_400_000
 
-/** The folder in which the keepers of a testnet have their keys and files. */
-export const maintainersIn = (dir: string): string => join(dir, 'keepers')
+/** The folder in which the maintainers of a testnet have their keys and files. */
+export const maintainersIn = (dir: string): string => join(dir, 'maintainers')
 
-/** A keeper's public key. It is made if there is none. */
+/** A maintainer's public key. It is made if there is none. */
 export const keyOf = (dir: string, name: string): string =>
   loadOrCreateIdentity(join(maintainersIn(dir), `${name}.key`)).peer
 

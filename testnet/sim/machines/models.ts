@@ -14,7 +14,7 @@ export interface MachineModels {
   /** The network that a node is in, as others see it. @default nobody knows */
   originOf?: (node: number) => string
   /** What passed between a node and others before the run. A crash loses it. @default nothing */
-  standingOf?: (node: number) => Ledger | undefined
+  ledgerOf?: (node: number) => Ledger | undefined
   /** Whether heartbeats from which nothing follows bypass the machines. The runs are the same. @default true */
   notesHeartbeats?: boolean
   /** Receives every line of all event logs. */

@@ -44,7 +44,7 @@ export interface NodeOptions {
   crashes: boolean
   factory?: MachineFactory
   /** What passed between it and others before the run. */
-  standing?: Ledger | undefined
+  reputation?: Ledger | undefined
   /** Whether heartbeats from which nothing follows bypass the machine (`steady.ts`). @default true */
   notesHeartbeats?: boolean | undefined
 }
@@ -87,7 +87,7 @@ export class MachineNode {
   #steady: Steady | undefined
 
   constructor(options: NodeOptions) {
-    const { index, self, host, rng, peer, settings, crashes, factory = createPeer, standing } = options
+    const { index, self, host, rng, peer, settings, crashes, factory = createPeer, reputation } = options
     const { notesHeartbeats = true } = options
     this.index = index
     this.self = self
@@ -97,7 +97,7 @@ export class MachineNode {
     // Waiting would change the traces of released scenarios, which published results rely on.
     this.#machine = factory({ ...peer, self, ignoresLeavingLead: true })
     const initial = this.#machine.initial()
-    this.#driver = this.#drive(standing === undefined ? initial : { ...initial, standing })
+    this.#driver = this.#drive(reputation === undefined ? initial : { ...initial, standing: reputation })
     this.#journal = crashes ? new Journal(this.#machine) : undefined
     // A machine that misbehaves may do so with heartbeats too.
     if (factory === createPeer && notesHeartbeats) this.#steady = new Steady(self)

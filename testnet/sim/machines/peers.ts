@@ -28,7 +28,7 @@ export class Peers {
   /** Whether nodes can crash. Journals are kept only then. */
   #crashes: boolean
 
-  #models: Pick<MachineModels, 'standingOf' | 'notesHeartbeats'>
+  #models: Pick<MachineModels, 'ledgerOf' | 'notesHeartbeats'>
 
   constructor(host: Host, offers: Offers, roles: Map<number, Role>, models: MachineModels) {
     this.#models = models
@@ -100,7 +100,7 @@ export class Peers {
       peer: { ...this.#options, self },
       settings: this.#offers.settingsOf(node, self),
       crashes: this.#crashes,
-      standing: this.#models.standingOf?.(node),
+      reputation: this.#models.ledgerOf?.(node),
       notesHeartbeats: this.#models.notesHeartbeats,
       ...(factory === undefined ? {} : { factory })
     })

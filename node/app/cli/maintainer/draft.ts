@@ -92,16 +92,16 @@ function addedMaintainers({ maintainer = [], keeper = [] }: DecisionFlags): Peer
 }
 
 function decided(draft: Draft, flags: DecisionFlags): Draft {
-  const keepers = [...new Set([...draft.keepers, ...addedMaintainers(flags)])]
+  const maintainers = [...new Set([...draft.keepers, ...addedMaintainers(flags)])]
   const added = (flags.seed ?? []).map(seedOf)
   const seeds = [...draft.seeds.filter(({ peer }) => !added.some((seed) => seed.peer === peer)), ...added]
   const { least, most } = RULE_BOUNDS.strangersPercent
   // A threshold that was decided stays, unless the maintainers have become too many or too few for it.
-  const half = Math.floor(keepers.length / 2) + 1
-  const kept = draft.threshold >= half && draft.threshold < keepers.length ? draft.threshold : half
+  const half = Math.floor(maintainers.length / 2) + 1
+  const kept = draft.threshold >= half && draft.threshold < maintainers.length ? draft.threshold : half
   return {
     ...draft,
-    keepers,
+    keepers: maintainers,
     seeds,
     threshold: flags.threshold === undefined ? kept : whole('--threshold', flags.threshold, 1, 9),
     rules:

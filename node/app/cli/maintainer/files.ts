@@ -1,4 +1,4 @@
-/** Reads and writes the files that keepers send each other. */
+/** Reads and writes the files that maintainers send each other. */
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { FileParcel } from '../../../../protocol/network/file-wire.ts'

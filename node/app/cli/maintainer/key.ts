@@ -1,4 +1,4 @@
-/** `swarm keeper key`: makes the key of a keeper. It has nothing to do with the key of any node. */
+/** `swarm maintainer key`: makes the key of a maintainer. It has nothing to do with the key of any node. */
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { closeKeyFile, loadOrCreateIdentity } from '../../../network/p2p/identity.ts'

@@ -1,4 +1,4 @@
-/** Keepers in several places, with the commands that they type and the files that they send each other. */
+/** Maintainers in several places, with the commands that they type and the files that they send each other. */
 import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
@@ -13,7 +13,7 @@ import { makePlace, swarm } from '../_harness.ts'
 const PEER = '12D3KooWQsAeUPMH3eWETFmEFT3i8iy5rqXdMGMvAEJXHE9pgaZS'
 
 /** People with a folder and a key each. */
-async function keepers(t: ExecutionContext, ...names: string[]) {
+async function maintainers(t: ExecutionContext, ...names: string[]) {
   const { dir, env } = makePlace(t)
   const placeOf = (name: string): string => join(dir, name)
   const run = async (name: string, ...args: string[]) => await swarm(['keeper', ...args], { cwd: placeOf(name), env })
@@ -47,8 +47,8 @@ function nodeOf(dir: string, networkFile: string, wallMs = Date.now): NetworkFil
   })
 }
 
-test('keepers in three places begin a network, replace a lost key and exclude a peer', async (t) => {
-  const { dir, run, json, send, keys, fileOf } = await keepers(t, 'anna', 'ben', 'clara', 'dora')
+test('maintainers in three places begin a network, replace a lost key and exclude a peer', async (t) => {
+  const { dir, run, json, send, keys, fileOf } = await maintainers(t, 'anna', 'ben', 'clara', 'dora')
   const [anna = '', ben = '', clara = '', dora = ''] = keys
   const seed = `/ip4/203.0.113.7/tcp/4101/p2p/${PEER}`
   const all = ['--maintainer', anna, '--maintainer', ben, '--keeper', clara]
@@ -80,8 +80,8 @@ test('keepers in three places begin a network, replace a lost key and exclude a 
   })
 })
 
-test('one keeper alone can do nothing, and an expired file still leads on', async (t) => {
-  const { dir, run, json, send, keys, fileOf } = await keepers(t, 'anna', 'ben', 'mallory')
+test('one maintainer alone can do nothing, and an expired file still leads on', async (t) => {
+  const { dir, run, json, send, keys, fileOf } = await maintainers(t, 'anna', 'ben', 'mallory')
   const [anna = '', ben = '', mallory = ''] = keys
   await json('anna', 'new', 'ours', ...keys.flatMap((key) => ['--keeper', key]), '--term', '1d')
   await run('anna', 'sign', 'ours-1.network')
@@ -111,7 +111,7 @@ test('one keeper alone can do nothing, and an expired file still leads on', asyn
 })
 
 test('who leased a GPU twice is excluded for a year, with the proof that nodes have', async (t) => {
-  const { dir, run, json, send, keys, fileOf } = await keepers(t, 'anna', 'ben', 'clara')
+  const { dir, run, json, send, keys, fileOf } = await maintainers(t, 'anna', 'ben', 'clara')
   await json('anna', 'new', 'ours', ...keys.flatMap((key) => ['--keeper', key]))
   const sign = async (file: string): Promise<void> => {
     await run('anna', 'sign', file)
@@ -154,7 +154,7 @@ test('who leased a GPU twice is excluded for a year, with the proof that nodes h
 })
 
 test('wrong use is explained, and no file with signatures is lost by it', async (t) => {
-  const { run, json, send, keys } = await keepers(t, 'anna', 'ben', 'clara', 'stranger')
+  const { run, json, send, keys } = await maintainers(t, 'anna', 'ben', 'clara', 'stranger')
   const all = keys.slice(0, 3).flatMap((key) => ['--keeper', key])
   await json('anna', 'new', 'ours', ...all)
   await json('anna', 'new', 'ours', ...all, '--strangers', '5', '--output', 'other')

@@ -1,4 +1,4 @@
-/** `swarm keeper check`: shows what a network file says, what it changes, and who has signed it. */
+/** `swarm maintainer check`: shows what a network file says, what it changes, and who has signed it. */
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { type NetworkFile, type Seed, signaturesOf, unfinished } from '../../../../protocol/network/file.ts'
 import { readExclusions } from '../../../../protocol/network/file-exclusions.ts'
@@ -34,8 +34,8 @@ export function fileJson(parcel: FileParcel) {
 }
 
 function signersOf(parcel: FileParcel): PeerId[] {
-  const keepers = new Set([...parcel.file.keepers, ...(parcel.before?.file.keepers ?? [])])
-  return [...signaturesOf(parcel, [...keepers], createVerify()).keys()]
+  const maintainers = new Set([...parcel.file.keepers, ...(parcel.before?.file.keepers ?? [])])
+  return [...signaturesOf(parcel, [...maintainers], createVerify()).keys()]
 }
 
 function exclusionsOf({ list, file }: FileParcel) {
@@ -46,16 +46,17 @@ function exclusionsOf({ list, file }: FileParcel) {
 export function showFile({ out, err }: Output, parcel: FileParcel): void {
   const { file, before } = parcel
   const signed = new Set(signersOf(parcel))
-  const keeperLine = (keeper: PeerId): string => `${keeper}${signed.has(keeper) ? out.colors.green('  signed') : ''}`
-  const leaving = before?.file.keepers.filter((keeper) => !file.keepers.includes(keeper)) ?? []
+  const maintainerLine = (maintainer: PeerId): string =>
+    `${maintainer}${signed.has(maintainer) ? out.colors.green('  signed') : ''}`
+  const leaving = before?.file.keepers.filter((maintainer) => !file.keepers.includes(maintainer)) ?? []
   const exclusions = exclusionsOf(parcel).map(({ peer, why, untilMs, proof }) => {
     const ground = proof === undefined ? 'without a proof' : 'with a proof'
     return `${peer} until ${day(untilMs)}, ${ground}: ${plain(why)}`
   })
   printFields(out, {
     network: `${file.network}, version ${file.version} of ${day(file.madeAt)}; the next one is due on ${day(file.endsAt)}`,
-    maintainers: file.keepers.map(keeperLine).join('\n'),
-    leaving: leaving.map(keeperLine).join('\n'),
+    maintainers: file.keepers.map(maintainerLine).join('\n'),
+    leaving: leaving.map(maintainerLine).join('\n'),
     'signatures needed': `${file.threshold} of ${file.keepers.length}`,
     'bootstrap nodes': file.seeds.map(seedText).join('\n') || 'none: new nodes need another way to join',
     strangers: `get ${file.rules.strangersPercent} % of the time while others wait`,
@@ -67,7 +68,7 @@ export function showFile({ out, err }: Output, parcel: FileParcel): void {
   else err.line(`incomplete: ${problemText(problem)}`)
 }
 
-/** What a keeper should look at before signing. */
+/** What a maintainer should look at before signing. */
 function changes(before: NetworkFile, file: NetworkFile): string[] {
   const differences = (name: string, old: readonly string[], now: readonly string[]): string[] => [
     ...now.filter((one) => !old.includes(one)).map((one) => `new ${name}: ${one}`),

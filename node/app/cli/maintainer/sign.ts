@@ -1,4 +1,4 @@
-/** `swarm keeper sign`, `combine` and `publish`: what happens to a draft until all nodes have it. */
+/** `swarm maintainer sign`, `combine` and `publish`: what happens to a draft until all nodes have it. */
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { type FileParcel, packFile } from '../../../../protocol/network/file-wire.ts'

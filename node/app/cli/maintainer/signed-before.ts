@@ -1,5 +1,5 @@
 /**
- * Remembers beside a keeper's key what it has signed. Nodes keep the first valid file of a version that they see, so two of one
+ * Remembers beside a maintainer's key what it has signed. Nodes keep the first valid file of a version that they see, so two of one
  * version would split a network.
  */
 import { hash } from 'node:crypto'

@@ -20,7 +20,7 @@ test('a node that relays for others says how much', (t) => {
   )
 })
 
-test('standing is said in hours, and only by those who have some', (t) => {
+test('reputation is said in hours, and only by those who have some', (t) => {
   const HOUR_MS = 3_600_000
   const text = (gave: number, room: number, providers: number) =>
     work(statusOf({ standing: { gaveMs: gave * HOUR_MS, roomMs: room * HOUR_MS, providers } }))['reputation']

@@ -35,7 +35,7 @@ export const showStatus = asking((client) => client.status.$get()).telling((stat
     )
 })
 
-const NO_STANDING = { gaveMs: 0, roomMs: 0, providers: 0 }
+const NO_REPUTATION = { gaveMs: 0, roomMs: 0, providers: 0 }
 
 /** Who this node is, and how others can reach it. */
 export function identity(sink: Sink, status: NodeStatus): Fields {
@@ -58,7 +58,7 @@ export function identity(sink: Sink, status: NodeStatus): Fields {
         : status.owner === undefined
           ? 'the invitation that `swarm network` prints'
           : '',
-    maintainers: keepersText(status),
+    maintainers: maintainersText(status),
     excluded: excludedText(status)
   }
 }
@@ -93,14 +93,14 @@ function alone(status: NodeStatus): string {
 }
 
 /** Who decides about the seeds and rules of an open network. Empty in other networks. */
-function keepersText({ networkFile: file }: NodeStatus): string {
+function maintainersText({ networkFile: file }: NodeStatus): string {
   if (file === undefined) return ''
   const { version, keepers, threshold, seeds, endsAt } = file
   const dates = `version ${version}, valid until ${momentText(endsAt, Date.now())}`
   return `${keepers.length}, of whom ${threshold} must sign; ${count(seeds.length, 'bootstrap node')}; ${dates}`
 }
 
-/** Who may not take part, as the keepers have signed it. */
+/** Who may not take part, as the maintainers have signed it. */
 function excludedText({ networkFile: file }: NodeStatus): string {
   const rows = file?.exclusions.map(
     ({ peer, why, untilAt }) => `${peer} until ${momentText(untilAt, Date.now())}: ${plain(why)}`
@@ -227,7 +227,7 @@ function ownersAllowText({ settings: { allow }, isolation }: NodeStatus['provide
 }
 
 /** Empty as long as this machine has done nothing for others. */
-function standingText({ gaveMs, roomMs, providers }: NodeStatus['standing'] = NO_STANDING): string {
+function reputationText({ gaveMs, roomMs, providers }: NodeStatus['standing'] = NO_REPUTATION): string {
   if (gaveMs === 0 && providers === 0) return ''
   const room = providers === 0 ? 'none' : `${hours(roomMs)} at ${count(providers, 'provider')}`
   return `provided ${hours(gaveMs)}; priority allowance: ${room}`
@@ -243,7 +243,7 @@ export function work({ provider: { leases }, relaying, activeJobs, standing, poo
         )
         .join('\n') || 'none',
     pools: pools.map((pool) => `${plain(pool.name)}  ${poolLine(pool)}`).join('\n'),
-    reputation: standingText(standing),
+    reputation: reputationText(standing),
     relays:
       relaying === undefined
         ? ''

@@ -1,4 +1,4 @@
-/** Routes about the node itself: status, page, peers, metrics, events, what the keepers of its network have signed, and shutdown. */
+/** Routes about the node itself: status, page, peers, metrics, events, what the maintainers of its network have signed, and shutdown. */
 import { join } from 'node:path'
 import { Hono } from 'hono'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
@@ -23,9 +23,9 @@ export function nodeRoutes(context: ApiContext) {
       await page.closeNetwork()
       return c.json({ closed: true })
     })
-    .get('/network-file', (c) => c.json({ file: Buffer.from(node.keepers.pack()).toString('base64') }))
+    .get('/network-file', (c) => c.json({ file: Buffer.from(node.maintainers.pack()).toString('base64') }))
     .post('/network-file', accept('json', PackedFileSchema), (c) =>
-      c.json(node.keepers.publish(Buffer.from(c.req.valid('json').file, 'base64')), 201)
+      c.json(node.maintainers.publish(Buffer.from(c.req.valid('json').file, 'base64')), 201)
     )
     .get('/settings', (c) => c.json({ settings: [...settings] }))
     .get('/peers', (c) => c.json({ peers: node.peers() }))

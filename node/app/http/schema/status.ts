@@ -1,4 +1,4 @@
-/** Schemas of a node: its status, page, peers and provider, and the file that the keepers of its network sign. */
+/** Schemas of a node: its status, page, peers and provider, and the file that the maintainers of its network sign. */
 import * as z from 'zod'
 import type { ProviderSettings } from '../../../../protocol/provider-settings.ts'
 import { Egress, UdpReach } from '../../../../protocol/messages/messages.ts'
@@ -97,7 +97,7 @@ export const NetworkFileSchema: z.ZodType<NetworkFileView> = z.object({
   withheld: z.object({ version: Count, peers: Count }).optional()
 })
 
-/** The signed file in base64, as keepers send it to each other. */
+/** The signed file in base64, as maintainers send it to each other. */
 export const PackedFileSchema = z.object({ file: z.base64().max(2 * MAX_LIST_BYTES) })
 
 export const StatusSchema: z.ZodType<NodeStatus> = z.object({

@@ -30,7 +30,7 @@ export async function connect(
   const { config, closedNetwork, clock, identity, verify, events, metrics, traffic, host, outside } = foundation
   /** Notices if another machine uses this node's key. */
   const twins = new TwinWatch(clock)
-  const keepers = new Maintainers({
+  const maintainers = new Maintainers({
     ...{ network: config.network, networkFile: config.networkFile, folder: config.dataDir },
     ...{ verify, clock, outside, onUnwritten: foundation.onUnwritten },
     verifyProof: (peer, proof) => proves(peer, proof, { network: config.network, verify }),
@@ -39,15 +39,15 @@ export async function connect(
       return allow.includes(peer) || friends.includes(peer)
     }
   })
-  const place = { name: config.network, secret: closedNetwork?.secret, isOpen: keepers.isOpen }
+  const place = { name: config.network, secret: closedNetwork?.secret, isOpen: maintainers.isOpen }
   const key = config.publicDht ? meetingKeyOf(place) : undefined
   /** Where strangers of this network meet. Undefined if it is switched off, or if nobody may find the network. */
   const publicDht = key && createPublicDht({ key, outside: startingAt(outside, config.dhtNodes) })
   cleanup.defer(async () => await publicDht?.close())
-  const seeds = keepers.sources(publicDht, () => p2p.reach().isPublic)
+  const seeds = maintainers.sources(publicDht, () => p2p.reach().isPublic)
   const p2p = await createP2p({
-    mayDial: (peer) => keepers.mayDial(peer),
-    onComposed: (node) => keepers.attach(node),
+    mayDial: (peer) => maintainers.mayDial(peer),
+    onComposed: (node) => maintainers.attach(node),
     onForeignAdvert: (advert) => {
       link.report({ type: 'advertSeen', seq: advert.body.seq, ended: advert.body.ttlMs === 0 })
       twins.note(advert, { name: link.stateOf().provider.live.settings?.name ?? '', addrs: p2p.addrs() })
@@ -79,7 +79,7 @@ export async function connect(
     version
   })
   cleanup.defer(async () => await p2p.stop())
-  cleanup.defer(async () => await keepers.stop())
+  cleanup.defer(async () => await maintainers.stop())
   const reach = new ReachWatch({
     config,
     isClosed: closedNetwork !== undefined,
@@ -118,7 +118,7 @@ export async function connect(
     forwardPort: async (port) => await reach.openUdp(port),
     returnPort: (port) => reach.closeUdp(port)
   }
-  return { p2p, keepers, reach, relays, publicDht, twins, meetingPoints }
+  return { p2p, maintainers, reach, relays, publicDht, twins, meetingPoints }
 }
 
 export type Connection = Awaited<ReturnType<typeof connect>>

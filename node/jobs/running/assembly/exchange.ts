@@ -105,7 +105,7 @@ export function openExchange(
     onChange: (archives) => report({ type: 'heldArchives', archives })
   })
   const shared = { ...parts, client, report, emit }
-  const keeper = stoppedAtEnd(new ResultHolder(shared))
+  const resultHolder = stoppedAtEnd(new ResultHolder(shared))
   // `swarm provider set` can have changed it since the start.
   const maxBytes = (): number => maxResultBytes(config, stateOf().provider.live.settings?.maxArchiveBytes)
   const hasSucceeded = (id: JobId): boolean => {
@@ -151,7 +151,7 @@ export function openExchange(
     ownVolumes,
     bulk,
     client,
-    keeper,
+    resultHolder,
     kept,
     collector,
     resultUploads,

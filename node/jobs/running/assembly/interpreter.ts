@@ -95,12 +95,12 @@ function connectedPeers({ p2p, people }: Pick<Connection, 'p2p'> & { people: Peo
 }
 
 /** Keeps results for others on a provider, and fetches them to the requester. */
-function transfer(effect: TransferEffect, { keeper, collector }: Exchange): void {
+function transfer(effect: TransferEffect, { resultHolder, collector }: Exchange): void {
   switch (effect.type) {
     case 'keepOutputs':
-      return keeper.keep(effect)
+      return resultHolder.keep(effect)
     case 'dropOutputs':
-      return void keeper.drop(effect.job, effect.attempt)
+      return void resultHolder.drop(effect.job, effect.attempt)
     case 'followLogs':
       return void collector.follow(effect)
     case 'fetchResult':

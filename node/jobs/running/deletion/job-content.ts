@@ -19,15 +19,15 @@ export async function deleteFiles(
   { job, requester }: RequestedJob,
   claim: JobClaim
 ): Promise<void> {
-  const { config, self, interpreter, hosting, keeper, blobs } = parts
+  const { config, self, interpreter, hosting, resultHolder, blobs } = parts
   for (const lease of claim.leases) {
     const { leases, gangs, copies } = interpreter.state.provider.table
     if ([leases[lease], gangs[lease], copies[lease]].some((one) => one && one.requester !== requester)) continue
     const attempt = Number(lease.split('/')[1])
     if (hosting.work.lease(job, attempt) !== undefined || hasSandboxFiles(config.dataDir, jobName(self, job, attempt)))
       throw notYet('its sandbox has not been removed')
-    await keeper.drop(job, attempt)
-    if (keeper.isFetching(job, attempt)) throw notYet('its result is still being copied')
+    await resultHolder.drop(job, attempt)
+    if (resultHolder.isFetching(job, attempt)) throw notYet('its result is still being copied')
     await blobs.erase(lease)
   }
   await parts.uploadCache.forget(requester)

@@ -78,7 +78,7 @@ export class LeaseData {
   #running: Promise<void>[] = []
   #sources: BlobSource[] = []
   /** Who keeps results of earlier jobs. */
-  #keepers: BlobSource[] = []
+  #mirrors: BlobSource[] = []
   #stopping = new AbortController()
   /** What makes programs wait for files. Resolves with undefined where nothing can. */
   #gate: Promise<FileGate | undefined> | undefined
@@ -159,8 +159,8 @@ export class LeaseData {
     if (this.#stopping.signal.aborted) return undefined
     const { bulk, lease, requester, job, attempt } = this.#options
     if (this.#sources.length === 0) this.addSource(bulk.dataSource(requester, job, attempt, true))
-    const keepers = (dataset.keptBy ?? []).flatMap(({ peer }) => (peer === requester ? [] : bulk.keptSource(peer)))
-    this.#keepers.push(...keepers)
+    const mirrors = (dataset.keptBy ?? []).flatMap(({ peer }) => (peer === requester ? [] : bulk.keptSource(peer)))
+    this.#mirrors.push(...mirrors)
     const meter = this.#options.hostPolicy?.meterFor({ job, attempt, requester })
     const set = new ArrivingSet({
       ...own,
@@ -174,7 +174,7 @@ export class LeaseData {
       holder: `data ${lease}`,
       requester,
       sources: this.#sources,
-      keepers,
+      mirrors,
       signal: this.#stopping.signal,
       onBadSource: ({ source: peer, index: chunk, expected, got }) => {
         const { sha256 } = dataset.manifest
@@ -252,7 +252,7 @@ export class LeaseData {
   async stop(): Promise<void> {
     this.abort()
     await Promise.all(this.#running)
-    for (const source of [...this.#sources, ...this.#keepers]) source.close?.()
+    for (const source of [...this.#sources, ...this.#mirrors]) source.close?.()
     if (this.#sets.length > 0) await this.#options.bulk.cache.release(`data ${this.#options.lease}`)
   }
 

@@ -50,20 +50,20 @@ export async function launch(
   bwrap: Bubblewrap,
   first: Program
 ): Promise<Launched> {
-  const keeper = await startBwrap(cgroups, names, bwrap)
+  const holder = await startBwrap(cgroups, names, bwrap)
   const close = async (): Promise<void> => {
-    keeper.child.stdin?.end()
-    await keeper.ended
+    holder.child.stdin?.end()
+    await holder.ended
   }
   try {
-    const init = await readInit(keeper.pipes[INFO_FD - ARGS_FD] as Duplex)
+    const init = await readInit(holder.pipes[INFO_FD - ARGS_FD] as Duplex)
     const started = await enter(cgroups, names, init, first)
     const program = started.program()
     const running = sandboxProcess(started, program, init)
     const exited = Promise.allSettled([running.exited])
       .then(close)
       .then(() => running.exited)
-    return { init, program, process: { ...running, pid: keeper.child.pid ?? -1, exited } }
+    return { init, program, process: { ...running, pid: holder.child.pid ?? -1, exited } }
   } catch (error) {
     await close()
     throw error

@@ -10,35 +10,35 @@ const logger = {
 } as unknown as ComponentLogger
 
 /** GossipSub's own `PeerScore` with this node's parameters. `seconds` applies its decay, once for each second. */
-function keeper(appScore = 0) {
+function scorer(appScore = 0) {
   const params = createPeerScoreParams(scoreParams(PROFILES.public, () => appScore))
   params.topics[topic] = createTopicScoreParams(OFFER_TOPIC_SCORE)
-  const keeper = new PeerScore(params, null, logger, { scoreCacheValidityMs: 0 })
+  const scorer = new PeerScore(params, null, logger, { scoreCacheValidityMs: 0 })
   let ids = 0
   return {
     join: (peer: string, ip?: string) => {
-      keeper.addPeer(peer)
-      if (ip !== undefined) keeper.addIP(peer, ip)
-      keeper.graft(peer, topic)
+      scorer.addPeer(peer)
+      if (ip !== undefined) scorer.addIP(peer, ip)
+      scorer.graft(peer, topic)
     },
     deliver: (peer: string, count: number) => {
       for (let i = 0; i < count; i++) {
-        keeper.validateMessage(`m${++ids}`)
-        keeper.deliverMessage(peer, `m${ids}`, topic)
+        scorer.validateMessage(`m${++ids}`)
+        scorer.deliverMessage(peer, `m${ids}`, topic)
       }
     },
     invalid: (peer: string, count: number) => {
-      for (let i = 0; i < count; i++) keeper.rejectInvalidMessage(peer, topic)
+      for (let i = 0; i < count; i++) scorer.rejectInvalidMessage(peer, topic)
     },
     seconds: (count: number) => {
-      for (let i = 0; i < count; i++) keeper.refreshScores()
+      for (let i = 0; i < count; i++) scorer.refreshScores()
     },
-    score: (peer: string) => keeper.score(peer)
+    score: (peer: string) => scorer.score(peer)
   }
 }
 
 test('a peer is graylisted after three invalid messages, however good it was, and not after two', (t) => {
-  const { join, deliver, invalid, score } = keeper()
+  const { join, deliver, invalid, score } = scorer()
   join('p')
   deliver('p', 1000)
   t.is(score('p'), 30, 'capped')
@@ -49,7 +49,7 @@ test('a peer is graylisted after three invalid messages, however good it was, an
 })
 
 test('invalid messages are forgotten within an hour, but not after a minute', (t) => {
-  const { join, invalid, seconds, score } = keeper()
+  const { join, invalid, seconds, score } = scorer()
   join('p')
   invalid('p', 3)
   seconds(60)
@@ -59,7 +59,7 @@ test('invalid messages are forgotten within an hour, but not after a minute', (t
 })
 
 test('a peer that delivers messages scores above a silent one, and silence is not punished', (t) => {
-  const { join, deliver, seconds, score } = keeper()
+  const { join, deliver, seconds, score } = scorer()
   join('silent')
   join('honest')
   deliver('honest', 3)
@@ -71,7 +71,7 @@ test('a peer that delivers messages scores above a silent one, and silence is no
 })
 
 test('a banned peer stays graylisted, however good it was', (t) => {
-  const { join, deliver, score } = keeper(BANNED_SCORE)
+  const { join, deliver, score } = scorer(BANNED_SCORE)
   join('p')
   deliver('p', 1000)
   t.true(score('p') <= SCORE_THRESHOLDS.graylistThreshold)
@@ -89,7 +89,7 @@ test('sharing an address only counts if it is public', (t) => {
 })
 
 test('eight nodes behind one address are as good as others, and a crowd behind one is graylisted', (t) => {
-  const { join, score } = keeper()
+  const { join, score } = scorer()
   const behind = (ip: string, count: number) => {
     const peers = Array.from({ length: count }, (_, i) => `${ip}/${i}`)
     for (const peer of peers) join(peer, ip)

@@ -85,7 +85,7 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
     bans: options.bans,
     newPace: createRelayRate(relayMbps)
   })
-  const keeper =
+  const relayManager =
     reservations &&
     createRelayManager({
       reservations,
@@ -112,8 +112,8 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
   const apply = async (): Promise<void> => {
     if (stopped.signal.aborted) return
     const place = evidence.place()
-    keeper?.want(place === 'private')
-    keeper?.wake()
+    relayManager?.want(place === 'private')
+    relayManager?.wake()
     await node.services.dht.setMode(place === 'private' ? 'client' : 'server')
     await (place === 'public' && relayMbps > 0 && options.mayRelay() ? server.start() : server.stop())
   }
@@ -267,7 +267,7 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
       clearTimeout(settling)
       clearInterval(timer)
       for (const mirror of mirrors) mirror.stop()
-      await Promise.all([applying.idle(), asking, trying, keeper?.stop()])
+      await Promise.all([applying.idle(), asking, trying, relayManager?.stop()])
       await server.stop()
     }
   }

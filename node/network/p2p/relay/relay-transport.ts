@@ -1,6 +1,6 @@
 /**
  * Connects to nodes behind routers through relays, and lets others connect to this node in that way. It is the transport
- * of `@libp2p/circuit-relay-v2`, but `relay-keeper.ts` chooses the relays: the library's own search takes whichever
+ * of `@libp2p/circuit-relay-v2`, but `relay-manager.ts` chooses the relays: the library's own search takes whichever
  * answers first, and gives up a relay for good after one failure.
  */
 import { circuitRelayTransport } from '@libp2p/circuit-relay-v2'
