@@ -1,18 +1,18 @@
-/** How the reputation ledger follows from the journal: each countersigned receipt is booked once, by both of its sides. */
+/** Derives the reputation ledger from the journal. Both parties book each countersigned receipt exactly once. */
 import type { ReceiptSignature, Signed } from './messages/messages.ts'
 import type { ProviderRecord } from './provider/record.ts'
 import type { RequesterRecord } from './requester/records.ts'
 import { bookIntroduction, type Ledger, unreadLedger, withPast } from './reputation/ledger.ts'
 import { bookReceipt, isOwn, receiptId, receiptOf, type SignedReceipt } from './reputation/receipts.ts'
 
-/** The receipts of earlier releases have been read. `accounts` has what passed with each peer by them. */
+/** Receipts that predate the ledger have been imported. `accounts` has their totals per peer. */
 export interface ReputationRead {
   type: 'standing/read'
   volatile: true
   accounts: Ledger['accounts']
 }
 
-/** All peers against which there is a proof, and until when it counts. */
+/** Every peer with a double-lease proof against it, and when that proof expires. */
 export interface ReputationBroken {
   type: 'standing/broken'
   volatile: true
@@ -21,7 +21,7 @@ export interface ReputationBroken {
 
 type ReputationSource = ProviderRecord | RequesterRecord | ReputationRead | ReputationBroken
 
-/** The ledger after these records. The snapshot of an earlier release has none. */
+/** Applies records to the ledger. `ledger` is undefined if the snapshot predates it. */
 export function bookRecords(ledger: Ledger | undefined, records: readonly ReputationSource[]): Ledger {
   let next = ledger ?? unreadLedger()
   for (const record of records) {

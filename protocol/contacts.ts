@@ -1,6 +1,6 @@
 import type { PeerId } from './messages/messages.ts'
 
-/** What this peer's owner has said about other peers. Nothing in it is a peer's own claim. */
+/** How this node's owner has classified other peers. It never relies on what a peer claims about itself. */
 export interface Contacts {
   /** This peer and its owner's other machines. */
   mine: readonly PeerId[]

@@ -1,49 +1,48 @@
 /**
- * Runs a peer's machine, in a node as in the simulators. Each input is one turn:
+ * Runs a peer's state machine, both in a node and in the simulators. Each input is one turn:
  *
- * 1. The machine decides, and the state changes at once.
- * 2. The durable records go to the store as one entry.
- * 3. The effects wait until the entry is on the disk and the effects of all earlier turns have begun.
+ * 1. The state machine decides, and the in-memory state changes immediately.
+ * 2. The durable records are written to the store as one entry.
+ * 3. The effects run once that entry is on disk and the effects of all earlier turns have started.
  *
- * Later turns are decided meanwhile, so the store can write several entries together. A timer can therefore fire after
- * the machine has replaced or cleared it. Such a timer is stale, and never reaches the machine.
+ * Later turns are decided in the meantime, so the store can batch its writes. A timer can therefore fire after the
+ * state machine has replaced or cleared it. The driver drops such stale timers.
  */
 import { isDurable } from './journal.ts'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
 import type { Decision, JournalRecord, Machine, Moment } from './machine.ts'
 
-/** What surrounds a machine. `S` and `R` are its state and its records. */
+/** `S` is the state machine's state type, and `R` its record type. */
 export interface DriverOptions<S, R extends JournalRecord> {
   machine: Pick<Machine<S, R>, 'decide'>
-  /** The state to begin with. */
   state: S
   /** The time of the next turn, and its random numbers. */
   clock: () => Moment
-  /** Begins to write an entry. `Driver.written` has to be called for each one that is on the disk, in order. */
+  /** Starts writing an entry. The store must call `Driver.written` once per persisted entry, in order. */
   store: (entry: R[]) => void
-  /** Carries out an effect. What comes of it is a later input. */
+  /** Runs an effect. Its result arrives as a later input. */
   world: (effect: Effect) => void
   /** Called after each turn with the new state, before its effects. */
   onState?: ((state: S) => void) | undefined
-  /** Lets stale timers act, as release 0.3 did. Only for simulations, whose released traces contain some. @default false */
+  /** Delivers stale timers, as release 0.3 did. Only for reproducing released simulation traces. @default false */
   passesStaleTimers?: boolean | undefined
 }
 
-/** A turn whose effects have not begun. They wait for the entry with this number. */
+/** A turn whose effects wait until journal entry number `entry` is persisted. */
 interface Turn {
   effects: readonly Effect[]
   entry: number
   next: Turn | undefined
 }
 
-/** After a restart, a new driver goes on with the state that the store gives. */
+/** After a restart, create a new driver with the state recovered from the store. */
 export class Driver<S, R extends JournalRecord> {
   state: S
   #options: DriverOptions<S, R>
   /** Inputs that arrived during a turn. */
   #inputs: Input[] = []
-  /** The turns that wait, as a list of their own: arrays cost the simulator about 5 % of its speed. */
+  /** The queue of pending turns. It is a linked list because an array slows the simulator by about 5 %. */
   #first: Turn | undefined
   #last: Turn | undefined
   #entries = 0
@@ -79,20 +78,20 @@ export class Driver<S, R extends JournalRecord> {
     this.#act()
   }
 
-  /** The next entry is on the disk. */
+  /** Signals that the oldest pending entry has been persisted. */
   written(): void {
     this.#writtenEntries++
     this.#act()
   }
 
-  /** Ends all decisions and effects, also in the middle of a turn. */
+  /** Stops processing inputs and running effects, even in the middle of a turn. */
   stop(): void {
     this.#isStopped = true
     this.#inputs = []
     this.#first = this.#last = undefined
   }
 
-  /** Decides and changes the state, and leaves it at that: nothing is stored, and no effect follows. */
+  /** Updates the in-memory state only, without storing records or running effects. */
   step(input: Input, at: Moment): Decision<S, R> {
     const decision = this.#options.machine.decide(this.state, input, at)
     this.state = decision.state

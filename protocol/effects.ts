@@ -70,10 +70,10 @@ export type Effect =
       self: PeerId
       members: MeshMember[]
       head: PeerId
-      /** The envelope of the Commit, by which relays know the members. */
+      /** The signed Commit, which proves membership to relays. */
       commit?: Uint8Array
     }
-  /** The running attempt has another lead or a new member. Relays know a new member by this `commit`. */
+  /** The running attempt has a new lead or member. `commit` proves the new membership to relays. */
   | { type: 'changeMembers'; lease: LeaseKey; epoch: number; members: MeshMember[]; head: PeerId; commit?: Uint8Array }
   | { type: 'openTunnel'; lease: LeaseKey; epoch: number; peer: TunnelPeerSpec }
   | { type: 'closeTunnel'; lease: LeaseKey; epoch: number; peer: PeerId }
@@ -82,11 +82,11 @@ export type Effect =
   /** Starts the program, once: on the lead, or with `rank` (`perNode`) this member's own process. */
   | { type: 'startProgram'; lease: LeaseKey; epoch: number; command: string[]; requester: PeerId; rank?: number }
   /**
-   * Packs the output if `pack` is set, then ends and removes everything of the lease. The answer is always a `stopped`
-   * report, even if there was nothing to stop. A stop overtakes a start. A running program gets `graceMs` to save its
-   * work, or less if this host allows less. Default: hardly any time. With `afterLead`, the program at the lead has this
-   * time too, and everything that it uses here stays until it has ended. With `goesOn`, another attempt of the job may go on
-   * from what the program saves.
+   * Packs the output if `pack` is set, then tears down the lease, cancelling any start in progress. Always answered by
+   * a `stopped` report, even if nothing was running.
+   * - `graceMs`: time for the program to save its work, capped by this host. Default: almost none.
+   * - `afterLead`: the lead's program gets that time too, and what it uses here stays up until it exits.
+   * - `goesOn`: a later attempt may resume from what the program saves.
    */
   | {
       type: 'stopWork'
@@ -96,7 +96,7 @@ export type Effect =
       graceMs?: number
       afterLead?: boolean
       goesOn?: boolean
-      /** Kills the sandbox first, without SIGTERM: the other members train on. */
+      /** Kills the sandbox first, without SIGTERM, because the other members keep training. */
       kill?: true
     }
   /** At the lead and the holder of the copy: fetches these outputs and the log from their members and keeps them. */

@@ -1,5 +1,3 @@
-/** What all errors of Swarm have in common. */
-
 /**
  * The base class of all errors that Swarm throws. `name` is for people, `code` for programs, `cause` is the original
  * error.
@@ -7,7 +5,7 @@
 export class SwarmError<Code extends string = string> extends Error {
   override readonly name: string
   readonly code: Code
-  /** What to type or change next, unless the message says it. */
+  /** The suggested fix or next command, if the message does not include it. */
   declare readonly hint?: string
 
   constructor(name: string, code: Code, message: string, options?: ErrorOptions) {
@@ -17,7 +15,7 @@ export class SwarmError<Code extends string = string> extends Error {
   }
 }
 
-/** The base of a class of errors with this name: `class DataError extends errorsNamed<DataErrorCode>('DataError') {}`. */
+/** Creates a named base class: `class DataError extends errorsNamed<DataErrorCode>('DataError') {}`. */
 export function errorsNamed<Code extends string>(
   name: string
 ): new (

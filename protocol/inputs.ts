@@ -33,7 +33,7 @@ export type Input =
   | { type: 'command'; command: Command }
   | { type: 'peerDown'; peer: PeerId }
   | { type: 'report'; report: Report }
-  /** The first input after a replay. Timers and idempotent effects start again; a provider's holds and leases end. */
+  /** The first input after a journal replay. Restarts timers and idempotent effects, and ends all holds and leases. */
   | { type: 'restarted' }
 
 /** What a person or the API asks this peer to do. */
@@ -42,11 +42,11 @@ export type Command =
   | { type: 'submitJob'; job: JobId; trace: string; spec: JobSpec }
   | { type: 'confirmPlan'; job: JobId; accept: boolean }
   | { type: 'stopJob'; job: JobId }
-  /** Another provider takes the place of `peer`, `now` or once the program has stored something. */
+  /** Replaces `peer` with another provider, either `now` or after the program's next checkpoint. */
   | { type: 'replaceMember'; job: JobId; peer: PeerId; now: boolean }
   /** Removes an ended job from the state, if nothing about it can change any more. */
   | { type: 'forgetJob'; job: JobId }
-  /** Removes the text of a job that has ended here from the provider's state. */
+  /** Removes an ended job's name, command and log lines from the provider's state. */
   | { type: 'eraseJob'; job: JobId; requester: PeerId }
   /** Replaces what this node's provider offers: units, price, region, who is allowed, and more. */
   | { type: 'setProvider'; settings: ProviderSettings }
@@ -74,15 +74,15 @@ export type Report =
   | { type: 'pastRuns'; runs: readonly SeenRun[] }
   /** How well providers were connected in earlier jobs of this peer. */
   | { type: 'pastLinks'; links: PastLinks }
-  /** What passed with each peer by the receipts of earlier releases. It makes an unread ledger complete. */
+  /** Per-peer totals of the receipts that predate the ledger. Importing them completes the ledger. */
   | { type: 'pastReputation'; accounts: Ledger['accounts'] }
-  /** All peers that are known to have leased a unit twice, and until when that counts. */
+  /** Every peer with a double-lease proof against it, and when that proof expires. */
   | { type: 'brokenPromises'; broken: NonNullable<Ledger['broken']> }
-  /** What requesters wrote about this provider's speed before the node's start. */
+  /** Requesters' speed notes about this provider, loaded at startup. */
   | { type: 'speedNotes'; notes: ReadonlyArray<Signed<SpeedNote>> }
   /**
-   * Others have a newer advert of this node, with this sequence number: its clock was set back, or its key is copied.
-   * `ended`: it says that the node offers nothing any more.
+   * The DHT has a newer advert of this node, so its clock was set back or its key was copied. `ended` means that the
+   * advert is a tombstone.
    */
   | { type: 'advertSeen'; seq: number; ended: boolean }
   /** The result of a `lookup`. `unfit` says why other providers do not fit, if fewer fit than are needed. */
@@ -137,7 +137,7 @@ export type Report =
   /** The program logged scalars: the new points, and a summary of all so far. */
   | { type: 'scalarsLogged'; lease: LeaseKey; epoch: number; curves: ScalarCurve[]; summary: ScalarCurve[] }
   | { type: 'syncReported'; lease: LeaseKey; epoch: number; reported: SyncEvent }
-  /** The job's environment is being made. `line` says what is done now, for people. */
+  /** The job's environment is being built. `line` describes the current step to the user. */
   | { type: 'preparing'; lease: LeaseKey; epoch: number; line: string }
   /** At the head: the run's storage has seen this many changes, in all attempts. Reported at most once a second. */
   | { type: 'stored'; lease: LeaseKey; epoch: number; changes: number }

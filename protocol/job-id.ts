@@ -1,6 +1,4 @@
-/**
- * Ids of jobs. An id follows from the requester and the job's trace, so nobody can take the id of another's job first.
- */
+/** A job id is a hash of the requester and the trace id, so no other peer can claim it first. */
 import { fromString } from 'uint8arrays/from-string'
 import { toString } from 'uint8arrays/to-string'
 import type { Hash } from './messages/envelope.ts'
@@ -9,7 +7,7 @@ import type { JobId, PeerId } from './messages/messages.ts'
 /** How many bytes of the hash an id contains. */
 const ID_BYTES = 8
 
-/** The last answer. In a simulation all providers ask the same, one soon after the other. */
+/** A one-entry cache: in a simulation, all providers compute the same id in quick succession. */
 let last: { hash: Hash; requester: PeerId; trace: string; id: JobId } | undefined
 
 /** The id of a requester's job. The trace is random, drawn once for each job, and part of all its offers and Awards. */

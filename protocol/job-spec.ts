@@ -11,9 +11,9 @@ export interface JobSpec {
   archive: Blob
   /** The requirements file, whose digest is `needs.requirements`. */
   requirements?: Blob
-  /** Why `needs.gpus.minDriver` follows from the requirements file, for people. Absent: the user has named it. */
+  /** Explains to the user how `needs.gpus.minDriver` was derived from the requirements. Absent if the user set it. */
   driverReason?: string
-  /** What the job asks for, one after the other, if it cannot start with what stands above. Default: it ends then. */
+  /** Fallback requirements, tried in order if the job cannot start. Without any, the job fails. */
   otherwise?: Demands[]
   /** Set on the fallback of a job that may run without its project's packages. */
   withoutPackages?: true
@@ -28,16 +28,16 @@ export interface JobSpec {
   /** Wait for `confirmPlan` before Awards are sent. */
   confirm: boolean
   /**
-   * With `minNodes`: how many times in a row the job may start again after a loss without having got further (README,
-   * section 9.1). Default: what the requester's node says.
+   * With `minNodes`: the limit on consecutive restarts without progress (README, section 9.1). Default: the node's
+   * setting.
    */
   maxRestarts?: number
-  /** Whether another provider may take the place of one that holds up the others. @default false */
+  /** Whether a straggler may be replaced by another provider. @default false */
   replaceSlow?: boolean
   times?: JobTimes
   /** @default fast */
   prefer?: Preference
-  /** When the job should be done (wall clock). Default: no such time. */
+  /** The job's deadline (wall clock), if any. */
   doneBy?: number
   /** Only providers that meet all of these rules learn of the job. Default: anyone who is not banned. */
   only?: AudienceRule[]
@@ -49,7 +49,7 @@ export interface JobSpec {
 
 /** Allows the providers that any of its fields names. */
 export interface AudienceRule {
-  /** Where the rule comes from, for people: `--only anna`. */
+  /** The rule's source, for display: `--only anna`. */
   label: string
   /** `friends` includes `mine`. */
   group?: 'mine' | 'friends'
@@ -58,10 +58,10 @@ export interface AudienceRule {
   peers: PeerId[]
 }
 
-/** What a job asks for, with the packages that it brings. */
+/** A job's hardware and package requirements. */
 export type Demands = Pick<JobSpec, 'needs' | 'requirements' | 'driverReason' | 'withoutPackages'>
 
-/** How long phases of one job may take, in ms, as a person set them. A missing value means the requester's default. */
+/** The user's timeouts for one job. A missing value means the requester's default. */
 export interface JobTimes {
   /** How long bids are collected at most. */
   bidsMs?: number | undefined
@@ -75,6 +75,6 @@ export interface JobTimes {
   retentionMs?: number | undefined
   /** How long the program may save its work when it is stopped. */
   graceMs?: number | undefined
-  /** How long the sandbox of a program that failed is kept, so that one can look into it. */
+  /** How long the sandbox of a failed program is kept for debugging. */
   holdMs?: number | undefined
 }

@@ -1,6 +1,6 @@
 /**
- * How long things last in the protocol, and how often they are tried. Requesters and providers share them. README
- * sections 5 to 10 explain them; the largest sizes of messages are in `messages/codec.ts`.
+ * Timeouts and retry limits shared by requesters and providers (README, sections 5 to 10). Message size limits are in
+ * `messages/codec.ts`.
  */
 
 /** How much the clocks of two honest hosts may differ. */
@@ -8,45 +8,45 @@ export const MAX_SKEW_MS = 30_000
 
 // Offers and bids
 
-/** How long an offer lives. Less than gossip remembers messages, so that no offer is heard twice. */
+/** Shorter than gossip's deduplication window, so that no offer is delivered twice. */
 export const OFFER_TTL_MS = 60_000
-/** How long the envelopes of other messages are valid. Every repeat is signed again. */
+/** The lifetime of all other envelopes. Each retransmission is signed afresh. */
 export const MESSAGE_TTL_MS = 60_000
-/** Most candidates of a lookup that are asked directly, or four for each node if that is more. */
+/** How many lookup results get the offer directly. Raised to four per requested node for large jobs. */
 export const MAX_ASKED = 20
 /** How long bids are collected at most. */
 export const BID_WINDOW_MS = 3_000
-/** How long bids are still collected after the n-th fitting one. */
+/** How long bidding stays open once there is a matching bid for every requested node. */
 export const BID_GRACE_MS = 100
-/** With fewer fitting bids than nodes, bids are collected at least this long: gossip is slower than a direct question. */
+/** The minimum bidding window while there are too few matching bids: gossip is slower than a direct request. */
 export const GOSSIP_GRACE_MS = 1_000
-/** This many fitting bids end the collection at once, or as many as the job has nodes if that is more. */
+/** This many matching bids close the window early. Raised to the node count for large jobs. */
 export const ENOUGH_BIDS = 10
-/** How long a bid may be accepted, and a plan made of bids waits for its confirmation. */
+/** How long a bid is valid, and so how long a plan can wait for the user's confirmation. */
 export const BID_VALID_MS = 30_000
 /** After this many plans without a confirmation the job ends. */
 export const MAX_PLANS = 10
-/** The least `retryAfterMs` of a refusal, also used while a lease is about to end. */
+/** The minimum `retryAfterMs` of a refusal. Also used when a lease is about to end. */
 export const ENDING_SOON_MS = 2_000
-/** The largest `retryAfterMs` of a refusal, for leases whose end is not known. A requester waits no longer, whatever a provider says. */
+/** The maximum `retryAfterMs`, used when a lease's end is unknown. Requesters clamp larger values to it. */
 export const MAX_BUSY_MS = 60_000
 /**
- * How long a provider remembers who waits for it. Who waits asks again within `MAX_BUSY_MS`, and then needs some seconds to
- * find providers.
+ * The lifetime of an entry in a provider's queue. A queued requester retries within `MAX_BUSY_MS`, plus a few seconds
+ * for its lookup.
  */
 export const WAITING_MS = MAX_BUSY_MS + 10_000
-/** How long units are kept for a requester that was called. */
+/** How long units stay reserved for a queued requester after the provider has sent it Free. */
 export const CALL_MS = 2_000
-/** Most slots that one remote requester has at a provider. Each job needs several of their connection's streams. */
+/** Caps a remote requester's slots at a provider, because each job uses several streams of their connection. */
 export const MAX_SLOTS_PER_REQUESTER = 32
 
 // Holds, and the attempts of a job
 
-/** How long GPUs are held for an attempt. At least three times what 99 % of gangs need for their Commit. */
+/** How long GPUs are held for an attempt: at least three times the p99 time to Commit. */
 export const HOLD_TTL_MS = 15_000
 /** How long grants are awaited. The other half of the hold is left for the Commit. */
 export const AWARD_MS = HOLD_TTL_MS / 2
-/** With n grants, how long the answer of a better ranked provider is awaited. */
+/** Once there are enough grants, how long to wait for one from a better-ranked provider. */
 export const GRANT_GRACE_MS = 50
 /** How long all leases are awaited after the Commit. */
 export const COMMIT_MS = 5_000
@@ -54,13 +54,13 @@ export const COMMIT_MS = 5_000
 export const FORMING_GRACE_MS = 10_000
 /** After this many failed attempts the job ends. */
 export const MAX_FAILED_ATTEMPTS = 10
-/** After this many restarts in a row that got no further, a job that lost a provider ends. The user may set it. */
+/** The default limit on consecutive restarts without progress after losing a provider. */
 export const MAX_RESTARTS = 10
-/** After the loss of an attempt that had started: how long providers are looked for before finding none is a failure. */
+/** How long to keep searching for providers after a running attempt is lost, before the job fails. */
 export const COME_BACK_MS = 1_800_000
 /**
- * A tunnel that both sides have opened, and through which nothing has arrived after this time, cannot be joined. Hard
- * pairs over a relay need up to 2 s, and a busy host answers late.
+ * A tunnel fails if no packet arrives this long after both sides opened it. Relayed peers behind hard NATs need up to 2
+ * s, and a busy host responds late.
  */
 export const TUNNEL_MS = 10_000
 /** The responder waits longer, because it cannot know whether the initiator has opened its side yet. */
@@ -69,50 +69,49 @@ export const RESPONDER_TUNNEL_MS = 30_000
 export const WITHDRAW_MS = 10_000
 /** With `perNode`: a member that has not confirmed Started after this time will not start its process. */
 export const RANK_START_MS = 60_000
-/** Who has not said for this long that a member makes an environment has ended that, or cannot be heard. */
+/** Without a progress update for this long, an environment build counts as finished or its member as unreachable. */
 export const PREPARING_FRESH_MS = 15_000
-/** How often the phase timeout looks again whether an environment is still being made. */
+/** How often an overdue start rechecks whether an environment is still being built. */
 export const PREPARING_AGAIN_MS = 5_000
 
-/** How far a unit's time may be from the requester's clock: twice what clocks of peers may differ by. */
+/** How far the timestamps of a UnitTime may be from the requester's clock. */
 export const UNIT_TIME_SLACK_MS: number = 2 * MAX_SKEW_MS
 /**
- * For this long after a restart no time of a unit is signed for. The journal may be that of an older copy, and what was
- * signed since then may have been signed by a clock that was ahead, while the one of now is behind.
+ * No UnitTime covers this period after a restart. The journal may have been restored from a backup, so the node may
+ * have forgotten intervals that it signed with a fast clock, while its clock is now slow.
  */
 export const RESTORED_GAP_MS: number = 2 * UNIT_TIME_SLACK_MS
 
 /** Details in a member list are cut to this length, so that 255 losses fit into a message. */
 export const MAX_LOSS_CHARS = 200
 
-// Silence: when a member counts as lost
+// Failure detection
 
-/** Pause between heartbeats of members. */
 export const HEARTBEAT_EVERY_MS = 1_000
 /**
- * A member counts as lost after this silence, and the lead too if others are heard and do not hear it either. With 10 s
- * nobody was lost by mistake at 5 % packet loss.
+ * A member is declared lost after this much silence. So is the lead, if reachable members do not hear it either. At 5 %
+ * packet loss, 10 s gave no false positives.
  */
 export const LOST_MS = 10_000
-/** The same before Started. Sandboxes and Ray start then, and a busy host answers late. */
+/** Replaces `LOST_MS` before Started, when hosts are busy starting sandboxes and Ray. */
 export const LOST_FORMING_MS = 15_000
 /**
- * The same if everybody is silent at once, since it is then more likely that the one who listens is cut off. Also for a
- * member that is only slow: it or its host still answers.
+ * Replaces `LOST_MS` when all peers are silent, which suggests that this node is the one cut off. Also applies to a
+ * slow member whose node or host still responds.
  */
 export const LOST_ALL_MS = 60_000
 /**
- * The lead is lost after this silence if other bidders are silent too, because then the requester itself is cut off. As
- * long as leases last without a signature.
+ * The timeout for the lead when other bidders are silent too, which means that the requester is cut off. Equals the
+ * default time for which leases survive without a renewal.
  */
 export const CUT_OFF_MS = 600_000
 /** How recently others must have been heard for the requester to know that it is not cut off. */
 export const HEARD_MS = 5_000
-/** A member tells the requester that it hears the lead, if that was not longer ago. */
+/** A member reports the lead as alive if it heard from it within this time. */
 export const LEAD_HEARD_MS = 2_500
 /** How often the requester checks who is silent. */
 export const WATCH_EVERY_MS = 2_000
-/** If such a check or a heartbeat is this late, the process itself stood still, and everybody gets the full time again. */
+/** A check or heartbeat this late means that the local process stalled, so all silence timeouts restart. */
 export const STALLED_MS = 3_000
 
 /** How long the lead waits for the other side's report after a process fails, or after a minority excludes the rest. */
@@ -120,13 +119,13 @@ export const VERDICT_MS = 15_000
 
 // Renewals of leases
 
-/** A renewal that is this late is asked for. */
+/** A member requests a renewal once it is this overdue. */
 export const RENEWAL_LATE_MS = 10_000
-/** Pause between two peers that are asked for a renewal. */
+/** The delay before asking the next peer for a renewal. */
 export const ASK_EVERY_MS = 2_000
 /** Longest pause between two rounds of asking. */
 export const MAX_ASK_ROUND_MS = 20_000
-/** How much more time than its own count a signer accepts for each unit, in renewals and receipts, because clocks differ. */
+/** The excess usage per unit that a signer accepts in renewals and receipts, to allow for clock drift. */
 export const USAGE_TOLERANCE_MS = 1_000
 /** How often a lapsed lease is checked for a lead that is silent. */
 export const ORPHAN_CHECK_MS = 30_000
@@ -135,47 +134,47 @@ export const ORPHAN_CHECK_MS = 30_000
 
 /** How long a program may save its work after it was asked to end, unless its job says otherwise. */
 export const GRACE_MS = 30_000
-/** The most that counts of what a job asks for. Otherwise the lead could be made to wait for its members for ever. */
+/** Caps a job's grace period, so that a job cannot make the lead wait for its members forever. */
 export const MAX_GRACE_MS = 1_200_000
-/** How long after a stop, or after its term, the lead counts as lost. */
+/** The lead is declared lost if the job has not ended this long after a stop or after the end of its term. */
 export const STOP_MS = 60_000
 /** A stop of a lease's work that is not confirmed within this time is requested again. */
 export const RESTOP_MS = 30_000
-/** Members that have not sent LeaseEnd this long after the outcome and the time for saving are left out of the result. */
+/** Members that send no LeaseEnd within this time after the outcome and grace period are left out of the result. */
 export const STRAGGLERS_MS = 60_000
-/** How long the result waits in all for members that say that they pack a large output. 12 GB take a minute or two. */
+/** The total wait for members that report they are still packing a large output. 12 GB take a minute or two. */
 export const PACKING_MS = 1_500_000
 /** How long after Finish the requester asks for the Result. */
 export const FINISH_ASK_MS = 5_000
-/** How long the Result is awaited after the last Finish: `STRAGGLERS_MS`, and as much again. */
+/** How long to wait for the Result after the latest Finish. */
 export const FINISH_MS = 2 * STRAGGLERS_MS
 /** How long the Result is awaited after the first Finish, however often it is repeated. */
 export const FINISH_AT_MOST_MS = 1_800_000
 /** How long outputs of the other members are awaited after the loss of the lead. */
 export const SALVAGE_MS = 60_000
-/** How often the files of a result are requested again if no report comes: by the lead, and by the requester. */
+/** The retry interval for downloading a result's files, at the lead and at the requester. */
 export const REFETCH_MS = 60_000
 /** After this many reports of missing files the result is accepted without them. */
 export const MAX_FETCHES = 5
-/** The least rate at which a requester fetches an output. Its member keeps it for as long as that takes. */
+/** The slowest download rate assumed for a requester. It determines how long a member keeps its output. */
 export const SLOWEST_FETCH_BYTES_PER_MS = 100
-/** Longest pause between repeats of messages that outlive an attempt: Finish, LeaseEnd, Result. */
+/** The backoff cap for messages that outlive an attempt: Finish, LeaseEnd and Result. */
 export const BACKOFF_END_CAP_MS = 30_000
 /** How long answers about ended holds, leases and jobs are kept. Copies of old envelopes have expired by then. */
 export const ANSWER_TTL_MS = 600_000
 
 // Adverts
 
-/** How long an advert is valid, and the longest life that others store it for. */
+/** The lifetime of an advert, and the maximum that DHT servers accept. */
 export const ADVERT_TTL_MS = 600_000
-/** Pause between the first adverts after the start. */
+/** The republish interval right after startup. */
 export const ANNOUNCE_EVERY_MS = 5_000
-/** How long adverts follow each other in this short pause. */
+/** How long after startup `ANNOUNCE_EVERY_MS` applies. */
 export const ANNOUNCE_FOR_MS = 30_000
 
 // Terms of leases
 
-/** The term of a job of which nobody has said how long it takes. Providers know such a job by this very number. */
+/** The term of a job with no declared duration. Providers recognize such jobs by this exact value. */
 export const DEFAULT_TERM_MS = 86_400_000
 /** The longest that a provider keeps a result. A node asks for that much, unless its settings or the job say otherwise. */
 export const MAX_RETENTION_MS = 604_800_000
@@ -196,18 +195,15 @@ export const MAX_PHASE_TIMEOUT_MS = 1_800_000
 const SLOWEST_START_BYTES_PER_MS = 500
 const MAX_START_MS = 8 * 3_600_000
 /**
- * How long the start waits for members that say that they still prepare. They may only claim that, and their units are not
- * billed meanwhile. So the limit follows from sizes that all parties have agreed on.
+ * The deadline for members that report they are still preparing. That claim cannot be verified and the time is not
+ * billed, so the limit is derived from download sizes that all parties agreed on.
  */
 export function longestStartMs({ image, data = [] }: { image?: Sized | undefined; data?: readonly Sized[] }): number {
   const bytes = data.reduce((sum, { sizeBytes }) => sum + sizeBytes, image?.sizeBytes ?? 0)
   return Math.min(MAX_START_MS, MAX_PHASE_TIMEOUT_MS + bytes / SLOWEST_START_BYTES_PER_MS)
 }
 type Sized = { sizeBytes: number }
-/**
- * The least and the largest value that a provider accepts for each term. With longer ones a requester could block units
- * without being billed.
- */
+/** The range that a provider accepts for each setting. Larger values would let a requester block units unbilled. */
 export const TERMS_BOUNDS: Readonly<Record<keyof typeof DEFAULT_TERMS, readonly [number, number]>> = Object.freeze({
   leaseTtlMs: [1_000, 600_000],
   renewEveryMs: [100, 300_000],

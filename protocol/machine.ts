@@ -1,7 +1,6 @@
 /**
- * The central idea: protocol code does no IO. A machine is a pure function from (state, input, moment) to records,
- * effects and the next state. `driver.ts` runs it: in a node, where effects are real, and in simulators under a virtual
- * clock.
+ * Protocol code does no IO. A state machine is a pure function from (state, input, moment) to records, effects and the
+ * next state. `driver.ts` runs it, with real effects in a node and with a virtual clock in the simulators.
  */
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
@@ -16,13 +15,13 @@ export interface Moment {
   rng: Rng
 }
 
-/** Says what happened. State only changes by applying records. Volatile ones are applied and not journalled. */
+/** A state change. State changes only by applying records. Volatile records are applied but not journaled. */
 export interface JournalRecord {
   type: string
   volatile?: true
 }
 
-/** What a turn gives. `state` is the one before it with the records applied. */
+/** The result of a turn. `state` already has the records applied. */
 export interface Decision<S, R> {
   records: R[]
   effects: Effect[]
@@ -38,15 +37,14 @@ export interface Machine<S, R extends JournalRecord, I = Input> {
   applyAll?: (state: S, records: readonly R[]) => S
 }
 
-/** The identity and the hash functions that a peer's machine is created with. */
+/** The identity and hash functions of a peer's state machine. */
 export interface PeerOptions {
   self: PeerId
   hash: Hash
   commitDigest: (commit: Signed<Commit>) => Digest
   /**
-   * With 2, busy providers call those that wait, in turn (README, section 5.1), receipts have the time of their units (6.1),
-   * and offers say less about their requester.
-   * With 1 both are as in release 0.2, so that scenarios which were written for it keep their traces. Default: 1.
+   * Edition 2 adds queue notifications (README, section 5.1), UnitTime in receipts (6.1) and more private offers.
+   * Edition 1 behaves like release 0.2, so that older scenarios keep their traces. Default: 1.
    */
   edition?: Edition
 }

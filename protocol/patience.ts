@@ -1,4 +1,4 @@
-/** Which timers count only the time in which this process runs (README, section 9). */
+/** Selects the timers that pause while this process is stalled or suspended (README, section 9). */
 import type { PeerState } from './peer.ts'
 import { GangPhase } from './provider/gang-phases.ts'
 import { LeasePhase } from './provider/lease-phases.ts'
@@ -18,8 +18,8 @@ const WAITING_JOBS: ReadonlySet<JobState> = new Set([
 const WAITING_LEASES: ReadonlySet<LeasePhase> = new Set([LeasePhase.leased, LeasePhase.withdrawing])
 
 /**
- * Whether a timer that was just set is a deadline for the answers or the start of others. Terms, holds and renewals are
- * not: they are promises, which run on while this process stands still.
+ * Whether a newly set timer waits for other peers to answer or start. Timers for terms, holds and renewals do not: they
+ * are commitments to others, and keep running while this process is stalled.
  */
 export function isDeadlineForOthers({ requester, provider }: PeerState, key: string): boolean {
   const { job = '', name } = parseTimerKey(key) ?? {}

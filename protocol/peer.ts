@@ -1,6 +1,6 @@
 /**
- * A peer: the requester's and the provider's machine in one. Each input goes to the machine that it is for, or to both.
- * All records of a turn form one list, in order, and thus one batch of the journal.
+ * Combines the requester and provider state machines into one peer, and routes each input to either or both. All
+ * records of a turn are journaled in order as one batch.
  */
 import { bookRecords, type ReputationBroken, type ReputationRead } from './booked.ts'
 import { apply as applyProvider } from './provider/apply.ts'
@@ -21,7 +21,7 @@ import { emptyLedger, isComplete, type Ledger, unreadLedger } from './reputation
 export interface PeerState {
   requester: RequesterState
   provider: ProviderState
-  /** What this peer and others gave each other, by the receipts that the journal has had. */
+  /** The reputation ledger, derived from the journal's receipts. Snapshots store it under this name. */
   standing: Ledger
 }
 
@@ -30,14 +30,12 @@ export type PeerRecord = RequesterRecord | ProviderRecord | ReputationRead | Rep
 
 export type PeerMachineOptions = PeerOptions & RequesterOptions
 
-/** The machine that an input is for. */
 type Role = 'requester' | 'provider'
 type Target = Role | 'both' | 'nobody'
 
 /**
- * Which machine gets a message. `either`: both machines know such messages, and each gets those about its own jobs. If
- * neither knows the job, the one that is named answers or drops the message. A Refusal goes to the machine whose
- * request it refuses.
+ * Which state machine handles each message type. `either:X` goes to whichever knows the job, and to X if neither does.
+ * A Refusal goes to the one that sent the refused request.
  */
 const ROUTES: Readonly<Record<MessageType, Role | 'nobody' | 'refusal' | `either:${Role}`>> = Object.freeze({
   resourceAdvert: 'nobody',
@@ -81,7 +79,6 @@ const ROUTES: Readonly<Record<MessageType, Role | 'nobody' | 'refusal' | `either
   unitTime: 'nobody'
 })
 
-/** Reports that only the requester's machine needs. */
 const REQUESTERS_REPORTS: ReadonlySet<Report['type']> = new Set([
   'networkSize',
   'woke',
@@ -95,10 +92,10 @@ const REQUESTERS_REPORTS: ReadonlySet<Report['type']> = new Set([
   'resultFetched'
 ])
 
-/** A peer's machine, with `applyAll` for a fast replay. */
+/** A peer's state machine, with `applyAll` for a fast replay. */
 export type PeerMachine = Machine<PeerState, PeerRecord> & Required<Pick<Machine<PeerState, PeerRecord>, 'applyAll'>>
 
-/** Creates the machine that both a node and the simulator run. */
+/** Creates the state machine that both a node and the simulator run. */
 export function createPeer(options: PeerMachineOptions): PeerMachine {
   const requester = createRequester(options)
   const provider = createProvider(options)
@@ -154,7 +151,7 @@ export function initialPeer(): PeerState {
   return { requester: initialRequester(), provider: initialState(), standing: emptyLedger() }
 }
 
-/** No fold reads the state of another, so each can apply its own records in order. */
+/** The three reducers are independent, so each can apply its own records in one batch. */
 export function applyAllPeer(state: PeerState, records: readonly PeerRecord[]): PeerState {
   return {
     requester: applyAllRequester(state.requester, records.filter(isRequesterRecord)),
@@ -196,7 +193,7 @@ function isProviderRecord(record: PeerRecord): record is ProviderRecord {
 }
 
 /**
- * Which machine an input goes to. Both decide on the state before the turn, since neither writes what the other reads.
+ * Routes an input. Both state machines can decide on the same prior state, because neither writes what the other reads.
  */
 function targetOf(state: PeerState, input: Input): Target {
   switch (input.type) {

@@ -19,13 +19,13 @@ export interface ProviderSettings {
   friends?: PeerId[]
   /** Peers whose jobs never run here, whatever else allows them. Default: none. */
   banned?: PeerId[]
-  /** How much of the time strangers get while others wait, as a share of 1. Default: 0.03. */
+  /** The fraction of time that strangers get while other requesters are queued. Default: 0.03. */
   strangersPart?: number
   maxTermMs: number
   maxArchiveBytes: number
-  /** Whether requesters may look into their running jobs, with a shell or a connection. Default true. */
+  /** Whether requesters may open a shell or a connection into their running jobs. Default: true. */
   attach?: boolean
-  /** Most power that GPUs draw during jobs, as the owner wrote it. Default: that of the start. */
+  /** The GPU power limit during jobs, as the owner typed it. Default: the setting at startup. */
   powerLimit?: string
   diskMib: number
   versions: Versions
@@ -48,19 +48,19 @@ export interface ProviderSettings {
   buildMs?: number
   /** Environments that shorten a build. Default: none. */
   reusable?: ReusableEnvironment[]
-  /** Where images of jobs may come from: `on` for everywhere, `off`, or registries (`protocol/fit/image.ts`). Default: on. */
+  /** The allowed image registries, or `on` for all and `off` for none (`protocol/fit/image.ts`). Default: on. */
   images?: string[]
   /** Space for unpacked images: the cap of the store, or less if the disk has less. Default: `diskMib`. */
   imageMib?: number
-  /** Digests of the lists of images whose layers are all unpacked here. Default: none. */
+  /** The manifest digests of images that are fully unpacked here. Default: none. */
   heldImages?: string[]
   /** The volumes that are not empty, by requester. */
   heldVolumes?: Record<PeerId, Array<{ name: string; sizeBytes: number }>>
-  /** What UDP can do here. Absent or empty: not known yet. */
+  /** This node's UDP reachability (NAT type). Absent or empty until it is known. */
   udp?: UdpReach | ''
   /** How many relays for tunnels this provider can use. Default: 0. */
   relays?: number
-  /** When leases have to be over, because the machine is offered only in some hours (wall clock). Default: no such time. */
+  /** When the owner's schedule requires all leases to end (wall clock), if ever. */
   leasesEndAt?: number
   /** When the node exits, if it runs only for a set time. */
   exitsAt?: number
@@ -71,13 +71,13 @@ export interface ProviderSettings {
   /** GPUs that this machine has and does not offer now. Default: none. */
   withheld?: WithheldUnit[]
   /**
-   * Units that no job can get for the next seconds, because they are being tested. An offer that only they fit gets no
-   * answer until then: a refusal would end the job, and its requester asks again. Default: none.
+   * Units under a self-test, which takes seconds. An offer that needs them is left unanswered so that the requester
+   * retries; a refusal would fail the job. Default: none.
    */
   testing?: UnitId[]
   /** Makes this node a pool. The other settings then describe one of the providers that it can start. */
   pool?: PoolPolicy
-  /** A cause outside the cluster for which the pool can start nothing, such as a revoked join token. */
+  /** Why the pool cannot start providers, if the cause is outside the cluster, such as a revoked join token. */
   poolProblem?: string
 }
 
@@ -86,6 +86,6 @@ export interface WithheldUnit {
   unit: UnitId
   model: string
   reason: string
-  /** Present if the owner uses the GPU: what runs there, and what becomes of a job. Others are not told. */
+  /** Set while the owner uses the GPU: what runs on it and how that affects jobs. Never sent to other peers. */
   ownUse?: string
 }

@@ -3,7 +3,7 @@ import type { ProviderRecord, ProviderState } from './provider/provider.ts'
 import type { RequesterRecord } from './requester/records.ts'
 import type { RequesterState } from './requester/state.ts'
 
-/** A promise that the journal contains, in the form in which `journal:written` shows records. */
+/** A journaled commitment, in the format of the `journal:written` event. */
 export interface ReplayedRecord {
   type: ProviderRecord['type'] | RequesterRecord['type']
   job?: string
@@ -14,8 +14,8 @@ export interface ReplayedRecord {
 }
 
 /**
- * The promises that a replay found, for the event `node:restarted`. A crash may lose lines of the event log; these
- * records tell the checker which promises still hold.
+ * The commitments recovered from the journal, for the `node:restarted` event. A crash may lose lines of the event log,
+ * so the invariant checker learns from this list which commitments still hold.
  */
 export function replayedRecords(state: { requester: RequesterState; provider: ProviderState }): ReplayedRecord[] {
   return [...jobRecords(state.requester), ...leaseRecords(state.provider), ...gangRecords(state.provider)]

@@ -1,11 +1,11 @@
-/** Which messages count whatever the two wall clocks say (README, section 2). */
+/** Selects the messages that are exempt from timestamp checks (README, section 2). */
 import type { Message, Signed } from './messages/messages.ts'
 import type { PeerState } from './peer.ts'
 import { memberOf } from './requester/job.ts'
 
 /**
- * Whether a message is about an attempt in which both its sender and this peer take part. Such a message opens nothing
- * new, and epochs and sequence numbers recognise its repeats, so its age does not matter.
+ * Whether both the sender and this peer take part in the message's attempt. Such a message creates no new state, and
+ * epochs and sequence numbers detect replays, so its age does not matter.
  */
 export function isOfSharedAttempt({ requester, provider }: PeerState, { from, body }: Signed<Message>): boolean {
   if (!('job' in body) || body.type === 'jobOffer') return false

@@ -1,4 +1,4 @@
-/** Tables of states: what a thing can be, and what moves it from one state to another. Nothing else happens to it. */
+/** Helpers for typed state transition tables. */
 
 /** The next state for each state and event. An event that is not listed has no effect. */
 type Transitions<S extends string, E extends string> = Readonly<Record<S, Readonly<Partial<Record<E, S>>>>>
@@ -6,7 +6,7 @@ type Transitions<S extends string, E extends string> = Readonly<Record<S, Readon
 /** The events in the rows of a table. */
 type EventsOf<T> = { [S in keyof T]: keyof T[S] }[keyof T] & string
 
-/** Freezes a table. Its keys are all states that there are. */
+/** Freezes a transition table. Its keys define the set of states. */
 export function transitions<const T extends { readonly [S in keyof T]: Readonly<Record<string, keyof T>> }>(
   table: T
 ): Transitions<keyof T & string, EventsOf<T>> {
@@ -14,7 +14,7 @@ export function transitions<const T extends { readonly [S in keyof T]: Readonly<
   return Object.freeze(table) as unknown as Transitions<keyof T & string, EventsOf<T>>
 }
 
-/** An object that has each state of a table as its own value. */
+/** Builds an enum-like object from the states of a table. */
 export function statesOf<S extends string>(table: Readonly<Record<S, unknown>>): { readonly [K in S]: K } {
   return Object.freeze(Object.fromEntries(Object.keys(table).map((state) => [state, state]))) as { [K in S]: K }
 }

@@ -1,4 +1,4 @@
-/** Chooses the units, or the slot, that a job gets beside the holds, leases and reservations of others. */
+/** Allocates units or a slot to a job, given the existing holds, leases and reservations. */
 import { fitsBeside, nextSlot, sharedUnitFor, type Taken } from '../fit/slots.ts'
 import { selectUnits } from '../fit/units.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
@@ -9,7 +9,7 @@ import type { Turn } from './turn.ts'
 import { isTested, rows } from './units.ts'
 import type { Call } from './waiting.ts'
 
-/** What holds, leases and these calls occupy. @param yields rows that do not count */
+/** The units occupied by holds, leases and the given reservations. @param yields selects rows to treat as free */
 export function takenUnits(turn: Turn, calls: readonly Call[], yields?: (row: LeaseRow) => boolean): Taken[] {
   const taken: Taken[] = rows(turn).flatMap((row) => (takesUnits(row.phase) && !yields?.(row) ? row.grant.units : []))
   for (const { units, needs } of calls)
@@ -18,7 +18,7 @@ export function takenUnits(turn: Turn, calls: readonly Call[], yields?: (row: Le
   return taken
 }
 
-/** The unit in which this provider gives a job a slot, if it does. */
+/** The unit on which the job would get a slot, or undefined if it gets whole units. */
 export function sharedUnit({ units, maxSlots = 0 }: ProviderSettings, needs: Requirements): UnitOffer | undefined {
   return maxSlots > 1 ? sharedUnitFor(needs, units) : undefined
 }
@@ -39,7 +39,7 @@ export function allocate(
   return !isTesting(shared) && fitsBeside(slot, taken, settings) ? [slot] : undefined
 }
 
-/** Those of the rows that yield which have to end, so that `units` can be leased. */
+/** Which of the preemptible rows (`yields`) must end so that `units` can be leased. */
 export function displacedBy(
   turn: Turn,
   settings: ProviderSettings,

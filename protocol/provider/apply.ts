@@ -1,4 +1,4 @@
-/** The fold: the only way in which a provider's state changes. A record that does not fit the state has no effect. */
+/** The provider's reducer, the only place where its state changes. It ignores records that do not fit the state. */
 import type { LeaseKey } from '../effects.ts'
 import { applyErased } from './erase.ts'
 import type { DurableRecord, ProviderRecord } from './record.ts'
@@ -45,7 +45,7 @@ function applyLease(table: ProviderTable, record: DurableRecord): ProviderTable 
   return { ...table, leases: without(table.leases, record.lease) }
 }
 
-/** The time of the units that a receipt names is given away for good. */
+/** Records how far each unit's time has been signed for, so that no interval is ever signed twice. */
 function withSignedTime(table: ProviderTable, record: DurableRecord): ProviderTable {
   const time = record.type === 'provider/leaseEnded' ? record.end.receipt?.body.unitTime?.body : undefined
   if (time === undefined) return table
@@ -109,7 +109,6 @@ function tidy(live: ProviderLive, table: ProviderTable, lease: LeaseKey): Provid
   return { ...live, members: without(live.members, lease), repeats }
 }
 
-/** A copy of the map without this key. */
 export function without<T>(map: Readonly<Record<string, T>>, key: string): Record<string, T> {
   const { [key]: _, ...rest } = map
   return rest
@@ -206,9 +205,7 @@ function changedGang(gang: Gang, record: DurableRecord): Gang | undefined {
 
 type Ended = Pick<LeaseEnd, 'cause'> & { detail?: string; output?: Blob | undefined }
 
-/**
- * Of the details only those about a lack of memory are kept, because this can still become the cause of the attempt.
- */
+/** Keeps `detail` only for an out-of-memory end, which may still become the attempt's cause of failure. */
 function ended(gang: Gang, peer: string, { cause, detail, output }: Ended): Gang {
   const why = cause === EndCause.outOfMemory && detail !== undefined ? { detail } : {}
   return { ...gang, ends: { ...gang.ends, [peer]: { cause, ...(output ? { output } : {}), ...why } } }

@@ -1,7 +1,6 @@
 /**
- * The bids that a provider remembers. Every offer asks whether it was answered before, and in a busy market a provider
- * has about thirty valid bids. To be fast, the search compares hashes in an array of numbers and not the bids
- * themselves.
+ * A provider's recent bids. Each incoming offer is checked against them, and a busy provider has about thirty, so the
+ * search scans an array of numeric hashes instead of the bids.
  */
 import { BID_VALID_MS } from '../limits.ts'
 import type { Bid, JobId, PeerId } from '../messages/messages.ts'
@@ -21,7 +20,7 @@ interface BidList {
   readonly rows: readonly BidRow[]
 }
 
-/** Two lists, so that expired bids are removed with their whole list, and a new bid only copies the recent one. */
+/** Two generations, so that expiry drops a whole list and an insert copies only the recent one. */
 export interface Bids {
   readonly recent: BidList
   readonly earlier: BidList
@@ -29,12 +28,11 @@ export interface Bids {
   readonly sinceMono: number
 }
 
-/** Most bids that are remembered. The oldest are removed first, so after a flood of offers half of them may be left. */
+/** The cap on remembered bids. The older generation is dropped whole, so a flood of offers may leave only half. */
 export const MAX_BIDS = 256
 
 const NO_ROWS: BidList = Object.freeze({ marks: Object.freeze([]), rows: Object.freeze([]) })
 
-/** No bids yet. */
 export const NO_BIDS: Bids = Object.freeze({ recent: NO_ROWS, earlier: NO_ROWS, sinceMono: 0 })
 
 /** The latest bid for an attempt, which may have expired. */
@@ -50,7 +48,6 @@ export function validBids({ recent, earlier }: Bids, requester: PeerId, job: Job
   )
 }
 
-/** The bids with a new one. */
 export function withBid(bids: Bids, made: BidRow): Bids {
   const { requester, bid, mono } = made
   const mark = markOf({ requester, job: bid.job, attempt: bid.attempt })

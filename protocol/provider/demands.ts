@@ -1,4 +1,4 @@
-/** Whether this provider gives a job what it needs besides units: packages, an image, data sets, the internet. */
+/** Checks a job's requirements other than units: packages, image, datasets and internet access. */
 import type { ProviderSettings } from '../provider-settings.ts'
 import { forbiddenIndex } from '../fit/indexes.ts'
 import { type Commit, RefusalCode, type Requirements, Egress } from '../messages/messages.ts'
@@ -42,7 +42,7 @@ export function startWaitMs(settings: ProviderSettings, needs: Requirements): nu
   return (built === undefined ? ASSUMED_PYTHON_MS : 0) + (isBuilt ? 0 : remainingBuildMs(settings, needs))
 }
 
-/** A usual build, without the time for the packages that are here. */
+/** The typical build time, minus the time saved by cached packages. */
 function remainingBuildMs(settings: ProviderSettings, { python, packageSketch }: Requirements): number {
   const { versions, reusable = [], buildMs = ASSUMED_BUILD_MS } = settings
   if (packageSketch === undefined) return buildMs
@@ -51,7 +51,9 @@ function remainingBuildMs(settings: ProviderSettings, { python, packageSketch }:
   return Math.max(MIN_BUILD_MS, buildMs - savedBuildMs(packageSketch, built))
 }
 
-/** Why this provider cannot give the job the internet access that it asks for. The offer and the Commit must both say it. */
+/**
+ * Why this provider cannot give the job the internet access that it requests. Offer and Commit must both request it.
+ */
 export function egressProblem(settings: ProviderSettings, { egress }: Requirements): RefusalReason | undefined {
   if (egress === Egress.none || egress === settings.egress) return undefined
   return { code: RefusalCode.egress, field: 'egress', asked: egress, have: settings.egress || 'none' }
@@ -89,12 +91,12 @@ export function imageBytes(settings: ProviderSettings, { image }: Requirements):
   return image === undefined || isHeld(settings, image.list) ? 0 : image.sizeBytes
 }
 
-/** How long that takes, which is part of `Bid.startWaitMs`. Layers are unpacked while they arrive. */
+/** The image's download time, which is part of `Bid.startWaitMs`. Unpacking overlaps with the download. */
 export function imageWaitMs(settings: ProviderSettings, needs: Requirements, bytesPerSecond: number): number {
   return Math.ceil((imageBytes(settings, needs) / bytesPerSecond) * 1000)
 }
 
-/** Refuses a Commit that asks for something else than its Award, for which this provider has made a sandbox. */
+/** Refuses a Commit whose requirements differ from the Award's, because the sandbox was built for the Award. */
 export function changedSinceAward({ needs }: Pick<LeaseRow, 'needs'>, body: Commit): RefusalReason | undefined {
   const { requirements, egress, data, image } = body
   const changed = (field: string, asked: string, have: string): RefusalReason =>

@@ -24,7 +24,7 @@ export function whyNotErasable({ leases, gangs }: ProviderTable, asked: Requeste
   return undefined
 }
 
-/** The leases of a job of which the table still has text. */
+/** The job's leases that have not been erased yet. */
 export function unerasedLeases({ leases, gangs, copies }: ProviderTable, asked: RequestedJob): LeaseKey[] {
   const rows = ofJob(leases, asked).filter(({ erased }) => erased !== true)
   return [...new Set([...rows, ...ofJob(gangs, asked), ...ofJob(copies, asked)].map(({ lease }) => lease))]
@@ -40,7 +40,7 @@ export function eraseJob(turn: Turn, asked: RequestedJob): void {
   }
 }
 
-/** The row stays without its text, so that its receipt is still delivered and a repeated Award starts nothing. */
+/** Keeps a redacted row, so that its receipt is still delivered and a repeated Award starts nothing. */
 export function applyErased(table: ProviderTable, lease: LeaseKey, requester: PeerId): ProviderTable {
   const others = <T extends RequestedJob>(all: Record<LeaseKey, T>): Record<LeaseKey, T> =>
     Object.fromEntries(Object.entries(all).filter(([key, one]) => key !== lease || one.requester !== requester))
@@ -51,8 +51,8 @@ export function applyErased(table: ProviderTable, lease: LeaseKey, requester: Pe
 }
 
 /**
- * The table without the text of other requesters' jobs, for a backup. Unlike in a deletion, gangs and copies stay, because
- * their requesters may still wait for the outcome.
+ * Redacts other requesters' jobs for a backup. Unlike erasure, it keeps gangs and result copies, because their
+ * requesters may still be waiting for the outcome.
  */
 export function withoutHostedText(table: ProviderTable, self: PeerId): ProviderTable {
   const hosted = <T extends RequestedJob>(all: Record<LeaseKey, T>, redact: (one: T) => T): Record<LeaseKey, T> =>

@@ -1,12 +1,9 @@
-/**
- * The phases of a tunnel, of a gang at its lead, and of the copy of a result, each with a frozen table of transitions.
- */
+/** Transition tables for a tunnel, for a gang as its lead tracks it, and for the backup copy of a result. */
 import { statesOf, transitions } from '../states.ts'
 
 /**
- * `opened`: the device has the peer. `packet`: the first authenticated packet has arrived. `waiting`, `offering` and
- * `opening` last as long as the lease has not withdrawn. `open` lasts `TUNNEL_MS` at most, since the other side is there
- * and nothing of it arrives.
+ * `opened`: the peer was added to the WireGuard device. `packet`: the first authenticated packet arrived. `open` times
+ * out after `TUNNEL_MS`, because both sides are ready by then. Earlier phases last until the member withdraws.
  */
 export const TUNNEL_TRANSITIONS = transitions({
   waiting: { offered: 'opening' },
@@ -15,10 +12,7 @@ export const TUNNEL_TRANSITIONS = transitions({
   open: { packet: 'up' },
   up: {}
 })
-/**
- * `waiting`: the responder has no offer yet. `open`: this device has the peer. `up`: the first authenticated packet has
- * arrived.
- */
+/** `waiting`: the responder has no TunnelOffer yet. `open`: the peer is configured. `up`: packets arrive. */
 export const TunnelPhase = statesOf(TUNNEL_TRANSITIONS)
 export type TunnelPhase = keyof typeof TunnelPhase
 export type TunnelEvent = keyof (typeof TUNNEL_TRANSITIONS)[TunnelPhase]
@@ -44,7 +38,6 @@ export const GANG_TRANSITIONS = transitions({
 /** The phases of a gang. `serving`: the Result was sent and its files can be fetched. */
 export const GangPhase = statesOf(GANG_TRANSITIONS)
 export type GangPhase = keyof typeof GangPhase
-/** What moves a gang to another phase. */
 export type GangEvent = keyof (typeof GANG_TRANSITIONS)[GangPhase]
 
 /** A copy that was removed is not created again. */

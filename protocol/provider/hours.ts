@@ -1,4 +1,4 @@
-/** What a provider says and refuses because its machine is offered only at some times. */
+/** Refusals and notices of a provider that is available only on a schedule or for a limited time. */
 import { DEFAULT_TERM_MS } from '../limits.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
 import { type Heartbeat, RefusalCode, type Requirements } from '../messages/messages.ts'
@@ -6,15 +6,15 @@ import type { RefusalReason } from '../messages/make.ts'
 
 const MINUTE_MS = 60_000
 
-/** With this much time, a job is taken that nobody gave a time. Most jobs are much shorter than `DEFAULT_TERM_MS`. */
+/** The minimum time left for accepting a job with no declared duration. Most are far shorter than `DEFAULT_TERM_MS`. */
 const LEAST_LEFT_MS = 60 * MINUTE_MS
 
-/** Whether a job may run where there is so much time. One that nobody gave a time is taken, and ended when it is over. */
+/** Whether the job's term fits into `leftMs`. A job with no declared duration is stopped when that time runs out. */
 export function fitsIn({ termMs }: Pick<Requirements, 'termMs'>, leftMs: number): boolean {
   return termMs <= leftMs || (termMs === DEFAULT_TERM_MS && leftMs >= LEAST_LEFT_MS)
 }
 
-/** With less time, a job would move on before it has done any work. */
+/** With less time left, a job would have to migrate before doing useful work. */
 const LEAST_STAY_MS = 10 * MINUTE_MS
 
 /** A node that will exit takes a job that can finish before then, or that can resume elsewhere. */
@@ -23,7 +23,7 @@ function finishesOrMoves(needs: Requirements, leftMs: number): boolean {
   return fitsIn(needs, leftMs) && Math.min(needs.durationMs, needs.termMs) <= leftMs
 }
 
-/** A lease must not promise more time than the machine is offered. Both times are written as `--max-time` takes them. */
+/** Refuses a lease that would outlast the machine's availability. Durations use the format of `--max-time`. */
 export function hoursProblem(
   { leasesEndAt = Infinity, exitsAt, pool }: ProviderSettings,
   needs: Requirements,
@@ -36,7 +36,7 @@ export function hoursProblem(
   return { code: RefusalCode.term, field: 'termMs', asked, have }
 }
 
-/** Tells a requester that its job should go elsewhere, and within which time. Services get another replica first. */
+/** Tells the requester how soon its job should migrate, so that a service can start a replacement replica first. */
 export function leavingField(
   { leaving = false, leasesEndAt }: ProviderSettings,
   wallMs: number
@@ -46,13 +46,13 @@ export function leavingField(
   return leftMs > LEAST_LEFT_MS ? {} : { leavingMs: Math.max(0, leftMs) }
 }
 
-/** Tells a requester when to come again. */
+/** The text of a refusal, with the time at which the provider is available again. */
 export function closedText(settings: ProviderSettings | undefined): string {
   const againAt = settings?.offeredAgainAt
   return `offers nothing ${againAt === undefined ? 'now' : `until ${minuteText(againAt)}`}`
 }
 
-/** Says in an advert until when jobs may run here, for people. */
+/** The advert note that shows users until when jobs may run here. */
 export function hoursNote({ leasesEndAt }: ProviderSettings): Record<string, string> {
   return leasesEndAt === undefined ? {} : { until: minuteText(leasesEndAt) }
 }

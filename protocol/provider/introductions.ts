@@ -1,6 +1,7 @@
 /**
- * Introductions (README, section 5.2): a peer that owes a requester something, and to which a busy provider owes something,
- * lets the requester have its place there. The same amount passes on both pairs, so no debt is made out of nothing.
+ * Introductions transfer credit (README, section 5.2). If this peer owes a requester, and a busy provider owes this
+ * peer, the requester may use this peer's priority there. Both debts shrink by the same amount, so no credit is
+ * created.
  */
 import type { LeaseKey } from '../effects.ts'
 import type { JobId, JobOffer, MessageOf, PeerId, ReceiptSignature, Signed } from '../messages/messages.ts'
@@ -11,7 +12,7 @@ import { leaseKey } from './state.ts'
 import { timerKey, type Turn } from './turn.ts'
 import { isSameJob, lineOf, updateLine } from './waiting.ts'
 
-/** An introduction that this peer has given. It is returned at `untilAt` if nobody has told of its use. */
+/** An introduction issued by this peer. Its credit is refunded at `untilAt` unless the provider reports its use. */
 export interface Issued {
   to: PeerId
   at: PeerId
@@ -23,25 +24,25 @@ export interface Issued {
 
 /** How long an introduction can be used. */
 const VALID_MS = 600_000
-/** How much longer its use is awaited: the provider may call at the last moment, and its clock may be slow. */
+/** Extra time to wait for the usage report: the provider may use it at the last moment, and its clock may be slow. */
 const LATE_MS = 60_000
 /** How long after the end of a job its receipt is awaited. */
 const RECEIPT_MS = 3_600_000
-/** GPUs do several hours of the reference GPU in one. What is not used is returned. */
+/** The highest assumed speed relative to the reference GPU. Unused credit is refunded. */
 const MOST_SPEED = 4
-/** Most introductions that are open at one time. */
+/** The cap on outstanding introductions. */
 const MAX_OPEN = 256
-/** When the use is told once more. */
+/** The delay before the usage report is sent a second time. */
 const TELL_AGAIN_MS = 30_000
 
-/** Introduces a requester at one of the busy providers that it names, if there is room for it on both pairs. */
+/** Introduces a requester to one of the busy providers it lists, if both allowances cover the job. */
 export function introduce(turn: Turn, to: PeerId, offer: JobOffer): void {
   const { job, attempt, needs, introduceAt = [] } = offer
   const { introductions = {} } = turn.state.table
   if (introduceAt.length === 0 || turn.options.edition !== 2 || to === turn.options.self) return
   const before = introductions[job]
   if (before !== undefined) {
-    // It asks again, so the answer was lost.
+    // A repeated request means that the answer was lost.
     if (before.to === to && introduceAt.includes(before.at)) sendIntroduction(turn, job, before)
     return
   }
@@ -49,7 +50,7 @@ export function introduce(turn: Turn, to: PeerId, offer: JobOffer): void {
   const { wallMs } = turn.at
   const leastMs = expectedWorthMs(needs)
   const mine = Math.min(MOST_SPEED * leastMs, roomOf(turn.reputation, to, wallMs))
-  // The requester names the one first that it would like best.
+  // The requester lists providers in order of preference.
   const found = introduceAt
     .filter((at) => at !== to && at !== turn.options.self)
     .map((at) => ({ at, unitMs: Math.floor(Math.min(mine, roomAt(turn.reputation, at, wallMs))) }))
@@ -62,12 +63,12 @@ export function introduce(turn: Turn, to: PeerId, offer: JobOffer): void {
 
 function sendIntroduction(turn: Turn, job: JobId, { to, at, unitMs, attempt, untilAt }: Issued): void {
   const expiresAt = untilAt - LATE_MS
-  // One that is used or over is good for nothing more.
+  // Do not resend an introduction that has expired or been used.
   if (expiresAt <= turn.at.wallMs || expiresAt > turn.at.wallMs + VALID_MS) return
   turn.send(to, { type: 'introduction', job, attempt, to, at, unitMs, expiresAt })
 }
 
-/** Journals what became of an introduction, and books `unitMs` more or less. */
+/** Journals an introduction's new state, and books `unitMs`, which is negative for a refund. */
 function change(turn: Turn, job: JobId, issued: Issued, unitMs: number, next: Issued | undefined): void {
   const { to, at, attempt } = issued
   const about = { lease: leaseKey(job, attempt), epoch: 0, job }
@@ -78,20 +79,20 @@ function change(turn: Turn, job: JobId, issued: Issued, unitMs: number, next: Is
   else turn.setTimer(key, next.untilAt - turn.at.wallMs)
 }
 
-/** Returns what was not used in time. */
+/** Refunds an introduction that expired unused. */
 export function onIntroductionOver(turn: Turn, lease: LeaseKey): void {
   const [job = ''] = lease.split('/')
   const issued = turn.state.table.introductions?.[job]
   if (issued !== undefined) change(turn, job, issued, -issued.unitMs, undefined)
 }
 
-/** After a restart: waits for the use of introductions again. */
+/** Restarts the expiry timers of introductions after a node restart. */
 export function restartIntroductions(turn: Turn): void {
   for (const [job, { attempt, untilAt }] of Object.entries(turn.state.table.introductions ?? {}))
     turn.setTimer(timerKey('introduced', leaseKey(job, attempt)), untilAt - turn.at.wallMs)
 }
 
-/** A provider tells of the use. Only the requester's own signature under the receipt says how much it was. */
+/** Handles a provider's usage report. Only a receipt that the requester countersigned proves the amount. */
 export function onIntroductionUsed(turn: Turn, { from, body }: MessageOf<'introductionUsed'>): void {
   const issued = turn.state.table.introductions?.[body.job]
   if (issued === undefined || issued.at !== from || issued.to !== body.to)
@@ -103,13 +104,13 @@ export function onIntroductionUsed(turn: Turn, { from, body }: MessageOf<'introd
   const { receipt } = body.receipt.body
   if (body.receipt.from !== issued.to || receipt.from !== from || receipt.body.job !== body.job)
     return turn.drop(from, body, 'not the receipt of this job')
-  // The provider says how fast its units are. Nobody has signed for more than that many times the use.
+  // The provider reports its own speed, so cap its claim at a multiple of the signed usage.
   const usedMs = Math.min(Math.max(0, body.usedMs), MOST_SPEED * receipt.body.unitMs)
   const unused = Math.max(0, issued.unitMs - usedMs)
   change(turn, body.job, issued, -unused, undefined)
 }
 
-/** A requester in line shows its introduction. From now on it stands where the one stands that introduced it. */
+/** A queued requester presents an introduction, and takes on the introducer's priority. */
 export function onIntroductionShown(turn: Turn, { from, body }: MessageOf<'introductionShown'>): void {
   const { body: shown, from: by } = body.introduction
   const isFor = shown.to === from && shown.at === turn.options.self && shown.job === body.job
@@ -122,8 +123,8 @@ export function onIntroductionShown(turn: Turn, { from, body }: MessageOf<'intro
 }
 
 /**
- * Tells the one that introduced a requester that its job has begun or, with a receipt, ended. It does so twice, since a
- * message can be lost. A repeat changes nothing.
+ * Tells the introducer that the job has started or, with a receipt, ended. The message is idempotent and is sent twice
+ * in case one is lost.
  */
 export function tellUse(turn: Turn, row: LeaseRow): void {
   if (row.introduced === undefined) return
@@ -138,7 +139,7 @@ export function sendUse(turn: Turn, row: LeaseRow): void {
   turn.send(introduced.by, { type: 'introductionUsed', job, attempt, to: requester, usedMs, receipt: signature })
 }
 
-/** What a countersigned use is worth in the ledger. */
+/** The ledger value of countersigned usage, in ms of the reference GPU. */
 export function worthOfUse({ grant, needs }: LeaseRow, signature: Signed<ReceiptSignature>): number {
   return Math.round(signature.body.receipt.body.unitMs * speedOfUnits(grant.units, needs))
 }

@@ -1,6 +1,4 @@
-/**
- * The phases of a lease on its provider, with a frozen table of transitions. Only what the table contains can happen.
- */
+/** The phases of a lease at its provider, and the allowed transitions. */
 import { statesOf, transitions } from '../states.ts'
 
 /**
@@ -32,7 +30,6 @@ export const LEASE_TRANSITIONS = transitions({
 export const LeasePhase = statesOf(LEASE_TRANSITIONS)
 export type LeasePhase = keyof typeof LeasePhase
 
-/** What moves a lease to another phase. */
 export type LeaseEvent = keyof (typeof LEASE_TRANSITIONS)[LeasePhase]
 
 /** The next phase, or undefined if the event has no effect in this phase. */
@@ -40,7 +37,7 @@ export function nextPhase(phase: LeasePhase, event: LeaseEvent): LeasePhase | un
   return LEASE_TRANSITIONS[phase][event]
 }
 
-/** Whether the lease's units are taken in this phase. An attempt with a larger hash can still take those of a hold. */
+/** Whether the units are occupied in this phase. An attempt with a higher gang hash can still preempt a hold. */
 export function takesUnits(phase: LeasePhase): boolean {
   return phase !== LeasePhase.ended && phase !== LeasePhase.over && phase !== LeasePhase.forgotten
 }

@@ -1,4 +1,4 @@
-/** The provider's machine: bids, holds and leases, the tasks of a member, and those of the lead. */
+/** The provider's state machine: bids, holds, leases, and the duties of a member and of the lead. */
 import type { LeaseKey } from '../effects.ts'
 import type { Command, Input } from '../inputs.ts'
 import type { Decision, Moment, PeerOptions } from '../machine.ts'
@@ -27,15 +27,11 @@ import { noteOwnEpochs } from './lease/hold.ts'
 
 export type { ProviderRecord, ProviderState, ProviderTable }
 
-/**
- * Creates the machine. It draws the preshared keys of the mesh and the Ray token from `at.rng`, which must be
- * unpredictable on a real node.
- */
+/** `at.rng` generates the mesh's preshared keys and the Ray token, so it must be unpredictable on a real node. */
 export function createProvider(options: PeerOptions) {
   return {
     initial: initialState,
     apply,
-    /** Its turns can also read the peer's reputation ledger. */
     decide(
       state: ProviderState,
       input: Input,
@@ -50,7 +46,7 @@ export function createProvider(options: PeerOptions) {
   }
 }
 
-/** Handles an input and returns the leases for which something may follow from it. */
+/** Handles an input, and returns the leases that may now be able to advance. */
 function handle(turn: Turn, input: Input): LeaseKey[] {
   switch (input.type) {
     case 'message':
@@ -80,7 +76,7 @@ function receive(turn: Turn, message: Signed<Message>, via: 'gossip' | 'direct')
   if (row !== undefined) noteHeard(turn, row, from, body.type)
   onMessage(turn, message, via)
   if (body.type === 'award') return all(turn)
-  // An offer creates no lease, and most offers are about none.
+  // An offer creates no lease, and rarely concerns an existing one.
   return row === undefined && body.type === 'jobOffer' ? [] : [lease]
 }
 
@@ -97,7 +93,7 @@ function all(turn: Turn): LeaseKey[] {
   return [...new Set([...Object.keys(leases), ...Object.keys(gangs)])]
 }
 
-/** Takes each next step that is possible now, in the order of a lease's life. No step is taken twice. */
+/** Advances a lease as far as possible, in lifecycle order. Each step is idempotent. */
 function settle(turn: Turn, lease: LeaseKey): void {
   const { leases, gangs } = turn.state.table
   if (leases[lease] === undefined && gangs[lease] === undefined) return

@@ -48,7 +48,7 @@ export type DurableRecord = About &
         round?: number
         mono: number
       }
-    /** By this peer. `booked` is what changes in its ledger, and `issued` is absent once the use is known. */
+    /** This peer issued or settled an introduction. `booked` is the ledger change; `issued` is absent once settled. */
     | { type: 'provider/introduced'; job: JobId; booked: Introduced; issued?: Issued; wall: number }
     | { type: 'provider/holdOver'; refusal: Refusal; mono: number }
     | {
@@ -65,7 +65,7 @@ export type DurableRecord = About &
     | { type: 'provider/rankExited'; outcome: Outcome }
     | { type: 'provider/leaseResilient' }
     | { type: 'provider/leaseAmended'; commit: Commit }
-    /** This member becomes the lead of a running attempt, or leaves it to the next lead. */
+    /** This member takes over as lead of a running attempt, or resigns as lead. */
     | { type: 'provider/gangTakenOver'; own: Signed<Lease>; mono: number }
     | { type: 'provider/gangResigned' }
     | { type: 'provider/leaseRenewed'; by: PeerId; number: number; unitMs: number; mono: number }
@@ -74,7 +74,7 @@ export type DurableRecord = About &
         type: 'provider/leaseEnding'
         cause: EndCause
         detail: string
-        /** The member that this one could not be joined to, if that was the reason. */
+        /** The member that this one could not connect to, if that was the cause. */
         apart?: PeerId
         usage?: Usage
         mono: number
@@ -85,7 +85,7 @@ export type DurableRecord = About &
         by: PeerId
         signature?: Signed<ReceiptSignature>
         dispute: string
-        /** With a signature: what the use was worth, for the reputation ledger. */
+        /** The ledger value of the usage. Present if the receipt is countersigned. */
         worthMs?: number
         introduced?: Introduced
       }
@@ -129,7 +129,7 @@ export type DurableRecord = About &
     | { type: 'provider/copyDropped' }
   )
 
-/** What this process knows has changed. This is applied and not journalled. */
+/** A change of in-memory state, which is applied but not journaled. */
 export interface VolatileRecord {
   type: 'provider/liveChanged'
   volatile: true

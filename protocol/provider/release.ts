@@ -44,7 +44,7 @@ function releaseGang(turn: Turn, row: LeaseRow, gang: Gang, cause: EndCause): vo
   if (row.end !== undefined) turn.send(row.requester, row.end)
 }
 
-/** Ends holds and leases because this machine's owner wants it: all, or those that are named. Gangs that it leads end too. */
+/** Ends all or selected holds and leases at the owner's request, and with them the gangs that this node leads. */
 export function endLeases(turn: Turn, { cause, job, requesters }: Extract<Command, { type: 'endLeases' }>): void {
   for (const row of rows(turn)) {
     if ((job ?? row.job) !== row.job || requesters?.includes(row.requester) === false) continue

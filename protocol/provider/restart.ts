@@ -1,4 +1,4 @@
-/** After a restart: holds and leases end, and messages that were not acknowledged are repeated again. */
+/** Recovery after a restart: ends holds and leases, and retransmits unacknowledged messages. */
 import { ANSWER_TTL_MS, STRAGGLERS_MS } from '../limits.ts'
 import { EndCause, RefusalCode } from '../messages/messages.ts'
 import { keepCopy } from './gang/copy.ts'
@@ -25,7 +25,7 @@ export function onRestarted(turn: Turn): void {
 function restartRow(turn: Turn, row: LeaseRow): void {
   if (row.phase === LeasePhase.held) return dropHold(turn, row, RefusalCode.holdExpired, 'hold:released')
   if (isLive(row.phase))
-    // Nobody knows when the work died, and the monotonic clock began again, so only the signed usage counts.
+    // The time of the crash is unknown and the monotonic clock was reset, so bill only the signed usage.
     return endLease(turn, row, EndCause.restarted, 'the provider’s node restarted', { used: signedUsage(turn, row) })
   if (row.phase === LeasePhase.stopping) return stopWork(turn, row, row.ending?.usage !== undefined)
   const left = (row.endedAt ?? turn.at.wallMs) + (row.commit?.terms.retentionMs ?? 0) - turn.at.wallMs

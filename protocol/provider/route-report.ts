@@ -72,7 +72,7 @@ const ON_REPORT: {
   stopped: onStopped
 })
 
-/** Most requesters whose download rates are remembered. */
+/** How many requesters' download rates are remembered. */
 const MAX_RATES = 256
 
 /** Stores a measured download rate for later bids. */
@@ -84,8 +84,8 @@ function measured(turn: Turn, { requester }: LeaseRow, bytesPerSecond: number): 
 }
 
 /**
- * The next advert gets a higher number, so that it counts again. It follows at once if the other one has ended, since
- * nobody would find this provider until then. Two machines that both offer would only replace each other's more often.
+ * Raises the sequence number so that the next advert supersedes the one seen. Republishes immediately only after a
+ * tombstone, which hides this provider. Otherwise two live machines with one key would keep overwriting each other.
  */
 function onAdvertSeen(turn: Turn, { seq, ended }: Report & { type: 'advertSeen' }): LeaseKey[] {
   if (seq <= turn.state.live.advertSeq) return []
@@ -105,8 +105,8 @@ function onKeptReport(turn: Turn, report: Report & { type: 'kept' }): LeaseKey[]
 }
 
 /**
- * Sends what the program reports to the requester, with a number of this member. The last report also goes into the Result. The
- * node has already limited its size and rate.
+ * Forwards the program's progress to the requester, with a sequence number. The last report also goes into the Result.
+ * The node has already limited its size and rate.
  */
 function onReported(turn: Turn, row: LeaseRow, report: Extract<Report, { type: 'reported' }>): void {
   const { lease, job, attempt, epoch, requester } = row
@@ -117,7 +117,7 @@ function onReported(turn: Turn, row: LeaseRow, report: Extract<Report, { type: '
   turn.send(requester, { type: 'progress', job, attempt, epoch, ...lastReport })
 }
 
-/** Also while the program is being stopped, when it logs its last values. */
+/** Forwards scalars, even during a stop, when the program logs its final values. */
 function onScalarsLogged(
   turn: Turn,
   row: LeaseRow,

@@ -50,7 +50,7 @@ const LEASE_TIMERS: Readonly<Record<string, (turn: Turn, row: LeaseRow) => void>
 })
 
 const GANG_TIMERS: Readonly<Record<string, (turn: Turn, lease: LeaseKey) => void>> = Object.freeze({
-  // The next one is called after this turn.
+  // A reservation has expired. The next requester is notified at the end of this turn.
   call: forgetOld,
   introduced: onIntroductionOver,
   started: sendStarted,

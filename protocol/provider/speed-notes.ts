@@ -1,9 +1,9 @@
-/** Notes of requesters about this provider's speed. It shows them to others when it bids. */
+/** Requesters' signed measurements of this provider's speed, which it attaches to its bids. */
 import type { LeaseEndAck, PeerId, Signed, SpeedNote } from '../messages/messages.ts'
 import { MAX_SPEED_NOTES } from '../messages/shape.ts'
 import type { Turn } from './turn.ts'
 
-/** So many notes are remembered, the newest first. */
+/** Only the newest notes are kept. */
 const MAX_KEPT = 64
 
 /** Remembers those notes that somebody else wrote about this provider. */
@@ -13,7 +13,7 @@ export function noteSpeeds(turn: Turn, notes: ReadonlyArray<Signed<SpeedNote>>):
   turn.updateLive({ speeds: withNotes(turn.state.live.speeds, byOthers) })
 }
 
-/** The note that comes with a countersigned receipt. It has to be its signer's own. */
+/** Extracts the speed note from a countersigned receipt, if both have the same signer. */
 export function noteIn({ body, from }: Signed<LeaseEndAck>): Array<Signed<SpeedNote>> {
   const { speed } = body.signature?.body ?? {}
   return speed?.from === from ? [speed] : []
@@ -34,13 +34,13 @@ export function withNotes(
   return [...byKey.values()].slice(0, MAX_KEPT)
 }
 
-/** The notes that tell a requester most: those about its own program first. Its own notes it knows already. */
+/** Selects notes for a bid, those about the same program first. Omits the requester's own notes. */
 export function notesFor(
   notes: ReadonlyArray<Signed<SpeedNote>>,
   requester: PeerId,
   family: string | undefined
 ): Array<Signed<SpeedNote>> {
-  // Older versions do not say a family, and cannot read notes.
+  // Older versions send no family and cannot read notes.
   if (family === undefined || family === '') return []
   const others = notes.filter(({ from }) => from !== requester)
   const isSame = ({ body }: Signed<SpeedNote>): boolean => body.family === family

@@ -66,7 +66,7 @@ export interface LeaseRow {
   needs: Requirements
   archive: Blob
   phase: LeasePhase
-  /** When the hold began. `sinceMono` is when this phase began. */
+  /** When the hold began. `sinceMono` is when the current phase began. */
   heldMono: number
   sinceMono: number
   /** Why the hold is over. From then on it is the recorded answer to the Award. */
@@ -79,15 +79,15 @@ export interface LeaseRow {
   exited?: Outcome
   /** `Award.round`. */
   round?: number
-  /** Training has started, and from now on outlives the loss of any member. */
+  /** Training has started, and can now survive the loss of any member. */
   resilient?: true
-  /** The latest number of each signer, and the largest signed total. */
+  /** Each signer's latest sequence number, and the largest signed usage. */
   renewals: { numbers: Record<PeerId, number>; unitMs: number }
   ending?: { cause: EndCause; detail: string; apart?: PeerId; usage?: Usage }
   end?: LeaseEnd
   endedAt?: number
   acked: PeerId[]
-  /** The requester's signature under the receipt. */
+  /** The requester's countersignature on the receipt. */
   signature?: Signed<ReceiptSignature>
   /** Who has introduced the requester, and for how much. */
   introduced?: Introducer
@@ -113,7 +113,7 @@ export interface Gang {
   startedMono?: number
   outcome?: Outcome
   outcomeAt?: number
-  /** The last report of the program here. It goes into the Result, for a requester that was away. */
+  /** The program's last progress report. It goes into the Result, in case the requester was offline. */
   lastReport?: ProgramReport | undefined
   scalars?: ScalarBatch
   sync?: SyncState
@@ -123,7 +123,7 @@ export interface Gang {
   held?: { outcome: Outcome; mono: number }
   /** How each member's lease ended. `detail` is only kept if the cause is a lack of memory. */
   ends: Record<PeerId, { cause: EndCause; detail?: string; output?: Blob }>
-  /** The members that were lost while the others went on, in this order. */
+  /** Members that the attempt continued without, in order of loss. */
   lost?: Loss[]
   /** The program's log, packed at the lead. */
   log?: Blob
@@ -148,7 +148,7 @@ export interface Copy {
 export interface ProviderTable {
   /** The last epoch that was used. 0 in a fresh store. */
   epoch: number
-  /** For each unit, until when its time is signed for (`unitTimeOf`). Absent before the first receipt. */
+  /** The end of the last signed interval of each unit (`unitTimeOf`). Absent before the first receipt. */
   signedUntil?: Record<UnitId, number>
   leases: Record<LeaseKey, LeaseRow>
   gangs: Record<LeaseKey, Gang>
@@ -157,7 +157,7 @@ export interface ProviderTable {
   introductions?: Readonly<Record<JobId, Issued>>
 }
 
-/** Who introduced a requester, and how much that is good for, in ms of the reference GPU. */
+/** Who introduced a requester, and the credit granted, in ms of the reference GPU. */
 export interface Introducer {
   by: PeerId
   unitMs: number
@@ -169,11 +169,11 @@ export interface Tunnel {
   phase: TunnelPhase
   initiate: boolean
   presharedKey: Uint8Array
-  /** Since when the first packet is awaited. */
+  /** When the wait for the first packet began. */
   openMono?: number
 }
 
-/** Work on a job's environment. */
+/** The latest progress line of an environment build, and its time. */
 export interface Preparing {
   line: string
   mono: number
@@ -193,17 +193,17 @@ export interface MemberState extends InitialMember {
   lastReport?: ProgramReport
   /** A summary of the scalars that the program has logged. */
   scalars?: ScalarBatch
-  /** At the head: changes of the run's storage so far. */
+  /** At the head: how many changes the run's storage has seen. */
   stored?: number
-  /** Before Started: what this member's node does for the job's environment, and when it last said so. */
+  /** Before Started: the progress of this member's environment build. */
   preparing?: Preparing
-  /** Before Started: what another member last said about that. */
+  /** Before Started: the latest build progress from another member. */
   othersPreparing?: Preparing
-  /** When each silent member was last known to be only slow. */
+  /** When each silent member was last confirmed to be slow rather than dead. */
   slowMono?: Record<PeerId, number>
   /** What this member's training process has reported, and at the lead also those of the others. */
   syncs?: Record<PeerId, SyncState>
-  /** At the lead: since when processes exclude a member that is not counted as lost. */
+  /** At the lead: when training processes began to exclude a member that has not been declared lost. */
   disputeMono?: number | undefined
 }
 
@@ -211,25 +211,25 @@ export interface MemberState extends InitialMember {
 export interface ProviderLive {
   settings?: ProviderSettings
   advertSeq: number
-  /** The highest epoch that others showed with this node's signature, if it is above those of the journal. */
+  /** The highest epoch seen in messages signed by this node, if it is above the journal's. */
   epochSeen?: number
-  /** The wall clock when this process went on with the journal of an earlier one. */
+  /** When this process resumed from an existing journal (wall clock). */
   restartedAt?: number
   announceMono: number
   /** Bids that are still valid. */
   bids: Bids
   /** Refused Awards. Keys are `requester/job/attempt`. */
   refused: ReadonlyArray<{ key: string; refusal: Refusal; mono: number }>
-  /** Download rates in bytes per second by requester, the latest last. A new measurement counts half. */
+  /** Each requester's download rate in bytes per second, most recent last. A moving average with weight 0.5. */
   rates: Record<PeerId, number>
   /** What is kept for incremental uploads. */
   archives?: readonly HeldArchive[]
   members: Record<LeaseKey, MemberState>
   /** What requesters wrote about this provider's speed, the newest first. */
   speeds: ReadonlyArray<Signed<SpeedNote>>
-  /** How often a request was repeated, by the key of its timer. */
+  /** Retry counts by timer key. */
   repeats: Record<string, number>
-  /** Who waits for this provider, and for whom it keeps units. Absent as long as nobody does. */
+  /** Queued requesters and their reservations. Absent until the first one is queued. */
   line?: Line
   pool?: PoolState
 }
@@ -258,7 +258,7 @@ const NEW_MEMBER = {
   cutOff: false,
   /** The members that are lost according to the latest list from the lead. */
   lost: [] as PeerId[],
-  /** At the lead: the number of the latest list that each peer has sent back. */
+  /** At the lead: the latest member list version that each peer has acknowledged. */
   listed: {} as Record<PeerId, number>,
   /** Peers that have confirmed Started. */
   confirmed: [] as PeerId[],
@@ -283,19 +283,18 @@ export function initialState(): ProviderState {
   }
 }
 
-/** The key of a lease, `${job}/${attempt}`. */
 export function leaseKey(job: JobId, attempt: number): LeaseKey {
   return `${job}/${attempt}`
 }
 
-/** One numbered try of a requester to run a job. */
+/** Identifies one attempt at running a job. */
 export interface Attempt {
   requester: PeerId
   job: JobId
   attempt: number
 }
 
-/** Names an attempt of a requester. Its SHA-256 is the gang hash, which decides between holds. */
+/** The SHA-256 of this key is the gang hash, which breaks ties between competing holds. */
 export function attemptKey(requester: PeerId, job: JobId, attempt: number): string {
   return `${requester}/${job}/${attempt}`
 }

@@ -1,6 +1,6 @@
 /**
- * The part of a busy provider's time that strangers get although peers wait that it owes something. Without it nobody new
- * could ever begin (README, section 5.1).
+ * A token bucket that gives strangers a small share of a busy provider's time, even while peers with an allowance are
+ * queued. Without it, newcomers would starve (README, section 5.1).
  */
 import { DEFAULT_TERM_MS } from '../limits.ts'
 import type { LeaseKey } from '../effects.ts'
@@ -8,25 +8,25 @@ import type { Requirements } from '../messages/messages.ts'
 import { takesUnits } from './lease-phases.ts'
 import type { Turn } from './turn.ts'
 
-/** Strangers' part of the time, unless the maintainers of the network have set another one. */
+/** The strangers' fraction of the time, unless the network's maintainers set another. */
 const USUAL_PART = 0.03
-/** The most time for each unit that can be saved up for them. */
+/** The bucket's capacity per unit. */
 const MOST_SAVED_MS = 7_200_000
-/** The longest run that is begun in this time. */
+/** The longest run that may start on the strangers' share. */
 const LONGEST_RUN_MS = 3_600_000
 
-/** All times are of one unit: two units for an hour are two hours. */
+/** Durations are in unit-milliseconds: two units for an hour count as two hours. */
 export interface Share {
-  /** What was saved up at `mono`, without the runs below. Negative: strangers have had more than their part. */
+  /** The balance at `mono`, before charging `runs`. Negative if strangers have overdrawn their share. */
   readonly savedMs: number
   readonly mono: number
-  /** The runs that were begun in this time, and how long each is expected to take. */
+  /** The active runs on this share, with their expected usage. */
   readonly runs: Readonly<Record<LeaseKey, number>>
 }
 
 export const NO_SHARE: Share = Object.freeze({ savedMs: 0, mono: 0, runs: Object.freeze({}) })
 
-/** Adds what was saved up since, and takes off the runs that have ended. The same object if none has. */
+/** Refills the bucket and charges the runs that have ended. Returns the same object if none has. */
 export function settled(turn: Turn, share: Share): Share {
   const ended = Object.keys(share.runs).filter((lease) => !takesUnits(turn.row(lease)?.phase ?? 'forgotten'))
   if (ended.length === 0) return share
@@ -38,7 +38,7 @@ export function settled(turn: Turn, share: Share): Share {
   return { savedMs: savedNow(turn, share) - sum(used), mono: turn.at.monoMs, runs }
 }
 
-/** The time that strangers have left now, if the runs that go on take as long as is expected. */
+/** The current balance, after deducting the expected usage of active runs. */
 export function leftMs(turn: Turn, share: Share): number {
   const taken = Object.entries(share.runs).map(([lease, expected]) => {
     const row = turn.row(lease)
@@ -56,13 +56,13 @@ function sum(values: readonly number[]): number {
   return values.reduce((total, value) => total + value, 0)
 }
 
-/** Notes a run that begins in this time. */
+/** Adds a run that starts on the strangers' share. */
 export function withRun(share: Share, lease: LeaseKey, needs: Requirements): Share {
   const ms = statedMs(needs) ?? LONGEST_RUN_MS
   return { ...share, runs: { ...share.runs, [lease]: ms * (needs.gpus?.count ?? 1) } }
 }
 
-/** Whether a run is short enough, as far as its requester says how long it may take. */
+/** Whether the run's declared duration, if any, is short enough for the strangers' share. */
 export function isShort(needs: Requirements): boolean {
   return (statedMs(needs) ?? 0) <= LONGEST_RUN_MS
 }

@@ -1,6 +1,4 @@
-/**
- * One turn of the provider's machine. Each record is applied at once, so that later steps of the turn see its effect.
- */
+/** One turn of the provider's state machine. Records are applied immediately, so later steps see their effect. */
 import { MESSAGE_TTL_MS } from '../limits.ts'
 import type { Effect, LeaseKey } from '../effects.ts'
 import type { Moment, PeerOptions } from '../machine.ts'
@@ -14,11 +12,10 @@ import { INITIAL_MEMBER_STATE } from './state.ts'
 
 type Subject = Pick<LeaseRow | Gang, 'job' | 'attempt' | 'epoch' | 'trace'>
 
-/** What else is known in a turn. */
 interface TurnContext {
-  /** What this peer and others gave each other before this turn. */
+  /** The ledger before this turn. */
   reputation: Ledger
-  /** The network that the message of this turn came from. Empty or absent: not known. */
+  /** The IP network of the message's sender. Empty or absent if unknown. */
   origin?: string | undefined
 }
 
@@ -40,7 +37,6 @@ export class Turn {
     this.origin = origin
   }
 
-  /** The current row of a lease. */
   row(lease: LeaseKey): LeaseRow | undefined {
     return this.state.table.leases[lease]
   }
@@ -61,7 +57,7 @@ export class Turn {
     this.updateLive({ members: { ...members, [lease]: { ...this.member(lease), ...change } } })
   }
 
-  /** Changes what this process knows. A restart loses it. */
+  /** Updates the volatile state, which a restart loses. */
   updateLive(change: Partial<ProviderLive>): void {
     this.record({ type: 'provider/liveChanged', change, volatile: true })
   }
@@ -77,10 +73,7 @@ export class Turn {
     this.effects.push({ type: 'send', to, body, ttlMs: MESSAGE_TTL_MS })
   }
 
-  /**
-   * Wraps a message of this peer that is part of another one. The interpreter signs it when it encodes the outer
-   * message.
-   */
+  /** Wraps a message for nesting in another. The interpreter signs it when it encodes the outer message. */
   signed<M extends Message>(body: M): Signed<M> {
     const { wallMs } = this.at
     return { from: this.options.self, issuedAt: wallMs, expiresAt: wallMs + MESSAGE_TTL_MS, body }
@@ -91,19 +84,19 @@ export class Turn {
     this.effects.push({ type: 'setTimer', key, afterMs: Math.max(0, Math.round(afterMs)) })
   }
 
-  /** Clears timers of a lease, and their counts of repeats. */
+  /** Clears timers of a lease, and their retry counts. */
   clearTimers(lease: LeaseKey, ...kinds: string[]): void {
     for (const kind of kinds) this.clearTimer(timerKey(kind, lease))
   }
 
-  /** Clears a timer, and its count of repeats. */
+  /** Clears a timer and its retry count. */
   clearTimer(key: string): void {
     this.effects.push({ type: 'clearTimer', key })
     const { repeats } = this.state.live
     if (repeats[key] !== undefined) this.updateLive({ repeats: without(repeats, key) })
   }
 
-  /** Starts the timer for the next repeat of a request, with a pause that grows with each repeat (README, section 3). */
+  /** Schedules the next retry of a request, with exponential backoff (README, section 3). */
   scheduleRepeat(key: string, capMs?: number): void {
     const { repeats } = this.state.live
     const count = repeats[key] ?? 0
@@ -127,12 +120,12 @@ export class Turn {
     this.effects.push({ type: 'emit', event: { event: 'input:dropped', input: what, reason, ...fields } })
   }
 
-  /** The same for a message. */
+  /** Logs an ignored message. */
   drop(peer: PeerId, { type, job }: Message & OfAttempt, reason: string, more: Record<string, unknown> = {}): void {
     this.emitDropped(type, reason, { peer, job, ...more })
   }
 
-  /** SHA-256 by the passed-in function, compared as bytes: negative, 0 or positive. */
+  /** Compares the SHA-256 hashes of two strings bytewise. */
   compareHashes(a: string, b: string): number {
     const [left, right] = [this.options.hash(utf8(a)), this.options.hash(utf8(b))]
     for (const [index, byte] of left.entries()) {
@@ -150,7 +143,6 @@ export function timerKey(kind: string, lease: LeaseKey, peer?: PeerId): string {
   return peer === undefined ? `provider/${kind}/${lease}` : `provider/${kind}/${lease}/${peer}`
 }
 
-/** The items in order, without repeats. */
 export function distinct<T>(items: T[]): T[] {
   return [...new Set(items)]
 }

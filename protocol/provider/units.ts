@@ -1,4 +1,4 @@
-/** Which units of this provider are free, which an attempt could take, and how much of their use is signed. */
+/** Which units are free or preemptible, and how much of their usage has been signed for. */
 import { wholeUnitOf } from '../fit/slots.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
 import type { UnitId, UnitOffer, UsageReceipt } from '../messages/messages.ts'
@@ -24,8 +24,7 @@ function idleUnits(turn: Turn, settings: ProviderSettings): UnitOffer[] {
 }
 
 /**
- * Whether this attempt would take the units of a hold: the hold is of an earlier attempt of the same job, or its gang
- * hash is smaller.
+ * Whether `asking` may preempt this hold: it belongs to an earlier attempt of the same job, or has a lower gang hash.
  */
 export function isWeaker(turn: Turn, row: LeaseRow, asking: Attempt): boolean {
   if (row.phase !== LeasePhase.held) return false
@@ -34,7 +33,6 @@ export function isWeaker(turn: Turn, row: LeaseRow, asking: Attempt): boolean {
   return turn.compareHashes(attemptKey(row.requester, row.job, row.attempt), attemptKey(requester, job, attempt)) < 0
 }
 
-/** The ids of a hold's or lease's units. */
 export function unitIds(row: LeaseRow): UnitId[] {
   return row.grant.units.map(({ unit }) => unit)
 }
@@ -55,8 +53,8 @@ export function maxUnsignedUnitMs({ grant, commit }: LeaseRow): number {
 }
 
 /**
- * How long the work has run beyond its signed total. A signature keeps the lease from the moment that its total stands
- * for, no matter when it arrived.
+ * How long the work has run beyond its signed usage. A renewal extends the lease from the point in time that it covers,
+ * not from its arrival.
  */
 export function unsignedMs(turn: Turn, row: LeaseRow): number {
   return (elapsedUnitMs(turn, row) - row.renewals.unitMs) / row.grant.units.length
@@ -68,7 +66,7 @@ export function isOrphan(turn: Turn, row: LeaseRow): boolean {
   return unsignedMs(turn, row) >= row.commit.terms.orphanMs
 }
 
-/** The usage of a lease for which this provider asks nothing. Undefined for a lease without Started. */
+/** Zero usage, for a lease that is not billed. Undefined if the lease never started. */
 export function unbilledUsage(turn: Turn, { startedAt }: LeaseRow): Usage | undefined {
   if (startedAt === undefined) return undefined
   return { startedAt, endedAt: Math.max(startedAt, turn.at.wallMs), unitMs: 0, signedUnitMs: 0 }
@@ -81,10 +79,10 @@ export function signedUsage(turn: Turn, { startedAt, renewals: { unitMs } }: Lea
 }
 
 /**
- * The time of its units that this provider signs for with a lease that ends now (README, section 6.1). No two leases ever
- * get the same time of a unit, whatever the clock does, so nobody can prove that a unit was leased twice. It is the use
- * that is billed, without what was signed before. That takes something away
- * only if the clock was set back, or in the first minutes after a restart. If nothing is left, there is none.
+ * Signs the interval during which an ending lease used its units (README, section 6.1). Intervals of one unit must
+ * never overlap, whatever the clock does, or they would form a double-lease proof. So the billed interval is trimmed by
+ * what may have been signed before, which matters only after the clock was set back or shortly after a restart. An
+ * empty interval is omitted.
  */
 export function unitTimeOf(turn: Turn, row: LeaseRow, usage: Usage): Pick<UsageReceipt, 'unitTime'> {
   const { requester, digest: commit } = row
@@ -93,7 +91,7 @@ export function unitTimeOf(turn: Turn, row: LeaseRow, usage: Usage): Pick<UsageR
   const units = unitIds(row)
   const { signedUntil = {} } = turn.state.table
   const { restartedAt = Infinity } = turn.state.live
-  // The journal may be that of an older copy, which does not know what was signed last.
+  // A journal restored from a backup may lack the most recently signed intervals.
   const knownFrom = usage.startedAt >= restartedAt ? restartedAt + RESTORED_GAP_MS : 0
   const sinceAt = Math.max(usage.startedAt, knownFrom, ...units.map((unit) => signedUntil[unit] ?? 0))
   const untilAt = usage.startedAt + Math.floor(usage.unitMs / units.length)

@@ -1,6 +1,6 @@
 /**
- * The line of requesters that wait for this provider: who was refused because it was busy, and for whom it keeps units
- * (README, section 5.1). A restart forgets it; those that still wait ask again within a minute.
+ * The queue of requesters that were refused as busy, and the units reserved for them (README, section 5.1). It is lost
+ * on restart; requesters that are still waiting retry within a minute.
  */
 import { WAITING_MS } from '../limits.ts'
 import type { LeaseKey } from '../effects.ts'
@@ -9,59 +9,57 @@ import { NO_SHARE, type Share } from './strangers-share.ts'
 import { type Attempt, type Introducer, leaseKey } from './state.ts'
 import type { Turn } from './turn.ts'
 
-/** A requester that was refused, with the last attempt that it asked for. */
+/** A queued job, with its latest attempt. */
 export interface Waiting extends Attempt {
   readonly needs: Requirements
-  /** The network that it asks from. Empty: not known. */
+  /** The requester's IP network. Empty if unknown. */
   readonly origin: string
-  /** Who has introduced it, how much that is good for, and until when (wall clock). */
+  /** The introduction that it presented, with its expiry (wall clock). */
   readonly introduced?: Introducer & { untilAt: number }
   /** When it asked for the first and for the last time (monotonic). */
   readonly sinceMono: number
   readonly askedMono: number
-  /** When one of an older version, which cannot be called, will ask again. Absent: it can be called. */
+  /** When the requester will poll again. Set only for older versions, which do not understand Free. */
   readonly againMono?: number
 }
 
-/** Units that are kept for a requester whose turn it is. */
+/** Units reserved for the requester at the front of the queue. */
 export interface Call extends Attempt {
   readonly units: readonly UnitId[]
   readonly untilMono: number
   readonly needs: Requirements
-  /** It was called in the strangers' part of the time, while peers with room waited. */
+  /** Granted from the strangers' share, ahead of peers with an allowance. */
   readonly isShare: boolean
-  /** It has this place by an introduction. */
+  /** Set if the requester owes its priority to an introduction. */
   readonly introduced?: Introducer | undefined
-  /** It came and has a hold, which others cannot take from it as long as the call lasts. */
+  /** The requester now has a hold, which cannot be preempted until the reservation expires. */
   readonly hasCome: boolean
 }
 
 export interface Line {
   readonly waiting: readonly Waiting[]
   readonly calls: readonly Call[]
-  /** Decides which stranger comes next. It is random, so that nobody can make an identity that is always first. */
+  /** A random salt for the lottery among strangers, so that nobody can generate a peer id that always wins. */
   readonly draw: string
   readonly share: Share
 }
 
-/** Most requesters' jobs that are remembered. */
+/** The maximum queue length, in jobs. */
 export const MAX_WAITING = 256
 
 const NOBODY: Line = Object.freeze({ waiting: [], calls: [], draw: '', share: NO_SHARE })
 
-/** The current line. */
 export function lineOf({ state }: Turn): Line {
   return state.live.line ?? NOBODY
 }
 
-/** Changes parts of the line. */
 export function updateLine(turn: Turn, change: Partial<Line>): void {
   turn.updateLive({ line: { ...lineOf(turn), ...change } })
 }
 
 /**
- * Puts a refused requester in line, or notes that it still waits. Undefined if it does not wait: it says so, or, in an
- * older version, asks for the first time.
+ * Queues a refused job or refreshes its entry. Returns undefined for a first attempt without `waits`. Older versions
+ * never set `waits`, so they are queued from their second attempt.
  */
 export function enqueue(turn: Turn, asking: Attempt, { needs, waits = false }: JobOffer): Waiting | undefined {
   if (turn.options.edition !== 2 || (!waits && asking.attempt === 1)) return undefined
@@ -87,14 +85,14 @@ export function enqueue(turn: Turn, asking: Attempt, { needs, waits = false }: J
   return entry
 }
 
-/** Says when a requester of an older version will ask again. */
+/** Records when a requester of an older version will poll again. */
 export function expectAgain(turn: Turn, entry: Waiting, afterMs: number): void {
   const againMono = turn.at.monoMs + afterMs
   const waiting = lineOf(turn).waiting.map((each) => (each === entry ? { ...each, againMono } : each))
   updateLine(turn, { waiting })
 }
 
-/** Takes a job out of the line, because it got an answer or needs none any more. */
+/** Removes a job that has been served or no longer needs units. */
 export function dequeue(turn: Turn, asking: Pick<Attempt, 'requester' | 'job'>): void {
   const { waiting } = lineOf(turn)
   const left = waiting.filter((entry) => !isSameJob(entry, asking))
@@ -102,8 +100,8 @@ export function dequeue(turn: Turn, asking: Pick<Attempt, 'requester' | 'job'>):
 }
 
 /**
- * Removes those that have not asked for a while, and calls whose time is over: that of `ended` is, whatever the clock says.
- * Who has not come may be gone, so its other jobs are not called either until it asks again.
+ * Drops stale queue entries and expired reservations. The reservation `ended` expires regardless of the clock. A
+ * requester that did not claim its reservation may be offline, so its other jobs are dropped until it asks again.
  */
 export function forgetOld(turn: Turn, ended?: LeaseKey): void {
   const { monoMs } = turn.at
@@ -121,17 +119,14 @@ export function isSameJob(a: Pick<Attempt, 'requester' | 'job'>, b: Pick<Attempt
   return a.job === b.job && a.requester === b.requester
 }
 
-/**
- * Makes room by leaving out the oldest entry of the network that has most of them. So a flood from one place pushes out
- * only itself.
- */
+/** Evicts the oldest entry of the IP network with the most entries, so that a flood evicts only its own. */
 function withoutMostFrequent(waiting: readonly Waiting[]): Waiting[] {
   const groups = Map.groupBy(waiting, ({ origin }) => origin)
   const largest = [...groups.values()].reduce((most, group) => (group.length > most.length ? group : most))
   return waiting.filter((entry) => entry !== largest[0])
 }
 
-/** How many peers have a job in this line. */
+/** The number of distinct requesters in the queue. */
 export function countWaiting(turn: Turn): number {
   return new Set<PeerId>(lineOf(turn).waiting.map(({ requester }) => requester)).size
 }

@@ -1,4 +1,4 @@
-/** Pairs of providers that could not be joined in an attempt of a job. Later attempts leave out the pair, not both. */
+/** Pairs of providers that could not connect to each other. Later attempts of the job use at most one of each pair. */
 import type { AreApart } from '../market/joinable.ts'
 import { EndCause, type LeaseEnd, type Outcome, type PeerId } from '../messages/messages.ts'
 import { type Job, memberOf } from './job.ts'
@@ -21,19 +21,18 @@ export function pairOf(
   return peer < apart ? [peer, apart] : [apart, peer]
 }
 
-/** Remembers a pair. */
 export function withPair({ apart = [] }: Job, pair: Pair | undefined): Pick<Job, 'apart'> {
   if (pair === undefined || apart.some(([a, b]) => a === pair[0] && b === pair[1])) return {}
   return { apart: [...apart, pair] }
 }
 
-/** Whether two providers could not be joined in this job. */
+/** Returns a predicate for whether two providers failed to connect in this job. */
 export function apartIn({ apart = [] }: Job): AreApart {
   const pairs = new Set(apart.map((pair) => pair.join()))
   return (a, b) => pairs.size > 0 && pairs.has((a < b ? [a, b] : [b, a]).join())
 }
 
-/** Whether a peer counts as failed in this job. Whoever could not be joined to two others is probably the reason. */
+/** Whether a peer counts as failed in this job. One that could not connect to two others is probably at fault. */
 export function hasFailed({ excluded, apart = [] }: Job, peer: PeerId): boolean {
   return excluded[peer] !== undefined || apart.filter((pair) => pair.includes(peer)).length > 1
 }

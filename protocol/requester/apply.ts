@@ -1,4 +1,4 @@
-/** The fold: the only way in which the requester's state changes. */
+/** The requester's reducer, the only place where its state changes. */
 import { emptyFunnel } from '../market/funnel.ts'
 import type { JobId, PeerId } from '../messages/messages.ts'
 import { pairOf, withPair } from './apart.ts'
@@ -187,7 +187,7 @@ function applyVolatile(state: RequesterState, record: RequesterVolatile): Reques
   return { ...state, live: { ...state.live, [record.job]: next } }
 }
 
-/** Removes what only earlier states needed: an offer begins a new search, and Awards bring new answers. */
+/** Resets volatile state on a transition: an offer starts a new search, and Awards start a new round of answers. */
 function entered(live: JobLive, job: Job): JobLive {
   if (job.state === JobState.offered) {
     const { waits, introducing, demanded } = live
@@ -290,12 +290,11 @@ function omit<V>(map: Readonly<Record<string, V>>, key: string): Record<string, 
   return rest
 }
 
-/** One is enough to wait for, so a large network need not be remembered. */
+/** One known provider justifies waiting, so a few are enough to remember. */
 const MAX_FITTING = 16
 
 /**
- * Adds providers that are known to fit the job, and keeps the latest. A job that may wait also waits for those that are away for a
- * while.
+ * Remembers the latest providers that fit the job, so that a queued job keeps waiting while they are briefly offline.
  */
 function withFitting({ fitting = [] }: Job, peers: readonly PeerId[]): Pick<Job, 'fitting'> {
   if (peers.every((peer) => fitting.includes(peer))) return {}

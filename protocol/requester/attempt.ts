@@ -15,7 +15,7 @@ import { outcomeOf } from '../messages/make.ts'
 import { dropPackages, relax, relaxUnsolved } from './relax.ts'
 import type { Turn } from './turn.ts'
 
-/** What became of an attempt. `counted` is false if providers were only busy. */
+/** How an attempt ended. `counted` is false if providers were merely busy, which does not use up a retry. */
 export interface Retry {
   failure: Outcome | undefined
   counted: boolean
@@ -77,7 +77,7 @@ export function retryAttempt(turn: Turn, id: JobId, retry: Retry): void {
   const waitMs = retry.waitMs ?? backoffMs(failures, turn.at.rng)
   const { failure, counted, funnel } = retry
   if (failure !== undefined) {
-    // A pair is named in the detail.
+    // If two members could not connect, the detail already names them.
     const failedName = failure.apart ? '' : nameOf(job, failure.peer)
     const anew = retry.restart === true ? { restart: true } : {}
     turn.emit(job, 'job:attempt-failed', { ...outcomeFields(failure), failedName, counted, waitMs, ...anew })
@@ -107,7 +107,7 @@ export function retryAttempt(turn: Turn, id: JobId, retry: Retry): void {
   })
 }
 
-/** If a job had run and could not begin again, it ends with the cause of its loss. */
+/** A job that ran but could not restart ends with the cause of its original loss. */
 function lossOf({ loss }: Job): Partial<Outcome> {
   return loss === undefined ? {} : { cause: loss.cause, peer: loss.peer }
 }
@@ -140,14 +140,13 @@ export function failAttempt(turn: Turn, id: JobId, failure: Failure): void {
   turn.scheduleRepeat(id)
 }
 
-/** Asks the lead of a given-up attempt again. */
+/** Retransmits Release to the lead of an abandoned attempt. */
 export function repeatWithdrawal(turn: Turn, job: Job): void {
   const gang = gangOf(job)
   if (gang !== undefined) release(turn, job, [gang.driver], job.stopAsked ? EndCause.stopped : EndCause.released)
   turn.scheduleRepeat(job.job)
 }
 
-/** Gives an attempt back to these peers. */
 export function release(turn: Turn, { job, attempt }: OfAttempt, peers: PeerId[], cause: EndCause): void {
   for (const peer of peers) turn.send(peer, { type: 'release', job, attempt, cause })
 }

@@ -40,7 +40,7 @@ function peersOf({ mine, friends }: Contacts, { group, names, peers }: AudienceR
   return new Set([...(group === undefined ? [] : mine), ...named.map(([peer]) => peer), ...peers])
 }
 
-/** What restricts a job, for people: `--only friends and dataset patients (only mine)`. Empty if nothing does. */
+/** Describes a job's restrictions to the user: `--only friends and dataset patients (only mine)`. Empty if none. */
 export function describeAudience({ confinedTo }: Contacts, rules: readonly AudienceRule[] = []): string {
   const unconfirmed = confinedTo === undefined ? [] : ['unconfirmed friends and bans (run `swarm friend confirm`)']
   return [...rules.map(({ label }) => label), ...unconfirmed].join(' and ')

@@ -1,6 +1,6 @@
 /**
- * Ended jobs leave the state as soon as nothing about them can change any more. The node keeps what its user wants to
- * know of them, so the state and its snapshots only grow with the jobs that are alive.
+ * Removes ended jobs from the state once they can no longer change. The node keeps its own job history, so the state
+ * and its snapshots grow only with active jobs.
  */
 import { ANSWER_TTL_MS } from '../limits.ts'
 import type { JobId } from '../messages/messages.ts'
@@ -22,7 +22,7 @@ export function isSettled({ state, gangs, ends }: Job): boolean {
   )
 }
 
-/** The settled jobs that ended long enough ago. One whose files may still come stays for as long as providers keep them. */
+/** Settled jobs that are old enough to remove. One with undownloaded files stays until their retention ends. */
 export function forgettableJobs({ jobs }: Pick<RequesterState, 'jobs'>, wallMs: number): Job[] {
   return Object.values(jobs).filter((job) => {
     const keptMs = job.awaitsFiles === true ? (gangOf(job)?.terms.retentionMs ?? 0) : 0
@@ -31,19 +31,18 @@ export function forgettableJobs({ jobs }: Pick<RequesterState, 'jobs'>, wallMs: 
 }
 
 /**
- * When a settled job and the last of its leases had ended. A provider that was lost first ends its lease when it is back,
- * and brings its files a little later.
+ * When the job and its last lease had ended. A lost provider ends its lease only when it returns, and delivers its
+ * files a little later.
  */
 export function settledAt({ endedAt = 0, ends }: Job): number {
   return Math.max(endedAt, ...Object.values(ends).map(({ signature }) => signature?.issuedAt ?? 0))
 }
 
-/** The record with which a job leaves the state. */
 export function forgottenRecord({ job, attempt }: Job): RequesterRecord {
   return { type: 'requester/forgotten', job, attempt }
 }
 
-/** The node has stored what it wants to keep of the job. */
+/** Removes a settled job after the node has saved it to its history. */
 export function forgetJob(turn: Turn, id: JobId): void {
   const job = turn.state.jobs[id]
   if (job !== undefined && isSettled(job)) turn.record(forgottenRecord(job))

@@ -1,23 +1,20 @@
-/** How far a job gets in its attempts, and when it is pointless to start it again (README, section 9.1). */
+/** Tracks a job's progress across attempts, and stops restarting a job that makes none (README, section 9.1). */
 import { EndCause, type Outcome } from '../messages/messages.ts'
 import { gangOf, type Job } from './job.ts'
 import { restartsOf } from './losses.ts'
 import { elapsedMs } from './phases.ts'
 import type { Turn } from './turn.ts'
 
-/**
- * A program that neither stores nor reports anything gets further if it runs this much longer than in every attempt
- * before.
- */
+/** Without checkpoints or reports, running this much longer than any earlier attempt counts as progress. */
 const LONGER_BY_MS = 60_000
 
-/** How far a program has got. */
+/** A program's progress. */
 export interface Headway {
-  /** Changes of the run's storage. */
+  /** The number of changes to the run's storage. */
   stored: number
   /** The step of its last report. */
   step: number
-  /** Its running time. Only compared, so that a program that shows nothing is not given up too early. */
+  /** Its running time, so that a program with no visible progress is not abandoned too early. */
   ranMs?: number
 }
 
@@ -27,7 +24,7 @@ export interface Judged {
   fruitless?: number
 }
 
-/** Causes that say that a provider, its node or Ray went away. How the program itself ended is never one of them. */
+/** Infrastructure failures: a provider, its node or Ray was lost. The program's own exit is never one. */
 const LOSSES: ReadonlySet<EndCause> = new Set([
   EndCause.providerLost,
   EndCause.driverLost,
@@ -36,7 +33,7 @@ const LOSSES: ReadonlySet<EndCause> = new Set([
   EndCause.lapsed
 ])
 
-/** How far the current attempt has got, as far as this peer has heard. */
+/** The known progress of the current attempt. */
 export function headwayOf(turn: Turn, job: Job): Headway {
   const { stored = 0, step = 0 } = gangOf(job)?.headway ?? {}
   const report = turn.state.progress[job.job]
@@ -47,8 +44,8 @@ export function headwayOf(turn: Turn, job: Job): Headway {
 }
 
 /**
- * Judges an end of the current attempt: whether another attempt may follow, and what to record. `judged` is empty if the
- * end is no loss of an attempt that can begin again.
+ * Decides whether another attempt may follow, and which progress to record. `judged` is empty unless a restartable
+ * attempt was lost.
  */
 export function judgeLoss(turn: Turn, job: Job, { cause }: Outcome): { again: boolean; judged: Judged } {
   const mayLose = gangOf(job)?.startedAt !== undefined && job.spec.needs.minNodes >= 1 && !job.stopAsked
@@ -68,7 +65,7 @@ export function judgeLoss(turn: Turn, job: Job, { cause }: Outcome): { again: bo
   return { again: fruitless < mostRestarts(turn, job), judged: { headway, fruitless } }
 }
 
-/** Adds to a final loss why the job does not start again. */
+/** Appends to the outcome why the job is not restarted. */
 export function withGivenUp(turn: Turn, job: Job, outcome: Outcome): Outcome {
   const isGivenUp = LOSSES.has(outcome.cause) && !job.stopAsked && job.again !== true
   const most = mostRestarts(turn, job)
@@ -80,12 +77,12 @@ export function withGivenUp(turn: Turn, job: Job, outcome: Outcome): Outcome {
   return { ...outcome, detail: [outcome.detail, why].filter((part) => part !== '').join('; ') }
 }
 
-/** Jobs of older versions have only counted their restarts. */
+/** Consecutive restarts without progress. Jobs from older versions recorded only their total restarts. */
 function fruitlessOf(job: Job): number {
   return job.fruitless ?? restartsOf(job)
 }
 
-/** How many attempts in a row may get no further. 0: the job never starts again. */
+/** The limit on consecutive restarts without progress. 0 disables restarts. */
 export function mostRestarts({ context }: Turn, { spec }: Job): number {
   return spec.maxRestarts ?? context.maxRestarts
 }

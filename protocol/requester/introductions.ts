@@ -1,6 +1,6 @@
 /**
- * How a requester gets introductions (README, section 5.2) to busy providers that owe it too little: from peers that owe it more.
- * It asks only them, so nobody has to say whom it works with.
+ * Obtains introductions (README, section 5.2) to busy providers at which this requester's allowance is too small. It
+ * asks only peers that owe it enough, so no peer has to publish whom it works with.
  */
 import type { Introduction, LeaseGrant, MessageOf, PeerId, Signed } from '../messages/messages.ts'
 import { roomAt } from '../reputation/ledger.ts'
@@ -10,24 +10,23 @@ import { fitted, offerOf } from './job-offer.ts'
 import { JobState } from './job-states.ts'
 import type { Turn } from './turn.ts'
 
-/** So many peers are asked each time, of the ones that owe most. */
+/** Each round asks `ASKED` of the `CHOSEN_FROM` peers that owe this requester the most. */
 const ASKED = 3
 const CHOSEN_FROM = 12
-/** Most providers that are named to them. An offer has to fit into 1 KiB. */
+/** Caps the providers listed in a request, because an offer must fit into 1 KiB. */
 const MAX_NAMED = 4
 
-/** What is known of a job's introductions. */
 export interface Introducing {
-  /** The busy providers at which they were asked for. */
+  /** The busy providers for which introductions were requested. */
   at: readonly PeerId[]
-  /** Those that have come, one for each provider. */
+  /** The introductions received, at most one per provider. */
   given: ReadonlyArray<Signed<Introduction>>
 }
 
 /**
- * Shows the introductions that are still valid, in case a message was lost, and asks for more at those of these busy providers
- * where the job would wait as a stranger's. The first ones are free soonest. Room at some of them is no reason to stop: the
- * more providers may call, the sooner one does.
+ * Resends valid introductions in case they were lost, and requests more for providers that would queue the job as a
+ * stranger's. `busy` is sorted by earliest availability. An allowance at some providers is no reason to stop, because
+ * priority at more of them shortens the wait.
  */
 export function seekIntroductions(turn: Turn, job: Job, busy: readonly PeerId[]): void {
   const { reputation, at } = turn
@@ -47,7 +46,7 @@ export function seekIntroductions(turn: Turn, job: Job, busy: readonly PeerId[])
   turn.updateLive(job.job, { introducing: { at: [...given.map(({ body }) => body.at), ...named], given } })
   const first = turn.at.rng.below(creditors.length)
   const asked = [...creditors.slice(first), ...creditors.slice(0, first)].slice(0, ASKED)
-  // Each begins with another provider, so that they do not all choose the same one.
+  // Rotate the list, so that the peers do not all pick the same provider.
   for (const [step, peer] of asked.entries()) {
     const from = step % named.length
     const introduceAt = [...named.slice(from), ...named.slice(0, from)]
@@ -55,7 +54,7 @@ export function seekIntroductions(turn: Turn, job: Job, busy: readonly PeerId[])
   }
 }
 
-/** A peer lets this one have its place at a provider. */
+/** Stores a requested introduction, and presents it to the provider. */
 export function onIntroduction(turn: Turn, message: MessageOf<'introduction'>): void {
   const { body } = message
   const job = turn.state.jobs[body.job]
@@ -71,8 +70,8 @@ function show(turn: Turn, { job, attempt }: Job, introduction: Signed<Introducti
 }
 
 /**
- * Who has introduced this peer for a grant. The provider books the use with that one and not with this peer, so this one
- * does the same. After a restart it no longer knows for how much, and takes all of it.
+ * The introducer behind a grant. The provider charges the usage to the introducer, so this peer books it the same way.
+ * After a restart the amount is unknown, and the introduction is assumed to cover all usage.
  */
 export function introducerOf(
   { from, body: { introducedBy } }: Signed<LeaseGrant>,

@@ -1,4 +1,4 @@
-/** What a job's offer says. */
+/** Builds a job's JobOffer. */
 import { maxBytesOf, sealedBytesOf } from '../messages/codec.ts'
 import type { JobOffer } from '../messages/messages.ts'
 import type { Job } from './job.ts'
@@ -6,12 +6,12 @@ import type { Turn } from './turn.ts'
 import { mayWait } from './waiting.ts'
 
 /**
- * How much an offer contains of the addresses, which are plain ASCII, and of the job's name, so that it fits into 1 KiB
- * (README section 5). Letters of most scripts take two or three bytes.
+ * Size budgets that keep an offer within 1 KiB (README, section 5). Addresses are ASCII, but a name may have multi-byte
+ * characters.
  */
 const OFFER_ADDRS_CHARS = 384
 const OFFER_NAME_BYTES = 64
-/** Gossip sets `oneIn` later. */
+/** Space for `oneIn`, which is set later, when the offer is gossiped. */
 const ONE_IN_BYTES = 6
 
 /** The offer of the current attempt, as one provider gets it. */
@@ -20,13 +20,16 @@ export function offerOf(turn: Turn, job: Job): JobOffer {
   const addrs = firstFitting(turn.state.addrs, OFFER_ADDRS_CHARS)
   const { job: id, attempt, trace } = job
   const offer = { type: 'jobOffer', job: id, attempt, needs, addrs, trace, oneIn: 0 } as const
-  // Everybody in the network hears offers. Only who gets an Award learns the job's name.
+  // Offers are public, so the job's name is revealed only in Awards.
   if (turn.context.edition === 2) return fitted({ ...offer, name: '', ...(mayWait(turn, job) ? { waits: true } : {}) })
   const { read: chars } = new TextEncoder().encodeInto(name, new Uint8Array(OFFER_NAME_BYTES))
   return fitted({ ...offer, name: name.slice(0, chars) })
 }
 
-/** Peers drop a larger offer without an answer. The sketches go first, since they only improve the ranking. */
+/**
+ * Trims an offer to the size limit, above which peers silently drop it. Sketches are removed first, since they only
+ * improve the ranking.
+ */
 export function fitted(offer: JobOffer): JobOffer {
   if (sealedBytesOf(offer) + ONE_IN_BYTES <= maxBytesOf('jobOffer')) return offer
   const { addrs, introduceAt = [] } = offer

@@ -1,7 +1,7 @@
 /** The states of a job at its requester, with a frozen table of transitions (README section 5). */
 import { statesOf, transitions } from '../states.ts'
 
-/** What a lead can say of an attempt in any state. */
+/** Transitions that the lead's messages can trigger in any committed state. */
 const TOLD = { finish: 'finishing', result: 'fetching', end: 'ended' } as const
 
 /**
@@ -32,10 +32,8 @@ export const JOB_TRANSITIONS = transitions({
  * - `ended`: the only terminal state. Its cause says how the job ended
  */
 export const JobState = statesOf(JOB_TRANSITIONS)
-/** One of the states above. */
 export type JobState = keyof typeof JobState
 
-/** What moves a job to another state. */
 export type JobEvent = keyof (typeof JOB_TRANSITIONS)[JobState]
 
 /** The next state, or undefined if the event has no effect in this state. */

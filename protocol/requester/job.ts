@@ -30,7 +30,7 @@ import type { JobState } from './job-states.ts'
  */
 export interface PlanRow {
   peer: PeerId
-  /** The pool that has named it as its provider. */
+  /** The pool that this provider belongs to. */
   pool?: PeerId
   name: string
   region: string
@@ -56,9 +56,9 @@ export interface PlanRow {
   versions: Versions
   /** How long ago it failed a job of this peer. Absent if it did not lately. */
   failedAgoMs?: number
-  /** It was chosen to learn how fast it is. */
+  /** Chosen for exploration, to measure its speed. */
   isTrial?: true
-  /** The worst values that earlier jobs measured between it and the chosen providers, and to how many of those. */
+  /** Its worst measured link to the chosen providers, and the number of them with a measurement. */
   link?: Link & { peers: number }
 }
 
@@ -70,9 +70,9 @@ export interface GangMember {
   epoch: number
   units: UnitId[]
   priceMicroPerGpuHour: number
-  /** Who has introduced this peer there, and how much that is good for, in ms of the reference GPU. */
+  /** Who introduced this requester to the member, and the credit granted, in ms of the reference GPU. */
   introduced?: { by: PeerId; unitMs: number }
-  /** How much an hour on its units counts (`reputation/worth.ts`). Absent in jobs of older versions. */
+  /** Its units' speed relative to the reference GPU (`reputation/worth.ts`). Absent in jobs from older versions. */
   speed?: number
   /** For a replacement: its rank, the time from Started to its Commit, and whether it has joined the training. */
   replaces?: number
@@ -97,26 +97,26 @@ export interface Gang {
   renewNumber: number
   elapsedMs: number
   unitMs: Record<PeerId, number>
-  /** How far the program had got at the last renewal. */
+  /** The program's progress at the last renewal. */
   headway?: Headway
   /** The time from Started to the first renewal at which the program had reported a step. */
   firstStepMs?: number
   /**
-   * Members that were lost after the start, why, and this peer's wall clock when it heard of it. `replaced`: the member was
-   * there, and another provider is to take its place.
+   * Members lost after the start, with the cause and the local wall-clock time. `replaced` marks a live member that was
+   * deliberately replaced.
    */
   lost?: Record<PeerId, { cause: EndCause; detail: string; at: number; replaced?: true }>
-  /** The member that is to be replaced once the run's storage has more changes than this. */
+  /** The member to replace at the next checkpoint. */
   replacing?: Replacing | undefined
   /** With `needs.sync`: whether training has started, and the lines for the job's summary. */
   sync?: { started: boolean; notes: string[] }
-  /** The latest Commit, if the attempt outlives losses and so may be amended. */
+  /** The latest Commit, kept if the attempt is fault-tolerant and so may be amended. */
   commit?: Commit
-  /** The providers that got an Award as replacements, once for each. */
+  /** The providers that were asked to be replacements, with one entry per Award. */
   recruits?: PeerId[]
 }
 
-/** A replacement that waits for the program to store something. */
+/** A pending replacement. It happens once the run's storage has more than `stored` changes. */
 export interface Replacing {
   peer: PeerId
   stored: number
@@ -153,7 +153,7 @@ export interface Job {
   endedAt: number | undefined
   state: JobState
   attempt: number
-  /** Attempts that failed for another reason than busy providers. At most `maxFailures`. */
+  /** Attempts that failed for a reason other than busy providers. At most `MAX_FAILED_ATTEMPTS`. */
   failures: number
   lastFailure: Outcome | undefined
   /**
@@ -164,14 +164,14 @@ export interface Job {
   again?: boolean
   /** This peer's wall clock when the last attempt that had started was lost. */
   lostAt?: number
-  /** How far the job has got in its lost attempts, and how many restarts in a row have got no further. */
+  /** The best progress of any lost attempt. `fruitless` counts consecutive restarts that did not improve on it. */
   headway?: Headway
   fruitless?: number
-  /** Providers that fit, as far as they are known: they made a bid that was planned with, or were busy. */
+  /** Providers known to fit the job: they were in a plan, or refused only because they were busy. */
   fitting?: readonly PeerId[]
-  /** The last attempt that asked for more than the job asks for now. What failed until then counts no more. */
+  /** The last attempt before the requirements were relaxed. Failures up to it no longer count. */
   relaxed?: number
-  /** The Python that it asked for first, if it no longer does. */
+  /** The Python version originally requested, if that requirement was dropped. */
   projectPython?: string
   /** Set once the job takes wheels in place of its conda environment. */
   lostConda?: true
@@ -183,7 +183,7 @@ export interface Job {
   /** How long the state `waiting` lasts, in ms. */
   waitMs: number
   excluded: Record<PeerId, Exclusion>
-  /** Pairs of providers that could not be joined. */
+  /** Pairs of providers that could not connect to each other. */
   apart?: readonly Pair[]
   /** How many plans have expired without a confirmation. */
   replans: number
@@ -217,7 +217,6 @@ export function gangOf(job: Job | undefined): Gang | undefined {
   return job?.gangs[job.attempt]
 }
 
-/** The member of an attempt's signed list that is this peer. */
 export function memberOf(gang: Gang | undefined, peer: PeerId | undefined): GangMember | undefined {
   return gang?.members.find((member) => member.peer === peer)
 }

@@ -2,13 +2,13 @@
 import type { Loss, Outcome, PeerId } from '../messages/messages.ts'
 import { type Gang, type Job, memberOf } from './job.ts'
 
-/** The reason for the loss of a member that is replaced. Jobs of older versions know such a member only by this text. */
+/** The loss detail of a replaced member. In jobs from older versions, this text is the only marker. */
 export const REPLACED = 'another provider is to take its place'
 
-/** Begins the reason for the loss of a lead that this peer has given up. Other leads report their end themselves. */
+/** Prefixes the loss detail when the requester declared the lead lost, as opposed to the lead reporting its own end. */
 export const GIVEN_UP = 'the lead: '
 
-/** Most peers that a Commit names as holders of the run's storage. */
+/** Caps the storage holders listed in a Commit. */
 const MAX_HOLDERS = 16
 
 /** How many attempts of this job began after a loss. */
@@ -23,8 +23,7 @@ export function lastStarted(job: Job): number {
 }
 
 /**
- * The fewest members of the next attempt. All nodes, unless a started attempt was lost, or `minNodes` allows to leave
- * out a member that could not be joined.
+ * The minimum size of the next attempt. It drops to `minNodes` after a restart, or after two members could not connect.
  */
 export function fewestNodes({ spec: { needs }, restarts = 0, apart = [] }: Job): number {
   const mayShrink = restarts > 0 || (needs.minNodes > 0 && apart.length > 0)
@@ -47,7 +46,7 @@ export function isReplaced(gang: Gang, peer: PeerId): boolean {
   return loss?.replaced === true || loss?.detail === REPLACED
 }
 
-/** The last loss that made the job begin again. Undefined if a person or a rule replaced the provider, which did not fail. */
+/** The loss that caused the last restart. Undefined if the provider was deliberately replaced. */
 export function lastFailure({ loss, gangs }: Pick<Job, 'loss' | 'gangs'>): Outcome | undefined {
   // A provider may be replaced in one attempt, and fail in a later one.
   const wasReplaced = ({ peer, detail }: Outcome): boolean =>
@@ -69,8 +68,8 @@ export function withLosses(
 }
 
 /**
- * Peers that may hold the run's storage, the best first: members of started attempts that were not lost in their last
- * one, the latest attempt first and in it the head first. Then those that were lost and may be back.
+ * Peers that may hold the run's storage, best first. Surviving members come before lost ones, which may have returned.
+ * Within each group, later attempts come first, and within an attempt the head.
  */
 export function storageHolders(job: Job): PeerId[] {
   const gangs = Object.values(job.gangs)

@@ -5,7 +5,6 @@ import type { PeerOptions } from '../machine.ts'
 import { createCompletionRanker, type Ranker } from '../market/ranker.ts'
 import type { Terms } from '../messages/messages.ts'
 
-/** What a requester's machine is created with. */
 export interface RequesterOptions extends PeerOptions {
   /** @default by completion time, then price, then a hash */
   ranker?: Ranker
@@ -14,9 +13,8 @@ export interface RequesterOptions extends PeerOptions {
   /** @default `DEFAULT_TERMS` */
   terms?: Partial<Terms>
   /**
-   * Among strangers: providers gain reputation only by use for which they can be convicted if they lie (`reputation/proof.ts`), and
-   * what others say about their speed does not count.
-   * @default false
+   * For untrusted networks: providers earn reputation only for usage that could back a double-lease proof
+   * (`reputation/proof.ts`), and third-party speed notes are ignored. @default false
    */
   onlyProved?: boolean
   /**
@@ -30,7 +28,6 @@ export interface RequesterOptions extends PeerOptions {
 /** The options with their defaults. */
 export type RequesterContext = Required<RequesterOptions>
 
-/** Adds the defaults to the options. */
 export function createContext(options: RequesterOptions): RequesterContext {
   const ranker = options.ranker ?? createCompletionRanker(options.hash)
   return {

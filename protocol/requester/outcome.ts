@@ -22,8 +22,8 @@ export function neverStarted({ cause }: Outcome): boolean {
 }
 
 /**
- * Whether every other attempt would fail in the same way, because the fault is in what the job brought. A peer that
- * blames something that the job did not bring is not believed.
+ * Whether the job's own packages, image or data are at fault, so that a retry would fail too. The claim is ignored if
+ * the job has no such input.
  */
 export function isFinalFault(cause: EndCause, spec: JobSpec): boolean {
   const { requirements, image, data = [], needs } = spec
@@ -33,7 +33,7 @@ export function isFinalFault(cause: EndCause, spec: JobSpec): boolean {
   return cause === EndCause.dataFailed && data.length > 0
 }
 
-/** Whether the job goes on without its packages if they cannot be installed. */
+/** Whether the job may run without its packages if they cannot be installed. */
 export function hasOptionalPackages({ requirements, otherwise = [] }: JobSpec): boolean {
   return requirements !== undefined && otherwise.some(({ withoutPackages }) => withoutPackages)
 }

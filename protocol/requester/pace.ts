@@ -7,11 +7,11 @@ import { elapsedMs } from './phases.ts'
 import type { Turn } from './turn.ts'
 import { isOriginal } from '../messages/roster.ts'
 
-/** Metrics with a meaning: how long this rank computed for its last step, in seconds, and how many steps there will be. */
+/** Reserved metrics: this rank's compute time for its last step in seconds, and the total number of steps. */
 const COMPUTE_METRIC = 'compute_s'
 const STEPS_METRIC = 'steps'
 
-/** The middle of so many reports counts, because some steps take longer: the first ones, and those with an evaluation. */
+/** The window for the median step time. A median ignores slow outliers such as warm-up and evaluation. */
 const REPORTS = 15
 /** Measured times include what only one rank does, such as logging, so only a clear difference counts. */
 const MEASURED_SLOWDOWN = 1.25
@@ -24,7 +24,7 @@ interface Sample {
 
 /** What one member has reported in this attempt. Times count from Started. */
 export interface MemberPace {
-  /** How long it computed for its last steps, and the middle of that once it has said enough. */
+  /** The compute times of recent steps. `computeMs` is their median, once the window is full. */
   recentMs: readonly number[]
   computeMs: number | undefined
   first: { step: number; elapsedMs: number }
@@ -61,7 +61,10 @@ function addSample(turn: Turn, job: Job, source: 'paces' | 'measuredPaces', peer
   turn.note(job.job, source, peer, pace)
 }
 
-/** Undefined until all members that are left have said enough. If the program reports on all of them, that counts. */
+/**
+ * Undefined until every remaining member has enough samples. The program's own reports are preferred to the nodes'
+ * measurements if they cover all members.
+ */
 export function gangPace(turn: Turn, job: Job, gang: Gang): GangPace | undefined {
   const { paces, measuredPaces } = turn.live(job.job)
   if (gang.members.filter(isOriginal).every(({ peer }) => peer in paces || gang.lost?.[peer] !== undefined))
@@ -95,8 +98,8 @@ function paceFrom(turn: Turn, job: Job, gang: Gang, paces: Readonly<Record<PeerI
 }
 
 /**
- * Without a number of steps, the time that the user has declared counts. A program that is late is expected to need as long
- * again as it is late, and one of unknown length as long again as it has run.
+ * Estimates the remaining time from the declared duration. For an overdue program the estimate is the overrun so far,
+ * and with no declared duration it is the time already run.
  */
 function expectedLeftMs(turn: Turn, { gangs, spec }: Job): number {
   const startedAt = Math.min(...Object.values(gangs).map((gang) => gang.startedAt ?? Infinity))

@@ -85,7 +85,7 @@ export function phaseMs(state: RequesterState, job: Job, context: RequesterConte
     running: termLeftMs + STOP_MS,
     finishing: Math.max(1, Math.min(FINISH_MS, FINISH_AT_MOST_MS - (monoMs - enteredMonoMs))),
     fetching: REFETCH_MS,
-    // The next attempt begins when members that are still heard have ended. Otherwise one that is gone would be waited for.
+    // A restart waits for the reachable members to end, so it allows for their grace period.
     salvaging: SALVAGE_MS + (job.again === true ? (terms.graceMs ?? 0) : 0),
     ended: Math.max(terms.retentionMs, ANSWER_TTL_MS)
   }

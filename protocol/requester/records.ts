@@ -28,7 +28,7 @@ export type RequesterDurable =
       number: number
       elapsedMs: number
       unitMs: Record<PeerId, number>
-      /** How far the attempt has got, if that has changed. */
+      /** The attempt's progress, if it has changed. */
       headway?: Headway
     }
   /** A committed attempt was given up, and its lead has not answered yet. */
@@ -59,11 +59,11 @@ export type RequesterDurable =
       /** Providers that fit and were busy. */
       busy?: PeerId[]
     }
-  /** The job could not start with what it asked for. From now on it asks for the next of `JobSpec.otherwise`. */
+  /** The job could not start, and falls back to the next entry of `JobSpec.otherwise`. */
   | { type: 'requester/relaxed'; job: JobId; attempt: number; lostPackages?: string }
   | { type: 'requester/stopAsked'; job: JobId }
   | ({ type: 'requester/finished'; job: JobId; attempt: number; outcome: Outcome } & Judged)
-  /** With `again`, another attempt follows. With `replaced`, the outcome's peer is there and gives its place to another. */
+  /** With `again`, another attempt follows. With `replaced`, the outcome's peer did not fail but is being replaced. */
   | ({
       type: 'requester/lost'
       job: JobId
@@ -73,7 +73,7 @@ export type RequesterDurable =
       at?: number
       replaced?: true
     } & Judged)
-  /** A member is to be replaced once the program has stored something, or no longer if there is none. */
+  /** Schedules a member's replacement for the next checkpoint. Without `replacing`, cancels it. */
   | { type: 'requester/replacing'; job: JobId; attempt: number; replacing?: Replacing }
   /** With `minNodes`: these members are lost, and the attempt continues. */
   | { type: 'requester/membersLost'; job: JobId; attempt: number; lost: Loss[]; at: number; replaced?: true }
@@ -83,7 +83,7 @@ export type RequesterDurable =
   | { type: 'requester/joined'; job: JobId; attempt: number; peer: PeerId }
   | { type: 'requester/synced'; job: JobId; attempt: number; sync: NonNullable<Gang['sync']> }
   | ({ type: 'requester/resulted'; job: JobId; attempt: number; result: Result } & Judged)
-  /** `worthMs`: what the use was worth, for the reputation ledger. Present if the receipt is countersigned. */
+  /** `worthMs` is the ledger value of the usage. Present if the receipt is countersigned. */
   | {
       type: 'requester/leaseEnded'
       job: JobId
@@ -104,21 +104,21 @@ export type RequesterDurable =
       funnel: Funnel
       at: number
     }
-  /** The lead was lost when the job ended, and is back with its Result. */
+  /** A lead that was lost when the job ended has returned with its Result. */
   | { type: 'requester/resultCame'; job: JobId; attempt: number; result: Result }
-  /** Files that were missing at the end of the job have come, or will not come any more. */
+  /** Files missing at the end of the job have arrived, or are now known to be lost. */
   | { type: 'requester/filesCame'; job: JobId; attempt: number; missing: Output[] }
   | { type: 'requester/forgotten'; job: JobId; attempt: number }
 
 /** Records that are applied and not journalled. */
 export type RequesterVolatile = {
   volatile: true
-} /** The job has entered a state, for which it needs less than what is known of the providers. */ & (
+} /** Entering a state discards the volatile data that only earlier states needed. */ & (
   | { type: 'requester/entered'; job: JobId; monoMs: number }
   /** What this process knows of the job's providers. */
   | { type: 'requester/liveChanged'; job: JobId; change: Partial<JobLive> }
   | { type: 'requester/progressed'; job: JobId; progress: JobProgress }
-  /** What all jobs have in common. */
+  /** State shared by all jobs. */
   | { type: 'requester/viewChanged'; change: Partial<Omit<RequesterState, 'jobs' | 'live' | 'progress'>> }
 )
 

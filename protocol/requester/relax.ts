@@ -1,6 +1,6 @@
 /**
- * A job may name what it asks for if it cannot start as it is: any Python in place of the one that its project is made for. It
- * may take wheels in place of a conda environment. It gives up its packages only if it was submitted with that fallback.
+ * Fallback requirements for a job that cannot start: any Python version instead of the project's, or wheels instead of
+ * a conda environment. Packages are dropped only if the job was submitted with that fallback.
  */
 import { CONDA_UNSOLVED, needsConda } from '../fit/features.ts'
 import type { Demands } from '../job-spec.ts'
@@ -11,9 +11,9 @@ import { hasOptionalPackages } from './outcome.ts'
 import type { Turn } from './turn.ts'
 
 /**
- * Lets the job ask for less, if it may and has never started.
- * @param why for people
- * @returns whether it does. The caller then begins another attempt.
+ * Switches to the next fallback, if there is one and the job has never started.
+ * @param why the reason shown to the user
+ * @returns whether it switched, in which case the caller starts another attempt
  */
 export function relax(turn: Turn, id: JobId, why: string, funnel?: Job['funnel']): boolean {
   const job = turn.job(id)
@@ -22,7 +22,7 @@ export function relax(turn: Turn, id: JobId, why: string, funnel?: Job['funnel']
   if (needsConda(job.spec.needs)) {
     const isLast = !needsConda(next.needs)
     turn.record({ type: 'requester/relaxed', job: id, attempt: job.attempt })
-    // A conda environment brings its own Python, so the provider's version is no news.
+    // A conda environment includes its own Python, so a change of the provider's version is not worth reporting.
     if (isLast) turn.emit(job, 'job:relaxed', { why, packages: true, conda: false })
     return true
   }
@@ -50,19 +50,19 @@ export function dropPackages(turn: Turn, id: JobId, why: string): boolean {
   return true
 }
 
-/** Whether providers failed to install the packages, or may be ruled out by what these need. */
+/** Whether the packages may be the obstacle: their installation failed, or their requirements exclude providers. */
 function blamesPackages({ spec, lastFailure }: Job, next: Demands, funnel: Job['funnel'] | undefined): boolean {
   if (lastFailure?.cause === EndCause.preparing || lastFailure?.cause === EndCause.notStarted) return true
   if (spec.driverReason !== undefined || spec.needs.features?.length !== next.needs.features?.length) return true
   return funnel?.refused[RefusalCode.environment] !== undefined
 }
 
-/** Jobs that 0.3.0 submitted have last demands without their packages. */
+/** Compares digests, because jobs submitted by 0.3.0 end with a fallback that has no packages. */
 function keepsPackages(job: Job, next: Demands): boolean {
   return next.requirements?.sha256 === job.spec.requirements?.sha256
 }
 
-/** The job with its next demands. Providers that failed to install the same packages are not asked again. */
+/** Applies the job's next fallback. Providers that failed to install the same packages stay excluded. */
 export function relaxed(job: Job, { attempt, lostPackages }: { attempt: number; lostPackages?: string }): Job {
   const [next, ...otherwise] = job.spec.otherwise ?? []
   if (next === undefined) return job

@@ -1,6 +1,6 @@
 /**
- * The requester's machine. It takes each job through offer, plan, award, commit, run and result (README sections 5, 9
- * and 10). All promises are in the journal, so the volatile state may be lost at any time.
+ * The requester's state machine. It takes each job through offer, plan, award, commit, run and result (README, sections
+ * 5, 9 and 10). All commitments are journaled, so the volatile state may be lost at any time.
  */
 import { emptyLedger } from '../reputation/ledger.ts'
 import type { Command, Input, Report } from '../inputs.ts'
@@ -58,13 +58,12 @@ import { onSyncStatus } from './running/sync.ts'
 import { onRecruitBid, onRecruitCandidates, onRecruitGrant, recruit } from './running/recruit.ts'
 import { repeatAmendment } from './running/amendment.ts'
 
-/** Creates the machine. It has no state of its own. Keys of its timers begin with `requester/`. */
+/** The returned object holds no state. Its timer keys begin with `requester/`. */
 export function createRequester(options: RequesterOptions) {
   const context = createContext(options)
   return {
     initial: initialRequester,
     apply: applyRequester,
-    /** Its turns can also read the peer's reputation ledger. */
     decide(
       state: RequesterState,
       input: Input,
@@ -117,7 +116,7 @@ function onCommand(turn: Turn, command: Command): void {
   }
 }
 
-/** What is done with each message. Others are not for a requester. */
+/** Message handlers. A requester ignores all other types. */
 const ON_MESSAGE: { readonly [T in MessageType]?: (turn: Turn, message: MessageOf<T>) => void } = Object.freeze({
   bid(turn: Turn, message: MessageOf<'bid'>) {
     onRecruitBid(turn, message)
@@ -151,9 +150,7 @@ function onMessage(turn: Turn, message: Signed<Message>): void {
   handle?.(turn, message)
 }
 
-/**
- * Finds out what was refused. A provider that does not know a Release or StatusAsk refuses it as if it were a Commit.
- */
+/** Routes a Refusal. A Release or StatusAsk for an unknown job is refused with `of: 'commit'`. */
 function onRefusal(turn: Turn, message: MessageOf<'refusal'>): void {
   const job = turn.state.jobs[message.body.job]
   if (job === undefined) return
@@ -245,7 +242,7 @@ const ON_PHASE_OVER: Readonly<Record<JobState, ForJob>> = Object.freeze({
   ended: (turn, job) => turn.record(forgottenRecord(job))
 })
 
-/** Repeats the requests of a state that are not answered. */
+/** Retransmits each state's unanswered requests. */
 const ON_REPEAT: Readonly<Partial<Record<JobState, ForJob>>> = Object.freeze({
   offered: repeatOffer,
   awarding: repeatAwards,

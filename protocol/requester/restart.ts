@@ -28,7 +28,7 @@ function restartJob(turn: Turn, job: Job): void {
   GO_ON[job.state](turn, job)
 }
 
-/** How a job goes on in each state. */
+/** How a job resumes in each state. */
 const GO_ON: Readonly<Record<JobState, (turn: Turn, job: Job) => void>> = Object.freeze({
   waiting: () => undefined,
   offered: beginAgain,

@@ -20,25 +20,25 @@ import type { LatestScalar } from '../messages/scalars.ts'
  * depends on it.
  */
 export interface JobLive extends ReturnType<typeof emptyLive> {
-  /** The provider that called this job. The offer went to nobody else. */
+  /** The provider that sent Free. The offer went only to it. */
   calledBy?: PeerId
-  /** All providers that fit are busy. Kept while they are asked again. */
+  /** Set while all matching providers are busy. Kept across offers. */
   waits?: WaitForBusy | undefined
   /** What pools answered to the offer. */
   pools?: Readonly<Record<PeerId, PoolStatus>>
   /** The pools that were last asked to start providers, and when the job first and last asked any. Kept until an Award. */
   demanded?: { pools: PeerId[]; firstMonoMs: number; lastMonoMs: number } | undefined
-  /** The introductions that were asked for or have come. Kept in the same way. */
+  /** Requested and received introductions. Kept across offers. */
   introducing?: Introducing
-  /** Before Started: what the lead last said about an environment that a member makes. */
+  /** Before Started: the lead's latest progress line for an environment build. */
   preparing?: { line: string; monoMs: number }
   /** Present while the sandbox of a program that failed is kept. */
   inspection?: Inspection
   /** The member whose scalars are followed, its latest message, and how many of them arrived. */
   scalars?: { attempt: number; peer: PeerId; number: number; received: number; latest: LatestScalar[] }
-  /** The member of which the user was told that it holds up the others. */
+  /** The straggler that has been reported to the user. */
   slow?: PeerId
-  /** When others were last asked whether they could take its place. */
+  /** When bids were last requested to replace the straggler. */
   askedQuickerMonoMs?: number
   /** Changes of the run's storage, as the head last reported them. */
   stored?: number
@@ -48,7 +48,7 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   search?: { askedMonoMs: number; bids: ReceivedBid[]; awarded?: { bid: ReceivedBid; monoMs: number } } | undefined
 }
 
-/** How many providers are busy, how many of them call this peer, and until when the job waits (this peer's wall clock). */
+/** `busy` counts the busy providers, and `calls` those that will send Free. `untilAt` is the wall-clock deadline. */
 export interface WaitForBusy {
   busy: number
   calls: number
@@ -65,13 +65,13 @@ export interface AwaitedPool {
   problem?: string
 }
 
-/** How a program failed whose sandbox stays for a while, and until when it stays (this peer's wall clock). */
+/** A failed program whose sandbox is kept for debugging until `untilAt` (local wall clock). */
 export interface Inspection {
   outcome: Outcome
   untilAt: number
 }
 
-/** The last report of the program. It is only a claim of the job, and a restart loses it. */
+/** The program's latest progress report. It is unverified, and lost on restart. */
 export interface JobProgress {
   attempt: number
   peer: PeerId
@@ -82,7 +82,7 @@ export interface JobProgress {
   metrics: Record<string, number>
   /** This peer's wall clock when the report arrived. */
   at: number
-  /** The first and the newest report of this member in this attempt that did not have to wait for this peer. */
+  /** This member's first and latest reports that arrived without delay, for measuring its step rate. */
   timed?: { first: { step: number; at: number }; latest: { step: number; at: number } }
 }
 
@@ -116,19 +116,21 @@ export function emptyLive() {
     fetches: 0,
     /** For each peer, the monotonic time at which it was last heard in this attempt. */
     heard: {} as Record<PeerId, number>,
-    /** The monotonic time at which another member last said that it hears the lead. */
+    /** When another member last reported that it hears the lead. */
     leadSeenMonoMs: 0,
-    /** Providers whose owners want the job to go elsewhere, and by when (this peer's wall clock). */
+    /** Providers that asked the job to migrate, with their deadlines (local wall clock). */
     leaving: {} as Readonly<Record<PeerId, number>>,
-    /** How fast members are, by what they reported in this attempt. */
+    /** Each member's step times, as the program reported them in this attempt. */
     paces: {} as Readonly<Record<PeerId, MemberPace>>,
-    /** The same as the members' nodes measure it. A program may mean something else by a step, so they never mix. */
+    /**
+     * Step times as the members' nodes measure them. Kept separate, because a program may define a step differently.
+     */
     measuredPaces: {} as Readonly<Record<PeerId, MemberPace>>,
-    /** The monotonic time at which it was last checked who is silent. */
+    /** When the failure detector last ran. */
     watchedMonoMs: 0,
-    /** The monotonic time of the last such check that found nobody: this peer itself seemed to be cut off. */
+    /** When the failure detector last heard no peer at all, which suggests that this node was cut off. */
     cutOffMonoMs: 0,
-    /** The largest total that each member has asked to be signed. */
+    /** The largest usage that each member has claimed in a RenewAsk. */
     asks: {} as Record<PeerId, number>,
     /** At the monotonic time `clockMonoMs`, `clockElapsedMs` had passed since Started. */
     clockMonoMs: 0,
@@ -166,8 +168,8 @@ export function liveOf(state: RequesterState, job: JobId): JobLive {
 }
 
 /**
- * The funnel of the current attempt, as far as it is known. A bid that does not fit counts as refused: its provider is
- * of an older version that does not know all requirements, or it is wrong.
+ * Counts the providers that reached each stage of this attempt's search. A bid that does not fit counts as a refusal:
+ * its provider is faulty, or too old to know all requirements.
  */
 export function funnelOf(live: JobLive, feasible: number, needs: Requirements): Funnel {
   const refused: Funnel['refused'] = {}
@@ -184,7 +186,7 @@ export function funnelOf(live: JobLive, feasible: number, needs: Requirements): 
   const answered = new Set([...Object.keys(live.bids), ...Object.keys(live.refused)]).size
   const others = answers.length - refusals.length
   const seen = Math.max(live.seen, answered - others)
-  // Nodes that are no providers are only worth a mention if there is nobody else.
+  // Count nodes that are not providers only if no provider was seen.
   const omitted = seen > 0 ? others : 0
   return {
     ...emptyFunnel(),

@@ -1,4 +1,4 @@
-/** One turn of the requester's machine. */
+/** One turn of the requester's state machine. */
 import { MESSAGE_TTL_MS, OFFER_TTL_MS } from '../limits.ts'
 import type { Effect, SwarmEvent } from '../effects.ts'
 import type { Moment } from '../machine.ts'
@@ -19,7 +19,7 @@ export class Turn {
   state: RequesterState
   readonly at: Moment
   readonly context: RequesterContext
-  /** What this peer and others gave each other before this turn. */
+  /** The ledger before this turn. */
   readonly reputation: Ledger
   readonly records: RequesterRecord[] = []
   readonly effects: Effect[] = []
@@ -71,12 +71,12 @@ export class Turn {
     this.exitTimer(after.job)
   }
 
-  /** Changes what this process knows of the job's providers. A restart loses it. */
+  /** Updates the job's volatile state, which a restart loses. */
   updateLive(job: JobId, change: Partial<JobLive>): void {
     this.record({ type: 'requester/liveChanged', volatile: true, job, change })
   }
 
-  /** Notes something about one provider. */
+  /** Sets one provider's entry in a map of the job's volatile state. */
   note<K extends 'asks' | 'bids' | 'grants' | 'measuredPaces' | 'paces' | 'refused'>(
     job: JobId,
     field: K,
@@ -86,13 +86,13 @@ export class Turn {
     this.updateLive(job, { [field]: { ...this.live(job)[field], [peer]: value } })
   }
 
-  /** Notes that these peers were heard now. */
+  /** Updates the last-heard time of these peers. */
   hear(job: JobId, peers: readonly PeerId[], more: Partial<JobLive> = {}): void {
     const now = Object.fromEntries(peers.map((peer) => [peer, this.at.monoMs]))
     this.updateLive(job, { ...more, heard: { ...this.live(job).heard, ...now } })
   }
 
-  /** `elapsedMs` have passed since Started. */
+  /** Sets the job's clock: `elapsedMs` have passed since Started. */
   setClock(job: JobId, elapsedMs: number): void {
     this.updateLive(job, { clockMonoMs: this.at.monoMs, clockElapsedMs: elapsedMs })
   }
@@ -116,14 +116,14 @@ export class Turn {
     this.effects.push(afterMs === 'clear' ? { type: 'clearTimer', key } : { type: 'setTimer', key, afterMs })
   }
 
-  /** Counts a repeat of this state's requests and starts the timer for the next one. */
+  /** Schedules the next retransmission of this state's requests, with exponential backoff. */
   scheduleRepeat(job: JobId, fetch = false): void {
     const { tries, fetches } = this.live(job)
     this.timer(backoffMs(tries + fetches, this.at.rng), job, 'repeat')
     this.updateLive(job, fetch ? { fetches: fetches + 1 } : { tries: tries + 1 })
   }
 
-  /** Starts the time limit of the job's state, again if it runs already. */
+  /** Starts or restarts the timeout of the job's current state. */
   exitTimer(job: JobId): void {
     this.timer(phaseMs(this.state, this.job(job), this.context, this.at.monoMs), job, 'phase')
   }

@@ -1,4 +1,4 @@
-/** How a job waits while all providers that fit are busy: it asks again, and they call it (README, section 5.1). */
+/** While all matching providers are busy, a job repeats its offer and waits for Free (README, section 5.1). */
 import { MAX_BUSY_MS } from '../limits.ts'
 import type { Funnel } from '../market/funnel.ts'
 import { EndCause, type JobId, type PeerId, type Refusal } from '../messages/messages.ts'
@@ -7,17 +7,17 @@ import { type Job, memberOf } from './job.ts'
 import { restartsOf } from './losses.ts'
 import type { Turn } from './turn.ts'
 
-/** When a busy provider that names no time is asked again, in ms. */
+/** The retry delay if a busy provider gives no `retryAfterMs`. */
 const BUSY_RETRY_MS = 5_000
 /** How long after its end a job may still block its providers. */
 const CLEANUP_MS = 10_000
 
-/** How much longer a person lets this job wait for providers. */
+/** How much of the job's `waitMs` is left. */
 export function waitLeftMs(turn: Turn, job: Job): number {
   return job.spec.waitMs - Math.max(0, turn.at.wallMs - job.submittedAt)
 }
 
-/** Whether a job waits if all providers are busy. One that has begun before does so in any case. */
+/** Whether the job waits for busy providers. It always does after a failure, restart or fallback. */
 export function mayWait(turn: Turn, job: Job): boolean {
   return waitLeftMs(turn, job) > 0 || job.failures > 0 || restartsOf(job) > 0 || job.relaxed !== undefined
 }
@@ -41,8 +41,8 @@ export function busyRefusals(turn: Turn, id: JobId): Array<[PeerId, Refusal]> {
 }
 
 /**
- * Waits until the first of these providers may be asked again. @param counted whether this counts as a failure, because the
- * job's own time is over
+ * Waits until the first of these providers may be asked again.
+ * @param counted whether this uses up a retry, because the job's `waitMs` has run out
  */
 export function waitForBusy(
   turn: Turn,
@@ -70,8 +70,8 @@ export function waitForBusy(
 }
 
 /**
- * When the first busy provider may be asked again. Those that call are only asked in case their call was lost, and so that
- * they know that the job still waits.
+ * The delay before the next offer. Providers that will send Free are polled rarely, only to refresh the queue entry and
+ * in case Free was lost.
  */
 function leastBusyMs(busy: Array<[PeerId, Refusal]>): number {
   const waits = busy.map(([, { retryAfterMs, line = 0 }]) => {

@@ -18,7 +18,7 @@ import { egressNote } from '../demands.ts'
 /** Key of the timer for the next advert. */
 export const ADVERT_TIMER = 'provider/advert'
 
-/** An advert travels often, so its notes are short. */
+/** Adverts are sent often, so notes are kept short. */
 const MAX_NOTE_CHARS = 200
 
 /** Applies new settings. Publishes a new advert, or a tombstone if nothing is offered any more. */
@@ -39,7 +39,7 @@ export function announce(turn: Turn): void {
   turn.setTimer(ADVERT_TIMER, eager ? ANNOUNCE_EVERY_MS : ADVERT_TTL_MS / 2)
 }
 
-/** Says which GPUs are not offered now, for people who look at this provider. */
+/** The advert note that tells users which GPUs are withheld, and why. */
 function withheldNote({ withheld = [] }: ProviderSettings): Record<string, string> {
   const text = withheld.map(({ model, reason }) => `${model}: ${reason}`).join('; ')
   return text === '' ? {} : { withheld: text.slice(0, MAX_NOTE_CHARS) }
@@ -70,7 +70,7 @@ function advertise(turn: Turn, settings: ProviderSettings, ttlMs: number): void 
   turn.effects.push({ type: 'advertise', advert: fittedAdvert(advert) })
 }
 
-/** DHT servers refuse a larger advert. The best addresses come first. */
+/** Drops addresses, worst first, until the advert fits the size limit of DHT servers. */
 export function fittedAdvert(advert: ResourceAdvert): ResourceAdvert {
   if (advert.addrs.length <= 1 || sealedBytesOf(advert) <= MAX_ADVERT_BYTES) return advert
   return fittedAdvert({ ...advert, addrs: advert.addrs.slice(0, -1) })

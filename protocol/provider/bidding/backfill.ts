@@ -1,6 +1,7 @@
 /**
- * Whether a packed job may pass a queued job that needs more of the CPU unit than is free (README, section 6.3). If all could,
- * the large job would starve. If none could, one that waits behind an idle service would block the machine.
+ * Backfilling: when a packed job may overtake a queued job that needs more of the CPU unit than is free (README,
+ * section 6.3). If it always could, the large job would starve. If it never could, a job queued behind an idle service
+ * would block the machine.
  */
 import { isGpu } from '../../fit/units.ts'
 import { MAX_SLOTS_PER_REQUESTER, WAITING_MS } from '../../limits.ts'
@@ -18,11 +19,11 @@ import { priorityOf } from './waiting-order.ts'
 interface Queued extends Waiting {
   fits: boolean
   priority: number
-  /** The longest term of a job that may pass it. */
+  /** The longest term of a job that may overtake this one. */
   passingTermMs: number
 }
 
-/** Returns a test of whether a job gets no slot now even if there is room. */
+/** Returns a predicate that is true if a job must wait even though a slot is free. */
 export function backfillRule(
   turn: Turn,
   settings: ProviderSettings
@@ -40,7 +41,7 @@ export function backfillRule(
       packed !== true || cpus > needs.cpus || memoryMib > needs.memoryMib
     return queued.some((other) => {
       const isOlder = other.priority === priority && other.sinceMono < own.sinceMono
-      // It is called first. If it lost the strangers' draw, the unit would have drained for nothing.
+      // The larger job goes first. If it lost the strangers' lottery, the unit would have drained for nothing.
       if (other.fits) return isOlder && other.againMono === undefined && isLarger(other.needs)
       return (isOlder || other.priority > priority) && needs.termMs > other.passingTermMs
     })
@@ -69,7 +70,10 @@ function queuedJobs(turn: Turn, settings: ProviderSettings): Queued[] {
     }))
 }
 
-/** While leases that began before it was queued block a job anyway, others may pass it if their terms are no longer. */
+/**
+ * While leases older than its queue entry block a job anyway, it may be overtaken by jobs whose terms are no longer
+ * than theirs.
+ */
 function passingTermMs(turn: Turn, settings: ProviderSettings, entry: Waiting): number {
   const earlier = rows(turn).filter(
     ({ phase, heldMono, grant }) => takesUnits(phase) && heldMono <= entry.sinceMono && !grant.units.some(isGpu)

@@ -76,7 +76,7 @@ function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'd
   const select = (yields?: (row: LeaseRow) => boolean, offered = settings): UnitOffer[] | undefined =>
     unitsFor(turn, offered, asking, body.needs, yields)
   const isWeak = (row: LeaseRow): boolean => isWeaker(turn, row, asking)
-  // A slot beside the holds preempts none of them.
+  // Prefer a free slot, which preempts no hold.
   const slot = body.needs.packed === true ? select() : undefined
   // Only an Award ends an orphaned lease, so a bid must come first.
   const units = slot ?? select(isWeak) ?? select((row) => isWeak(row) || isOrphan(turn, row))
@@ -89,7 +89,7 @@ function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'd
   }
   dequeue(turn, asking)
   const notes = notesFor(turn.state.live.speeds, from, body.needs.family)
-  // Notes name those who have worked here. A stranger only learns of those that run the same program.
+  // Speed notes reveal who has used this provider, so a stranger gets only those about its own program.
   const isOpen = turn.options.edition !== 2 || isAtHome(turn, from) || turn.reputation.accounts[from] !== undefined
   const speeds = isOpen ? notes : notes.filter((note) => note.body.family === body.needs.family)
   const transferBytesPerSecond = expectedRate(turn, from)
@@ -108,7 +108,7 @@ function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'd
     validMs: BID_VALID_MS,
     name: settings.name,
     region: settings.region,
-    // A job that asks for no Python may get any of them, if its other providers need that.
+    // If the job names no Python version, list them all, so that the requester can match its other providers.
     versions: body.needs.python === '' ? settings.versions : versionsFor(body.needs, settings.versions),
     addrs: settings.addrs,
     ...udpWord(settings),
@@ -155,7 +155,7 @@ export function requestProblem(
   return needsProblem(settings, body.needs) ?? hoursProblem(settings, body.needs, turn.at.wallMs)
 }
 
-/** A node that has never offered anything has not looked for its units. */
+/** A node that has never been a provider has not detected its units. */
 function hasNothingToOffer(settings: ProviderSettings | undefined): boolean {
   return settings?.units.length === 0 && (settings.withheld ?? []).length === 0
 }
@@ -225,9 +225,8 @@ export function busyReason(turn: Turn, asking: Attempt): RefusalReason {
 }
 
 /**
- * How long a hold or lease will probably still take. Without a declared duration a lease is expected to last as long
- * again as it has lasted. One that is late is expected to need as long again as it is late, and one that is being ended
- * as long again as that has taken.
+ * Estimates the remaining time of a hold or lease. With no declared duration, the estimate is its age. For an overdue
+ * lease it is the overrun so far, and for a stopping lease the time spent stopping.
  */
 function remainingMs(turn: Turn, row: LeaseRow): number {
   const { monoMs } = turn.at

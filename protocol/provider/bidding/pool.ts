@@ -18,7 +18,7 @@ const NEEDS_UPDATE = {
   have: 'a pool, which only newer versions of Swarm can start: run `swarm update`'
 }
 
-/** Undefined if this node is no pool. */
+/** Undefined if this node is not a pool. */
 export function poolViewOf(state: ProviderState, monoMs: number): PoolView | undefined {
   return poolTurnOf(state, monoMs)?.view
 }

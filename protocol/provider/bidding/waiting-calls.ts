@@ -1,7 +1,4 @@
-/**
- * Calls those that wait once there are units for them, one after the other, and keeps the units for who was called
- * (README, section 5.1).
- */
+/** When units become free, reserves them for the next queued requester and sends it Free (README, section 5.1). */
 import { CALL_MS } from '../../limits.ts'
 import type { ProviderSettings } from '../../provider-settings.ts'
 import { isSlot } from '../../fit/slots.ts'
@@ -26,14 +23,14 @@ import { backfillRule } from './backfill.ts'
 import { firstOf, isAtHome, type Next } from './waiting-order.ts'
 
 /**
- * One of an older version cannot be called. While it is the next one, it is asked to come back after this time for each
- * peer in line. So it is there for its share of the units that become free, and its offers do not fill the network.
+ * Older versions do not understand Free and must poll. At the front of the queue, they are told to retry after this
+ * time per queued peer: often enough to get their share of freed units, without flooding the network with offers.
  */
 const COME_AGAIN_MS = 1_500
-/** How late such a requester may be. */
+/** How late a polling requester may be. */
 const LATE_MS = 500
 
-/** Calls whoever comes next, for as long as there are units for them. Runs after every turn, so no unit stays idle. */
+/** Reserves free units for queued jobs, in order. Runs after every turn, so that no unit stays idle. */
 export function callWaiting(turn: Turn): void {
   const { settings, line } = turn.state.live
   if (settings === undefined || line === undefined) return
@@ -61,7 +58,7 @@ function nextFor(turn: Turn, settings: ProviderSettings): Next | undefined {
   )
 }
 
-/** Whether a requester can be called, or will ask again while units would be kept for it. */
+/** Whether a requester can be notified, or will poll before a reservation would expire. */
 function isThere({ at }: Turn, { againMono }: Waiting): boolean {
   if (againMono === undefined) return true
   return againMono <= at.monoMs + CALL_MS - LATE_MS && againMono > at.monoMs - LATE_MS
@@ -70,7 +67,7 @@ function isThere({ at }: Turn, { againMono }: Waiting): boolean {
 function call(turn: Turn, settings: ProviderSettings, { entry, isShare, introduced }: Next): void {
   const { requester, job, attempt, needs, againMono } = entry
   const { calls, waiting, draw } = lineOf(turn)
-  // One that could not be called keeps its place until it comes.
+  // Redraw the lottery only if its winner is served, so that a polling requester keeps its place.
   const isFirst = firstOf(turn, waiting)?.entry === entry
   const units = (allocate(settings, needs, takenUnits(turn, calls)) ?? []).map(({ unit }) => unit)
   const untilMono = turn.at.monoMs + CALL_MS
@@ -82,16 +79,14 @@ function call(turn: Turn, settings: ProviderSettings, { entry, isShare, introduc
   turn.effects.push({ type: 'emit', event: { event: 'waiting:called', job, attempt, peer: requester, units } })
 }
 
-/** The one that was called needs no units any more. The next one is called after this turn. */
+/** The requester declined its reservation. The next one is notified at the end of this turn. */
 export function onFreeRefused(turn: Turn, { from, body }: MessageOf<'refusal'>): void {
   const { calls } = lineOf(turn)
   const left = calls.filter((each) => !isSameJob(each, { requester: from, job: body.job }))
   if (left.length < calls.length) updateLine(turn, { calls: left })
 }
 
-/**
- * Puts a requester in line that is refused because all fitting units are taken. Returns what its Refusal says of that.
- */
+/** Queues a job that is refused as busy, and returns the queue fields for its Refusal. */
 export function waitInLine(turn: Turn, asking: Attempt, offer: JobOffer, retryAfterMs: number): Partial<Refusal> {
   const entry = enqueue(turn, asking, offer)
   if (entry === undefined) return {}
@@ -103,7 +98,7 @@ export function waitInLine(turn: Turn, asking: Attempt, offer: JobOffer, retryAf
   return { retryAfterMs: afterMs }
 }
 
-/** The units that an attempt can get now, if any. @param yields holds and leases that would end for it */
+/** The units that an attempt can get now, if any. @param yields selects the holds and leases that it may preempt */
 export function unitsFor(
   turn: Turn,
   settings: ProviderSettings,
@@ -116,9 +111,8 @@ export function unitsFor(
 }
 
 /**
- * The calls of others whose units an attempt cannot get. Nothing is kept from this
- * machine's owner and her friends. Gangs do not keep units from each other: two of them could wait for each other's for
- * ever, so their hashes decide (README, section 6).
+ * The reservations that block this attempt. The owner and friends override those of other peers. Multi-node jobs ignore
+ * each other's reservations, which could deadlock; their gang hashes decide instead (README, section 6).
  */
 function bindingCalls(turn: Turn, asking: Attempt, needs: Requirements): readonly Call[] {
   const { calls } = lineOf(turn)
@@ -133,14 +127,14 @@ function bindingCalls(turn: Turn, asking: Attempt, needs: Requirements): readonl
   )
 }
 
-/** How long units are still kept for others, for each call. */
+/** The remaining time of each reservation. */
 export function keptMs(turn: Turn): number[] {
   return lineOf(turn).calls.map(({ untilMono }) => Math.max(1, untilMono - turn.at.monoMs))
 }
 
 /**
- * A requester gets a hold, so it waits no more. A stranger's run counts from now on. Returns who has introduced it, if that is
- * why it was called.
+ * Dequeues a job that got its hold, and starts charging the strangers' share if it used that. Returns the introducer,
+ * if the reservation was due to an introduction.
  */
 export function endWait(turn: Turn, asking: Attempt, granted: readonly UnitOffer[]): Introducer | undefined {
   if (turn.state.live.line === undefined) return undefined
@@ -148,7 +142,7 @@ export function endWait(turn: Turn, asking: Attempt, granted: readonly UnitOffer
   const { calls, share } = lineOf(turn)
   const called = calls.find((each) => isSameJob(each, asking))
   if (called === undefined) return undefined
-  // The slot may have another number than the reserved one, and must not count twice.
+  // The granted slot may differ from the reserved one, and must not be counted twice.
   const units = called.units.some(isSlot) ? granted.map(({ unit }) => unit) : called.units
   const lease = leaseKey(asking.job, asking.attempt)
   updateLine(turn, {

@@ -1,6 +1,6 @@
 /**
- * Whose turn it is (README, section 5.1): first this machine's owner and her friends, then peers that this provider owes
- * something, then strangers.
+ * The order of a provider's queue (README, section 5.1): the owner and friends first, then peers with an allowance,
+ * then strangers.
  */
 import { CALL_MS } from '../../limits.ts'
 import type { ProviderSettings } from '../../provider-settings.ts'
@@ -16,13 +16,13 @@ import { type Line, lineOf, type Waiting } from '../waiting.ts'
 
 export interface Next {
   readonly entry: Waiting
-  /** It is a stranger, in the strangers' part of the time. */
+  /** A stranger that is served from the strangers' share. */
   readonly isShare: boolean
-  /** It comes first by an introduction, and not for what it gave itself. */
+  /** Set if its priority comes from an introduction rather than its own allowance. */
   readonly introduced?: Introducer | undefined
 }
 
-/** Who comes first of these. */
+/** Picks the entry to serve next. */
 export function firstOf(turn: Turn, waiting: readonly Waiting[]): Next | undefined {
   const next = (entry: Waiting, isShare = false): Next => ({ entry, isShare })
   const own = waiting.filter(({ requester }) => requester === turn.options.self)
@@ -40,13 +40,13 @@ export function firstOf(turn: Turn, waiting: readonly Waiting[]): Next | undefin
 
 type Asking = Pick<Waiting, 'requester' | 'needs' | 'introduced'>
 
-/** The class of a job in this order. A higher one comes first. */
+/** A job's priority class. Higher classes are served first. */
 export function priorityOf(turn: Turn, entry: Asking): number {
   if (entry.requester === turn.options.self) return 3
   return isAtHome(turn, entry.requester) ? 2 : Number(roomIn(turn, entry) > 0)
 }
 
-/** The room of a peer itself, else that of the one that introduced it, as far as the introduction goes. */
+/** The requester's own allowance, or else its introducer's, capped by the amount of the introduction. */
 function roomIn(turn: Turn, entry: Asking): number {
   const { requester, needs, introduced } = entry
   const own = roomFor(turn, requester, needs)
@@ -62,8 +62,7 @@ function introducer(turn: Turn, { requester, needs, introduced }: Waiting): Intr
 }
 
 /**
- * Whether a requester belongs to this machine's owner or to somebody whom she has named. An owner expects that nobody else
- * gets her machine before these.
+ * Whether the requester is this node, a friend, or on the allowlist by name. Owners expect these to be served first.
  */
 export function isAtHome(turn: Turn, requester: PeerId): boolean {
   const { allow = [], friends = [] }: Partial<ProviderSettings> = turn.state.live.settings ?? {}
@@ -71,8 +70,8 @@ export function isAtHome(turn: Turn, requester: PeerId): boolean {
 }
 
 /**
- * How much a peer may still take here, in ms of the reference GPU, or 0 for a stranger: that is too little for this job. Its
- * jobs that run here have no receipts yet and count too.
+ * A peer's remaining allowance in ms of the reference GPU, or 0 if it does not cover this job. Its running jobs are
+ * deducted too, since they have no receipts yet.
  */
 function roomFor(turn: Turn, requester: PeerId, needs: Requirements): number {
   const { reputation, at } = turn
@@ -87,19 +86,19 @@ function roomFor(turn: Turn, requester: PeerId, needs: Requirements): number {
   return roomMs > 0 && roomMs >= worthOf(turn, needs) ? roomMs : 0
 }
 
-/** What a run here is worth, as far as its requester says how long it takes. */
+/** The ledger value of a run here, based on its declared duration. */
 function worthOf({ state }: Turn, needs: Requirements): number {
   return needs.durationMs * (needs.gpus?.count ?? 1) * speedOfUnits(state.live.settings?.units ?? [], needs)
 }
 
-/** Who has waited longest comes first. */
+/** Oldest first. */
 function byAge(waiting: readonly Waiting[]): Waiting[] {
   return waiting.toSorted((a, b) => a.sinceMono - b.sinceMono)
 }
 
 /**
- * Draws a network first and then a peer in it, so that a hundred identities at one place count as one. One of an older
- * version goes first while it is about to ask: it cannot be called at any other time.
+ * The lottery among strangers. It draws an IP network and then a peer in it, so that Sybil identities in one network
+ * count once. An older version that is about to poll wins, because it cannot be served at any other time.
  */
 function drawn(turn: Turn, strangers: readonly Waiting[]): Waiting {
   const here = strangers.find(({ againMono = Infinity }) => againMono <= turn.at.monoMs + CALL_MS)

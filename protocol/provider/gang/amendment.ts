@@ -59,7 +59,7 @@ function changeMesh(turn: Turn, { lease, epoch }: LeaseRow, before: Commit, mess
   addTunnels(turn, lease, added)
 }
 
-/** Takes the gang over if that is new, with all losses that the requester or an earlier lead has named. */
+/** Takes over as lead if necessary, and records the losses reported by the requester or a previous lead. */
 function lead(turn: Turn, row: LeaseRow, { amendment }: Commit): void {
   const { lease, epoch, exited } = row
   if (turn.gang(lease) === undefined) {

@@ -1,6 +1,6 @@
 /**
- * Members that cannot be joined: their tunnel is open on both sides, and nothing arrives through it. The attempt then
- * ends before the start, so nothing is billed, and its outcome names the pair.
+ * Detects two members that cannot connect: their tunnel is open on both sides, but no packet arrives. The attempt then
+ * ends unbilled before it starts, and its outcome names the pair.
  */
 import { LOST_ALL_MS, RESPONDER_TUNNEL_MS, TUNNEL_MS } from '../../limits.ts'
 import type { Report } from '../../inputs.ts'
@@ -13,7 +13,7 @@ import { LeasePhase } from '../lease-phases.ts'
 import type { LeaseRow } from '../state.ts'
 import type { Turn } from '../turn.ts'
 
-/** What a node says about the cause is cut to this length, because it travels in several messages. */
+/** The reason is truncated because several size-limited messages carry it. */
 const MAX_REASON_CHARS = 200
 
 /** Ends the attempt if a tunnel has been open for too long without a packet. Called every second. */
@@ -36,7 +36,7 @@ export function onTunnelFailed(turn: Turn, row: LeaseRow, report: Report & { typ
   endApart(turn, row, peer, reason)
 }
 
-/** Begins to count anew how long tunnels are silent, because this process stood still. */
+/** Restarts the tunnel timeouts after this process has stalled. */
 export function restartTunnelClocks(turn: Turn, lease: string): void {
   const { tunnels } = turn.member(lease)
   const waiting = Object.values(tunnels).filter(({ phase }) => phase === TunnelPhase.open)
@@ -45,7 +45,7 @@ export function restartTunnelClocks(turn: Turn, lease: string): void {
   turn.updateMember(lease, { tunnels: { ...tunnels, ...changed } })
 }
 
-/** The lead hears of it from the LeaseEnd, unless this member is the lead. */
+/** Ends the lease because `peer` is unreachable. A remote lead learns of it from the LeaseEnd. */
 function endApart(turn: Turn, row: LeaseRow, peer: PeerId, reason: string): void {
   const { self } = turn.options
   const cause = EndCause.notStarted
@@ -56,8 +56,8 @@ function endApart(turn: Turn, row: LeaseRow, peer: PeerId, reason: string): void
 }
 
 /**
- * `udp between amber-newt and navy-finch: UDP is blocked at navy-finch`. The names are in the order of the Commit, so
- * that both members say the same. Whoever reads the reason is elsewhere, so its `here` becomes this member's name.
+ * `udp between amber-newt and navy-finch: UDP is blocked at navy-finch`. Names are in Commit order, so both members
+ * produce the same text. It is read on other machines, so `here` is replaced by this member's name.
  */
 function describePair(commit: Commit | undefined, self: PeerId, peer: PeerId, reason: string): string {
   const nameOf = (one: PeerId): string => commit?.members.find((member) => member.peer === one)?.name || one

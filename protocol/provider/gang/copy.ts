@@ -7,8 +7,8 @@ import { epochOf } from '../lease/mesh.ts'
 import { CopyPhase } from '../gang-phases.ts'
 
 /**
- * Accepts a Result from the lead that names this peer as a holder. If this peer is the requester, its other machine
- * takes the Result.
+ * Accepts a Result that names this peer as a holder. If this peer is also the requester, the requester state machine
+ * handles it instead.
  */
 export function onResult(turn: Turn, row: LeaseRow, { from, body }: MessageOf<'result'>): void {
   const { self } = turn.options
@@ -57,7 +57,7 @@ export function onCopyTimer(turn: Turn, copy: Copy): void {
   keepCopy(turn, copy.lease)
 }
 
-/** The requester has the result and needs no copy. It says so itself or through the lead. */
+/** Drops the copy once the requester has acknowledged the result, directly or through the lead. */
 export function onCopyAck(turn: Turn, copy: Copy, from: string): void {
   if (from === copy.requester || from === copy.driver) dropCopy(turn, copy)
 }

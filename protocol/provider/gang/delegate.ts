@@ -1,4 +1,4 @@
-/** Answers that a member gives for the requester: renewals for other members, and the state of an attempt. */
+/** A member's duties as a delegate: it signs renewals for other members, and answers status requests. */
 import { type MessageOf, RefusalCode } from '../../messages/messages.ts'
 import { leaseOf } from '../lease/commit.ts'
 import { USAGE_TOLERANCE_MS } from '../../limits.ts'
@@ -34,7 +34,7 @@ export function onRenewAsk(turn: Turn, row: LeaseRow | undefined, { from, body }
   turn.emit('lease:signed', row, { peer: from, unitMs })
 }
 
-/** Sends the latest that is known here: Result, Finish, Started, the end of this lease, or the lease itself. */
+/** Replies with the most advanced state known here: Result, Finish, Started, LeaseEnd or Lease. */
 export function onStatusAsk(turn: Turn, row: LeaseRow | undefined, { from, body }: MessageOf<'statusAsk'>): void {
   const { table } = turn.state
   const lease = `${body.job}/${body.attempt}`

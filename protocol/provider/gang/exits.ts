@@ -31,7 +31,7 @@ export function onRankExited(turn: Turn, row: LeaseRow, report: Report & { type:
   sendExited(turn, lease)
 }
 
-/** Sends Exited and schedules the next repeat. */
+/** Sends Exited and schedules its retransmission. */
 export function sendExited(turn: Turn, lease: string): void {
   const row = turn.row(lease)
   if (row?.commit === undefined || row.exited === undefined || !isRunning(row.phase)) return
@@ -59,9 +59,9 @@ export function recordExit(turn: Turn, gang: Gang, peer: PeerId, outcome: Outcom
 }
 
 /**
- * Decides the outcome: success once all processes have ended with 0, or the first failure as soon as every other member
- * was heard after it. If a provider is lost, processes on other members fail before the loss can be noticed, and the
- * loss is then the real cause.
+ * The attempt succeeds once all processes exit with 0. The first failure becomes the outcome only after every other
+ * member has been heard since. When a provider is lost, processes elsewhere fail before the loss is detected, and the
+ * loss is the real cause.
  */
 export function settleExits(turn: Turn, lease: string): void {
   const gang = turn.gang(lease)
@@ -115,10 +115,7 @@ function allSucceeded({ commit }: Gang): Outcome {
   return outcomeOf(EndCause.succeeded, detail)
 }
 
-/**
- * The outcome of a member's own process. A member cannot report causes that a process does not have, nor speak for
- * another peer.
- */
+/** Sanitizes a reported exit: a member may report only process-level causes, and only for itself. */
 function rankOutcome(peer: PeerId, outcome: Outcome): Outcome {
   const own: EndCause[] = [EndCause.succeeded, EndCause.outOfMemory]
   const cause = own.includes(outcome.cause) ? outcome.cause : EndCause.failed
@@ -133,7 +130,6 @@ const MAX_LINES = 30
 const MAX_LINE_CHARS = 500
 const MAX_DETAIL_CHARS = 1000
 
-/** Keeps the last 30 lines with at most 500 characters each, and 1000 characters of the detail. */
 export function truncated(output: { detail: string; lastLines: string[] }): { detail: string; lastLines: string[] } {
   const lastLines = output.lastLines.slice(-MAX_LINES).map((line) => line.slice(0, MAX_LINE_CHARS))
   return { detail: output.detail.slice(0, MAX_DETAIL_CHARS), lastLines }

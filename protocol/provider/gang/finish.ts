@@ -35,8 +35,8 @@ export function onFinish(turn: Turn, row: LeaseRow, { from, body }: MessageOf<'f
 }
 
 /**
- * At the lead: a member's lease has ended. Before the outcome this is the loss of the member. If this peer is the
- * requester too, its other machine sends the acknowledgement.
+ * At the lead: a member's lease has ended, which is a loss if there is no outcome yet. If this peer is also the
+ * requester, the requester state machine sends the acknowledgement.
  */
 export function onLeaseEnd(turn: Turn, gang: Gang, { from, body }: MessageOf<'leaseEnd'>): void {
   if (body.epoch !== epochOf(gang.commit, from)) return turn.drop(from, body, 'another epoch')
@@ -138,7 +138,7 @@ export function keepOutputs(turn: Turn, lease: string): void {
 function outputsOf(gang: Gang): Output[] {
   return gang.commit.members.flatMap(({ peer, name }) => {
     const blob = gang.ends[peer]?.output
-    // What a lost rank wrote is outdated, and could pass for the result.
+    // A lost rank's output is outdated, and could be mistaken for the result.
     const isStale = gang.sync !== undefined && gang.outcome?.cause === EndCause.succeeded && isLost(gang, peer)
     return blob === undefined || isStale ? [] : [{ peer, name, blob }]
   })
@@ -148,9 +148,8 @@ function outputsOf(gang: Gang): Output[] {
 const NO_LOG: Blob = Object.freeze({ sha256: '', sizeBytes: 0 })
 
 /**
- * All outputs that can be had are on this disk. Sends the Result to the requester and to the holder of the copy. It
- * also names missing outputs, because their own members may still have them; what nobody has is then reported as
- * missing.
+ * Sends the Result to the requester and the backup holder, once all available outputs are on this disk. It also lists
+ * outputs that the lead could not fetch, because the requester may still get them from their members.
  */
 export function onKept(turn: Turn, gang: Gang): void {
   if (gang.phase !== GangPhase.keeping || gang.outcome === undefined) return
@@ -181,7 +180,7 @@ export function onKept(turn: Turn, gang: Gang): void {
  */
 function finalOutcome(gang: Gang, outcome: Outcome): Outcome {
   const { commit, ends } = gang
-  // A member that was lost earlier has no part in the failure.
+  // A member that was lost earlier did not cause this failure.
   const isStarved = (peer: PeerId): boolean => ends[peer]?.cause === EndCause.outOfMemory && !isLost(gang, peer)
   const starved = commit.members.find(({ peer }) => isStarved(peer))
   const may = outcome.cause === EndCause.failed || outcome.cause === EndCause.runtimeFailed
@@ -190,7 +189,7 @@ function finalOutcome(gang: Gang, outcome: Outcome): Outcome {
   return { ...outcome, cause: EndCause.outOfMemory, peer, detail: ends[peer]?.detail ?? outcome.detail }
 }
 
-/** The next delegate that is still there. The requester needs no second copy. */
+/** The next surviving delegate, other than the requester, which needs no backup copy. */
 function copyHolder(turn: Turn, gang: Gang): PeerId | undefined {
   const { self } = turn.options
   const isThere = (peer: PeerId): boolean => gang.ends[peer] !== undefined && !isLost(gang, peer)
@@ -224,7 +223,7 @@ export function onResultAck(turn: Turn, gang: Gang, from: PeerId): void {
   closeGang(turn, gang)
 }
 
-/** Ends all repeats. Late questions are still answered for a while. */
+/** Stops all retransmissions. Late requests are still answered for `ANSWER_TTL_MS`. */
 export function closeGang(turn: Turn, gang: Gang): void {
   const { lease, epoch, job, attempt } = gang
   turn.record({ type: 'provider/gangClosed', lease, epoch })

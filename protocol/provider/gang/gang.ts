@@ -24,7 +24,7 @@ export function onReady(turn: Turn, gang: Gang, { from, body }: MessageOf<'ready
   turn.record({ type: 'provider/gangReady', lease: gang.lease, epoch: gang.epoch, peer: from, ready: body.lease })
 }
 
-/** How long the sandbox of a program that fails is kept. Not at all by a provider that lets nobody into its jobs, because nobody could look. */
+/** How long a failed program's sandbox is kept. 0 with `--no-attach`, because nobody could inspect it. */
 export function inspectionMs({ state }: Turn, { commit }: Gang): number {
   return state.live.settings?.attach === false ? 0 : (commit.terms.holdMs ?? 0)
 }
@@ -90,17 +90,16 @@ export function endUnstarted(turn: Turn, gang: Gang, detail: string, peer: PeerI
   decideOutcome(turn, gang, outcomeOf(EndCause.notStarted, detail, peer))
 }
 
-/** How a member failed before the start. */
 export interface FailedStart {
   cause: EndCause
   detail: string
   lastLines?: string[]
-  /** The member that it could not be joined to. The requester then excludes the pair, and neither of the two. */
+  /** The member that it could not connect to. The requester then avoids this pairing, but excludes neither peer. */
   apart?: PeerId | undefined
 }
 
 /**
- * A member failed before the start. If the reason is what the job brought, that becomes the cause, because another
+ * A member failed before the start. A failure of the job's own environment or data keeps its cause, because another
  * attempt would fail in the same way.
  */
 export function failBeforeStart(turn: Turn, gang: Gang, failed: FailedStart, peer: PeerId): void {
@@ -119,8 +118,8 @@ export function firstUnready(gang: Gang): PeerId | undefined {
 }
 
 /**
- * Journals the outcome, once. A program whose sandbox is kept for inspection has its own. Finish is then repeated until each member has ended
- * and the requester has answered.
+ * Journals the outcome, once. A failure under inspection overrides `given`. Finish is then retransmitted until every
+ * member has ended and the requester has answered.
  */
 export function decideOutcome(turn: Turn, gang: Gang, given: Outcome): void {
   if (gang.outcome !== undefined) return
@@ -171,7 +170,7 @@ export function settleOutcome(turn: Turn, lease: string): void {
   decideOutcome(turn, gang, outcomeOf(leadCause(row?.ending?.cause), detail, self))
 }
 
-/** Causes that say what happened are kept. If the provider stopped or restarted, the lead is lost. */
+/** Specific causes are kept. Any other, such as a provider's stop or restart, counts as the loss of the lead. */
 function leadCause(cause: EndCause | undefined): EndCause {
   const plain: Array<EndCause | undefined> = [
     EndCause.termOver,

@@ -23,7 +23,7 @@ import { sendSyncStatus } from '../lease/sync.ts'
 
 const SYNC_EVERY_BEATS = 5
 
-/** Sends the heartbeats of this second. Then the lead checks who is silent, and each member checks its tunnels. */
+/** Sends one round of heartbeats. Then the lead checks for silent members, and every member checks its tunnels. */
 export function onHeartbeatTimer(turn: Turn, row: LeaseRow): void {
   const { lease, commit } = row
   if (commit === undefined || row.phase === LeasePhase.ended) return
@@ -50,8 +50,8 @@ export function onHeartbeatTimer(turn: Turn, row: LeaseRow): void {
 }
 
 /**
- * The lead sends to all members that are not lost, the others to the lead. From Started on, every other heartbeat also
- * goes to the requester. Before, the lead tells the requester if an environment is being made.
+ * The lead sends to all remaining members, and they send to the lead. After Started, every second heartbeat also goes
+ * to the requester. Before that, only the lead sends to it, while an environment is being built.
  */
 function heartbeatTargets(turn: Turn, row: LeaseRow, toRequester: boolean): PeerId[] {
   const { self } = turn.options
@@ -79,7 +79,7 @@ function sendHeartbeat(turn: Turn, row: LeaseRow, to: PeerId): void {
   turn.send(to, { type: 'heartbeat', job, attempt, epoch, count, ...more, ...ofRequester })
 }
 
-/** The line between the lead and the requester may be cut while the lead works on. */
+/** Vouches for the lead, whose link to the requester may be down while it keeps working. */
 function hearsLeadField(turn: Turn, { lease, commit }: LeaseRow): { hearsLead?: true } {
   const { driver = turn.options.self } = commit ?? {}
   const heardMonoMs = turn.member(lease).heard[driver]
@@ -118,7 +118,7 @@ function checkSilence(turn: Turn, gang: Gang): void {
   }
 }
 
-/** Begins to count everybody's silence again, because this peer itself was cut off or stood still. */
+/** Restarts all silence timeouts, because this peer itself was cut off or stalled. */
 function restartSilence(turn: Turn, lease: string): void {
   const { heard } = turn.member(lease)
   turn.updateMember(lease, { heard: Object.fromEntries(Object.keys(heard).map((peer) => [peer, turn.at.monoMs])) })
@@ -154,7 +154,9 @@ export function noteHeard(turn: Turn, row: LeaseRow, from: PeerId, type: string)
   if (answers && !answered) turn.updateMember(lease, { answered: true })
 }
 
-/** A heartbeat shows that a member lives and whether it has started. It must have the epoch of the member's grant. */
+/**
+ * A heartbeat shows that a member is alive and whether it has started. It must carry the epoch of the member's grant.
+ */
 export function onHeartbeat(turn: Turn, row: LeaseRow, { from, body }: MessageOf<'heartbeat'>): void {
   const gang = turn.gang(row.lease)
   const epoch = epochOf(row.commit, from)

@@ -1,7 +1,7 @@
 /**
- * The sandbox of a program that failed can be kept for inspection (README, section 9.5): its lease goes on for
- * `terms.holdMs`, so that its requester can look into it. Then, or as soon as anything else ends the attempt, the
- * failure becomes the outcome. Messages and the journal call this `held`.
+ * Keeps a failed program's sandbox for debugging (README, section 9.5). The lease continues for `terms.holdMs`. After
+ * that, or as soon as anything else ends the attempt, the failure becomes the outcome. Messages and the journal call
+ * this state `held`.
  */
 import type { Heartbeat, Outcome } from '../../messages/messages.ts'
 import { EndCause } from '../../messages/messages.ts'
@@ -9,10 +9,10 @@ import { decideOutcome, inspectionMs } from './gang.ts'
 import type { Gang, LeaseRow } from '../state.ts'
 import { timerKey, type Turn } from '../turn.ts'
 
-/** Ways in which a program fails by itself. The loss of a provider is none of them. */
+/** Failures of the program itself, as opposed to the loss of a provider. */
 const FAILURES: ReadonlySet<EndCause> = new Set([EndCause.failed, EndCause.outOfMemory])
 
-/** The heartbeat after this time tells the requester. */
+/** Brings the next heartbeat forward, so that the requester learns of the inspection immediately. */
 const TELL_AFTER_MS = 1
 
 /** A heartbeat has 1 KiB at most. The log and the Result have the whole text. */
@@ -30,7 +30,6 @@ export function inspectOrDecide(turn: Turn, gang: Gang, outcome: Outcome): void 
   turn.emit('program:held', gang, { cause: outcome.cause, peer: outcome.peer, holdMs })
 }
 
-/** The time for the inspection is over. */
 export function onInspectionOver(turn: Turn, lease: string): void {
   const gang = turn.gang(lease)
   if (gang?.held !== undefined) decideOutcome(turn, gang, gang.held.outcome)

@@ -16,8 +16,8 @@ import { canSpare, isReplacement } from '../../messages/roster.ts'
 import { presentMembers } from '../lease/drop-out.ts'
 
 /**
- * Causes with which the whole attempt is over: its term, the requester's decision, or something that the job brought
- * and no member can use. Such an end is not the loss of one member.
+ * Causes that end the whole attempt rather than one member: the end of its term, the requester's decision, or a broken
+ * environment or dataset.
  */
 const ATTEMPT_ENDS: ReadonlySet<EndCause> = new Set([
   EndCause.termOver,
@@ -27,7 +27,7 @@ const ATTEMPT_ENDS: ReadonlySet<EndCause> = new Set([
   EndCause.environmentFailed
 ])
 
-/** Members that were lost while the program ran, in this order. Their number is the number of the list. */
+/** Members lost while the program ran, in order. Their count is the version of the member list. */
 export function lossesOf(gang: Gang): readonly Loss[] {
   return gang.lost ?? []
 }
@@ -50,8 +50,8 @@ export function isKnownLost(turn: Turn, { lease }: LeaseRow, peer: PeerId): bool
 }
 
 /**
- * Whether the attempt can continue without this member. With `perNode` it cannot, because each process is a part of the
- * program, unless that outlives losses. During the inspection of a failed program only the lead and the member where it failed are needed.
+ * Whether the attempt can continue without this member. With `perNode` every process is needed, unless the training is
+ * fault-tolerant. Inspecting a failed program needs only the lead and the member on which it failed.
  */
 export function canContinueWithout(turn: Turn, gang: Gang, peer: PeerId, cause: EndCause): boolean {
   const { minNodes, perNode, head } = gang.commit
@@ -67,7 +67,7 @@ export function canContinueWithout(turn: Turn, gang: Gang, peer: PeerId, cause: 
   return remainingMembers(gang).filter((left) => left !== peer).length >= minNodes
 }
 
-/** Journals the loss of a member, and sends the new list until everybody has sent it back. */
+/** Journals the loss of a member, and retransmits the new member list until all peers have echoed it. */
 export function recordLoss(turn: Turn, gang: Gang, peer: PeerId, cause: EndCause, detail: string): void {
   const { lease, epoch, commit } = gang
   const why = { peer, cause, detail: detail.slice(0, MAX_LOSS_CHARS) }
@@ -82,8 +82,8 @@ export function recordLoss(turn: Turn, gang: Gang, peer: PeerId, cause: EndCause
 }
 
 /**
- * Sends the list to the requester and to remaining members that have not sent it back. Lost members only get it as an
- * answer to their messages.
+ * Sends the list to the requester and remaining members that have not echoed it. Lost members get it only in reply to
+ * their messages.
  */
 export function repeatMemberList(turn: Turn, lease: string): void {
   const gang = turn.gang(lease)
@@ -102,7 +102,7 @@ export function sendMemberList(turn: Turn, gang: Gang, to: PeerId): void {
   turn.send(to, { type: 'members', job, attempt, number: lost.length, lost })
 }
 
-/** At the lead: a peer has sent the list back. At another member: the lead sends a list. */
+/** At the lead, Members is an acknowledgement. At other members, it is a new list from the lead. */
 export function onMembers(turn: Turn, row: LeaseRow, message: MessageOf<'members'>): void {
   const gang = turn.gang(row.lease)
   if (gang === undefined) return applyMemberList(turn, row, message)

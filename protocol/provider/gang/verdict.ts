@@ -1,4 +1,4 @@
-/** The lead of a training run that outlives its members tells losses from failures (README, section 9.6). */
+/** In fault-tolerant training, the lead distinguishes lost members from program failures (README, section 9.6). */
 import { VERDICT_MS } from '../../limits.ts'
 import { outcomeOf } from '../../messages/make.ts'
 import { EndCause, type Outcome, type PeerId } from '../../messages/messages.ts'
@@ -29,7 +29,7 @@ export function settleTraining(turn: Turn, lease: string): void {
   settleTraining(turn, lease)
 }
 
-/** Whom the processes on the largest side have excluded. Of equal sides, that with the lowest rank counts. */
+/** The members that the largest partition of training processes has excluded. Ties go to the lowest rank. */
 function largestSide(turn: Turn, row: LeaseRow, gang: Gang): { excluded: PeerId[]; isMajority: boolean } {
   const present = presentMembers(turn, row)
   // A replacement leaves by itself when training ends.
@@ -64,7 +64,7 @@ function lose(turn: Turn, row: LeaseRow, gang: Gang, peer: PeerId): void {
   else onMemberLost(turn, gang, peer, cause, detail)
 }
 
-/** Only the remaining originals count. A failure waits for the others, which may yet report it as a loss. */
+/** Only remaining original members count. A failure waits for the other members, which may yet report it as a loss. */
 function judgeExits(turn: Turn, row: LeaseRow, gang: Gang): void {
   const peers = presentMembers(turn, row)
     .filter(isOriginal)
@@ -90,7 +90,7 @@ function fail(turn: Turn, gang: Gang, failure: Outcome): void {
   decideOutcome(turn, gang, outcomeOf(EndCause.providerLost, detail, loss.peer, failure.lastLines))
 }
 
-/** Time counts in heartbeats, so that a duplicate message decides nothing (I9). */
+/** Measures time at the last heartbeat tick, so that a duplicate message cannot trigger a decision (I9). */
 function isOverdue(turn: Turn, lease: string, sinceMono = Infinity): boolean {
   return turn.member(lease).beatMono - sinceMono >= VERDICT_MS
 }

@@ -1,4 +1,4 @@
-/** A member leaves a training run that goes on without it (README, section 9.6). */
+/** A member leaves a training run that continues without it (README, section 9.6). */
 import { EndCause, type Member } from '../../messages/messages.ts'
 import { canSpare, isReplacement } from '../../messages/roster.ts'
 import type { LeaseRow } from '../state.ts'
@@ -17,7 +17,7 @@ export function presentMembers(turn: Turn, row: LeaseRow): Member[] {
   return row.commit?.members.filter(({ peer }) => !lost.includes(peer)) ?? []
 }
 
-/** Whether the others go on if this lease ends now. */
+/** Whether the other members continue if this lease ends now. */
 export function dropsOut(turn: Turn, row: LeaseRow, cause: EndCause): boolean {
   const { outcome, held } = turn.gang(row.lease) ?? {}
   if (row.resilient !== true || outcome !== undefined || held !== undefined) return false
@@ -25,12 +25,15 @@ export function dropsOut(turn: Turn, row: LeaseRow, cause: EndCause): boolean {
   return OWN_ENDS.has(cause) && canSpare(presentMembers(turn, row), turn.options.self, row.needs.minNodes)
 }
 
-/** On SIGTERM, Lightning and others would stop all ranks. The files of such a member never count. */
+/**
+ * Whether to kill without SIGTERM, on which Lightning and other frameworks would stop all ranks. The files of such a
+ * member are never used.
+ */
 export function isKilled(turn: Turn, row: LeaseRow, cause: EndCause, afterLead: boolean): boolean {
   return isReplacement(row.commit, turn.options.self) || (!afterLead && dropsOut(turn, row, cause))
 }
 
-/** A lead gives up its gang without an outcome. Its LeaseEnd makes the requester name the next one. */
+/** The lead steps down without deciding an outcome. Its LeaseEnd makes the requester appoint a new lead. */
 export function resign(turn: Turn, row: LeaseRow): void {
   const { lease, epoch } = row
   if (turn.gang(lease) === undefined) return

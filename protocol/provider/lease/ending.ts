@@ -30,11 +30,10 @@ import { isLive, isRunning, LeasePhase } from '../lease-phases.ts'
 import { distinct, timerKey, type Turn } from '../turn.ts'
 import { isKilled, resign } from './drop-out.ts'
 
-/** What else is known when a lease ends. */
 interface EndingMore {
   /** Replaces the usage that this process has counted. */
   used?: Usage
-  /** The member that this one could not be joined to. */
+  /** The member that this one could not connect to. */
   apart?: PeerId
   /** The attempt ends at the lead too, whose program may need this member's actors and storage while it saves its work. */
   afterLead?: boolean
@@ -85,7 +84,7 @@ function usageOf(turn: Turn, row: LeaseRow): Usage {
   return { startedAt, endedAt: startedAt + elapsed, unitMs, signedUnitMs }
 }
 
-/** Everything of the lease is dead. With this record its units are free. */
+/** All of the lease's processes are dead. Journaling this frees its units. */
 export function onStopped(turn: Turn, row: LeaseRow, report: Report & { type: 'stopped' }): void {
   if (row.phase !== LeasePhase.stopping || row.ending === undefined) {
     if (row.phase === LeasePhase.over) turn.emit('work:stopped', row, { units: unitIds(row) })
@@ -155,7 +154,7 @@ export function sendEnd(turn: Turn, lease: string): void {
   turn.scheduleRepeat(timerKey('leaseEnd', lease), BACKOFF_END_CAP_MS)
 }
 
-/** The requester, and for as long as it waits for members also the lead. */
+/** LeaseEnd goes to the requester, and also to the lead for as long as the lead waits for members. */
 function endTargets(turn: Turn, row: LeaseRow): PeerId[] {
   const driver = row.commit?.driver
   const late = turn.at.wallMs - (row.endedAt ?? 0) > STRAGGLERS_MS
@@ -164,8 +163,8 @@ function endTargets(turn: Turn, row: LeaseRow): PeerId[] {
 }
 
 /**
- * The requester's answer ends the repeats. It contains its signature under the receipt or the reason against it. The
- * lead's answer only confirms that it knows of the end.
+ * The requester's ack stops retransmission, and either countersigns or disputes the receipt. The lead's ack only
+ * confirms delivery.
  */
 export function onLeaseEndAck(turn: Turn, row: LeaseRow, message: MessageOf<'leaseEndAck'>): void {
   const { from, body } = message
@@ -192,15 +191,12 @@ export function onLeaseEndAck(turn: Turn, row: LeaseRow, message: MessageOf<'lea
   if (!waiting) turn.clearTimers(row.lease, 'leaseEnd')
 }
 
-/**
- * Whether the requester itself signed exactly the receipt that was sent. A signature under another receipt proves
- * nothing.
- */
+/** Whether the requester countersigned exactly the receipt that was sent. */
 function isUnderOwnReceipt(turn: Turn, row: LeaseRow, signature: Signed<ReceiptSignature>): boolean {
   const { receipt } = signature.body
   const sent = row.end?.receipt?.body
   if (sent === undefined || signature.from !== row.requester || receipt.from !== turn.options.self) return false
-  // This provider has signed both, and makes one unit time for a lease.
+  // `unitTime` needs no comparison: this provider signed both receipts, and issues only one per lease.
   const { unitTime: _, ...own } = sent
   return Object.entries(own).every(
     ([field, value]) => String(receipt.body[field as keyof typeof own]) === String(value)
@@ -222,8 +218,8 @@ export function forgetLease(turn: Turn, row: LeaseRow): void {
 }
 
 /**
- * Causes with which a program ends that did nothing wrong. If a program has failed somewhere, its other processes are
- * ended at once.
+ * Causes that are not the program's fault, and so give it a grace period. After a failure, its other processes are
+ * ended immediately.
  */
 const SAVES: ReadonlySet<EndCause> = new Set([
   EndCause.stopped,
@@ -241,7 +237,7 @@ export function mayGoOn(commit: Commit | undefined, cause: EndCause | undefined)
   return (commit?.minNodes ?? 0) > 0 && cause !== undefined && SAVES.has(cause) && !isOver
 }
 
-/** The time that the programs of a gang get after an end with this cause. Jobs of older versions name none. */
+/** The grace period after an end with this cause. Jobs from older versions specify none, and get the default. */
 export function graceMs(commit: Commit | undefined, cause: EndCause | undefined): number {
   return cause !== undefined && SAVES.has(cause) ? Math.min(commit?.terms.graceMs || GRACE_MS, MAX_GRACE_MS) : 0
 }

@@ -74,18 +74,16 @@ function awardProblem(turn: Turn, { from, body }: MessageOf<'award'>, asking: At
   return { code: RefusalCode.busy, field: 'attempt', have, retryAfterMs: ENDING_SOON_MS, final: false }
 }
 
-/** Most holds of one requester that wait for a Commit, so that nobody reserves many units without using them. */
+/** Caps a requester's uncommitted holds, so that it cannot reserve many units without using them. */
 const MAX_HOLDS = 4
-/** Most ended holds and leases of one requester that are remembered. */
+/** Caps the ended holds and leases that are remembered per requester. */
 const MAX_PAST_ROWS = 512
-/** Most refused Awards whose answers are remembered. */
+/** Caps the cached answers to refused Awards. */
 const MAX_REFUSED = 256
-/** Most LeaseEnds that one requester has not acknowledged. */
+/** Caps the unacknowledged LeaseEnds per requester. */
 const MAX_UNANSWERED_ENDS = 64
 
-/**
- * Whether a requester exceeds its share of this provider. Each hold costs a journal record, a network and a sandbox.
- */
+/** Enforces per-requester quotas. Each hold costs a journal record, a network and a sandbox. */
 function quotaProblem(turn: Turn, requester: string, job: string): RefusalReason | undefined {
   const own = rows(turn).filter((row) => row.requester === requester)
   const held = own.filter((row) => row.phase === LeasePhase.held && row.job !== job).length
@@ -194,7 +192,7 @@ function grantHold(
   turn.emit('work:preparing', about, { units: [...wanted] })
 }
 
-/** Reasons that the requester cannot expect: a stronger gang took the units, or the preparation failed. */
+/** Ends of a hold that the requester cannot foresee: preemption, or a failed preparation. */
 const TOLD_AT_ONCE: readonly RefusalCode[] = [RefusalCode.preempted, RefusalCode.noRuntime]
 
 /**
@@ -234,19 +232,16 @@ function reclaimOrphans(turn: Turn, { body }: MessageOf<'award'>, settings: Prov
 }
 
 /**
- * The number of the next hold (README, section 6). It grows even if this node's data folder was restored from an older
- * copy, whose journal does not know the last ones. A node grants far less than one hold a millisecond, so its epochs stay behind the wall
- * clock, and the clock is above all that the node ever granted. If the clock was set back, what others show counts.
+ * The epoch of the next hold (README, section 6). Using the wall clock as a floor keeps epochs increasing even after a
+ * restore from a backup: a node grants far fewer than one hold per millisecond, so the clock exceeds all past epochs.
+ * If the clock was also set back, epochs seen in other peers' messages are the floor.
  */
 export function nextEpoch(turn: Turn): number {
   const { table, live } = turn.state
   return Math.max(table.epoch, live.epochSeen ?? 0, turn.at.wallMs - 1) + 1
 }
 
-/**
- * Remembers a higher epoch than any in the journal, if a message shows it with this node's own signature. A number that
- * somebody else writes proves nothing.
- */
+/** Learns of epochs above the journal's from nested messages. Only those that this node signed itself are trusted. */
 export function noteOwnEpochs(turn: Turn, { body }: Signed<Message>): void {
   const own = signedParts(body).filter(({ from }) => from === turn.options.self)
   const epoch = Math.max(0, ...own.map((part) => part.body.epoch))
@@ -254,7 +249,7 @@ export function noteOwnEpochs(turn: Turn, { body }: Signed<Message>): void {
   turn.updateLive({ epochSeen: epoch })
 }
 
-/** Signed messages of providers inside this one. The envelope's reader has checked their signatures. */
+/** The provider-signed messages nested in this one. Their signatures were verified with the envelope. */
 function signedParts(body: Message): Array<Signed<{ epoch: number }>> {
   switch (body.type) {
     case 'commit':

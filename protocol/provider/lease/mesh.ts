@@ -19,8 +19,8 @@ import { timerKey, type Turn } from '../turn.ts'
 import { type TunnelEvent, TunnelPhase, TUNNEL_TRANSITIONS } from '../gang-phases.ts'
 
 /**
- * Most TunnelOffers that are kept until this member can answer them. They come early because Commits do not arrive
- * everywhere at the same time.
+ * Caps the TunnelOffers buffered until this member can answer. They can be early because members get the Commit at
+ * different times.
  */
 const MAX_EARLY_OFFERS = 64
 /** The length of a preshared key and of the Ray token. */
@@ -75,7 +75,7 @@ function newTunnel(turn: Turn, peer: PeerId): Tunnel {
   return { peer, phase: initiate ? TunnelPhase.offering : TunnelPhase.waiting, initiate, presharedKey }
 }
 
-/** Sends the offer of a tunnel, and schedules the next repeat, until it is answered. */
+/** Sends a TunnelOffer, and retransmits it until it is answered. */
 export function sendOffer(turn: Turn, lease: string, peer: PeerId): void {
   const row = turn.row(lease)
   const { tunnels, prepared } = turn.member(lease)
@@ -103,7 +103,7 @@ export function onTunnelOffer(turn: Turn, row: LeaseRow, message: MessageOf<'tun
   if (move(turn, lease, tunnel, 'offered', body.presharedKey)) openTunnel(turn, row, from, body)
 }
 
-/** A repeated offer says that the initiator has not opened its side yet, so the wait for a packet begins anew. */
+/** A repeated offer means that the initiator has not opened its side yet, so the packet timeout restarts. */
 function answerAgain(turn: Turn, row: LeaseRow, tunnel: Tunnel): void {
   if (tunnel.phase === TunnelPhase.open) replaceTunnel(turn, row.lease, { ...tunnel, openMono: turn.at.monoMs })
   sendAnswer(turn, row, tunnel.peer)
@@ -126,10 +126,7 @@ export function onTunnelAnswer(turn: Turn, row: LeaseRow, { from, body }: Messag
   openTunnel(turn, row, from, body)
 }
 
-/**
- * Opens a tunnel with the keys that this pair has exchanged. Its addresses and allowed-ips only follow from the signed
- * member list.
- */
+/** Opens a tunnel with the exchanged keys. Addresses and allowed-ips come only from the signed member list. */
 function openTunnel(turn: Turn, row: LeaseRow, peer: PeerId, body: TunnelOffer | TunnelAnswer): void {
   const { lease, epoch, commit } = row
   const { tunnels, token } = turn.member(lease)
@@ -150,7 +147,7 @@ function openTunnel(turn: Turn, row: LeaseRow, peer: PeerId, body: TunnelOffer |
   turn.effects.push({ type: 'openTunnel', lease, epoch, peer: spec })
 }
 
-/** Only what was said, so that messages without hints keep their size. */
+/** Omits empty hints, so that messages without any do not grow. */
 function pathHints({ relays = [], paths = 0, streams = 0 }: PathHints): PathHints {
   return {
     ...(relays.length > 0 ? { relays } : {}),
@@ -159,7 +156,10 @@ function pathHints({ relays = [], paths = 0, streams = 0 }: PathHints): PathHint
   }
 }
 
-/** The device has the peer. The responder answers only now. A pair that falls back to streams opens once more. */
+/**
+ * The peer is configured on the WireGuard device, so the responder can answer. A fallback to streams reports this a
+ * second time.
+ */
 export function onTunnelOpen(turn: Turn, row: LeaseRow, peer: PeerId): void {
   const tunnel = turn.member(row.lease).tunnels[peer]
   if (tunnel?.phase === TunnelPhase.open) return replaceTunnel(turn, row.lease, { ...tunnel, openMono: turn.at.monoMs })
@@ -213,7 +213,7 @@ export function isMeshed(state: Readonly<MemberState>): boolean {
   return state.joinedMono !== undefined && Object.values(state.tunnels).every(({ phase }) => phase === TunnelPhase.up)
 }
 
-/** Whether the device has the peer in this phase. */
+/** Whether the peer is configured on the WireGuard device in this phase. */
 export function isOpen(phase: TunnelPhase): boolean {
   return phase === TunnelPhase.open || phase === TunnelPhase.up
 }

@@ -65,10 +65,7 @@ export function startRenewalTimers(turn: Turn, { lease }: LeaseRow): void {
   turn.updateMember(lease, { renewAsks: 0 })
 }
 
-/**
- * Asks the next peer for a renewal: the requester, then each delegate 2 s later, then again in rounds with growing
- * pauses.
- */
+/** Asks the next signer for a renewal: the requester, then each delegate, with exponential backoff between rounds. */
 export function askRenewal(turn: Turn, row: LeaseRow): void {
   if (!isRunning(row.phase)) return
   const { lease, job, attempt, epoch } = row
@@ -98,7 +95,7 @@ function signersOf(turn: Turn, row: LeaseRow): PeerId[] {
   return distinct([row.requester, ...delegates])
 }
 
-/** Nobody has signed for the lease's ttl. The work continues, unbilled. */
+/** No renewal has arrived within the lease's TTL. The work continues, unbilled. */
 export function lapse(turn: Turn, row: LeaseRow): void {
   if (row.phase !== LeasePhase.running || row.commit === undefined) return
   const { lease, epoch, commit } = row
@@ -108,10 +105,7 @@ export function lapse(turn: Turn, row: LeaseRow): void {
   turn.setTimer(timerKey('orphan', lease), Math.max(1, orphanMs - leaseTtlMs))
 }
 
-/**
- * Ends the lease if there was neither a signature nor a sign of the lead for `orphanMs`: nobody needs this work any
- * more.
- */
+/** Ends an abandoned lease: one with no renewal and no message from the lead for `orphanMs`. */
 export function checkOrphan(turn: Turn, row: LeaseRow): void {
   if (row.phase !== LeasePhase.lapsed || row.commit === undefined) return
   const { terms, driver } = row.commit

@@ -14,9 +14,8 @@ import { rankField, startRank } from './ranks.ts'
 import { isReplacement } from '../../messages/roster.ts'
 
 /**
- * Starts Ray on this member: the head as soon as it is in the mesh, the others as soon as their device has the head and
- * they know its token. They need not wait for a packet, because a worker's Ray waits for the head's by itself, and makes
- * its imports meanwhile.
+ * Starts Ray: on the head once it has joined the mesh, and on a worker once its tunnel to the head is open and it has
+ * the token. Workers need not wait for a packet, because Ray waits for the head itself and runs its imports meanwhile.
  */
 export function settleWork(turn: Turn, lease: string): void {
   const row = turn.row(lease)
@@ -55,7 +54,7 @@ function recordOwnReady(turn: Turn, row: LeaseRow): void {
   turn.record({ type: 'provider/gangReady', lease, epoch, peer: turn.options.self, ready: turn.signed(leaseOf(row)) })
 }
 
-/** Sends Ready and schedules the next repeat. */
+/** Sends Ready and schedules its retransmission. */
 export function sendReady(turn: Turn, row: LeaseRow): void {
   if (row.phase !== LeasePhase.leased || row.commit === undefined) return
   const { lease, job, attempt, epoch } = row
@@ -63,7 +62,7 @@ export function sendReady(turn: Turn, row: LeaseRow): void {
   turn.scheduleRepeat(timerKey('ready', lease))
 }
 
-/** From the lead, with the leases of all members under the same Commit. Billing begins when it arrives. */
+/** Handles the lead's Started, which must contain every member's lease under the same Commit. Billing begins here. */
 export function onStarted(turn: Turn, row: LeaseRow, { from, body }: MessageOf<'started'>): void {
   const { commit } = row
   if (commit === undefined || from !== commit.driver || from === turn.options.self) return
@@ -98,7 +97,7 @@ function confirmStarted(turn: Turn, row: LeaseRow): void {
 /** After Started: starts the timers for the term, the lapse and a late renewal. */
 export function startRunningTimers(turn: Turn, row: LeaseRow): void {
   if (row.commit === undefined) return
-  // The owner's limit counts for jobs that do not say how long they take.
+  // The owner's limit caps jobs that declare no duration.
   const { maxTermMs = Infinity } = turn.state.live.settings ?? {}
   turn.setTimer(timerKey('phase', row.lease), Math.min(row.commit.terms.termMs, maxTermMs))
   startRenewalTimers(turn, row)
@@ -121,7 +120,7 @@ export function withdraw(turn: Turn, row: LeaseRow): void {
   sendWithdraw(turn, lease)
 }
 
-/** Sends Withdraw and schedules the next repeat. */
+/** Sends Withdraw and schedules its retransmission. */
 export function sendWithdraw(turn: Turn, lease: string): void {
   const row = turn.row(lease)
   if (row?.phase !== LeasePhase.withdrawing || row.commit === undefined) return

@@ -55,7 +55,7 @@ export function onSyncStatus(turn: Turn, row: LeaseRow, { from, body }: MessageO
   noteSync(turn, row.lease, from, body.sync)
 }
 
-/** What the Result says about the whole attempt. */
+/** The merged training state of the attempt, for the Result. */
 export function syncField(turn: Turn, { lease, commit, lost: losses = [] }: Gang): { sync?: SyncState } {
   if (turn.row(lease)?.needs.sync === undefined) return {}
   const lost = losses.map(({ peer }) => peer)

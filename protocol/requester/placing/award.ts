@@ -15,7 +15,7 @@ import { chosenNodes, fewestNodes, restartsOf } from '../losses.ts'
 import { outcomeOf, refusal } from '../../messages/make.ts'
 import type { Turn } from '../turn.ts'
 
-/** Refusals of an Award that say nothing against the provider: it, or this gang, was too late. */
+/** Refusals of an Award that are due to contention, not to a faulty provider. */
 const BUSY_CODES: readonly RefusalCode[] = [RefusalCode.busy, RefusalCode.preempted, RefusalCode.superseded]
 
 /** Journals which providers get an Award, then sends it. */
@@ -59,7 +59,7 @@ export function onGrant(turn: Turn, message: Signed<LeaseGrant>): void {
   commitWhenReady(turn, job, false)
 }
 
-/** A refused Award, or a hold that a gang with a larger hash took before the Commit. */
+/** Handles a refused Award, or a hold that another gang preempted before the Commit. */
 export function onAwardRefused(turn: Turn, message: Signed<Refusal>): void {
   const { body: refusal, from } = message
   const job = turn.state.jobs[refusal.job]
@@ -78,7 +78,7 @@ export function onGrantsGrace(turn: Turn, job: Job): void {
   commitWhenReady(turn, job, true)
 }
 
-/** Half of the hold's time is over without n grants. After a loss the gang may be smaller, as far as grants reach. */
+/** Too few grants arrived within half the hold's TTL. After a loss, a smaller gang may be committed. */
 export function onAwardTimeout(turn: Turn, job: Job): void {
   const { grants, refused: refusals } = turn.live(job.job)
   for (let nodes = chosenNodes(job); nodes >= fewestNodes(job); nodes--) {
@@ -108,18 +108,18 @@ function commitWhenReady(turn: Turn, job: Job, graceOver: boolean): void {
   if (open && !graceOver) return turn.timer(graceMs, job.job, 'grants')
   const hasChoice = job.attempt === 1 && job.plan.length > nodes && mayWait(turn, job)
   if (!hasChoice || group.every((grant) => newNeighbours(job, grant) === 0)) return commitGang(turn, job.job, group)
-  // Other jobs hold the spares too. New bids show where they have stayed.
+  // Other jobs have holds at the spares too. Fresh bids will show where those jobs ended up.
   release(turn, job, job.awards, EndCause.released)
   const waitMs = REBID_MS + turn.at.rng.below(REBID_MS)
   retryAttempt(turn, job.job, { failure: undefined, counted: false, waitMs, funnel: job.funnel })
 }
 
-/** Whether more than their bids speaks for the chosen providers: they may hold the run's storage, or be better connected. */
+/** Whether the plan prefers its members for reasons beyond their bids: stored checkpoints, or better links. */
 function hasPreferredMembers(job: Job): boolean {
   return restartsOf(job) > 0 || job.plan.some(({ link }) => link !== undefined)
 }
 
-/** Whether it is worth waiting for the first provider, which is ranked above the other. */
+/** Whether `first` is enough better than the lower-ranked `then` to wait for its grant. */
 function isBetter(job: Job, first: PeerId, then: PeerId): boolean {
   const [a, b] = [first, then].map((peer) => job.plan.find((row) => row.peer === peer))
   if (hasPreferredMembers(job) || a === undefined || b === undefined) return true
@@ -137,7 +137,7 @@ function granted(turn: Turn, job: Job): Array<Signed<LeaseGrant>> {
     .sort((a, b) => newNeighbours(job, a) - newNeighbours(job, b))
 }
 
-/** How many jobs have come to a provider's unit between its bid and its grant. */
+/** How many jobs were added to a provider's shared unit between its bid and its grant. */
 function newNeighbours(job: Job, { from, body }: Signed<LeaseGrant>): number {
   const offered = job.plan.find(({ peer }) => peer === from)?.units ?? []
   return Math.max(0, neighboursOf(body.units) - neighboursOf(offered.map((unit) => ({ unit }))))

@@ -1,4 +1,4 @@
-/** What a requester does when a provider that was busy calls it (README, section 5.1). */
+/** Handles Free, by which a busy provider announces that it has reserved units for a job (README, section 5.1). */
 import { RefusalCode } from '../../messages/messages.ts'
 import type { MessageOf, PeerId } from '../../messages/messages.ts'
 import { refusal } from '../../messages/make.ts'
@@ -9,18 +9,19 @@ import { ask, openOffer } from './offer.ts'
 import { isRuledOut } from './plan.ts'
 import type { Turn } from '../turn.ts'
 
-/** Offers the job again to the provider that calls, or says that it needs none any more, so that the next one is called. */
+/** Offers the job to the sender again, or declines so that it can notify the next requester. */
 export function onFree(turn: Turn, { from, body }: MessageOf<'free'>): void {
   const job = turn.state.jobs[body.job]
   if (job !== undefined && !job.stopAsked && !isRuledOut(job, from) && turn.allows(job, from)) {
-    // A call that comes again finds a later attempt. So does one that crossed another call; then all are asked in a moment.
+    // Ignore Free for an earlier attempt. It is a duplicate, or it raced with another Free, in which case all providers
+    // are asked again shortly.
     if (job.state === JobState.waiting) return job.attempt === body.attempt ? offerAgain(turn, job, from) : undefined
     if (job.state === JobState.offered) return askAgain(turn, job, from)
     // Its answer to the Award is on its way.
     if (job.state === JobState.awarding && job.awards.includes(from)) return undefined
   }
   turn.send(from, refusal('free', body, { code: RefusalCode.superseded, field: 'job' }))
-  // It was ruled out after the job began to wait, and may have been the only one worth waiting for.
+  // The provider was ruled out while the job waited, and may have been the only one worth waiting for.
   if (job?.state === JobState.waiting && !job.stopAsked && job.attempt === body.attempt) openOffer(turn, job.job)
 }
 
@@ -33,8 +34,8 @@ function askAgain(turn: Turn, job: Job, from: PeerId): void {
 }
 
 /**
- * A job of one provider asks only the one that calls: a call that everybody heard of would cost a large network more than it
- * is worth. Others need several at once, so they ask all.
+ * A single-node job asks only the sender of Free, because gossiping an offer each time would be too costly in a large
+ * network. A multi-node job needs several providers at once, so it asks all.
  */
 function offerAgain(turn: Turn, job: Job, from: PeerId): void {
   const isForOne = job.spec.needs.nodes === 1 && restartsOf(job) === 0

@@ -30,7 +30,8 @@ import { survivesLosses } from '../../messages/roster.ts'
 export function commitGang(turn: Turn, id: JobId, grants: Array<Signed<LeaseGrant>>): void {
   const before = turn.job(id)
   const commit = commitOf(turn, before, grants)
-  // A job that got its rule after its submission may have older members, and all must show a relay the same Commit.
+  // All members must show relays the same Commit. If the job was restricted after submission, some may be too old to
+  // support the redacted one.
   const canHide = grants.length > 1 && grants.every(({ body }) => body.versions.relayCommit === true)
   if (canHide && turn.audience(before) !== undefined) commit.relayCommit = forRelays(turn, commit)
   turn.record({
@@ -96,7 +97,7 @@ export function onCommitTimeout(turn: Turn, job: Job): void {
   failAttempt(turn, job.job, { outcome, soft: silent, hard: [], counted: true, settled: false })
 }
 
-/** The gang did not start in time. While a member makes an environment, this waits for it. */
+/** The gang did not start in time. The timeout is extended while a member is building an environment. */
 export function onFormingTimeout(turn: Turn, job: Job): void {
   const { preparing, enteredMonoMs } = turn.live(job.job)
   const isPreparing = preparing !== undefined && turn.at.monoMs - preparing.monoMs < PREPARING_FRESH_MS
@@ -156,7 +157,7 @@ function commitOf(turn: Turn, job: Job, grants: Array<Signed<LeaseGrant>>): Comm
   }
 }
 
-/** Relays of all versions admit the members of any valid Commit. They need its grants and terms, and nothing else. */
+/** A redacted Commit for relays. Relays of all versions accept any valid Commit, and need only its grants and terms. */
 export function forRelays(
   { context, at }: Turn,
   { job, attempt, members, head, driver, terms }: Commit

@@ -12,7 +12,7 @@ import type { Turn } from '../turn.ts'
 /** Uses the valid bids that are left from the last offer if they suffice, else sends a new offer (README section 5). */
 export function nextAttempt(turn: Turn, id: JobId): void {
   const job = turn.job(id)
-  // The bids of a job that has run are old, and one of them is from the lost provider. Others were for other demands.
+  // After a restart the bids are stale and include the lost provider. After a fallback they are for other requirements.
   if (restartsOf(job) > 0 || job.relaxed === job.attempt) return openOffer(turn, id)
   const bids = remainingBids(turn, job)
   const choice = bids.length >= job.spec.needs.nodes ? chooseGang(turn, job, bids) : undefined

@@ -37,7 +37,7 @@ import { funnelOf, type JobLive, rulesOf } from '../state.ts'
 import type { Turn } from '../turn.ts'
 import { busyRefusals, isCleaningUp, mayWait, waitForBusy, waitLeftMs } from '../waiting.ts'
 
-/** When providers that could not be reached are asked once more, in ms. One behind a router needs relays after its start. */
+/** The delay before retrying unreachable providers. One behind NAT needs time after startup to find a relay. */
 const SILENT_RETRY_MS = 2_000
 /** When a provider that cleans up after an earlier job is asked again, in ms. */
 const CLEANUP_RETRY_MS = 500
@@ -55,7 +55,7 @@ export function submitJob(turn: Turn, command: Extract<Command, { type: 'submitJ
 /** Begins a new attempt with a new call for proposals. */
 export function openOffer(turn: Turn, id: JobId): void {
   const attempt = turn.job(id).attempt + 1
-  // A provider that is to take the place of a slow one has bid before. It does not answer the same offer by gossip again.
+  // A straggler's replacement has already bid for this attempt, and would ignore the same offer by gossip.
   const early = Object.values(turn.live(id).bids).filter(({ bid }) => bid.attempt === attempt)
   turn.record({ type: 'requester/offered', job: id, attempt })
   const job = turn.job(id)
@@ -170,16 +170,16 @@ export function repeatOffer(turn: Turn, job: Job): void {
   turn.scheduleRepeat(job.job)
 }
 
-/** The time for more bids after the n-th fitting one is over, or the time for answers by gossip. */
+/** The grace period for further bids, or for answers to gossip, has ended. */
 export function onWindow(turn: Turn, job: Job): void {
   const enough = feasibleBids(turn, job).length >= job.spec.needs.nodes
   if (enough || turn.live(job.job).oneIn > 1 || allAnswered(turn, job)) closeBids(turn, job.job, true)
 }
 
 /**
- * Ranks the bids. If there are too few, the offer goes to all providers if only some were to answer. Otherwise the job
- * waits for busy providers if it may, or ends with the funnel.
- * @param isEarly whether the window for bids is still open
+ * Closes bidding and ranks the bids. With too few, a sampled offer is repeated to all providers. Failing that, the job
+ * waits for busy providers if it may, or ends with a report of the search.
+ * @param isEarly whether the bidding window still has time left
  */
 export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
   const job = turn.job(id)
@@ -210,7 +210,7 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
   )
   const restarts = restartsOf(job)
   if (turn.live(id).calledBy !== undefined)
-    // One provider says nothing about the others, which were busy before.
+    // Only the sender of Free was asked, so try all providers before giving up.
     return retryAttempt(turn, id, {
       failure: undefined,
       counted: false,
@@ -239,7 +239,7 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
     EndCause.noProvider,
     `${fewestNodes(job)} needed: ${describeFunnel(funnel)}${whyFewer(turn, job)}`
   )
-  // A busy provider fits the job as it is.
+  // Do not relax the requirements if a busy provider meets them.
   if (busy.length === 0 && relax(turn, id, job.lastFailure?.detail ?? none.detail, funnel))
     return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: 1, funnel })
   // Providers that fit can be away for a while: one may be restarting, or testing its GPUs.
@@ -265,15 +265,15 @@ function whyFewer({ state }: Turn, job: Job): string {
   return contacts.banned.length === 0 ? '' : '; providers that you have banned or revoked were not asked'
 }
 
-/** Whether the providers of a job that had run and was lost may still come back: then finding none is no failure. */
+/** Whether a restarting job is still within the period in which finding no provider does not count as a failure. */
 function mayComeBack(turn: Turn, job: Job): boolean {
   const { lostAt } = job
   return restartsOf(job) > 0 && lostAt !== undefined && turn.at.wallMs - lostAt < COME_BACK_MS
 }
 
 /**
- * Whether to wait for a provider that makes the gang complete, because UDP keeps too many of the bidders apart. Gossip
- * may bring one, or somebody that was asked has not answered.
+ * Whether to wait for more bids because too few bidders can reach each other over UDP. More may still arrive, by gossip
+ * or from peers that have not answered.
  */
 function mayBeJoined(turn: Turn, job: Job, { ranked, nodes, excludedByUdp }: PlanChoice): boolean {
   if (excludedByUdp === 0 || (ranked !== undefined && nodes >= job.spec.needs.nodes)) return false
@@ -326,14 +326,16 @@ function closeWhenDone(turn: Turn, job: Job): void {
   if (feasible >= Math.max(ENOUGH_BIDS, nodes) || (!patient && allAnswered(turn, job))) closeBids(turn, job.job, true)
 }
 
-/** Whether all peers that were asked have answered. If the directory knows nobody, gossip gets its whole time. */
+/**
+ * Whether all directly asked peers have answered. False if the DHT lists nobody, so that gossip gets the full window.
+ */
 function allAnswered(turn: Turn, job: Job): boolean {
   const live = turn.live(job.job)
   const { lookupDone, asked, seen } = live
   return lookupDone && (asked.length > 0 || seen > 0) && !asked.some(isAwaited(live))
 }
 
-/** Peers that were asked and said nothing, because they could not be reached or take their time. */
+/** Peers that were asked and have not answered, whether unreachable or slow. */
 function silentPeers(turn: Turn, job: Job): PeerId[] {
   const live = turn.live(job.job)
   return live.asked.filter(isSilent(live))

@@ -35,10 +35,11 @@ export interface PlanChoice {
 }
 
 /**
- * Providers that failed this job come after all others and are only used if the others do not suffice, because a job
- * may depend on them. Those whose preparation or runtime failed are never used again, and neither are two in one gang
- * that could not be joined. After a loss the gang may be smaller, as far as bids reach. Providers that failed earlier
- * jobs are taken only if the others do not suffice.
+ * Chooses the gang from the bids.
+ * - Providers that failed this job or earlier ones are a last resort, since the job may have no alternative.
+ * - Providers whose preparation or runtime failed are never used again.
+ * - Two providers that could not connect are never used together.
+ * - After a loss, the gang may be smaller if there are too few bids.
  */
 export function chooseGang(turn: Turn, job: Job, bids: ReceivedBid[]): PlanChoice {
   const usable = bids.filter((row) => !isRuledOut(job, row.peer))
@@ -82,7 +83,7 @@ export function chooseGang(turn: Turn, job: Job, bids: ReceivedBid[]): PlanChoic
 /** What this peer knows of the providers' speeds, and what the job's user wants. */
 export function viewFor({ state, at, context }: Turn, { spec }: Job, bids: readonly ReceivedBid[]): MarketView {
   const { prefer, doneBy } = spec
-  // Strangers can praise each other with any number of identities.
+  // In an untrusted network, Sybil identities could forge any number of speed notes.
   const told = context.onlyProved ? [] : bids
   const heard = told.flatMap(({ peer, bid: { speeds: notes = [] } }) =>
     notes
@@ -115,7 +116,7 @@ export function hasFitting(job: Job): boolean {
   return job.fitting?.some((peer) => !isRuledOut(job, peer)) === true
 }
 
-/** What the job brings of a system, by name: a container image, or packages. */
+/** The name of the job's container image, or of its apt packages. */
 export function systemOf({ image, needs }: Pick<JobSpec, 'image' | 'needs'>): { image?: string; apt?: string } {
   if (image === undefined) return {}
   return hasOwnSystem(needs.image) ? { image: image.name } : { apt: image.name }
@@ -140,7 +141,7 @@ export function choosePlan(
       ...plannedVolumes(spec, contacts, ranked[at] as RankedBid, members),
       ...(nodes > 1 && linkTo(ranked.slice(0, nodes), row.peer, pastLinks)),
       ...(agoMs === undefined ? {} : { failedAgoMs: agoMs }),
-      // Simulated peers without contacts keep their traces.
+      // Omitted without contacts, so that simulation traces stay unchanged.
       ...(contacts === NO_CONTACTS ? {} : { relation: relationOf(contacts, row.peer) })
     }
   })
@@ -228,7 +229,7 @@ function roleAt(at: number, nodes: number): PlanRow['role'] {
   return at < nodes + spares(nodes) ? 'spare' : 'reserve'
 }
 
-/** How many bids were passed over, as the funnel has it. */
+/** The counts of excluded bids, by reason. */
 export function excludedBids({ excludedByVersions, excludedByUdp, excludedByFailure }: PlanChoice): Partial<Funnel> {
   return { excludedByVersions, ...(excludedByUdp > 0 ? { excludedByUdp } : {}), excludedByFailure }
 }

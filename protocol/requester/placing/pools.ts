@@ -67,11 +67,11 @@ export function waitForPools(
   const { nodes } = job.spec.needs
   const live = turn.live(job.job)
   if (funnel.pools === undefined || job.spec.dryRun) return false
-  // Others were not asked, and may be free.
+  // Only the sender of Free was asked, and other providers may be free.
   if (live.calledBy !== undefined) return false
   const pools = poolsOf(turn, job).filter((pool) => isPatient || !isOverdue(turn, job, pool))
   const usable = bids.filter(({ peer }) => !isRuledOut(job, peer))
-  // Enough bids without a gang means that the bidders do not go together. Then pools have to supply all members.
+  // Enough bids but no gang means that the bidders are incompatible, so pools must supply all members.
   const others =
     usable.length >= nodes ? [] : usable.filter(({ peer }) => pools.every(({ idle }) => !idle.includes(peer)))
   const shares = divide(nodes - others.length, pools)

@@ -1,4 +1,4 @@
-/** Changes the members and the lead of an attempt whose training outlives them (README, section 9.6). */
+/** Changes the members and the lead of a fault-tolerant training run (README, section 9.6). */
 import { HEARD_MS, MAX_LOSS_CHARS } from '../../limits.ts'
 import { type Commit, EndCause, type Loss, type Member, type PeerId } from '../../messages/messages.ts'
 import { canSpare, isOriginal, revisionOf } from '../../messages/roster.ts'
@@ -37,13 +37,16 @@ export function canReplaceInPlace(job: Job, peer: PeerId): boolean {
   return canSpare(training, peer, job.spec.needs.minNodes)
 }
 
-/** Names another lead if this one has resigned or is silent, and enough members are heard. Returns whether it did. */
+/**
+ * Appoints a new lead if the current one resigned or is silent, and enough members are reachable. Returns whether it
+ * did.
+ */
 export function failOver(turn: Turn, job: Job, silence: string | undefined): boolean {
   const gang = amendable(turn, job)
   if (gang === undefined) return false
   const { driver: peer } = gang
   const { end } = job.ends[endKey(gang.attempt, peer)] ?? {}
-  // A lead that has decided the outcome packs its output.
+  // A LeaseEnd without output means resignation: a lead that decided the outcome would have packed its output.
   const detail = end !== undefined && end.output === undefined ? end.detail : silence
   if (detail === undefined || !canSpare(heardMembers(turn, job, gang), peer, job.spec.needs.minNodes)) return false
   amend(turn, job, gang, { loss: { peer, cause: EndCause.providerLost, detail: detail.slice(0, MAX_LOSS_CHARS) } })

@@ -67,7 +67,7 @@ export function onResult(turn: Turn, message: Signed<Result>): void {
   if (job === undefined || gang === undefined || !gang.delegates.includes(from)) return
   if (from === gang.driver && !neverStarted(result.outcome)) noteStart(turn, job, gang)
   if (isLateResult(job, gang, message)) {
-    // The lead may have lost others, whose files are here already.
+    // Merge in the salvaged outputs, which may be from members that the lead had lost.
     const { outputs = [], holders = [] } = job.result ?? {}
     const all = { ...result, outputs: [...result.outputs, ...outputs], holders: [...result.holders, ...holders] }
     const kept = { ...all, ...restrictToMembers(job, all) }
@@ -87,11 +87,11 @@ export function onResult(turn: Turn, message: Signed<Result>): void {
     acknowledge(turn, result.job, result.attempt, [from])
     return attemptOver(turn, job, result.outcome)
   }
-  // If the lead has already told of this end, it is judged, and another judgement would count it twice.
+  // If Finish already reported this end, judging it again would count the loss twice.
   takeResult(turn, job, result, job.finish === undefined ? judged : {})
 }
 
-/** Whether the lead, which was lost when the job ended, brings what its program wrote after all. */
+/** Whether this is the Result of a lead that was lost when the job ended, and has since returned. */
 function isLateResult(job: Job, gang: Gang, { from, body }: Signed<Result>): boolean {
   const isKnown = job.result?.holders.includes(gang.driver) === true
   const isLost = job.state === JobState.ended && job.attempt === body.attempt && !isKnown
@@ -99,8 +99,8 @@ function isLateResult(job: Job, gang: Gang, { from, body }: Signed<Result>): boo
 }
 
 /**
- * The files of the result are here. If some are missing, they are requested again: once soon, then every minute, in
- * which a host may restart.
+ * A download of the result has ended. Missing files are retried once quickly, then every minute, which gives a host
+ * time to reboot.
  */
 export function onResultFetched(turn: Turn, report: Extract<Report, { type: 'resultFetched' }>): void {
   const job = turn.state.jobs[report.job]
@@ -121,9 +121,8 @@ export function onResultFetched(turn: Turn, report: Extract<Report, { type: 'res
 }
 
 /**
- * Accepts the result with the files that are here. The same record ends the job, so this happens once (I6).
- * @param awaitsFiles whether missing files may still come: providers delete theirs when the Result is acknowledged, and
- * repeat it until then
+ * Accepts the result with the files downloaded so far. The same record ends the job, so this happens once (I6).
+ * @param awaitsFiles withholds the acknowledgement, so that providers keep the missing files and resend the Result
  */
 export function acceptResult(turn: Turn, job: Job, missing: Output[], awaitsFiles = false): void {
   if (job.result === undefined || gangOf(job) === undefined) return
@@ -186,8 +185,8 @@ export function repeatSalvage(turn: Turn, job: Job): void {
 }
 
 /**
- * Once all members but the lost one have ended, or the time is over, their outputs become the result. A member that
- * knew of the program's end may have a copy of the Result or still get it: then the whole time is waited.
+ * Builds a result from the surviving members' outputs, once they have all ended or time is up. If one of them saw the
+ * program end, it may have or still get a copy of the real Result, so the full timeout is used.
  */
 export function salvageWhenDone(turn: Turn, id: JobId, timeIsOver = false): void {
   const job = turn.job(id)
@@ -230,12 +229,12 @@ export function attemptOver(turn: Turn, job: Job, outcome: Outcome): void {
   if (job.state === JobState.committing || job.state === JobState.forming) {
     return failAttempt(turn, job.job, { outcome, soft, hard, counted: true, settled: true })
   }
-  // It was given up for this reason, and counted then.
+  // The failure was already counted when the attempt was abandoned.
   if (job.state === JobState.withdrawing)
     retryAttempt(turn, job.job, { failure: job.lastFailure, counted: false, funnel: job.funnel })
 }
 
-/** Nobody can use what the job brought. All members are released, and the job ends. */
+/** Releases all members and ends a job whose packages, image or data cannot work on any provider. */
 export function endUnrunnable(turn: Turn, job: Job, outcome: Outcome): void {
   release(turn, job, participants(job), job.stopAsked ? EndCause.stopped : EndCause.released)
   endJob(turn, job.job, job.stopAsked ? outcomeOf(EndCause.stopped, 'stopped before it started') : outcome)

@@ -18,8 +18,8 @@ export const PROGRESS_STATES: ReadonlySet<JobState> = new Set([
 ])
 
 /**
- * Stores the newest report from any member of the current attempt. It is only a claim of the job. What others learn from it
- * about speeds has limits (`market/speeds.ts`).
+ * Stores the newest report from any member of the current attempt. Reports are unverified, so their influence on speed
+ * estimates is capped (`market/speeds.ts`).
  */
 export function onProgress(turn: Turn, message: Signed<Progress>): void {
   const { body, from: peer } = message
@@ -41,10 +41,7 @@ export function onProgress(turn: Turn, message: Signed<Progress>): void {
   nameSlowMember(turn, job)
 }
 
-/**
- * The Result contains the last report of the lead. It is news if this peer was away. A newer report of another member
- * is kept.
- */
+/** Takes the lead's last report from the Result, in case this peer was offline. Keeps another member's report. */
 export function takeLastReport(turn: Turn, job: Job, { attempt, lastReport }: Result): void {
   const driver = gangOf(job)?.driver
   const last = turn.state.progress[job.job]
@@ -53,7 +50,7 @@ export function takeLastReport(turn: Turn, job: Job, { attempt, lastReport }: Re
   recordProgress(turn, job, driver, lastReport, true)
 }
 
-/** @param isLate whether it may have waited for this peer, so that its arrival says nothing about the program's speed */
+/** @param isLate whether delivery may have been delayed, which makes the arrival time useless for measuring speed */
 function recordProgress(
   turn: Turn,
   job: Job,

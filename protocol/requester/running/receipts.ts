@@ -11,15 +11,12 @@ import type { Turn } from '../turn.ts'
 
 /** How late the timer of a busy provider may end a term. */
 const TERM_SLACK_MS = 10_000
-/**
- * How much faster than this peer's clock another one may run: 43 s a day, the most for an oscillator that nobody
- * corrects.
- */
+/** The maximum clock drift between peers: 500 ppm or 43 s a day, the worst case for an undisciplined oscillator. */
 const MAX_DRIFT = 1.0005
 
 /**
- * Journals the end of a lease, with the signature under its receipt or the reason against it. If this peer has not
- * heard of a start, the receipt waits until it does.
+ * Journals the end of a lease, and countersigns or disputes its receipt. The receipt stays pending until this peer
+ * knows that the attempt started.
  */
 export function journalEnd(turn: Turn, job: Job, gang: Gang, member: GangMember, end: LeaseEnd): EndedLease {
   const ended = assessEnd(turn, job, gang, member, end)
@@ -41,7 +38,7 @@ function introducedBy({ context }: Turn, { peer, introduced }: GangMember): { in
   return introduced === undefined ? {} : { introduced: { ...introduced, to: context.self, at: peer } }
 }
 
-/** How much an hour at this member counts for the reputation ledger. */
+/** The member's speed relative to the reference GPU, for the reputation ledger. */
 function speedOfMember({ state }: Turn, job: Job, { peer, speed = 1 }: GangMember): number {
   const gpu = job.plan.find((row) => row.peer === peer)?.model ?? ''
   const run = seenRun(job, state.progress[job.job])
@@ -49,17 +46,13 @@ function speedOfMember({ state }: Turn, job: Job, { peer, speed = 1 }: GangMembe
   return provenSpeed(runs, { provider: peer, gpu, speed })
 }
 
-/**
- * Answers a LeaseEnd, which ends its repeats. While a receipt waits for news of the start there is no answer, and the
- * lead is asked instead.
- */
+/** Acknowledges a LeaseEnd. While its receipt is pending, asks the lead whether the attempt started instead. */
 export function acknowledgeEnd(turn: Turn, job: Job, ended: EndedLease): void {
   const { end, peer, signature, dispute } = ended
   if (ended.pending) return turn.send(leadOf(job, ended), { type: 'statusAsk', job: job.job, attempt: ended.attempt })
   sendAck(turn, peer, end, signature, dispute)
 }
 
-/** Sends a LeaseEndAck. */
 export function sendAck(
   turn: Turn,
   to: PeerId,
@@ -87,7 +80,7 @@ export function noteStart(turn: Turn, job: Job, gang: Gang): void {
   signPending(turn, job, gang.attempt)
 }
 
-/** Signs receipts that had to wait for news of the start. */
+/** Countersigns the receipts that were pending until the start was confirmed. */
 export function signPending(turn: Turn, job: Job, attempt: number): void {
   const gang = turn.job(job.job).gangs[attempt]
   for (const member of gang?.members ?? []) {
@@ -135,8 +128,8 @@ export function receiptFault(
 }
 
 /**
- * Why the time that the provider signed for its units is not that of this lease, or empty. Whoever could choose it freely
- * could lease a unit twice without contradicting itself. Older versions sign none.
+ * Why the receipt's UnitTime does not match this lease, or empty. A provider that could pick the interval freely could
+ * lease a unit twice without leaving a proof. Older versions send none.
  */
 function unitTimeFault(gang: Gang, member: GangMember, { unitTime }: UsageReceipt, wallMs: number): string {
   if (unitTime === undefined) return ''
@@ -151,8 +144,8 @@ function unitTimeFault(gang: Gang, member: GangMember, { unitTime }: UsageReceip
 }
 
 /**
- * How long a gang may have worked by its members' clocks. The wall clock counts, because monotonic clocks stand still
- * while a host sleeps.
+ * An upper bound on the gang's running time by its members' clocks. Uses the wall clock, because monotonic clocks pause
+ * while a host is suspended.
  */
 export function sinceCommitMs(gang: Gang, wallMs: number): number {
   return Math.ceil(Math.max(gang.elapsedMs, wallMs - gang.committedAt) * MAX_DRIFT)
@@ -163,7 +156,7 @@ export function ownMs({ addedMs = 0 }: GangMember, gangMs: number): number {
   return Math.max(0, gangMs - addedMs)
 }
 
-/** The wall clock, or what it would say if it had not been set back since the attempt started. */
+/** The wall clock, corrected for backward jumps since the attempt started. */
 function steadyWallMs(turn: Turn, job: Job, { attempt, startedAt }: Gang): number {
   const { monoMs, wallMs } = turn.at
   const isCounted = attempt === job.attempt && startedAt !== undefined && turn.live(job.job).clockMonoMs > 0

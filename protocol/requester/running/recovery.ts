@@ -1,4 +1,4 @@
-/** Attempts that begin after a started one was lost (README, section 9.1). */
+/** Restarts a job after a running attempt is lost (README, section 9.1). */
 import { LOST_MS } from '../../limits.ts'
 import { backoffMs } from '../../market/backoff.ts'
 import { EndCause, type Members, type Outcome, type PeerId, type Signed, type Loss } from '../../messages/messages.ts'
@@ -10,7 +10,7 @@ import { GIVEN_UP, isReplaced, lostPeers, restartsOf } from '../losses.ts'
 import type { Turn } from '../turn.ts'
 import { isOriginal } from '../../messages/roster.ts'
 
-/** The pause before such an attempt is at most 1 s at first (250 ms doubled twice), and doubles each time. */
+/** The initial backoff exponent for restarts: 250 ms × 2² = at most 1 s. */
 const FIRST_BACKOFF = 2
 
 /** Causes of a LeaseEnd that a member can only have from the lead, after the program had ended. */
@@ -52,8 +52,8 @@ export function loseAttempt(
 }
 
 /**
- * Opens the next attempt once the leases of all remaining members have ended, so that they can be leased again. If the
- * lead was lost in silence, its program may have ended before: members that may know this are waited for.
+ * Starts the next attempt once all remaining members have ended their leases and can be leased again. If the lead went
+ * silent, its program may already have finished, so members that may know this are waited for.
  */
 export function restartWhenEnded(turn: Turn, job: Job, timeIsOver = false): void {
   const gang = gangOf(job)
@@ -71,8 +71,8 @@ export function restartWhenEnded(turn: Turn, job: Job, timeIsOver = false): void
 }
 
 /**
- * Whether a member that is not lost has not ended yet, and was heard a moment ago. A lead that leaves or is replaced counts
- * as lost from the start of its grace period, and the next attempt needs what its program saves in that time.
+ * Whether a recently heard member has yet to end its lease. This includes a lead that is leaving or being replaced: it
+ * already counts as lost, but the next attempt needs the checkpoint that it saves in its grace period.
  */
 function isAwaited(turn: Turn, job: Job, gang: Gang): boolean {
   const { heard } = turn.live(job.job)
@@ -109,9 +109,7 @@ function mayHaveEnded(job: Job, gang: Gang): boolean {
   })
 }
 
-/**
- * The lead reports which members are lost while the others continue. The list is sent back, so that it is not repeated.
- */
+/** Handles the lead's list of lost members, and echoes it as an acknowledgement. */
 export function onMembers(turn: Turn, message: Signed<Members>): void {
   const { body, from } = message
   const job = turn.state.jobs[body.job]
@@ -122,7 +120,7 @@ export function onMembers(turn: Turn, message: Signed<Members>): void {
   recordLosses(turn, job, gang, body.lost)
 }
 
-/** Marks those members as lost that are not yet. The attempt continues. */
+/** Marks newly lost members. The attempt continues. */
 export function recordLosses(
   turn: Turn,
   job: Job,
@@ -149,7 +147,7 @@ export function recordLosses(
   }
 }
 
-/** Tells a member that the lead counts as lost that its lease is over. It is then billed for what was signed. */
+/** Sends Release to a member that was declared lost. It then bills only its signed usage. */
 export function releaseIfLost(turn: Turn, job: Job, gang: Gang, peer: PeerId): boolean {
   if (gang.lost?.[peer] === undefined) return false
   release(turn, job, [peer], EndCause.released)

@@ -17,9 +17,9 @@ import type { Turn } from '../turn.ts'
 import { amend, type Amendable, amendable, canReplaceInPlace, presentMembers } from './amendment.ts'
 import { stragglerToReplace } from './slow-member.ts'
 
-/** After this many Awards that brought no member into the training, the attempt goes on with those that it has. */
+/** After this many replacements fail to join the training, the attempt continues with the members it has. */
 export const MAX_FAILED_RECRUITS = 5
-/** A Commit has room for no more. */
+/** The most members that fit into a Commit. */
 const MAX_MEMBERS = 256
 
 /** Takes the next step of the search. Called every few seconds. */
@@ -41,7 +41,7 @@ export function recruit(turn: Turn, job: Job): void {
   sendAward(turn, turn.job(job.job), gang, bid.peer)
 }
 
-/** Whether a replacement is still on its way. One that takes too long is given up. */
+/** Whether a replacement is still joining. One that takes too long is declared lost. */
 function waitForJoin(turn: Turn, job: Job, gang: Amendable): boolean {
   const joining = presentMembers(job, gang).find((member) => !isOriginal(member) && member.hasJoined !== true)
   if (joining === undefined) return false
@@ -75,7 +75,7 @@ function vacancy(
   return { rank: peers.indexOf(peer), loss: { peer, cause: EndCause.providerLost, detail } }
 }
 
-/** The job as a replacement has to run it: with the Python for which the members' packages were locked. */
+/** Pins the job to the Python version for which the members' packages were locked. */
 function pinned(job: Job, { commit }: Amendable): Job {
   const python = minorVersion(commit.members[0]?.grant.body.versions.python ?? '')
   return { ...job, spec: { ...job.spec, needs: { ...job.spec.needs, python } } }

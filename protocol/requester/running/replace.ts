@@ -1,4 +1,4 @@
-/** Another provider takes the place of one that holds up the others (README, section 9.1). */
+/** Replaces a slow member with another provider (README, section 9.1). */
 import { EndCause, type JobId, type PeerId } from '../../messages/messages.ts'
 import { release } from '../attempt.ts'
 import { headwayOf, judgeLoss } from '../headway.ts'
@@ -11,8 +11,8 @@ import type { Turn } from '../turn.ts'
 import { amend, amendable, canReplaceInPlace } from './amendment.ts'
 
 /**
- * Starts the program again without this provider, if others fit. Unless it has to be `now`, that waits until the program
- * has stored something, so that little is done twice.
+ * Replaces this provider, restarting the program if necessary. Unless `now` is set, it waits for the next checkpoint so
+ * that little work is repeated.
  */
 export function replaceMember(turn: Turn, id: JobId, peer: PeerId, now: boolean): void {
   const job = turn.state.jobs[id]
@@ -30,17 +30,17 @@ export function replaceMember(turn: Turn, id: JobId, peer: PeerId, now: boolean)
   turn.record({ type: 'requester/replacing', job: id, attempt: gang.attempt, replacing: { peer, stored } })
 }
 
-/** To be called when a heartbeat may have told that the program has stored something. */
+/** Runs a pending replacement once a heartbeat has reported a new checkpoint. */
 export function replaceIfStored(turn: Turn, job: Job, gang: Gang): void {
   const { replacing } = gang
   if (replacing === undefined || job.state !== JobState.running || headwayOf(turn, job).stored <= replacing.stored)
     return
-  // Then `recruit` does it, without a restart.
+  // In these cases `recruit` replaces the member without a restart.
   if (canReplaceInPlace(job, replacing.peer) || (gang.commit && gang.lost?.[replacing.peer])) return
   replaceNow(turn, job, gang, replacing.peer)
 }
 
-/** Ends the attempt, unless the job may not start again. @param why for people */
+/** Ends the attempt, unless the job may not restart. @param why the reason shown to the user */
 export function replaceNow(turn: Turn, job: Job, gang: Gang, peer: PeerId, why = REPLACED): void {
   const outcome = outcomeOf(EndCause.providerLost, why, peer)
   const { again, judged } = judgeLoss(turn, job, outcome)
@@ -55,7 +55,7 @@ export function replaceNow(turn: Turn, job: Job, gang: Gang, peer: PeerId, why =
     if (gang.replacing !== undefined) turn.record({ type: 'requester/replacing', job: job.job, attempt: gang.attempt })
     return
   }
-  // This gives the program time to save its work, also at the provider that is replaced.
+  // This cause gives the program its grace period on all members, including the one being replaced.
   release(
     turn,
     job,

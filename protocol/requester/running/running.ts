@@ -15,7 +15,7 @@ import { noteStart, signPending, sinceCommitMs, ownMs } from './receipts.ts'
 import type { Turn } from '../turn.ts'
 import { hasNewLead, presentMembers } from './amendment.ts'
 
-/** States in which leases of the current attempt may work, so RenewAsks are answered. */
+/** States in which the current attempt's leases may be running, so RenewAsks are answered. */
 const WORKING: readonly JobState[] = [JobState.committing, JobState.forming, JobState.running, JobState.finishing]
 
 /** The lead reports that all members are ready and the program starts. It must show the leases of all members. */
@@ -39,7 +39,7 @@ export function onStarted(turn: Turn, message: Signed<Started>): void {
     head: gang.head,
     peers: gang.members.map((member) => member.peer)
   })
-  // It has an older version or lets nobody into its jobs, so a failure will end the attempt at once.
+  // The lead is too old or forbids attaching, so a failed program's sandbox will not be kept.
   if (gang.terms.holdMs && !started.holdMs) turn.emit(job, 'job:not-held', { peer: gang.driver })
   beginRunning(turn, job.job)
   signPending(turn, job, job.attempt)
@@ -75,7 +75,7 @@ export function onHeartbeat(turn: Turn, message: Signed<Heartbeat>): void {
   const { monoMs } = turn.at
   const line = from === gang?.driver && beat.preparing
   if (line && line !== turn.live(job.job).preparing?.line) turn.emit(job, 'job:preparing', { line })
-  // At most for as long as the job asked for, whatever the lead says.
+  // Cap the inspection at the time that the job requested, whatever the lead reports.
   const holdMs = from === gang?.driver && job.state === JobState.running ? (gang.terms.holdMs ?? 0) : 0
   const inspection = beat.held &&
     holdMs > 0 && { outcome: beat.held.outcome, untilAt: turn.at.wallMs + Math.min(beat.held.leftMs, holdMs) }
@@ -95,7 +95,7 @@ export function onHeartbeat(turn: Turn, message: Signed<Heartbeat>): void {
   if (headwayOf(turn, job).stored > storedBefore) askForQuicker(turn, job, gang)
 }
 
-/** Heartbeats that count down to the same moment differ by their way through the network. */
+/** Deadlines this close count as the same one, since network latency shifts each heartbeat's countdown. */
 const SAME_MOMENT_MS = 10_000
 
 /** Remembers by when the job should leave a provider. */
@@ -170,7 +170,7 @@ function sign(turn: Turn, job: Job, gang: Gang, elapsed: number, unitMs: Record<
   for (const [peer, total] of Object.entries(unitMs)) sendRenewal(turn, gang, job.job, peer, number, total)
 }
 
-/** How far the program has got, if that is not in the journal yet: a restart of this node must not forget it. */
+/** Progress that is not journaled yet, and must survive a restart of this node. */
 function newHeadway(turn: Turn, job: Job, gang: Gang): { headway?: Headway } {
   if (job.spec.needs.minNodes < 1 || gang.attempt !== job.attempt) return {}
   const headway = headwayOf(turn, job)
@@ -184,8 +184,8 @@ function sendRenewal(turn: Turn, gang: Gang, job: JobId, peer: PeerId, number: n
 }
 
 /**
- * The time since Started. A monotonic clock stands still while the host sleeps, so the wall clock decides if it says
- * more, and the count continues from there.
+ * The time since Started. The monotonic clock pauses while the host is suspended, so the job's clock catches up with
+ * the wall clock if that is ahead.
  */
 function clockAfterSleep(turn: Turn, { job }: Job, { startedAt }: Gang): number {
   const { monoMs, wallMs } = turn.at

@@ -1,4 +1,4 @@
-/** Scalars that the program logs. They are kept apart from its reports, which decisions read. */
+/** Scalars that the program logs. They are kept separate from progress reports, which drive scheduling decisions. */
 import type { PeerId, Result, Signed } from '../../messages/messages.ts'
 import { latestScalars, type Scalars } from '../../messages/scalars.ts'
 import { gangOf, type Job, memberOf } from '../job.ts'
@@ -20,7 +20,7 @@ export function onScalars(turn: Turn, { body, from: peer }: Signed<Scalars>): vo
   turn.emit(job, 'job:scalars', { peer, number, curves })
 }
 
-/** The lead's summary fills the gaps if this peer was away. */
+/** The lead's summary fills the gaps if this peer was offline. */
 export function takeScalarSummary(turn: Turn, job: Job, { scalars }: Result): void {
   const peer = gangOf(job)?.driver
   if (scalars === undefined || peer === undefined) return

@@ -1,4 +1,4 @@
-/** What a job has shown about the speed of its provider. */
+/** Derives a measurement of a provider's speed from a job that ran there. */
 import { MESSAGE_TTL_MS } from '../../limits.ts'
 import { unitsPerNode } from '../../market/bid.ts'
 import { ln } from '../../math.ts'
@@ -12,9 +12,7 @@ import type { JobProgress } from '../state.ts'
 /** Steps are counted over at least this time, because reports come at most twice a second. */
 const LEAST_MS = 5_000
 
-/**
- * Undefined if the job shows nothing. Jobs on several providers do not: who waited for whom cannot be seen from here.
- */
+/** Undefined if nothing can be measured. That includes multi-node jobs, in which it is unknown who waited for whom. */
 export function seenRun(job: Job, progress: JobProgress | undefined): SeenRun | undefined {
   const gang = gangOf(job)
   const { needs } = job.spec
@@ -38,8 +36,8 @@ export function seenRun(job: Job, progress: JobProgress | undefined): SeenRun | 
 }
 
 /**
- * From Started to the end of the program, by the receipt that this peer has signed, because it may have been away itself.
- * No provider can seem faster than the time that it bills.
+ * The run time according to the countersigned receipt, because this peer may have been offline. It is at least the
+ * billed time, so a provider cannot appear faster than it bills.
  */
 function billedRunMs(ended: EndedLease | undefined): number | undefined {
   const receipt = ended?.signature?.body.receipt.body
@@ -48,7 +46,7 @@ function billedRunMs(ended: EndedLease | undefined): number | undefined {
   return Math.max(1, endedAt - startedAt, unitMs / units.length)
 }
 
-/** Nothing if the range says nothing about its standard deviation: it has no width, or is from an older version. */
+/** The prediction error in standard deviations. Omitted if the predicted range is empty or from an older version. */
 function surpriseOf(runMs: number, expected: RunTime | undefined): Pick<SeenRun, 'surprise'> {
   if (expected?.spread === undefined) return {}
   const { ms, leastMs, mostMs, spread } = expected
@@ -56,9 +54,9 @@ function surpriseOf(runMs: number, expected: RunTime | undefined): Pick<SeenRun,
   return deviation > 0 ? { surprise: (ln(runMs) - ln(ms)) / deviation } : {}
 }
 
-/** What this peer says about the provider's speed. It goes with the signature under the receipt, for others to learn from. */
+/** A speed note about the provider, attached to the countersignature for other requesters to use. */
 export function speedNoteFor(turn: Turn, job: Job, provider: string): Pick<ReceiptSignature, 'speed'> {
-  // The provider shows its notes to other requesters.
+  // Restricted jobs issue no note, because the provider shows its notes to other requesters.
   if (job.spec.only !== undefined) return {}
   const run = seenRun(job, turn.state.progress[job.job])
   if (run?.stepsPerSecond === undefined || run.provider !== provider || provider === turn.context.self) return {}

@@ -1,4 +1,4 @@
-/** Who is silent while a job runs: when the lead counts as lost, and when this peer itself is cut off. */
+/** The requester's failure detector. It distinguishes a lost lead from an outage of its own connection. */
 import { CUT_OFF_MS, HEARD_MS, LOST_ALL_MS, LOST_MS, STALLED_MS, STOP_MS, WATCH_EVERY_MS } from '../../limits.ts'
 import { EndCause, type PeerId } from '../../messages/messages.ts'
 import { loseLead } from './finishing.ts'
@@ -8,8 +8,8 @@ import type { Turn } from '../turn.ts'
 import { failOver } from './amendment.ts'
 
 /**
- * Checks who is silent. The lead is lost after 10 s if others are heard and do not hear it either, else after 60 s. While this
- * peer itself is cut off, that time does not run, for 10 min at most (README section 9).
+ * The lead is declared lost after 10 s of silence if reachable members do not hear it either, and otherwise after 60 s.
+ * The timeout pauses for up to 10 min while this peer itself is cut off (README, section 9).
  */
 export function watchMembers(turn: Turn, job: Job): void {
   const gang = gangOf(job)
@@ -28,10 +28,10 @@ export function watchMembers(turn: Turn, job: Job): void {
   const others =
     gang.members.some(({ peer }) => peer !== driver && recently(heard[peer])) ||
     (job.spec.needs.minNodes > 0 && hearsOthers(turn, [driver], recently))
-  // Then the lead is only slow, or only its line to this peer is cut, for example because a relay has gone.
+  // If so, the lead is merely slow, or only its link to this peer is down, for example after losing a relay.
   const isSeen = recently(leadSeenMonoMs)
   const silentMs = monoMs - (heard[driver] ?? 0)
-  // After a cut of this peer's own line the lead gets its full time again.
+  // The lead's timeout restarts after an outage of this peer's own connection.
   const countedMs = Math.min(silentMs, monoMs - cutOffMonoMs)
   const isLost =
     countedMs > (others && !isSeen ? LOST_MS : LOST_ALL_MS) || silentMs > (isPatient ? CUT_OFF_MS : LOST_ALL_MS)
@@ -52,15 +52,15 @@ export function noteSlowLead(turn: Turn, peer: PeerId): void {
   }
 }
 
-/** The time of a state is over, and the lead has not ended it. After a sleep its news may only be on the way. */
+/** A state timed out while waiting for the lead. If this host just resumed from sleep, messages may still be coming. */
 export function onLeadOverdue(turn: Turn, job: Job, cause: EndCause, detail: string): void {
   if (hasJustWoken(turn, job) || mayHaveTimeLeft(turn, job)) return turn.timer(WATCH_EVERY_MS, job.job, 'phase')
   loseLead(turn, job.job, cause, detail)
 }
 
 /**
- * After a restart only the wall clock says how much of the term is used up, and it may have jumped. So a lead that is still
- * heard may go on until a whole term has passed on the monotonic clock. It ends the job in time by its own clock.
+ * After a restart, the elapsed term comes from the wall clock, which may have jumped. So a responsive lead gets up to a
+ * full term on the monotonic clock. It enforces the real deadline with its own clock.
  */
 function mayHaveTimeLeft(turn: Turn, job: Job): boolean {
   const gang = gangOf(job)
@@ -70,43 +70,40 @@ function mayHaveTimeLeft(turn: Turn, job: Job): boolean {
   return monoMs - (heard[gang.driver] ?? 0) <= LOST_MS && monoMs - enteredMonoMs < gang.terms.termMs + STOP_MS
 }
 
-/** A host that has slept may be without a network for minutes. A job that is to stop does not wait for that. */
+/** After resuming from sleep, a host may be offline for minutes. A job that is being stopped does not wait for that. */
 function hasJustWoken({ state, at }: Turn, job: Job): boolean {
   return !job.stopAsked && at.monoMs - (state.wokeMonoMs ?? -Infinity) < CUT_OFF_MS
 }
 
-/** Whether others bid for the job, who can be asked for a sign of life. Who never answered may not even run. */
+/** Whether there are other bidders to probe for connectivity. Peers that never answered may not be running at all. */
 function hasOtherBidders(turn: Turn, job: Job, gang: Gang): boolean {
   return job.plan.some(({ peer }) => peer !== turn.context.self && memberOf(gang, peer) === undefined)
 }
 
-/** Whether nobody at all was heard for as long as a lead may be silent. Then the fault is probably at this peer. */
+/** Whether no peer at all was heard within `LOST_MS`, which suggests a local outage. */
 function seemsCutOff(turn: Turn, { job }: Job, { driver }: Gang, isPatient: boolean): boolean {
   const recently = (moment = 0): boolean => turn.at.monoMs - moment <= LOST_MS
-  // This peer hears its own provider without any line, so that counts only if nobody else can be asked.
+  // The local provider is heard even without a network, so it counts only if there is nobody else to probe.
   const except = isPatient ? [driver, turn.context.self] : [driver]
   return !recently(turn.live(job).heard[driver]) && !hearsOthers(turn, except, recently)
 }
 
-/**
- * Messages from members of other jobs also show that this peer is not cut off. For a job that can begin again this is
- * enough.
- */
+/** Members of other jobs also prove that this peer is online. For a restartable job, that evidence is enough. */
 function hearsOthers(turn: Turn, except: PeerId[], recently: (moment: number) => boolean): boolean {
   return Object.values(turn.state.live).some(({ heard }) =>
     Object.entries(heard).some(([peer, moment]) => !except.includes(peer) && recently(moment))
   )
 }
 
-/** How many peers are asked for a sign of life at a time. */
+/** How many peers are probed at a time. */
 const MAX_WITNESSES = 3
 
-/** How many are asked once the lead has long been silent: the first ones may have gone since they bid for the job. */
+/** How many are probed after a long silence, since the first few may have gone offline since they bid. */
 const MAX_LATE_WITNESSES = 10
 
 /**
- * Peers that were asked for the job or bid for it, and are not members of its attempt. Any answer from them is a sign
- * of life and nothing more.
+ * Peers to probe for connectivity: non-members that were asked for the job or bid on it. The content of their answers
+ * is ignored.
  */
 export function witnesses(turn: Turn, job: Job): PeerId[] {
   const gang = gangOf(job)
@@ -116,12 +113,11 @@ export function witnesses(turn: Turn, job: Job): PeerId[] {
   )
 }
 
-/** Records that a peer was heard now. */
 export function onHeard(turn: Turn, job: Job, peer: PeerId): void {
   turn.hear(job.job, [peer])
 }
 
-/** Asks other peers about the job. Whatever they answer shows that this peer is not cut off. */
+/** Probes other peers with a StatusAsk. Any answer proves that this peer is not cut off. */
 function askWitnesses(turn: Turn, job: Job, most: number): void {
   const { job: id, attempt } = job
   for (const peer of witnesses(turn, job).slice(0, most)) turn.send(peer, { type: 'statusAsk', job: id, attempt })

@@ -1,6 +1,6 @@
 /**
- * A member that holds up the others is named, and another provider takes its place where the user allows that (README,
- * section 9.1). That happens right after the program has stored something, and only if a quicker provider bids for it.
+ * Reports a straggler to the user, and replaces it if the user allows that (README, section 9.1). Replacement happens
+ * right after a checkpoint, and only if a faster provider bids.
  */
 import { MAX_ASKED } from '../../limits.ts'
 import type { Report } from '../../inputs.ts'
@@ -22,11 +22,11 @@ import { replaceNow } from './replace.ts'
 import type { Turn } from '../turn.ts'
 import { canReplaceInPlace } from './amendment.ts'
 
-/** So many members of a job are replaced in this way. If that does not help, its program is what makes it slow. */
+/** The limit on replacements per job. If that many do not help, the program itself is the cause. */
 const MOST_REPLACED = 3
-/** Programs may store something every few seconds. Others are asked for bids at most this often. */
+/** Rate-limits requests for bids, because a program may checkpoint every few seconds. */
 const ASK_OTHERS_EVERY_MS = 5 * 60_000
-/** A bid that comes later than this after a checkpoint is not worth the work that was done since. */
+/** Bids arriving later than this after a checkpoint are ignored, because a restart would lose too much work. */
 const ANSWER_MS = 15_000
 
 export function onStepsMeasured(turn: Turn, report: Extract<Report, { type: 'stepsMeasured' }>): void {
@@ -36,7 +36,7 @@ export function onStepsMeasured(turn: Turn, report: Extract<Report, { type: 'ste
   nameSlowMember(turn, job)
 }
 
-/** Tells the user once in an attempt that a member holds up the others. */
+/** Reports a straggler to the user, once per attempt. */
 export function nameSlowMember(turn: Turn, job: Job): void {
   const gang = gangOf(job)
   if (gang === undefined || job.state !== JobState.running || turn.live(job.job).slow !== undefined) return
@@ -49,7 +49,7 @@ export function nameSlowMember(turn: Turn, job: Job): void {
   turn.emit(job, 'job:held-up', { ...slow, name: memberOf(gang, slow.peer)?.name ?? '', replaces, restarts, ...only })
 }
 
-/** To be called when the program has just stored something: it loses least if it starts again now. */
+/** Looks for a faster provider. Called right after a checkpoint, when a restart loses the least work. */
 export function askForQuicker(turn: Turn, job: Job, gang: Gang): void {
   const { askedQuickerMonoMs: askedMonoMs } = turn.live(job.job)
   const { monoMs } = turn.at
@@ -64,12 +64,12 @@ export function askForQuicker(turn: Turn, job: Job, gang: Gang): void {
   turn.effects.push({ type: 'lookup', job: job.job, attempt: job.attempt, needs, limit })
 }
 
-/** Asks providers for a bid while the program runs. They are asked for the next attempt, which only a good bid brings. */
+/** Asks the lookup's candidates to bid for the next attempt, which starts only if a bid is good enough. */
 export function onOthers(turn: Turn, { job: id, attempt, peers }: Extract<Report, { type: 'candidates' }>): void {
   const job = turn.state.jobs[id]
   const gang = gangOf(job)
   if (job?.state !== JobState.running || gang === undefined || job.attempt !== attempt) return
-  // The lookup of a job that began quickly may end only now.
+  // Ignore a late result of the job's initial lookup.
   if (!hasJustAsked(turn, job)) return
   askOthers(
     turn,
@@ -84,7 +84,7 @@ function askOthers(turn: Turn, job: Job, gang: Gang, peers: readonly PeerId[]): 
     if (mayJoin(turn, job, gang, peer)) turn.send(peer, offerOf(turn, { ...job, attempt: job.attempt + 1 }))
 }
 
-/** Another provider is free. If the program will be done sooner with it, it takes the place of the slow member. */
+/** Replaces the straggler with the bidder if the program would then finish sooner. */
 export function onQuickerBid(turn: Turn, { from: peer, body: bid }: Signed<Bid>): void {
   const job = turn.state.jobs[bid.job]
   const gang = gangOf(job)
@@ -116,14 +116,14 @@ function hasJustAsked(turn: Turn, { job }: Job): boolean {
   return turn.at.monoMs - askedMonoMs <= ANSWER_MS
 }
 
-/** Nobody is slow in a gang whose program has ended: its sandbox may be kept because it failed, or it stores its last files. */
+/** There is no straggler once the program has ended, during an inspection or while it saves its last files. */
 function slowMemberOf(turn: Turn, job: Job, gang: Gang, newcomerMs?: number): SlowMember | undefined {
   if (job.state !== JobState.running || turn.live(job.job).inspection !== undefined) return undefined
   const pace = gangPace(turn, job, gang)
   return pace && findSlowMember(pace, newcomerMs)
 }
 
-/** A provider is replaced once at most. If it is back, nobody else was there. */
+/** A provider is replaced at most once. If it was chosen again, there was no alternative. */
 function mayReplace(turn: Turn, job: Job, peer: PeerId): boolean {
   const { spec, gangs } = job
   if (spec.replaceSlow !== true) return false
@@ -138,7 +138,7 @@ function mayJoin(turn: Turn, job: Job, gang: Gang, peer: PeerId): boolean {
   return memberOf(gang, peer) === undefined && !isRuledOut(job, peer) && !hasFailed(job, peer) && turn.allows(job, peer)
 }
 
-/** How long a bidder will probably compute for a step: as long as the members do, by what is known of all their speeds. */
+/** Estimates a bidder's compute time per step by scaling the members' times by their relative speeds. */
 function expectedComputeMs(turn: Turn, job: Job, newcomer: ReceivedBid): number {
   const { speeds } = viewFor(turn, job, [newcomer])
   const { family = '' } = job.spec.needs
@@ -150,7 +150,7 @@ function expectedComputeMs(turn: Turn, job: Job, newcomer: ReceivedBid): number 
       return computeMs * exp(logOf(peer, model) - own)
     }
   )
-  // Of two members, the quicker one: the other is the slow one.
+  // The lower median, because with two members the other value is the straggler's.
   return expected.toSorted((a, b) => a - b)[(expected.length - 1) >> 1] ?? Infinity
 }
 

@@ -26,7 +26,7 @@ export function onSyncStatus(turn: Turn, { from, body }: MessageOf<'syncStatus'>
   turn.emit(job, 'job:member-joined', { peer: from, name: member.name, rank: member.replaces })
 }
 
-/** The Result has all that this peer missed while it was away. */
+/** Catches up on training state from the Result, in case this peer was offline. */
 export function takeResultSync(turn: Turn, job: Job, { sync }: Result): void {
   const gang = gangOf(job)
   if (sync === undefined || gang === undefined) return
