@@ -131,9 +131,9 @@ export function debugTests(python: string, executable: () => string): void {
   })
 
   test(`${python}: nothing waits on a provider that does not allow attaching`, async (t) => {
-    const { door, url } = await openJobApi(t)
+    const { jobApi, url } = await openJobApi(t)
     const say = async (line: string): Promise<void> => t.fail(line)
-    door.add(breakpointRoute('j-1', () => false, say))
+    jobApi.add(breakpointRoute('j-1', () => false, say))
     const { code, stderr } = await setUp(t, STEPPING)({ env: { SWARM_API: url, SWARM_DEBUG_WAIT: '1' } })
     t.regex(stderr, /BdbQuit: cannot debug .* does not allow attaching/)
     t.is(code, 1)

@@ -1,6 +1,6 @@
 /**
  * Tests the run's storage as a file system (`swarm/_fsspec.py`). fsspec, pyarrow and Ray Train are doubles, and the
- * storage and its door are real.
+ * storage and its job API are real.
  */
 import { execFile } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -57,8 +57,8 @@ async function run(t: ExecutionContext, program: string): Promise<string> {
   const replicas = { apply: async () => false, replicate: async () => false, sendRestored: async () => {} }
   const [restored, fetch] = [Promise.resolve(), async () => {}]
   const storage = new PrimaryStorage({ store, replicas, clock: systemClock, maxBytes: MAX_BYTES, restored, fetch })
-  const { door, url } = await openJobApi(t)
-  door.add(storageRoute(async () => storage))
+  const { jobApi, url } = await openJobApi(t)
+  jobApi.add(storageRoute(async () => storage))
   const env = { ...process.env, HOME: home, SWARM_STORAGE: `${url}/storage`, PYTHONPATH: PACKAGE }
   try {
     const argv = ['-S', '-B', '-c', DOUBLES + program]

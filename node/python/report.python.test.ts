@@ -25,11 +25,11 @@ assert swarm.report(step=8, loss=0.25, other=None)
 `
 
 test('a report never fails a program: invalid values are left out, with one warning each', async (t) => {
-  const { door, url } = await openJobApi(t)
+  const { jobApi, url } = await openJobApi(t)
   const sent: ProgramReport[] = []
   const reporter = new Reporter((report) => void sent.push(report))
   t.teardown(() => reporter.stop())
-  door.add(reportRoute(reporter))
+  jobApi.add(reportRoute(reporter))
   const env = { ...process.env, SWARM_API: url, PYTHONPATH: PACKAGE, PYTHONDONTWRITEBYTECODE: '1' }
   const { stderr } = await promisify(execFile)('python3', ['-S', '-W', 'error', '-c', PROGRAM], { env })
   reporter.flush()

@@ -64,10 +64,10 @@ for (const [title, counts, expected, left] of [
   ['without streams, steps do not wait for the node', [undefined, 600, 900], '0 0 0', 2]
 ] as const)
   test(title, async (t) => {
-    const { door, url } = await openJobApi(t)
+    const { jobApi, url } = await openJobApi(t)
     const answers = [...counts]
     const agent = { ask: () => Promise.reject(new Error('no members')) }
-    door.add(
+    jobApi.add(
       new StepTimesCollector(
         agent,
         () => [],

@@ -6,7 +6,10 @@ import { openJobApi } from '../files/job-api/_listener.ts'
 import { JobApiRefusal, type JobApiRoute, reply } from '../files/job-api/route.ts'
 
 const PACKAGE = new URL('.', import.meta.url).pathname
-/** Each call of the clock returns two minutes more, which is how long a door can leave a request without a response. */
+/**
+ * Each call of the clock returns two minutes more, which is how long a job API server can leave a request without a
+ * response.
+ */
 const CLOCK = `
 import itertools, time
 minutes = itertools.count(0, 120)
@@ -33,8 +36,8 @@ function slowStorage(): JobApiRoute {
 }
 
 async function run(t: ExecutionContext, program: string): Promise<string> {
-  const { door, url } = await openJobApi(t, { bounds: { idleMs: 50 } })
-  door.add(slowStorage())
+  const { jobApi, url } = await openJobApi(t, { bounds: { idleMs: 50 } })
+  jobApi.add(slowStorage())
   const about = { SWARM_API: url, SWARM_STORAGE: `${url}/storage`, PYTHONPATH: PACKAGE, PYTHONDONTWRITEBYTECODE: '1' }
   const env = { ...process.env, ...about }
   const { stdout } = await promisify(execFile)('python3', ['-S', '-c', CLOCK + program], { env })

@@ -129,7 +129,7 @@ test('product names of drivers have these classes', (t) => {
   }
 })
 
-test('a card counts with its marketed size, whatever its driver reports', (t) => {
+test('a GPU counts with its marketed size, whatever its driver reports', (t) => {
   const golden: Array<[string, number, number]> = [
     ['NVIDIA GeForce RTX 4090', 24564, 24],
     ['NVIDIA A10', 23028, 24],
@@ -153,8 +153,8 @@ test('a card counts with its marketed size, whatever its driver reports', (t) =>
     ['', 0, 0]
   ]
   for (const [model, mib, gb] of golden) t.is(marketedGb(model, mib), gb, `${model} ${mib}`)
-  for (const card of MARKETED_GPUS)
-    for (const mib of card.reportedMib) t.is(marketedGb(card.model, mib), card.memoryGb, `${card.model} ${mib}`)
+  for (const gpu of MARKETED_GPUS)
+    for (const mib of gpu.reportedMib) t.is(marketedGb(gpu.model, mib), gpu.memoryGb, `${gpu.model} ${mib}`)
 })
 
 test('claimed GPUs are numbered units with the memory that a driver would report', (t) => {

@@ -57,7 +57,7 @@ const PRODUCTS: Record<string, Array<[product: string, typed: string, ...memory:
     ['NVIDIA GB10', 'GB10', [124_610, 128], [122_548, 128]],
     ['NVIDIA Thor', 'Jetson Thor', [125_748, 128]]
   ],
-  'cards of AMD': [
+  'AMD GPUs': [
     ['AMD Instinct MI355X', 'MI355X', [294_896, 288]],
     ['AMD Instinct MI325X', 'MI325X', [262_128, 256]],
     ['AMD Instinct MI300X', 'MI300X', [196_592, 192]],
@@ -75,12 +75,12 @@ for (const [group, products] of Object.entries(PRODUCTS))
     for (const [product, typed, ...memory] of products) {
       t.deepEqual(parseGpuRequest(typed).models, [gpuClass(product)], product)
       t.is(gpuClass(gpuClass(product)), gpuClass(product), `${product}: the class of a class is itself`)
-      t.is(isAmdClass(gpuClass(product)), group === 'cards of AMD', product)
+      t.is(isAmdClass(gpuClass(product)), group === 'AMD GPUs', product)
       for (const [mib, gb] of memory) t.is(marketedGb(product, mib), gb, `${product} with ${mib} MiB`)
     }
   })
 
-test('cards of different speed stay apart', (t) => {
+test('GPUs of different speed stay apart', (t) => {
   const pairs = [
     ['NVIDIA GeForce RTX 5070', 'NVIDIA GeForce RTX 5070 Ti'],
     ['NVIDIA GeForce RTX 5090', 'NVIDIA GeForce RTX 5090 Laptop GPU'],

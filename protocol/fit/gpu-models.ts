@@ -1,11 +1,11 @@
 /**
  * Names and sizes of GPUs: the class that belongs to a driver's product name, and the marketed size that belongs to the
- * reported memory. Drivers report less than the marketed size, because firmware and ECC need a part: 24 GB cards report
+ * reported memory. Drivers report less than the marketed size, because firmware and ECC need a part: 24 GB GPUs report
  * 24564, 23034 or 23028 MiB.
  */
 
 /**
- * A card with its class, its marketed size in GB, and the sizes in MiB that drivers report for it, the most common
+ * A GPU with its class, its marketed size in GB, and the sizes in MiB that drivers report for it, the most common
  * first.
  */
 export interface MarketedGpu {
@@ -15,8 +15,8 @@ export interface MarketedGpu {
 }
 
 /**
- * Cards whose reported size is known: MiB as printed by `nvidia-smi --query-gpu=memory.total`, or by `rocm-smi` for the
- * MI300X. Several values come from drivers before and after R515, or from ECC on and off. For other cards
+ * GPUs whose reported size is known: MiB as printed by `nvidia-smi --query-gpu=memory.total`, or by `rocm-smi` for the
+ * MI300X. Several values come from drivers before and after R515, or from ECC on and off. For other GPUs
  * `COMMON_SIZES_GB` is used.
  */
 export const MARKETED_GPUS: readonly MarketedGpu[] = Object.freeze([
@@ -64,12 +64,12 @@ export const MARKETED_GPUS: readonly MarketedGpu[] = Object.freeze([
   { model: 'mi300x', memoryGb: 192, reportedMib: [196592] }
 ])
 
-/** Sizes with which cards are sold, for models that are not in `MARKETED_GPUS`. */
+/** Sizes with which GPUs are sold, for models that are not in `MARKETED_GPUS`. */
 const COMMON_SIZES_GB = [
   1, 2, 3, 4, 5, 6, 8, 10, 11, 12, 16, 20, 24, 32, 40, 48, 64, 80, 94, 96, 128, 141, 144, 180, 192, 256, 288
 ]
 
-/** How much less than the marketed size a driver may report, as a share. ECC takes 6.3 % of a 48 GB card with GDDR6. */
+/** How much less than the marketed size a driver may report, as a share. ECC takes 6.3 % of a 48 GB GPU with GDDR6. */
 const MAX_SHORTFALL = 0.1
 
 /** Words in product names that name the maker, the form or the product line and not the model. */
@@ -79,7 +79,7 @@ const NOISE_WORDS = new Set(
   )
 )
 
-/** Words that name a line of AMD's cards. In NVIDIA's names `PRO` belongs to the model. */
+/** Words that name a line of AMD's GPUs. In NVIDIA's names `PRO` belongs to the model. */
 const RADEON_LINES = new Set(['ai', 'pro'])
 
 /**
@@ -100,7 +100,7 @@ function words(name: string): string[] {
 /**
  * The class of a GPU: lower-case letters and digits, as used in requests, keys and topics. `NVIDIA A100-SXM4-80GB`
  * becomes `a100`, `NVIDIA GeForce RTX 4090` becomes `rtx4090`, and `NVIDIA RTX A6000` becomes `a6000`. MIG slices
- * (`a100mig`) and laptop chips (`rtx4090laptop`) are classes of their own, because neither equals the card. The
+ * (`a100mig`) and laptop chips (`rtx4090laptop`) are classes of their own, because neither equals the full GPU. The
  * class of a class is itself. '' if no word is left.
  */
 export function gpuClass(product: string): string {
@@ -117,7 +117,7 @@ export function gpuClass(product: string): string {
 }
 
 /**
- * Whether a class is a card of AMD's. Programs for CUDA do not run there, so a job gets one only if it names the model.
+ * Whether a class is an AMD GPU. Programs for CUDA do not run there, so a job gets one only if it names the model.
  */
 export function isAmdClass(model: string): boolean {
   return /^(mi\d|rx\d|w\d{4}|r9\d{3}|v(520|620|710)$|8\d{3}s$)/.test(model)
@@ -129,15 +129,15 @@ export function isDataCenterClass(model: string): boolean {
 }
 
 /**
- * The marketed size in GB of a card that reports `vramMib`. For a known model it is the nearest of its own sizes. For
+ * The marketed size in GB of a GPU that reports `vramMib`. For a known model it is the nearest of its own sizes. For
  * others it is the smallest common size that is at least the reported one and at most a tenth above it, or else the
  * reported size rounded to whole GiB. 0 for 0.
  */
 export function marketedGb(model: string, vramMib: number): number {
   if (!(vramMib > 0)) return 0
   const name = gpuClass(model)
-  const own = MARKETED_GPUS.filter((card) => card.model === name)
-    .map((card) => ({ gb: card.memoryGb, off: Math.min(...card.reportedMib.map((mib) => Math.abs(mib - vramMib))) }))
+  const own = MARKETED_GPUS.filter((gpu) => gpu.model === name)
+    .map((gpu) => ({ gb: gpu.memoryGb, off: Math.min(...gpu.reportedMib.map((mib) => Math.abs(mib - vramMib))) }))
     .filter((size) => size.off <= size.gb * 1024 * MAX_SHORTFALL)
     .sort((a, b) => a.off - b.off)[0]
   if (own !== undefined) return own.gb
@@ -147,17 +147,17 @@ export function marketedGb(model: string, vramMib: number): number {
   )
 }
 
-/** The memory that a driver would report for a marketed card. For an unknown card: GB × 1024 MiB. */
+/** The memory that a driver would report for a marketed GPU. For an unknown GPU: GB × 1024 MiB. */
 export function reportedMib(model: string, memoryGb: number): number {
   const name = gpuClass(model)
-  const card = MARKETED_GPUS.find((card) => card.model === name && card.memoryGb === memoryGb)
-  return card?.reportedMib[0] ?? memoryGb * 1024
+  const gpu = MARKETED_GPUS.find((gpu) => gpu.model === name && gpu.memoryGb === memoryGb)
+  return gpu?.reportedMib[0] ?? memoryGb * 1024
 }
 
 /** The known marketed sizes of a class, ascending. Empty for an unknown class. */
 export function marketedSizes(model: string): number[] {
   const name = gpuClass(model)
-  return MARKETED_GPUS.filter((card) => card.model === name)
-    .map((card) => card.memoryGb)
+  return MARKETED_GPUS.filter((gpu) => gpu.model === name)
+    .map((gpu) => gpu.memoryGb)
     .sort((a, b) => a - b)
 }

@@ -115,7 +115,7 @@ function fitsCompute(gpus: GpuRequest, { compute = '' }: UnitOffer): boolean {
 
 function fitsModel(gpus: GpuRequest, unit: UnitOffer): boolean {
   const model = unit.model.toLowerCase()
-  // Most programs are for CUDA, so a card of AMD's is only for jobs that name it.
+  // Most programs are for CUDA, so an AMD GPU is only for jobs that name it.
   return gpus.models.length === 0 ? !isAmdClass(model) : gpus.models.includes(model)
 }
 

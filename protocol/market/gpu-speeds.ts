@@ -45,7 +45,7 @@ const DATA_SHEETS: Readonly<Record<string, readonly [teraflops: number, gigabyte
   mi300x: [163.4, 5300]
 })
 
-/** The speed that has the value 1. It also stands for cards that are not listed, and for processors. */
+/** The speed that has the value 1. It also stands for GPUs that are not listed, and for processors. */
 const REFERENCE = 'v100'
 
 const LOG_SPEEDS: ReadonlyMap<string, number> = new Map(

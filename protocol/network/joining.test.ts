@@ -119,19 +119,19 @@ test('a node of a small network looks for more peers less and less often, until 
   t.is(node.links.size, 3)
 })
 
-test('1,000 newcomers in ten minutes find their place behind one door of 300 links, and none is refused', (t) => {
+test('1,000 newcomers in ten minutes find their place behind one bootstrap node of 300 links, and none is refused', (t) => {
   const world = new NewcomerWorld(seed)
-  const door = world.add('door', 'member')
+  const bootstrapNode = world.add('bootstrap', 'member')
   const members = add(world, 100, 'member', 'public')
   for (const [, member] of world.members) member.knows = members
   const newcomers: Newcomer[] = []
   for (let at = 0; at < 1000; at++)
     world.kernel.after(world.rng.below(600_000), () => {
-      newcomers.push(world.join({ sources: [{ name: 'seeds', keys: [door] }] }))
+      newcomers.push(world.join({ sources: [{ name: 'seeds', keys: [bootstrapNode] }] }))
     })
   world.kernel.runUntil(660_000)
   t.is(newcomers.length, 1000)
-  t.is(world.members.get(door)?.refused, 0)
+  t.is(world.members.get(bootstrapNode)?.refused, 0)
   t.true(newcomers.every(({ links }) => links.size > 0))
   t.true(newcomers.every(({ linkedAfterMs: [first = Infinity] }) => first <= 3000))
 })

@@ -4,7 +4,7 @@ import type { SeenRun } from '../market/speeds.ts'
 import { exp, ln } from '../math.ts'
 import type { PeerId } from '../messages/messages.ts'
 
-/** A program may gain less from a fast card than others do. A card that seems slower than this part is taken for slower. */
+/** A program may gain less from a fast GPU than others do. A GPU that seems slower than this part is taken for slower. */
 const LEAST_PART = 0.5
 
 /** A GPU of a provider, as that advertises it. `speed` is compared with the reference GPU. */
@@ -15,7 +15,7 @@ export interface AdvertisedGpu {
 }
 
 /**
- * Without a comparison a card counts as the reference GPU at most: anybody can call a small one large. So do the cards
+ * Without a comparison a GPU counts as the reference GPU at most: anybody can call a small one large. So do the GPUs
  * that it is compared with, and the least that a comparison says holds, since some of the others may belong to it.
  */
 export function provenSpeed(runs: readonly SeenRun[], { provider, gpu, speed }: AdvertisedGpu): number {

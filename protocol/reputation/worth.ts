@@ -27,8 +27,8 @@ export function expectedWorthMs(needs: Pick<Requirements, 'durationMs' | 'gpus' 
 export function speedOfUnits(units: readonly UnitOffer[], { gpus, cpus }: Pick<Requirements, 'gpus' | 'cpus'>): number {
   // A job without GPUs may get a machine's only unit, which has one. It asked for cores, and only these count.
   if (gpus === undefined) return speedOfCores(cpus)
-  const cards = units.filter(isGpu)
-  return cards.length === 0 ? 0 : cards.reduce((sum, unit) => sum + speedOfGpu(unit), 0) / cards.length
+  const gpuUnits = units.filter(isGpu)
+  return gpuUnits.length === 0 ? 0 : gpuUnits.reduce((sum, unit) => sum + speedOfGpu(unit), 0) / gpuUnits.length
 }
 
 export function speedOfCores(cpus: number): number {
@@ -37,10 +37,10 @@ export function speedOfCores(cpus: number): number {
 
 /** A slice of a GPU counts as the part of the memory that it has. */
 export function speedOfGpu({ model, memoryGb }: Pick<UnitOffer, 'model' | 'memoryGb'>): number {
-  const card = model.replace(SLICE, '')
-  const speed = exp(publishedLogSpeed(card))
-  if (card === model) return speed
+  const wholeModel = model.replace(SLICE, '')
+  const speed = exp(publishedLogSpeed(wholeModel))
+  if (wholeModel === model) return speed
   if (memoryGb === 0) return speed * SMALLEST_SLICE
-  const sizes = MARKETED_GPUS.filter((one) => one.model === card).map((one) => one.memoryGb)
+  const sizes = MARKETED_GPUS.filter((one) => one.model === wholeModel).map((one) => one.memoryGb)
   return speed * (memoryGb / Math.max(memoryGb, ...sizes))
 }

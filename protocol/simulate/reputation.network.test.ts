@@ -12,8 +12,8 @@ const seeds = Array.from({ length: Math.ceil(SEEDS / 10) }, (_, seed) => seed)
 
 function node(self: string, isProvider = true): NodePlan {
   const settings = providerSettings(self, isProvider)
-  // Each has a card of its own, so that a job can choose where it runs. Unknown cards are equally fast.
-  const units = settings.units.map((unit) => ({ ...unit, model: `card-${self}` }))
+  // Each has a GPU of its own, so that a job can choose where it runs. Unknown GPUs are equally fast.
+  const units = settings.units.map((unit) => ({ ...unit, model: `gpu-${self}` }))
   return {
     self,
     settings: { ...settings, units, versions: { ...settings.versions } },
@@ -26,7 +26,7 @@ function node(self: string, isProvider = true): NodePlan {
 function job(atMs: number, requester: string, provider: string, runMs: number): JobPlan {
   const trace = `${requester} at ${provider} ${atMs}`
   const spec = gangSpec(1, [String(runMs), '0'])
-  const gpus = { models: [`card-${provider}`], minMemoryGb: 0, maxMemoryGb: 0, count: 1 }
+  const gpus = { models: [`gpu-${provider}`], minMemoryGb: 0, maxMemoryGb: 0, count: 1 }
   // Strangers have a part of the time for runs of at most an hour.
   const needs = { ...spec.needs, gpus, ray: '', termMs: 2 * 3_600_000 }
   const waiting = { ...spec, name: trace, needs, waitMs: 3_600_000 }
@@ -71,7 +71,7 @@ test('who gave to a provider is served before one that only takes and before fak
 })
 
 test('after lost messages and crashes both sides of each pair have booked the same receipts', (t) => {
-  // A requester does not know yet how fast these cards are, so it counts them as the reference GPU.
+  // A requester does not know yet how fast these GPUs are, so it counts them as the reference GPU.
   const speed = speedOfGpu({ model: 'a100', memoryGb: 40 })
   let pairs = 0
   for (const seed of seeds) {

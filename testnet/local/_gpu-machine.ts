@@ -1,13 +1,13 @@
 /**
  * For tests: a machine with an RTX 4090 that is not there, for a node of a testnet. Driver, device nodes, kernel log and
- * CUDA are stand-ins, and everything of Swarm is real. Tests decide how the card is doing.
+ * CUDA are stand-ins, and everything of Swarm is real. Tests decide how the GPU is doing.
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { FakeGpu, UUID } from '../../node/lease/gpus/_cuda.ts'
 
-/** What `nvidia-smi` says of the card. */
+/** What `nvidia-smi` says of the GPU. */
 export interface GpuState {
   utilisationPct: number
   memoryMib: number
@@ -17,7 +17,7 @@ export interface GpuState {
 
 /**
  * Answers field by field, like NVIDIA's. Its loops look more often than they are asked to, so that tests wait less. In a
- * sandbox it lists the cards that can be seen there.
+ * sandbox it lists the GPUs that can be seen there.
  */
 const NVIDIA_SMI = `#!/bin/sh
 query() {
@@ -74,10 +74,10 @@ mkfifo /dev/kmsg\n`
 }
 
 export class GpuMachine {
-  readonly #card: FakeGpu
+  readonly #gpu: FakeGpu
 
-  private constructor(card: FakeGpu) {
-    this.#card = card
+  private constructor(gpu: FakeGpu) {
+    this.#gpu = gpu
   }
 
   static async start(): Promise<GpuMachine> {
@@ -89,27 +89,27 @@ export class GpuMachine {
 
   /** Settings of a node on this machine. */
   get env(): Record<string, string> {
-    return { GPU_MACHINE: String(this.#card.host.pid) }
+    return { GPU_MACHINE: String(this.#gpu.host.pid) }
   }
 
   /** Sets what `nvidia-smi` says from now on. */
   set({ utilisationPct, memoryMib, program }: GpuState): void {
     const text = `utilisation=${utilisationPct} memory=${memoryMib} program=${program ?? ''}\n`
-    writeFileSync(join(this.#card.host.libraries, 'state'), text)
+    writeFileSync(join(this.#gpu.host.libraries, 'state'), text)
   }
 
-  /** Sets how CUDA behaves from now on, as in `FakeCard.plan`. */
+  /** Sets how CUDA behaves from now on, as in `FakeGpu.plan`. */
   plan(text?: string): void {
-    this.#card.plan(text)
+    this.#gpu.plan(text)
   }
 
-  /** The driver reports an error of the card, as the kernel's log has it. */
+  /** The driver reports an error of the GPU, as the kernel's log has it. */
   report(xid: number, text: string): void {
     const line = `4,1,100,-;NVRM: Xid (PCI:0000:65:00): ${xid}, pid='<unknown>', name=<unknown>, ${text}\n`
-    writeFileSync(`/proc/${this.#card.host.pid}/root/dev/kmsg`, line)
+    writeFileSync(`/proc/${this.#gpu.host.pid}/root/dev/kmsg`, line)
   }
 
   async stop(): Promise<void> {
-    await this.#card.stop()
+    await this.#gpu.stop()
   }
 }

@@ -1,4 +1,4 @@
-/** The whole road of a GPU: a provider tests and offers it, a job computes on it, and it breaks. Only the card is a stand-in. */
+/** The life cycle of a GPU: a provider tests and offers it, a job computes on it, and it breaks. Only the GPU is a stand-in. */
 import test from 'ava'
 import { whyNoCompiler } from '../../node/lease/gpus/_cuda.ts'
 import { answer } from '../../node/app/http/client.ts'

@@ -63,8 +63,8 @@ async function compare(t: ExecutionContext, program: string, reader: string): Pr
       sent.push(...steps.map((step, at) => JSON.stringify([relative(cwd, run), tag, step, values[at]])))
   })
   t.teardown(() => collector.stop())
-  const { door, url } = await openJobApi(t)
-  door.add(collector.route)
+  const { jobApi, url } = await openJobApi(t)
+  jobApi.add(collector.route)
   const PYTHONPATH = [...packages, SWARM, `${SWARM}/_swarm_hooks/image`].join(':')
   const env = { PATH: process.env['PATH'], PYTHONPATH, PYTHONDONTWRITEBYTECODE: '1', HF_HUB_OFFLINE: '1' }
   const run = promisify(execFile)

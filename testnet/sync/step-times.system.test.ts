@@ -46,9 +46,9 @@ dist.destroy_process_group()
 `
 
 async function measure(t: ExecutionContext, lab: Ranks, setup: string, mode: Mode = 'ddp') {
-  const { door, url } = await openJobApi(t)
+  const { jobApi, url } = await openJobApi(t)
   const times: StepTimes[] = []
-  door.add({
+  jobApi.add({
     prefix: '/step-times',
     async handle(request, response) {
       if (request.method === 'GET') return reply(response, 200, {})

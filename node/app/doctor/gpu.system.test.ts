@@ -17,7 +17,7 @@ const reason = reasons.filter((text) => text !== '').join('; ')
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, wireguard, bubblewrap, gcc, Ray${reason === '' ? '' : `: ${reason}`}]`
 
-/** Answers `-L` with the cards that it can open, so that it says the same in a sandbox as NVIDIA's would. */
+/** Answers `-L` with the GPUs that it can open, so that it says the same in a sandbox as NVIDIA's would. */
 const NVIDIA_SMI = `#!/bin/sh
 case "$1" in
   -L) for node in /dev/nvidia[0-9]*; do [ ! -c $node ] || echo "GPU 0: NVIDIA A100-SXM4-40GB (UUID: ${UUID})"; done ;;
@@ -51,18 +51,18 @@ const FILES = {
 /** Runs `swarm doctor --gpu` on such a machine. */
 async function examine(
   t: ExecutionContext,
-  card: FakeGpu,
+  gpu: FakeGpu,
   ...flags: string[]
 ): Promise<{ code: number; output: string }> {
   const dataDir = mkdtempSync(join(tmpdir(), 'swarm-doctor-test-'))
   t.teardown(() => rmSync(dataDir, { recursive: true }))
-  return await card.host.run([process.execPath, MAIN, 'doctor', '--gpu', '--data-dir', dataDir, ...flags])
+  return await gpu.host.run([process.execPath, MAIN, 'doctor', '--gpu', '--data-dir', dataDir, ...flags])
 }
 
 real(`${NEEDS} --gpu proves a GPU up to CUDA in a sandbox, and its report has no id of it`, async (t) => {
-  const card = await FakeGpu.start(FILES)
-  t.teardown(() => card.stop())
-  const { code, output } = await examine(t, card)
+  const gpu = await FakeGpu.start(FILES)
+  t.teardown(() => gpu.stop())
+  const { code, output } = await examine(t, gpu)
   t.is(code, 0, output)
   t.regex(output, /✓ device nodes +a job can open the device nodes of GPU 0/)
   t.regex(output, /✓ nvidia-smi inside +lists 1 of 1/)
@@ -72,10 +72,10 @@ real(`${NEEDS} --gpu proves a GPU up to CUDA in a sandbox, and its report has no
 })
 
 real(`${NEEDS} --gpu ends with 120 and says what helps if CUDA fails in the sandbox`, async (t) => {
-  const card = await FakeGpu.start(FILES)
-  t.teardown(() => card.stop())
-  card.plan('cuInit 802')
-  const { code, output } = await examine(t, card, '--json')
+  const gpu = await FakeGpu.start(FILES)
+  t.teardown(() => gpu.stop())
+  gpu.plan('cuInit 802')
+  const { code, output } = await examine(t, gpu, '--json')
   t.is(code, 120)
   const report = JSON.parse(output) as GpuReport
   t.false(report.works)

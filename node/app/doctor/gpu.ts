@@ -50,9 +50,9 @@ export async function examineGpus(context: CheckContext, onCheck: (title: string
   await check('python-environment', python.title, () => python.run(context))
   onCheck('driver')
   const resources = await detectResources(config.dataDir)
-  const cards = cardsOf(resources)
+  const gpus = gpusOf(resources)
   await check('gpu-driver', 'driver', () => driverFindings(resources))
-  if (cards.some(isNvidia)) await check('gpu-libraries', 'driver libraries', libraryFindings)
+  if (gpus.some(isNvidia)) await check('gpu-libraries', 'driver libraries', libraryFindings)
   const environment = await environmentOfNode(config)
   if (process.getuid?.() !== 0 && config.sandbox === 'full') {
     const fix = asRoot('doctor --gpu')
@@ -61,27 +61,27 @@ export async function examineGpus(context: CheckContext, onCheck: (title: string
     )
   } else if (environment !== undefined && process.platform === 'linux') {
     const works = await withSandboxes(config, environment, async (sandboxes) => {
-      await examineSandbox(sandboxes, cards, check)
+      await examineSandbox(sandboxes, gpus, check)
     })
     if (!works) await check('gpu-sandbox', 'sandbox', async () => fail('no sandbox works on this machine', ''))
   }
-  return report(resources, cards, checks)
+  return report(resources, gpus, checks)
 }
 
 type RunCheck = (id: string, title: string, run: () => Promise<Finding[]>) => Promise<void>
 
 /** The checks that need a sandbox, with those GPUs that can be in one. */
-async function examineSandbox(sandboxes: GpuSandboxes, cards: readonly Gpu[], check: RunCheck): Promise<void> {
+async function examineSandbox(sandboxes: GpuSandboxes, gpus: readonly Gpu[], check: RunCheck): Promise<void> {
   const usable: Gpu[] = []
-  if (cards.length > 0) {
+  if (gpus.length > 0) {
     await check('gpu-nodes', 'device nodes', async () => {
       const findings: Finding[] = []
-      for (const card of cards) {
-        const problem = await gpuProblem(card.device)
-        if (problem === undefined) usable.push(card)
-        else findings.push(...fail(`${card.name}: ${problem}`, ''))
+      for (const gpu of gpus) {
+        const problem = await gpuProblem(gpu.device)
+        if (problem === undefined) usable.push(gpu)
+        else findings.push(...fail(`${gpu.name}: ${problem}`, ''))
       }
-      return findings.length > 0 ? findings : fine(`a job can open the device nodes of ${named(cards)}`)
+      return findings.length > 0 ? findings : fine(`a job can open the device nodes of ${named(gpus)}`)
     })
   }
   let compiler: CompilerReport | undefined
@@ -98,19 +98,19 @@ async function examineSandbox(sandboxes: GpuSandboxes, cards: readonly Gpu[], ch
   )
   const nvidia = usable.filter(isNvidia)
   if (nvidia.length > 0) await check('gpu-list', 'nvidia-smi inside', async () => listFindings(listed, nvidia))
-  for (const card of usable) {
-    const { name, device } = card
-    await check('gpu-cuda', `${isNvidia(card) ? 'CUDA' : 'ROCm'} on ${name}`, async () => {
+  for (const gpu of usable) {
+    const { name, device } = gpu
+    await check('gpu-cuda', `${isNvidia(gpu) ? 'CUDA' : 'ROCm'} on ${name}`, async () => {
       const { works, problem, fix, cuda, ms } = await testGpu(sandboxes, device)
       if (!works) return fail(problem, fix)
       // ROCm's libraries come with a job, so nothing here could compute.
-      if (!isNvidia(card)) return fine('its driver responds; computation was not tested')
+      if (!isNvidia(gpu)) return fine('its driver responds; computation was not tested')
       return fine(`computes correctly; CUDA ${cuda}, ${(ms / 1000).toFixed(1)} s`)
     })
   }
 }
 
-function cardsOf({ devices, gpus }: Resources): Gpu[] {
+function gpusOf({ devices, gpus }: Resources): Gpu[] {
   return [...devices.values()].map((device, at) => {
     const gpu = gpus.find(({ uuid, mig }) => uuid === device.uuid || mig.some((slice) => slice.uuid === device.uuid))
     const slice = gpu?.mig.findIndex(({ uuid }) => uuid === device.uuid) ?? -1
@@ -120,7 +120,7 @@ function cardsOf({ devices, gpus }: Resources): Gpu[] {
 
 const isNvidia = ({ device }: Gpu): boolean => device.driver !== 'amd'
 
-const named = (cards: readonly Gpu[]): string => cards.map(({ name }) => name).join(', ')
+const named = (gpus: readonly Gpu[]): string => gpus.map(({ name }) => name).join(', ')
 
 async function libraryFindings(): Promise<Finding[]> {
   const { libraries } = await driverLibraries()
@@ -132,26 +132,26 @@ async function libraryFindings(): Promise<Finding[]> {
   )
 }
 
-function listFindings(listed: string[] | undefined, cards: readonly Gpu[]): Finding[] {
+function listFindings(listed: string[] | undefined, gpus: readonly Gpu[]): Finding[] {
   if (listed === undefined)
     return warn('jobs cannot find this program', 'install it under /usr, or link it to /usr/local/bin')
   // Several slices are on one GPU.
-  const expected = new Set(cards.map(({ device }) => device.minor)).size
+  const expected = new Set(gpus.map(({ device }) => device.minor)).size
   const text = `lists ${listed.length} of ${expected}`
   return listed.length === expected ? fine(text) : warn(text, 'nvidia-smi   (shows whether a GPU has failed)')
 }
 
-async function report(resources: Resources, cards: readonly Gpu[], checks: Report[]): Promise<GpuReport> {
+async function report(resources: Resources, gpus: readonly Gpu[], checks: Report[]): Promise<GpuReport> {
   const isFine = checks.every(({ findings }) => findings.every(({ severity }) => severity !== Severity.error))
   const passed = checks.filter(({ id }) => id === 'gpu-cuda').length
   const { gpu, driver, compute } = resources.notes
   const about = {
     swarm: versionLine(),
     system: `${await distribution()}, Linux ${release()}, ${arch()}`,
-    ...given({ gpus: gpu && `${cards.length}: ${gpu}`, driver, 'compute capability': compute })
+    ...given({ gpus: gpu && `${gpus.length}: ${gpu}`, driver, 'compute capability': compute })
   }
   return {
-    works: isFine && cards.length > 0 && passed === cards.length,
+    works: isFine && gpus.length > 0 && passed === gpus.length,
     about: Object.fromEntries(Object.entries(about).map(([name, text]) => [name, shareable(text)])),
     checks: checks.map(({ findings, ...check }) => ({
       ...check,

@@ -29,8 +29,8 @@ const SUM_BYTES = 2
  */
 export function writeNetworkText({ name, secret, addresses }: NetworkInvitation): string {
   const textWith = (chosen: string[]): string => {
-    const doors = chosen.map((address) => multiaddr(address).bytes)
-    const body = Buffer.concat([secret, sumOf(name, Buffer.concat([secret, ...doors])), ...doors])
+    const addressBytes = chosen.map((address) => multiaddr(address).bytes)
+    const body = Buffer.concat([secret, sumOf(name, Buffer.concat([secret, ...addressBytes])), ...addressBytes])
     return `${NETWORK_BEGINNING}${name}#${toString(body, 'base58btc')}`
   }
   const tcp = addresses.filter((address) => !usesWebSocket(address)).slice(0, MAX_ADDRESSES)
@@ -43,15 +43,15 @@ export function readNetworkText(text: string): NetworkInvitation {
   const [, name = '', word = ''] = /^swarm:\/\/join\/([^#]*)#(\w+)$/i.exec(pastedToken(text).replace('%23', '#')) ?? []
   const bytes = bytesOf(word)
   const secret = bytes.subarray(0, SECRET_BYTES)
-  const doors = bytes.subarray(SECRET_BYTES + SUM_BYTES)
+  const addressBytes = bytes.subarray(SECRET_BYTES + SUM_BYTES)
   const sum = bytes.subarray(SECRET_BYTES, SECRET_BYTES + SUM_BYTES)
-  if (secret.length < SECRET_BYTES || !sumOf(name, Buffer.concat([secret, doors])).equals(sum))
+  if (secret.length < SECRET_BYTES || !sumOf(name, Buffer.concat([secret, addressBytes])).equals(sum))
     throw new NetworkError(
       NetworkErrorCode.text,
       'the invitation is incomplete: copy all of the text that `swarm network` prints on a node of that network, and put it in quotes'
     )
   checkClosedName(name)
-  return { name, secret, addresses: addressesIn(doors) }
+  return { name, secret, addresses: addressesIn(addressBytes) }
 }
 
 function bytesOf(word: string): Buffer {

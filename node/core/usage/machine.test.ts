@@ -18,8 +18,8 @@ test('a machine knows how busy its GPUs and its memory are, whoever uses them', 
   t.teardown(() => usage.close())
   usage.addGpus([{ ...GPU, levels: { utilisationPct: 90, powerW: 400 } }])
   usage.addGpus([{ ...GPU, levels: { utilisationPct: 70 } }])
-  const [card, cpu] = usage.view()
-  t.like(card, { ...GPU, now: { utilisationPct: 70 }, series: { startAt: 1_000_000, utilisationPct: [80] } })
+  const [gpu, cpu] = usage.view()
+  t.like(gpu, { ...GPU, now: { utilisationPct: 70 }, series: { startAt: 1_000_000, utilisationPct: [80] } })
   t.true(Number(cpu?.now.memoryMib) > 0 && Number(cpu?.memoryTotalMib) > Number(cpu?.now.memoryMib))
 })
 
@@ -29,9 +29,9 @@ test('the curves go on after a restart, with a gap for the time between', (t) =>
   const during = (utilisationPct?: number) => {
     const usage = new MachineUsage({ wallMs: () => now, monoMs: () => 0 }, file)
     if (utilisationPct !== undefined) usage.addGpus([{ ...GPU, levels: { utilisationPct } }])
-    const [card] = usage.view()
+    const [gpu] = usage.view()
     usage.close()
-    return card
+    return gpu
   }
   during(90)
   now += 15_000

@@ -26,7 +26,7 @@ export interface HttpSourceOptions {
   id: string
   /** Whether the member has all chunks, see `BlobSource`. */
   isComplete?: boolean
-  /** Connects to the member's door: `connect(name, port, host)` of `node/machine/privileged`. */
+  /** Connects to the member's job API: `connect(name, port, host)` of `node/machine/privileged`. */
   connect: () => Promise<Socket>
   /** Additional headers for each request. */
   headers?: () => Record<string, string>

@@ -1,5 +1,5 @@
 /**
- * A persistent connection to another member's door, for one request after the other. It speaks HTTP/1.0 with
+ * A persistent connection to another member's job API, for one request after the other. It speaks HTTP/1.0 with
  * keep-alive: a body then has a length or ends with the connection, and is never in chunked encoding.
  */
 import type { Socket } from 'node:net'

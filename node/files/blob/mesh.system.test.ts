@@ -79,12 +79,12 @@ real(
     const given = await cache.hold(blob.manifest, 'job')
     await fetchBlob({ manifest: blob.manifest, sources: [memorySource('made', blob)], into: given }).done
 
-    const doors: JobApiServer[] = []
+    const jobApis: JobApiServer[] = []
     const sources = await Promise.all(
       givers.map(async ({ name, address }) => {
-        const door = new JobApiServer()
-        doors.push(door.add({ prefix: '/blob', handle: blobRoute(async () => given) }))
-        door.serve(await privileged.listen(name, address, PORT))
+        const jobApi = new JobApiServer()
+        jobApis.push(jobApi.add({ prefix: '/blob', handle: blobRoute(async () => given) }))
+        jobApi.serve(await privileged.listen(name, address, PORT))
         return new HttpSource({ id: address, connect: async () => await privileged.connect(taker.name, PORT, address) })
       })
     )
@@ -113,7 +113,7 @@ real(
     t.true((lost?.bytes ?? 0) > 0 && (other?.bytes ?? 0) > (lost?.bytes ?? 0), JSON.stringify(fetch.progress().sources))
 
     for (const source of sources) source.close()
-    for (const door of doors) door.close()
+    for (const jobApi of jobApis) jobApi.close()
     await Promise.all([cache.close(), taken.close()])
     for (const name of names) await privileged.destroy(name)
     t.deepEqual(await leftovers({ owner, names, stateDir: join(folder.path, 'host') }), [])

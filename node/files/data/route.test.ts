@@ -7,7 +7,9 @@ import { dataRoute, type ServedSet } from './route.ts'
 
 const MIB = 2 ** 20
 
-/** A door with the data set `corpus`. Chunks in `blocked`, and whole files, arrive when their gate resolves. */
+/**
+ * A job API server with the data set `corpus`. Chunks in `blocked`, and whole files, arrive when their gate resolves.
+ */
 async function served(t: ExecutionContext, content: Record<string, Buffer>, idleMs = 120_000) {
   const set = await (await library(t)).hash(await writeSet(await scratch(t), content))
   const asked: string[] = []
@@ -36,12 +38,12 @@ async function served(t: ExecutionContext, content: Record<string, Buffer>, idle
     isComplete: () => false,
     haveBytes: () => 7
   }
-  const door = new JobApiServer({ bounds: { idleMs } }).add(dataRoute(() => [corpus]))
+  const jobApi = new JobApiServer({ bounds: { idleMs } }).add(dataRoute(() => [corpus]))
   const listener = createListener({ pauseOnConnect: false })
   listener.listen(0, '127.0.0.1')
   await once(listener, 'listening')
-  door.serve(listener)
-  t.teardown(() => door.close())
+  jobApi.serve(listener)
+  t.teardown(() => jobApi.close())
   return { url: `http://127.0.0.1:${(listener.address() as AddressInfo).port}/data`, asked, gate, blocked }
 }
 

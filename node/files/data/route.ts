@@ -1,5 +1,5 @@
 /**
- * `/data` of a job's door: the job's data sets over HTTP on loopback, for fsspec, pyarrow and anything else that reads
+ * `/data` of the job API: the job's data sets over HTTP on loopback, for fsspec, pyarrow and anything else that reads
  * URLs. Missing bytes are fetched on demand and sent as they arrive, so that no reader waits for a whole file.
  *
  * `/data/` lists the sets, and `/data/NAME/` (or `?list`) the files of one. `/data/NAME/path` is a file: HEAD, or GET
@@ -17,9 +17,9 @@ import { within } from '../../core/waiting.ts'
 const READ_AHEAD_BYTES = 8 * 1024 * 1024
 /** These bytes must be here before the status is sent. */
 const FIRST_BYTES = 64 * 1024
-/** Longest wait for a whole file before the answer 202. The door closes connections that are silent for longer. */
+/** Longest wait for a whole file before the answer 202. The job API closes connections that are silent for longer. */
 const WAIT_MS = 30_000
-/** Most requests at one time. Most of them only wait for bytes; the memory of the others is limited by the door. */
+/** Most requests at one time. Most of them only wait for bytes; the memory of the others is limited by the job API. */
 const MAX_REQUESTS = 256
 
 /** A data set in a lease. If it cannot be fetched, all its promises reject with the reason. */
@@ -140,7 +140,8 @@ async function sendBytes(response: ServerResponse, one: OneFile, start: number, 
 }
 
 /**
- * Waits for bytes that are on their way. The door closes idle connections, but this silence is not the reader's fault.
+ * Waits for bytes that are on their way. The job API closes idle connections, but this silence is not the reader's
+ * fault.
  */
 async function withoutIdleLimit<T>({ socket }: ServerResponse, arriving: Promise<T>): Promise<T> {
   const idleMs = socket?.timeout ?? 0

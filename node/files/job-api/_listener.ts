@@ -1,4 +1,7 @@
-/** For tests: doors that listen on this host and not in a job's namespace, and clients that send unusual requests. */
+/**
+ * For tests: job API servers that listen on this host and not in a job's namespace, and clients that send unusual
+ * requests.
+ */
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Server } from 'node:net'
 import type { ExecutionContext } from 'ava'
@@ -14,16 +17,16 @@ export async function listenOn(host: string, port = 0): Promise<Server> {
   return server
 }
 
-/** Opens a door on a free port. */
+/** Opens a job API server on a free port. */
 export async function openJobApi(
   t: ExecutionContext,
   options: JobApiOptions = {}
-): Promise<{ door: JobApiServer; url: string }> {
-  const door = new JobApiServer(options)
+): Promise<{ jobApi: JobApiServer; url: string }> {
+  const jobApi = new JobApiServer(options)
   const listener = await listenOn('127.0.0.1')
-  door.serve(listener)
-  t.teardown(() => door.close())
-  return { door, url: `http://127.0.0.1:${(listener.address() as AddressInfo).port}` }
+  jobApi.serve(listener)
+  t.teardown(() => jobApi.close())
+  return { jobApi, url: `http://127.0.0.1:${(listener.address() as AddressInfo).port}` }
 }
 
 /**

@@ -1,11 +1,11 @@
-/** Limits the memory that one door uses for request bodies and for responses. */
+/** Limits the memory that one job API server uses for request bodies and for responses. */
 import type { IncomingMessage } from 'node:http'
 import type { Semaphore } from '../../core/semaphore.ts'
 import { JobApiRefusal } from './refusal.ts'
 
 /**
- * The memory of one door. Responses have a limit of their own, so that a client that reads slowly does not keep others
- * from sending requests.
+ * The memory of one job API server. Responses have a limit of their own, so that a client that reads slowly does not
+ * keep others from sending requests.
  */
 export interface BodyMemory {
   requests: Semaphore

@@ -36,9 +36,9 @@ const get = (path: string): string => `GET ${path} HTTP/1.1\r\nhost: x\r\n\r\n`
 const last = (path: string): string => `GET ${path} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n`
 
 test('pipelined requests of a connection are answered one after the other, in order', async (t) => {
-  const { door, url } = await openJobApi(t)
+  const { jobApi, url } = await openJobApi(t)
   const { route, seen, until, open } = gated('/x')
-  door.add(route)
+  jobApi.add(route)
   const paths = Array.from({ length: 10 }, (_, at) => `/x/${at}`)
   const text = sendRaw(url, paths.slice(0, -1).map(get).join('') + last('/x/9'))
   await until(1)
@@ -51,9 +51,9 @@ test('pipelined requests of a connection are answered one after the other, in or
 })
 
 test('a connection with too many pipelined requests is closed, and others are not affected', async (t) => {
-  const { door, url } = await openJobApi(t)
+  const { jobApi, url } = await openJobApi(t)
   const { route, seen, until, open } = gated('/x')
-  door.add(route)
+  jobApi.add(route)
   const flood = sendRaw(url, get('/x/flood').repeat(5000))
   await until(1)
   t.is(await flood, '', 'closed before its first request is answered')
@@ -63,9 +63,9 @@ test('a connection with too many pipelined requests is closed, and others are no
 })
 
 test('a request above the limit of its route waits and then gets a 503, while other routes still answer', async (t) => {
-  const { door, url } = await openJobApi(t, { bounds: { waitMs: 100 } })
+  const { jobApi, url } = await openJobApi(t, { bounds: { waitMs: 100 } })
   const { route, seen, until, open } = gated('/slow', 2)
-  door.add(route).add({ prefix: '/quick', handle: (_, response) => reply(response, 200) })
+  jobApi.add(route).add({ prefix: '/quick', handle: (_, response) => reply(response, 200) })
   const two = [fetch(`${url}/slow/1`), fetch(`${url}/slow/2`)]
   await until(2)
   const refused = await fetch(`${url}/slow/3`)
@@ -80,9 +80,9 @@ test('a request above the limit of its route waits and then gets a 503, while ot
 })
 
 test('a waiting request is handled when another is done, unless its client has left', async (t) => {
-  const { door, url } = await openJobApi(t, { bounds: { requests: 1, waitMs: 60_000 } })
+  const { jobApi, url } = await openJobApi(t, { bounds: { requests: 1, waitMs: 60_000 } })
   const { route, seen, until, open } = gated('/x')
-  door.add(route)
+  jobApi.add(route)
   const first = fetch(`${url}/x/1`)
   await until(1)
   const leaving = new AbortController()
@@ -97,9 +97,9 @@ test('a waiting request is handled when another is done, unless its client has l
 })
 
 test('a connection above the limit gets a 503', async (t) => {
-  const { door, url } = await openJobApi(t, { bounds: { connections: 2 } })
+  const { jobApi, url } = await openJobApi(t, { bounds: { connections: 2 } })
   const { route, until, open } = gated('/x')
-  door.add(route)
+  jobApi.add(route)
   const two = [fetch(`${url}/x/1`), fetch(`${url}/x/2`)]
   await until(2)
   t.regex(await sendRaw(url, ''), /^HTTP\/1.1 503 [^]*already has 2 connections/)
@@ -107,11 +107,11 @@ test('a connection above the limit gets a 503', async (t) => {
   for (const answer of two) t.is((await answer).status, 200)
 })
 
-test('all request bodies share the memory of a door, and release it when they are answered', async (t) => {
-  const { door, url } = await openJobApi(t, { bounds: { bodyBytes: 1000 } })
+test('all request bodies share the memory of a job API server, and release it when they are answered', async (t) => {
+  const { jobApi, url } = await openJobApi(t, { bounds: { bodyBytes: 1000 } })
   const read = Promise.withResolvers<void>()
   const gate = Promise.withResolvers<void>()
-  door.add({
+  jobApi.add({
     prefix: '/body',
     async handle(request, response) {
       const { length } = await bodyOf(request, 900)

@@ -1,6 +1,7 @@
 /**
- * A connection to a door. If a client sends further requests before the first is answered (pipelining), a few of them
- * wait for their turn. A connection with more of them is closed, and so is one without a complete request for too long.
+ * A connection to a job API server. If a client sends further requests before the first is answered (pipelining), a few
+ * of them wait for their turn. A connection with more of them is closed, and so is one without a complete request for
+ * too long.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'

@@ -1,6 +1,6 @@
 /**
- * Sends HTTP requests to the doors of a job's other members. The connections start inside the job's namespace and go
- * over its mesh.
+ * Sends HTTP requests to the job API servers of a job's other members. The connections start inside the job's namespace
+ * and go over its mesh.
  */
 import { Agent, type IncomingMessage, request } from 'node:http'
 import type { Readable } from 'node:stream'
@@ -8,7 +8,7 @@ import { pipeline } from 'node:stream/promises'
 import type { Privileged } from '../../machine/privileged/verbs.ts'
 import type { JobName } from '../../machine/privileged/names.ts'
 
-/** The port of every member's door at its mesh address. */
+/** The port of every member's job API at its mesh address. */
 export const MESH_JOB_API_PORT = 20081
 const MAX_SOCKETS = 16
 /** How long a member may send nothing before the request fails. */
@@ -75,7 +75,7 @@ export class MeshAgent {
   }
 }
 
-/** Whether `ask` failed because the member's door is closed, although its host answers. */
+/** Whether `ask` failed because the member's job API is closed, although its host answers. */
 export function isConnectionRefused(error: unknown): boolean {
   const { code, cause } = error as { code?: unknown; cause?: { code?: unknown } }
   return [code, cause?.code].includes('ECONNREFUSED')

@@ -62,10 +62,10 @@ test('invalid reports are refused, and a metric can be NaN or infinite', async (
 
 test('the route accepts only a POST of JSON', async (t) => {
   const sent: ProgramReport[] = []
-  const { door, url } = await openJobApi(t)
+  const { jobApi, url } = await openJobApi(t)
   const reporter = new Reporter((report) => void sent.push(report))
   t.teardown(() => reporter.stop())
-  door.add(reportRoute(reporter))
+  jobApi.add(reportRoute(reporter))
   const post = async (body: string) => (await fetch(`${url}/report`, { method: 'POST', body })).status
   t.is(await post('{"step": 7, "metrics": {"loss": 1e300}}'), 204)
   t.is(await post('{"step": NaN}'), 400)

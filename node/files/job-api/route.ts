@@ -1,4 +1,4 @@
-/** The routes of a door, and helpers that all of them need. */
+/** The routes of a job API server, and helpers that all of them need. */
 import { once } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { setImmediate as turn } from 'node:timers/promises'
@@ -8,8 +8,8 @@ import { JobApiRefusal } from './refusal.ts'
 export { JobApiRefusal }
 
 /**
- * A route of a door. If `handle` throws a `JobApiRefusal`, the client gets its status and message, and after any other
- * error a 500.
+ * A route of a job API server. If `handle` throws a `JobApiRefusal`, the client gets its status and message, and after
+ * any other error a 500.
  */
 export interface JobApiRoute {
   /**
@@ -47,7 +47,7 @@ export function lengthOf({ headers }: IncomingMessage): number | undefined {
 
 /**
  * Reads a body into memory. Rejects with a `JobApiRefusal`: 413 if it is larger than `maxBytes`, 400 if it breaks off,
- * and 503 if the door has no memory left for it.
+ * and 503 if the job API has no memory left for it.
  */
 export async function bodyOf(request: IncomingMessage, maxBytes: number): Promise<Buffer> {
   const chunks: Buffer[] = []

@@ -8,8 +8,8 @@ async function open(t: ExecutionContext) {
   const sent: Array<{ curves: ScalarCurve[]; summary: ScalarCurve[] }> = []
   const collector = new ScalarCollector((report) => void sent.push(report))
   t.teardown(() => collector.stop())
-  const { door, url } = await openJobApi(t)
-  door.add(collector.route)
+  const { jobApi, url } = await openJobApi(t)
+  jobApi.add(collector.route)
   const post = async (body: unknown) => await fetch(`${url}/scalars`, { method: 'POST', body: JSON.stringify(body) })
   return { sent, collector, post }
 }

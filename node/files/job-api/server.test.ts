@@ -6,9 +6,9 @@ import { openJobApi, sendRaw, sendThenRead } from './_listener.ts'
 import { bodyOf, JobApiRefusal, jsonOf, reply } from './route.ts'
 
 test('the route with the longest matching prefix answers, and `/data` does not match `/database`', async (t) => {
-  const { door, url } = await openJobApi(t)
-  door.add({ prefix: '/data', handle: (_, response) => reply(response, 200, 'data') })
-  door.add({ prefix: '/data/deep', handle: (_, response) => reply(response, 200, 'deep') })
+  const { jobApi, url } = await openJobApi(t)
+  jobApi.add({ prefix: '/data', handle: (_, response) => reply(response, 200, 'data') })
+  jobApi.add({ prefix: '/data/deep', handle: (_, response) => reply(response, 200, 'deep') })
   const get = async (path: string) => await (await fetch(url + path)).json()
   t.is(await get('/data'), 'data')
   t.is(await get('/data/x?y'), 'data')
@@ -30,16 +30,16 @@ test('a connection can be used after a 404, but is closed if the rest of a refus
 })
 
 test('a client that reads the response only after it has sent a large body still gets it', async (t) => {
-  const { door, url } = await openJobApi(t, { bounds: { lingerMs: 120_000 } })
-  door.add({ prefix: '/small', handle: async (request, response) => reply(response, 200, await jsonOf(request, 10)) })
+  const { jobApi, url } = await openJobApi(t, { bounds: { lingerMs: 120_000 } })
+  jobApi.add({ prefix: '/small', handle: async (request, response) => reply(response, 200, await jsonOf(request, 10)) })
   t.regex(await sendThenRead(`${url}/nothing`, 32 * 1024 * 1024), /^HTTP\/1.1 404 /)
   t.regex(await sendThenRead(`${url}/small`, 32 * 1024 * 1024), /^HTTP\/1.1 413 /)
 })
 
 test.serial('after a complete body the client gets `100 Continue` until the response', async (t) => {
-  const { door, url } = await openJobApi(t, { bounds: { idleMs: 120_000 } })
+  const { jobApi, url } = await openJobApi(t, { bounds: { idleMs: 120_000 } })
   const [hasBody, enough] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
-  door.add({
+  jobApi.add({
     prefix: '/slow',
     async handle(request, response) {
       const { length } = await bodyOf(request, 10)
@@ -65,24 +65,24 @@ test.serial('after a complete body the client gets `100 Continue` until the resp
 })
 
 test('half a body ends the connection after the idle time', async (t) => {
-  const { door, url } = await openJobApi(t, { bounds: { idleMs: 300 } })
-  door.add({
+  const { jobApi, url } = await openJobApi(t, { bounds: { idleMs: 300 } })
+  jobApi.add({
     prefix: '/slow',
     handle: async (request, response) => reply(response, 201, (await bodyOf(request, 10)).length)
   })
   t.is(await sendRaw(url, 'PUT /slow HTTP/1.1\r\nhost: x\r\ncontent-length: 9\r\n\r\nhalf'), '')
 })
 
-test('invalid requests get a 400 and errors of a route a 500, and the door keeps working', async (t) => {
+test('invalid requests get a 400 and errors of a route a 500, and the job API keeps working', async (t) => {
   const failed: string[] = []
-  const { door, url } = await openJobApi(t, { onError: (path) => void failed.push(path) })
-  door.add({
+  const { jobApi, url } = await openJobApi(t, { onError: (path) => void failed.push(path) })
+  jobApi.add({
     prefix: '/throws',
     handle: () => {
       throw new Error('secret of the node')
     }
   })
-  door.add({
+  jobApi.add({
     prefix: '/late',
     handle: async (_, response) => {
       response.write('x')
@@ -100,9 +100,9 @@ test('invalid requests get a 400 and errors of a route a 500, and the door keeps
 })
 
 test('a body that is too large or not valid JSON is refused', async (t) => {
-  const { door, url } = await openJobApi(t)
-  door.add({ prefix: '/json', handle: async (request, response) => reply(response, 200, await jsonOf(request, 10)) })
-  door.add({
+  const { jobApi, url } = await openJobApi(t)
+  jobApi.add({ prefix: '/json', handle: async (request, response) => reply(response, 200, await jsonOf(request, 10)) })
+  jobApi.add({
     prefix: '/size',
     handle: async (request, response) => reply(response, 200, (await bodyOf(request, 1e6)).length)
   })
@@ -113,10 +113,10 @@ test('a body that is too large or not valid JSON is refused', async (t) => {
   t.is(await (await post('/size', 'x'.repeat(1e6))).json(), 1e6)
 })
 
-test('if a door has a bearer, requests without it are refused, and so are all before it is known', async (t) => {
+test('if a job API server has a bearer, requests without it are refused, and so are all before it is known', async (t) => {
   const key: { bearer?: string } = {}
-  const { door, url } = await openJobApi(t, { bearer: () => key.bearer })
-  door.add({ prefix: '/x', handle: (_, response) => reply(response, 200) })
+  const { jobApi, url } = await openJobApi(t, { bearer: () => key.bearer })
+  jobApi.add({ prefix: '/x', handle: (_, response) => reply(response, 200) })
   const ask = async (authorization: string) => (await fetch(`${url}/x`, { headers: { authorization } })).status
   t.is(await ask('Bearer undefined'), 401)
   key.bearer = 'b'
@@ -125,8 +125,8 @@ test('if a door has a bearer, requests without it are refused, and so are all be
 })
 
 test('the client gets the status and the message of a refusal', async (t) => {
-  const { door, url } = await openJobApi(t)
-  door.add({
+  const { jobApi, url } = await openJobApi(t)
+  jobApi.add({
     prefix: '/full',
     handle: () => {
       throw new JobApiRefusal(507, 'the storage is full')

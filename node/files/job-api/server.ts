@@ -1,5 +1,5 @@
 /**
- * A door is an HTTP server of the node that listens inside a job's network namespace. Its clients are strangers'
+ * The job API is an HTTP server of the node that listens inside a job's network namespace. Its clients are strangers'
  * programs, and their requests use the node's own memory and time, outside of the job's cgroup. So there are limits for
  * headers, connections, concurrent requests, bodies in memory and idle time, invalid requests get a 400, and nothing
  * that a client sends can end the node.
@@ -16,7 +16,7 @@ import { type Meter, metered } from '../../core/usage/web-meter.ts'
 const MAX_ROUTE_REQUESTS = 32
 const MAX_HEADER_BYTES = 16 * 1024
 
-/** Options of `Door`. */
+/** Options of `JobApiServer`. */
 export interface JobApiOptions {
   /** The token that every request needs as `authorization: Bearer …`. By default none. */
   bearer?: () => string | undefined
@@ -28,7 +28,7 @@ export interface JobApiOptions {
   bounds?: Partial<typeof BOUNDS>
 }
 
-/** The limits of one door. */
+/** The limits of one job API server. */
 const BOUNDS = {
   /** A process of a job keeps one or two connections, and a job has at most some hundreds of processes on a member. */
   connections: 512,
@@ -112,7 +112,7 @@ export class JobApiServer {
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     request.on('error', () => {})
     response.on('error', () => {})
-    // A route that pipes adds up to ten listeners to those of the door.
+    // A route that pipes adds up to ten listeners to those of the job API.
     response.setMaxListeners(16)
     response.once('finish', () => {
       if (!request.complete) linger(request, this.#bounds.lingerMs)
@@ -139,7 +139,7 @@ export class JobApiServer {
   }
 
   /**
-   * Does `work` within the limits of the route and of the door. The route's limit comes first, so that requests that
+   * Does `work` within the limits of the route and of the job API. The route's limit comes first, so that requests that
    * wait for one route do not block the others.
    */
   async #inTurn({ limit, route }: OpenRoute, gone: AbortSignal, work: () => Promise<void>): Promise<void> {

@@ -9,8 +9,8 @@ import { StepTimesCollector } from './step-times.ts'
 async function member(t: ExecutionContext, answer: unknown) {
   const ask = async () => Readable.from(Buffer.from(JSON.stringify(answer))) as IncomingMessage
   const collector = new StepTimesCollector({ ask }, () => ['other'])
-  const { door, url } = await openJobApi(t)
-  door.add(collector.route)
+  const { jobApi, url } = await openJobApi(t)
+  jobApi.add(collector.route)
   const post = async (body: unknown) => await fetch(`${url}/step-times`, { method: 'POST', body: JSON.stringify(body) })
   const warnings = async (world: number): Promise<string[]> => {
     const all: string[] = []

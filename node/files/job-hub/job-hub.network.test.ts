@@ -56,8 +56,8 @@ async function setUp(t: ExecutionContext) {
       },
       ...options
     })
-    const { door, url } = await openJobApi(t)
-    door.add(route)
+    const { jobApi, url } = await openJobApi(t)
+    jobApi.add(route)
     t.teardown(async () => {
       ended.abort()
       await cache.close()

@@ -1,4 +1,7 @@
-/** Members of a gang on this host, for tests: each has a loopback address of its own, real doors and a real store. */
+/**
+ * Members of a gang on this host, for tests: each has a loopback address of its own, real job API servers and a real
+ * store.
+ */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -16,7 +19,7 @@ import { StoreRegistry } from './store-registry.ts'
 export const JOB = 'j-0123456789abcdef'
 let gangs = 0
 
-/** One member. Its stores outlive its doors. */
+/** One member. Its stores outlive its job API servers. */
 export interface GangMember {
   peer: string
   address: string
@@ -25,7 +28,7 @@ export interface GangMember {
   events: SwarmEvent[]
   /** Resolves with the first number of changes that the member reports. */
   changes: Promise<number>
-  /** Closes its doors; it answers nobody then, as if its host were gone. */
+  /** Closes its job API servers; it answers nobody then, as if its host were gone. */
   leave: () => Promise<void>
 }
 
@@ -46,7 +49,8 @@ export interface GangOptions {
 }
 
 /**
- * Opens the doors of `peers`; the first is the head. Each gang has its own addresses, so that the real ports are free.
+ * Opens the job API servers of `peers`; the first is the head. Each gang has its own addresses, so that the real ports
+ * are free.
  */
 export async function openGang(t: ExecutionContext, peers: string[], options: GangOptions = {}): Promise<GangMember[]> {
   const { attempt = 1, maxBytes = 1e6, disks = new Map<string, StoreRegistry>() } = options

@@ -1,4 +1,7 @@
-/** `/replica` and `/saved-replica` of a door in the job's mesh: here the head's member keeps the second copy of a storage. */
+/**
+ * `/replica` and `/saved-replica` of a job API server in the job's mesh: here the head's member keeps the second copy
+ * of a storage.
+ */
 import { JobApiRefusal, type JobApiRoute, jsonOf, lengthOf, pathOf, reply } from '../job-api/route.ts'
 import { isEntry, isOp, isVersion } from './entry.ts'
 import type { ReceivedObject, DiskStore } from './disk-store.ts'

@@ -76,7 +76,7 @@ test('a member that had the copy and refuses a connection is given up at once', 
   t.deepEqual(events, ['storage:replica', 'storage:replica-lost'])
 })
 
-test('a member whose door is not open yet is asked until it is', async (t) => {
+test('a member whose job API is not open yet is asked until it is', async (t) => {
   const { member, replicas } = open(t)
   member.answer = async () => (member.changes > 2 ? await accept() : await refuse())
   t.true(await replicas.apply(OP))

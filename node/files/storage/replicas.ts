@@ -1,6 +1,6 @@
 /**
  * The second copy of a run's storage: every change goes to one other member before it counts. That member is given up
- * if it is silent for as long as the protocol waits for members, and at once if its door is closed. The next member
+ * if it is silent for as long as the protocol waits for members, and at once if its job API is closed. The next member
  * then gets a whole copy. If none is left, the head's member goes on with one copy. A member that was given up may be
  * used again once it has answered.
  */
@@ -106,7 +106,7 @@ export class Replicas {
 
   /**
    * Has another member copy what is in the store. Resolves with whether one has it. A member that does not answer is
-   * not given up for it: when an attempt begins, some doors are not open yet.
+   * not given up for it: when an attempt begins, some job API servers are not open yet.
    */
   async replicate(): Promise<boolean> {
     if (this.#candidates.some(({ isSynced }) => isSynced)) return true
@@ -169,7 +169,8 @@ export class Replicas {
         signal.throwIfAborted()
         candidate.isSynced = false
         const isFull = error instanceof ReplicaRefusal && error.status === 507
-        // Its door was open before. A refused connection is therefore not a short silence: the member has left the job.
+        // Its job API was open before. A refused connection is therefore not a short silence: the member has left the
+        // job.
         const hasLeft = candidate.peer === this.#holder && isConnectionRefused(error)
         const isOver =
           isSecondTry || isFull || hasLeft || tries >= MAX_TRIES * (error instanceof ReplicaRefusal ? 1 : 5)

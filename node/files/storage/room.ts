@@ -8,7 +8,7 @@ export interface StorageRoom {
   kind: 'storage' | 'saved'
   /** The setting with its limit on one node. */
   limit: 'storageMib' | 'savedMib'
-  /** Where it is at the doors of a job. */
+  /** Where it is at the job API servers of a job. */
   path: string
   /** Where a member keeps the second copy. */
   replicaPath: string

@@ -2,7 +2,7 @@
  * The storage of a run: files that a job's program puts at `/storage`, such as checkpoints, and that outlive a lost
  * provider. This file is the node's one service for them.
  *
- * The program writes to its member's door (`storage-route.ts`). The head's member serves all members (`primary.ts`)
+ * The program writes to its member's job API (`storage-route.ts`). The head's member serves all members (`primary.ts`)
  * from its disk (`disk-store.ts`) and has one other member keep a second copy (`replicas.ts`, `replica-route.ts`). The
  * next attempt of the job fetches what the earlier ones left (`restore.ts`). For a job
  * on a single provider, the requester keeps the second copy (`requester-copy.ts`).

@@ -1,7 +1,8 @@
 /**
- * `/storage` and `/saved` of a door: all members of a job see the same files there. The head's member serves them, the others
- * forward to it. PUT answers once the change counts, and creates a folder if the path ends in `/`. GET takes one range.
- * HEAD tells what is there. `?list` lists a folder (with `&deep` everything below it). DELETE (with `?deep`) removes.
+ * `/storage` and `/saved` of a job API server: all members of a job see the same files there. The head's member serves
+ * them, the others forward to it. PUT answers once the change counts, and creates a folder if the path ends in `/`. GET
+ * takes one range. HEAD tells what is there. `?list` lists a folder (with `&deep` everything below it). DELETE (with
+ * `?deep`) removes.
  */
 import { createReadStream } from 'node:fs'
 import type { IncomingMessage, ServerResponse } from 'node:http'

@@ -9,7 +9,7 @@ import type { StorageSource } from './restore.ts'
 import { type GangMember, get, JOB, list, openGang, put } from './_gang.ts'
 import type { StoreRegistry } from './store-registry.ts'
 
-/** What a member has on its disk, read without its doors. */
+/** What a member has on its disk, read without its job API servers. */
 async function held(disk: StoreRegistry): Promise<StorageIndex | undefined> {
   return await disk.withStore(JOB, async (store) => ({ version: store.version, entries: store.entries() }))
 }

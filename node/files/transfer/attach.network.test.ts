@@ -23,13 +23,13 @@ test('only the requester gets in, and nobody if the owner has chosen that', asyn
   t.is(await text(shell), 'shell got ls')
   await t.throwsAsync(open(1), { code: TransferErrorCode.refused })
   const closed = servers[2]!.self
-  const doors: Array<() => Promise<unknown>> = [
+  const requests: Array<() => Promise<unknown>> = [
     async () => await client.attach(closed, JOB, 1, 'shell', soon()),
     async () => await client.attach(closed, JOB, 1, 'ssh', soon()),
     async () => await client.port(closed, JOB, 1, 8888, soon()),
     async () => await client.dashboard(closed, JOB, 1, soon())
   ]
-  for (const door of doors) await t.throwsAsync(door(), { code: TransferErrorCode.noAttach })
+  for (const request of requests) await t.throwsAsync(request(), { code: TransferErrorCode.noAttach })
   t.deepEqual(opened, ['shell'])
 })
 

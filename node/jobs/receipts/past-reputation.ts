@@ -51,7 +51,7 @@ function bookingOf(receipt: ReceiptView, { units, wallMs }: PastOptions): Bookin
 /** Receipts name units and not models. What is not known counts as the reference GPU, or as one core. */
 function speedOf({ units: ids, speed }: ReceiptView, own: readonly UnitOffer[]): number {
   if (ids.every((id) => id.startsWith('cpu:'))) return speedOfCores(1)
-  const card = own.find(({ unit }) => ids.includes(unit))
+  const gpu = own.find(({ unit }) => ids.includes(unit))
   // What another machine was said to have is not proven.
-  return card === undefined ? Math.min(1, speedOfGpu({ model: speed?.gpu ?? '', memoryGb: 0 })) : speedOfGpu(card)
+  return gpu === undefined ? Math.min(1, speedOfGpu({ model: speed?.gpu ?? '', memoryGb: 0 })) : speedOfGpu(gpu)
 }

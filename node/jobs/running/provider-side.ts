@@ -118,7 +118,7 @@ export class ProviderSide implements Provider {
     if (settings.images !== undefined) this.#parts.images.allow(settings.images)
     if (settings.attach === false) await this.#closeJobs()
     if (settings.powerLimit !== undefined) await this.#limitPower(settings.powerLimit)
-    if (offering === true) await this.#testCards()
+    if (offering === true) await this.#testGpus()
     return this.view()
   }
 
@@ -184,10 +184,10 @@ export class ProviderSide implements Provider {
   }
 
   /** Tests the GPUs again that have failed, so that the owner sees whether a repair has helped. */
-  async #testCards(): Promise<void> {
+  async #testGpus(): Promise<void> {
     const { hosting } = this.#parts
     if ((this.#settings.withheld ?? []).length === 0) return
-    await hosting.testCards()
+    await hosting.testGpus()
     this.refreshHosting(await hosting.changing())
   }
 

@@ -42,12 +42,12 @@ async function measured(t: ExecutionContext, url: string, recentBandwidths: Rece
 }
 
 test('the next lease reuses a result, unless it has another path', async (t) => {
-  const { door, url } = await openJobApi(t)
-  door.add(PROBE_ROUTE)
+  const { jobApi, url } = await openJobApi(t)
+  jobApi.add(PROBE_ROUTE)
   const recent = new Map()
   const mbps = await measured(t, url, recent)
   t.true(Number(mbps) > 0)
-  door.close()
+  jobApi.close()
   t.is(await measured(t, url, recent), mbps)
   t.is(await measured(t, url, recent, '192.0.2.2'), undefined)
 })

@@ -52,7 +52,7 @@ export class FakeGpu {
     rmSync(join(this.host.libraries, 'libcuda.so.1'))
   }
 
-  /** Tests a card there. By default that is the one with the device node 1. */
+  /** Tests a GPU there. By default that is the one with the device node 1. */
   async test({ limitMs = 120_000, ...device }: Partial<GpuDevice> & { limitMs?: number } = {}): Promise<GpuVerdict> {
     const whole: GpuDevice = { uuid: UUID, minor: 1, ...device }
     return (await this.host.call(new URL(import.meta.url), 'testThere', whole, limitMs)) as GpuVerdict
@@ -70,7 +70,7 @@ export async function testThere(device: GpuDevice, limitMs: number): Promise<Gpu
   const state = tempFolder()
   try {
     const privileged = createPrivileged({ owner: ownerName('c'), stateDir: state.path })
-    const dir = join(state.path, 'cards')
+    const dir = join(state.path, 'gpus')
     const verdict = await testGpu({ privileged, environment, dir }, device, { limitMs })
     const left = [...(await privileged.sweep([])), ...readdirSync(dir)]
     if (left.length > 0) throw new Error(`the test left ${left.join(', ')}`)

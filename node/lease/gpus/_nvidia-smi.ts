@@ -6,22 +6,22 @@ import type { ExecutionContext } from 'ava'
 
 export interface Replayed {
   /** What the loop over all GPUs prints each time. */
-  cards: string
+  gpus: string
   /** What the loop over processes prints each time. */
   processes: string
 }
 
 /** Returns the folder, in which `started` has the id of each process that was started. */
-export async function replayNvidiaSmi(t: ExecutionContext, { cards, processes }: Replayed): Promise<string> {
+export async function replayNvidiaSmi(t: ExecutionContext, { gpus, processes }: Replayed): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'swarm-smi-'))
   t.teardown(() => rm(folder, { recursive: true, force: true }))
-  await writeFile(join(folder, 'cards'), cards)
+  await writeFile(join(folder, 'gpus'), gpus)
   await writeFile(join(folder, 'processes'), processes)
   const script = `#!/bin/sh
 cd ${folder} || exit 1
 echo $$ >> started
 case "$*" in
-  *--query-gpu*-l*) file=cards ;;
+  *--query-gpu*-l*) file=gpus ;;
   *-d\\ PIDS*-l*) file=processes ;;
   *) exit 2 ;;
 esac

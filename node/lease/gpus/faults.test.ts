@@ -9,7 +9,7 @@ import { faultOf, parseXid } from './xid.ts'
 
 const LOST = 'NVRM: Xid (PCI:0000:3b:00): 79, pid=4242, name=python3, GPU has fallen off the bus.'
 
-test('an Xid has its code, card and text, in every form that drivers write', (t) => {
+test('an Xid has its code, GPU and text, in every form that drivers write', (t) => {
   t.deepEqual(parseXid(LOST), {
     code: 79,
     pci: '0000:3b:00',
@@ -27,13 +27,13 @@ test('a program whose name looks like an Xid is none', (t) => {
   t.is(parseXid(`process '${LOST}' started with executable stack`), undefined)
 })
 
-test('errors that a program can cause are not held against the card', (t) => {
+test('errors that a program can cause are not held against the GPU', (t) => {
   const blamed = (code: number) => faultOf({ code, pci: '', text: '' }) !== undefined
   t.deepEqual([13, 31, 43, 45, 63, 68, 74, 109, 154, 999].filter(blamed), [])
   t.deepEqual([48, 62, 64, 79, 94, 95, 119, 120].filter(blamed), [48, 62, 64, 79, 94, 95, 119, 120])
 })
 
-test('a broken card is told with its units, from the kernel only, and from now on', async (t) => {
+test('a broken GPU is told with its units, from the kernel only, and from now on', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'swarm-faults-'))
   const log = join(folder, 'kmsg')
   execFileSync('mkfifo', [log])

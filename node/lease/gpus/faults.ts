@@ -14,7 +14,7 @@ export interface GpuFault {
   units: readonly UnitId[]
   /** Such as "the GPU has fallen off the bus (Xid 79)". */
   reason: string
-  /** Programs that use the card cannot go on. */
+  /** Programs that use the GPU cannot go on. */
   isFatal: boolean
 }
 
@@ -72,7 +72,7 @@ export class FaultWatch {
   }
 }
 
-/** The units at each PCI address. The driver has a folder for each card, named after its address. */
+/** The units at each PCI address. The driver has a folder for each GPU, named after its address. */
 async function findUnits(
   devices: ReadonlyMap<UnitId, GpuDevice>,
   folder: string

@@ -14,7 +14,7 @@ test.serial(
   'a GPU on which a program of this machine computes is no longer offered, and the other one is',
   async (t) => {
     await replayNvidiaSmi(t, {
-      cards: `GPU-aa, 00000000:18:00.0, 97, 9000, 24564, 71, 412.73, 450.00
+      gpus: `GPU-aa, 00000000:18:00.0, 97, 9000, 24564, 71, 412.73, 450.00
 GPU-bb, 00000000:5E:00.0, 0, 13, 24564, 34, 22.10, 450.00
 `,
       processes: `
@@ -32,15 +32,15 @@ GPU 00000000:5E:00.0
 
 `
     })
-    const gpus = ['GPU-aa', 'GPU-bb'].map((uuid) => ({ uuid, mig: [] }))
-    const resources = { gpus, units: [unit('GPU-aa'), unit('GPU-bb')] } as unknown as Resources
+    const detected = ['GPU-aa', 'GPU-bb'].map((uuid) => ({ uuid, mig: [] }))
+    const resources = { gpus: detected, units: [unit('GPU-aa'), unit('GPU-bb')] } as unknown as Resources
     const jobs = { node: '0a1b2c3d', leased: () => new Set<string>() }
-    const cards = new Gpus({ config: {} as Config, clock: systemClock, resources, jobs })
-    t.teardown(async () => await cards.close())
-    t.is(cards.settings().units.length, 2)
+    const gpus = new Gpus({ config: {} as Config, clock: systemClock, resources, jobs })
+    t.teardown(async () => await gpus.close())
+    t.is(gpus.settings().units.length, 2)
     // Memory and processes come from two programs, so the first change may be that of the memory alone.
-    await new Promise<void>((resolve) => cards.subscribe(() => cards.settings().withheld?.length && resolve()))
-    t.deepEqual(cards.settings(), {
+    await new Promise<void>((resolve) => gpus.subscribe(() => gpus.settings().withheld?.length && resolve()))
+    t.deepEqual(gpus.settings(), {
       units: [unit('GPU-bb')],
       withheld: [
         {
@@ -55,22 +55,22 @@ GPU 00000000:5E:00.0
 )
 
 test('a GPU that cannot have its power limit is withheld until it can, or has another one', async (t) => {
-  const gpus = [{ uuid: 'GPU-cc', index: 0, mig: [] }]
-  const resources = { gpus, units: [unit('GPU-cc')], devices: new Map() } as unknown as Resources
+  const detected = [{ uuid: 'GPU-cc', index: 0, mig: [] }]
+  const resources = { gpus: detected, units: [unit('GPU-cc')], devices: new Map() } as unknown as Resources
   const problems: Array<string | undefined> = ['it can be 100 to 450 W', undefined, 'nvidia-smi is not responding']
   const tests = {
     sandboxes: { privileged: { powerProblem: async () => problems.pop() } },
     events: { subscribe: () => () => {} }
   } as unknown as GpusOptions['tests'] & object
   const jobs = { node: '0a1b2c3d', leased: () => new Set<string>() }
-  const cards = new Gpus({ config: { powerLimit: '250W' } as Config, clock: systemClock, resources, jobs, tests })
-  t.teardown(async () => await cards.close())
-  await new Promise<void>((resolve) => cards.subscribe(resolve))
-  t.is(cards.settings().withheld?.[0]?.reason, 'nvidia-smi is not responding (--power-limit)')
-  await cards.retry()
-  t.deepEqual(cards.settings().withheld, [])
-  await cards.limitPower('50W')
-  t.is(cards.settings().withheld?.[0]?.reason, 'it can be 100 to 450 W (--power-limit)')
-  await cards.limitPower('')
-  t.deepEqual(cards.settings().withheld, [])
+  const gpus = new Gpus({ config: { powerLimit: '250W' } as Config, clock: systemClock, resources, jobs, tests })
+  t.teardown(async () => await gpus.close())
+  await new Promise<void>((resolve) => gpus.subscribe(resolve))
+  t.is(gpus.settings().withheld?.[0]?.reason, 'nvidia-smi is not responding (--power-limit)')
+  await gpus.retry()
+  t.deepEqual(gpus.settings().withheld, [])
+  await gpus.limitPower('50W')
+  t.is(gpus.settings().withheld?.[0]?.reason, 'it can be 100 to 450 W (--power-limit)')
+  await gpus.limitPower('')
+  t.deepEqual(gpus.settings().withheld, [])
 })

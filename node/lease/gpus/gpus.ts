@@ -26,17 +26,17 @@ export interface GpusOptions {
   resources: Resources
   /** This node's name in the cgroups of its jobs, and the units on which jobs run now. */
   jobs: { node: string; leased: () => ReadonlySet<UnitId> }
-  /** What the tests of the cards need. Absent if no sandbox can be made here. */
-  tests?: CardTests
+  /** What the tests of the GPUs need. Absent if no sandbox can be made here. */
+  tests?: GpuTests
 }
 
-interface CardTests {
+interface GpuTests {
   sandboxes: GpuSandboxes
   stateOf: () => PeerState
   events: Pick<EventLog, 'emit' | 'subscribe'>
 }
 
-/** Ends of leases after which their GPUs are tested: the program or its runtime failed, perhaps because of a card. */
+/** Ends of leases after which their GPUs are tested: the program or its runtime failed, perhaps because of a GPU. */
 const SUSPICIOUS: readonly unknown[] = [EndCause.failed, EndCause.runtimeFailed, EndCause.notStarted]
 
 export class Gpus {
@@ -79,7 +79,7 @@ export class Gpus {
     await this.#checkPowerLimits()
   }
 
-  #makeTester({ sandboxes, stateOf, events }: CardTests): GpuTester {
+  #makeTester({ sandboxes, stateOf, events }: GpuTests): GpuTester {
     const { resources } = this.#options
     const tester: GpuTester = new GpuTester({
       devices: resources.devices,
@@ -101,12 +101,12 @@ export class Gpus {
     return tester
   }
 
-  /** Tests all cards. Until then no job gets one. */
+  /** Tests all GPUs. Until then no job gets one. */
   start(): void {
     this.#tester?.start()
   }
 
-  /** Tests the cards that have failed and asks for the power limits again. Resolves when that is done. */
+  /** Tests the GPUs that have failed and asks for the power limits again. Resolves when that is done. */
   async retry(): Promise<void> {
     await Promise.all([this.#tester?.retry(), this.#checkPowerLimits()])
   }

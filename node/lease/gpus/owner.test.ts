@@ -27,7 +27,7 @@ const BLENDER: GpuProcess = {
 const GAME: GpuProcess = { pid: 400, name: 'Z:\\games\\Orbit.exe', memoryMib: 7000, kind: 'both' }
 const DESKTOP = { utilisationPct: 3, memoryUsedMib: 600, processes: [SHELL, REMOTE] }
 
-/** A card that is looked at every 5 s. `play` repeats a look for some time. */
+/** A GPU that is looked at every 5 s. `play` repeats a look for some time. */
 function setUp() {
   let monoMs = 0
   let tell: (samples: readonly GpuSample[]) => void = () => {}

@@ -11,7 +11,7 @@ import { replayNvidiaSmi } from './_nvidia-smi.ts'
 import { SmiSampler } from './sampler.ts'
 import type { GpuSample } from './samples.ts'
 
-const CARDS = `GPU-aa, 00000000:18:00.0, 97, 20480, 24564, 71, 412.73, 450.00
+const GPU_ROWS = `GPU-aa, 00000000:18:00.0, 97, 20480, 24564, 71, 412.73, 450.00
 GPU-bb, 00000000:5E:00.0, [N/A], 13, 40960, 34, 62.10, 400.00
 `
 const PROCESSES = `
@@ -60,7 +60,7 @@ async function startedIn(t: ExecutionContext, folder: string): Promise<number[]>
 }
 
 test.serial('GPUs and MIG slices have their values and processes, from two programs that run on', async (t) => {
-  const folder = await replayNvidiaSmi(t, { cards: CARDS, processes: PROCESSES })
+  const folder = await replayNvidiaSmi(t, { gpus: GPU_ROWS, processes: PROCESSES })
   const sampler = new SmiSampler({ gpus: GPUS, clock: systemClock })
   t.teardown(() => sampler.close())
   const samples = await next(
@@ -86,7 +86,7 @@ test.serial('GPUs and MIG slices have their values and processes, from two progr
 })
 
 test.serial('a GPU that is not heard of any more has no latest sample', async (t) => {
-  await replayNvidiaSmi(t, { cards: CARDS, processes: PROCESSES })
+  await replayNvidiaSmi(t, { gpus: GPU_ROWS, processes: PROCESSES })
   let monoMs = 0
   const sampler = new SmiSampler({ gpus: GPUS, clock: { monoMs: () => monoMs, wallMs: () => 5 } })
   await next(sampler, (all) => all.length === 4)
@@ -97,7 +97,7 @@ test.serial('a GPU that is not heard of any more has no latest sample', async (t
 })
 
 test.serial('a program that has died is started again', async (t) => {
-  const folder = await replayNvidiaSmi(t, { cards: CARDS, processes: PROCESSES })
+  const folder = await replayNvidiaSmi(t, { gpus: GPU_ROWS, processes: PROCESSES })
   const sampler = new SmiSampler({ gpus: GPUS, clock: systemClock, firstPauseMs: 10 })
   t.teardown(() => sampler.close())
   await next(sampler, (all) => all.length === 4)
@@ -108,7 +108,7 @@ test.serial('a program that has died is started again', async (t) => {
 })
 
 test.serial('the programs end with the node, also if it is killed', async (t) => {
-  const folder = await replayNvidiaSmi(t, { cards: CARDS, processes: PROCESSES })
+  const folder = await replayNvidiaSmi(t, { gpus: GPU_ROWS, processes: PROCESSES })
   const script = `
     import { SmiSampler } from ${JSON.stringify(join(import.meta.dirname, 'sampler.ts'))}
     const clock = { monoMs: () => 0, wallMs: () => 0 }

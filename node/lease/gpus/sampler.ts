@@ -8,7 +8,7 @@ import { EndlessProgram } from './endless-program.ts'
 import type { GpuProcess, GpuSample, GpuSamples } from './samples.ts'
 import { GPU_FIELDS, type GpuRow, type InstanceProcess, parseGpuRow, ProcessReader } from './smi-output.ts'
 
-const CARDS_EVERY_S = 5
+const GPUS_EVERY_S = 5
 const PROCESSES_EVERY_S = 10
 /** The rows of one look come one after the other. They are told together. */
 const GATHER_MS = 200
@@ -32,7 +32,7 @@ interface Known<T> {
 
 export class SmiSampler implements GpuSamples {
   #options: SamplerOptions
-  #cards = new Map<string, Known<GpuRow>>()
+  #gpus = new Map<string, Known<GpuRow>>()
   /** By bus id. */
   #processes = new Map<string, Known<InstanceProcess[]>>()
   #listeners = new Set<(samples: readonly GpuSample[]) => void>()
@@ -43,11 +43,11 @@ export class SmiSampler implements GpuSamples {
     this.#options = options
     const reader = new ProcessReader((busId, processes) => this.#processes.set(busId, this.#known(processes)))
     const shared = { silenceMs: SILENCE_MS, firstPauseMs: options.firstPauseMs }
-    const query = [`--query-gpu=${GPU_FIELDS.join(',')}`, '--format=csv,noheader,nounits', '-l', `${CARDS_EVERY_S}`]
-    // Cards of AMD have no nvidia-smi.
+    const query = [`--query-gpu=${GPU_FIELDS.join(',')}`, '--format=csv,noheader,nounits', '-l', `${GPUS_EVERY_S}`]
+    // AMD GPUs have no nvidia-smi.
     if (options.gpus.length === 0) return
     this.#programs = [
-      new EndlessProgram({ ...shared, argv: ['nvidia-smi', ...query], onLine: (line) => this.#onCard(line) }),
+      new EndlessProgram({ ...shared, argv: ['nvidia-smi', ...query], onLine: (line) => this.#onGpu(line) }),
       new EndlessProgram({
         ...shared,
         argv: ['nvidia-smi', '-q', '-d', 'PIDS', '-l', `${PROCESSES_EVERY_S}`],
@@ -71,10 +71,10 @@ export class SmiSampler implements GpuSamples {
     await Promise.all(this.#programs.map((program) => program.close()))
   }
 
-  #onCard(line: string): void {
+  #onGpu(line: string): void {
     const row = parseGpuRow(line)
     if (row === undefined) return
-    this.#cards.set(row.uuid, this.#known(row))
+    this.#gpus.set(row.uuid, this.#known(row))
     this.#telling ??= setTimeout(() => {
       this.#telling = undefined
       const samples = this.#all()
@@ -93,12 +93,12 @@ export class SmiSampler implements GpuSamples {
 
   /** Whole GPUs, each followed by its slices. */
   #all(): GpuSample[] {
-    return [...this.#cards.values()].flatMap((card) => {
-      if (!this.#isFresh(card, CARDS_EVERY_S)) return []
-      const { busId, ...values } = card.value
+    return [...this.#gpus.values()].flatMap((gpu) => {
+      if (!this.#isFresh(gpu, GPUS_EVERY_S)) return []
+      const { busId, ...values } = gpu.value
       const known = this.#processes.get(busId)
       const processes = known !== undefined && this.#isFresh(known, PROCESSES_EVERY_S) ? known.value : undefined
-      const sample = { ...values, atMs: card.wallMs, ...(processes && { processes: processes.map(publicPart) }) }
+      const sample = { ...values, atMs: gpu.wallMs, ...(processes && { processes: processes.map(publicPart) }) }
       const slices = this.#options.gpus.find(({ uuid }) => uuid === values.uuid)?.mig ?? []
       return [sample, ...slices.map((slice) => sampleOfSlice(sample, slice, processes))]
     })

@@ -2,10 +2,10 @@ import test from 'ava'
 import { type InstanceProcess, parseGpuRow, ProcessReader } from './smi-output.ts'
 
 function processesOf(text: string) {
-  const cards = new Map<string, InstanceProcess[]>()
-  const reader = new ProcessReader((busId, processes) => cards.set(busId, processes))
+  const gpus = new Map<string, InstanceProcess[]>()
+  const reader = new ProcessReader((busId, processes) => gpus.set(busId, processes))
   for (const line of text.split('\n')) reader.read(line)
-  return cards
+  return gpus
 }
 
 test('a row of nvidia-smi has a number for each value that the driver tells', (t) => {
@@ -42,7 +42,7 @@ test('messages and GPUs that are lost are no rows', (t) => {
 })
 
 test('the processes of each GPU are read with their kind, memory and MIG instance', (t) => {
-  const cards = processesOf(`
+  const gpus = processesOf(`
 ==============NVSMI LOG==============
 
 Timestamp                                 : Thu May 14 06:37:56 2026
@@ -79,7 +79,7 @@ GPU 00000000:B8:00.0
 
 `)
   t.deepEqual(
-    [...cards],
+    [...gpus],
     [
       [
         '00000000:16:00.0',

@@ -46,13 +46,13 @@ export interface InstanceProcess extends GpuProcess {
 
 /** Gathers the processes of each GPU from `nvidia-smi -q -d PIDS`. A GPU's part ends with an empty line. */
 export class ProcessReader {
-  #onCard: (busId: string, processes: InstanceProcess[]) => void
+  #onGpu: (busId: string, processes: InstanceProcess[]) => void
   #busId: string | undefined
   #processes: InstanceProcess[] = []
   #instances: Pick<InstanceProcess, 'gpuInstance' | 'computeInstance'> = {}
 
-  constructor(onCard: (busId: string, processes: InstanceProcess[]) => void) {
-    this.#onCard = onCard
+  constructor(onGpu: (busId: string, processes: InstanceProcess[]) => void) {
+    this.#onGpu = onGpu
   }
 
   read(line: string): void {
@@ -79,7 +79,7 @@ export class ProcessReader {
   }
 
   #end(): void {
-    if (this.#busId !== undefined) this.#onCard(this.#busId, this.#processes)
+    if (this.#busId !== undefined) this.#onGpu(this.#busId, this.#processes)
     this.#processes = []
     this.#instances = {}
   }

@@ -9,17 +9,17 @@ const reason = reasons.filter((text) => text !== '').join('; ')
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, wireguard, bubblewrap, gcc, Ray${reason === '' ? '' : `: ${reason}`}]`
 
-async function startCard(t: ExecutionContext): Promise<FakeGpu> {
-  const card = await FakeGpu.start()
-  t.teardown(() => card.stop())
-  return card
+async function startGpu(t: ExecutionContext): Promise<FakeGpu> {
+  const gpu = await FakeGpu.start()
+  t.teardown(() => gpu.stop())
+  return gpu
 }
 
 real(
-  `${NEEDS} a card that computes right passes, and one with an error fails with the error and a remedy`,
+  `${NEEDS} a GPU that computes right passes, and one with an error fails with the error and a remedy`,
   async (t) => {
-    const card = await startCard(t)
-    const { ms, ...verdict } = await card.test()
+    const gpu = await startGpu(t)
+    const { ms, ...verdict } = await gpu.test()
     t.deepEqual(verdict, { works: true, problem: '', fix: '', cuda: '13.0' })
     t.true(ms > 0)
 
@@ -36,48 +36,48 @@ real(
       ['miscount 1', /wrong data came back after a computation/, /restart the machine/]
     ] as const
     for (const [plan, problem, fix] of failures) {
-      card.plan(plan)
-      const found = await card.test()
+      gpu.plan(plan)
+      const found = await gpu.test()
       t.false(found.works, plan)
       t.regex(found.problem, problem)
       t.regex(found.fix, fix)
     }
 
-    card.plan('cuModuleLoadData 221')
-    t.true((await card.test()).works, 'a driver without a compiler runs most programs')
+    gpu.plan('cuModuleLoadData 221')
+    t.true((await gpu.test()).works, 'a driver without a compiler runs most programs')
   }
 )
 
-real(`${NEEDS} a card that hangs is given up, and nothing is left of its test`, async (t) => {
-  const card = await startCard(t)
-  card.plan('cuMemAlloc_v2 hang')
-  const { works, problem } = await card.test({ limitMs: 8000 })
+real(`${NEEDS} a GPU that hangs is given up, and nothing is left of its test`, async (t) => {
+  const gpu = await startGpu(t)
+  gpu.plan('cuMemAlloc_v2 hang')
+  const { works, problem } = await gpu.test({ limitMs: 8000 })
   t.false(works)
   t.regex(problem, /^the CUDA test hung in \w+ for 8 s$/)
 })
 
-real(`${NEEDS} a card without a device node or without the driver's library fails with that reason`, async (t) => {
-  const card = await startCard(t)
-  const gone = await card.test({ minor: 7 })
+real(`${NEEDS} a GPU without a device node or without the driver's library fails with that reason`, async (t) => {
+  const gpu = await startGpu(t)
+  const gone = await gpu.test({ minor: 7 })
   t.false(gone.works)
   t.regex(gone.problem, /its device node \/dev\/nvidia7 is missing/)
-  card.removeLibrary()
-  const bare = await card.test()
+  gpu.removeLibrary()
+  const bare = await gpu.test()
   t.regex(bare.problem, /^the CUDA test failed: libcuda\.so\.1: cannot open/)
   t.regex(bare.fix, /^install the libraries of the NVIDIA driver/)
 })
 
-real(`${NEEDS} an AMD card passes if its driver lets a job open it`, async (t) => {
-  // The numbers of /dev/null stand for a driver that answers. 226 is that of graphics cards, which has no driver here.
-  const card = await FakeGpu.start({
+real(`${NEEDS} an AMD GPU passes if its driver lets a job open it`, async (t) => {
+  // The numbers of /dev/null stand for a driver that answers. 226 is that of GPUs, which has no driver here.
+  const gpu = await FakeGpu.start({
     nodes: `mkdir /dev/dri
 mknod -m 666 /dev/kfd c 1 3
 mknod -m 666 /dev/dri/renderD128 c 1 3
 mknod -m 666 /dev/dri/renderD129 c 226 129\n`
   })
-  t.teardown(() => card.stop())
-  t.like(await card.test({ driver: 'amd', minor: 128 }), { works: true, problem: '', cuda: '' })
-  const { works, problem, fix } = await card.test({ driver: 'amd', minor: 129 })
+  t.teardown(() => gpu.stop())
+  t.like(await gpu.test({ driver: 'amd', minor: 128 }), { works: true, problem: '', cuda: '' })
+  const { works, problem, fix } = await gpu.test({ driver: 'amd', minor: 129 })
   t.false(works)
   t.is(problem, "the AMD test failed: [Errno 6] No such device or address: '/dev/dri/renderD129'")
   t.regex(fix, /^amd-smi/)

@@ -8,7 +8,7 @@ import { testGpu } from './test-gpu.ts'
 
 /** Sandboxes whose program prints this, never ends, and cannot be killed. */
 function stuckSandboxes(t: ExecutionContext, printed: string): GpuSandboxes {
-  const dir = mkdtempSync(join(tmpdir(), 'swarm-card-'))
+  const dir = mkdtempSync(join(tmpdir(), 'swarm-gpu-'))
   t.teardown(() => rmSync(dir, { recursive: true }))
   const privileged = {
     createNetwork: async () => {},
@@ -23,7 +23,7 @@ function stuckSandboxes(t: ExecutionContext, printed: string): GpuSandboxes {
   return { privileged, environment: { path: '/usr', basePrefix: '/usr', python: 'python3' }, dir } as never
 }
 
-test('a card whose test hangs in the driver and cannot be killed fails with the step in which it hangs', async (t) => {
+test('a GPU whose test hangs in the driver and cannot be killed fails with the step in which it hangs', async (t) => {
   const sandboxes = stuckSandboxes(t, '{"step": "load"}\n{"step": "cuInit"}\n')
   const { works, problem, fix } = await testGpu(sandboxes, { uuid: 'GPU-1', minor: 1 }, { limitMs: 1 })
   t.false(works)
@@ -31,7 +31,7 @@ test('a card whose test hangs in the driver and cannot be killed fails with the 
   t.is(fix, 'restart the machine')
 })
 
-test('a card that computes right and then does not let go of the program fails, too', async (t) => {
+test('a GPU that computes right and then does not let go of the program fails, too', async (t) => {
   const sandboxes = stuckSandboxes(t, '{"step": "cuMemFree_v2"}\n{"works": true, "cuda": 13000}\n')
   const { works, problem } = await testGpu(sandboxes, { uuid: 'GPU-1', minor: 1 }, { limitMs: 1 })
   t.false(works)

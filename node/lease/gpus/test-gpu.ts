@@ -13,20 +13,20 @@ import { type GpuSandboxes, unitProgram, withSandbox } from './sandbox.ts'
 /** The result of a test. */
 export interface GpuVerdict {
   works: boolean
-  /** What is wrong, as the end of "GPU 0: …". Empty if the card works. */
+  /** What is wrong, as the end of "GPU 0: …". Empty if the GPU works. */
   problem: string
-  /** The command or change that mends it. Empty if the card works. */
+  /** The command or change that mends it. Empty if the GPU works. */
   fix: string
   /**
    * The newest CUDA version that the driver supports, such as `13.0`. Empty if the test did not get so far, and for AMD
-   * cards, of which only the driver is tested.
+   * GPUs, of which only the driver is tested.
    */
   cuda: string
   ms: number
 }
 
 /**
- * A healthy card needs a second, and some seconds more if the driver has to wake it first (without persistence mode).
+ * A healthy GPU needs a second, and some seconds more if the driver has to wake it first (without persistence mode).
  * Nobody waits for a test, so a slow machine gets time.
  */
 const LIMIT_MS = HELPER_MS

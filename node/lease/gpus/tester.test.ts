@@ -7,7 +7,7 @@ import type { GpuVerdict } from './test-gpu.ts'
 const WORKS: GpuVerdict = { works: true, problem: '', fix: '', cuda: '13.0', ms: 1 }
 const FAILS: GpuVerdict = { works: false, problem: 'error 999', fix: 'restart', cuda: '', ms: 1 }
 
-/** Cards whose tests end when the test case says so. */
+/** GPUs whose tests end when the test case says so. */
 function bench(units: string[], firstPauseMs = 1) {
   const busy = new Set<string>()
   const events: SwarmEvent[] = []
@@ -35,7 +35,7 @@ function bench(units: string[], firstPauseMs = 1) {
   return { tester, tests, busy, events, until, end }
 }
 
-test('all cards are tested at once, and each can be used as soon as it has passed', async (t) => {
+test('all GPUs are tested at once, and each can be used as soon as it has passed', async (t) => {
   const { tester, tests, end, until } = bench(['a', 'b', 'c'])
   t.deepEqual(tester.testing, ['a', 'b', 'c'])
   tester.start()
@@ -49,7 +49,7 @@ test('all cards are tested at once, and each can be used as soon as it has passe
   await tester.close()
 })
 
-test('a card that fails is withheld with reason and remedy, and comes back by itself when it passes', async (t) => {
+test('a GPU that fails is withheld with reason and remedy, and comes back by itself when it passes', async (t) => {
   const { tester, events, end, until } = bench(['a'])
   tester.start()
   for (let tries = 1; tries <= 3; tries++) {
@@ -72,7 +72,7 @@ test('a card that fails is withheld with reason and remedy, and comes back by it
   await tester.close()
 })
 
-test('a card is never tested while a job has it', async (t) => {
+test('a GPU is never tested while a job has it', async (t) => {
   const { tester, tests, busy, end, until } = bench(['a', 'b'])
   tester.start()
   await Promise.all([end('a', WORKS), end('b', WORKS)])
@@ -88,7 +88,7 @@ test('a card is never tested while a job has it', async (t) => {
   await tester.close()
 })
 
-test('after an error of the hardware a card is withheld at once, and tested when its job has ended', async (t) => {
+test('after an error of the hardware a GPU is withheld at once, and tested when its job has ended', async (t) => {
   const { tester, tests, busy, end, until } = bench(['a'])
   tester.start()
   await end('a', WORKS)
@@ -103,7 +103,7 @@ test('after an error of the hardware a card is withheld at once, and tested when
   await tester.close()
 })
 
-test('asked to try again, all failed cards are tested at once, and the answer waits for them', async (t) => {
+test('asked to try again, all failed GPUs are tested at once, and the answer waits for them', async (t) => {
   const { tester, end, until } = bench(['a'])
   tester.start()
   await end('a', FAILS)
@@ -115,7 +115,7 @@ test('asked to try again, all failed cards are tested at once, and the answer wa
   await tester.close()
 })
 
-test('the answer waits for all failed cards, also if there are more than are tested at once', async (t) => {
+test('the answer waits for all failed GPUs, also if there are more than are tested at once', async (t) => {
   const units = Array.from({ length: 9 }, (_, index) => `gpu${index}`)
   const { tester, end, until } = bench(units, 60_000)
   tester.start()

@@ -1,6 +1,6 @@
 /**
  * Tests the GPUs of this machine before their first job, after a job failed on them, and after an error of the hardware.
- * A test runs only while nobody uses the card, and no job can get the card until it has passed. A card that fails is
+ * A test runs only while nobody uses the GPU, and no job can get the GPU until it has passed. A GPU that fails is
  * withheld, and tested again after growing pauses.
  */
 import type { SwarmEvent } from '../../../protocol/effects.ts'
@@ -17,7 +17,7 @@ export interface TesterOptions {
   /** Called when `testing` or `failed` has changed. */
   onChange: () => void
   emit: (event: SwarmEvent) => void
-  /** The pause before a failed card is tested again. It doubles with each failure, up to an hour. @default 60000 */
+  /** The pause before a failed GPU is tested again. It doubles with each failure, up to an hour. @default 60000 */
   firstPauseMs?: number
 }
 
@@ -32,12 +32,12 @@ interface Failure {
 const MOST_AT_ONCE = 8
 const FIRST_PAUSE_MS = 60_000
 const LONGEST_PAUSE_MS = 3_600_000
-/** How often it is checked whether a card has become free. */
+/** How often it is checked whether a GPU has become free. */
 const FREE_POLL_MS = 250
 
 export class GpuTester {
   readonly #options: TesterOptions
-  /** Cards that wait for their test, or that are being tested. */
+  /** GPUs that wait for their test, or that are being tested. */
   readonly #due: Set<UnitId>
   readonly #running = new Map<UnitId, Promise<void>>()
   readonly #failures = new Map<UnitId, Failure>()
@@ -59,7 +59,7 @@ export class GpuTester {
     return new Map([...this.#failures].map(([unit, { reason }]) => [unit, reason]))
   }
 
-  /** Begins with the tests. Until then all cards wait for theirs. */
+  /** Begins with the tests. Until then all GPUs wait for theirs. */
   start(): void {
     this.#next()
   }

@@ -1,5 +1,5 @@
 /**
- * GPUs of this machine that are not offered right now, and why. Each watcher (the test of a card, the watch for its
+ * GPUs of this machine that are not offered right now, and why. Each watcher (the test of a GPU, the watch for its
  * owner's programs) has its own list, so that one cannot release what another one withholds.
  */
 import { isDeepStrictEqual } from 'node:util'

@@ -5,7 +5,7 @@
 
 export interface Xid {
   code: number
-  /** The card's PCI address, such as `0000:3b:00`. */
+  /** The GPU's PCI address, such as `0000:3b:00`. */
   pci: string
   /** What the driver says about it. */
   text: string
@@ -13,7 +13,7 @@ export interface Xid {
 
 interface Fault {
   what: string
-  /** Programs on the card hang or cannot go on, so there is nothing to wait for. */
+  /** Programs on the GPU hang or cannot go on, so there is nothing to wait for. */
   isFatal: boolean
 }
 

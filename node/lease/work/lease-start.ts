@@ -57,11 +57,11 @@ export class LeaseStart {
     this.#isAheadOfRay = !parts.setup.isWanted && this.#mayStartAhead(env)
     let waitsOnlyForRay = false
     const others = (): Array<Promise<void>> => {
-      const door = this.#openDoor(token)
+      const jobApi = this.#openJobApi(token)
       const image = parts.image.settings().then(() => {})
-      parts.sources.openAfter([steps.work, door, parts.image.packages()])
+      parts.sources.openAfter([steps.work, jobApi, parts.image.packages()])
       // An image can bring a new /work, and saved files can belong in its WORKDIR.
-      const files = Promise.all([steps.work, door, image, parts.environment.ready])
+      const files = Promise.all([steps.work, jobApi, image, parts.environment.ready])
       const inputs = [files.then(() => {}), parts.image.packages(), this.#dataReady()]
       const prepared = files
         .then(async () => await this.#prepare(env, inputs))
@@ -162,14 +162,14 @@ export class LeaseStart {
     parts.program.startAhead(command, isPerNode)
   }
 
-  /** Opens this member's doors. From then on the other members are asked for data sets, too. */
-  async #openDoor(token: string): Promise<void> {
+  /** Opens this member's job API servers. From then on the other members are asked for data sets, too. */
+  async #openJobApi(token: string): Promise<void> {
     const { lease, parts } = this.#options
     const { members } = parts.network
-    await parts.door.open(token, members)
+    await parts.jobApi.open(token, members)
     void parts.bandwidth.run()
     const others = members.filter(({ peer }) => peer !== lease.self)
-    parts.data?.addMembers(others, () => parts.door.headers)
+    parts.data?.addMembers(others, () => parts.jobApi.headers)
   }
 
   /** What the environment and the image say about their progress comes first. */

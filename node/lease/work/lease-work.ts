@@ -119,12 +119,12 @@ export class LeaseWork {
         return this.parts.reports.watch(this.#joined, EndCause.preparing)
       case 'changeMembers':
         this.parts.network.change(effect)
-        this.parts.door.moveStorage(effect.head)
+        this.parts.jobApi.moveStorage(effect.head)
         return this.parts.reports.watch(this.parts.program.followMembers(), EndCause.runtimeFailed)
       case 'openTunnel':
         return void this.#open(effect).catch((error: Error) => this.parts.network.failed(effect.peer.peer, error))
       case 'closeTunnel':
-        this.parts.door.lost(effect.peer)
+        this.parts.jobApi.lost(effect.peer)
         this.parts.setup.lost(effect.peer)
         this.parts.program.lost(effect.peer)
         return this.parts.reports.watch(this.parts.network.close(effect.peer), EndCause.runtimeFailed)
@@ -201,9 +201,9 @@ export class LeaseWork {
     await this.parts.project.report()
     const outcome = await this.parts.program.run(effect, async (logFile) => await this.parts.setup.run(logFile))
     await this.parts.saving.programEnded(outcome)
-    this.parts.door.flush()
-    const broken = outcome.cause === EndCause.succeeded ? undefined : await this.parts.cards.whyFailed()
-    if (broken !== undefined) return this.parts.reports.cardFailed(broken)
+    this.parts.jobApi.flush()
+    const broken = outcome.cause === EndCause.succeeded ? undefined : await this.parts.gpus.whyFailed()
+    if (broken !== undefined) return this.parts.reports.gpuFailed(broken)
     const full = outcome.cause === EndCause.failed ? await (await this.#disk)?.look() : undefined
     if (full === undefined) return this.parts.reports.send({ type: 'programExited', outcome })
     this.parts.reports.fail(EndCause.runtimeFailed, new Error([full.message, ...outcome.lastLines].join('\n')))
@@ -249,11 +249,11 @@ export class LeaseWork {
     void this.parts.program.stop(0)
   }
 
-  /** Resolves when the program at the lead has ended, which then closes its door, or when the signal aborts. */
+  /** Resolves when the program at the lead has ended, which then closes its job API, or when the signal aborts. */
   async #leadEnded(signal: AbortSignal): Promise<void> {
     const driver = this.#options.info()?.driver
     const lead = this.parts.network.members.find(({ peer }) => peer === driver)
-    if (lead !== undefined && driver !== this.#options.self) await this.parts.door.closedAt(lead.address, signal)
+    if (lead !== undefined && driver !== this.#options.self) await this.parts.jobApi.closedAt(lead.address, signal)
   }
 
   async #stop(pack: boolean, saving: Saving | undefined): Promise<void> {
@@ -279,7 +279,7 @@ export class LeaseWork {
     this.#ended.abort()
     // No program needs the files any more, and the steps below wait for parts that wait for them.
     this.parts.data?.abort()
-    await this.parts.door.close()
+    await this.parts.jobApi.close()
     const output = pack ? await this.parts.results.keepOutput() : undefined
     await this.parts.egress.close()
     await Promise.all([ray.stop(), this.parts.network.stop()])

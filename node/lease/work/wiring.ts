@@ -105,11 +105,11 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   const volumes: LeaseVolumes = new LeaseVolumes({ ...context, program, files })
   const preparation = new LeasePreparation({ ...context, program, files })
   const meter = options.hostPolicy?.meterFor({ job, attempt, requester })
-  const door = new LeaseJobApi({ ...context, meter, report: (report) => reports.send(report) })
+  const jobApi = new LeaseJobApi({ ...context, meter, report: (report) => reports.send(report) })
   const mayAttach = (): boolean => options.info()?.refusesAttach !== true
-  door.own.add(breakpointRoute(context.job, mayAttach, async (line) => program.log && (await program.say(line))))
-  door.own.add(syncRoute((reported) => reports.send({ type: 'syncReported', reported })))
-  door.own.add(
+  jobApi.own.add(breakpointRoute(context.job, mayAttach, async (line) => program.log && (await program.say(line))))
+  jobApi.own.add(syncRoute((reported) => reports.send({ type: 'syncReported', reported })))
+  jobApi.own.add(
     new PackageIndex({
       // The names that a program asks for would leave a job that has no egress.
       access: () =>
@@ -120,43 +120,43 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
       onError: (reason) => emit('door:failed', { path: '/pypi', reason })
     })
   )
-  preparation.add('conda', new LeaseConda({ ...context, preparation, program, door, network }))
-  const project = new LeaseProject({ ...context, preparation, door, network })
+  preparation.add('conda', new LeaseConda({ ...context, preparation, program, jobApi, network }))
+  const project = new LeaseProject({ ...context, preparation, jobApi, network })
   preparation.add('project', project)
-  // The program and the other members get data sets through the door.
+  // The program and the other members get data sets through the job API.
   const data =
     bulk && new LeaseData({ ...context, bulk, onFailed: (error: Error) => reports.fail(dataCause(error), error) })
   if (data !== undefined) {
-    door.own.add(data.route)
-    door.mesh.add(data.meshRoute)
+    jobApi.own.add(data.route)
+    jobApi.mesh.add(data.meshRoute)
   }
-  door.mesh.add(PROBE_ROUTE)
+  jobApi.mesh.add(PROBE_ROUTE)
   const bandwidth = new LeaseBandwidth({
     ...context,
     network,
-    agent: door.agent,
+    agent: jobApi.agent,
     isRunning: () => options.info()?.isRunning === true,
     onMeasured: tellPaths
   })
   const stepTimes = new StepTimesCollector(
-    door.agent,
+    jobApi.agent,
     () => network.members.filter(({ peer }) => peer !== self).map(({ address }) => address),
     () => network.streamed?.sentBytes
   )
-  door.own.add(stepTimes.route)
-  door.mesh.add(stepTimes.meshRoute)
+  jobApi.own.add(stepTimes.route)
+  jobApi.mesh.add(stepTimes.meshRoute)
   const buildCache = new BuildCache({ ...context, program })
   const sources = new LeaseSourceBuilds(preparation, buildCache, signals.signal, context.root)
-  addHub(context, { door, data, network, program, reports })
+  addHub(context, { jobApi, data, network, program, reports })
   let installing: Promise<OtherPython | undefined> | undefined
   const python = (): Promise<OtherPython | undefined> => (installing ??= leasePython(context))
   const lock = async (): Promise<string> => await parts.environment.lock
-  const setup = new LeaseSetup({ ...context, program, network, door, files, saving, reports, lock, volumes })
+  const setup = new LeaseSetup({ ...context, program, network, jobApi, files, saving, reports, lock, volumes })
   const parts: ConnectedParts = {
     setup,
     volumes,
     project,
-    ...{ reports, files, network, paths, program, image, door, saving, data, python, preparation },
+    ...{ reports, files, network, paths, program, image, jobApi, saving, data, python, preparation },
     ray: new LeaseRay({ ...context, network, onEvicted: (error) => reports.fail(EndCause.outOfMemory, error) }),
     egress: new LeaseEgress({ ...context, wanted: effect.egress === 'internet' && options.sharesNetwork !== true }),
     attachments,
@@ -166,7 +166,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
       ...context,
       meshAddress: () => network.members.find(({ peer }) => peer === self)?.address
     }),
-    cards: new LeaseGpus({ ...context, onBroken: (reason) => reports.cardFailed(reason) }),
+    gpus: new LeaseGpus({ ...context, onBroken: (reason) => reports.gpuFailed(reason) }),
     sources,
     environment: new LeaseEnvironment({
       ...context,

@@ -1,6 +1,6 @@
 /**
  * A stand-in for `nvidia-smi`, for tests on machines without GPUs. It answers a query field by field, in the order in which it
- * is asked, with the values that such a card printed for its owner.
+ * is asked, with the values that such a GPU printed for its owner.
  */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -12,14 +12,14 @@ import type { NvidiaPlaces } from './nvidia.ts'
 export type Gpu = Record<string, string>
 
 export interface StandIn {
-  cards?: Gpu[]
+  gpuRows?: Gpu[]
   /** Printed before and after the rows. */
   before?: string
   after?: string
   code?: number
   /** Fields that this driver does not know. */
   unknownFields?: string[]
-  /** Cards that cannot be reached: nvidia-smi ends with this text, unless it is asked for others. */
+  /** GPUs that cannot be reached: nvidia-smi ends with this text, unless it is asked for others. */
   unreachable?: string
   /** What `-L` and `-q -x` print. */
   list?: string
@@ -44,7 +44,7 @@ const folder = require('node:path').dirname(process.argv[1])
 const args = process.argv.slice(2)
 appendFileSync(folder + '/calls', args.join(' ') + '\\n')
 const isFirst = readFileSync(folder + '/calls', 'utf8').split('\\n').length === 2
-const { cards = [], before = '', after = '', code = 0, unknownFields = [], unreachable, list = '', details = '', delayMs = 0, answersOnce = false } =
+const { gpuRows = [], before = '', after = '', code = 0, unknownFields = [], unreachable, list = '', details = '', delayMs = 0, answersOnce = false } =
   JSON.parse(readFileSync(folder + '/stand-in.json', 'utf8'))
 function end(text, code) {
   if (answersOnce && !isFirst) setTimeout(() => {}, 120_000)
@@ -60,8 +60,8 @@ else {
   if (unknown !== undefined) end('Field "' + unknown + '" is not a valid field to query.\\n\\n', 2)
   else if (unreachable !== undefined && only === undefined) end(unreachable, 15)
   else {
-    const rows = cards.filter((card) => only === undefined || only.includes(card.uuid))
-    end(before + rows.map((card) => fields.map((field) => card[field] ?? '[N/A]').join(', ') + '\\n').join('') + after, code)
+    const rows = gpuRows.filter((row) => only === undefined || only.includes(row.uuid))
+    end(before + rows.map((row) => fields.map((field) => row[field] ?? '[N/A]').join(', ') + '\\n').join('') + after, code)
   }
 }
 `

@@ -44,7 +44,7 @@ function standIn(t: ExecutionContext, text: string, addresses: string[] = []): A
   return { path: folder, pciFolder: join(folder, 'pci'), kfd: join(folder, 'kfd') }
 }
 
-test('an Instinct card becomes a unit with the device nodes of ROCm', async (t) => {
+test('an Instinct GPU becomes a unit with the device nodes of ROCm', async (t) => {
   const output = JSON.stringify({ gpu_data: [MI300X] }, undefined, 4)
   const { gpus, problems } = await detectAmd(standIn(t, output, ['0000:83:00.0']))
   t.deepEqual(problems, [])
@@ -54,7 +54,7 @@ test('an Instinct card becomes a unit with the device nodes of ROCm', async (t) 
   t.like(devices.get('AMD-0000:83:00.0'), { driver: 'amd', minor: 128 })
 })
 
-test('a job gets an AMD card only if it names the model, since most programs are for CUDA', async (t) => {
+test('a job gets an AMD GPU only if it names the model, since most programs are for CUDA', async (t) => {
   const { gpus } = await detectAmd(standIn(t, JSON.stringify({ gpu_data: [MI300X] }), ['0000:83:00.0']))
   const { units } = makeUnits({ cores: 16, memoryMib: 64_000, gpus: [], amdGpus: gpus }, {})
   const chosen = (request: string) =>
@@ -65,7 +65,7 @@ test('a job gets an AMD card only if it names the model, since most programs are
 })
 
 test('older versions of amd-smi print a list after a warning, and sizes as text', async (t) => {
-  const cards = [
+  const listed = [
     radeon(0, 'AMD Radeon RX 7900 XTX', 'gfx1100', '24560 MB', '0000:03:00.0'),
     radeon(1, 'AMD Radeon Graphics', 'gfx1036', '512 MB', '0000:0e:00.0'),
     radeon(2, 'AMD Radeon RX 580', 'gfx803', '8192 MB', '0000:05:00.0'),
@@ -73,13 +73,13 @@ test('older versions of amd-smi print a list after a warning, and sizes as text'
   ]
   const warning = 'WARNING: AMD GPU device(s) is/are in a low-power state. Check power control/runtime_status\n'
   const { gpus, problems } = await detectAmd(
-    standIn(t, warning + JSON.stringify(cards), ['0000:03:00.0', '0000:05:00.0'])
+    standIn(t, warning + JSON.stringify(listed), ['0000:03:00.0', '0000:05:00.0'])
   )
   t.deepEqual(
     gpus.map(({ name, vramMib }) => [name, vramMib]),
     [['AMD Radeon RX 7900 XTX', 24_560]]
   )
-  t.is(problems.length, 2, 'the graphics of a processor are no card')
+  t.is(problems.length, 2, 'integrated graphics are ignored')
   t.regex(problems[0] ?? '', /^GPU 2 \(AMD Radeon RX 580\) is not offered: ROCm no longer supports it/)
   t.regex(problems[1] ?? '', /^GPU 3 \(AMD Radeon AI PRO R9700\) is not offered: it has no device node/)
 })

@@ -18,7 +18,7 @@ export interface Places extends NvidiaPlaces, AmdPlaces {
 }
 
 const VENDORS = { nvidia: '0x10de', amd: '0x1002', intel: '0x8086' } as const
-/** Display controllers, and the processing accelerators that AMD's Instinct cards call themselves. */
+/** Display controllers, and the processing accelerators that AMD's Instinct GPUs call themselves. */
 const GPU_CLASSES = /^0x(03|12)/
 
 export async function detectGpus(places: Places = {}): Promise<GpuReport> {

@@ -117,7 +117,7 @@ test('whole GPUs and MIG slices become units, with one for jobs without GPUs bes
   )
   t.true(
     units.slice(0, 4).every(({ compute = '' }) => /^\d+\.\d$/.test(compute)),
-    'a slice has the capability of its card'
+    'a slice has the capability of its GPU'
   )
   t.deepEqual(devices.get('GPU-1b1ff1b8-5a0f-3f2b-9a53-6a1b0c7d2e11'), {
     uuid: 'GPU-1b1ff1b8-5a0f-3f2b-9a53-6a1b0c7d2e11',

@@ -12,7 +12,7 @@ export interface Gpu {
   vramMib: number
   memoryGb: number
   claimed: boolean
-  /** The compute capability. Absent if the driver is too old to tell, and for cards of AMD's. */
+  /** The compute capability. Absent if the driver is too old to tell, and for AMD GPUs. */
   compute?: string
   device?: GpuDevice
 }
@@ -25,34 +25,36 @@ export interface MachineGpus {
   visible?: readonly UnitId[]
 }
 
-/** A card with the names by which its owner can choose it. */
-interface NamedCard {
-  card: Gpu
+/** A GPU with the names by which its owner can choose it. */
+interface NamedGpu {
+  gpu: Gpu
   names: string[]
 }
 
-/** The cards that the owner offers, and a sentence for each that cannot be offered. */
+/** The GPUs that the owner offers, and a sentence for each that cannot be offered. */
 export function selectGpus(
   { gpus, amdGpus = [], visible }: MachineGpus,
   gpuIds: readonly string[] | undefined
-): { cards: Gpu[]; problems: string[] } {
-  const all: NamedCard[] = [
-    ...gpus.flatMap((gpu) => cardsOf(gpu).map((card) => ({ card, names: [String(gpu.index), gpu.uuid, card.unit] }))),
-    ...amdGpus.map((gpu) => ({ card: amdCard(gpu), names: [String(gpu.index), gpu.id] }))
+): { offered: Gpu[]; problems: string[] } {
+  const all: NamedGpu[] = [
+    ...gpus.flatMap((gpu) =>
+      gpusOf(gpu).map((part) => ({ gpu: part, names: [String(gpu.index), gpu.uuid, part.unit] }))
+    ),
+    ...amdGpus.map((gpu) => ({ gpu: amdGpu(gpu), names: [String(gpu.index), gpu.id] }))
   ]
   const { wanted, unknown } = gpuIds === undefined ? { wanted: all, unknown: [] } : choose(all, gpus, gpuIds)
   const there = [...gpus, ...amdGpus].map((gpu) => `${gpu.index} (${gpu.name})`).join(', ') || 'none'
-  const assigned = visible?.flatMap((unit) => wanted.filter(({ card }) => card.unit === unit)) ?? wanted
+  const assigned = visible?.flatMap((unit) => wanted.filter(({ gpu }) => gpu.unit === unit)) ?? wanted
   const foreign = gpuIds === undefined ? [] : wanted.filter((each) => !assigned.includes(each))
-  const { cards, hidden } = shareable(assigned.map(({ card }) => card))
+  const { offered, hidden } = shareable(assigned.map(({ gpu }) => gpu))
   return {
-    cards,
+    offered,
     problems: [
       ...gpus.filter(({ migEnabled, mig }) => migEnabled && mig.length === 0).map(withoutSlice),
       ...unknown.map((id) => `GPU ${id} is not on this machine; it has ${there}`),
       ...foreign.map(
-        ({ card, names }) =>
-          `GPU ${names[0]} (${card.unit}) is not offered: CUDA_VISIBLE_DEVICES or a similar variable hides it, and --gpu-ids numbers all GPUs of the machine`
+        ({ gpu, names }) =>
+          `GPU ${names[0]} (${gpu.unit}) is not offered: CUDA_VISIBLE_DEVICES or a similar variable hides it, and --gpu-ids numbers all GPUs of the machine`
       ),
       ...hidden
     ]
@@ -60,12 +62,12 @@ export function selectGpus(
 }
 
 function choose(
-  all: readonly NamedCard[],
+  all: readonly NamedGpu[],
   gpus: readonly NvidiaGpu[],
   gpuIds: readonly string[]
-): { wanted: NamedCard[]; unknown: string[] } {
+): { wanted: NamedGpu[]; unknown: string[] } {
   const ids = new Set(gpuIds.map((id) => id.toLowerCase()))
-  // A GPU in MIG mode without slices has no card, but its owner may name it.
+  // A GPU in MIG mode without slices has no unit, but its owner may name it.
   const known = [...all.flatMap(({ names }) => names), ...gpus.flatMap((gpu) => [String(gpu.index), gpu.uuid])]
   const lower = new Set(known.map((name) => name.toLowerCase()))
   return {
@@ -75,13 +77,13 @@ function choose(
 }
 
 /** In WSL each job can use all GPUs, so only one is offered. */
-function shareable(cards: Gpu[]): { cards: Gpu[]; hidden: string[] } {
-  const shared = cards.filter(({ device }) => device?.driver === 'wsl')
-  if (shared.length < 2) return { cards, hidden: [] }
+function shareable(gpus: Gpu[]): { offered: Gpu[]; hidden: string[] } {
+  const shared = gpus.filter(({ device }) => device?.driver === 'wsl')
+  if (shared.length < 2) return { offered: gpus, hidden: [] }
   const [best, ...others] = shared.toSorted((a, b) => b.vramMib - a.vramMib)
   const names = others.map(({ model }) => model.toUpperCase()).join(', ')
   return {
-    cards: cards.filter((card) => card === best || !shared.includes(card)),
+    offered: gpus.filter((gpu) => gpu === best || !shared.includes(gpu)),
     hidden: [
       `in WSL a job can use all GPUs of the machine, so only the ${best?.model.toUpperCase()} is offered and not: ${names}; --gpu-ids chooses another one`
     ]
@@ -92,23 +94,23 @@ function withoutSlice({ index }: NvidiaGpu): string {
   return `GPU ${index} is in MIG mode and has no slice, so it is not offered: nvidia-smi mig -cgi … -C creates one`
 }
 
-function cardsOf(gpu: NvidiaGpu): Gpu[] {
+function gpusOf(gpu: NvidiaGpu): Gpu[] {
   const compute = gpu.computeCapability === '' ? {} : { compute: gpu.computeCapability }
   if (!gpu.migEnabled) {
     const device = { uuid: gpu.uuid, minor: gpu.minor, ...(gpu.isWsl === true ? { driver: 'wsl' as const } : {}) }
-    return [{ ...cardOf(gpu.uuid, gpu.name, gpu.vramMib), ...compute, device }]
+    return [{ ...gpuOf(gpu.uuid, gpu.name, gpu.vramMib), ...compute, device }]
   }
   return gpu.mig.map((slice) => ({
-    ...cardOf(slice.uuid, `${gpu.name} MIG ${slice.profile}`, slice.vramMib),
+    ...gpuOf(slice.uuid, `${gpu.name} MIG ${slice.profile}`, slice.vramMib),
     ...compute,
     device: { uuid: slice.uuid, minor: gpu.minor, migCapabilityPaths: slice.capabilityPaths }
   }))
 }
 
-function amdCard({ id, name, vramMib, renderMinor }: AmdGpu): Gpu {
-  return { ...cardOf(id, name, vramMib), device: { uuid: id, minor: renderMinor, driver: 'amd' } }
+function amdGpu({ id, name, vramMib, renderMinor }: AmdGpu): Gpu {
+  return { ...gpuOf(id, name, vramMib), device: { uuid: id, minor: renderMinor, driver: 'amd' } }
 }
 
-function cardOf(unit: UnitId, name: string, vramMib: number): Gpu {
+function gpuOf(unit: UnitId, name: string, vramMib: number): Gpu {
   return { unit, model: gpuClass(name), vramMib, memoryGb: marketedGb(name, vramMib), claimed: false }
 }

@@ -1,4 +1,4 @@
-/** Reads the rows of `nvidia-smi --query-gpu`, and says for each card that cannot be offered why, and what helps. */
+/** Reads the rows of `nvidia-smi --query-gpu`, and says for each GPU that cannot be offered why, and what helps. */
 import { cudaVersionOf } from './cuda-versions.ts'
 import type { NvidiaGpu } from './nvidia.ts'
 
@@ -14,15 +14,15 @@ export const FIELDS = [
 ]
 /** Drivers before R510 do not know this field and refuse the whole query. */
 export const NEWER_FIELD = 'compute_cap'
-/** A card that needs a reset says so here, and still tells its name and memory. */
+/** A GPU that needs a reset says so here, and still tells its name and memory. */
 export const STATE_FIELD = 'pstate'
 
-/** A card as `nvidia-smi` describes it, without what its driver's files say. */
+/** A GPU as `nvidia-smi` describes it, without what its driver's files say. */
 export type GpuRow = Omit<NvidiaGpu, 'minor' | 'mig' | 'isWsl'>
 
 export interface GpuRows {
   gpus: GpuRow[]
-  /** One sentence for each card that is left out or damaged. */
+  /** One sentence for each GPU that is left out or damaged. */
   problems: string[]
 }
 
@@ -47,7 +47,7 @@ export function parseGpuRows(text: string, machineMib = 0): GpuRows {
     gpus,
     problems: [
       ...rows.filter((row) => typeof row === 'string'),
-      ...[...text.matchAll(NO_HANDLE)].map(([, card = '', reason = '']) => unreachable(card, reason)),
+      ...[...text.matchAll(NO_HANDLE)].map(([, label = '', reason = '']) => unreachable(label, reason)),
       ...[...text.matchAll(CORRUPT_INFOROM)].map(([, bus = '']) => damaged(bus, rows))
     ]
   }
@@ -58,19 +58,19 @@ interface ReadRow {
   bus: string
 }
 
-/** A card, or the sentence that says why it is left out. */
+/** A GPU, or the sentence that says why it is left out. */
 function readRow(values: readonly string[], machineMib: number): ReadRow | string {
   const [index = '', uuid = '', name = '', memory = '', driver = '', bus = '', utilisation = '', mig, ...rest] = values
-  const card = `GPU ${index} (${name.startsWith('[') ? 'unknown product' : name})`
+  const label = `GPU ${index} (${name.startsWith('[') ? 'unknown product' : name})`
   const fault = faultOf(index, values)
-  if (fault !== undefined) return `${card} is not offered: ${fault}`
+  if (fault !== undefined) return `${label} is not offered: ${fault}`
   if (JETSON.test(name))
-    return `${card} is not offered: jobs cannot use the GPU of this Jetson yet; its CPU is offered instead`
+    return `${label} is not offered: jobs cannot use the GPU of this Jetson yet; its CPU is offered instead`
   const vramMib = Number(memory) || (UNIFIED_MEMORY.test(name) ? machineMib : 0)
   if (!(vramMib > 0))
-    return `${card} is not offered: its driver does not report how much memory it has (${memory}); update the driver`
+    return `${label} is not offered: its driver does not report how much memory it has (${memory}); update the driver`
   if (!/^GPU-[0-9a-f-]+$/i.test(uuid))
-    return `${card} is not offered: its driver does not report its UUID (${uuid}); update the driver`
+    return `${label} is not offered: its driver does not report its UUID (${uuid}); update the driver`
   const gpu = {
     index: Number(index),
     uuid,
@@ -85,13 +85,13 @@ function readRow(values: readonly string[], machineMib: number): ReadRow | strin
   return { gpu, bus }
 }
 
-/** What the driver's errors among the values say about the card. Undefined if there are none. */
+/** What the driver's errors among the values say about the GPU. Undefined if there are none. */
 function faultOf(index: string, values: readonly string[]): string | undefined {
   const text = values.join()
   if (/\[GPU requires reset\]/i.test(text))
     return `it needs a reset; run \`sudo nvidia-smi --gpu-reset -i ${index}\` while no program uses it, or restart the machine`
   if (/\[GPU is lost\]/i.test(text)) return LOST
-  // Its load alone may be unknown while the card works.
+  // Its load alone may be unknown while the GPU works.
   if (/\[Unknown Error\]/i.test(values.slice(0, FIELDS.indexOf('utilization.gpu')).join()))
     return 'its driver reports an unknown error; restart the machine, and look for Xid errors in `dmesg`'
   return undefined
@@ -99,17 +99,17 @@ function faultOf(index: string, values: readonly string[]): string | undefined {
 
 const LOST = 'the machine has lost contact with it; restart the machine, and check its power cables and its slot'
 
-/** `card` is an index, a bus address, or both, as in `GPU6: 0000:C1:00.0`. */
-function unreachable(card: string, reason: string): string {
+/** `label` is an index, a bus address, or both, as in `GPU6: 0000:C1:00.0`. */
+function unreachable(label: string, reason: string): string {
   const why = /lost/i.test(reason) ? LOST : `${LOST} (${reason.trim()})`
-  return `GPU ${card} is not offered: ${why}`
+  return `GPU ${label} is not offered: ${why}`
 }
 
-/** Most of these cards work, so they are offered. The test of each card finds those that do not. */
+/** Most of these GPUs work, so they are offered. The test of each GPU finds those that do not. */
 function damaged(bus: string, rows: ReadonlyArray<ReadRow | string>): string {
   const row = rows.find((row) => typeof row !== 'string' && shortBus(row.bus) === shortBus(bus)) as ReadRow | undefined
-  const card = row === undefined ? `at ${bus}` : `${row.gpu.index} (${row.gpu.name})`
-  return `GPU ${card} has a damaged infoROM, which holds its settings; it may still work, otherwise exclude it with --gpu-ids and have it repaired`
+  const label = row === undefined ? `at ${bus}` : `${row.gpu.index} (${row.gpu.name})`
+  return `GPU ${label} has a damaged infoROM, which holds its settings; it may still work, otherwise exclude it with --gpu-ids and have it repaired`
 }
 
 /** nvidia-smi writes a bus address with 4 or 8 digits before the first colon. */

@@ -6,8 +6,8 @@ import { makeUnits } from './units.ts'
 
 const uuid = (index: number): string => `GPU-${String(index).repeat(8)}-5a0f-3f2b-9a53-6a1b0c7d2e11`
 
-/** A healthy card, with what its owner's driver printed. */
-function card(index: number, name: string, memory: string, fields: Gpu = {}): Gpu {
+/** A healthy GPU, with what its owner's driver printed. */
+function gpuRow(index: number, name: string, memory: string, fields: Gpu = {}): Gpu {
   return {
     index: String(index),
     uuid: uuid(index),
@@ -21,11 +21,11 @@ function card(index: number, name: string, memory: string, fields: Gpu = {}): Gp
     ...fields
   }
 }
-const ADA = card(1, 'NVIDIA GeForce RTX 4090', '24564')
+const ADA = gpuRow(1, 'NVIDIA GeForce RTX 4090', '24564')
 
 test('eight GPUs need one call, since each call can take seconds for each GPU', async (t) => {
-  const cards = Array.from({ length: 8 }, (_, index) => card(index, 'NVIDIA H100 80GB HBM3', '81559'))
-  const places = standIn(t, { cards })
+  const gpuRows = Array.from({ length: 8 }, (_, index) => gpuRow(index, 'NVIDIA H100 80GB HBM3', '81559'))
+  const places = standIn(t, { gpuRows })
   const { gpus, problems } = await detectNvidia(places)
   t.is(gpus.length, 8)
   t.deepEqual(problems, [])
@@ -34,7 +34,9 @@ test('eight GPUs need one call, since each call can take seconds for each GPU', 
 
 test('the slices of a divided GPU are listed beside the first call, with their device nodes', async (t) => {
   const places = standIn(t, {
-    cards: [card(0, 'NVIDIA A100-SXM4-40GB', '40960', { 'mig.mode.current': 'Enabled', 'utilization.gpu': '[N/A]' })],
+    gpuRows: [
+      gpuRow(0, 'NVIDIA A100-SXM4-40GB', '40960', { 'mig.mode.current': 'Enabled', 'utilization.gpu': '[N/A]' })
+    ],
     list: `GPU 0: NVIDIA A100-SXM4-40GB (UUID: ${uuid(0)})
   MIG 3g.20gb     Device  0: (UUID: MIG-c6d4f1ef-42e4-5de3-91c7-45d71c87eb3f)
 `,
@@ -56,10 +58,10 @@ test('the slices of a divided GPU are listed beside the first call, with their d
   t.is(places.calls().length, 3)
 })
 
-test('a corrupt infoROM ends nvidia-smi with 14 after valid rows: all cards stay, and the damaged one is named', async (t) => {
-  const cards = [card(0, 'Tesla P100-PCIE-16GB', '16280'), ADA]
+test('a corrupt infoROM ends nvidia-smi with 14 after valid rows: all GPUs stay, and the damaged one is named', async (t) => {
+  const gpuRows = [gpuRow(0, 'Tesla P100-PCIE-16GB', '16280'), ADA]
   const after = 'WARNING: infoROM is corrupted at gpu 0000:0B:00.0\n'
-  const { gpus, problems } = await detectNvidia(standIn(t, { cards, after, code: 14 }))
+  const { gpus, problems } = await detectNvidia(standIn(t, { gpuRows, after, code: 14 }))
   t.deepEqual(
     gpus.map(({ name }) => name),
     ['Tesla P100-PCIE-16GB', 'NVIDIA GeForce RTX 4090']
@@ -68,12 +70,12 @@ test('a corrupt infoROM ends nvidia-smi with 14 after valid rows: all cards stay
   t.regex(problems[0] ?? '', /^GPU 0 \(Tesla P100-PCIE-16GB\) has a damaged infoROM/)
 })
 
-test('a card that needs a reset still tells its name and memory, and is left out by name', async (t) => {
-  const broken = card(0, 'NVIDIA GeForce RTX 5090', '32607', {
+test('a GPU that needs a reset still tells its name and memory, and is left out by name', async (t) => {
+  const broken = gpuRow(0, 'NVIDIA GeForce RTX 5090', '32607', {
     'utilization.gpu': '[N/A]',
     pstate: '[GPU requires reset]'
   })
-  const { gpus, problems } = await detectNvidia(standIn(t, { cards: [broken, ADA] }))
+  const { gpus, problems } = await detectNvidia(standIn(t, { gpuRows: [broken, ADA] }))
   t.deepEqual(
     gpus.map(({ index }) => index),
     [1]
@@ -97,8 +99,8 @@ const lost: Array<[text: string, named: RegExp]> = [
   ]
 ]
 for (const [unreachable, named] of lost)
-  test(`the other cards are offered although nvidia-smi ends with: ${unreachable.trim()}`, async (t) => {
-    const { gpus, problems } = await detectNvidia(standIn(t, { cards: [ADA], unreachable, list: LIST }))
+  test(`the other GPUs are offered although nvidia-smi ends with: ${unreachable.trim()}`, async (t) => {
+    const { gpus, problems } = await detectNvidia(standIn(t, { gpuRows: [ADA], unreachable, list: LIST }))
     t.deepEqual(
       gpus.map(({ name }) => name),
       ['NVIDIA GeForce RTX 4090']
@@ -109,26 +111,26 @@ for (const [unreachable, named] of lost)
 
 test('a message ends with its line, and rows after it count', async (t) => {
   const before = 'Unable to determine the device handle for GPU0: Unknown Error\nan unknown line\n'
-  const { gpus, problems } = await detectNvidia(standIn(t, { cards: [ADA], before, code: 15 }))
+  const { gpus, problems } = await detectNvidia(standIn(t, { gpuRows: [ADA], before, code: 15 }))
   t.is(gpus.length, 1)
   t.is(problems.length, 1)
   t.regex(problems[0] ?? '', /\(Unknown Error\)$/)
 })
 
 test('a driver that is too old for a field is asked again without it', async (t) => {
-  const places = standIn(t, { cards: [ADA], unknownFields: ['compute_cap'] })
+  const places = standIn(t, { gpuRows: [ADA], unknownFields: ['compute_cap'] })
   const { gpus } = await detectNvidia(places)
   t.like(gpus[0], { computeCapability: '', vramMib: 24_564 })
   t.is(places.calls().length, 2)
 })
 
 test('GPUs that share the machine’s memory have its size, and others whose size is unknown are named', async (t) => {
-  const cards = [
-    card(0, 'NVIDIA GB10', '[N/A]', { compute_cap: '12.1' }),
-    card(1, 'NVIDIA Thor', '[N/A]', { compute_cap: '11.0' }),
-    card(2, 'NVIDIA Unheard 9000', '[Not Supported]')
+  const gpuRows = [
+    gpuRow(0, 'NVIDIA GB10', '[N/A]', { compute_cap: '12.1' }),
+    gpuRow(1, 'NVIDIA Thor', '[N/A]', { compute_cap: '11.0' }),
+    gpuRow(2, 'NVIDIA Unheard 9000', '[Not Supported]')
   ]
-  const { gpus, problems } = await detectNvidia({ ...standIn(t, { cards }), machineMib: 124_610 })
+  const { gpus, problems } = await detectNvidia({ ...standIn(t, { gpuRows }), machineMib: 124_610 })
   t.deepEqual(
     gpus.map(({ name, vramMib }) => [name, vramMib]),
     [
@@ -141,8 +143,8 @@ test('GPUs that share the machine’s memory have its size, and others whose siz
 })
 
 test('in WSL one GPU is offered, through the device node of Windows, since a job can use them all', async (t) => {
-  const cards = [card(0, 'NVIDIA GeForce RTX 3060', '12288'), card(1, 'NVIDIA GeForce RTX 4090', '24564')]
-  const places = standIn(t, { cards, driverFiles: { 'dev/dxg': '' } })
+  const gpuRows = [gpuRow(0, 'NVIDIA GeForce RTX 3060', '12288'), gpuRow(1, 'NVIDIA GeForce RTX 4090', '24564')]
+  const places = standIn(t, { gpuRows, driverFiles: { 'dev/dxg': '' } })
   const { gpus } = await detectNvidia({ ...places, deviceFolder: join(places.path, 'dev') })
   const { units, devices, problems } = makeUnits({ cores: 16, memoryMib: 32_000, gpus }, {})
   t.deepEqual(
@@ -164,7 +166,7 @@ test('an older Jetson is told as not supported', async (t) => {
     name: 'Orin (nvgpu)',
     driver_version: '540.4.0'
   }
-  const { gpus, problems } = await detectNvidia({ ...standIn(t, { cards: [orin] }), machineMib: 62_000 })
+  const { gpus, problems } = await detectNvidia({ ...standIn(t, { gpuRows: [orin] }), machineMib: 62_000 })
   t.deepEqual(gpus, [])
   t.regex(problems.join('\n'), /^GPU 0 \(Orin \(nvgpu\)\) is not offered: .*Jetson.*its CPU is offered/)
 })
@@ -196,7 +198,7 @@ for (const [before, code, said] of failures)
     t.regex(problems[0] ?? '', said)
   })
 
-test('a driver without a card is no problem, and one whose card does not start is', async (t) => {
+test('a driver without a GPU is no problem, and one whose GPU does not start is', async (t) => {
   const nothing = { before: 'No devices were found\n', code: 6 }
   t.deepEqual(await detectNvidia(standIn(t, nothing)), { gpus: [], problems: [] })
   const driverFiles = { 'nvidia/gpus/0000:18:00.0/information': 'Model: \t\t Unknown\nDevice Minor: \t 0\n' }

@@ -37,7 +37,7 @@ export interface NvidiaGpu {
 /** The GPUs of the machine. */
 export interface NvidiaReport {
   gpus: NvidiaGpu[]
-  /** What is wrong with the driver or single cards, and what helps, one sentence each. */
+  /** What is wrong with the driver or single GPUs, and what helps, one sentence each. */
   problems: string[]
 }
 
@@ -94,7 +94,7 @@ async function queryGpus(smi: Smi, uuids: readonly string[] = []): Promise<SmiOu
 }
 
 /**
- * With a card that does not answer, nvidia-smi may end before it lists the others. `nvidia-smi -L` names those that
+ * With a GPU that does not answer, nvidia-smi may end before it lists the others. `nvidia-smi -L` names those that
  * answer, and they are asked again by name.
  */
 async function readRows(output: SmiOutput, machineMib: number, smi: Smi): Promise<GpuRows> {

@@ -40,9 +40,9 @@ export interface Units {
  * @throws GpuGrammarError if the claimed GPUs are not valid
  */
 export function makeUnits(machine: Machine, settings: UnitSettings): Units {
-  const { cards, problems } = selectGpus(machine, settings.gpuIds)
+  const { offered, problems } = selectGpus(machine, settings.gpuIds)
   const claimed = parseClaimedGpus(settings.claimGpus ?? '').map((gpu) => ({ ...gpu, claimed: true }))
-  const all: Gpu[] = [...cards, ...claimed]
+  const all: Gpu[] = [...offered, ...claimed]
   const shared = {
     cpus: Math.min(settings.cpus ?? machine.cores, machine.cores),
     memoryMib: offeredMemoryMib(machine.memoryMib, settings.memoryMib)
@@ -50,7 +50,7 @@ export function makeUnits(machine: Machine, settings: UnitSettings): Units {
   const shares = divide(shared, all.length, settings.cpuUnitCores)
   return {
     units: [
-      ...all.map(({ device: _, ...card }) => ({ ...card, ...shares.gpu })),
+      ...all.map(({ device: _, ...gpu }) => ({ ...gpu, ...shares.gpu })),
       ...(shares.cpu === undefined ? [] : [{ ...CPU, ...shares.cpu }])
     ],
     devices: new Map(all.flatMap(({ unit, device }) => (device === undefined ? [] : [[unit, device] as const]))),

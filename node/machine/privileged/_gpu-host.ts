@@ -61,7 +61,7 @@ mknod -m 666 /dev/$node c $module $number
 const INFORMATION = (minor: number): string =>
   `Model: \t\t NVIDIA A100-SXM4-40GB\nIRQ:   \t\t 12${minor}\nGPU UUID: \t GPU-${minor}\nDevice Minor: \t ${minor}\nGPU Excluded:\t No\n`
 
-/** What such a host has after a boot, by path in its folder: two cards, the first of which has a MIG slice. */
+/** What such a host has after a boot, by path in its folder: two GPUs, the first of which has a MIG slice. */
 const FILES: Record<string, string> = {
   devices:
     'Character devices:\n  1 mem\n195 nvidia\n195 nvidiactl\n510 nvidia-uvm\n511 nvidia-caps\n\nBlock devices:\n',

@@ -198,7 +198,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     onResolved: rules.trust,
     resolveTxt: options.resolveTxt
   })
-  const door = createAdmission(node, { maxConnections, publicPeers, joiner, needsRelay: reach.needsRelay })
+  const admission = createAdmission(node, { maxConnections, publicPeers, joiner, needsRelay: reach.needsRelay })
   const tableRefresh = createTableRefresh(node, profile.refreshTableMs)
   const gossipRepair = createGossipRepair(node, gossip, profile)
 
@@ -225,7 +225,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     publicAddresses: () => publicAddresses.list(node.getMultiaddrs()),
     start: async () => {
       await remembered?.open()
-      await door.start()
+      await admission.start()
       try {
         await node.start()
       } catch (cause) {
@@ -252,7 +252,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     stop: async () => {
       pulse.stop()
       joinerMemory.stop()
-      door.stop()
+      admission.stop()
       tableRefresh.stop()
       const stopParts = async (): Promise<void> => {
         await Promise.all([gossipRepair.stop(), topicPeering.stop(), reach.stop(), joiner.stop(), adverts.stop()])

@@ -14,17 +14,17 @@ const MAX_REPLIES_PER_SECOND = 2_000
 export class Mirror {
   readonly #main: Socket
   readonly #other: Socket
-  readonly #otherDoor: DatagramPort
+  readonly #otherSender: DatagramPort
   #second = 0
   #replies = 0
 
   private constructor(main: Socket, other: Socket) {
     this.#main = main
     this.#other = other
-    this.#otherDoor = datagramPort(other)
+    this.#otherSender = datagramPort(other)
     for (const socket of [main, other]) {
-      const door = datagramPort(socket)
-      door.listen((bytes, from) => this.#answer(door, bytes, from))
+      const receiver = datagramPort(socket)
+      receiver.listen((bytes, from) => this.#answer(receiver, bytes, from))
       socket.on('error', () => {})
       socket.unref()
     }
@@ -48,12 +48,12 @@ export class Mirror {
     this.#other.close()
   }
 
-  #answer(door: DatagramPort, bytes: Uint8Array, from: Endpoint): void {
+  #answer(receiver: DatagramPort, bytes: Uint8Array, from: Endpoint): void {
     const request = decodeRequest(bytes)
     if (request === undefined || !this.#mayReply()) return
     const reply = encodeReply({ id: request.id, mapped: from, otherPort: this.#other.address().port })
-    const replyDoor = request.fromOtherPort ? this.#otherDoor : door
-    replyDoor.send(reply, from)
+    const sender = request.fromOtherPort ? this.#otherSender : receiver
+    sender.send(reply, from)
   }
 
   #mayReply(): boolean {

@@ -55,7 +55,7 @@ test('an invitation is for one node, until it is withdrawn', async (t) => {
   await t.throwsAsync(ben.services.joined.join(invitation, undefined, isTaken), { message: /no longer valid/ })
 })
 
-test('limits of an invitation reach the programs behind it, and its key opens no other door', async (t) => {
+test('limits of an invitation reach the programs behind it, and its key works at no other listener', async (t) => {
   const { owner, anna, invite, clientOf } = await start(t)
   const invitation = await invite({ requestsPerMinute: 1 })
   await anna.services.joined.join(invitation, undefined, isTaken)

@@ -17,7 +17,7 @@ import type { P2p } from '../../../node/network/p2p/p2p.ts'
 import { createPeerStore } from '../../../node/network/p2p/peers/store.ts'
 import type { PeerSource } from '../../../node/network/p2p/peer-source.ts'
 
-export type JoinTask = 'junk' | 'month' | 'door' | 'idle'
+export type JoinTask = 'junk' | 'month' | 'admission' | 'idle'
 
 /** A value of a figure, and a line about it. */
 export interface JoinReply {
@@ -32,7 +32,7 @@ const LIMIT_MS = 30_000
 /** After this time a network of dozens of new nodes has come to rest. */
 const SETTLE_MS = 60_000
 /** Ten newcomers join in this time, and those that are sent on have gone. */
-const DOOR_ROUND_MS = 20_000
+const ADMISSION_ROUND_MS = 20_000
 
 /** A host in a part of the internet of its own. */
 const hostAt = (at: number): string => `45.${at}.0.1`
@@ -156,16 +156,16 @@ async function serve(p2p: P2p): Promise<void> {
   await once(process, 'disconnect')
 }
 
-/** Most of the door's connections are taken by nodes that only ask for jobs, as most of those that come. */
-async function door(): Promise<void> {
-  const apart = await startApart('door-node')
+/** Most of the bootstrap node's connections are taken by nodes that only ask for jobs, as most of those that come. */
+async function admission(): Promise<void> {
+  const apart = await startApart('admission-node')
   const options = { sources: [listOf(apart.addrs)], numbers: { wantedConnections: 3 } }
   await startMembers(2, 5, options)
   for (let at = 0; at < 33; at++) await start(options)
   await sleep(SETTLE_MS)
   const restMs = async (): Promise<number> => {
     const from = await apart.cpuMs()
-    await sleep(DOOR_ROUND_MS)
+    await sleep(ADMISSION_ROUND_MS)
     return (await apart.cpuMs()) - from
   }
   let beforeMs = await restMs()
@@ -212,14 +212,14 @@ async function idleNode(wantedConnections: number): Promise<void> {
 }
 
 const [, , task = ''] = process.argv
-if (['junk', 'month', 'door', 'idle'].includes(task)) {
+if (['junk', 'month', 'admission', 'idle'].includes(task)) {
   execFileSync('ip', ['link', 'set', 'lo', 'up'])
   execFileSync('ip', ['route', 'add', '46.0.0.0/8', 'dev', 'lo'])
   for (let at = 1; at < 70; at++) execFileSync('ip', ['address', 'add', `${hostAt(at)}/32`, 'dev', 'lo'])
 }
 const roles: Record<string, () => Promise<void>> = {
-  ...{ junk, month, door, idle },
-  'door-node': async () =>
+  ...{ junk, month, admission, idle },
+  'admission-node': async () =>
     await serve(await start({ listen: [addressAt(1)], announce: [addressAt(1)], maxConnections: 40 })),
   'idle-looking': async () => await idleNode(12),
   'idle-resting': async () => await idleNode(0)

@@ -56,7 +56,7 @@ export const admissionBench: Bench = {
     { name: 'join_door_outside', unit: '', goal: 0, better: 'less', pick: most }
   ],
   missing,
-  run: async (report) => await runLab('door', report)
+  run: async (report) => await runLab('admission', report)
 }
 
 /** A node with 3 peers that looks for more among 500 that have gone, and one that looks for none. */

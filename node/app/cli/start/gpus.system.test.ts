@@ -9,7 +9,7 @@ const asRoot = isRoot ? test : test.skip
 type Models = Array<{ model: string }>
 
 asRoot('[needs root] the start waits for one call of nvidia-smi, also with eight slow GPUs', async (t) => {
-  const cards = Array.from({ length: 8 }, (_, index) => ({
+  const gpuRows = Array.from({ length: 8 }, (_, index) => ({
     index: String(index),
     uuid: `GPU-${String(index).repeat(8)}-5a0f-3f2b-9a53-6a1b0c7d2e11`,
     name: 'NVIDIA H100 80GB HBM3',
@@ -18,7 +18,7 @@ asRoot('[needs root] the start waits for one call of nvidia-smi, also with eight
     compute_cap: '9.0'
   }))
   // Whatever asks nvidia-smi a second time gets no answer, so the start must not wait for it.
-  const { path, calls } = standIn(t, { cards, delayMs: 2000, answersOnce: true })
+  const { path, calls } = standIn(t, { gpuRows, delayMs: 2000, answersOnce: true })
   const place = makePlace(t)
   const env = {
     ...place.env,

@@ -37,8 +37,8 @@ export async function openHosting(
   const options: HostingOptions = {
     ...{ config, version, clock, bulk, self, events, stateOf: link.stateOf },
     leased: () => leasedUnits(link.stateOf()),
-    makeWork(host, { layers, pythons, cards, imageLayers, volumes }) {
-      cards?.samples.subscribe((samples) => {
+    makeWork(host, { layers, pythons, gpus, imageLayers, volumes }) {
+      gpus?.samples.subscribe((samples) => {
         measureGpus(metrics.gpus, samples)
         machineUsage.addGpus(gpuLevels(host.resources, samples))
       })
@@ -48,7 +48,7 @@ export async function openHosting(
         ...(volumes && { volumes }),
         ...(pythons && { pythons }),
         ...(imageLayers && { images: { registries, packages, layers: imageLayers } }),
-        ...(cards && { cards: cards.samples, cardFaults: cards.faults })
+        ...(gpus && { gpuSamples: gpus.samples, gpuFaults: gpus.faults })
       })
     },
     probe: async (before) => await probe({ ...config, offer: true }, before)

@@ -81,7 +81,10 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
     archiveSketch: needs.archiveSketch,
     features: needs.features,
     gpus: needs.gpus,
-    cards: { driver: row.grant.versions.driver ?? '', compute: row.grant.units.flatMap((unit) => unit.compute || []) },
+    gpuVersions: {
+      driver: row.grant.versions.driver ?? '',
+      compute: row.grant.units.flatMap((unit) => unit.compute || [])
+    },
     isElastic,
     isRunning: isRunning(row.phase),
     hasSetup: needs.features?.includes(Feature.setup) === true,

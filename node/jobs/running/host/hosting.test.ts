@@ -48,7 +48,7 @@ test('a machine that could not be prepared is prepared at the next look', async 
   t.is((await hosting.settings()).runtimeMissing, '')
 })
 
-test('on a machine with cards of AMD alone, no job gets one before its test', async (t) => {
+test('on a machine with AMD GPUs alone, no job gets one before its test', async (t) => {
   const unit = { unit: 'AMD-0000:83:00.0', model: 'mi300x' }
   const devices = new Map([[unit.unit, { uuid: unit.unit, minor: 128, driver: 'amd' }]])
   const options = {

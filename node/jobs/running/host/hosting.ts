@@ -36,7 +36,7 @@ export interface HostParts {
   layers?: Layers | undefined
   /** The versions of Python besides its own. */
   pythons?: Pythons | undefined
-  cards?: Gpus | undefined
+  gpus?: Gpus | undefined
   /** The unpacked layers of container images. */
   imageLayers?: LayerStore | undefined
   volumes?: VolumeStore
@@ -65,7 +65,7 @@ export class Hosting {
   #work: WorkRuntime
   #environments: Environments | undefined
   #pythons: Pythons | undefined
-  #cards: Gpus | undefined
+  #gpus: Gpus | undefined
   #imageLayers: LayerStore | undefined
   #onChange = (): void => {}
   #retrying: Promise<void> | undefined
@@ -143,7 +143,7 @@ export class Hosting {
     const environments = { ...(await this.#environments?.settings()), ...(await this.#pythonSettings()) }
     environments.reusable?.push(...((await this.#pythons?.reusable()) ?? []))
     // The GPUs are looked at last, because one that fails while the environments are read must not be offered.
-    const { units = this.#host.resources?.units ?? [], withheld = [], testing = [] } = this.#cards?.settings() ?? {}
+    const { units = this.#host.resources?.units ?? [], withheld = [], testing = [] } = this.#gpus?.settings() ?? {}
     const heldImages = this.#imageLayers?.images ?? []
     return {
       units,
@@ -188,14 +188,14 @@ export class Hosting {
     this.#environments = await openEnvironments(config, host, clock)
     this.#environments?.subscribe(() => this.#onChange())
     this.#pythons = await openPythons(this.#options, host, () => this.#onChange())
-    this.#cards = await openCards(this.#options, host)
-    this.#cards?.subscribe(() => this.#onChange())
+    this.#gpus = await openGpus(this.#options, host)
+    this.#gpus?.subscribe(() => this.#onChange())
     this.#imageLayers = await openImageLayers(config, host, () => this.#onChange())
     const { layers } = this.#environments ?? {}
     this.#work = makeWork(host, {
       layers,
       pythons: this.#pythons,
-      cards: this.#cards,
+      gpus: this.#gpus,
       imageLayers: this.#imageLayers,
       volumes: this.volumes
     })
@@ -208,7 +208,7 @@ export class Hosting {
    */
   keepReady(): void {
     if (this.#host.missing.length > 0) return
-    this.#cards?.start()
+    this.#gpus?.start()
     void this.#host.privileged?.keepReady?.(1).catch((error: Error) => {
       this.#warnings = [
         `jobs start 50 ms later here, because job networks cannot be created in advance: ${error.message}`
@@ -217,8 +217,8 @@ export class Hosting {
   }
 
   /** Tests the GPUs that have failed their test, and resolves when that is done. */
-  async testCards(): Promise<void> {
-    await this.#cards?.retry()
+  async testGpus(): Promise<void> {
+    await this.#gpus?.retry()
   }
 
   /** Lets a requester measure the units of this machine. @throws TransferError */
@@ -228,7 +228,7 @@ export class Hosting {
 
   /** Gives the GPUs another power limit, also those on which jobs run. */
   async limitPower(setting: string): Promise<void> {
-    await this.#cards?.limitPower(setting)
+    await this.#gpus?.limitPower(setting)
     await this.#work.limitPower()
   }
 
@@ -241,7 +241,7 @@ export class Hosting {
     this.#onChange = () => {}
     await this.#retrying?.catch(() => {})
     await this.#host.privileged?.keepReady?.(0)
-    await Promise.all([this.#work.close(), this.#cards?.close()])
+    await Promise.all([this.#work.close(), this.#gpus?.close()])
     await this.volumes.close()
     await Promise.all([this.#environments?.close(), this.#pythons?.close(), this.#imageLayers?.close()])
   }
@@ -285,7 +285,7 @@ async function openPythons(
 }
 
 /** A machine without GPUs loads none of this. */
-async function openCards(options: HostingOptions, host: Host): Promise<Gpus | undefined> {
+async function openGpus(options: HostingOptions, host: Host): Promise<Gpus | undefined> {
   const { config, clock, self, leased, stateOf, events } = options
   const { resources } = host
   if (resources === undefined || resources.gpus.length + resources.devices.size === 0) return undefined

@@ -24,8 +24,8 @@ export interface WorkContext
       | 'layers'
       | 'pythons'
       | 'images'
-      | 'cards'
-      | 'cardFaults'
+      | 'gpuSamples'
+      | 'gpuFaults'
       | 'hostPolicy'
     >,
     Pick<WorkOptions, 'storages' | 'saved' | 'publicAddresses' | 'meetingPoints' | 'clock' | 'report' | 'emit'> {

@@ -22,11 +22,11 @@ function folder(t: ExecutionContext): string {
 }
 
 async function open(t: ExecutionContext, env?: Record<string, string>, maxBytes = Infinity) {
-  const { door, url } = await openJobApi(t)
+  const { jobApi, url } = await openJobApi(t)
   const over = new AbortController()
   t.teardown(() => over.abort())
   const access = env && { settings: async () => ({ env, readOnly: [] }), maxBytes }
-  door.add(new PackageIndex({ access: () => access, signal: over.signal, onError: () => {} }))
+  jobApi.add(new PackageIndex({ access: () => access, signal: over.signal, onError: () => {} }))
   const get = async (path = '/pypi/simple/a/', accept = JSON_PAGE) => await fetch(url + path, { headers: { accept } })
   return { url, get, files: async () => ((await (await get()).json()) as { files: ListedFile[] }).files }
 }

@@ -64,20 +64,20 @@ test('a provider with an older driver leaves the job to others once the lock nam
   const torch = { name: 'torch', version: '2.15.0' }
   const lock = [{ name: 'cuda-toolkit', version: '13.2.2' }, torch]
   const gpus = { models: [], minMemoryGb: 0, maxMemoryGb: 0, count: 1 }
-  const cards = (driver: string, ...compute: string[]) => ({ driver, compute })
-  t.throws(() => checkGpus(lock, gpus, cards('572.83')), {
+  const gpuVersions = (driver: string, ...compute: string[]) => ({ driver, compute })
+  t.throws(() => checkGpus(lock, gpus, gpuVersions('572.83')), {
     code: LayerErrorCode.failed,
     message: 'torch 2.15.0 is built for CUDA 13, which needs driver 580 or newer; this provider has 572.83'
   })
-  t.throws(() => checkGpus(lock, gpus, cards('580.65.06', '8.0', '7.0')), {
+  t.throws(() => checkGpus(lock, gpus, gpuVersions('580.65.06', '8.0', '7.0')), {
     message: 'torch 2.15.0 is built for CUDA 13, which needs compute capability 7.5 or higher; this provider has 7.0'
   })
-  t.notThrows(() => checkGpus(lock, gpus, cards('580.65.06', '7.5')))
-  t.notThrows(() => checkGpus(lock, gpus, cards('')), 'not known')
-  t.notThrows(() => checkGpus([torch], gpus, cards('572.83', '7.0')), 'a build for CPUs')
-  t.notThrows(() => checkGpus(lock, undefined, cards('572.83', '7.0')), 'no GPUs')
+  t.notThrows(() => checkGpus(lock, gpus, gpuVersions('580.65.06', '7.5')))
+  t.notThrows(() => checkGpus(lock, gpus, gpuVersions('')), 'not known')
+  t.notThrows(() => checkGpus([torch], gpus, gpuVersions('572.83', '7.0')), 'a build for CPUs')
+  t.notThrows(() => checkGpus(lock, undefined, gpuVersions('572.83', '7.0')), 'no GPUs')
   const any = { ...gpus, minDriver: '0', minCompute: '0' }
-  t.notThrows(() => checkGpus(lock, any, cards('572.83', '7.0')), 'any driver and GPU will do')
+  t.notThrows(() => checkGpus(lock, any, gpuVersions('572.83', '7.0')), 'any driver and GPU will do')
 })
 
 test('a build asks for the GPUs that it has code for', (t) => {

@@ -248,11 +248,11 @@ test('members fetch from each other, and only with the bearer of the attempt', a
   const first = await lease(t, await cacheOf(t))
   first.begin([datasetOf(set)], new GatedSource('requester', set))
   await first.emitted('data:complete')
-  const door = new JobApiServer({ bearer: () => 'secret' }).add(first.data.meshRoute)
+  const jobApi = new JobApiServer({ bearer: () => 'secret' }).add(first.data.meshRoute)
   const listener = createServer().listen(0, '127.0.0.1')
   await new Promise((resolve) => listener.once('listening', resolve))
-  door.serve(listener)
-  t.teardown(() => door.close())
+  jobApi.serve(listener)
+  t.teardown(() => jobApi.close())
   const { port } = listener.address() as { port: number }
   const called: string[] = []
   const connect = async (name: string, at: number, host?: string): Promise<Socket> => {

@@ -138,7 +138,7 @@ export class LeaseEnvironment {
 
   async #make(layers: Layers | undefined): Promise<void> {
     const { info, emit, signal } = this.#options
-    const { requirements, driver, indexes = {}, gpus, cards, packageSketch } = info() ?? {}
+    const { requirements, driver, indexes = {}, gpus, gpuVersions, packageSketch } = info() ?? {}
     if (requirements === undefined) {
       this.#lock.resolve('')
       return await this.#attach({})
@@ -146,7 +146,7 @@ export class LeaseEnvironment {
     if (layers === undefined) throw new LayerError(LayerErrorCode.failed, 'this host does not build environments')
     const { text, isForeign, ...resolved } = await this.#findLock(layers, requirements, driver, indexes)
     let lock = this.#takeBuilds(resolved.lock)
-    if (gpus !== undefined && cards !== undefined) checkGpus(parseLock(lock), gpus, cards)
+    if (gpus !== undefined && gpuVersions !== undefined) checkGpus(parseLock(lock), gpus, gpuVersions)
     this.#known = lock
     this.#lock.resolve(resolved.lock)
     const members = this.#otherMembers()

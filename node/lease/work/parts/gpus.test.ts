@@ -11,8 +11,8 @@ function lease() {
   const unread: GpuFault[] = []
   const broken: string[] = []
   const end = new AbortController()
-  const cards = new LeaseGpus({
-    cardFaults: {
+  const gpus = new LeaseGpus({
+    gpuFaults: {
       subscribe(onFault) {
         listeners.add(onFault)
         return () => listeners.delete(onFault)
@@ -23,26 +23,26 @@ function lease() {
     signal: end.signal,
     onBroken: (reason) => broken.push(reason)
   })
-  return { cards, unread, broken, end, listeners }
+  return { gpus, unread, broken, end, listeners }
 }
 
 const fault = (id: string, isFatal: boolean) => ({ units: [id], reason: 'the GPU has fallen off the bus', isFatal })
 
-test('a program that fails just after its card broke is not to blame', async (t) => {
-  const { cards, unread, broken, end, listeners } = lease()
-  t.is(await cards.whyFailed(), undefined)
+test('a program that fails just after its GPU broke is not to blame', async (t) => {
+  const { gpus, unread, broken, end, listeners } = lease()
+  t.is(await gpus.whyFailed(), undefined)
   unread.push(fault('GPU-b', true))
-  t.is(await cards.whyFailed(), undefined, 'another card')
+  t.is(await gpus.whyFailed(), undefined, 'another GPU')
   unread.push(fault('GPU-a', false))
-  t.is(await cards.whyFailed(), TEXT)
+  t.is(await gpus.whyFailed(), TEXT)
   t.deepEqual(broken, [], 'the program could have gone on')
   end.abort()
   t.is(listeners.size, 0)
 })
 
-test('a lease ends at once if no program can go on with its card', async (t) => {
-  const { cards, unread, broken } = lease()
+test('a lease ends at once if no program can go on with its GPU', async (t) => {
+  const { gpus, unread, broken } = lease()
   unread.push(fault('GPU-a', true))
-  await cards.whyFailed()
+  await gpus.whyFailed()
   t.deepEqual(broken, [TEXT])
 })

@@ -5,7 +5,7 @@ import type { LeaseContext } from './parts.ts'
 
 export interface LeaseGpusOptions extends Pick<LeaseContext, 'signal'> {
   /** Absent on machines without GPUs. */
-  cardFaults?: GpuFaults
+  gpuFaults?: GpuFaults
   effect: { units: readonly UnitOffer[] }
   /** Called if the program cannot go on. */
   onBroken: (reason: string) => void
@@ -17,13 +17,13 @@ export class LeaseGpus {
 
   constructor(options: LeaseGpusOptions) {
     this.#options = options
-    const end = options.cardFaults?.subscribe((fault) => this.#onFault(fault))
+    const end = options.gpuFaults?.subscribe((fault) => this.#onFault(fault))
     if (end !== undefined) options.signal.addEventListener('abort', end, { once: true })
   }
 
   /** Why a program that has just failed is not to blame. Undefined if no GPU of the lease broke. */
   async whyFailed(): Promise<string | undefined> {
-    await this.#options.cardFaults?.look()
+    await this.#options.gpuFaults?.look()
     return this.#reason
   }
 

@@ -11,7 +11,7 @@ const PATIENCE_MS = 60_000
 /** Its downloads and connections end with the lease's programs. */
 export function addHub(
   context: LeaseContext & Pick<LeaseWorkOptions, 'bulk' | 'models' | 'client' | 'privileged' | 'traffic'>,
-  { door, data, network, program, reports }: Pick<LeaseParts, 'door' | 'data' | 'network' | 'program' | 'reports'>
+  { jobApi, data, network, program, reports }: Pick<LeaseParts, 'jobApi' | 'data' | 'network' | 'program' | 'reports'>
 ): void {
   const { self, name, requester, job, attempt, bulk, models, client, privileged, ended: signal } = context
   if (bulk === undefined || data === undefined) return
@@ -20,7 +20,7 @@ export function addHub(
     new HttpSource({
       id: peer,
       connect: async () => await privileged.connect(name, MESH_JOB_API_PORT, address),
-      headers: () => door.headers
+      headers: () => jobApi.headers
     })
   signal.addEventListener('abort', () => {
     for (const member of members ?? []) member.close()
@@ -38,6 +38,6 @@ export function addHub(
     onNote: async (text) => await program.say(`${HUB_NOTE}${text}`),
     onFailed: (error) => reports.fail(EndCause.dataFailed, error)
   })
-  door.own.add(hub)
+  jobApi.own.add(hub)
   data.hubFiles = hub.large
 }

@@ -85,7 +85,7 @@ export class LeaseImage {
 
   async #attachImage(): Promise<ImageSettings | undefined> {
     const { info, layers, lease, name, privileged, work, workDir, timeStep, signal, gpuCount } = this.#options
-    const { image: asked, command = [], data = [], gpus, cards, requester } = info() ?? {}
+    const { image: asked, command = [], data = [], gpus, gpuVersions, requester } = info() ?? {}
     if (asked === undefined) return undefined
     if (layers === undefined || privileged.attachImage === undefined)
       throw new ImageUseError(ImageUseErrorCode.failed, 'this host does not run container images')
@@ -95,7 +95,7 @@ export class LeaseImage {
     const folders = stored.layers.map((key) => join(layers.folder, key)).toReversed()
     const { settings: own, files } = readSettings(stored.config, folders)
     if (gpuCount > 0) checkCuda(folders)
-    const cudaCompat = compatFolder(folders, gpus, cards?.driver)
+    const cudaCompat = compatFolder(folders, gpus, gpuVersions?.driver)
     await work()
     signal.throwIfAborted()
     // As with Docker, a program without files of its own starts where its image says.

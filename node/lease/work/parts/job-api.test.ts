@@ -16,7 +16,7 @@ const moved: Privileged = {
 
 test('reports of the program are sent with the lease, and the last one is sent when the program has ended', async (t) => {
   const reports: Report[] = []
-  const door = new LeaseJobApi({
+  const jobApi = new LeaseJobApi({
     ...{ lease: 'j-0123456789abcdef/1', job: 'j-0123456789abcdef', attempt: 1 },
     epoch: 7,
     name: 'x',
@@ -27,8 +27,8 @@ test('reports of the program are sent with the lease, and the last one is sent w
     emit: () => {},
     report: (report) => void reports.push(report)
   })
-  t.teardown(async () => await door.close())
-  await door.open('token', [{ peer: 'me', address: `${net}.1.1` }])
+  t.teardown(async () => await jobApi.close())
+  await jobApi.open('token', [{ peer: 'me', address: `${net}.1.1` }])
   const post = async (step: number) =>
     await fetch(`http://${net}.0.1:20080/report`, {
       method: 'POST',
@@ -37,16 +37,16 @@ test('reports of the program are sent with the lease, and the last one is sent w
   for (const step of [1, 2, 3]) t.is((await post(step)).status, 204)
   const sent = { type: 'reported', lease: 'j-0123456789abcdef/1', epoch: 7, metrics: { loss: 1 } }
   t.like(reports[0], { ...sent, step: 1 })
-  door.flush()
+  jobApi.flush()
   t.like(reports.at(-1), { ...sent, step: 3 })
   const scalars = await fetch(new URL('/scalars', (await post(4)).url), { method: 'POST', body: '[]' })
   t.is(scalars.status, 409, 'a program that reports has no logged scalars')
   const mesh = `http://${net}.1.1:20081/replica/version`
-  t.is((await fetch(mesh, { method: 'POST' })).status, 401, 'only nodes of this attempt may use the mesh door')
-  t.is((await door.agent.ask(`${net}.1.1`, { method: 'POST', path: '/replica/version' })).statusCode, 404)
+  t.is((await fetch(mesh, { method: 'POST' })).status, 401, 'only nodes of this attempt may use the mesh job API')
+  t.is((await jobApi.agent.ask(`${net}.1.1`, { method: 'POST', path: '/replica/version' })).statusCode, 404)
 })
 
-test('a member learns when the door of another one closes, and need not wait for it', async (t) => {
+test('a member learns when the job API of another one closes, and need not wait for it', async (t) => {
   const make = () =>
     new LeaseJobApi({
       ...{ lease: 'j-0123456789abcdef/1', job: 'j-0123456789abcdef', attempt: 1 },

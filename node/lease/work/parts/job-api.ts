@@ -1,5 +1,5 @@
 /**
- * The HTTP servers of one lease, which are called doors. The job's own processes use `http://127.0.0.1:20080` inside
+ * The two job API servers of one lease. The job's own processes use `http://127.0.0.1:20080` inside
  * the job's namespace. The nodes of the other members use port 20081 on this member's mesh address. Each feature adds
  * its routes before `open`.
  */
@@ -22,7 +22,7 @@ import type { LeaseContext } from './parts.ts'
 import { LeaseStorage } from './storage.ts'
 import type { Meter } from '../../../core/usage/web-meter.ts'
 
-/** How often a member's door is tried, and how long it may take to answer. */
+/** How often a member's job API is tried, and how long it may take to answer. */
 const TRY_EVERY_MS = 250
 const ANSWER_MS = 5000
 
@@ -37,13 +37,13 @@ export interface LeaseJobApiOptions
   saved?: StorageService
 }
 
-/** The doors of one lease. */
+/** The job API servers of one lease. */
 export class LeaseJobApi {
   /** For the processes of the job on this member. */
   readonly own: JobApiServer
   /** For the nodes of the other members. */
   readonly mesh: JobApiServer
-  /** Sends requests to the doors of the other members. */
+  /** Sends requests to the job API servers of the other members. */
   readonly agent: MeshAgent
   readonly #options: LeaseJobApiOptions
   readonly #reporter: Reporter
@@ -74,7 +74,7 @@ export class LeaseJobApi {
   }
 
   /**
-   * Opens both doors, and starts the run's storage.
+   * Opens both job API servers, and starts the run's storage.
    * @param token the token of the attempt's Ray cluster as hex, from which the bearer for the members' nodes is
    * derived. The job itself knows the token too, but its processes trust each other on all members anyway. The bearer
    * keeps out other attempts.
@@ -94,7 +94,7 @@ export class LeaseJobApi {
     ])
   }
 
-  /** The headers for a request to another member's door. */
+  /** The headers for a request to another member's job API. */
   get headers(): Record<string, string> {
     return { authorization: `Bearer ${this.#bearer ?? ''}` }
   }
@@ -116,7 +116,7 @@ export class LeaseJobApi {
     this.#saved?.lost(peer)
   }
 
-  /** Resolves when the door of another member is closed or does not answer, or when the signal aborts. */
+  /** Resolves when the job API of another member is closed or does not answer, or when the signal aborts. */
   async closedAt(address: string, signal: AbortSignal): Promise<void> {
     while (!signal.aborted && (await this.#isOpen(address, signal)))
       await delay(TRY_EVERY_MS, undefined, { signal }).catch(() => {})

@@ -168,7 +168,7 @@ test('a member fetches from another one that has the model, also if the hub is s
   first.begin()
   await first.ready()
   hub.trouble = () => true
-  const second = await lease(t, hub, await cacheOf(t), { connect: await doorOf(t, first.data) })
+  const second = await lease(t, hub, await cacheOf(t), { connect: await jobApiOf(t, first.data) })
   second.begin()
   second.data.addMembers([{ peer: 'first', address: '100.64.0.1' }], () => ({}))
   await second.ready()
@@ -224,8 +224,8 @@ test('a hub that sends wrong bytes is a problem of this provider, so another one
   t.is(dataCause(error), EndCause.preparing)
 })
 
-/** Serves what a member has, as its door in the mesh does. Returns what connects to it. */
-async function doorOf(t: ExecutionContext, data: LeaseData): Promise<() => Promise<Socket>> {
+/** Serves what a member has, as its job API in the mesh does. Returns what connects to it. */
+async function jobApiOf(t: ExecutionContext, data: LeaseData): Promise<() => Promise<Socket>> {
   const server = createHttpServer((request, response) => {
     void Promise.resolve(data.meshRoute.handle(request, response)).catch(() => response.destroy())
   }).listen(0, '127.0.0.1')

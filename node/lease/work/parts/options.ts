@@ -95,7 +95,7 @@ export interface LeaseInfo {
   features?: string[] | undefined
   /** The GPUs that the job asks for, and those that it has. */
   gpus?: GpuRequest | undefined
-  cards?: Gpus
+  gpuVersions?: Gpus
 }
 
 /** What work on this host needs. */
@@ -118,9 +118,9 @@ export interface WorkOptions {
   /** The power limits that the owner wants for the GPUs of these units. Default: none. */
   powerLimits?: (units: readonly UnitOffer[]) => PowerLimit[]
   /** How the GPUs are doing. Absent if there are none. */
-  cards?: GpuSamples
+  gpuSamples?: GpuSamples
   /** Absent on machines without GPUs. */
-  cardFaults?: GpuFaults
+  gpuFaults?: GpuFaults
   /** What jobs with container images or packages need. Absent if none run here. */
   images?: { registries: Images; packages: DebianPackages; layers: LayerStore }
   /** Absent only in tests. */

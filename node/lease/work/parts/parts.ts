@@ -46,13 +46,13 @@ export interface LeaseParts extends LocalLease {
   attachments: LeaseAttachments
   mpi: LeaseMpi
   ports: LeasePorts
-  cards: LeaseGpus
+  gpus: LeaseGpus
   /** Installs the job's Python if necessary. Undefined if it is the provider's own. */
   python: () => Promise<OtherPython | undefined>
   environment: LeaseEnvironment
   sources: LeaseSourceBuilds
   image: LeaseImage
-  door: LeaseJobApi
+  jobApi: LeaseJobApi
   /** Absent on a node that cannot fetch data sets. */
   data?: LeaseData | undefined
   results: LeaseResults

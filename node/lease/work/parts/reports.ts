@@ -78,7 +78,7 @@ export class LeaseReports {
   }
 
   /** Reports that a GPU of the lease broke. That is this provider's fault, so it bills nothing. */
-  cardFailed(reason: string): void {
+  gpuFailed(reason: string): void {
     if (this.#isOver) return
     this.#failed = true
     this.#post({ type: 'workFailed', cause: EndCause.runtimeFailed, detail: reason, lastLines: [], unbilled: true })

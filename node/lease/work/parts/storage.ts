@@ -47,7 +47,7 @@ export interface LeaseStorageOptions extends Pick<LeaseContext, 'self' | 'job' |
   patienceMs?: number
 }
 
-/** One member's part in a run's storage. Call `begin` once, before the doors open. */
+/** One member's part in a run's storage. Call `begin` once, before the job API servers open. */
 export class LeaseStorage {
   readonly #options: LeaseStorageOptions
   readonly #room: StorageRoom
@@ -66,29 +66,34 @@ export class LeaseStorage {
   }
 
   /**
-   * Adds the storage's routes to the doors. @param members all members of the attempt, in the order of the signed list
+   * Adds the storage's routes to the job API servers.
+   * @param members all members of the attempt, in the order of the signed list
    */
-  begin(door: Pick<LeaseJobApi, 'own' | 'mesh' | 'agent'>, members: readonly ReplicaMember[], info: StorageInfo): void {
+  begin(
+    jobApi: Pick<LeaseJobApi, 'own' | 'mesh' | 'agent'>,
+    members: readonly ReplicaMember[],
+    info: StorageInfo
+  ): void {
     const { self, storages } = this.#options
     const store = (): Promise<DiskStore> => this.#openStore(info)
-    door.mesh.add(replicaRoute(store, storages.maxBytes, this.#room))
+    jobApi.mesh.add(replicaRoute(store, storages.maxBytes, this.#room))
     this.#routeAt = (head, moved) => {
       if (head !== self) {
         const address = members.find(({ peer }) => peer === head)?.address
-        return forwardRoute(door.agent, () => address, this.#room.path, moved)
+        return forwardRoute(jobApi.agent, () => address, this.#room.path, moved)
       }
       // A new head continues from the newest copy that any member has, also of an earlier attempt.
       const present = [...new Set([...members.map(({ peer }) => peer), ...info.holders])].filter(
         (peer) => !this.#lost.has(peer)
       )
-      return this.#serve(door, members, info.head === self ? info : { ...info, holders: present }, store)
+      return this.#serve(jobApi, members, info.head === self ? info : { ...info, holders: present }, store)
     }
     const moved = new AbortController()
     const current = { head: info.head, route: this.#routeAt(info.head, moved.signal), moved }
     this.#current = current
     const route: JobApiRoute = { ...current.route, handle: (...call) => current.route.handle(...call) }
-    door.own.add(info.discardsWrites === true ? withoutWrites(route) : route)
-    door.mesh.add({
+    jobApi.own.add(info.discardsWrites === true ? withoutWrites(route) : route)
+    jobApi.mesh.add({
       ...route,
       handle(...call) {
         if (current.head !== self) throw new JobApiRefusal(503, 'this member is not the head node; try again')
@@ -133,14 +138,14 @@ export class LeaseStorage {
 
   /** Serves the storage. It is opened at its first use, or at once if earlier attempts may have left files. */
   #serve(
-    door: Pick<LeaseJobApi, 'own' | 'mesh' | 'agent'>,
+    jobApi: Pick<LeaseJobApi, 'own' | 'mesh' | 'agent'>,
     members: readonly ReplicaMember[],
     info: StorageInfo,
     openStore: () => Promise<DiskStore>
   ): JobApiRoute {
     let opened: Promise<PrimaryStorage> | undefined
     const storage = (): Promise<PrimaryStorage> => {
-      opened ??= openStore().then((store) => this.#open(store, door, members, info))
+      opened ??= openStore().then((store) => this.#open(store, jobApi, members, info))
       return opened
     }
     if (this.#options.attempt > 1 || info.head !== this.#options.self) void storage().catch(() => {})

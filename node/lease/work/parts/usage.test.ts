@@ -20,7 +20,7 @@ test('a lease measures its own GPUs, and the share of its cores and its memory',
       diskUsageMib: async () => 12
     },
     devices: new Map([['GPU-a', { uuid: 'GPU-a', minor: 0 }]]),
-    cards: {
+    gpuSamples: {
       latest: () => undefined,
       subscribe: (listener) => {
         onSamples = listener
@@ -43,10 +43,10 @@ test('a lease measures its own GPUs, and the share of its cores and its memory',
   cpuMs += 2000
   await usage.end()
   onSamples([{ uuid: 'GPU-a', atMs: 0, utilisationPct: 0 }])
-  const [card, cpu] = usage.feed.view()
+  const [gpu, cpu] = usage.feed.view()
   t.is(usage.feed.view().length, 2)
-  t.like(card, { unit: 'GPU-a', model: 'rtx4090', memoryTotalMib: 24_564 })
-  t.deepEqual(card?.now, { utilisationPct: 97, memoryMib: 20_000, powerW: 400 })
+  t.like(gpu, { unit: 'GPU-a', model: 'rtx4090', memoryTotalMib: 24_564 })
+  t.deepEqual(gpu?.now, { utilisationPct: 97, memoryMib: 20_000, powerW: 400 })
   t.like(cpu, { unit: 'cpu', memoryTotalMib: 2048 })
   t.deepEqual(cpu?.now, { utilisationPct: 50, memoryMib: 300 })
   t.deepEqual(taken, { cpuMs: 2500, memoryMib: 300.4, receivedBytes: 25_300, sentBytes: 47, diskMib: 12 })

@@ -34,7 +34,7 @@ export interface LeaseUsageOptions extends Pick<LeaseContext, 'name' | 'clock'> 
   effect: Pick<LeaseContext['effect'], 'units'>
   privileged: Pick<Privileged, 'usage' | 'diskUsageMib'>
   devices: ReadonlyMap<UnitId, GpuDevice>
-  cards?: GpuSamples
+  gpuSamples?: GpuSamples
   /** How much of its data sets the lease has. */
   data: () => readonly SetProgress[]
   stepTimes?: () => StepTimes | undefined
@@ -49,7 +49,7 @@ export class LeaseUsage {
   #options: LeaseUsageOptions
   #cpu = new Meter({ unit: CPU_METER, model: 'cpu' })
   /** By the GPU's own name. */
-  #cards: Map<string, Meter>
+  #gpus: Map<string, Meter>
   #timer: NodeJS.Timeout | undefined
   #unsubscribe = (): void => {}
   #isOver = false
@@ -59,14 +59,14 @@ export class LeaseUsage {
   constructor(options: LeaseUsageOptions) {
     this.#options = options
     const { effect, devices, clock } = options
-    this.#cards = new Map(
+    this.#gpus = new Map(
       effect.units.flatMap(({ unit, model }) => {
         const uuid = devices.get(unit)?.uuid
         return uuid === undefined ? [] : [[uuid, new Meter({ unit, model })] as const]
       })
     )
     this.feed = new UsageFeed(
-      [...this.#cards.values(), this.#cpu],
+      [...this.#gpus.values(), this.#cpu],
       () => clock.wallMs(),
       () => this.#dataPct(),
       options.stepTimes
@@ -77,7 +77,8 @@ export class LeaseUsage {
     if (this.#timer !== undefined || this.#isOver) return
     void this.#measure()
     this.#timer = setInterval(() => void this.#measure(), EVERY_MS).unref()
-    this.#unsubscribe = this.#options.cards?.subscribe((samples) => this.#onCards(samples)) ?? this.#unsubscribe
+    this.#unsubscribe =
+      this.#options.gpuSamples?.subscribe((samples) => this.#onGpuSamples(samples)) ?? this.#unsubscribe
   }
 
   /** Measures once more, so that short jobs have values too. */
@@ -100,12 +101,12 @@ export class LeaseUsage {
     this.feed.end()
   }
 
-  #onCards(samples: readonly GpuSample[]): void {
+  #onGpuSamples(samples: readonly GpuSample[]): void {
     const at = this.#options.clock.wallMs()
     for (const sample of samples) {
       const { utilisationPct, memoryUsedMib: memoryMib, temperatureC, powerW, memoryTotalMib } = sample
       const levels = known({ utilisationPct, memoryMib, temperatureC, powerW })
-      this.#cards.get(sample.uuid)?.add(at, levels, memoryTotalMib)
+      this.#gpus.get(sample.uuid)?.add(at, levels, memoryTotalMib)
     }
   }
 

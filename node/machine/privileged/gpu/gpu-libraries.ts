@@ -8,7 +8,7 @@ import { findTool, run, runAny } from '../host/command.ts'
 import { bindArguments } from '../system-files.ts'
 import { namesIn } from '../host/read.ts'
 
-/** Libraries of the drivers for NVIDIA's cards on Linux and in WSL: CUDA, video, OpenGL, EGL, Vulkan and OptiX. */
+/** Libraries of the drivers for NVIDIA's GPUs on Linux and in WSL: CUDA, video, OpenGL, EGL, Vulkan and OptiX. */
 const DRIVER_LIBRARY =
   /^lib(?:cuda|cudadebugger|nvidia-[a-z0-9-]+|\w+_nvidia|nvcuvid|nvoptix|dxcore|d3d12|d3d12core)\.so/
 

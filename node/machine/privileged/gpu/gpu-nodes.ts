@@ -11,13 +11,13 @@ import { PrivilegedError } from '../error.ts'
 import { capabilityFile, gpuAddress } from './gpu-proc.ts'
 import type { GpuDevice } from '../verbs.ts'
 
-/** The major number of NVIDIA's control node and cards. Other nodes get one when their module is loaded. */
+/** The major number of NVIDIA's control node and GPUs. Other nodes get one when their module is loaded. */
 const NVIDIA_MAJOR = 195
 
 /** A device node that a GPU needs. */
 interface Node {
   path: string
-  /** Absent for nodes that the kernel makes by itself, and for those of a card that is not there. */
+  /** Absent for nodes that the kernel makes by itself, and for those of a GPU that is not there. */
   made?: {
     /** The major number, or the name under which /proc/devices lists it. */
     major: number | string
@@ -71,18 +71,18 @@ function nodesOf({ minor, migCapabilityPaths, driver = 'nvidia' }: GpuDevice): N
     return ['/dev/kfd', `/dev/dri/renderD${minor}`].map((path) => ({ path, fix }))
   }
   const isThere = gpuAddress(minor) !== undefined
-  const card = (path: string, number: number): Node => {
+  const nvidiaNode = (path: string, number: number): Node => {
     const made = { major: NVIDIA_MAJOR, minor: number, options: [`-c=${number}`] }
     return { path, ...(isThere ? { made } : {}), fix: '`nvidia-smi` shows what is wrong with the driver or the GPU' }
   }
   return [
-    card('/dev/nvidiactl', 255),
+    nvidiaNode('/dev/nvidiactl', 255),
     {
       path: '/dev/nvidia-uvm',
       made: { major: 'nvidia-uvm', minor: 0, options: ['-u', '-c=0'] },
       fix: 'no CUDA program starts without it, and `sudo modprobe nvidia-uvm` shows why its module is not loaded'
     },
-    card(`/dev/nvidia${minor}`, minor),
+    nvidiaNode(`/dev/nvidia${minor}`, minor),
     ...(migCapabilityPaths ?? []).map(capabilityNode)
   ]
 }

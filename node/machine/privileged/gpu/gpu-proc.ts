@@ -1,6 +1,6 @@
 /**
- * What a sandbox sees in /proc/driver of NVIDIA's driver: its version and parameters, and the cards and MIG slices of the
- * lease. The cards of others are left out.
+ * What a sandbox sees in /proc/driver of NVIDIA's driver: its version and parameters, and the GPUs and MIG slices of the
+ * lease. The GPUs of others are left out.
  */
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -8,9 +8,9 @@ import type { GpuDevice } from '../verbs.ts'
 import { namesIn, readText } from '../host/read.ts'
 
 const FOLDER = '/proc/driver'
-const CARDS = `${FOLDER}/nvidia/gpus`
+const GPUS = `${FOLDER}/nvidia/gpus`
 
-/** Files that are the same for all jobs. None of them names a card. */
+/** Files that are the same for all jobs. None of them names a GPU. */
 const SHARED_FILES = [
   'nvidia/version',
   'nvidia/registry',
@@ -42,8 +42,8 @@ function copyFiles(gpus: readonly GpuDevice[], copy: string, parameters: string)
   // CUDA tries to correct the mode of a device node if it is not as the driver's parameters say, and gives up if it
   // cannot. With this parameter it takes the nodes as they are.
   write(join(copy, 'nvidia/params'), parameters.replace(/^(ModifyDeviceFiles): 1$/m, '$1: 0'))
-  const cards = gpus.flatMap(({ minor }) => gpuAddress(minor) ?? [])
-  for (const name of [...SHARED_FILES, ...cards.map((address) => `nvidia/gpus/${address}/information`)]) {
+  const addresses = gpus.flatMap(({ minor }) => gpuAddress(minor) ?? [])
+  for (const name of [...SHARED_FILES, ...addresses.map((address) => `nvidia/gpus/${address}/information`)]) {
     const file = join(FOLDER, name)
     if (existsSync(file)) write(join(copy, name), readText(file))
   }
@@ -53,12 +53,12 @@ function copyFiles(gpus: readonly GpuDevice[], copy: string, parameters: string)
   return slices.flatMap((file) => ['--ro-bind', file, file])
 }
 
-/** The PCI address of the card with this device minor. Undefined if the driver does not list it. */
+/** The PCI address of the GPU with this device minor. Undefined if the driver does not list it. */
 export function gpuAddress(minor: number): string | undefined {
-  return namesIn(CARDS).find((address) => parseMinor(readText(join(CARDS, address, 'information'))) === minor)
+  return namesIn(GPUS).find((address) => parseMinor(readText(join(GPUS, address, 'information'))) === minor)
 }
 
-/** Reads the number of a card's device node from its file `information`. */
+/** Reads the number of a GPU's device node from its file `information`. */
 export function parseMinor(information: string): number | undefined {
   const match = /^Device Minor:\s+([0-9]+)$/m.exec(information)
   return match === null ? undefined : Number(match[1])

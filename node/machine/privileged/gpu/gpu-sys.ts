@@ -1,6 +1,6 @@
 /**
- * The parts of /sys that a job with GPUs sees, read-only. NCCL follows the whole path of a card through the machine's PCI
- * bridges: without it, it takes cards under one switch for far apart and sends their data through main memory.
+ * The parts of /sys that a job with GPUs sees, read-only. NCCL follows the whole path of a GPU through the machine's PCI
+ * bridges: without it, it takes GPUs under one switch for far apart and sends their data through main memory.
  *
  * The same tree has the serial numbers of disks, the MAC addresses of network cards, and what is plugged into USB ports.
  * These would tell a stranger whose machine it is, and let others recognise it. So only bridges, GPUs and devices without
@@ -15,7 +15,7 @@ const PCI_DEVICES = '/sys/bus/pci/devices'
 const DEVICE_LINKS = '/sys/dev/char'
 const GRAPHICS_MAJOR = 226
 
-/** What CUDA, NVML and NCCL read of NVIDIA's cards, and ROCm of AMD's. */
+/** What CUDA, NVML and NCCL read of NVIDIA's GPUs, and ROCm of AMD's. */
 const SYS_PATHS = [
   PCI_DEVICES,
   '/sys/class/pci_bus',
@@ -48,7 +48,7 @@ export function sysArguments(isAmd: boolean, hasRenderNode = isAmd): string[] {
 }
 
 /**
- * Links by which ROCm and libdrm find the folder of a graphics card from the number of its device node. The host has them for all
+ * Links by which ROCm and libdrm find the folder of a GPU from the number of its device node. The host has them for all
  * devices, and those of USB devices name what is plugged in.
  */
 function graphicsLinks(): string[] {
@@ -87,11 +87,11 @@ function pciDevices(): PciDevice[] {
 }
 
 function screensOf(path: string): string[] {
-  const cards = namesIn(join(path, 'drm')).filter((name) => /^card[0-9]+$/.test(name))
-  return cards.flatMap((card) =>
-    namesIn(join(path, 'drm', card))
-      .filter((name) => name.startsWith(`${card}-`))
-      .map((name) => join('drm', card, name))
+  const drmDevices = namesIn(join(path, 'drm')).filter((name) => /^card[0-9]+$/.test(name))
+  return drmDevices.flatMap((drmDevice) =>
+    namesIn(join(path, 'drm', drmDevice))
+      .filter((name) => name.startsWith(`${drmDevice}-`))
+      .map((name) => join('drm', drmDevice, name))
   )
 }
 

@@ -58,7 +58,7 @@ real(`${NEEDS} without NVIDIA's tool the missing nodes are made all the same`, a
   t.regex(await host.sh([{ uuid: 'GPU-1', minor: 1 }], OPEN), MAY_OPEN('nvidia-uvm'))
 })
 
-real(`${NEEDS} a GPU is refused with the reason if its driver is not loaded or the card is gone`, async (t) => {
+real(`${NEEDS} a GPU is refused with the reason if its driver is not loaded or the GPU is gone`, async (t) => {
   const host = await startHost(t, {
     devices: 'Character devices:\n195 nvidia\n',
     'local/bin/nvidia-modprobe': '#!/bin/sh\n'
@@ -95,7 +95,7 @@ real(`${NEEDS} a job with a MIG slice gets the nodes of this slice`, async (t) =
 })
 
 real(
-  `${NEEDS} a job reads the driver's files of its own card alone, and the path of a card to the processor`,
+  `${NEEDS} a job reads the driver's files of its own GPU alone, and the path of a GPU to the processor`,
   async (t) => {
     const host = await startHost(t)
     const output = await host.sh(
@@ -112,7 +112,7 @@ find /sys/devices/pci* -name address -o -name serial`
   }
 )
 
-real(`${NEEDS} a job with an AMD card gets /dev/kfd and the render node of this card`, async (t) => {
+real(`${NEEDS} a job with an AMD GPU gets /dev/kfd and the render node of this GPU`, async (t) => {
   const host = await startHost(t, {
     nodes: `mkdir /dev/dri
 mknod -m 660 /dev/kfd c 510 0

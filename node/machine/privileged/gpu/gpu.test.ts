@@ -35,7 +35,7 @@ test('a job sees the driver’s package of Nix, and not what else was installed 
   t.deepEqual(nixPackages([...paths, '/opt/nvidia/libcuda.so.1']), ['/nix/store/0a1b-nvidia-x11'])
 })
 
-test('of the links to devices a job sees those of graphics cards, and only if ROCm needs them', (t) => {
+test('of the links to devices a job sees those of GPUs, and only if ROCm needs them', (t) => {
   const links = (isAmd: boolean) => sysArguments(isAmd).filter((arg) => arg.startsWith('/sys/dev/char'))
   t.deepEqual(links(false), [])
   const [folder, ...rest] = links(true)

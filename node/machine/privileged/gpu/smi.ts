@@ -1,5 +1,5 @@
 /**
- * Runs the tools that list GPUs: `nvidia-smi` and `amd-smi`. Their exit code says little: with one broken card they fail
+ * Runs the tools that list GPUs: `nvidia-smi` and `amd-smi`. Their exit code says little: with one broken GPU they fail
  * and still list the others.
  */
 import { execFile } from 'node:child_process'

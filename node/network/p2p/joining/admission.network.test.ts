@@ -7,29 +7,29 @@ import type { PeerSource } from '../peer-source.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 
 /** A node with room for ten, and five others that it can name. With those that are given back, it has half of its connections. */
-async function makeDoor(
+async function makeBootstrapNode(
   t: ExecutionContext,
   others: Partial<P2pOptions> = {},
   own: Partial<P2pOptions> = {}
 ): Promise<TestNode> {
   const numbers = { wantedConnections: 3 }
-  const door = await makeNode({ maxConnections: 10, numbers, ...own })
-  await door.p2p.start()
+  const bootstrapNode = await makeNode({ maxConnections: 10, numbers, ...own })
+  await bootstrapNode.p2p.start()
   const members = await Promise.all(
-    Array.from({ length: 5 }, () => makeNode({ bootstrap: door.p2p.addrs(), numbers, ...others }))
+    Array.from({ length: 5 }, () => makeNode({ bootstrap: bootstrapNode.p2p.addrs(), numbers, ...others }))
   )
-  t.teardown(() => stopAll([door, ...members]))
+  t.teardown(() => stopAll([bootstrapNode, ...members]))
   for (const { p2p } of members) await p2p.start()
-  await until(() => connected(door.p2p) >= 5, 'the others have joined')
-  return door
+  await until(() => connected(bootstrapNode.p2p) >= 5, 'the others have joined')
+  return bootstrapNode
 }
 
-/** Makes a node that knows the door only, and cannot be connected to. */
-async function makeNewcomer(t: ExecutionContext, door: TestNode): Promise<TestNode> {
+/** Makes a node that knows the bootstrap node only, and cannot be connected to. */
+async function makeNewcomer(t: ExecutionContext, bootstrapNode: TestNode): Promise<TestNode> {
   const seeds: PeerSource = {
     name: 'seeds',
     find: async (found) => {
-      for (const address of door.p2p.addrs()) found(multiaddr(address))
+      for (const address of bootstrapNode.p2p.addrs()) found(multiaddr(address))
     }
   }
   const node = await makeNode({ listen: [], sources: [seeds], numbers: { wantedConnections: 3 } })
@@ -38,13 +38,13 @@ async function makeNewcomer(t: ExecutionContext, door: TestNode): Promise<TestNo
 }
 
 test.serial('a crowd gets in through a node with room for ten, and moves on', async (t) => {
-  const door = await makeDoor(t)
+  const bootstrapNode = await makeBootstrapNode(t)
   const newcomers: TestNode[] = []
   for (let at = 0; at < 10; at++) {
-    const node = await makeNewcomer(t, door)
+    const node = await makeNewcomer(t, bootstrapNode)
     await node.p2p.start()
     await until(() => connected(node.p2p) > 0, 'a newcomer is in')
-    await until(() => connected(door.p2p) < 10, 'there is room again')
+    await until(() => connected(bootstrapNode.p2p) < 10, 'there is room again')
     newcomers.push(node)
   }
   await until(() => newcomers.every(({ p2p }) => connected(p2p) > 0), 'all are in')
@@ -54,15 +54,15 @@ test.serial('a crowd gets in through a node with room for ten, and moves on', as
 test.serial('a node that others reach only through the busy one may stay', async (t) => {
   let libp2p: SwarmLibp2p | undefined
   const onComposed = (node: SwarmLibp2p): void => void (libp2p = node)
-  const door = await makeDoor(t, { relayMbps: 0 }, { maxConnections: 7, onComposed })
+  const bootstrapNode = await makeBootstrapNode(t, { relayMbps: 0 }, { maxConnections: 7, onComposed })
   // It is asked to go, since six of seven connections are taken.
-  const home = await makeNewcomer(t, door)
+  const home = await makeNewcomer(t, bootstrapNode)
   const isAsked = (): boolean =>
     libp2p?.getConnections().some(({ streams }) => streams.some(({ protocol }) => protocol === ADMISSION_PROTOCOL)) ===
     true
   await home.p2p.start()
   await until(isAsked, 'it is asked to go')
   await until(() => !isAsked(), 'it has answered')
-  await until(() => home.p2p.reach().relays.includes(door.p2p.self), 'the busy node is its relay')
-  t.true(home.p2p.peers().some(({ peer, connected }) => connected && peer === door.p2p.self))
+  await until(() => home.p2p.reach().relays.includes(bootstrapNode.p2p.self), 'the busy node is its relay')
+  t.true(home.p2p.peers().some(({ peer, connected }) => connected && peer === bootstrapNode.p2p.self))
 })

@@ -1,4 +1,4 @@
-/** Finds out who sends a request, by its key and the door through which it comes. */
+/** Finds out who sends a request, by its key and the listener through which it comes. */
 import { timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import type { Refusal } from '../../base/api-errors.ts'
@@ -24,23 +24,23 @@ export interface Callers {
 
 export async function findCaller(
   { key, keys, isOwnerOnly }: Callers,
-  door: ListenerKind,
+  listener: ListenerKind,
   { headers }: IncomingMessage
 ): Promise<Caller | Refusal> {
   const given = headers.authorization?.replace(/^Bearer /i, '') ?? String(headers['x-api-key'] ?? '')
   const [own, bytes] = [Buffer.from(key), Buffer.from(given)]
   // Everybody may know how long keys are.
-  if (bytes.length === own.length && timingSafeEqual(bytes, own)) return door === 'loopback' ? {} : WRONG_DOOR
+  if (bytes.length === own.length && timingSafeEqual(bytes, own)) return listener === 'loopback' ? {} : WRONG_LISTENER
   const guest = await keys.find(given)
-  if (guest === undefined) return door === 'loopback' ? NO_KEY : NO_GUEST_KEY
+  if (guest === undefined) return listener === 'loopback' ? NO_KEY : NO_GUEST_KEY
   if (guest.isExpired) return EXPIRED
   if (isOwnerOnly?.() === true) return OWNER_ONLY
-  return (guest.record.kind === 'invitation') === (door === 'node') ? { guest } : NO_GUEST_KEY
+  return (guest.record.kind === 'invitation') === (listener === 'node') ? { guest } : NO_GUEST_KEY
 }
 
 const NO_KEY = wrongKey('wrong API key: `swarm serve list` shows the right one, for OPENAI_API_KEY')
 const NO_GUEST_KEY = wrongKey('wrong API key: ask the owner of this service for one of your own')
-const WRONG_DOOR = wrongKey(
+const WRONG_LISTENER = wrongKey(
   "this key only works on the node's own machine: create another one with `swarm serve key add`"
 )
 const EXPIRED: Refusal = {

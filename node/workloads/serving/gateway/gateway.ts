@@ -51,7 +51,11 @@ export class Gateway {
   constructor(options: GatewayOptions) {
     this.#options = options
     this.#pages = new WebPages(options.webOrigins)
-    this.#servers = { loopback: this.#door('loopback'), network: this.#door('network'), node: this.#door('node') }
+    this.#servers = {
+      loopback: this.#createServer('loopback'),
+      network: this.#createServer('network'),
+      node: this.#createServer('node')
+    }
   }
 
   /** @param port the port of earlier, so that clients find it again. If it is taken, another one is used */
@@ -93,18 +97,18 @@ export class Gateway {
     await Promise.all(Object.values(this.#servers).map(closed))
   }
 
-  #door(door: ListenerKind): Server {
+  #createServer(listener: ListenerKind): Server {
     const server = createServer((req, res) => {
-      this.#answer(door, req, res).catch(() => res.destroy())
+      this.#answer(listener, req, res).catch(() => res.destroy())
     })
-    // Files for fine-tuning can take long. Other bodies have a limit of their own, at all doors.
+    // Files for fine-tuning can take long. Other bodies have a limit of their own, at all listeners.
     server.requestTimeout = 0
     // Clients use a connection again for longer than Node's 5 s.
     server.keepAliveTimeout = 75_000
     return server
   }
 
-  async #answer(door: ListenerKind, req: IncomingMessage, res: ServerResponse): Promise<void> {
+  async #answer(listener: ListenerKind, req: IncomingMessage, res: ServerResponse): Promise<void> {
     this.#pages.mark(req, res)
     if (this.#pages.answer(req, res)) return
     const running = new AbortController()
@@ -112,7 +116,7 @@ export class Gateway {
       // After a whole answer, the connection to the replica is used again.
       if (!res.writableFinished) running.abort()
     })
-    const caller = await findCaller(this.#options, door, req)
+    const caller = await findCaller(this.#options, listener, req)
     if ('status' in caller) return refuse(res, caller)
     const { guest } = caller
     // Other parts of the API read it again.

@@ -41,7 +41,7 @@ const Activation = z.object({ variables: z.record(z.string(), z.string()), chang
 export interface LeaseCondaOptions
   extends Pick<LeaseContext, 'self' | 'folder' | 'root' | 'info' | 'effect' | 'signal'>,
     Pick<LeaseWorkOptions, 'conda'>,
-    Pick<LeaseParts, 'program' | 'door' | 'network'> {
+    Pick<LeaseParts, 'program' | 'jobApi' | 'network'> {
   preparation: LeasePreparation
 }
 
@@ -58,14 +58,14 @@ export class LeaseConda {
   }
 
   async run(env: Readonly<Record<string, string>>): Promise<void> {
-    const { conda, door, effect, network, program, preparation, self, info } = this.#options
+    const { conda, jobApi, effect, network, program, preparation, self, info } = this.#options
     const { data: spec } = CondaSpec.safeParse(valueIn(env[CONDA_VARIABLE] ?? ''))
     if (spec === undefined) throw new LayerError(LayerErrorCode.requirements, 'the conda environment is not valid')
     if (conda === undefined) throw new LayerError(LayerErrorCode.failed, 'this provider installs no conda environments')
     const deadline = AbortSignal.any([this.#options.signal, AbortSignal.timeout(MAX_PHASE_TIMEOUT_MS)])
     conda.url ??= await condaForgeUrl(join(this.#options.folder, 'rattler'), deadline)
     const channel = new CondaChannel({ ...conda, url: conda.url })
-    door.own.add(channel)
+    jobApi.own.add(channel)
     const job: Input = {
       ...spec,
       env,
@@ -91,22 +91,22 @@ export class LeaseConda {
 
   /** For phases that choose versions: the other members get the lead's result as input. */
   async #runAfterLead(phase: Phase, input: Input, channel?: CondaChannel): Promise<unknown> {
-    const { self, info, door } = this.#options
+    const { self, info, jobApi } = this.#options
     const lead = info()?.driver === self ? undefined : await this.#askLead(phase)
     const result = await this.#run(phase, lead === undefined ? input : { ...input, lead }, channel)
     // Any member may become the lead, which a replacement asks.
-    door.mesh.add({ prefix: `/conda/${phase}`, handle: (_, response) => reply(response, 200, lead ?? result) })
+    jobApi.mesh.add({ prefix: `/conda/${phase}`, handle: (_, response) => reply(response, 200, lead ?? result) })
     return result
   }
 
   /** A lead that fails reports that itself, and the attempt ends. */
   async #askLead(phase: Phase): Promise<unknown> {
-    const { door, network, info, preparation } = this.#options
+    const { jobApi, network, info, preparation } = this.#options
     const signal = AbortSignal.any([this.#options.signal, AbortSignal.timeout(MAX_PHASE_TIMEOUT_MS)])
     const address = network.members.find(({ peer }) => peer === info()?.driver)?.address ?? ''
     preparation.progress(PHASES[phase])
     for (;;) {
-      const result = await door.agent
+      const result = await jobApi.agent
         .ask(address, { method: 'GET', path: `/conda/${phase}`, signal })
         .then(async (answer) =>
           answer.statusCode === 200 ? await jsonOf(answer, MAX_RESULT_BYTES) : void answer.resume()
@@ -119,9 +119,9 @@ export class LeaseConda {
 
   /** The program gets its input from the job API and puts its result there, since both are too large for a variable. */
   async #run(phase: Phase, input: Input, channel?: CondaChannel): Promise<unknown> {
-    const { door, preparation, root } = this.#options
+    const { jobApi, preparation, root } = this.#options
     let result: unknown
-    door.own.add({
+    jobApi.own.add({
       prefix: `/conda/${phase}`,
       async handle(request, response) {
         if (request.method === 'GET') return reply(response, 200, input)

@@ -39,7 +39,7 @@ type Build = z.infer<typeof Build>
 
 export interface LeaseProjectOptions
   extends Pick<LeaseContext, 'self' | 'root' | 'info' | 'signal'>,
-    Pick<LeaseParts, 'door' | 'network'> {
+    Pick<LeaseParts, 'jobApi' | 'network'> {
   preparation: Pick<LeasePreparation, 'tryRun' | 'note'>
 }
 
@@ -50,7 +50,7 @@ export class LeaseProject implements PreparationStep {
 
   constructor(options: LeaseProjectOptions) {
     this.#options = options
-    options.door.mesh.add({ prefix: '/project', handle: (_, response) => reply(response, 200, this.#build ?? null) })
+    options.jobApi.mesh.add({ prefix: '/project', handle: (_, response) => reply(response, 200, this.#build ?? null) })
   }
 
   isWanted(env: Record<string, string>): boolean {
@@ -92,7 +92,7 @@ export class LeaseProject implements PreparationStep {
 
   async #ask(address: string): Promise<Build> {
     const signal = AbortSignal.any([this.#options.signal, AbortSignal.timeout(ASK_TIMEOUT_MS)])
-    const answer = await this.#options.door.agent.ask(address, { method: 'GET', path: '/project', signal })
+    const answer = await this.#options.jobApi.agent.ask(address, { method: 'GET', path: '/project', signal })
     using _ = { [Symbol.dispose]: () => release(answer) }
     if (answer.statusCode !== 200) throw new Error(`status ${answer.statusCode}`)
     return Build.parse(JSON.parse(Buffer.from(await new ByteReader(answer).all(MAX_ANSWER_BYTES)).toString()))

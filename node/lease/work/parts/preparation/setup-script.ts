@@ -27,7 +27,7 @@ export type SetupFailure = Pick<DriverExit, 'code' | 'summary' | 'lastLines' | '
 export interface SetupScriptOptions
   extends Pick<LeaseContext, 'self' | 'requester' | 'name' | 'root' | 'info' | 'effect' | 'signal' | 'emit'>,
     Pick<LeaseWorkOptions, 'ray' | 'privileged' | 'layers'>,
-    Pick<LeaseParts, 'program' | 'network' | 'door'> {
+    Pick<LeaseParts, 'program' | 'network' | 'jobApi'> {
   lock: () => Promise<string>
   /** Whether the requester has opened a shell here. */
   wasEntered: () => boolean
@@ -45,7 +45,7 @@ export class SetupScript {
 
   /** Rejects if this host has a problem, or the lease stops. */
   async run(): Promise<SetupFailure | undefined> {
-    const { privileged, name, root, signal, door, emit } = this.#options
+    const { privileged, name, root, signal, jobApi, emit } = this.#options
     using recorder = new SetupRecorder(await privileged.exec(name, recorderSpec(root)))
     using _ = addAbortListener(signal, () => recorder[Symbol.dispose]())
     const { digest, missing } = await recorder.begin(this.#setup)
@@ -60,7 +60,7 @@ export class SetupScript {
     await this.#say(
       isReused ? 'reusing the result of the setup script, whose inputs are unchanged' : 'running the setup script'
     )
-    door.own.usedRoutes.clear()
+    jobApi.own.usedRoutes.clear()
     const exit = isReused ? undefined : await this.#execute(command)
     if (exit !== undefined && exit.code !== 0) return exit
     if ((await recorder.finish()) > 0)
@@ -133,9 +133,9 @@ export class SetupScript {
 
   /** Returns why the result is not kept, if it is not. */
   async #keep(recorder: SetupRecorder, cache: SetupResults, key: string): Promise<string | undefined> {
-    const { door, wasEntered, emit } = this.#options
+    const { jobApi, wasEntered, emit } = this.#options
     if (wasEntered()) return 'a shell was opened in the job'
-    const route = [...door.own.usedRoutes].find((prefix) => !COVERED_ROUTES.includes(prefix))
+    const route = [...jobApi.own.usedRoutes].find((prefix) => !COVERED_ROUTES.includes(prefix))
     if (route !== undefined) return `the script used ${route} of the job API`
     const snapshot = await recorder.snapshot().catch((error: Error) => error.message)
     if (typeof snapshot === 'string') return snapshot

@@ -59,7 +59,7 @@ export class LeaseSetup {
   constructor(options: LeaseSetupOptions) {
     this.#options = options
     this.#logFile = join(options.files.logDir, 'setup.log')
-    options.door.mesh.add({
+    options.jobApi.mesh.add({
       prefix: '/setup',
       maxRequests: 256,
       handle: async (request, response) => {
@@ -163,12 +163,12 @@ export class LeaseSetup {
 
   /** Asks until the member answers. The protocol notices one that is gone. */
   async #ask({ peer, address }: RankMember, from: number | undefined): Promise<Progress> {
-    const { self, door, signal } = this.#options
+    const { self, jobApi, signal } = this.#options
     signal.throwIfAborted()
     if (peer === self) return await this.#progress(from)
     while (!this.#lost.has(peer)) {
       try {
-        const answer = await door.agent.ask(address, { method: 'GET', path: `/setup?from=${from ?? ''}`, signal })
+        const answer = await jobApi.agent.ask(address, { method: 'GET', path: `/setup?from=${from ?? ''}`, signal })
         using _ = { [Symbol.dispose]: () => release(answer) }
         return Progress.parse(JSON.parse(Buffer.from(await new ByteReader(answer).all(8 * PART_BYTES)).toString()))
       } catch {
