@@ -1,6 +1,6 @@
 /**
- * Compares this machine's clock with those of its peers, by the times that they sign. Messages that are off by more than
- * 30 s are dropped, so a wrong clock makes a node invisible; this file finds out whose clock it is.
+ * Detects clock skew from the timestamps that peers sign. Messages with more than 30 s of skew are dropped, so a wrong
+ * clock isolates a node. This module works out whose clock is wrong.
  */
 import { someNames } from '../core/text/some-names.ts'
 import type { PeerId } from '../../protocol/messages/messages.ts'
@@ -8,17 +8,16 @@ import type { Clock } from '../core/clock.ts'
 import { RecentMap } from '../core/recent-map.ts'
 import { duration } from '../core/text/duration.ts'
 
-/** Differences below this are not told, since messages may be late by seconds. */
+/** Smaller skew is not reported, because messages can be delayed by seconds. */
 const TOLERANCE_MS = 15_000
-/** How long a peer's time counts. */
+/** How long a reading stays valid. */
 const FRESH_MS = 20 * 60_000
-/** Of the messages within this time the least delayed one counts. */
+/** Within this window, only the least delayed message of a peer is used. */
 const BEST_OF_MS = 30_000
-/** Most peers that are remembered. */
 const MAX_PEERS = 256
-/** A peer whose messages are dropped for their time is told so this often at most. */
+/** Minimum interval between two replies that report clock skew to one peer. */
 const ANSWER_EVERY_MS = 60_000
-/** A signature is checked this often at most for a message that is dropped for its time. */
+/** Minimum interval, per peer, between signature checks of messages that were dropped for clock skew. */
 const CHECK_EVERY_MS = 1000
 
 /** Whose clock is off, as far as signed times tell. */
@@ -43,7 +42,9 @@ interface Reading {
   offsetMs: number
 }
 
-/** The latest times of peers. Callers pass in only times that the peer itself has just signed and sent. */
+/**
+ * The latest clock reading of each peer. Pass in only timestamps that were just received directly from their signer.
+ */
 export class PeerClocks {
   readonly #clock: Clock
   readonly #readings = new RecentMap<PeerId, Reading>(MAX_PEERS)
@@ -62,18 +63,18 @@ export class PeerClocks {
     this.#readings.set(peer, { aheadMs, atMonoMs, offsetMs: this.#clock.wallMs() - atMonoMs })
   }
 
-  /** Whether a reading is young enough, and this machine's clock was neither set since nor did the machine sleep. */
+  /** A reading is invalid once it is older than `forMs`, or after the local clock was set or the host slept. */
   #counts({ atMonoMs, offsetMs }: Reading, forMs: number): boolean {
     const now = this.#clock.monoMs()
     return now - atMonoMs < forMs && Math.abs(this.#clock.wallMs() - now - offsetMs) <= TOLERANCE_MS
   }
 
-  /** Whether to check the signature of a message that a peer delivered and that was dropped for its time. */
+  /** Rate-limits signature checks of messages that were dropped for clock skew. */
   mayCheck(peer: PeerId, via: 'gossip' | 'direct'): boolean {
     return this.#isDue(this.#checked, `${via} ${peer}`, CHECK_EVERY_MS)
   }
 
-  /** Whether to answer such a message with this node's time. Two nodes that answer each other end with that. */
+  /** Rate-limits replies about clock skew, so that two skewed nodes do not answer each other forever. */
   mayAnswer(peer: PeerId): boolean {
     return this.#isDue(this.#answered, peer, ANSWER_EVERY_MS)
   }

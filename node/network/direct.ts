@@ -1,4 +1,4 @@
-/** Whether an address leads to a machine itself, and not to a relay that passes things on. */
+/** Whether a multiaddr reaches its peer without a circuit relay. */
 export function isDirect(address: string): boolean {
   return !address.includes('/p2p-circuit')
 }

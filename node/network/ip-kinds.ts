@@ -1,4 +1,4 @@
-/** What kinds of IP addresses there are, and sets of them. */
+/** Classifies IP addresses and matches them against CIDR ranges. */
 import { BlockList, isIP } from 'node:net'
 
 /**
@@ -8,12 +8,11 @@ import { BlockList, isIP } from 'node:net'
  */
 export type IpKind = 'overlay' | 'unusable' | 'loopback' | 'private' | 'public'
 
-/** One list for each family. A `BlockList` with both counts every IPv4 address as part of ::ffff:0:0/96. */
+/** Uses one `BlockList` per address family, because a mixed one matches every IPv4 address against ::ffff:0:0/96. */
 export interface IpList {
   has: (ip: string) => boolean
 }
 
-/** The addresses in these ranges, each written as `ADDRESS/BITS`. */
 export function ipList(cidrs: readonly string[]): IpList {
   const families = { ipv4: new BlockList(), ipv6: new BlockList() }
   for (const cidr of cidrs) {

@@ -1,4 +1,4 @@
-/** Checks received envelopes and passes valid messages on: signature, sender, and for offers whether they are new. */
+/** Validates incoming envelopes (signature, sender, duplicate offers) and delivers their messages. */
 import { refusal } from '../../../protocol/messages/make.ts'
 import type { Opened, Verify } from '../../../protocol/messages/envelope.ts'
 import { ANY_TIME, openEnvelope } from '../../../protocol/messages/envelope.ts'
@@ -25,15 +25,17 @@ export interface InboxOptions {
   metrics: Metrics
   traces: Traces
   deliver: (message: Signed<Message>, via: Via) => void
-  /** Learns the times of peers. */
+  /** Records peers' timestamps, to detect clock skew. */
   clocks?: PeerClocks | undefined
-  /** Whether a message that its signer has delivered counts whatever its times say. */
+  /** Whether a message that came directly from its signer is exempt from the timestamp checks. */
   isTimeless?: (message: Signed<Message>) => boolean
-  /** Sends a peer the answer to a message that was dropped for its time. */
+  /** Replies to a message that was dropped for clock skew. */
   reply: (to: PeerId, body: Message) => void
 }
 
-/** Questions that are answered although their time is off. Their senders would otherwise hear nothing at all. */
+/**
+ * Message types that get a refusal when they are dropped for clock skew. The sender would otherwise see only silence.
+ */
 const TOLD: ReadonlySet<string> = new Set(['jobOffer', 'statusAsk', 'refusal'])
 
 export class Inbox {
@@ -76,20 +78,20 @@ export class Inbox {
     deliver(message, via)
   }
 
-  /** A clock that jumps must not end a running job, so its messages pass although their times are off. */
+  /** A clock jump must not end a running job, so that job's messages skip the timestamp checks. */
   #open(bytes: Uint8Array, from: PeerId, via: Via): Opened {
     const { networkName: network, verify, clock, isTimeless } = this.#options
     const opened = openEnvelope(bytes, { network, wallMs: clock.wallMs(), verify })
     if (via !== 'direct' || !isOffTime(opened)) return opened
-    // Other messages that are off cost no check of their signature.
+    // Decode without verifying first, so that only exempt messages cost a signature check.
     const claimed = openEnvelope(bytes, { network, wallMs: ANY_TIME, verify: () => true })
     if (!claimed.ok || claimed.message.from !== from || isTimeless?.(claimed.message) !== true) return opened
     return openEnvelope(bytes, { network, wallMs: ANY_TIME, verify })
   }
 
   /**
-   * A message is too old or from the future: its sender's clock or this one is off. Both learn the other's time, because
-   * the answer is signed too. Only what the sender itself delivers counts, since anybody can send old messages of others.
+   * Handles an expired or future-dated message: records the sender's time and replies with a signed refusal, so that
+   * both sides see the skew. Forwarded messages are ignored, because anyone can replay another peer's old messages.
    */
   #tellTime(bytes: Uint8Array, from: PeerId, via: Via): void {
     const { networkName, verify, clocks, clock, reply } = this.#options

@@ -1,4 +1,4 @@
-/** Runs a state machine on a real node: gives its driver the journal, the clock, and all parts that effects act on. */
+/** Runs a state machine on a real node, by connecting its driver to the journal, the clock and the effect handlers. */
 import { Driver } from '../../../protocol/driver.ts'
 import { recordSummary } from '../../../protocol/journal.ts'
 import { MESSAGE_TTL_MS } from '../../../protocol/limits.ts'
@@ -22,13 +22,12 @@ import { assertNever } from './world.ts'
 import type { Network, TransferHandler, WorkHandler } from './world.ts'
 import type { Verdict } from '../p2p/p2p.ts'
 
-/** What the interpreter needs of the journal. */
 export interface JournalPort {
   append(records: readonly JournalRecord[]): Promise<void>
   readonly seq: number
 }
 
-/** What `Interpreter` works with. `S` and `R` are the state and the records of the machine. */
+/** `S` is the state machine's state, and `R` its journal record. */
 export interface InterpreterOptions<S, R extends JournalRecord> {
   machine: Pick<Machine<S, R>, 'decide'>
   /** The state after recovery. */
@@ -44,44 +43,46 @@ export interface InterpreterOptions<S, R extends JournalRecord> {
   networkName: string
   sign: Sign
   verify: Verify
-  /** Gets each message first. If it returns true, it answers the message itself or gives it to `deliver` later. */
+  /**
+   * Intercepts incoming messages. Returning true means that it answers the message, or passes it to `deliver` later.
+   */
   take?: (message: Signed<Message>) => boolean
-  /** Learns the times that peers sign. */
+  /** Records peers' timestamps, to detect clock skew. */
   clocks?: PeerClocks
-  /** Whether a message that its signer has delivered counts whatever its times say. Default: none does. */
+  /** Whether a message that came directly from its signer is exempt from the timestamp checks. Default: never. */
   isTimeless?: (state: S, message: Signed<Message>) => boolean
-  /** Whether a timer counts only the time in which this process runs. Default: none does. */
+  /** Whether a timer pauses while this process is suspended, so that peers are not blamed for that. Default: never. */
   isDeadlineForOthers?: (state: S, key: string) => boolean
   /** See `OutboxOptions`. Default: none. */
   friends?: OutboxOptions['friends']
   /** See `OutboxOptions`. Default: none. */
   connected?: OutboxOptions['connected']
-  /** Called when a peer answers a question about the time that this process has not asked. */
+  /** Called on a reply to a clock probe that this process did not send: another node may be using the same key. */
   onOthersAnswer?: (from: PeerId) => void
-  /** Called after each entry that is on the disk. */
+  /** Called after each journal entry is durable. */
   onWritten?: (records: number) => void
-  /** Called after each turn with the new state. */
+  /** Called with the new state after each input. */
   onState?: (state: S) => void
   /**
-   * Called if the journal has failed, or the machine at a restart. The interpreter has stopped then, and the node has to
-   * stop too.
+   * Called if a journal write fails or the state machine throws on `restarted`. The interpreter has then stopped, and
+   * the node must stop too.
    */
   onFatal: (error: unknown) => void
 }
 
-/** A timer whose turn failed fires again after this time. */
+/** If the state machine throws on a timer, the timer fires again after this delay. */
 const RETRY_TIMER_MS = 30_000
 
-/** The job that questions about the time name. No job has this id. */
+/** The placeholder job ID in clock probes. */
 const NO_JOB = 'j-0000000000000000'
 
-/** Takes inputs from the beginning. After a recovery, the first one has to be `restarted`. */
+/** Accepts inputs as soon as it is constructed. After recovery, the first input must be `restarted`. */
 export class Interpreter<S, R extends JournalRecord> {
   #options: InterpreterOptions<S, R>
   #driver: Driver<S, R>
   #stopped = false
   #appended: Promise<void> = Promise.resolve()
-  /** The attempt in this process's questions about the time. Answers repeat it, so others' answers are recognised. */
+  /** Sent as `attempt` in clock probes and echoed in replies, which exposes replies to another process's probes. */
   #question = 1 + systemRng.below(2 ** 31 - 1)
   #traces = new Traces()
   #timers: Timers
@@ -111,7 +112,7 @@ export class Interpreter<S, R extends JournalRecord> {
       verify,
       deliver: (message, via) => {
         const { body, from } = message
-        // A peer that dropped this node's answer for its time repeats the number of its own question.
+        // A refusal for clock skew may echo the peer's own nonce, so it is not treated as a probe reply.
         const isAnswer = body.type === 'refusal' && body.job === NO_JOB && body.field !== 'issuedAt'
         if (isAnswer && body.attempt !== this.#question) options.onOthersAnswer?.(from)
         if (options.take?.(message) === true) return
@@ -136,7 +137,7 @@ export class Interpreter<S, R extends JournalRecord> {
     return this.#driver.state
   }
 
-  /** Resolves when the records of all turns so far are on the disk. Rejects if they cannot be written. */
+  /** Resolves when all records so far are durable. Rejects if they cannot be written. */
   written(): Promise<void> {
     return this.#appended
   }
@@ -147,14 +148,14 @@ export class Interpreter<S, R extends JournalRecord> {
     await this.#outbox.settled()
   }
 
-  /** Handles an input. Its turn has ended when this returns, unless it was called during another turn. */
+  /** Handles an input synchronously. A reentrant call is queued until the current input is done. */
   input(input: Input): void {
     this.#driver.input(input)
   }
 
   /**
-   * Asks a peer for a signed message, whose time is compared with this clock. Every version answers a question about a
-   * job that it does not know.
+   * Sends a clock probe: a status request for an unknown job, which every release answers with a signed, timestamped
+   * refusal.
    */
   askTime(peer: PeerId): void {
     this.#outbox.send(peer, { type: 'statusAsk', job: NO_JOB, attempt: this.#question }, MESSAGE_TTL_MS)
@@ -164,12 +165,12 @@ export class Interpreter<S, R extends JournalRecord> {
     this.input({ type: 'report', report })
   }
 
-  /** Gives a message to the machine that `take` had kept back. */
+  /** Passes a message that `take` intercepted on to the state machine. */
   deliver(message: Signed<Message>): void {
     this.input({ type: 'message', message, via: 'direct' })
   }
 
-  /** Sends a message that does not depend on a turn. */
+  /** Sends a message without going through the state machine. */
   send(to: PeerId, body: Message): void {
     if (!this.#stopped) this.#outbox.send(to, body, MESSAGE_TTL_MS)
   }
@@ -179,14 +180,14 @@ export class Interpreter<S, R extends JournalRecord> {
     return this.#stopped ? 'ignore' : this.#inbox.receive(bytes, from, via)
   }
 
-  /** Adds an event to the log, with the trace of its job: all lines about a job carry the same one. */
+  /** Logs an event with its job's trace ID. */
   emit(event: SwarmEvent): void {
     this.#traces.learn(event.job, event.trace)
     const trace = this.#traces.of(event.job)
     this.#options.events.emit(trace === undefined ? event : { ...event, trace })
   }
 
-  /** Ends all decisions and effects. What other parts of the node have begun goes on. */
+  /** Stops handling inputs and effects. Work that effect handlers have already started continues. */
   stop(): void {
     this.#stopped = true
     this.#timers.stop()
@@ -195,9 +196,9 @@ export class Interpreter<S, R extends JournalRecord> {
   }
 
   /**
-   * Lets the machine decide. An exception is a defect, often triggered by another node, and must not end this one. A
-   * message is dropped as if it were lost. A timer fires again, since it may be the only way out of a state. Without
-   * `restarted`, nothing from before the restart would ever end, so the node stops.
+   * An exception in `decide` is a bug, but a remote peer can often trigger it, so it must not crash the node. A message
+   * is dropped as if lost. A timer is retried, because it may be the only way out of a state. Only a failed `restarted`
+   * is fatal: work from before the restart would never end.
    */
   #decide(state: S, input: Input, at: Moment): Decision<S, R> {
     try {

@@ -19,8 +19,8 @@ export class OfferFilter {
   }
 
   /**
-   * Whether this offer, by requester, job and attempt, is new. An offer for all providers may follow one that only some
-   * should answer.
+   * Deduplicates by requester, job and attempt. An offer to all providers is not a duplicate of an earlier one that
+   * only a sample of them (`oneIn`) should answer.
    */
   isNew(message: Signed<Message>): boolean {
     if (message.body.type !== 'jobOffer') return true

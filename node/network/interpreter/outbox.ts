@@ -13,7 +13,6 @@ import { fieldsOf, logMessage } from './traces.ts'
 import type { Traces } from './traces.ts'
 import type { Network, ReportTo } from './world.ts'
 
-/** A peer with the name of its owner. */
 export interface Acquaintance {
   peer: PeerId
   name: string
@@ -22,7 +21,7 @@ export interface Acquaintance {
 /** A lookup has to end while the requester still waits for bids (3 s, protocol/README.md, section 5). */
 const LOOKUP_TIMEOUT_MS = 2_500
 
-/** Most connected peers without an advert that are asked for one job. */
+/** How many connected peers without an advert are asked per job. */
 const MAX_UNLISTED = 8
 
 export interface OutboxOptions {
@@ -34,9 +33,9 @@ export interface OutboxOptions {
   metrics: Metrics
   traces: Traces
   report: ReportTo
-  /** Machines that are asked themselves if too few others are found: they say why they take no jobs now. */
+  /** Friends are asked directly if a lookup finds too few providers, so that their refusals explain why. */
   friends: () => Acquaintance[]
-  /** Connected peers. A provider that is paused has no advert, so some of those without one are asked in the same case. */
+  /** Some connected peers are asked in that case too, because a paused provider has no advert. */
   connected: () => PeerId[]
   /** Delivers a message that this node sent to itself. */
   deliverToSelf: (message: Signed<Message>) => void
@@ -98,7 +97,7 @@ export class Outbox {
   lookup({ job, attempt, needs, limit }: Extract<Effect, { type: 'lookup' }>): void {
     const { network, report } = this.#options
     const friends = this.#options.friends()
-    // A node that offers something sends each of its jobs to itself, too.
+    // Includes this node, because a provider also sends its own job offers to itself.
     const asked = [network.self, ...friends.map(({ peer }) => peer)]
     network.lookup(needs, limit, AbortSignal.timeout(LOOKUP_TIMEOUT_MS), asked).then(
       ({ candidates, seen, matched, unfit, failed, misfits = [] }) => {

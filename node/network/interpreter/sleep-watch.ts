@@ -1,12 +1,12 @@
 import type { Clock } from '../../core/clock.ts'
 
 const LOOK_MS = 10_000
-/** A longer time between two looks is a sleep. */
+/** A longer gap between two checks means that the host was suspended. */
 const SLEPT_MS = 30_000
 
 /**
- * Notices that this host has slept. It reads the wall clock, since the monotonic one stands still on Linux. A clock that
- * was set ahead looks the same, which only makes the node patient for a while.
+ * Detects that the host woke from suspend. It uses the wall clock, because Linux stops the monotonic clock during
+ * suspend. A forward clock jump looks the same, but only extends some timeouts.
  */
 export class SleepWatch {
   readonly #clock: Clock
@@ -20,7 +20,7 @@ export class SleepWatch {
     this.#lookedAt = clock.wallMs()
   }
 
-  /** Call it before anything acts on a time limit that a sleep may have used up. */
+  /** Call this before acting on a timeout, which may have expired during suspend. */
   look(): void {
     const before = this.#lookedAt
     this.#lookedAt = this.#clock.wallMs()

@@ -1,7 +1,7 @@
 import type { Clock } from '../../core/clock.ts'
 import { AwakeTimer } from '../../machine/privileged/host/awake.ts'
 
-/** Longest delay of `setTimeout`. A later timer is checked again then. */
+/** The maximum delay of `setTimeout`. Longer timers are re-armed. */
 const MAX_DELAY_MS = 2_147_483_647
 
 interface Timer {
@@ -10,8 +10,8 @@ interface Timer {
 }
 
 /**
- * The named timers of a state machine, by the monotonic clock. Setting a key again replaces its timer. Those that are due
- * together fire in the order of their due times, which Node's own do not after this process was busy.
+ * A state machine's named timers, on the monotonic clock. Setting a key again replaces its timer. Overdue timers fire
+ * in deadline order, which Node.js does not guarantee after the event loop was blocked.
  */
 export class Timers {
   #clock: Clock
@@ -29,7 +29,7 @@ export class Timers {
     this.#wait(key, this.#clock.monoMs() + Math.max(0, afterMs))
   }
 
-  /** Sets a timer for which the time in which this process stands still does not count. */
+  /** Sets a timer that pauses while this process is suspended or stalled. */
   setAwake(key: string, afterMs: number): void {
     this.clear(key)
     if (this.#stopped) return
@@ -62,7 +62,7 @@ export class Timers {
     if (nowMs < dueMs) return this.#wait(key, dueMs)
     const due = [...this.#timers].filter(([, timer]) => timer.dueMs <= nowMs).sort(([, a], [, b]) => a.dueMs - b.dueMs)
     for (const [name, timer] of due) {
-      // What fired before may have cleared or replaced it.
+      // An earlier callback in this loop may have cleared or replaced the timer.
       if (this.#timers.get(name) !== timer) continue
       this.clear(name)
       this.#fire(name)

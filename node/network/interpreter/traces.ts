@@ -1,4 +1,4 @@
-/** Adds fields of messages to the event log: the trace id of their job, and those that the checker reads. */
+/** Logs messages with their job's trace ID and the fields that the invariant checker reads. */
 import type { Message, Signed } from '../../../protocol/messages/messages.ts'
 import type { EventLog } from '../../core/events/events.ts'
 import { RecentMap } from '../../core/recent-map.ts'
@@ -9,7 +9,6 @@ const REMEMBERED_JOBS = 1024
 export class Traces {
   #byJob = new RecentMap<string, string>(REMEMBERED_JOBS)
 
-  /** Remembers the trace of a message, if it has one. */
   learn(job: string | undefined, trace: string | undefined): void {
     if (job !== undefined && trace !== undefined && trace !== '') this.#byJob.set(job, trace)
   }
@@ -19,7 +18,7 @@ export class Traces {
   }
 }
 
-/** Job, attempt, epoch and trace of a message, if it has them. For the signature of a receipt, those of the receipt. */
+/** A message's job, attempt, epoch and trace ID, where present. A receipt signature takes them from its receipt. */
 export function fieldsOf(body: Message): { job?: string; attempt?: number; epoch?: number; trace?: string } {
   const about = body.type === 'receiptSignature' ? body.receipt.body : body
   const fields: { job?: string; attempt?: number; epoch?: number; trace?: string } = {}
@@ -30,7 +29,7 @@ export function fieldsOf(body: Message): { job?: string; attempt?: number; epoch
   return fields
 }
 
-/** Addresses that the signer of a message, or of a message in it, announces for itself. */
+/** The peer addresses that a message carries, including those in nested messages. */
 export function addressesIn(message: Signed<Message>): Array<{ peer: string; addrs: string[] }> {
   const { body } = message
   if (body.type === 'commit')
@@ -41,10 +40,7 @@ export function addressesIn(message: Signed<Message>): Array<{ peer: string; add
   return 'addrs' in body && body.addrs.length > 0 ? [{ peer: message.from, addrs: body.addrs }] : []
 }
 
-/**
- * Logs a message, for a refusal with its reason. Heartbeats are only counted: two a second from each member would hide
- * everything else.
- */
+/** Logs a message. Heartbeats are skipped: two per second from each member would flood the log. */
 export function logMessage(
   events: EventLog,
   traces: Traces,

@@ -1,4 +1,6 @@
-/** What the interpreter acts on: the network, the work on this host, and the files of results. Tests use fakes. */
+/**
+ * The interfaces through which the interpreter runs effects: networking, leases and result transfers. Tests use fakes.
+ */
 import type { Effect, SwarmEvent } from '../../../protocol/effects.ts'
 import type { Report } from '../../../protocol/inputs.ts'
 import type { PeerId, Requirements } from '../../../protocol/messages/messages.ts'
@@ -43,7 +45,7 @@ export type EmitTo = (event: SwarmEvent) => void
 export interface WorkHandler {
   handle(effect: WorkEffect): void
 }
-/** Carries out the effects of results. The same rules apply. */
+/** Runs result transfers, under the same contract as `WorkHandler`. */
 export interface TransferHandler {
   handle(effect: TransferEffect): void
 }

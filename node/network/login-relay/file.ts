@@ -32,7 +32,10 @@ export async function readRelay(file: string): Promise<Relay | undefined> {
 
 export const PROOF_HEADER = 'swarm-proof'
 
-/** Shows that the relay itself listens at an address. On a compute node, one such as Docker's leads to somebody else. */
+/**
+ * Authenticates the relay at one of its addresses. Some of them, such as that of Docker's bridge, reach a different
+ * host when dialed from a compute node.
+ */
 export function proofOf(password: string, address: string, challenge: string): string {
   return createHmac('sha256', password).update(`${address} ${challenge}`).digest('hex')
 }

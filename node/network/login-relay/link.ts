@@ -1,4 +1,4 @@
-/** A provider's side of the relay on a login node: finds it, also after its restart, and makes it this process's proxy. */
+/** The provider's side of the login node relay: discovers it, follows its restarts, and sets it as the HTTPS proxy. */
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { get, type IncomingMessage } from 'node:http'
@@ -9,7 +9,7 @@ import { PROOF_HEADER, proofOf, type Relay, readRelay } from './file.ts'
 const PROBE_MS = 3000
 const VARIABLES = ['https_proxy', 'HTTPS_PROXY']
 
-/** The first of its addresses at which the relay answers. */
+/** Probes all of the relay's addresses, and returns the first that answers with a valid proof. */
 export async function findRelay({ addresses, port, password }: Relay): Promise<string | undefined> {
   const done = new AbortController()
   using _ = setTimeout(() => done.abort(), PROBE_MS)
@@ -62,7 +62,7 @@ export class RelayLink {
     return this.#used
   }
 
-  /** What to do if this machine does not get out. */
+  /** Advice for the user when this machine has no outbound connectivity. */
   async advice(): Promise<string> {
     const relay = await readRelay(this.#file).catch(() => undefined)
     if (relay === undefined) return 'if compute nodes have no internet, run on the login node: swarm slurm relay'

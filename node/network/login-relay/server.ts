@@ -10,11 +10,11 @@ import { splice } from '../../machine/privileged/network/splice.ts'
 import { ipKind } from '../ip-kinds.ts'
 import { PROOF_HEADER, proofOf, type Relay } from './file.ts'
 
-/** For the request and the connection to its target together. */
+/** Timeout for the CONNECT request, and for dialing its target. */
 const OPEN_MS = 20_000
-/** A compute node that loses power closes nothing. */
+/** Detects compute nodes that lost power without closing their connections. */
 const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 60_000 }
-/** Connections of one host that have not shown the password. */
+/** Limit on unauthenticated connections per host. */
 const MAX_UNPROVEN = 256
 
 export interface RelayServerOptions {
@@ -73,7 +73,7 @@ export async function serveRelay({
     })
   })
   await once(server.listen(port, address), 'listening')
-  // Such as too many open files, which must not end the connections that are open.
+  // An accept error, such as EMFILE, must not end established connections.
   server.on('error', () => {})
 
   const bound = server.address() as AddressInfo
@@ -104,7 +104,7 @@ async function dial(authority: string, mayReach: (ip: string) => boolean): Promi
   if (host === undefined || Number(port) > 65_535) return 400
   if (isIP(host) !== 0 && !mayReach(host)) return 403
   let status = 502
-  // The connection goes to the addresses that were checked, so a name cannot change in between.
+  // Connect to exactly the addresses that were checked, to prevent DNS rebinding.
   const checked: LookupFunction = (name, _, callback) =>
     void lookup(name, { all: true }).then(
       (found) => {

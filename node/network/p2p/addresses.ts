@@ -1,4 +1,4 @@
-/** Which addresses a node announces to others, and which it dials. */
+/** Decides which addresses a node announces and which it dials. */
 import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { getNetConfig } from '@libp2p/utils'
@@ -11,8 +11,8 @@ import type { ProfileName } from './profile.ts'
 import type { Connection } from '@libp2p/interface'
 
 /**
- * Kind of an address. A node only announces and dials `overlay` ones of a VPN that its owner has configured: a job could
- * otherwise lead it into the job's tunnel. `name`: a DNS name.
+ * `name` is a DNS name. `overlay` addresses are announced and dialed only if they belong to a VPN that the owner
+ * configured; otherwise a job could make the node dial into the job's tunnel.
  */
 type AddressKind = IpKind | 'name'
 
@@ -27,7 +27,6 @@ export function hostOf(address: Multiaddr): { host: string; port: number; isName
   }
 }
 
-/** Whether an address leads through a relay (`/p2p-circuit`). */
 export function isRelayed(address: Multiaddr): boolean {
   return address.getComponents().some(({ name }) => name === 'p2p-circuit')
 }
@@ -44,7 +43,7 @@ export function hasTls(address: Multiaddr): boolean {
 /** Whether this node has reached others only over WebSockets, as from behind a proxy. */
 export function isWebSocketOnly(connections: readonly Connection[]): boolean {
   const dialed = connections.filter(({ direction, remoteAddr }) => direction === 'outbound' && !isRelayed(remoteAddr))
-  // Neighbors in the same network say nothing about the way out.
+  // Connections within the LAN do not show whether outbound TCP is allowed.
   const isOutside = ({ remoteAddr }: Connection): boolean => ['public', 'name'].includes(addressKind(remoteAddr))
   const { web = [], tcp = [] } = Object.groupBy(dialed, ({ remoteAddr }) => (usesWebSocket(remoteAddr) ? 'web' : 'tcp'))
   const hasNoTcp = ({ remotePeer }: Connection): boolean => !tcp.some((other) => other.remotePeer.equals(remotePeer))
@@ -75,7 +74,6 @@ export function parseAddress(text: string, field: string): Multiaddr {
   throw new AddressError(`${field}: '${text}' is not a TCP address; use /ip4/203.0.113.5/tcp/4101`)
 }
 
-/** Which addresses are announced and dialled. */
 export type AddressRules = ReturnType<typeof createAddressRules>
 
 const RANK: Readonly<Record<AddressKind | 'relayed', number>> = {
@@ -87,17 +85,16 @@ const RANK: Readonly<Record<AddressKind | 'relayed', number>> = {
   unusable: 5,
   overlay: 6
 }
-/** Most addresses that a node announces. */
 const MAX_ANNOUNCED = 8
 
-/** The address of the relay that a relayed address leads through. Other addresses stay as they are. */
+/** The relay's part of a circuit address. Other addresses are returned unchanged. */
 function firstHop(address: Multiaddr): Multiaddr {
   return isRelayed(address) ? multiaddr(address.toString().split('/p2p-circuit', 1)[0]) : address
 }
 
 /**
- * Order in which the addresses of a peer are tried. Private ones come last: at another home they lead to a stranger or
- * to nobody, which takes seconds to notice.
+ * The dial order of a peer's addresses. Private ones come late: from another LAN they reach the wrong host, or take
+ * seconds to time out.
  */
 export function dialRank(address: Multiaddr): number {
   return RANK[isRelayed(address) ? 'relayed' : addressKind(address)]
@@ -109,17 +106,15 @@ export function withoutPeer(address: Multiaddr | string): string {
 }
 
 /**
- * The rules of a profile.
- * - `public`: public addresses and names are announced and dialled. Private ones are announced, but only dialled inside
- * a network that this host has an interface in, so that strangers cannot make it connect to hosts behind its router.
- * Loopback addresses only count if they are configured.
- * - `testnet`: private and loopback addresses too.
+ * The announce and dial filters of a profile.
+ * - `public`: allows public addresses and DNS names. Private addresses must be in one of this host's local networks, so
+ *   that peers cannot make it dial other hosts behind its router. Loopback addresses must be configured.
+ * - `testnet`: also allows all private and loopback addresses.
  *
- * An address that leads through a relay may be dialled if the relay's own address may.
+ * A circuit address may be dialed if its relay's address may.
  *
- * `configured` addresses (bootstraps) may always be dialled, and `announced` ones come first. If one of them belongs to a
- * VPN such as Tailscale, the other addresses of that VPN are announced and dialled too. Those of jobs' meshes and unusable
- * ones never are.
+ * `configured` (bootstrap) addresses may be dialed, and `announced` ones are listed first. If one of them is in a VPN
+ * such as Tailscale, that VPN's whole range is allowed. Job mesh addresses and unusable IPs are never dialed.
  */
 export function createAddressRules(
   profile: ProfileName,
@@ -142,14 +137,13 @@ export function createAddressRules(
   }
   const place = (address: Multiaddr): number => (first.has(withoutPeer(address)) ? -1 : dialRank(address))
   return {
-    /** Whether this node may connect to an address. */
     mayDial: allowed,
-    /** Treats addresses like configured ones, since a configured name stands for them. */
+    /** Trusts the addresses that a configured DNS name resolved to. */
     trust: (addresses: readonly Multiaddr[]): void => {
       trusted = new Set([...configured, ...addresses].map(withoutPeer))
       vpn = vpnNetworks([...configured, ...announced, ...addresses])
     },
-    /** The addresses of this node that others are told, best first, and not more than there is room for in an advert. */
+    /** Selects the addresses to announce, best first, up to the number that fits in an advert. */
     announce: (addresses: Multiaddr[]) =>
       withWebSocketSecond(
         [...new Map(addresses.map((address) => [address.toString(), address])).values()]
@@ -159,7 +153,7 @@ export function createAddressRules(
   }
 }
 
-/** The VPNs that these addresses belong to: the shared IPv4 range without that of jobs, and the /48 of an IPv6 address. */
+/** The VPN ranges of these addresses: 100.64.0.0/10 minus the job mesh range for IPv4, and the /48 for IPv6. */
 function vpnNetworks(addresses: readonly Multiaddr[]): IpList {
   const hosts = addresses
     .filter((address) => addressKind(address) === 'overlay')
@@ -172,10 +166,9 @@ function vpnNetworks(addresses: readonly Multiaddr[]): IpList {
 }
 
 /**
- * The public IPv4 addresses of this host's own interfaces, with the ports that the node listens on. A machine in a data
- * centre has one. libp2p would not announce them until other peers have confirmed them, and the first node of a network
- * has nobody who could. Public IPv6 addresses are left out: machines at home have them too, behind routers that let
- * nobody in.
+ * The listen addresses on interfaces with a public IPv4 address, as in a data center. libp2p announces these only after
+ * other peers confirm them, but a network's first node has no peers. IPv6 is excluded, because home machines have
+ * global IPv6 addresses behind firewalls that block inbound connections.
  */
 export function publicInterfaceAddresses(
   listen: readonly Multiaddr[],
@@ -207,8 +200,8 @@ export function nearby(
 }
 
 /**
- * The network that a peer is connected from, so that a hundred identities of one owner can count as one: the /24 of an IPv4 address, the /48 of an IPv6 address, or that of the relay
- * that it is reached through. Empty: not known.
+ * The subnet that a peer connects from (IPv4 /24 or IPv6 /48), so that Sybil identities count as one. For a relayed
+ * connection it is the relay's subnet. Empty if unknown.
  */
 export function originOf([connection]: readonly Pick<Connection, 'remoteAddr'>[]): string {
   const host = (connection === undefined ? undefined : hostOf(connection.remoteAddr))?.host ?? ''

@@ -1,4 +1,4 @@
-/** Sends advert requests to their holders. */
+/** Sends put and get requests to advert holders, the DHT nodes that store adverts. */
 import type { Stream } from '@libp2p/interface'
 import { type LengthPrefixedStream, lpStream } from '@libp2p/utils'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
@@ -24,13 +24,12 @@ interface HolderStream {
   queue: Queue
 }
 
-/** Most holders that a stream stays open to. */
+/** Beyond this limit, the least recently used stream is closed. */
 const MAX_STREAMS = 256
 
 /**
- * Each holder gets one stream that stays open, and its requests follow one another: opening a stream costs several
- * times as much as a request. If a stream turns out to be dead, it is opened again once. Requests to this node itself
- * need no stream.
+ * Keeps one stream open per holder and sends requests on it in sequence, because opening a stream costs several times
+ * as much as a request. A dead stream is reopened once. Requests to this node are answered locally.
  */
 export function createAdvertClient(self: PeerId, holder: AdvertHolder, openStream: OpenStream): AskHolder {
   const streams = new Map<PeerId, HolderStream>()

@@ -1,4 +1,4 @@
-/** Holds adverts of providers for the DHT: checks what others store here, and answers their queries. */
+/** The server side of the advert protocol: validates and stores providers' adverts, and answers queries. */
 import type { Stream } from '@libp2p/interface'
 import { type AdvertStore, advertEndsAt, PutRefusal } from '../../../../protocol/advert/store.ts'
 import { openEnvelope, peekEnvelope, type Verify } from '../../../../protocol/messages/envelope.ts'
@@ -16,9 +16,9 @@ import type { Bans } from '../peers/bans.ts'
 import { sendFrame, serveFrames } from '../frames.ts'
 import type { Limiter } from '../limiter.ts'
 
-/** Time for a request's bytes, and for its reply to be sent. */
+/** Timeout for reading a request, and for sending its reply. */
 const REQUEST_MS = 10_000
-/** Number of verified adverts that are remembered. The copies from five holders then cost one signature check. */
+/** Size of the cache of verified adverts. With it, the replicas from five holders cost one signature check. */
 const MAX_VERIFIED = 2048
 
 export interface AdvertReaderOptions {
@@ -60,7 +60,6 @@ export interface AdvertHolderOptions {
   wallMs: () => number
 }
 
-/** Answers advert requests. */
 export type AdvertHolder = ReturnType<typeof createAdvertHolder>
 
 /**
@@ -112,7 +111,7 @@ export function createAdvertHolder(options: AdvertHolderOptions) {
   return {
     /** Serves a stream with any number of requests, one after the other. */
     serve,
-    /** Answers a request as if it came from `from`. A node asks itself with this. */
+    /** Answers one request. Also used for this node's requests to itself. */
     answer
   }
 }
