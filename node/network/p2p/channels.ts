@@ -12,22 +12,21 @@ import type { Channel, Verdict } from './p2p.ts'
 import { pause } from '../../core/waiting.ts'
 import { Queue } from '../../core/turns.ts'
 
-/** Protocol of each channel. */
 export const CHANNEL_PROTOCOLS: Readonly<Record<Channel, string>> = Object.freeze({
   market: '/swarm/market/1.0.0',
   mesh: '/swarm/mesh/1.0.0'
 })
 
-/** Most bytes that wait to be sent, to one peer and to all. */
+/** Send queue limits: per peer and channel, and in total. */
 const MAX_WAITING_BYTES = 1 << 20
 const MAX_WAITING_BYTES_IN_ALL = 256 << 20
-/** Limit for dialling, for negotiating the protocol, and for a full send window. */
+/** Covers dialing, protocol negotiation and backpressure. */
 const SEND_TIMEOUT_MS = 10_000
-/** Limit for what a stopping node has sent to reach its peers. */
+/** How long shutdown waits for streams to flush. */
 const CLOSE_MS = 1000
-/** Time from a frame's first byte to its last. */
+/** Timeout from a frame's first byte to its last. */
 const FRAME_MS = 10_000
-/** Reading waits while a peer sends faster than its limit, and may then find a whole window. */
+/** Reading pauses while a peer exceeds its rate limit, so a whole flow-control window can pile up. */
 const BUFFER_BYTES = WINDOW_BYTES + 65_536
 
 export interface ChannelOptions {
@@ -159,8 +158,8 @@ export function createChannels(node: Libp2p, options: ChannelOptions) {
     start: async (): Promise<void> => {
       for (const protocol of Object.values(CHANNEL_PROTOCOLS)) {
         await node.handle(protocol, (stream, connection) => serve(stream, connection.remotePeer.toString()), {
-          // One stream is in use. Another may be opened before the loss of the first is noticed. This also limits what
-          // waits to be read.
+          // One stream is in use, and the peer may replace it before this side notices its loss. The limit also bounds
+          // read buffers.
           maxInboundStreams: 2,
           maxOutboundStreams: 16
         })

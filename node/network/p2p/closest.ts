@@ -17,9 +17,7 @@ export interface RoutedDht extends KadDHT {
   }
 }
 
-/**
- * Peers in order of their distance to a key, with this node among them. `complete`: a walk through the DHT found them.
- */
+/** Peers sorted by distance to a key, including this node. `complete` is false if the DHT walk failed. */
 export interface Closest {
   peers: PeerId[]
   complete: boolean
@@ -30,7 +28,7 @@ export type ClosestFinder = ReturnType<typeof createClosestFinder>
 
 /** Number of closest peers that are kept for a key. Eight are asked, the others replace those that do not answer. */
 const MAX_CLOSEST = 16
-/** Limit for a walk. On a healthy network it takes from tens of milliseconds (loopback) to two seconds. */
+/** Timeout for a DHT walk, which normally takes between tens of milliseconds (loopback) and two seconds. */
 const WALK_MS = 4000
 const FRESH_MS = 30_000
 const MAX_CACHED = 512
@@ -42,12 +40,12 @@ const SMALL_NETWORK = 32
 
 const sha256 = (data: Uint8Array | string): Buffer => createHash('sha256').update(data).digest()
 
-/** Position of a peer in the DHT: SHA-256 of its id's multihash, as in kad-dht. */
+/** A peer's Kademlia ID: the SHA-256 of its multihash, as in kad-dht. */
 function placeOf(peer: PeerId): Buffer {
   return sha256(peerIdFromString(peer).toMultihash().bytes)
 }
 
-/** Sorts peers by XOR distance to a key. kad-dht never names the asking node, so callers add it. */
+/** Sorts peers by XOR distance to a key. kad-dht never returns the local node, so callers add it. */
 export function sortByDistance(key: string, peers: Iterable<PeerId>): PeerId[] {
   const target = sha256(key)
   return [...new Set(peers)]
@@ -56,17 +54,15 @@ export function sortByDistance(key: string, peers: Iterable<PeerId>): PeerId[] {
     .map(({ peer }) => peer)
 }
 
-/**
- * Number of closest peers that a routing table always has if the network does: kad-dht keeps a bucket of 20 for them.
- */
+/** kad-dht's bucket size: the routing table holds this many nearest neighbors, if the network has them. */
 const NEIGHBOURS = 20
 
-/** Distance of two positions, as a fraction of the whole space. */
+/** The XOR distance of two Kademlia IDs, as a fraction of the keyspace. */
 function partBetween(a: Buffer, b: Buffer): number {
   return (((a.readUInt32BE() ^ b.readUInt32BE()) >>> 0) + 1) / 2 ** 32
 }
 
-/** Each call of the DHT has a signal and a catch, since kad-dht would wait for 180 s and then throw. */
+/** Every DHT query gets its own timeout, because kad-dht would otherwise wait 180 s and then throw. */
 export function createClosestFinder(self: PeerId, dht: RoutedDht) {
   const cache = new RecentMap<string, { at: number; found: Closest }>(MAX_CACHED)
   let wholeUntil = -Infinity
@@ -95,7 +91,7 @@ export function createClosestFinder(self: PeerId, dht: RoutedDht) {
   }
 
   return {
-    /** The closest peers in this node's routing table, without asking anybody. */
+    /** The closest peers in the local routing table. */
     local,
     /**
      * Estimated number of nodes in the DHT, from how close the nearest ones are. Peers that are missing in the routing
@@ -109,8 +105,8 @@ export function createClosestFinder(self: PeerId, dht: RoutedDht) {
       return estimateNodes(NEIGHBOURS, partBetween(place, placeOf(String(farthest))))
     },
     /**
-     * In a small network, finds out with one walk whether the routing table has everybody. Keys that are looked for right
-     * after it then need no walks of their own.
+     * In a small network, one walk shows whether the routing table is complete. If so, the next lookups skip their
+     * walks.
      */
     survey: async (signal: AbortSignal): Promise<void> => {
       const { size } = dht.routingTable

@@ -1,4 +1,4 @@
-/** Builds a node's network from its parts: libp2p, gossip, channels, adverts, and what keeps them connected. */
+/** Assembles a node's networking: libp2p, gossip, direct channels, adverts, discovery and NAT traversal. */
 import { POOL_OF_NOTE } from '../../../protocol/pool/types.ts'
 import type { Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
@@ -43,10 +43,10 @@ import { createTableRefresh } from './table-refresh.ts'
 import { createTopicPeering } from './gossip/topic-peering.ts'
 import { createWebSockets } from './websocket/transport.ts'
 
-/** Limits for stopping everything above libp2p, and libp2p itself. */
+/** Shutdown timeouts for the services on top of libp2p, and for libp2p itself. */
 const STOP_PARTS_MS = 6000
 const STOP_NODE_MS = 4000
-/** Streams for variables, growing logs and the dashboard of jobs. */
+/** Carries a job's environment variables, live logs and dashboard. */
 export const JOB_PROTOCOL = '/swarm/job/1.0.0'
 /** Streams for archives, outputs and data sets. */
 const BLOB_PROTOCOL = '/swarm/blob/1.0.0'
@@ -54,8 +54,8 @@ const BLOB_PROTOCOL = '/swarm/blob/1.0.0'
 const MEMBER_PROTOCOL = '/swarm/streams/1.0.0'
 
 /**
- * Creates the network of a node, which connects to nobody before `start`. Throws `AddressError` for invalid addresses
- * in the settings; `start` does so if it cannot listen on any.
+ * Nothing listens or dials until `start`. Throws `AddressError` for invalid configured addresses; `start` throws it if
+ * it cannot listen.
  */
 export async function createP2p(options: P2pOptions): Promise<P2p> {
   const { identity, network, wallMs = Date.now } = options
@@ -81,7 +81,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     announce,
     maxSockets: maxConnections * 2
   })
-  // libp2p tries the addresses of one peer in turn, and behind a proxy those over TCP only time out.
+  // libp2p dials a peer's addresses in sequence, and behind a proxy the plain TCP ones only time out.
   if (webSockets.isProxied) bootstrap.sort((a, b) => Number(usesWebSocket(b)) - Number(usesWebSocket(a)))
   const remembered =
     typeof options.datastore === 'string'
@@ -120,18 +120,18 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     memberStream: undefined as StreamHandler | undefined,
     relayStream: undefined as StreamHandler | undefined
   }
-  /** @param most streams of one connection in each direction */
+  /** @param maxStreams per connection and direction */
   const serve = async (protocol: string, handler: StreamHandler, most: number): Promise<void> =>
     await node.handle(protocol, (stream, connection) => handler(stream, connection.remotePeer.toString()), {
       maxInboundStreams: most,
       maxOutboundStreams: most
     })
-  /** Identify tells peers which protocols are handled. So this one is only handled by nodes that relay tunnels. */
+  /** Only nodes that relay tunnels register this protocol, because peers discover relays through identify. */
   const serveRelayStreams = async (): Promise<void> => {
     if (handlers.relayStream === undefined || node.getProtocols().includes(TUNNEL_RELAY_PROTOCOL)) return
     await serve(TUNNEL_RELAY_PROTOCOL, handlers.relayStream, 32)
   }
-  /** Tells connected peers that this node has other addresses than before. */
+  /** Triggers an identify push with this node's current addresses. */
   const tellAddresses = (): void =>
     void node.peerStore.patch(node.peerId, { multiaddrs: node.getMultiaddrs() }).catch(node.services.storeErrors.log)
   const memory = createPeerMemory(node, rules)
@@ -185,7 +185,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     remembered: () => memory.providers().filter((peer) => !bans.isBanned(peer)),
     remember: (advert) => {
       memory.learn(advert.from, advert.body.addrs)
-      // A pool's providers soon leave for good, and would displace lasting ones.
+      // Pool providers are short-lived, and would evict long-lived ones from the list.
       if (advert.body.notes[POOL_OF_NOTE] === undefined) memory.rememberProvider(advert.from)
     },
     strike: (peer, why) => void bans.strike(peer, why)
@@ -236,7 +236,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
       await joinerMemory.start()
       await channels.start()
       await serve(ADVERT_PROTOCOL, holder.serve, 16)
-      // A browser opens one for each connection to a program in a job.
+      // The limit is high because each browser connection to a job takes one stream.
       await serve(JOB_PROTOCOL, (stream, from) => handlers.stream(stream, from), 192)
       await serve(BLOB_PROTOCOL, (stream, from) => handlers.blobStream(stream, from), 32)
       if (handlers.memberStream !== undefined) await serve(MEMBER_PROTOCOL, handlers.memberStream, 128)
@@ -260,7 +260,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
         await memory.stop()
         await direct.stop()
       }
-      // Peers that have vanished must not keep a node from ending.
+      // Unresponsive peers must not block shutdown.
       await settleWithin(STOP_PARTS_MS, stopParts())
       await settleWithin(STOP_NODE_MS, Promise.resolve(node.stop()))
       tableRefresh.stop()
@@ -274,7 +274,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     subscribe: (topics) => {
       const before = gossip.topics()
       gossip.subscribe(topics)
-      // Topics are set again whenever the provider's settings change, which must not put off a round that is due.
+      // Every settings change resubscribes. Only a new topic may restart the peering timer, or rounds would be delayed.
       if (topics.some((topic) => !before.includes(topic))) topicPeering.wake()
     },
     onEnvelope: (handler) => {
@@ -313,7 +313,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     mirrors: () => publicPeers.mirrors(),
     tunnelRelays: () => publicPeers.tunnelRelays(),
     joinFailures: () => {
-      // The addresses in invitations are no bootstraps, but a node that is alone has to say what its proxy answered.
+      // Addresses from invitations are not bootstrap nodes, but an isolated node must still report their proxy errors.
       const all = [...joiner.failures(), ...(node.getPeers().length === 0 ? webSockets.failures() : [])]
       return [...new Map(all.map((failure) => [withoutPeer(failure.address), failure])).values()]
     },

@@ -9,9 +9,9 @@ import { reasonOf, UnreachableError } from './errors.ts'
 import type { SwarmLibp2p } from './swarm-libp2p.ts'
 import type { PeerMemory } from './peers/memory.ts'
 
-/** Limit for finding a peer, dialling it and negotiating the protocol. */
+/** Timeout for finding a peer, dialing it and negotiating the protocol. */
 const DIAL_MS = 10_000
-/** Most connected relays that are asked for a peer, and the limit for looking it up in the DHT. */
+/** Limits for rediscovering a peer: how many relays are tried, and the DHT lookup's timeout. */
 const MAX_RELAYS = 8
 const LOOKUP_MS = 4000
 
@@ -34,8 +34,8 @@ export function createOpenStream(
     return (known?.addresses.length ?? 0) === 0
   }
   /**
-   * Looks for a peer that does not answer at its known addresses, which may lead through a relay that has gone. It often
-   * has a reservation at a relay that this node is connected to, and other nodes know its new addresses.
+   * Rediscovers a peer whose known addresses fail, for example because its relay is gone. Tries this node's connected
+   * relays, where the peer often has a reservation, and then the DHT.
    */
   const findAgain = async (to: Libp2pPeerId, signal: AbortSignal): Promise<void> => {
     const through = relays()
@@ -77,15 +77,15 @@ export function createOpenStream(
 }
 
 /**
- * For protocols with much data. The stream takes the direct connection if there is one. Otherwise it goes through a
- * relay, and a direct connection is tried for the streams that follow.
+ * For bulk transfers. Uses a direct connection if there is one. Otherwise this stream is relayed, and hole punching
+ * starts for later streams.
  */
 export function preferDirect(open: OpenStream, direct: Pick<Direct, 'want'>): OpenStream {
   return async (to, protocol, signal) => {
     const agreed = direct.want(to)
     const stream = await open(to, protocol, signal)
     await agreed
-    // If there was no connection before, there is one now.
+    // The first call did nothing if the peer was not connected yet.
     await direct.want(to)
     return stream
   }

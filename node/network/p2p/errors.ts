@@ -1,4 +1,4 @@
-/** Errors of the network, and the text that people see of libp2p's own errors. */
+/** Network error types, and readable messages for libp2p's errors. */
 import { errorsWith, SwarmError } from '../../../protocol/errors.ts'
 
 /** A peer could not be reached. `tried` has each address or step with its error. */
@@ -17,7 +17,7 @@ export class UnreachableError extends SwarmError {
 /** A peer's message cannot be decoded, or has a value that is not accepted. */
 export class MessageError extends errorsWith('MessageError', 'ERR_MALFORMED') {}
 
-/** Runs a decoder of protobuf, whose errors have no type of their own. @throws MessageError */
+/** Runs a protobuf decoder and wraps its untyped errors. @throws MessageError */
 export function decoded<T>(decode: () => T): T {
   try {
     return decode()
@@ -32,7 +32,7 @@ export class IdentityError extends errorsWith('IdentityError', 'ERR_IDENTITY') {
 /** An address in the settings is not valid, or cannot be used. */
 export class AddressError extends errorsWith('AddressError', 'ERR_ADDRESS') {}
 
-/** A WebSocket cannot be opened. The message says why, and what helps. */
+/** A WebSocket cannot be opened. The message gives the cause and a fix. */
 export class WebSocketError extends errorsWith('WebSocketError', 'ERR_UNREACHABLE') {}
 
 /** An error's message without stacks. For an `AggregateError`, those of the errors in it. */
@@ -47,7 +47,7 @@ export function reasonOf(error: unknown): string {
   return lines.filter((line) => line !== '' && !line.startsWith('at ')).join(' ')
 }
 
-/** No address can be listened on. libp2p's own message adds advice that does not help users. */
+/** Replaces libp2p's listen error, whose advice does not apply to Swarm's users. */
 export function listenError(addresses: readonly string[], cause: unknown): AddressError {
   const message = `cannot listen on ${addresses.join(', ')}: ${listenProblem(reasonOf(cause))}; choose another --listen`
   return new AddressError(message, { cause })

@@ -1,6 +1,6 @@
 /**
- * Reads and writes libp2p streams, as bytes or as frames with a length before them. The limits hold against streams of
- * strangers.
+ * Reads and writes libp2p streams as bytes or length-prefixed frames, with limits that make it safe for untrusted
+ * peers.
  */
 import type { Stream } from '@libp2p/interface'
 import { decode, encode } from 'it-length-prefixed'
@@ -10,13 +10,12 @@ type Chunk = Stream extends AsyncIterable<infer C> ? C : never
 type Uint8ArrayList = Exclude<Chunk, Uint8Array>
 
 /**
- * The chunks of a stream, one at a time. The stream is paused while the caller is busy with one, so that the sender has
- * to wait. Iterating over a libp2p stream directly buffers without a limit, and loses what a paused stream still held
- * when the other side closed. Throws if the stream is reset. A lost connection ends it like a close.
+ * Iterates over a stream with backpressure. libp2p's own iterator buffers without limit, and loses a paused stream's
+ * buffered data when the peer closes. Throws if the stream is reset. A lost connection looks like a normal close.
  */
 export async function* chunks(stream: Stream): AsyncGenerator<Chunk> {
   const waiting: Chunk[] = []
-  // What the negotiation of the protocol has read too far is put back, also after the end.
+  // Protocol negotiation pushes back bytes that it over-read, so even an ended stream may have buffered data.
   let over =
     (stream.readableEnded && stream.readBufferLength === 0) || stream.status === 'aborted' || stream.status === 'reset'
   let failure: Error | undefined
@@ -31,15 +30,15 @@ export async function* chunks(stream: Stream): AsyncGenerator<Chunk> {
     pause()
     wake()
   }
-  // `resume` first hands over what has gathered and then lets the sender go on, so a pause in between would have no effect:
-  // the sender would no longer wait, and the stream be aborted once 4 MiB lie here.
+  // `stream.resume` flushes buffered data first and then unblocks the sender, which undoes any pause made during the
+  // flush. So pause afterwards; otherwise the stream would be aborted once 4 MiB are buffered.
   const resume = (): void => {
     if (stream.readStatus !== 'paused') return
     isResuming = true
     try {
       stream.resume()
     } catch {
-      // The connection has closed, so the sender cannot be told to go on. What had gathered was handed over before that.
+      // The connection is closed, so the window update failed. Buffered data was already delivered.
     }
     isResuming = false
     if (waiting.length > 0) pause()
@@ -75,25 +74,21 @@ export async function* chunks(stream: Stream): AsyncGenerator<Chunk> {
   }
 }
 
-/** Limits for frames. */
 export interface FrameLimits {
   /** Larger frames end the stream with an error. */
   maxBytes: number
-  /** Time from a frame's length to its last byte. Between frames a stream may be silent for any time. */
+  /** Timeout from a frame's length prefix to its last byte. There is no timeout between frames. */
   withinMs: number
-  /**
-   * What may wait here to be read. Beyond it the stream is aborted.
-   * @default a frame and 64 KiB
-   */
+  /** The read buffer's limit, beyond which the stream is aborted. @default maxBytes + 64 KiB */
   bufferBytes?: number
 }
 
 type OnFrame = (frame: Uint8Array) => Promise<void>
 
-/** What a peer may send before it has to wait for its reader. A reader that is slow at times needs room for this much. */
+/** The maximum flow-control window of a stream. A reader that pauses must be able to buffer this much. */
 export const WINDOW_BYTES: number = 2 << 20
 
-/** After so many frames others get a turn. A stranger can send thousands of empty ones at once. */
+/** Yield to the event loop after this many frames, because a peer can send thousands of empty ones at once. */
 const FRAMES_A_TURN = 256
 
 /**
@@ -125,7 +120,7 @@ export async function readFrames(stream: Stream, limits: FrameLimits, handle: On
   }
 }
 
-/** Handles the frames of a stream that a peer has opened, and closes it. An error ends the stream and nothing else. */
+/** Handles the frames of an inbound stream, then closes it. Errors abort the stream and are not rethrown. */
 export async function serveFrames(stream: Stream, limits: FrameLimits, handle: OnFrame): Promise<void> {
   try {
     await readFrames(stream, limits, handle)
@@ -135,13 +130,14 @@ export async function serveFrames(stream: Stream, limits: FrameLimits, handle: O
   }
 }
 
-/** The next bytes are handed over when fewer than this are unsent. This much keeps the connection busy. */
+/** Writing resumes once the send buffer is down to this size, which is enough to keep the connection busy. */
 const LOW_WATER_BYTES = 256 * 1024
 
 /**
- * Sends bytes and waits while too many are unsent. It does not use `onDrain`: @libp2p/utils 7.4.1 keeps the promise of
- * the first drain for good, so later waits end at once and the buffer grows until the stream is aborted (measured: 128
- * MiB over loopback). Throws if the stream ends or the signal aborts.
+ * Sends with backpressure. Throws if the stream ends or the signal aborts.
+ *
+ * It avoids `onDrain`: @libp2p/utils 7.4.1 never resets the promise of the first drain, so later waits return at once
+ * and the buffer grows until the stream is aborted (128 MiB were measured on loopback).
  */
 export async function sendAll(stream: Stream, bytes: Uint8Array | Uint8ArrayList, signal?: AbortSignal): Promise<void> {
   const { byteLength } = bytes
@@ -179,7 +175,7 @@ async function sendPiece(
   }
 }
 
-/** Sends a frame, with the same waiting as `sendAll`. */
+/** Sends a length-prefixed frame with backpressure. */
 export async function sendFrame(stream: Stream, frame: Uint8Array, signal: AbortSignal): Promise<void> {
   await sendAll(stream, encode.single(frame), signal)
 }

@@ -20,7 +20,6 @@ import { RecentMap } from '../../core/recent-map.ts'
 import { IdentityError, reasonOf } from './errors.ts'
 import { syncToDiskSync } from '../../core/disk/sync.ts'
 
-/** `privateKey` is in the form of libp2p. */
 export interface Identity {
   readonly peer: PeerId
   readonly privateKey: Ed25519PrivateKey
@@ -52,8 +51,8 @@ export function createIdentity(seed: Uint8Array = randomBytes(32)): Identity {
 }
 
 /**
- * Reads the identity from a file, or creates it there. The file has libp2p's protobuf form and mode 0600. It is written
- * beside its place, synced and then linked, so that two simultaneous starts use one key. Throws `IdentityError`.
+ * Loads the key file, or creates it in libp2p's protobuf format with mode 0600. A synced temporary file is hard-linked
+ * into place, so that two concurrent starts end up with the same key. Throws `IdentityError`.
  */
 export function loadOrCreateIdentity(file: string): Identity {
   const found = read(file)
@@ -68,8 +67,8 @@ export function loadOrCreateIdentity(file: string): Identity {
 }
 
 /**
- * Takes a key file back from others who could read it, as after a careless copy.
- * @returns a sentence for its owner. Undefined if nobody else could read it
+ * Resets the key file to mode 0600 if other users have access, for example after a copy.
+ * @returns a warning if the mode was changed
  */
 export function closeKeyFile(file: string): string | undefined {
   const { mode } = statSync(file)
@@ -112,7 +111,7 @@ function writeOnce(file: string, bytes: Uint8Array): void {
   syncToDiskSync(dirname(file))
 }
 
-/** Most public keys that stay parsed. Each takes about 1 KiB. */
+/** Size of the cache of parsed public keys. Each takes about 1 KiB. */
 const MAX_KEYS = 1024
 
 /** A verifier with a small cache of keys, for `openEnvelope`. */
@@ -127,7 +126,7 @@ export function createVerify(): Verify {
   }
 }
 
-/** An Ed25519 key of 32 bytes. */
+/** Parses a raw 32-byte Ed25519 public key. */
 export function publicKeyOf(raw: Uint8Array): KeyObject {
   return createPublicKey({ key: Buffer.concat([SPKI_HEADER, raw]), format: 'der', type: 'spki' })
 }

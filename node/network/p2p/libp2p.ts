@@ -1,4 +1,4 @@
-/** Configures libp2p: which parts a node has, and with which limits. */
+/** Configures libp2p's transports, services and limits. */
 import { identify, identifyPush } from '@libp2p/identify'
 import type { Libp2p } from '@libp2p/interface'
 import { kadDHT } from '@libp2p/kad-dht'
@@ -32,7 +32,7 @@ import {
   type TransportFactory
 } from './swarm-libp2p.ts'
 
-/** What `composeLibp2p` works with. `P2pOptions` describes the settings. */
+/** See `P2pOptions` for the settings. */
 export interface CompositionOptions {
   network: NetworkKey
   identity: Identity
@@ -50,35 +50,33 @@ export interface CompositionOptions {
   /** Replaces TCP. */
   transport?: TransportFactory | undefined
   webSocketTransport?: TransportFactory | undefined
-  /** Has the variables for proxies. */
+  /** The environment that proxy variables are read from. */
   env?: NodeJS.ProcessEnv | undefined
-  /** Whether a proxy is set. */
   isProxied?: boolean
   /** Connections through relays (`relay-transport.ts`). */
   relayTransport?: TransportFactory | undefined
 }
 
-/** Most connections that come through one relay. A dishonest relay could otherwise make up as many peers as it likes. */
+/** Connection limit per relay. A malicious relay could otherwise create any number of fake peers. */
 const MAX_THROUGH_RELAY = 128
 /** More than any `dialRank`. */
 const AHEAD_OF_ALL = 10
 /**
- * Networks are separated in the handshake: the name of the network, and its secret if it has one, are Noise's prologue, so the handshake with a peer of
- * another one fails. The DHT runs in server mode from the start and filters addresses by this node's own rules. With
- * kad-dht's defaults for both, a private network would stay empty.
+ * The network's name and secret form the Noise prologue, so handshakes across networks fail. The DHT starts in server
+ * mode and uses Swarm's address filter: with kad-dht's defaults, routing tables on a private network would stay empty.
  */
 export async function composeLibp2p(options: CompositionOptions): Promise<SwarmLibp2p> {
   const { profile, rules, bans, identity, network, relayTransport } = options
   const countThrough = (relay: string): number =>
     node.getConnections().filter(({ remoteAddr }) => isRelayed(remoteAddr) && remoteAddr.toString().includes(relay))
       .length
-  /** Relays that this node is connected to come before others, which may have gone. */
+  /** The dial order. Circuits through connected relays come before those through other relays, which may be gone. */
   const dialPlace = (address: Multiaddr): number => {
     const relay = isRelayed(address) ? address.getComponents().find(({ name }) => name === 'p2p')?.value : undefined
     const isAtHand = relay !== undefined && node.getConnections(peerIdFromString(relay)).length > 0
     const rank = dialRank(address) - (isAtHand ? 0.5 : 0)
     if (!usesWebSocket(address) && !isAtHand) return rank
-    // Where a firewall drops TCP, each such address would use up most of the time for a dial.
+    // If a firewall drops plain TCP, each TCP address would use up most of the dial timeout.
     const connections = node.getConnections()
     const isConfined = connections.length === 0 ? options.isProxied === true : isWebSocketOnly(connections)
     if (isConfined) return rank - AHEAD_OF_ALL
@@ -94,8 +92,8 @@ export async function composeLibp2p(options: CompositionOptions): Promise<SwarmL
       announceFilter: rules.announce
     },
     ...(options.datastore === undefined ? {} : { datastore: options.datastore }),
-    // `joining/memory.ts` decides who is forgotten. libp2p goes by the time when it first heard of an address. So it would
-    // forget those of peers that are met every day, and all of them if the clock is once wrong.
+    // `joining/memory.ts` handles eviction. libp2p expires addresses by first-seen time, so it would drop peers that
+    // are seen daily, and all peers after a clock jump.
     peerStore: { maxAddressAge: Infinity, maxPeerAge: Infinity },
     transports: [
       options.transport ??
@@ -119,8 +117,8 @@ export async function composeLibp2p(options: CompositionOptions): Promise<SwarmL
       inboundUpgradeTimeout: 10_000
     },
     connectionMonitor: {
-      // On real lines `pulse.ts` ends dead connections, and needs only the pings of yamux. Each ping of this monitor opens a
-      // stream, which was half of the processor time of an idle node.
+      // Only for simulated transports; on real ones `pulse.ts` detects dead connections. This monitor opens a stream
+      // per ping, which cost half of an idle node's CPU time.
       enabled: relayTransport === undefined,
       pingInterval: profile.pingIntervalMs,
       pingTimeout: { minTimeout: profile.pingTimeoutMs },

@@ -16,20 +16,19 @@ interface Peer {
   lastBadAt: number
 }
 
-/** A message counts once for each 2 KiB, since a Commit may contain 256 signed grants that all need checks. */
+/** A message costs one token per 2 KiB, because a Commit can contain 256 grants whose signatures all need checking. */
 const BYTES_PER_TOKEN = 2048
 
 /** How long a peer counts as a suspect after an invalid message. */
 const SUSPECT_MS = 60_000
-/** Most peers that are remembered. Those that were silent longest are forgotten first. */
+/** Beyond this limit, the least recently active peer is evicted. */
 const MAX_PEERS = 4096
 
 /**
- * Token buckets in front of the signature checks. A check is charged when its result is known. Valid messages only use
- * a peer's message allowance. Invalid ones also use a small bucket of their own, and while that is empty, nothing from
- * the peer is checked. Peers with recent invalid messages share a small part of the node's budget, so that a crowd of
- * them leaves the rest to the others.
- * @param verificationsPerSecond signature checks for all peers without recent invalid messages. 400 take 10 % of a core
+ * Token buckets that guard signature verification. Every message is charged to its sender. An invalid one also drains a
+ * small penalty bucket, and the peer is blocked while that is empty. Recent offenders (suspects) share a small global
+ * budget, so that many of them cannot starve honest peers.
+ * @param verificationsPerSecond the global budget for all other peers; 400 use 10% of a core
  */
 export function createLimiter({ verificationsPerSecond = 400, monoMs = () => performance.now() } = {}) {
   const rates = {
@@ -38,7 +37,7 @@ export function createLimiter({ verificationsPerSecond = 400, monoMs = () => per
     // Invalid messages of one peer. At most 30 are checked in any second.
     bad: { perSecond: 10, burst: 20 },
     clean: { perSecond: verificationsPerSecond, burst: verificationsPerSecond },
-    // Signature checks for all other peers together.
+    // Signature checks for all suspects together.
     suspect: { perSecond: 50, burst: 50 }
   }
   type Rate = { perSecond: number; burst: number }

@@ -1,22 +1,21 @@
-/** Looks up lists of meeting points: `/dnsaddr/example.org` stands for the addresses in its TXT records. */
+/** Resolves `/dnsaddr/example.org` bootstrap addresses through DNS TXT records. */
 import { resolveTxt } from 'node:dns/promises'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 
-/** Most addresses of one name, and how often a list may lead to another one. */
+/** Limits on the addresses per name, and on recursion. */
 const MAX_ADDRESSES = 64
 const MAX_DEPTH = 3
 
-/** Asks for the TXT records of a name. */
 export type ResolveTxt = (name: string) => Promise<string[][]>
 
-/** The name of a list, or undefined for an address that can be dialled as it is. */
+/** The domain of a `/dnsaddr` multiaddr. Undefined for other addresses. */
 export function listName(address: Multiaddr): string | undefined {
   return address.getComponents().find(({ name }) => name === 'dnsaddr')?.value
 }
 
 /**
- * The addresses behind a name, without those of other peers if the address names one. They are looked up again at each
- * call, so that a network outlives the machines that its list once named. Rejects if the name does not resolve.
+ * Resolves a `/dnsaddr` recursively, filtered by its peer ID if it has one. Results are not cached, so that bootstrap
+ * nodes can be replaced. Rejects if the name does not resolve.
  */
 export async function resolveList(
   address: Multiaddr,
@@ -39,7 +38,7 @@ export async function resolveList(
     .slice(0, MAX_ADDRESSES)
 }
 
-/** The address that a stranger has named, in a list. Empty if it is none. */
+/** Parses an untrusted multiaddr, for `flatMap`: an invalid one gives an empty array. */
 export function readAddress(text: string): Multiaddr[] {
   try {
     return [multiaddr(text)]

@@ -1,21 +1,21 @@
-/** What separates networks: in the handshake, in the local network, and in public places where nodes look for each other. */
+/** Derives the values that keep networks apart: the Noise prologue, the mDNS service name and the rendezvous key. */
 import { createHash } from 'node:crypto'
 import { OPEN_NETWORK } from '../../../protocol/network/names.ts'
 
 export interface NetworkKey {
   name: string
-  /** Of a closed network. Whoever has it is in. */
+  /** The pre-shared key of a closed network. Anyone who has it can join. */
   secret?: Uint8Array | undefined
 }
 
 const NO_SECRET = new Uint8Array()
 
-/** Noise's prologue: the handshake with a node that has another one fails. */
+/** The Noise prologue. A handshake fails unless both sides use the same one. */
 export function prologueOf({ name, secret = NO_SECRET }: NetworkKey): Uint8Array {
   return Buffer.concat([Buffer.from(`swarm/1/${name}`), secret])
 }
 
-/** Service name in mDNS. Networks on one LAN ignore each other, also if two have the same name. */
+/** The mDNS service name. It includes a hash of the secret, so that networks with the same name ignore each other. */
 export function localTagOf({ name, secret }: NetworkKey): string {
   const word = name.replace(/[^a-z0-9]+/gi, '-').slice(0, 40)
   const mark =
@@ -24,8 +24,8 @@ export function localTagOf({ name, secret }: NetworkKey): string {
 }
 
 /**
- * The key, 20 bytes, under which nodes of this network find each other in public. A network without a secret has none, except
- * the open one and others with maintainers: its nodes were never asked whether strangers may find them.
+ * The 20-byte rendezvous key in the public DHT. A network without a secret has one only if it is the open network or
+ * has maintainers: the nodes of other networks never agreed to be publicly discoverable.
  */
 export function meetingKeyOf({ name, secret, isOpen }: NetworkKey & { isOpen?: boolean }): Uint8Array | undefined {
   if (secret === undefined && name !== OPEN_NETWORK && isOpen !== true) return undefined

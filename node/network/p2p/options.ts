@@ -1,4 +1,4 @@
-/** What a node's network is made with. */
+/** The options of `createP2p`. */
 import type { Registry } from 'prom-client'
 import type { PeerId, ResourceAdvert, Signed } from '../../../protocol/messages/messages.ts'
 import type { Identity } from './identity.ts'
@@ -10,14 +10,14 @@ import type { Datastore, SwarmLibp2p, TransportFactory } from './swarm-libp2p.ts
 import type { WebSocketOptions } from './websocket/transport.ts'
 
 export interface P2pOptions {
-  /** Name of the network. The handshake with peers of another one fails. */
+  /** The network's name. Handshakes with peers of other networks fail. */
   network: string
-  /** Of a closed network (`network-key.ts`). Only those who have it get in. */
+  /** The pre-shared key of a closed network (`network-key.ts`). */
   secret?: Uint8Array | undefined
   identity: Identity
   /** @default 'public' */
   profile?: ProfileName
-  /** CIDR ranges that count like the networks of this host's interfaces. A pod's interface may have only a /32. */
+  /** Extra CIDR ranges to treat as local. A Kubernetes pod's interface may have only a /32. */
   localNetworks?: readonly string[] | undefined
   /**
    * Multiaddrs to listen on. With an empty list the node only dials.
@@ -31,7 +31,7 @@ export interface P2pOptions {
   bootstrap?: string[]
   /** Other addresses from the settings. They may be dialled even if they are private. */
   trusted?: string[]
-  /** More places to learn addresses from, besides bootstraps, remembered peers and the local network. */
+  /** Discovery mechanisms in addition to bootstrap nodes, the peer store and mDNS. */
   sources?: PeerSource[]
   /**
    * Folder of the peer store, or a datastore that the caller opens and closes.
@@ -43,35 +43,29 @@ export interface P2pOptions {
   /** Called with other errors of the peer store, such as a record that cannot be read. The node keeps running. */
   onStoreError?: (reason: string) => void
   mdns?: boolean
-  /**
-   * Most connections at the same time.
-   * @default the profile's number
-   */
+  /** @default the profile's limit */
   maxConnections?: number
   /** Registry for the metrics of libp2p and GossipSub. Each node needs its own. */
   registry?: Registry
   /** This node's version, for the agent string. */
   version?: string
   wallMs?: () => number
-  /**
-   * Most Mbit/s that this node passes on between others if it is public. With 0 it relays for nobody.
-   * @default 20
-   */
+  /** The relay bandwidth limit of a public node. 0 disables relaying. @default 20 */
   relayMbps?: number
   /** Whether it may relay now. Default: yes. */
   mayRelay?: () => boolean
   /** Whether this node connects to a peer. Default: yes. */
   mayDial?: (peer: PeerId) => boolean
-  /** Called with an advert under this node's own key that this node has not written. */
+  /** Called with an advert that is signed with this node's key, but was not published by this node. */
   onForeignAdvert?: (advert: Signed<ResourceAdvert>) => void
-  /** Learns what UDP can do here, and tells others. */
+  /** Detects this host's NAT behavior for UDP, and provides the same service to peers. */
   udp?: UdpProbe
-  /** For tests: looks up the lists that `/dnsaddr` bootstraps stand for. */
+  /** For tests: resolves `/dnsaddr` bootstrap addresses. */
   resolveTxt?: ResolveTxt
-  /** Replaces numbers of the profile. */
+  /** Overrides values of the profile. */
   numbers?: Partial<Profile>
   /** Replaces TCP, for networks in virtual time. They have no relays. */
   transport?: TransportFactory
-  /** Called with the libp2p node before anything starts, for whoever observes it. */
+  /** Called with the libp2p node before it starts, so that listeners can be attached. */
   onComposed?: (node: SwarmLibp2p) => void
 }

@@ -1,27 +1,27 @@
-/** Finds out whether a person's command or one of Swarm's own tools, such as its tests, has started this process. */
+/** Detects whether this process was started by a user or by one of Swarm's development tools, such as a test. */
 import { execFileSync } from 'node:child_process'
 import { existsSync, readlinkSync, realpathSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { commandLine, parentOf } from '../../machine/privileged/host/process-table.ts'
 
-/** The programs of Swarm that people start, by their path in a clone or in the npm package. Everything else there is a tool. */
+/** The user-facing entry points, relative to a clone or the npm package. Any other script in there counts as a tool. */
 const FOR_PEOPLE = /^((dist\/)?node\/app\/cli\/main\.[jt]s|scripts\/bootstrap\.mjs)$/
 const SCRIPT = /\.[cm]?[jt]s$/
-/** This file is in every clone and in every package. */
+/** Identifies the root of a Swarm clone or package. */
 const SIGN_OF_SWARM = 'scripts/setup/launch'
-/** More generations than any process has, and the most words of a command line before its program. */
+/** How many ancestor processes are searched, and how many arguments of each. */
 const MAX_GENERATIONS = 64
 const MAX_WORDS = 16
 
-/** A running process: its command line, and the folder that relative paths in it start from. */
+/** A process's command line and working directory. */
 export interface Ancestor {
   words: readonly string[]
   folder: string
 }
 
 /**
- * The tool of Swarm that is among these processes, as a path. Tools are all programs in a folder of Swarm that are not listed as
- * for people: tests, benches, examples and testnets that exist, and those that are written later.
+ * The path of the first Swarm tool among these processes. Every script in Swarm's tree except the user-facing entry
+ * points is a tool, so future tests and benchmarks are covered too.
  */
 export function toolAmong(ancestors: Iterable<Ancestor>): string | undefined {
   for (const { words, folder } of ancestors) {
@@ -41,7 +41,7 @@ export function mayBeTest(): boolean {
   }
 }
 
-/** The script that a command line runs. Its name need not have an ending: `node_modules/.bin/ava` is a link. */
+/** The script that a command line runs. Symlinks are resolved first, since `node_modules/.bin/ava` has no extension. */
 function programOf(words: readonly string[], folder: string): string | undefined {
   for (const word of words.slice(0, MAX_WORDS)) {
     if (word === '' || word.startsWith('-')) continue
@@ -49,20 +49,20 @@ function programOf(words: readonly string[], folder: string): string | undefined
       const path = realpathSync(resolve(folder, word.replace(/^file:\/\//, '')))
       if (SCRIPT.test(path)) return path
     } catch {
-      // This word is no path.
+      // This argument is not a path.
     }
   }
   return undefined
 }
 
-/** The folder of Swarm in which a file lies. */
+/** The root of the Swarm clone or package that contains a file. */
 function rootOf(file: string): string | undefined {
   for (let folder = dirname(file); folder !== dirname(folder); folder = dirname(folder))
     if (existsSync(join(folder, SIGN_OF_SWARM))) return folder
   return undefined
 }
 
-/** This process and those above it, youngest first. */
+/** This process, its parent, and so on. */
 export function* ownAncestors(): Generator<Ancestor> {
   const table = process.platform === 'linux' ? undefined : processesByPs()
   for (let [pid, count] = [process.pid, 0]; pid > 0 && count < MAX_GENERATIONS; count++) {
@@ -72,7 +72,10 @@ export function* ownAncestors(): Generator<Ancestor> {
   }
 }
 
-/** Other users' processes do not tell theirs. The tools of a clone are mostly started in it, as this process was. */
+/**
+ * The working directory of another user's process is unreadable. Ours is the best guess: tools usually run in the
+ * clone.
+ */
 function folderOf(pid: number): string {
   try {
     return readlinkSync(`/proc/${pid}/cwd`)

@@ -1,8 +1,8 @@
 /**
- * The machines of strangers that a node contacts although nobody has named them. Only this file knows their addresses.
+ * The third-party hosts that a node contacts by default. Their addresses appear only in this file.
  *
- * Tests, benches, examples and testnets must never reach them. Nobody has to remember that: the outside is closed, and only
- * `swarm start` opens it, for a node that a person has started and that stays.
+ * Tests, benchmarks, examples and testnets must never reach them, so access is denied by default. Only `swarm start`
+ * enables it, and only for a permanent node that a user started.
  */
 import { isIP } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -11,21 +11,21 @@ import { ipKind } from '../ip-kinds.ts'
 import { type Ancestor, ownAncestors, toolAmong } from './outside-starter.ts'
 import type { ProfileName } from './profile.ts'
 
-/** Nodes of BitTorrent's DHT that three independent projects run for newcomers. */
+/** Bootstrap nodes of the BitTorrent DHT, run by three independent projects. */
 const DHT_NODES = ['dht.libtorrent.org:25401', 'dht.transmissionbt.com:6881', 'router.bt.ouinet.work:6881']
 const TEMPORARY_FOLDERS = ['/tmp', '/var/tmp', '/dev/shm', '/private/tmp']
 /**
- * Marks a process that a tool has started. A node that starts again in the same process (`start/again.ts`) keeps its variables,
- * while its parents may have ended. It is no setting, and so it does not begin with SWARM_.
+ * Marks a process that a tool started. The variable survives a re-exec of the node, when the tool may have exited. It
+ * is not a setting, so it has no SWARM_ prefix.
  */
 const MARK = 'STARTED_BY_TOOL_OF_SWARM'
 
 export interface Outside {
-  /** Why strangers are not contacted, and what a person can do about it. Undefined if they are. */
+  /** Why third-party hosts are not contacted, and how to change that. Undefined if access is enabled. */
   readonly closed: string | undefined
-  /** Where searches in the public DHT begin, as `HOST:PORT`. */
+  /** Bootstrap nodes of the public DHT, as `HOST:PORT`. */
   readonly dhtNodes: readonly string[]
-  /** Whether a datagram may go to this IP address, which others have named. */
+  /** Whether datagrams may be sent to an IP address that was learned from other nodes. */
   mayReach: (ip: string) => boolean
 }
 
@@ -35,12 +35,12 @@ function closed(why: string): Outside {
   return { closed: why, dhtNodes: [], mayReach: isLocal }
 }
 
-/** What everybody gets who does not ask: no address, and nothing but loopback and private networks. */
+/** The default: no bootstrap nodes, and only loopback and private addresses. */
 export const CLOSED_OUTSIDE = closed('this node was not started by a user')
 
 /**
- * The same with nodes of a DHT that the owner has named. If they are in a private network, they name others there. This works
- * while the outside is closed too, so tests use it.
+ * Uses the DHT bootstrap nodes that the owner configured. If one is private, the private addresses that it returns are
+ * allowed too. This works without outside access, so tests use it.
  */
 export function startingAt(outside: Outside, dhtNodes: readonly string[]): Outside {
   if (dhtNodes.length === 0) return outside
@@ -53,11 +53,11 @@ export interface Start {
   profile: ProfileName
   dataDir: string
   env?: NodeJS.ProcessEnv
-  /** For tests. Default: this process and those above it. */
+  /** For tests. Default: this process and its ancestors. */
   ancestors?: Iterable<Ancestor>
 }
 
-/** Opens the outside if a person has started this node. For `swarm start` only. */
+/** Enables access to third-party hosts if a user started this node. Only for `swarm start`. */
 export function openOutside({ profile, dataDir, env = process.env, ancestors = ownAncestors() }: Start): Outside {
   if (profile !== 'public') return closed('this node uses the testnet profile')
   if (isTemporary(dataDir)) return closed(`the data directory ${dataDir} is temporary; choose another with --data-dir`)
@@ -69,7 +69,7 @@ export function openOutside({ profile, dataDir, env = process.env, ancestors = o
   return { closed: undefined, dhtNodes: DHT_NODES, mayReach: (ip) => isIP(ip) !== 0 && ipKind(ip) === 'public' }
 }
 
-/** What cannot be found out must not open anything. */
+/** Fails closed: if the ancestors cannot be read, assume a tool. */
 function starterAmong(ancestors: Iterable<Ancestor>): string | undefined {
   try {
     return toolAmong(ancestors)

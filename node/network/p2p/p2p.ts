@@ -23,21 +23,21 @@ export interface Candidate {
   advert: Signed<ResourceAdvert>
 }
 
-/** The result of a lookup, for the plan, and for the explanation if a job finds no provider. */
+/** A lookup's candidates, with statistics that explain why a job finds no provider. */
 export interface LookupResult {
   candidates: Candidate[]
-  /** Number of providers that any holder knew, and of those that match. If enough match, only under the job's keys. */
+  /** How many providers the holders knew. If enough match, only those under the job's keys are counted. */
   seen: number
   matched: number
   /** Why the others do not match. Empty if enough do. */
   unfit: MismatchCount[]
   /** The providers whose adverts do not match. Absent if they were not fetched. */
   misfits?: PeerId[]
-  /** One sentence for each holder or key that could not be asked. */
+  /** One error message per holder or key that could not be queried. */
   failed: string[]
 }
 
-/** A peer, as shown to people. Times are wall clock in ms. */
+/** A peer in status output. Times are wall clock, in ms. */
 export interface PeerView {
   peer: PeerId
   addrs: string[]
@@ -54,19 +54,21 @@ export interface Reachability {
   evidence: string[]
 }
 
-/** How this node got into its network, or how long it has been alone. Both are absent right after the start. */
+/** Bootstrap status. Both fields are absent right after startup. */
 export interface JoiningView {
-  /** The first peer since the node was alone, and the source of its address. Empty: the peer has come to this node. */
+  /**
+   * The first peer that the node connected to, and how it was discovered. `source` is empty for an inbound connection.
+   */
   through?: { peer: PeerId; source: string }
-  /** No peer is connected. `unanswered` is how many addresses were tried in vain. */
+  /** Set while no peer is connected. `unanswered` counts the addresses that failed. */
   alone?: { forMs: number; unanswered: number }
 }
 
 /** How this node is reached, as far as it is known. */
 export interface Reach {
-  /** What UDP can do here. Empty until mirrors were asked. */
+  /** The NAT's behavior for UDP. Empty until it has been probed. */
   udp: UdpReach | ''
-  /** The public address that others see, if there is a router in between. */
+  /** The observed public address, if this node is behind NAT. */
   seenAs?: string
   /** Whether others can open connections to this node without a relay. */
   isPublic: boolean
@@ -97,16 +99,15 @@ export interface P2p {
    */
   onEnvelope(handler: (envelope: Uint8Array, from: PeerId, via: 'gossip' | 'direct') => Verdict): void
   onPeerDown(handler: (peer: PeerId) => void): void
-  /** Calls `handler` every second for a peer whose messages are missing although it or its host still answers. */
+  /** Calls `handler` every second for a peer whose messages are overdue, although it or its kernel still responds. */
   onPeerSlow(handler: (peer: PeerId) => void): void
   /**
-   * Stores a signed advert with its holders, in the place of the one before. Resolves with the number of holders that
-   * took it.
+   * Publishes a signed advert in the DHT, replacing the previous one. Resolves with the number of nodes that stored it.
    */
   advertise(advert: Uint8Array): Promise<number>
   /**
-   * Asks the eight closest holders of each key and remembered providers. Checks their adverts again.
-   * @param asked providers that are left out of `unfit`, because they are asked themselves and give their own reasons
+   * Finds matching providers in the DHT and among remembered ones, and verifies their adverts.
+   * @param asked providers to leave out of `unfit`, because they are asked directly and give their own reasons
    */
   lookup(needs: Requirements, limit: number, signal: AbortSignal, asked?: readonly PeerId[]): Promise<LookupResult>
   /** Remembers addresses of a peer, from a message that it signed. */
@@ -120,20 +121,20 @@ export interface P2p {
   /** Estimated number of nodes in the network. */
   networkNodes(): number
   peers(): PeerView[]
-  /** The network that a connected peer is in, such as `203.0.113.0/24`. Empty: not known. */
+  /** A connected peer's subnet, such as `203.0.113.0/24`. Empty if unknown. */
   originOf(peer: PeerId): string
   reachability(): Reachability
   reach(): Reach
-  /** Sets a function that is called when `addrs` or `reach` may say something new. */
+  /** Sets the handler that is called when `addrs` or `reach` may have changed. */
   onReach(handler: () => void): void
   /**
-   * Announces the public address that a router forwards to this node's TCP port, or no longer if there is none. Such a
-   * router also forwards the UDP ports of tunnels, so UDP is open here.
+   * Announces the public endpoint of a port mapping, or withdraws it if undefined. A router that maps the TCP port also
+   * maps the tunnels' UDP ports, so UDP then counts as open.
    */
   forwarded(endpoint: Endpoint | undefined): void
   /** Addresses for others to join through: this node's own if it is public, else those of up to three public nodes. */
   joinAddresses(): string[]
-  /** UDP addresses of connected public nodes that tell a socket its mapped address (`node/network/paths/mirror.ts`). */
+  /** Endpoints of connected mirrors: public nodes that report a UDP socket's mapped address, like STUN servers. */
   mirrors(): Endpoint[]
   /** Connected public nodes that relay tunnels, the nearest first, with the measured round trip. At most 16. */
   tunnelRelays(): RelayPoint[]
@@ -150,7 +151,7 @@ export interface P2p {
   openRelayStream(to: PeerId, signal?: AbortSignal): Promise<Stream>
   /** Sets the handler of relay streams. From then on, peers are told that this node relays tunnels. */
   handleRelayStream(handler: StreamHandler): void
-  /** Opens a stream of `/swarm/streams/1.0.0`, and tells the address of its connection. */
+  /** Opens a stream of `/swarm/streams/1.0.0`, and returns it with its connection's remote address. */
   openMemberStream(to: PeerId, signal: AbortSignal): Promise<{ stream: Stream; address: Multiaddr | undefined }>
   /** Call it before `start`. */
   handleMemberStream(handler: StreamHandler): void

@@ -1,18 +1,15 @@
-/** Where a node learns addresses of others in its network. */
+/** The interface of a peer discovery mechanism. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 
-/** The joiner asks all sources at once, and dials what they find. It checks nothing that they say: a source may be full of junk. */
+/** The joiner queries all sources concurrently and dials what they find. Results are unverified and may be junk. */
 export interface PeerSource {
-  /** For people: "remembered peers", "the local network", "seeds", "the public DHT", "bootstrap". */
+  /** Shown to the user, such as "the local network" or "the public DHT". */
   name: string
   /**
-   * Calls `found` for each address as soon as it is known, with or without a peer id. Resolves when it knows no more, also
-   * after `signal`. It is called again while the node is alone, with growing pauses.
+   * Calls `found` for each address as it is discovered, with or without a peer ID. Resolves when done or aborted. It is
+   * retried with backoff while the node has no peers.
    */
   find: (found: (address: Multiaddr) => void, signal: AbortSignal) => Promise<void>
-  /**
-   * The source is only asked if there is no connection after this time, because asking bothers others.
-   * @default 0
-   */
+  /** Query this source only if there is still no connection after this delay, to spare third parties. @default 0 */
   delayMs?: number
 }

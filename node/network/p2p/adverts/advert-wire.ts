@@ -7,11 +7,11 @@ import { decoded, MessageError } from '../errors.ts'
 
 /** Protocol for storing and finding adverts. */
 export const ADVERT_PROTOCOL = '/swarm/advert/1.0.0'
-/** Room for an advert of 2 KiB with its keys, or for 16 keys with requirements. */
+/** Fits a 2 KiB advert with its keys, or 16 keys with requirements. */
 export const MAX_REQUEST_BYTES = 8192
-/** Room for a page of 32 adverts of 2 KiB. */
+/** Fits a page of 32 adverts of 2 KiB. */
 export const MAX_REPLY_BYTES = MAX_PAGE_SIZE * 2560 + 4096
-/** Most keys in one request; a request for 16 GPU models needs as many. */
+/** A query needs one key per GPU model. */
 export const MAX_KEYS = 16
 
 /** Stores an advert (`put`), or finds some (`get`). `advert` is an envelope. There are 1 to 16 capability keys. */
@@ -19,10 +19,7 @@ export type AdvertRequest =
   | { put: { keys: string[]; advert: Uint8Array } }
   | { get: { keys: string[]; needs: Requirements; limit: number; cursor: string } }
 
-/**
- * The reply to a put has `stored` and `refused`. That to a get has envelopes, counts, and a cursor for the next page,
- * or ''.
- */
+/** A put reply sets `stored` and `refused`. A get reply sets the rest; `cursor` is empty on the last page. */
 export interface AdvertReply {
   stored: string[]
   refused: Array<{ key: string; reason: string }>

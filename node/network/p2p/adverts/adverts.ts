@@ -1,4 +1,7 @@
-/** Stores this node's advert at the nodes closest to its keys, keeps it there, and looks up those of others. */
+/**
+ * Publishes and republishes this node's advert at the DHT nodes closest to its keys (its holders), and looks up other
+ * providers' adverts.
+ */
 import { advertKeys, lookupKeys } from '../../../../protocol/advert/keys.ts'
 import { advertEndsAt, PutRefusal } from '../../../../protocol/advert/store.ts'
 import {
@@ -10,20 +13,20 @@ import {
 } from '../../../../protocol/messages/messages.ts'
 import { ASKED_PER_KEY, lookup, lookupWithReasons, type LookupOptions } from './lookup.ts'
 
-/** Number of holders for each key of an advert. */
+/** The replication factor. */
 export const HOLDERS_PER_KEY = 5
-/** Limit for one request to one holder, with its dial. */
+/** Timeout for one request, including the dial. */
 const REQUEST_MS = 3000
-/** How often an advert is stored again at holders that have joined since. */
+/** Republish interval, so that nodes that joined in the meantime get the advert too. */
 const REPAIR_MS = 60_000
 
 export interface AdvertsOptions extends LookupOptions {
   self: PeerId
-  /** Called with an advert under this node's own key that is newer than any that this node has written. */
+  /** Called with a newer advert that is signed with this node's key, but was not published by this node. */
   onForeign?: ((advert: Signed<ResourceAdvert>) => void) | undefined
 }
 
-/** The holders that one key of an advert still needs. */
+/** Replication progress for one key of an advert. */
 interface Place {
   key: string
   missing: number
@@ -43,7 +46,7 @@ export function createAdverts(options: AdvertsOptions) {
   let fullKeys = new Set<string>()
   let running: Promise<unknown> = Promise.resolve()
 
-  /** Looks at the advert for which a holder refused this node's own as old. */
+  /** Inspects the newer advert that a holder returned when it refused ours as stale. */
   const noteNewer = (bytes: Uint8Array): void => {
     const opened = reader.open(bytes)
     if (!('advert' in opened) || opened.advert.from !== self || opened.advert.body.seq <= (current?.body.seq ?? 0))
@@ -70,7 +73,7 @@ export function createAdverts(options: AdvertsOptions) {
           if (stored) takers.add(holder)
           const refused = reply?.refused.find(({ key }) => key === place.key)?.reason
           if (refused !== PutRefusal.full) place.full = false
-          // A holder with a newer advert needs no other holder in its place.
+          // A holder that has a newer advert counts as a replica.
           if (stored || refused === PutRefusal.old) place.missing -= 1
         }
       })
@@ -146,7 +149,7 @@ export function createAdverts(options: AdvertsOptions) {
     advertise,
     lookup: (needs: Requirements, limit: number, signal: AbortSignal, asked?: readonly PeerId[]) =>
       lookupWithReasons(options, lookupKeys(needs), needs, limit, AbortSignal.any([signal, stopped.signal]), asked),
-    /** Providers with an advert under a key, whatever they offer; at most 32. */
+    /** Up to 32 providers that advertise under a key, regardless of requirements. */
     providersUnder: async (key: string, signal: AbortSignal): Promise<PeerId[]> => {
       const result = await lookup(options, [key], NO_REQUIREMENTS, 32, AbortSignal.any([signal, stopped.signal]))
       return result.candidates.map(({ peer }) => peer)

@@ -17,13 +17,12 @@ import type { ClosestFinder } from '../closest.ts'
 import { reasonOf } from '../errors.ts'
 import type { LookupResult } from '../p2p.ts'
 
-/** Number of holders that are asked for each key. */
 export const ASKED_PER_KEY = 8
-/** Most pages from one holder: 256 adverts for each key at 32 a page, for a request with several keys. */
+/** Page limit per holder. One key has up to 256 adverts, at 32 per page, and a query can have several keys. */
 const MAX_PAGES = 16
-/** Most adverts that are examined for the reasons why they do not fit. */
+/** How many adverts are examined to explain why providers do not match. */
 const MAX_EXPLAINED = 256
-/** Limit for one page from one holder, with its dial. */
+/** Timeout for one page, including the dial. */
 const REQUEST_MS = 3000
 /** When all but the last two holders have answered, the lookup ends after this much silence. */
 const STRAGGLER_MS = 400
@@ -36,7 +35,7 @@ export interface LookupOptions {
   /** Providers that were seen before. They are asked directly, which works without the DHT. */
   remembered: () => PeerId[]
   remember: (advert: Signed<ResourceAdvert>) => void
-  /** Counts an offence of a holder that sent something invalid. */
+  /** Penalizes a holder that sent invalid data. */
   strike: (peer: PeerId, why: string) => void
 }
 
@@ -50,8 +49,8 @@ interface Answers {
 }
 
 /**
- * Asks the eight closest holders of each key, and remembered providers, with all requirements. Merges the newest advert
- * of each provider and checks them again. If the signal aborts, holders that have not answered are ignored.
+ * Queries the eight closest holders of each key, and remembered providers. Keeps each provider's newest advert and
+ * rechecks it against the requirements. If the signal aborts, returns the results so far.
  */
 export async function lookup(
   options: LookupOptions,
@@ -66,7 +65,7 @@ export async function lookup(
     for (const peer of peers)
       if (!asked.has(peer)) asked.set(peer, askHolder(options, peer, of, needs, signal, answers))
   }
-  // The first requests are sent during the walk. Holders that only the walk finds are asked after it.
+  // Query known peers while the DHT walk runs, and the peers that it discovers afterwards.
   askAll(knownTargets(options, keys), keys)
   const walks = await Promise.all(keys.map((key) => options.closest.find(key, signal)))
   for (const { reason } of walks) if (reason !== undefined) answers.failed.push(reason)
@@ -89,9 +88,8 @@ export async function lookup(
 }
 
 /**
- * Like `lookup`. If too few providers match, the adverts of all providers are fetched, also those with other GPUs or in
- * other regions, to find out why they do not fit.
- * @param asked providers that give their own reasons, because they are asked themselves
+ * Like `lookup`, but if too few providers match, it also fetches the non-matching adverts to explain why.
+ * @param asked providers to leave out of the explanation, because they are asked directly and give their own reasons
  */
 export async function lookupWithReasons(
   options: LookupOptions,
@@ -118,7 +116,7 @@ function knownTargets(options: LookupOptions, keys: string[]): PeerId[] {
   ]
 }
 
-/** Reads all pages of one holder. An invalid signature ends this, since no honest holder has one. */
+/** Reads all pages from one holder. Stops at an invalid advert, which an honest holder never stores. */
 async function askHolder(
   options: LookupOptions,
   holder: PeerId,
@@ -152,10 +150,7 @@ async function askHolder(
   }
 }
 
-/**
- * Waits for all requests, but not for the last two after some silence. A dead holder then does not delay the lookup by
- * its whole dial.
- */
+/** Waits for all requests except up to two stragglers, so that a dead holder does not cost a whole dial timeout. */
 async function settleMost(all: Array<Promise<void>>, answers: Answers, signal: AbortSignal): Promise<void> {
   let open = all.length
   const few = Math.min(2, all.length - 1)

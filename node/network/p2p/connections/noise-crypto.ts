@@ -5,16 +5,13 @@ import { defaultCrypto, nodeCrypto } from '@libp2p/noise/crypto'
 
 type NoiseCrypto = NonNullable<NoiseInit['crypto']>
 
-/**
- * For smaller messages libp2p has code that is faster than Node's. By itself it uses that for up to 1200 bytes, which is right
- * for keys in bytes.
- */
+/** Below this size, libp2p's cipher is faster than Node's. Its own threshold of 1200 bytes assumes raw keys. */
 const LARGE_BYTES = 500
 
-/** A connection uses the same array for all its messages. */
+/** Cached by identity: a connection passes the same key array for every message. */
 const objects = new WeakMap<Uint8Array, KeyObject>()
 
-/** `nodeCrypto` hands the key on to Node, which takes both kinds. */
+/** The cast is safe: `nodeCrypto` passes the key to Node.js, which accepts a `KeyObject` too. */
 function objectOf(key: Uint8Array): Uint8Array {
   const known = objects.get(key) ?? createSecretKey(key)
   objects.set(key, known)
@@ -22,8 +19,8 @@ function objectOf(key: Uint8Array): Uint8Array {
 }
 
 /**
- * The encryption with keys as Node's `KeyObject`. With a key in bytes, Node 24 throws and catches two errors inside each
- * `createCipheriv`, which took a fifth of the time of a node that sends much.
+ * ChaCha20-Poly1305 with `KeyObject` keys. Given a raw key, Node.js 24 throws and catches two errors in every
+ * `createCipheriv`, which cost a busy sender a fifth of its CPU time.
  */
 export const noiseCrypto: NoiseCrypto = {
   ...defaultCrypto,

@@ -1,6 +1,6 @@
 /**
- * libp2p's transport over TCP, with fewer packets. By itself it writes each piece of a message alone: two bytes of length, the
- * header, the content and a checksum. Each became a packet that woke the other side, and took more time than the encryption.
+ * libp2p's TCP transport with write coalescing. libp2p writes a message's length, header, payload and checksum
+ * separately. Each write became a packet that woke the receiver, which cost more than the encryption.
  */
 import type { Socket } from 'node:net'
 import type { MultiaddrConnection, Upgrader } from '@libp2p/interface'
@@ -30,10 +30,10 @@ function packing(upgrader: Upgrader): Upgrader {
   }
 }
 
-/** Larger messages are written at once. Together they would go more slowly, since a socket takes only so much at one time. */
+/** Larger messages are written immediately: coalescing them would only fill the socket's buffer and slow them down. */
 const SMALL_BYTES = 16 * 1024
 
-/** All small messages that are sent before others get their turn go out together. */
+/** Corks the socket, so that all small writes of one tick are sent together. */
 export function packed(connection: MultiaddrConnection): MultiaddrConnection {
   const { socket } = connection as MultiaddrConnection & { socket: Socket }
   const send = connection.send.bind(connection)

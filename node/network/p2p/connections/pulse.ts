@@ -1,15 +1,13 @@
 /**
- * Ends connections that have died without a word. When a router gets another address, a relay stops or a laptop sleeps,
- * nobody closes anything. TCP gives up after many minutes, and libp2p's connection monitor would need up to 40 s, while a job
- * gives up a member after ten.
+ * Detects and aborts dead connections. When a NAT's address changes, a relay stops or a laptop sleeps, no FIN or RST
+ * arrives. TCP takes minutes to notice and libp2p's connection monitor up to 40 s, but a job drops a member after 10 s.
  *
- * Only connections from which somebody reads, such as the log of a job, are watched all the time, so that a node with
- * hundreds of others stays quiet. The others are watched for a while after something has raised doubt: a peer that is
- * silent although messages go to it, one that connects anew, or this host's own sleep.
+ * To keep a node with hundreds of peers quiet, only connections with active transfers, such as job logs, are probed
+ * continuously. Others are probed briefly when the peer stops replying or reconnects, or this host wakes from suspend.
  *
- * It also tells a slow peer from one that is gone: a slow one sends no messages, but it or its host still answers. A peer
- * whose relay has gone counts as slow too: its silence says nothing about it, and on a busy machine a connection through
- * another relay takes longer than a job would wait.
+ * It also distinguishes slow peers from dead ones: a slow peer sends no messages, but it or its kernel still responds.
+ * A peer whose relay died counts as slow too. It may well be alive, and on a busy machine switching relays takes longer
+ * than a job would wait.
  */
 import type { Connection, MultiaddrConnection } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
@@ -20,50 +18,46 @@ import { PING_PROTOCOL, type SwarmLibp2p } from '../swarm-libp2p.ts'
 import { isAcknowledging, retransmissionsTo } from './retransmissions.ts'
 
 const LOOK_EVERY_MS = 1000
-/** A connection is asked for a sign of life after `LOOK_EVERY_MS` without one, and has this long to give it. */
+/** The minimum ping timeout. A watched connection is pinged after `CHECK_INTERVAL_MS` of silence. */
 const ANSWER_MS = 3000
-/**
- * Transfers on other connections fill the same line, and a busy machine answers late too. So an answer may take this many
- * times as long as the one before.
- */
+/** The timeout grows to this multiple of the last response time, to allow for a congested link or a busy peer. */
 const SLOWER = 4
 /**
- * On a slow line the question and its answer wait behind the data of a transfer, a megabyte or more of which the systems on
- * both sides hold. So a connection that was busy lately has this long, and the time begins anew whenever the line has taken
- * something.
+ * The ping timeout of a recently busy connection. On a slow link, a ping queues behind a megabyte or more in the socket
+ * buffers. The timeout restarts whenever the send buffer drains.
  */
 const BUSY_ANSWER_MS = 15_000
 /**
- * If the kernel has sent data again this often without an answer, the line is dead and not busy. That takes 3 s on a quick
- * line. A job gives up a member after ten, and the next connection needs a moment.
+ * This many consecutive TCP retransmissions mean a dead link, not a congested one. They take 3 s on a fast link, which
+ * leaves time to reconnect before a job drops the member at 10 s.
  */
 const DEAD_RETRANSMISSIONS = 4
-/** A connection is busy if more than this came on it within `BUSY_ANSWER_MS`, or if data waited to be sent. */
+/** A connection is busy if it received more than this within `BUSY_ANSWER_MS`, or had backpressure. */
 const BUSY_BYTES = 128 << 10
-/** yamux pings each connection every 30 s. If nothing comes for longer, something is wrong. */
+/** yamux pings every 30 s, so a healthy connection is never silent this long. */
 const IDLE_MS = 45_000
-/** The members of a running job hear each other every second. */
+/** A peer's messages are overdue after this time. Members of a running job send heartbeats every second. */
 const SILENT_MS = 2500
-/** How long a connection is watched after something has raised doubt. */
+/** How long a suspect connection is probed. */
 const WATCH_MS = 10_000
-/** If a look comes this late, the host has slept or was too busy to hear anything. */
+/** A check that runs this late means that the local host was suspended or stalled, so silence proves nothing. */
 const LATE_MS = 2000
 
 export type Pulse = ReturnType<typeof createPulse>
 
-/** Monotonic ms of what was seen of a connection. */
+/** The recent activity of one connection. Times are monotonic, in ms. */
 interface Signs {
   heardAt: number
   askedAt: number
-  /** When the first question left that nothing has followed. Unlike `askedAt`, it outlasts a late look. */
+  /** When the oldest unanswered ping was sent. Unlike `askedAt`, it is not reset after a local stall. */
   unansweredSince: number | undefined
-  /** How long the last question waited for a sign of life. */
+  /** The time from the last ping to the next received byte. */
   answerMs: number
-  /** When the line last took data that had waited for it. */
+  /** When the send buffer last drained. */
   drainedAt: number
-  /** When the peer's host was last seen to acknowledge a question that the peer has not answered. */
+  /** When the peer's kernel was last seen to ACK a ping that the peer has not answered. */
   acknowledgedAt: number
-  /** When so much had come that the connection was busy, and what came since `countedFrom`. */
+  /** When the bytes received since `countedFrom` last exceeded `BUSY_BYTES`. */
   busyAt: number
   countedFrom: number
   bytes: number
@@ -80,8 +74,8 @@ interface Circuit {
 }
 
 /**
- * @param protocols connections with a stream of one of these are watched
- * @param onSlow called every second for a peer whose messages are missing although it is there, or because its relay is not
+ * @param protocols connections with a stream of one of these protocols are always watched
+ * @param onSlow called every second for a peer whose messages are overdue, if it still responds or its relay is down
  */
 export function createPulse(
   node: Pick<SwarmLibp2p, 'getConnections' | 'addEventListener'>,
@@ -91,9 +85,9 @@ export function createPulse(
   kernel = { retransmissionsTo, isAcknowledging }
 ) {
   const signs = new WeakMap<Connection, Signs>()
-  /** When each peer's last message came, and when it was last heard or doubted. */
+  /** When each peer last sent a message, and when it last sent one or was probed. */
   const peers = new Map<PeerId, { messageAt: number; checkedAt: number }>()
-  /** They are remembered after they have closed, until the peer is heard again or given up. */
+  /** Closed circuits are kept until the peer sends again or times out. */
   const circuits = new Map<Connection, Circuit>()
   let timer: NodeJS.Timeout | undefined
   let lookedAt = 0
@@ -107,8 +101,8 @@ export function createPulse(
       ...{ drainedAt: never, acknowledgedAt: never, busyAt: never, countedFrom: never, bytes: 0 }
     }
     signs.set(connection, fresh)
-    // A private part of libp2p's connection, whose version is pinned. Every byte counts, because an answer can wait for
-    // seconds behind the data of a transfer.
+    // `maConn` is private, so libp2p's version is pinned. Any received byte proves liveness, because a ping reply can
+    // queue for seconds behind a transfer.
     const { maConn } = connection as unknown as { maConn: MultiaddrConnection }
     maConn.addEventListener('message', ({ data }) => {
       const now = monoMs()
@@ -125,13 +119,13 @@ export function createPulse(
   const watchAll = (connections: readonly Connection[]): void => {
     for (const connection of connections) signsOf(connection).watchedUntil = monoMs() + WATCH_MS
   }
-  /** Any answer will do, also a refusal. */
+  /** Any response proves liveness, even a rejected stream. */
   const ask = async (connection: Connection): Promise<void> => {
     const signal = AbortSignal.timeout(BUSY_ANSWER_MS)
     const stream = await connection.newStream(PING_PROTOCOL, { signal, runOnLimitedConnection: true })
     await stream.close({ signal }).catch((error: Error) => stream.abort(error))
   }
-  /** On a relayed connection it is the relay that acknowledges. */
+  /** On a relayed connection, TCP ACKs come from the relay and prove nothing about the peer. */
   const isHostThere = ({ remoteAddr }: Connection): boolean =>
     !isRelayed(remoteAddr) && kernel.isAcknowledging(remoteAddr)
   const check = (connection: Connection): void => {
@@ -160,7 +154,7 @@ export function createPulse(
     if (waitedMs >= patienceMs || isDead())
       connection.abort(new Error(`no data received for ${Math.round((now - heardAt) / 1000)} s`))
   }
-  /** A relayed connection is as good as the one to its relay, so that one is watched too. */
+  /** The relay connections that carry these circuits. They are watched too, because a circuit dies with them. */
   const carriersOf = (connections: readonly Connection[]): Connection[] => {
     const relayed = connections.filter(({ remoteAddr }) => isRelayed(remoteAddr))
     const relays = new Set(relayed.map(({ remoteAddr }) => relayOf(remoteAddr)))
@@ -204,15 +198,15 @@ export function createPulse(
 
   node.addEventListener('connection:open', ({ detail: connection }) => {
     signsOf(connection)
-    // A peer that connects again may have lost its other connections without a word.
+    // A reconnect suggests that the peer's older connections are dead.
     const others = node.getConnections(connection.remotePeer).filter((other) => other !== connection)
     if (timer !== undefined) watchAll(others)
   })
 
   return {
-    /** A message has come from a peer. From now on its silence counts. */
+    /** Records a message from a peer, and starts tracking its silence. */
     heard: (peer: PeerId) => void peers.set(peer, { messageAt: monoMs(), checkedAt: monoMs() }),
-    /** A message goes to a peer. If it has been silent for long, its connections are watched. */
+    /** Records a message to a peer. If the peer's own messages are overdue, its connections are probed. */
     sent: (peer: PeerId): void => {
       const now = monoMs()
       const known = peers.get(peer)
@@ -220,7 +214,7 @@ export function createPulse(
       known.checkedAt = now
       const connections = node.getConnections(peerIdFromString(peer))
       watchAll(connections)
-      // The question leaves at once, since the silence is old.
+      // Do not wait for the next check: the peer is already overdue.
       for (const connection of new Set([...connections, ...carriersOf(connections)])) check(connection)
     },
     forget: (peer: PeerId) => void peers.delete(peer),

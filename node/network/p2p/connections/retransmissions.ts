@@ -1,21 +1,20 @@
 /**
- * Asks the kernel how often it has sent the same data in vain on a connection. TCP waits for an answer as long as the line
- * has needed so far, and then twice as long each time. So a slow line has a few of these in a row at most, and a dead one
- * has more and more of them.
+ * Reads TCP retransmission counters from the kernel. The retransmission timeout adapts to the RTT and backs off
+ * exponentially, so the count stays low on a slow link and keeps growing on a dead one.
  */
 import { readFileSync } from 'node:fs'
 import type { Multiaddr } from '@multiformats/multiaddr'
 
-/** Tables of Linux, in the network namespace of this process. */
+/** Linux's socket tables for this process's network namespace. */
 const TABLES = ['/proc/self/net/tcp', '/proc/self/net/tcp6']
 const ESTABLISHED = '01'
 const [IP4, IP6, TCP] = [0x04, 0x29, 0x06]
 const MAPPED = '0000000000000000FFFF0000'
 
-/** How often in a row data was sent again to a TCP address. 0 if something was answered last, or if it is not known. */
+/** The number of consecutive retransmissions to a TCP address. 0 if unknown. */
 export function retransmissionsTo(address: Multiaddr, tables = readTables()): number {
   const counts = rowsOf(address, tables).map(({ retransmissions }) => retransmissions)
-  // Of several connections to one address nobody knows which is meant, so all have to be dead.
+  // Connections to the same address cannot be told apart here, so use the healthiest.
   return counts.length === 0 ? 0 : Math.min(...counts)
 }
 
@@ -28,7 +27,7 @@ export function isAcknowledging(address: Multiaddr, tables = readTables()): bool
   return rows.length > 0 && rows.every(({ retransmissions, probes }) => retransmissions === 0 && probes === 0)
 }
 
-/** What is unanswered on each connection to an address. TCP sends probes while it cannot send its data. */
+/** The unanswered retransmissions and zero-window probes of each connection to an address. */
 function rowsOf(address: Multiaddr, tables: readonly string[]): Array<{ retransmissions: number; probes: number }> {
   const name = nameOf(address)
   if (name === undefined) return []
@@ -44,15 +43,15 @@ function readTables(): string[] {
     try {
       return [readFileSync(file, 'latin1')]
     } catch {
-      // Another system than Linux, or one without IPv6.
+      // Not Linux, or IPv6 is disabled.
       return []
     }
   })
 }
 
 /**
- * A pattern for the address as the tables have it: words of 4 bytes in the order of this machine, then the port. Undefined if
- * it is none of TCP.
+ * A regex for the address as /proc/net/tcp prints it: 32-bit words in host byte order, then the port. Undefined for
+ * non-TCP addresses.
  */
 function nameOf({ bytes }: Multiaddr): string | undefined {
   const size = bytes[0] === IP4 ? 4 : 16

@@ -4,7 +4,7 @@
  */
 import type { Connection } from '@libp2p/interface'
 
-/** The shortest round trip of some connections in ms, if one is known. yamux pings when it begins, and then every 30 s. */
+/** The lowest known RTT of these connections. yamux pings on connect and then every 30 s. */
 export function roundTripOf(connections: readonly Connection[]): { rttMs?: number } {
   const known = connections.map((connection) => muxerOf(connection).getRTT()).filter((ms) => ms >= 0)
   return known.length === 0 ? {} : { rttMs: Math.min(...known) }
@@ -17,7 +17,7 @@ export function measureRoundTrip(connection: Connection): void {
     .catch(() => undefined)
 }
 
-/** A private part of libp2p's connection, whose version is pinned. `getRTT` is -1 until a ping was answered. */
+/** `muxer` is private, so libp2p's version is pinned. `getRTT` returns -1 until the first pong. */
 function muxerOf(connection: Connection): { getRTT: () => number; ping: () => Promise<number> } {
   return (connection as unknown as { muxer: ReturnType<typeof muxerOf> }).muxer
 }

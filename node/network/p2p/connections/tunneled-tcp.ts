@@ -1,4 +1,7 @@
-/** Dials TCP addresses through the relay on a cluster's login node. To its peers, such a node is one behind NAT without UDP. */
+/**
+ * Dials TCP through the relay on a cluster's login node. To its peers, this node appears to be behind NAT with UDP
+ * blocked.
+ */
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { createSecureContext } from 'node:tls'
@@ -10,7 +13,9 @@ import type { TransportFactory } from '../swarm-libp2p.ts'
 import { proxyFor, type Target, tunnel } from '../websocket/proxy.ts'
 import { packed } from './packed-tcp.ts'
 
-/** How long a private address is tried directly. Those of the cluster answer at once, and those of the campus never. */
+/**
+ * How long a private address is dialed directly first. Hosts inside the cluster answer at once, and others never do.
+ */
 const DIRECT_MS = 1500
 
 export function tunneled(create: TransportFactory, env: NodeJS.ProcessEnv): TransportFactory {
@@ -42,7 +47,7 @@ async function connectSoon({ host, port }: Target): Promise<Socket | undefined> 
   )
 }
 
-/** `@libp2p/tcp` takes no socket that is already open. */
+/** Needed because `@libp2p/tcp` cannot adopt an open socket. */
 class SocketConnection extends AbstractMultiaddrConnection {
   readonly socket: Socket
 

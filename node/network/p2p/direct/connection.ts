@@ -1,4 +1,4 @@
-/** A udx stream as libp2p needs it to make a connection: encrypted by noise and divided into streams by yamux. */
+/** Adapts a udx stream to a raw libp2p connection, which is then upgraded with Noise and yamux. */
 import { once } from 'node:events'
 import { isIPv6 } from 'node:net'
 import type { AbortOptions, Logger, MessageStreamDirection } from '@libp2p/interface'
@@ -8,27 +8,26 @@ import type { UdxStream } from 'udx-native'
 import { countTraffic } from '../../../core/usage/traffic.ts'
 import type { Endpoint, PeerId } from '../../../../protocol/messages/common.ts'
 
-/** Routers forget a UDP mapping after 30 s of silence or later. */
+/** NATs can expire an idle UDP mapping after 30 s. */
 const KEEPALIVE_MS = 15_000
 /**
- * A way that has died is left after this many seconds in which nothing arrived: few if an acknowledgement is due, and
- * more than two keepalives otherwise. udx itself would try for a minute.
+ * Seconds of silence before a connection is aborted: few while data is unacknowledged, and more than two keepalives
+ * otherwise. udx itself would retry for a minute.
  */
 const SILENT_SECONDS = { waiting: 6, idle: 40 } as const
 
 type Sending = Parameters<AbstractMultiaddrConnection['sendData']>[0]
 type Sent = ReturnType<AbstractMultiaddrConnection['sendData']>
 
-/** Address of a direct connection. It ends with the peer's id, and the handshake with anybody else fails. */
+/** The multiaddr of a direct connection. It includes the peer ID, so that a handshake with any other peer fails. */
 export function directAddress({ address, port }: Endpoint, peer: PeerId): Multiaddr {
   return multiaddr(`/${isIPv6(address) ? 'ip6' : 'ip4'}/${address}/udp/${port}/p2p/${peer}`)
 }
 
 /**
- * Sending: udx says when it has enough (some round trips' worth, and 256 KiB), and yamux's streams wait for its `drain`.
+ * Sending has backpressure: udx buffers a few round trips of data plus 256 KiB, and yamux then waits for `drain`.
  *
- * Receiving: udx cannot make the other side wait. yamux does that for each stream, with a window of at most 2 MiB, so
- * nothing piles up here.
+ * udx has no receive backpressure, but yamux's window of at most 2 MiB per stream bounds what is buffered here.
  */
 export class UdxConnection extends AbstractMultiaddrConnection {
   readonly #stream: UdxStream
@@ -55,7 +54,7 @@ export class UdxConnection extends AbstractMultiaddrConnection {
     const stream = this.#stream
     let received = stream.packetsReceived
     let seconds = 0
-    // Seconds are counted, not measured: a busy process has packets that wait to be read.
+    // Count ticks instead of elapsed time, because after a local stall packets may still be waiting to be read.
     const timer = setInterval(() => {
       seconds = stream.packetsReceived === received ? seconds + 1 : 0
       received = stream.packetsReceived
@@ -85,7 +84,7 @@ export class UdxConnection extends AbstractMultiaddrConnection {
     this.#stream.destroy()
   }
 
-  /** What arrives meanwhile waits in `readBuffer`, whose length is limited. */
+  /** udx cannot pause. Incoming data goes to the bounded `readBuffer`. */
   override sendPause(): void {}
 
   override sendResume(): void {}

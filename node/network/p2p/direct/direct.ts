@@ -1,12 +1,11 @@
 /**
- * Direct connections between nodes behind routers, for bulk data. Without one, everything goes through a relay, which
- * caps its rate.
+ * Upgrades relayed connections to direct ones by UDP hole punching, because relays limit bandwidth.
  *
- * The first transfer between two nodes that only have a relayed connection starts an attempt in the background:
- * 1. Both tell each other over the relay where their UDP sockets can be reached (`hello.ts`).
- * 2. Both send to these addresses at the same time, so that their routers let the answers in (`punch.ts`).
- * 3. A reliable stream over this way becomes an ordinary libp2p connection (`connection.ts`). libp2p opens new streams on
- * it, since it prefers direct connections, and transfers leave their older streams (`isOutdated`).
+ * The first bulk transfer over a relayed connection starts an attempt in the background:
+ * - The peers exchange candidate endpoints over the relay (`hello.ts`).
+ * - Both send to these endpoints simultaneously, which opens their NATs (`punch.ts`).
+ * - A reliable udx stream on that path becomes a libp2p connection (`connection.ts`). libp2p prefers it for new
+ *   streams, and running transfers migrate to it (`isOutdated`).
  */
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
@@ -16,23 +15,23 @@ import { isRelayed } from '../addresses.ts'
 import { DirectError } from './hello.ts'
 import { DIRECT_PROTOCOL, DirectTransport, type TransportOptions } from './transport.ts'
 
-/** Limit for an attempt. */
+/** Timeout for one hole punching attempt. */
 const ATTEMPT_MS = 15_000
-/** How long a transfer waits until both sides have agreed on an attempt. */
+/** How long a transfer waits for the candidate exchange. */
 const AGREE_MS = 500
-/** Pause after an attempt. It doubles with each failure in a row. */
+/** Backoff between attempts. It doubles with each consecutive failure. */
 const RETRY_MS = 60_000
 const MAX_RETRY_MS = 3_600_000
-/** Most attempts of others at the same time, and the shortest time between two of one peer. */
+/** Limits on inbound attempts: how many run concurrently, and the minimum interval per peer. */
 const MAX_SERVED = 8
 const SERVE_EVERY_MS = 10_000
-/** Most peers of which is remembered when the last attempt was. */
+/** How many peers' attempt histories are kept. */
 const MAX_REMEMBERED = 512
-/** A connection that has no stream at this many looks in a row is closed. */
+/** A connection is closed after `IDLE_CHECKS` consecutive checks without a stream. */
 const LOOK_EVERY_MS = 30_000
 const IDLE_LOOKS = 6
 
-/** Streams on a relayed connection to a peer that has a direct one by now. */
+/** Relayed streams to peers that now have a direct connection. */
 const outdated = new WeakSet<Stream>()
 
 /** Whether a new stream to the same peer would be faster, since there is a direct connection now. */
@@ -42,11 +41,11 @@ export function isOutdated(stream: Stream): boolean {
 
 export type Direct = ReturnType<typeof createDirect>
 
-/** What is remembered of the attempts with a peer. Times are those of `performance.now()`. */
+/** The hole punching history with one peer. Times come from `performance.now()`. */
 interface History {
   /** Whose attempt is running. */
   running: 'ours' | 'theirs' | undefined
-  /** Resolves when both sides have agreed on our attempt. */
+  /** Resolves when the candidate exchange of our attempt is over. */
   agreed: Promise<void>
   failures: number
   nextOursAtMs: number
@@ -115,7 +114,7 @@ export function createDirect(node: Libp2p, options: Omit<TransportOptions, 'log'
     const peer = relayed.remotePeer.toString()
     const history = historyOf(peer)
     const nowMs = performance.now()
-    // If both sides try at the same time, the attempt of the one with the smaller id goes on.
+    // If both sides initiate at once, the lower peer ID wins.
     const isCrossing = history.running === 'ours' && self < peer
     if (isDirect(relayed) || isCrossing || served >= MAX_SERVED || nowMs < history.nextTheirsAtMs) {
       stream.abort(new DirectError('not now'))
@@ -150,9 +149,9 @@ export function createDirect(node: Libp2p, options: Omit<TransportOptions, 'log'
       await transport.close()
     },
     /**
-     * Called when a transfer needs a peer. If all connections to it are relayed, a direct one is tried in the background,
-     * unless there was an attempt recently. Resolves when the attempt does not need the relayed connection any more, or
-     * after half a second: messages would have to wait for seconds behind the data of the transfer.
+     * Starts hole punching in the background if the peer is only connected through relays and no backoff applies.
+     * Resolves after the candidate exchange, or after `AGREE_MS`. Await it before a transfer, whose data would
+     * otherwise delay the exchange by seconds.
      */
     want: async (peer: PeerId): Promise<void> => {
       const connections = connectionsTo(peer)

@@ -1,22 +1,20 @@
-/** What two nodes tell each other over a relay, before they connect directly. */
+/** The signaling message that two nodes exchange over a relay before hole punching. */
 import * as z from 'zod'
 import { errorsWith } from '../../../../protocol/errors.ts'
 import type { Endpoint } from '../../../../protocol/messages/common.ts'
 import { MAX_CANDIDATES } from '../../wireguard/endpoints.ts'
 import { fieldsIn } from '../../../core/text/json.ts'
 
-/** Room for the longest message, with ten IPv6 addresses. */
+/** Fits the largest message, which has ten IPv6 addresses. */
 export const MAX_HELLO_BYTES = 2048
-/** Length of a secret. */
 export const SECRET_BYTES = 16
 
-/** Each side sends one. */
 export interface Hello {
-  /** Where the sender's socket may be reached, the best first. Not checked: the receiver does that. */
+  /** The sender's candidate endpoints, best first. The receiver must validate them. */
   candidates: Endpoint[]
-  /** Number of the sender's udx stream. */
+  /** The sender's udx stream ID. */
   stream: number
-  /** The sender's half of the key for punching. */
+  /** The sender's half of the key that authenticates probes. */
   secret: Buffer
 }
 

@@ -1,28 +1,26 @@
 /**
- * Opens a way for datagrams between two nodes behind routers. Both send to all addresses of the other at the same time.
- * To each router the other's datagrams then look like answers, and it lets them in.
+ * UDP hole punching. Both nodes probe all of each other's candidates simultaneously, so each NAT takes the incoming
+ * probes for replies.
  *
- * A datagram is 20 bytes that only the two nodes know, since they come from secrets that they have told each other over
- * an encrypted connection. An `ask` is answered where it came from, with as many bytes, so nobody can use a node to send
- * more than they sent to it.
+ * A probe (`ask`) is a 20-byte token derived from secrets that were exchanged over an encrypted connection. The reply
+ * has the same size, so it cannot be used for amplification.
  */
 import { createHmac } from 'node:crypto'
 import type { Endpoint } from '../../../../protocol/messages/common.ts'
 import { endpointKey } from '../../paths/prober.ts'
 import type { OpenSocket } from './udp-socket.ts'
 
-/** When all addresses are asked again, ms. At most 13 datagrams go to an address that does not answer. */
+/** The probe schedule. An unresponsive address gets at most 13 datagrams. */
 const ASK_AT_MS = [0, 50, 100, 200, 350, 500, 800, 1200, 1700, 2300, 3000, 3700, 4400]
-/** How long an answer is waited for. */
+/** The hole punching timeout. */
 export const PUNCH_MS = 5000
-/** Enough for the router at home and one of the provider, and too few for the other side's router. */
+/** A TTL that crosses the home NAT and a carrier-grade NAT, but expires before the peer's NAT. */
 const NEAR_TTL = 4
-/** Most addresses that are remembered as the other side's. */
+/** Limit on the peer's verified source addresses. */
 const MAX_PROVEN = 16
 
 export interface PunchOptions {
   socket: Pick<OpenSocket, 'send' | 'listen'>
-  /** The other side's addresses. */
   candidates: readonly Endpoint[]
   /** Secrets of the initiator and the other side, in this order. */
   secrets: readonly [Buffer, Buffer]
@@ -56,25 +54,25 @@ export class Punch {
     const askAll = (ttl?: number): void => {
       for (const candidate of candidates) socket.send(ask, candidate, ttl)
     }
-    // The initiator starts a moment later. A datagram that reached its router before that would make some routers choose
-    // another port for it, so the first ones only open this side's router.
+    // The initiator starts slightly later. If a probe reached its NAT before then, some NATs would map it to another
+    // port. So the responder's first probes have a low TTL, and only open its own NAT.
     askAll(isInitiator ? undefined : NEAR_TTL)
     this.#timers = ASK_AT_MS.slice(1).map((ms) => setTimeout(askAll, ms))
     this.#timers.push(setTimeout(() => this.end(), PUNCH_MS))
     signal.addEventListener('abort', () => this.end(), { once: true })
   }
 
-  /** The first address that answered, which is the nearest one. Undefined if none did. */
+  /** The first endpoint to reply, and thus the one with the lowest latency. Undefined if none replied. */
   get answered(): Promise<Endpoint | undefined> {
     return this.#answered.promise
   }
 
-  /** Resolves when this sends no more. */
+  /** Resolves when probing stops. */
   get ended(): Promise<undefined> {
     return this.#ended.promise
   }
 
-  /** Whether the other side has sent something from this address. */
+  /** Whether an authenticated datagram has arrived from this address. */
   isProven(address: Endpoint): boolean {
     return this.#proven.has(endpointKey(address))
   }

@@ -1,4 +1,4 @@
-/** Makes a direct connection to a peer, with the help of a relayed one. `direct.ts` decides when. */
+/** Establishes a direct UDP connection, using a relayed connection for signaling. `direct.ts` decides when. */
 import { randomBytes } from 'node:crypto'
 import type { Connection, Logger, Stream, Upgrader } from '@libp2p/interface'
 import { lpStream } from '@libp2p/utils'
@@ -10,22 +10,22 @@ import { decodeHello, DirectError, encodeHello, type Hello, MAX_HELLO_BYTES, SEC
 import { Punch } from './punch.ts'
 import { type OpenSocket, UdpSocket } from './udp-socket.ts'
 
-/** Streams over which two nodes agree on a direct connection. */
+/** The signaling protocol for hole punching. */
 export const DIRECT_PROTOCOL = '/swarm/direct/1.0.0'
 
-/** How long mirrors may take to tell the mapped address. */
+/** Timeout for learning the socket's NAT mapping from mirrors. */
 const MIRROR_MS = 1000
-/** Limit for closing a connection when the node stops. */
+/** Timeout for closing a connection at shutdown. */
 const CLOSE_MS = 500
 
 export interface TransportOptions {
   upgrader: Upgrader
-  /** UDP addresses of public nodes that tell a socket its mapped address. */
+  /** Endpoints of mirrors: public nodes that report a socket's mapped address, like STUN servers. */
   mirrors: () => Endpoint[]
   log: Logger
 }
 
-/** `connect` and `accept` reject if there is no direct way to the peer, or if the signal aborts. */
+/** `connect` and `accept` reject if hole punching fails or the signal aborts. */
 export class DirectTransport {
   readonly #options: TransportOptions
   readonly #socket = new UdpSocket()
@@ -35,7 +35,7 @@ export class DirectTransport {
     this.#options = options
   }
 
-  /** Connects to the peer of a relayed connection. Calls `onAgreed` once that connection is not needed any more. */
+  /** Initiates hole punching with the peer of a relayed connection. Calls `onAgreed` when signaling is done. */
   async connect(relayed: Connection, onAgreed: () => void, signal: AbortSignal): Promise<Connection> {
     const made = Promise.withResolvers<Connection>()
     await this.#withSocket(async (socket) => {

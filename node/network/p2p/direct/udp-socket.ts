@@ -7,23 +7,18 @@ import { within } from '../../../core/waiting.ts'
 
 /** An unused socket stays open for this long: the next transfer to the same peer often follows soon. */
 const IDLE_MS = 180_000
-/** Time for streams to tell the other side that they end. */
+/** Timeout for closing the socket and its streams. */
 const CLOSE_MS = 1000
 
-/** An open socket. */
 export interface OpenSocket extends DatagramPort {
   readonly port: number
   readonly hasIpv6: boolean
-  /** @param ttl how many routers a datagram passes at most */
+  /** @param ttl the IP hop limit */
   send: (bytes: Uint8Array, to: Endpoint, ttl?: number) => void
-  /**
-   * Creates a stream with a random id. It waits for the other side's first packet, and `accept` tells from an address
-   * whether that is the other side.
-   */
+  /** Creates a stream with a random ID. Until it is connected, `accept` filters incoming packets by source address. */
   createStream: (accept?: (from: Endpoint) => boolean) => IdentifiedStream
 }
 
-/** A stream, and how the other side addresses it. */
 export interface IdentifiedStream {
   id: number
   stream: UdxStream
@@ -37,7 +32,7 @@ export class UdpSocket {
   #users = 0
   #idle: NodeJS.Timeout | undefined
 
-  /** Each call needs a `release`, also if it rejects. */
+  /** Pair every call with `release`, even if it rejects. */
   async acquire(): Promise<OpenSocket> {
     this.#users += 1
     clearTimeout(this.#idle)
@@ -73,14 +68,14 @@ async function openSocket(): Promise<{ socket: UdxSocket; opened: OpenSocket }> 
   const { default: Udx } = await import('udx-native')
   const udx = new Udx()
   const socket = udx.createSocket()
-  // For IPv6 and IPv4, or for IPv4 where there is no IPv6.
+  // Binds dual-stack, or IPv4 only if the host has no IPv6.
   socket.bind(0)
   const { port, family } = socket.address() as UdxAddress
   const send: OpenSocket['send'] = (bytes, to, ttl) => {
     try {
       socket.trySend(bytes, to.port, to.address, ttl)
     } catch {
-      // There is no way to this address, which is the same as if the datagram were lost.
+      // Treat an unroutable address as packet loss.
     }
   }
   const listen: OpenSocket['listen'] = (handler) => {
@@ -99,7 +94,7 @@ async function openSocket(): Promise<{ socket: UdxSocket; opened: OpenSocket }> 
       }
     }
     const stream = udx.createStream(id, { firewall })
-    // The other side may reset the stream before a connection is made of it. That is found out when it is used.
+    // The peer may reset the stream before it is wrapped in a connection. That error surfaces on first use.
     stream.on('error', () => undefined)
     return { id, stream, connect: (remoteId, to) => stream.connect(socket, remoteId, to.port, to.address) }
   }

@@ -8,12 +8,12 @@ declare module 'udx-native' {
     port: number
   }
 
-  /** A UDP socket. Datagrams that belong to no stream are its events `message`. */
+  /** Datagrams that belong to no stream are emitted as `message` events. */
   export interface UdxSocket extends EventEmitter<{ message: [bytes: Buffer, from: UdxAddress] }> {
     readonly streams: ReadonlySet<UdxStream>
     bind(port: number, host?: string): void
     address(): UdxAddress | null
-    /** Sends without telling whether that worked. `ttl` 0 stands for the system's default. */
+    /** Sends without reporting the outcome. A `ttl` of 0 means the system default. */
     trySend(bytes: Uint8Array, port: number, host: string, ttl?: number): void
     /** Resolves when all streams have ended. */
     close(): Promise<void>

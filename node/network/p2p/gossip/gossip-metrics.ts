@@ -11,8 +11,8 @@ const TOPIC_LABELS = ['topic', 'topicStr']
 export const OTHER_TOPIC = 'other'
 
 /**
- * The register that GossipSub gets. Any peer can invent topics, so those that this node never subscribed to share the
- * label `other`. Metrics that do not add up have no value for them.
+ * Adapts a Prometheus registry for GossipSub. Peers can invent topics, so to bound label cardinality, topics that this
+ * node never subscribed to share the label `other`. Non-additive metrics are dropped for them.
  * @param isOurs whether this node is subscribed to a topic now
  */
 export function gossipMetrics(registry: Registry, isOurs: (topic: string) => boolean): MetricsRegister {

@@ -1,13 +1,11 @@
-/** Repairs connections that were never identified, or on which gossip of the other peer cannot arrive. */
+/** Repairs connections where identify failed or the inbound gossip stream is missing. */
 import type { Connection } from '@libp2p/interface'
 import type { Gossip } from './gossip.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 import type { Profile } from '../profile.ts'
 
-/** Limit for one identify. */
 const IDENTIFY_MS = 10_000
 
-/** The parts of the libp2p node that are used. */
 export interface GossipRepairNode {
   getConnections: SwarmLibp2p['getConnections']
   addEventListener: SwarmLibp2p['addEventListener']
@@ -19,9 +17,11 @@ export interface GossipRepairNode {
 }
 
 /**
- * Identify runs once for each connection. If it fails on a busy host, the peer is never used as a relay or for the DHT,
- * even if its gossip arrives. It is then repeated. A single frame above the limit ends a peer's gossip
- * stream for good, and only a new connection opens another. Such a connection is closed, and the joiner dials again.
+ * libp2p runs identify once per connection. If it fails on a busy host, the peer is never used as a relay or for the
+ * DHT, so it is retried here.
+ *
+ * One oversized frame permanently ends a peer's gossip stream, and only a new connection opens another. Such a
+ * connection is closed, and the joiner redials.
  */
 export function createGossipRepair(node: GossipRepairNode, gossip: Pick<Gossip, 'hasStreamFrom'>, profile: Profile) {
   let timer: NodeJS.Timeout | undefined

@@ -1,4 +1,4 @@
-/** Publishes and receives job offers by GossipSub, behind this node's own limits. */
+/** Publishes and receives job offers over GossipSub, with per-peer rate limits. */
 import { hash, randomBytes } from 'node:crypto'
 import {
   type GossipSub,
@@ -23,17 +23,15 @@ import { BANNED_SCORE, OFFER_TOPIC_SCORE, SCORE_THRESHOLDS, scoreParams } from '
 
 /** How long message ids are remembered. Offers live for 60 s, so an old one is never delivered again. */
 const SEEN_MS = 120_000
-/**
- * Most topics that one peer may subscribe to. The busiest node listens to each GPU class in each region that it serves.
- */
+/** Subscription limit per peer. A node needs at most one topic per GPU class and region that it serves. */
 const MAX_TOPICS = 256
 
-/** Makes the register for GossipSub's metrics, given whether this node is subscribed to a topic. */
+/** Creates GossipSub's metrics register. `isOurs` tests whether this node subscribes to a topic. */
 export type GossipMetrics = (isOurs: (topic: string) => boolean) => MetricsRegister
 
 /**
- * The libp2p service. Messages have no signature of GossipSub, since the topic validator checks that of the envelope.
- * @param metrics GossipSub's metrics are not collected without it
+ * The pubsub service. GossipSub's signing is off, because the topic validator verifies the envelope's signature.
+ * @param metrics undefined disables GossipSub's metrics
  */
 export function gossipService(
   profile: Profile,
@@ -51,10 +49,10 @@ export function gossipService(
     Dscore: 4,
     globalSignaturePolicy: StrictNoSign,
     msgIdFn: (message) => digest(message.topic, message.data).subarray(0, 20),
-    // Seeded, so that nobody can craft two messages with the same id here. It saves all further steps for copies.
+    // Drops duplicates early. The hash is salted, so that peers cannot craft collisions.
     fastMsgIdFn: (message) =>
       Buffer.from(digest(message.topic, message.data ?? new Uint8Array(), seed)).toString('base64'),
-    // Messages of a peer are handled one after the other, so that the cost of each counts before the next.
+    // Handle a peer's messages in sequence, so that each is charged to its rate limit before the next is admitted.
     awaitRpcHandler: true,
     awaitRpcMessageHandler: true,
     floodPublish: false,
@@ -150,7 +148,7 @@ export function createGossip(pubsub: GossipSub, options: GossipOptions) {
     await handleReceived(from, message)
   }
 
-  // Peers behind one relay do not share an address. How many may come through it is limited in `libp2p.ts`.
+  // Exempts peers behind one relay from the IP colocation penalty. `libp2p.ts` limits the connections per relay.
   internals.addPeer = (peer, direction, address) => addPeer(peer, direction, isRelayed(address) ? NO_ADDRESS : address)
 
   const check = (envelope: Uint8Array, from: PeerId): Verdict => {
@@ -179,7 +177,7 @@ export function createGossip(pubsub: GossipSub, options: GossipOptions) {
   return {
     /** Topics that this node is subscribed to. */
     topics: () => [...mine],
-    /** Whether gossip of this peer can arrive. Without it, a connected peer stays unheard until it reconnects. */
+    /** Whether the peer has an inbound gossip stream. Without one, its gossip is lost until it reconnects. */
     hasStreamFrom: (peer: PeerId) => internals.streamsInbound.has(peer),
     /** Connected peers that are subscribed to a topic. */
     subscribers: (topic: string) => pubsub.getSubscribers(topic).map(String),

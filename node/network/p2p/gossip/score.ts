@@ -10,7 +10,7 @@ import type { Profile } from '../profile.ts'
 /** Counters below this value become zero. */
 const DECAY_TO_ZERO = 0.01
 
-/** The factor for each second that reduces a counter to zero within `seconds`. */
+/** The per-second decay factor that takes a counter to zero in `seconds`. */
 function decayOver(seconds: number): number {
   return DECAY_TO_ZERO ** (1 / seconds)
 }
@@ -54,14 +54,14 @@ export const OFFER_TOPIC_SCORE: TopicScoreParams = {
 /** The score of a banned peer: a little below the graylist threshold, so that nothing else makes up for it. */
 export const BANNED_SCORE = -500
 
-/** Addresses that many honest peers may share: all that are not public. */
+/** Exempts non-public addresses from the IP colocation penalty, because honest peers often share them. */
 class SharedAddresses extends Set<string> {
   override has(ip: string): boolean {
     return ipKind(ip) !== 'public'
   }
 }
 
-/** Used if sharing has no penalty. GossipSub asks for each peer's address at each heartbeat. */
+/** A cheap whitelist for when the colocation penalty is off. GossipSub queries it for every peer on every heartbeat. */
 class AllAddresses extends Set<string> {
   override has(): boolean {
     return true

@@ -1,26 +1,25 @@
-/** Connects this node to subscribers of offer topics: its own, or those that its jobs' offers go to. */
+/** Connects to subscribers of the offer topics that this node subscribes or publishes to. */
 import { peerIdFromString } from '@libp2p/peer-id'
 import { keyOfTopic, offerTopics } from '../../../../protocol/advert/keys.ts'
 import { NO_REQUIREMENTS, type PeerId } from '../../../../protocol/messages/messages.ts'
 import type { Gossip } from './gossip.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 
-/** A topic with fewer connected subscribers gets more (Dlo of GossipSub). */
+/** Below this number of connected subscribers (GossipSub's Dlo), more are dialed. */
 const MIN_SUBSCRIBERS = 6
-/** Most topics, and most dials, in one round. */
 const TOPICS_PER_ROUND = 4
 const DIALS_PER_ROUND = 6
-/** Soon, since a provider behind a router hears offers only from peers that it has dialled. */
+/** Short, because a provider behind NAT receives offers only from peers that it has dialed. */
 const FIRST_PAUSE_MS = 3000
 /** The pause doubles up to this after a round that finds nobody new. */
 const MAX_PAUSE_MS = 600_000
 const ROUND_MS = 10_000
-/** The topics of a node that only asks for jobs. Without subscribers among its peers, its offers reach nobody by gossip. */
+/** The topics that a requester-only node publishes to. Gossip delivers its offers only if it has subscribed peers. */
 const ASKED_TOPICS = offerTopics(NO_REQUIREMENTS)
 
 /**
- * GossipSub dials nobody. In a large network, the few subscribers of a topic are not connected by chance. They are
- * found by their adverts under the topic's key.
+ * GossipSub does no peer discovery, and in a large network a topic's few subscribers rarely connect by chance. So they
+ * are discovered through their adverts in the DHT.
  */
 export function createTopicPeering(
   node: SwarmLibp2p,

@@ -1,6 +1,6 @@
 /**
- * Keeps room for newcomers at nodes through which many join (`protocol/network/admission.ts`). Such a node opens a stream to
- * each peer that connects while it is busy, and names others. The peer goes as soon as it has another connection.
+ * Keeps connection slots free on busy nodes, such as bootstrap nodes (`protocol/network/admission.ts`). A busy node
+ * refers each new peer to other nodes, and disconnects it once the peer has another connection.
  */
 import { type Connection, type IdentifyResult, KEEP_ALIVE, type Stream } from '@libp2p/interface'
 import { drawPeers, isBusy, MAX_NAMED, mayStay, MOVE_MS } from '../../../../protocol/network/admission.ts'
@@ -15,20 +15,20 @@ import { addressOf, type PublicPeers } from '../relay/public-peers.ts'
 import { RELAYED_TAG } from '../relay/relay-server.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 
-/** A frame with addresses, one a line. The answer is one byte: 1 if the peer goes, 0 if it would like to stay. */
+/** A referral is one frame of newline-separated multiaddrs. The reply is one byte: 1 to leave, 0 to ask to stay. */
 export const ADMISSION_PROTOCOL = '/swarm/door/1.0.0'
 const MAX_BYTES = 4096
 const SEND_MS = 5000
-/** How often a newcomer looks whether it has another connection. */
+/** How often a referred peer checks whether it has another connection. */
 const LOOK_MS = 50
-/** Streams that a connection is not closed for: those of jobs, and those of relays. */
+/** A connection with a job or relay stream is never closed to free a slot. */
 const IN_USE = /^\/(swarm\/(mesh|job|blob|relay|direct)|libp2p\/circuit)\//
 
 export interface AdmissionOptions {
   maxConnections: number
   publicPeers: Pick<PublicPeers, 'list'>
   joiner: Pick<Joiner, 'sentOn' | 'isBootstrap'>
-  /** Whether others reach this node only through that peer, or through nobody yet. */
+  /** Whether this node depends on that peer as its relay, or still needs a relay. */
   needsRelay: (peer: PeerId) => boolean
 }
 
@@ -60,7 +60,7 @@ export function createAdmission(node: SwarmLibp2p, options: AdmissionOptions) {
         wantsToStay = answer === 0
       })
     } catch {
-      // The peer has gone already, or says nothing.
+      // The peer disconnected or did not reply.
     }
     if (stopped.signal.aborted || connection.status !== 'open' || isInUse(connection)) return
     const tags = (await node.peerStore.get(remotePeer).catch(node.services.storeErrors.log))?.tags
@@ -80,7 +80,7 @@ export function createAdmission(node: SwarmLibp2p, options: AdmissionOptions) {
       .some((one) => one.remotePeer.toString() !== peer && !isRelayed(one.remoteAddr))
     return hasOther && !needsRelay(peer) && !isInUse(connection)
   }
-  /** Connections on which others were named. A peer may do that once, so that nobody can make this node dial for ever. */
+  /** Only one referral is accepted per connection, so that a peer cannot make this node dial endlessly. */
   const heard = new WeakSet<Connection>()
   const serve = async (stream: Stream, connection: Connection): Promise<void> => {
     const peer = connection.remotePeer.toString()
@@ -99,13 +99,13 @@ export function createAdmission(node: SwarmLibp2p, options: AdmissionOptions) {
     })
   }
   const onIdentify = ({ detail: { connection, protocols } }: CustomEvent<IdentifyResult>): void => {
-    // Connections that this node has opened count too: its searches in the DHT never close theirs.
+    // This applies to outbound connections too, because DHT queries leave theirs open.
     if (isRelayed(connection.remoteAddr) || !protocols.includes(ADMISSION_PROTOCOL)) return
     if (isBusy(node.getConnections().length, maxConnections)) void sendOn(connection).catch(() => undefined)
   }
 
   return {
-    /** Is called before the node connects to anybody, since peers are told at once what it speaks. */
+    /** Call this before the first connection, so that identify advertises the protocol. */
     start: async (): Promise<void> => {
       await node.handle(ADMISSION_PROTOCOL, serve, { maxInboundStreams: 1 })
       node.addEventListener('peer:identify', onIdentify)

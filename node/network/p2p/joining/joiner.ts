@@ -1,6 +1,6 @@
 /**
- * Connects the node to its network and keeps enough connections. `protocol/network/joining.ts` decides whom to ask and whom
- * to dial; this does it.
+ * Bootstraps the node and keeps it connected to enough peers. This is the IO driver for the state machine in
+ * `protocol/network/joining.ts`.
  */
 import { type Connection, KEEP_ALIVE, type PeerId as Libp2pPeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
@@ -19,7 +19,7 @@ import type { Profile } from '../profile.ts'
 import type { PeerSource } from '../peer-source.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 
-/** Most peers of one list that are tried in a row. */
+/** How many addresses of one dnsaddr name are dialed per attempt. */
 const MAX_LISTED_DIALS = 8
 const KEEP_TAG = `${KEEP_ALIVE}-bootstrap`
 const BOOTSTRAP = 'bootstrap'
@@ -30,18 +30,18 @@ export type Joiner = ReturnType<typeof createJoiner>
 
 export interface JoinerOptions {
   bootstrap: readonly Multiaddr[]
-  /** Asked for more addresses. */
+  /** Additional discovery mechanisms. */
   sources?: readonly PeerSource[] | undefined
   profile: Profile
   memory: JoinerMemory
   mayDial: (address: Multiaddr) => boolean
-  /** Called with the addresses that a configured name stands for. */
+  /** Called with the addresses that a configured dnsaddr name resolved to. */
   onResolved?: (addresses: Multiaddr[]) => void
-  /** @default that of the host */
+  /** @default the system's resolver */
   resolveTxt?: ResolveTxt | undefined
 }
 
-/** libp2p dials nobody by itself. A node that can reach nobody stays up and keeps trying. */
+/** libp2p has no auto-dialer, so this fills that role. An isolated node stays up and keeps retrying. */
 export function createJoiner(node: SwarmLibp2p, options: JoinerOptions) {
   const { profile, memory, mayDial, sources = [] } = options
   const machine = new Joining(
@@ -78,7 +78,7 @@ export function createJoiner(node: SwarmLibp2p, options: JoinerOptions) {
     const signal = AbortSignal.any([stopped.signal, AbortSignal.timeout(limitMs)])
     return await node.dial(target.startsWith('/') ? multiaddr(target) : peerIdFromString(target), { signal })
   }
-  /** Dials some peers of a list in random order, until one is connected. */
+  /** Resolves a dnsaddr name and dials its addresses in random order until one connects. */
   const connectAny = async (list: Multiaddr, limitMs: number): Promise<Connection> => {
     const listed = await resolveList(list, options.resolveTxt)
     options.onResolved?.(listed)
@@ -152,11 +152,12 @@ export function createJoiner(node: SwarmLibp2p, options: JoinerOptions) {
       if (aloneSinceMs === undefined) return entry === undefined ? {} : { through: entry }
       return { alone: { forMs: Math.round(performance.now() - aloneSinceMs), unanswered: failed } }
     },
-    /** Takes the addresses of others that a full peer has named, and stays away from that peer for a while. */
+    /** Handles a busy peer's referral: adds its addresses as candidates, and backs off from that peer. */
     sentOn: (by: PeerId, addresses: readonly Multiaddr[]): void => {
       found('a full node', ...addresses)
       step({ type: 'sentOn', peer: by })
-      // libp2p reconnects to peers with these tags. kad-dht gives one to the closest peers, which a newcomer's few peers all are.
+      // Remove the tags that make libp2p reconnect. kad-dht tags the closest peers, and on a new node that is all of
+      // them.
       const tags = { [KEEP_TAG]: undefined, [`${KEEP_ALIVE}-kad-dht`]: undefined }
       node.peerStore.merge(peerIdFromString(by), { tags }).catch(node.services.storeErrors.log)
     },
@@ -165,7 +166,7 @@ export function createJoiner(node: SwarmLibp2p, options: JoinerOptions) {
   }
 }
 
-/** The reason of a failed dial, in words that help. */
+/** Turns a dial error into a message for the user. */
 function dialProblem(error: unknown): string {
   const reason = reasonOf(error)
   if (error instanceof WebSocketError) return reason

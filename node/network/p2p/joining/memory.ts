@@ -1,4 +1,4 @@
-/** The peers in libp2p's store, as a node that joins sees them: whom to dial first, and whom to remember for good. */
+/** Ranks the peers in libp2p's peer store for redialing, and evicts stale ones. */
 import { KEEP_ALIVE, type Peer } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { HOUR_MS } from '../../../core/text/duration.ts'
@@ -11,15 +11,15 @@ import type { Bans } from '../peers/bans.ts'
 import { candidateOf } from './places.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 
-/** Marks a good peer in the store. The value is its worth, so its connections are among the last that libp2p prunes. */
+/** Tags a reliable peer with its score, so that libp2p prunes its connections last. */
 const GOOD_TAG = 'swarm-good'
 /** Good peers that are dialled before all others. */
 const ANCHORS = 2
-/** Most stored peers besides the good ones and those with a tag of this node. libp2p itself would keep all, or forget by age. */
+/** Limit on stored peers without a Swarm or keep-alive tag. libp2p can only evict by age, not by count. */
 const MAX_STORED = 500
-/** libp2p dials no peer with more addresses. Only somebody who sends false ones makes a peer have so many. */
+/** libp2p refuses to dial a peer with more addresses. Only forged addresses push a record over this limit. */
 const MAX_ADDRESSES = 25
-/** Candidates for a node that only wants a few more connections. The next time it gets others. */
+/** Size of the candidate sample for a node that is already connected. */
 const FEW = 32
 
 export type JoinerMemory = ReturnType<typeof createJoinerMemory>
@@ -32,7 +32,7 @@ export interface JoinerMemoryOptions {
 
 export function createJoinerMemory(node: SwarmLibp2p, { bans, preferred }: JoinerMemoryOptions) {
   const good = new GoodPeers()
-  /** Peers that were met in this hour. A connection that breaks again and again makes nobody better. */
+  /** Peers already credited in this hour, so that a flapping connection does not raise a score. */
   const met = new Set<PeerId>()
   let timer: NodeJS.Timeout | undefined
 
@@ -42,7 +42,7 @@ export function createJoinerMemory(node: SwarmLibp2p, { bans, preferred }: Joine
       node.peerStore.merge(peerIdFromString(peer), { tags }).catch(node.services.storeErrors.log)
     }
   }
-  /** Forgets the peers that were not heard of for longest, if there are too many. */
+  /** Evicts the least recently updated peers beyond `MAX_STORED`, and those with too many addresses. */
   const tidy = async (stored: readonly Peer[]): Promise<void> => {
     const connected = new Set(node.getPeers().map(String))
     const others = stored
@@ -70,16 +70,16 @@ export function createJoinerMemory(node: SwarmLibp2p, { bans, preferred }: Joine
         const worth = tags.get(GOOD_TAG)?.value
         if (worth !== undefined) good.load(id.toString(), worth)
       }
-      // Joining does not wait for it.
+      // Runs in the background, so that it does not delay bootstrapping.
       void tidy(stored).catch(node.services.storeErrors.log)
       timer = setInterval(() => void everyHour().catch(node.services.storeErrors.log), HOUR_MS).unref()
     },
     stop: () => clearInterval(timer),
-    /** This node has connected to a peer without a relay. */
+    /** Raises a peer's score after a successful direct dial. */
     met: meet,
-    /** A peer did not answer, while others did. */
+    /** Lowers the score of a peer that was unreachable while others were reachable. */
     doubted: (peer: PeerId) => store(good.doubted(peer)),
-    /** Peers that are not connected, in the order in which they are to be dialled. */
+    /** Disconnected peers, in dial order. */
     candidates: async (): Promise<Candidate[]> => {
       const connected = new Set([node.peerId, ...node.getPeers()].map(String))
       const stored = (await node.peerStore.all().catch(node.services.storeErrors.log)) ?? []
@@ -89,7 +89,7 @@ export function createJoinerMemory(node: SwarmLibp2p, { bans, preferred }: Joine
       const order = [...best.slice(0, ANCHORS), ...preferred(), ...best, ...shuffled(peers.keys())]
       const known = [...new Set(order)].flatMap((id) => (connected.has(id) ? [] : (peers.get(id) ?? [])))
       const fair = known.filter(({ id }) => !bans.isBanned(id.toString()))
-      // If all whom this node knows are banned, it is more likely to be wrong itself.
+      // If every known peer is banned, the fault is probably local.
       if (isAlone && fair.length === 0 && known.length > 0) bans.lift()
       return (fair.length > 0 ? fair : known).slice(0, isAlone ? MAX_STORED : FEW).flatMap(({ id, addresses }) => {
         const [first] = addresses.map(({ multiaddr }) => multiaddr).sort((a, b) => dialRank(a) - dialRank(b))
@@ -104,7 +104,7 @@ function isOwnTag(tag: string): boolean {
   return tag.startsWith('swarm-') || tag.startsWith(KEEP_ALIVE)
 }
 
-/** When the record was written. libp2p's peer store has the time in its peers, but not in their type. */
+/** When the record was written. libp2p sets `updated`, but omits it from the `Peer` type. */
 function changedAt(peer: Peer): number {
   return (peer as Peer & { updated?: number }).updated ?? 0
 }

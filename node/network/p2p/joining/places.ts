@@ -1,19 +1,18 @@
-/** Where addresses lead to, for the choice among many that strangers have named. */
+/** Groups untrusted addresses by host and subnet, so that dials can be spread over independent operators. */
 import { isIP } from 'node:net'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Candidate } from '../../../../protocol/network/joining-candidates.ts'
 import { ipKind } from '../../ip-kinds.ts'
 import { hostOf, isRelayed, prefixOf } from '../addresses.ts'
 
-/** The peer at the end of an address, if it names one. */
+/** The last peer ID in a multiaddr. */
 export function peerIn(address: Multiaddr): string | undefined {
   return address.getComponents().findLast(({ name }) => name === 'p2p')?.value
 }
 
 /**
- * The host, and the part of the internet that one owner may have as a whole: the /16 of an IPv4 address, the /32 of an IPv6
- * address, or a name. An IPv6 host has a whole /64. In private networks and on one host many nodes belong together, and each
- * of them counts as a place of its own.
+ * An address's host, and the range that a single operator may control: an IPv4 /16, an IPv6 /32, or a DNS name. An IPv6
+ * /64 counts as one host. Each non-public endpoint is its own group, because honest nodes often share a LAN or host.
  */
 function placeOf(address: Multiaddr): Pick<Candidate, 'host' | 'network'> {
   const place = hostOf(address)

@@ -2,7 +2,6 @@
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { RecentMap } from '../../../core/recent-map.ts'
 
-/** Times in ms. */
 export interface BansOptions {
   monoMs?: () => number
   /** Called for each ban, to close the peer's connections. */
@@ -27,7 +26,7 @@ const FIRST_MS = 15_000
 const MAX_MS = 3_600_000
 /** Offences that are older do not count. */
 const WINDOW_MS = 60_000
-/** Most peers that are remembered. Identities cost nothing, so there must be a limit. */
+/** Bounded, because an attacker can create peer IDs for free. */
 const MAX_ENTRIES = 4096
 
 /** Bans last from 15 s to an hour. A peer without an offence for an hour starts anew. */
@@ -38,9 +37,8 @@ export function createBans(options: BansOptions = {}) {
 
   return {
     isBanned,
-    /** Peers that are banned now. */
     list: () => [...entries.keys()].filter(isBanned),
-    /** Ends all bans, for a node whose peers are all banned: it is more likely to be wrong itself. The counts stay. */
+    /** Lifts all bans but keeps their counts. Used when every peer is banned, which suggests a local fault. */
     lift: (): void => {
       for (const entry of entries.values()) entry.until = 0
     },

@@ -1,22 +1,22 @@
 /**
- * Keeps the peers that were changed last in memory, decoded. libp2p locks, reads, decodes and writes the record of a peer for
- * every stream and for every answer of the DHT that names the peer, and mostly finds nothing new.
+ * A write-through cache of decoded peer store records. libp2p locks, reads, decodes and rewrites a peer's record for
+ * every stream and every DHT response that mentions the peer, usually without changing it.
  */
 import type { Peer, PeerData, PeerId, PeerStore, Tag } from '@libp2p/interface'
 import { RecentMap } from '../../../core/recent-map.ts'
 
-/** More than a node has connections. */
+/** Larger than a node's connection limit. */
 const MAX_KEPT = 500
-/** After this time a record is written anew. `joining/memory.ts` forgets those first that were written long ago. */
+/** Entries expire so that records get rewritten, because `joining/memory.ts` evicts by last write time. */
 const KEEP_MS = 3_600_000
 
-/** Has no peer while a change is under way, or after one has failed. */
+/** `peer` is absent during a write, and after a failed one. */
 interface Kept {
   peer?: Peer
   untilMs: number
 }
 
-/** Changes the store itself, because libp2p has handed it to all its parts. */
+/** Patches the store in place, because libp2p's components already hold references to it. */
 export function cachePeers(store: PeerStore, monoMs = (): number => performance.now()): void {
   const kept = new RecentMap<string, Kept>(MAX_KEPT)
   const { get, merge, patch, save, delete: remove } = store
@@ -27,7 +27,9 @@ export function cachePeers(store: PeerStore, monoMs = (): number => performance.
     kept.set(id.toString(), entry)
     return entry.peer
   }
-  /** The store makes changes in order. Each has an entry of its own, so an earlier one cannot fill that of a later one. */
+  /**
+   * The store applies writes in order. Each write gets a new entry, so an earlier result cannot replace a later one.
+   */
   const change = async (id: PeerId, write: () => Promise<Peer>): Promise<Peer> => {
     const entry: Kept = { untilMs: 0 }
     kept.set(id.toString(), entry)
@@ -54,9 +56,9 @@ export function cachePeers(store: PeerStore, monoMs = (): number => performance.
   }
 }
 
-/** Whether the data is only protocols and addresses that the peer has already. */
+/** Whether merging `data` would change nothing. */
 function hasAll(peer: Peer, { protocols = [], multiaddrs = [], ...others }: PeerData): boolean {
-  // The store takes the id of the peer off the end of its addresses.
+  // The store strips the trailing peer ID from addresses.
   const end = `/p2p/${peer.id.toString()}`
   const addresses = new Set(peer.addresses.flatMap(({ multiaddr }) => [String(multiaddr), String(multiaddr) + end]))
   return (
@@ -66,12 +68,12 @@ function hasAll(peer: Peer, { protocols = [], multiaddrs = [], ...others }: Peer
   )
 }
 
-/** libp2p has the end of a tag in its peers, but not in their type. */
+/** libp2p sets `expiry`, but omits it from the `Tag` type. */
 function msLeftOf({ expiry }: Tag & { expiry?: bigint }): number {
   return expiry === undefined ? Infinity : Number(expiry) - Date.now()
 }
 
-/** Callers may change what they get, as they may with a peer that was just decoded. */
+/** Callers may mutate the result, as they can with the uncached store. */
 function copyOf(peer: Peer): Peer {
   return {
     ...peer,
