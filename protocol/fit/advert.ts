@@ -16,9 +16,7 @@ export const ANY_REGION = 'any'
 /** The note in which an advert says that jobs may reach the internet. */
 export const EGRESS_NOTE = 'egress'
 
-/**
- * How many providers do not fit for the same reason, with an example for people, e.g. `gpus: asked 40GB, have 24GB`.
- */
+/** How many providers mismatch for one reason, with an example such as `gpus: asked 40GB, have 24GB`. */
 export interface MismatchCount {
   code: RefusalCode
   count: number

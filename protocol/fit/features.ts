@@ -23,7 +23,7 @@ export function withFeature<N extends Pick<Requirements, 'features'>>(needs: N, 
   return { ...needs, features: [...(needs.features ?? []), feature] }
 }
 
-/** A converted batch script runs a module of the provider. */
+/** A converted Slurm script needs the provider's `_swarm_slurm` module. */
 export function withSlurm<N extends Pick<Requirements, 'features'>>(needs: N, command: readonly string[]): N {
   const isScript = command.some((word) => word.includes('-m _swarm_slurm '))
   if (!isScript) return needs
@@ -53,7 +53,7 @@ export function featureMismatch(
     : mismatch(RefusalCode.feature, 'features', missing, features.join() || 'none')
 }
 
-/** Begins the detail of a failure after which no other provider could install the job's conda environment either. */
+/** Prefixes the failure detail if the conda environment is unsolvable, so that no other provider could install it. */
 export const CONDA_UNSOLVED = 'the conda environment cannot be installed: '
 
 export function needsConda({ features }: Pick<Requirements, 'features'>): boolean {

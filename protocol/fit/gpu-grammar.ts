@@ -9,19 +9,14 @@ import { gpuClass, marketedGb, marketedSizes, reportedMib } from './gpu-models.t
 
 export { gpuClass, marketedGb }
 
-/**
- * Most GPUs that a job can ask for on one node. The DGX-2 has 16. A low limit also finds a forgotten GB, as in
- * `A100:40`.
- */
+/** The most GPUs per node, as in a DGX-2. A low limit also catches a forgotten GB, as in `A100:40`. */
 export const MAX_GPUS_PER_NODE = 16
-/** Most GPUs that one node can claim. */
 export const MAX_CLAIMED_GPUS = 64
-/** Most names in one request, because an offer must fit into 1 KiB. */
+/** Caps the models in one request, because an offer must fit into 1 KiB. */
 export const MAX_GPU_NAMES = 16
-/** Most memory that can be asked for. */
 const MAX_MEMORY_GB = 4096
 
-/** The longest request. Reading a name takes time with the square of its length. */
+/** Caps the length of a request, because parsing a name takes quadratic time. */
 const MAX_CHARS = 1000
 
 const GRAMMAR =

@@ -1,20 +1,16 @@
-/**
- * Jobs that bring a container image, packages for the provider's own system, or data sets of a model hub: why a provider
- * cannot take one.
- */
+/** Checks whether a provider supports a job's container image, Debian packages, or datasets from a model hub. */
 import { type ImageNeed, RefusalCode, type Requirements, type Versions } from '../messages/messages.ts'
 import { type Mismatch, mismatch } from './mismatch.ts'
 import { reaches } from './nvidia.ts'
 
-/** The owner's words for every registry, with image files and builds of requesters, and for no images at all. */
+/** Values of the `images` setting. `on` allows all registries, and images that requesters upload or build. */
 export const ANY_IMAGE = 'on'
 export const NO_IMAGE = 'off'
 /** The note in which an advert says which registries its owner allows, if not all. */
 const IMAGES_NOTE = 'images'
-/** An advert travels often, so a long list of registries is left out. Such a provider refuses what it does not take. */
+/** Adverts are sent often, so a longer registry list is omitted. The provider then refuses such offers instead. */
 const MAX_NOTE_CHARS = 200
 
-/** What a job asks for. */
 type Asked = Pick<Requirements, 'image'>
 
 /** Whether the program runs in the system of an image, and not in that of its provider. */
@@ -23,8 +19,8 @@ export function hasOwnSystem(image: ImageNeed | undefined): boolean {
 }
 
 /**
- * Why a provider cannot run the job's image: its machine runs none, it is of an older version, which would run the
- * program without its image, or its processor cannot run it.
+ * Why a provider cannot run the job's image: it does not support images, is so old that it would ignore the image, or
+ * has another CPU architecture.
  */
 export function imageMismatch(
   { image }: Asked,
@@ -47,7 +43,7 @@ export function namesRegistry(images: readonly string[], host: string): boolean 
   return images.some((word) => word.replace(/^https?:\/\//, '') === host)
 }
 
-/** Whether the owner of a machine allows images of this registry. Without one, they come from the requester. */
+/** Whether the owner allows this registry. An empty `host` means that the requester supplies the image. */
 export function allowsRegistry(images: readonly string[], host: string): boolean {
   return images.includes(ANY_IMAGE) || namesRegistry(images, host)
 }
@@ -62,13 +58,13 @@ export function registryMismatch({ image }: Asked, images: readonly string[] = [
   return { code: RefusalCode.image, field: 'image.host', asked, have: images.join(',') }
 }
 
-/** What the advert of such a machine says, so that its provider is not even asked. */
+/** Advertises the allowed registries, so that requesters can skip this provider. */
 export function imagesNote(images: readonly string[] = [ANY_IMAGE]): Record<string, string> {
   const text = images.join(',')
   return images.includes(ANY_IMAGE) || text.length > MAX_NOTE_CHARS ? {} : { [IMAGES_NOTE]: text }
 }
 
-/** The same as `registryMismatch`, by a provider's advert. */
+/** `registryMismatch`, using the registries in an advert's notes. */
 export function noteMismatch(needs: Asked, notes: Readonly<Record<string, string>>): Mismatch | undefined {
   return registryMismatch(needs, notes[IMAGES_NOTE]?.split(','))
 }

@@ -5,7 +5,7 @@
 import { RefusalCode, type Requirements, type Versions } from '../messages/messages.ts'
 import type { Mismatch } from './mismatch.ts'
 
-/** The word for all of PyTorch's own indexes, one for each CUDA version and one for CPUs. */
+/** An allowlist entry that covers all of PyTorch's indexes: one per CUDA version, and one for CPUs. */
 export const PYTORCH = 'pytorch'
 const PYTORCH_INDEX = /^https:\/\/download\.pytorch\.org\/whl\/(cpu|cu\d{2,3})$/
 

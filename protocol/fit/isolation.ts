@@ -28,7 +28,7 @@ export function isolationMismatch(
   versions: Pick<Versions, 'sandbox' | 'lacks'>
 ): Mismatch | undefined {
   const { sandbox = FULL_SANDBOX } = versions
-  // There, a job gets the internet by running in the host's network, which images cannot do.
+  // In the userns sandbox, internet access means sharing the host's network, which is not supported for images.
   const isInHostNetwork = sandbox === 'userns' && egress === Egress.internet
   if (isInHostNetwork && hasOwnSystem(image))
     return mismatch(RefusalCode.image, 'image', 'an image with internet access', 'the userns sandbox')
@@ -42,7 +42,10 @@ export function isolationMismatch(
     : mismatch(RefusalCode.isolation, 'isolation', unmet.join(' and '), `the ${sandbox} sandbox`)
 }
 
-/** Requesters up to 0.3.0 send no `isolation`. They count on the full sandbox with WireGuard, and cannot warn of less. */
+/**
+ * Requesters up to 0.3.0 send no `isolation`. They assume the full sandbox with WireGuard, and cannot warn about a
+ * weaker one.
+ */
 export function olderRequesterMismatch(
   { isolation }: Asked,
   { sandbox }: Pick<Versions, 'sandbox'>

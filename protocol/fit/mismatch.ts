@@ -1,7 +1,7 @@
 /** Why something does not fit a job. */
 import type { RefusalCode } from '../messages/messages.ts'
 
-/** Fields of a Refusal. `asked` and `have` are texts for people, e.g. `40GB..80GB` and `24GB`. */
+/** Fields of a Refusal. `asked` and `have` are display text, such as `40GB..80GB` and `24GB`. */
 export interface Mismatch {
   code: RefusalCode
   field: string

@@ -3,7 +3,7 @@ import { type GpuRequest, RefusalCode, type Requirements, type UnitOffer, type V
 import { isDataCenterClass } from './gpu-models.ts'
 import type { Mismatch } from './mismatch.ts'
 
-/** What a person reads if a provider does not say which driver it has, as those of older versions. */
+/** Shown if a provider does not report its driver, as in older versions. */
 export const UNSTATED = 'does not say'
 
 /** A version such as `13.0` or `580.65.06`. */
@@ -24,13 +24,9 @@ export function isAtLeast(have: string, least: string): boolean {
   return true
 }
 
-/** What a comparison needs of the versions that a provider tells. */
 export type DriverVersions = Pick<Versions, 'driver' | 'cuda'>
 
-/**
- * Why the driver does not fit, or undefined if it does. A provider that does not say which one it has does not fit,
- * unless the job takes it (`driverIfKnown`).
- */
+/** Why the driver does not fit, or undefined. An unreported driver fits only with `driverIfKnown`. */
 export function driverMismatch(
   gpus: GpuRequest | undefined,
   versions: DriverVersions,
@@ -48,7 +44,10 @@ export function driverMismatch(
   return undefined
 }
 
-/** A pool knows no driver until a provider has run. It would never start one if it refused jobs for that. */
+/**
+ * Drops driver requirements at a pool that has not run a provider yet. It cannot know its driver, and would otherwise
+ * never start one.
+ */
 export function needsAtPool(needs: Requirements, { driver = '' }: DriverVersions): Requirements {
   if (needs.gpus === undefined || driver !== '') return needs
   return { ...needs, gpus: { ...needs.gpus, minDriver: '', minCuda: '', minCompute: '' } }
@@ -59,12 +58,12 @@ export function hasCompatFor(driver: string, { compatDrivers = '' }: Partial<Gpu
   return driver !== '' && compatDrivers.split(',').some((branch) => driver.startsWith(`${branch}.`))
 }
 
-/** Whether a version that is told reaches the one that is asked for. An empty request, or 0, accepts any, also none. */
+/** Whether `have` meets the minimum version. An empty or 0 minimum accepts anything, even an unknown version. */
 export function reaches(have: string | undefined, least: string | undefined): boolean {
   return !least || least === '0' || (have !== undefined && isVersion(have) && isAtLeast(have, least))
 }
 
-/** Whether packages that were built for these GPUs run on one of this compute capability. Empty: not known, so they may. */
+/** Whether the job's packages have kernels for this compute capability. An unknown capability is accepted. */
 export function hasCodeFor(compute: string, { codeFrom = '', codeBelow = '' }: Partial<GpuRequest>): boolean {
   return compute === '' || (reaches(compute, codeFrom) && (codeBelow === '' || !reaches(compute, codeBelow)))
 }
@@ -75,7 +74,7 @@ export function computeRange({ minCompute = '', codeFrom = '', codeBelow = '' }:
   return [least, codeBelow === '' ? undefined : `below ${codeBelow}`].filter((part) => part !== undefined).join(' and ')
 }
 
-/** Requests of which a person reads `needs driver 580, has 572`. */
+/** Display names of the fields that are phrased as `needs driver 580, has 572`. */
 const NAMES: Readonly<Record<string, string>> = Object.freeze({
   driver: 'driver',
   cuda: 'a driver for CUDA',

@@ -25,7 +25,7 @@ export function packageSketch(hashes: readonly string[]): string | undefined {
 /** About how much time the most useful of these environments saves. */
 export function savedBuildMs(sketch: string, built: readonly ReusableEnvironment[]): number {
   const wanted = tagsOf(sketch)
-  // A full sample says nothing about the lines behind its last one.
+  // A full sketch has no information about hashes above its largest one.
   const last = wanted[MAX_TAGS - 1]
   const savings = built.map((each) => {
     const tags = tagsOf(each.sketch).filter((tag) => last === undefined || tag <= last)

@@ -6,7 +6,7 @@ import type { Requirements, UnitId, UnitOffer } from '../messages/messages.ts'
 import { isGpu } from './units.ts'
 
 export type SlotNeeds = Pick<Requirements, 'gpus' | 'cpus' | 'memoryMib' | 'packed'>
-/** A unit or slot that somebody has. */
+/** A unit or slot that is in use. */
 export type Taken = Pick<UnitOffer, 'unit' | 'cpus' | 'memoryMib'>
 
 const SLOT = /^(cpu:\d+)\/(\d{1,4})$/

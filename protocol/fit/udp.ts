@@ -1,32 +1,32 @@
-/** Whether two providers can send each other UDP, which the tunnels of a joint job need. */
+/** Whether two providers can exchange UDP packets, as the tunnels of a multi-node job require. */
 import { type Bid, UdpReach } from '../messages/messages.ts'
 import { Feature } from './features.ts'
 import { lacks } from './isolation.ts'
 
-/** The notes in which an advert says what UDP can do there, and how many relays its provider can use. */
+/** The advert notes for UDP reachability and the number of usable relays. */
 export const UDP_NOTE = 'udp'
 export const RELAYS_NOTE = 'relays'
 
-/** What helps providers that cannot be joined, for people. */
+/** Advice shown when providers cannot connect. */
 export const UDP_ADVICE =
   'allow inbound UDP on one of them (UPnP, or a forwarded port), or add a node with a public address to the network as a relay'
 
-/** What a provider says about UDP. An older version says nothing. */
+/** A provider's self-reported UDP reachability. Older versions report none. */
 export type UdpWord = Pick<Bid, 'udp' | 'relays'>
 
-/** Only what is known, so that messages without it keep their bytes. */
+/** Omits unknown fields, so that the encoding of messages without them is unchanged. */
 export function udpWord({ udp = '', relays = 0 }: UdpWord): UdpWord {
   return { ...(udp === '' ? {} : { udp }), ...(relays === 0 ? {} : { relays }) }
 }
 
-/** The same as notes of an advert. */
+/** Encodes UDP reachability as advert notes. */
 export function udpNotes({ udp = '', relays = 0 }: UdpWord): Record<string, string> {
   return { ...(udp === '' ? {} : { [UDP_NOTE]: udp }), ...(relays === 0 ? {} : { [RELAYS_NOTE]: String(relays) }) }
 }
 
 /**
- * Whether two providers can be joined. Routers that show everybody the same port are punched. If one of them shows
- * every peer another port, a side has to know a relay. A provider that says nothing is tried.
+ * Whether two providers can connect. Easy NATs allow hole punching. If both are behind NAT and either NAT is hard, one
+ * side needs a relay. Unknown reachability is assumed to work.
  */
 export function canMesh(a: UdpWord, b: UdpWord): boolean {
   if (a.udp === UdpReach.none || b.udp === UdpReach.none) return false
@@ -49,7 +49,7 @@ function isBehindRouter({ udp }: UdpWord): boolean {
   return udp === UdpReach.easy || udp === UdpReach.hard
 }
 
-/** The first three numbers of a private IPv4 address, and the last one. */
+/** Captures the /24 prefix and the last octet of a private IPv4 multiaddr. */
 const PRIVATE_ADDRESS = /^\/ip4\/((?:10\.\d+|192\.168|172\.(?:1[6-9]|2\d|3[01]))\.\d+)\.(\d+)\//
 
 /** A host's address in a private network, `192.168.1` and `7`. */
@@ -67,8 +67,8 @@ export function localAddresses(addrs: readonly string[]): LocalAddress[] {
 }
 
 /**
- * Whether two providers may be in one local network, where they reach each other without a router. They may also be in
- * two homes that number their networks alike. Equal addresses are never in one network.
+ * Whether two providers may share a LAN, and so need no NAT traversal. This is a guess, since separate networks often
+ * use the same prefix. Identical addresses cannot be on one LAN.
  */
 export function mayShareNetwork(a: readonly LocalAddress[], b: readonly LocalAddress[]): boolean {
   return a.some(({ network, host }) => b.some((other) => other.network === network && other.host !== host))

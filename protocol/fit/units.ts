@@ -12,7 +12,7 @@ export function isGpu(unit: UnitOffer): boolean {
   return !unit.unit.startsWith('cpu:')
 }
 
-/** Whether a unit is a part of a GPU. A process can use one such part, and neither another one nor a whole GPU beside it. */
+/** Whether a unit is a MIG slice. A process can use only one slice, and no other GPU with it. */
 function isSlice(unit: UnitOffer): boolean {
   return /mig$/i.test(unit.model)
 }
@@ -69,7 +69,9 @@ export function selectUnits(needs: UnitNeeds, free: UnitOffer[], all = free): Un
   return undefined
 }
 
-/** What a job without GPUs may take. Small machines and older versions offer GPUs only, and lend one of these. */
+/**
+ * The units that a CPU job may use. Small machines and older versions offer only GPU units, so it gets one of those.
+ */
 function withoutGpus(free: UnitOffer[], all: readonly UnitOffer[]): UnitOffer[] {
   return all.every(isGpu) ? free : filtered(free, (unit) => !isGpu(unit))
 }
@@ -115,7 +117,7 @@ function fitsCompute(gpus: GpuRequest, { compute = '' }: UnitOffer): boolean {
 
 function fitsModel(gpus: GpuRequest, unit: UnitOffer): boolean {
   const model = unit.model.toLowerCase()
-  // Most programs are for CUDA, so an AMD GPU is only for jobs that name it.
+  // Most programs need CUDA, so an AMD GPU is used only if the job names its model.
   return gpus.models.length === 0 ? !isAmdClass(model) : gpus.models.includes(model)
 }
 

@@ -33,14 +33,14 @@ export function versionsFor({ python }: Pick<Requirements, 'python'>, versions: 
   return satisfiesMinor(python, versions.python) ? rest : { ...rest, python: minorVersion(python) }
 }
 
-/** What of a job decides which versions its members may have. */
+/** The requirements that determine which versions are compatible. */
 export type VersionNeeds = Pick<Requirements, 'ray' | 'requirements' | 'image'>
 
 /**
- * Groups providers that can be in one gang. In a container image all have the same versions. Ray refuses other minor
- * versions, and pickled objects break across minor versions of Python. Without Ray, its version does not matter. With a
- * requirements file the architecture counts too, since older versions make a lock for one architecture only.
- * @returns first the groups of one architecture, and then those of several, which are only for want of others
+ * Groups providers whose versions are compatible. Ray refuses other minor versions, and pickles break across minor
+ * versions of Python. Ray's version is ignored if it is unused, and all versions are equal inside an image. With a
+ * requirements file the architecture matters too, since older versions lock for only one.
+ * @returns the single-architecture groups, then the mixed groups as a fallback
  */
 export function versionGroups<T>(rows: readonly T[], versionsOf: (row: T) => Versions, needs: VersionNeeds): T[][][] {
   if (hasOwnSystem(needs.image)) return [[[...rows]]]
@@ -55,8 +55,8 @@ export function versionGroups<T>(rows: readonly T[], versionsOf: (row: T) => Ver
 }
 
 /**
- * As `versionGroups`, but providers also join the Python of another one if they can run it. Those that have it as their own
- * come first, so that few have to install it and the head need not.
+ * Like `versionGroups`, but a provider may also switch to another provider's Python. Those that have it by default come
+ * first, so that few members, and never the head, must install it.
  */
 export function joinedGroups<T>(rows: readonly T[], versionsOf: (row: T) => Versions, needs: VersionNeeds): T[][][] {
   const byOwn = Map.groupBy(rows, (row) => minorVersion(versionsOf(row).python))
@@ -68,7 +68,7 @@ export function joinedGroups<T>(rows: readonly T[], versionsOf: (row: T) => Vers
   return [0, 1].map((choice) => all.flatMap((groups) => groups[choice] ?? []))
 }
 
-/** The Python for which these providers are asked, so that all run the same. Empty if they do without being asked. */
+/** The Python version to request so that all providers run the same one. Empty if their defaults already agree. */
 export function sharedPython(all: readonly Versions[], needs: VersionNeeds): string {
   const own = new Set(all.map(({ python }) => minorVersion(python)))
   if (own.size < 2 || hasOwnSystem(needs.image)) return ''

@@ -6,8 +6,8 @@ import type { JobOffer, PeerId } from '../messages/messages.ts'
 import { labelHash } from '../rng.ts'
 
 /**
- * How many answers an offer shall bring if all providers fit, in total and for each node of the job, whichever is more.
- * Both are far above what a job needs.
+ * The target number of answers if all providers match: the larger of a fixed total and a number per node. Both are far
+ * above what a job needs.
  */
 const ANSWERS = 64
 const ANSWERS_PER_NODE = 8

@@ -25,7 +25,7 @@ export function unitsPerNode(needs: Partial<Pick<Requirements, 'gpus'>>): number
   return needs.gpus?.count ?? 1
 }
 
-/** What is compared of a bid or grant. */
+/** The fields of a bid or grant that are checked against the job. */
 type Offered = Pick<Bid, 'units' | 'priceMicroPerGpuHour' | 'versions'>
 
 /** The kind of mismatch of a bid or grant that does not fit the job, or undefined if it does. */

@@ -3,7 +3,7 @@ import type { MismatchCount } from '../fit/advert.ts'
 import { UDP_ADVICE } from '../fit/udp.ts'
 import type { PeerId, RefusalCode } from '../messages/messages.ts'
 
-/** The field in the refusal of a node that is no provider at all. It is not counted as one. */
+/** The `field` in a refusal from a node that is not a provider. Such nodes are left out of the counts. */
 export const NO_PROVIDER_FIELD = 'offer'
 
 /**
@@ -11,7 +11,7 @@ export const NO_PROVIDER_FIELD = 'offer'
  * belong to the latest offer.
  */
 export interface Funnel extends ReturnType<typeof emptyFunnel> {
-  /** Fitting bids of providers that UDP cannot join with the chosen group. Absent in older journals. */
+  /** Matching bids from providers that cannot reach the chosen group over UDP. Absent in older journals. */
   excludedByUdp?: number
   /** For each kind of refusal, what one provider answered. Absent in older journals. */
   examples?: Partial<Record<RefusalCode, string>>
@@ -44,7 +44,7 @@ export function emptyFunnel() {
   }
 }
 
-/** A sentence for people: `4 seen, 3 matched, 3 asked, 2 refused (busy 1, price 1), 1 bid`. */
+/** A summary for the user: `4 seen, 3 matched, 3 asked, 2 refused (busy 1, price 1), 1 bid`. */
 export function describeFunnel(funnel: Funnel): string {
   const refusals = Object.entries(funnel.refused)
   const total = refusals.reduce((sum, [, count]) => sum + count, 0)

@@ -3,10 +3,10 @@ import { joinedGroups, type VersionNeeds, versionGroups } from '../fit/versions.
 import { type AreApart, joinableGroups, type JoinTest, joinTests } from './joinable.ts'
 import type { RankedBid } from './ranker.ts'
 
-/** For a job of one node nobody has to be joined. */
+/** A single-node job needs no connectivity between providers. */
 const ANYBODY: JoinTest = { canJoin: () => true, mayFit: () => true }
 
-/** The bids of the chosen group, and how many were left out because of their versions, or because UDP cannot join them. */
+/** The chosen group's bids, and how many others were excluded by versions or by UDP connectivity. */
 export interface GangChoice {
   ranked: RankedBid[]
   excludedByVersions: number
@@ -14,10 +14,9 @@ export interface GangChoice {
 }
 
 /**
- * The best group of at least `nodes` bids whose versions fit together, and of which any two can be joined: the one whose
- * slowest needed member completes first, then the cheapest. Undefined if no group is large enough. `ranked` stays in the
- * ranker's order.
- * @param areApart pairs that could not be joined before
+ * The best group of at least `nodes` bids with compatible versions and pairwise connectivity: the one whose slowest
+ * needed member finishes first, then the cheapest. Undefined if no group is large enough.
+ * @param areApart pairs that failed to connect in earlier attempts
  */
 export function chooseGroup(
   ranked: RankedBid[],
@@ -42,7 +41,7 @@ export function chooseGroup(
   return undefined
 }
 
-/** Tries one test after the other. Among the groups that pass it, the one that is done first and costs least wins. */
+/** Uses the first connectivity test that any group passes, and picks the fastest, then cheapest, of those groups. */
 function bestGroup(
   groups: RankedBid[][],
   nodes: number,
@@ -66,8 +65,8 @@ function bestGroup(
 }
 
 /**
- * Members wait for each other. So those that are faster than the slowest needed one are left to other jobs, if there are
- * enough that are as slow and cost no more. Of these, a group in one region comes first if it costs no more.
+ * A gang runs at the pace of its slowest member. So faster providers are left for other jobs if enough equally slow
+ * ones cost no more. Among those, a group in one region is preferred if it costs no more.
  */
 function alikeFirst(rows: RankedBid[], nodes: number): RankedBid[] {
   const [quickest] = rows

@@ -1,10 +1,10 @@
-/** How fast GPUs are by their makers' data sheets. It is what counts until runs have shown more. */
+/** GPU speeds from vendor data sheets, used as a prior until runs have been measured. */
 import { gpuClass } from '../fit/gpu-models.ts'
 import { ln } from '../math.ts'
 
 /**
- * Single-precision TFLOPS and memory bandwidth in GB/s, of the fastest form that is sold. Few programs are limited by one
- * of the two alone, so their geometric mean is the speed.
+ * FP32 TFLOPS and memory bandwidth in GB/s of each model's fastest variant. Few programs are bound by only one of the
+ * two, so the speed is their geometric mean.
  */
 const DATA_SHEETS: Readonly<Record<string, readonly [teraflops: number, gigabytesPerSecond: number]>> = Object.freeze({
   k80: [4.1, 240],
@@ -45,7 +45,7 @@ const DATA_SHEETS: Readonly<Record<string, readonly [teraflops: number, gigabyte
   mi300x: [163.4, 5300]
 })
 
-/** The speed that has the value 1. It also stands for GPUs that are not listed, and for processors. */
+/** The reference GPU, whose speed is 1. Unlisted GPUs and CPUs are assumed to have this speed too. */
 const REFERENCE = 'v100'
 
 const LOG_SPEEDS: ReadonlyMap<string, number> = new Map(
@@ -60,7 +60,7 @@ export function publishedLogSpeed(model: string): number {
   return LOG_SPEEDS.get(model) ?? LOG_SPEEDS.get(gpuClass(model)) ?? 0
 }
 
-/** What the data sheet says of a GPU with 32-bit numbers. Undefined for a model that is not listed. */
+/** A GPU's published FP32 TFLOPS. Undefined for an unlisted model. */
 export function publishedTeraflops(model: string): number | undefined {
   return (DATA_SHEETS[model] ?? DATA_SHEETS[gpuClass(model)])?.[0]
 }

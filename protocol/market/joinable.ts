@@ -1,4 +1,4 @@
-/** Chooses providers of which any two can be joined, since a gang has a tunnel for each pair. */
+/** Finds groups of providers that can all connect to each other, since a gang is a full mesh. */
 import { canMesh, hasStreams, localAddresses, mayShareNetwork, shareCarrier } from '../fit/udp.ts'
 import type { PeerId } from '../messages/messages.ts'
 import type { ReceivedBid } from './bid.ts'
@@ -6,22 +6,22 @@ import type { ReceivedBid } from './bid.ts'
 /** Whether two bidders can be members of one gang. */
 export type CanJoin = (a: ReceivedBid, b: ReceivedBid) => boolean
 
-/** Whether two providers could not be joined in an earlier attempt. */
+/** Whether two providers failed to connect in an earlier attempt. */
 export type AreApart = (a: PeerId, b: PeerId) => boolean
 
-/** A test by which gangs are formed. */
+/** A criterion for whether bidders can connect. */
 export interface JoinTest {
   canJoin: CanJoin
   /**
-   * Whether anybody may fit to a bid. Where UDP is blocked at many providers, this spares comparing each of them with all
-   * others whenever a bid arrives.
+   * A cheap prefilter: whether this bidder can connect to any other. It avoids a quadratic comparison on each new bid
+   * when many providers have UDP blocked.
    */
   mayFit: (row: ReceivedBid) => boolean
 }
 
 /**
- * The tests by which gangs are formed, the surest first. With the second one, providers that may be in one local network
- * are tried although their routers would keep them apart, and so are those whose streams may need a slow relay.
+ * The connectivity tests, strictest first. The second also accepts providers with incompatible NATs if they may share a
+ * LAN, or can use streams, possibly over a slow relay.
  */
 export function joinTests(bids: readonly ReceivedBid[], areApart: AreApart): JoinTest[] {
   const canStream: CanJoin = (a, b) => hasStreams(a.bid) && hasStreams(b.bid)
@@ -31,7 +31,7 @@ export function joinTests(bids: readonly ReceivedBid[], areApart: AreApart): Joi
   const perhaps: CanJoin = (a, b) =>
     sure(a, b) ||
     (mayTry(a, b) && (canStream(a, b) || mayShareNetwork(local.get(a.peer) ?? [], local.get(b.peer) ?? [])))
-  // What UDP can do differs in a few ways only, so one bid stands for all of its kind.
+  // There are only a few kinds of reachability, so one bid can represent each kind.
   const kindOf = ({ bid }: ReceivedBid): string => `${bid.udp} ${(bid.relays ?? 0) > 0}`
   const kinds = [...Map.groupBy(bids, kindOf)].flatMap(([kind, [row]]) => (row === undefined ? [] : [{ kind, row }]))
   const meshable = new Set(
@@ -53,9 +53,8 @@ export function joinTests(bids: readonly ReceivedBid[], areApart: AreApart): Joi
 }
 
 /**
- * Groups of at least `nodes` bids in which any two can be joined, in the given order. If all can, this is the one group.
- * Otherwise one has the first bids and whoever fits to them, and the other one is as large as possible. A bid that fits to
- * nobody is in none.
+ * Groups of at least `nodes` bids with pairwise connectivity, in the given order. If not all bids can connect, there
+ * are two candidates: one grown greedily from the best bids, and one that is as large as possible.
  */
 export function joinableGroups<T extends ReceivedBid>(
   bids: readonly T[],
@@ -71,10 +70,10 @@ export function joinableGroups<T extends ReceivedBid>(
     .map((chosen) => ranked.filter((_, at) => chosen.has(at)))
 }
 
-/** Bids by their place in the ranking. */
+/** A conflict graph of bids, indexed by rank. */
 interface Candidates {
   left: Set<number>
-  /** For each bid, those that it cannot be joined with, and how many of them are left. */
+  /** For each bid, the bids it cannot connect to. `counts` has how many of those are still in `left`. */
   misfits: number[][]
   counts: number[]
 }
@@ -96,7 +95,7 @@ function remove({ left, misfits, counts }: Candidates, at: number): void {
   for (const other of misfits[at] ?? []) counts[other] = (counts[other] ?? 0) - 1
 }
 
-/** Removes who fits to too few others for a gang, and then who does so without them. */
+/** Repeatedly removes bids that can connect to too few others to form a gang. */
 function removeLonely(all: Candidates, nodes: number): void {
   const { left, counts } = all
   for (let before = Infinity; before > left.size; ) {
@@ -112,8 +111,8 @@ function withTheFirst({ left, misfits }: Candidates): Set<number> {
 }
 
 /**
- * Leaves out who fits to the fewest others, the last one of equals, until all fit. That is the largest group if only
- * routers keep providers apart, and a large one if some pairs failed besides.
+ * Greedily removes the bid with the most conflicts, the lowest-ranked on a tie, until none remain. The result is
+ * optimal if all conflicts come from NAT types, and approximate if individual pairs have failed too.
  */
 function withMost({ left, misfits, counts }: Candidates): Set<number> {
   const chosen = { left: new Set(left), misfits, counts: [...counts] }

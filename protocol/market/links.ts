@@ -26,7 +26,7 @@ export function linkKey(from: PeerId, to: PeerId): string {
   return `${from} ${to}`
 }
 
-/** The bandwidth of the slower direction. Both ends time the same round trip, and a busy one measures it too long. */
+/** Takes the lower bandwidth of the two directions, but also the lower RTT, because a busy host overestimates it. */
 export function linkBetween(links: PastLinks, a: PeerId, b: PeerId): Link | undefined {
   const both = [links[linkKey(a, b)], links[linkKey(b, a)]].filter((link) => link !== undefined)
   return both.length === 0 ? undefined : { ...worstOf(both), rttMs: Math.min(...both.map(({ rttMs }) => rttMs)) }

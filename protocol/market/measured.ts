@@ -1,24 +1,23 @@
 /**
- * Whether a GPU is as fast as its kind. Measured speeds are those of a simple matrix product, which reaches only a part of
- * what the data sheet says, and that part differs between kinds. So ranges are wide: only what no GPU of this kind can be is
- * held against a provider.
+ * Checks a GPU's measured speed against its claimed model. The benchmark is a simple matrix multiplication, which
+ * reaches a model-dependent fraction of the published speed. So only implausibly slow results count against a provider.
  */
 import { publishedTeraflops } from './gpu-speeds.ts'
 
 /**
- * - `fits`: as fast as its kind can be
- * - `slow`: always slower than its kind can be
- * - `busy`: slow, but not always: something else uses it
- * - `unknown`: nothing is published of this kind
+ * - `fits`: plausible for its model
+ * - `slow`: consistently too slow for its model
+ * - `busy`: slow and erratic, so something else is using it
+ * - `unknown`: the model has no published speed
  */
 export type SpeedVerdict = 'fits' | 'slow' | 'busy' | 'unknown'
 
-/** The least part of the published speed that a simple product reaches, on an idle GPU with half of its power. */
+/** The lowest fraction of the published speed that the benchmark reaches on an idle GPU at half power. */
 const LEAST_SHARE = 0.02
-/** An idle GPU needs nearly the same time for each product. */
+/** On an idle GPU, the best and worst measurements differ by less than this factor. */
 const STEADY = 1.5
 
-/** @param teraflops one value for each time that it was measured */
+/** @param teraflops one value per measurement */
 export function judgeSpeed(model: string, teraflops: readonly number[]): SpeedVerdict {
   const published = publishedTeraflops(model)
   if (published === undefined || teraflops.length === 0) return 'unknown'

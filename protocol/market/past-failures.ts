@@ -1,4 +1,4 @@
-/** What a requester remembers of providers that failed its earlier jobs: for some hours it asks them last. */
+/** Providers that failed a requester's earlier jobs are ranked last for some hours. */
 import { EndCause, type PeerId } from '../messages/messages.ts'
 
 /** When each provider was last at fault for the end of a job, by this peer's wall clock. */

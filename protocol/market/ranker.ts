@@ -24,13 +24,13 @@ export interface RankedBid extends ReceivedBid {
   /** How long the program will run, rounded. It is a guess if `expected` is absent. */
   runMs: number
   expected?: RunTime
-  /** What it may well take. Less than `runMs` if no run on this provider is known. */
+  /** An optimistic run time. Less than `runMs` if this provider has never been measured. */
   hopedMs?: number
   completionMs: number
   priceMicroPerHour: number
   /** The smaller, the better. `second` decides between bids with the same `first`. */
   order: { first: number; second: number }
-  /** It comes first to learn how fast it is, and not because it is expected to be the best. */
+  /** Ranked first for exploration, to measure its speed, rather than because it is expected to be best. */
   isTrial?: true
 }
 
@@ -49,13 +49,13 @@ export interface MarketView {
   speeds: Speeds
   /** @default fast */
   prefer?: Preference | undefined
-  /** The job should be done in this time. Of the providers that will manage it, the cheapest is the best. */
+  /** The time until the job's deadline. The cheapest provider that meets it wins. */
   withinMs?: number | undefined
   /** The volumes that the job would get at a bidder. */
   volumesAt?: (row: ReceivedBid) => JobVolume[]
 }
 
-/** A requester that has seen nothing yet and wants its job to be done soon. */
+/** The default view: no measurements, and a preference for speed. */
 export const NOTHING_SEEN: MarketView = Object.freeze({ speeds: learnSpeeds([]) })
 
 /** Orders bids, the best first. Implement this interface for another policy, e.g. with reputation. */
@@ -97,16 +97,16 @@ export function createCompletionRanker(hash: Hash, speedIn = speedOf): Ranker {
       rows.sort((a, b) => byOrder(a, b) || ((ties.get(a.peer) ?? '') < (ties.get(b.peer) ?? '') ? -1 : 1))
       const mayTry = needs.nodes === 1 && view.withinMs === undefined && view.prefer !== Preference.cheap
       const tried = mayTry ? trialFirst(rows, needs) : rows
-      // Learning a provider's speed is no reason to leave a volume behind.
+      // Exploration is not worth refilling a volume.
       return tried[0] && rows[0] && refillMs(tried[0]) - refillMs(rows[0]) >= MIN_REFILL_MS ? rows : tried
     }
   }
 }
 
 /**
- * Puts a provider of unknown speed first if it may well be done sooner than the best known one and costs no more. Without
- * that, a requester stays with the first provider that it has found to be fast. Only for jobs on one node: a gang's speed
- * says little about each of its members.
+ * Exploration: puts an unmeasured provider first if its optimistic estimate beats the best known one at no higher
+ * price. Otherwise a requester would stick with the first fast provider it found. Only for single-node jobs, because a
+ * gang's speed says little about each member.
  */
 function trialFirst(rows: RankedBid[], { dataBytes }: Requirements): RankedBid[] {
   const isNew = ({ runMs, hopedMs = runMs }: RankedBid): boolean => hopedMs < runMs
@@ -125,7 +125,7 @@ function trialFirst(rows: RankedBid[], { dataBytes }: Requirements): RankedBid[]
     .filter(({ bid }) => neighboursOf(bid.units) <= neighboursOf(best.bid.units))
     .sort((a, b) => hopedSteps(a) - hopedSteps(b))
   if (!isNew(trial) || hopedSteps(trial) >= hopedSteps(known)) return rows
-  // With the order of the best one, it is also the first choice among providers with other versions.
+  // Copying the best bid's sort key makes the trial also win against groups with other versions.
   return [{ ...trial, order: best.order, isTrial: true }, ...rows.filter(({ peer }) => peer !== trial.peer)]
 }
 
@@ -133,9 +133,12 @@ function byOrder({ order: a }: RankedBid, { order: b }: RankedBid): number {
   return a.first - b.first || a.second - b.second
 }
 
-/** More than any other order. */
+/** The penalty for missing the deadline. It exceeds any other sort key. */
 const LATE = 1e15
-/** Each job on a shared unit counts more than any time: an emptier machine has spare cores, and replicas should not fail together. */
+/**
+ * The penalty per job already on a shared unit. It outweighs any time difference, because an emptier machine has spare
+ * cores, and replicas should not fail together.
+ */
 const NEIGHBOUR = 1e9
 
 /** Whether two bids are equally good. Only a hash orders them then, so there is no reason to wait for the first one. */
@@ -150,7 +153,7 @@ function orderOf(row: Omit<RankedBid, 'order'>, { prefer, withinMs }: MarketView
   const cheap = { first: Math.round(costMicro), second: steps }
   if (withinMs === undefined) return prefer === Preference.cheap ? cheap : soon
   const latestMs = row.completionMs + Math.max(0, (row.expected?.mostMs ?? 0) - row.runMs)
-  // Whoever is probably late comes after all that are not.
+  // Bids that may miss the deadline rank after all that will meet it.
   return latestMs <= withinMs ? cheap : { ...soon, first: soon.first + LATE }
 }
 

@@ -4,31 +4,31 @@ import type { PeerId, Requirements } from '../messages/messages.ts'
 import { type ReceivedBid, unitsPerNode } from './bid.ts'
 import { type Estimated, speedOf, type Speeds } from './speeds.ts'
 
-/** An expected time, and the shortest and the longest that nine in ten such runs take. */
+/** An expected run time with its 90 % prediction interval. */
 export interface RunTime {
   ms: number
   leastMs: number
   mostMs: number
-  /** How many standard deviations there are from `ms` to either end. Plans of older versions do not say it. */
+  /** The interval's half-width in standard deviations. Absent in plans from older versions. */
   spread?: number
 }
 
-/** What counts for the order of bids. `expected` and `hopedMs` are absent if nothing says how long the program runs. */
+/** The run time used for ranking. `expected` and `hopedMs` are absent without a declared or measured duration. */
 export interface RunEstimate {
   runMs: number
   expected?: RunTime
-  /** What it may well take. Less than `runMs` if no run on this provider is known. */
+  /** An optimistic run time. Less than `runMs` if this provider has never been measured. */
   hopedMs?: number
 }
 
 /** A program of unknown length is taken to run this long on a GPU of speed 1. */
 const UNKNOWN_RUN_MS = 10 * 60_000
-/** How far off people are who say how long their program runs: a factor of 1.5 is one standard deviation. */
+/** The error of user-declared durations: one standard deviation is a factor of 1.5. */
 const DECLARED_VARIANCE = ln(1.5) ** 2
-/** Differences below this part of the shortest time are noise. Among equal times, the price decides. */
+/** Differences below this fraction of the shortest time are noise. Among equal times, the price decides. */
 const STEP = 0.05
 
-/** The estimates of all bids, by peer. A declared duration is taken to hold for a provider of middle speed. */
+/** Estimates the run time at each bidder. A declared duration is assumed to apply to the median bidder. */
 export function estimateRuns(
   bids: readonly ReceivedBid[],
   needs: Requirements,
@@ -47,7 +47,7 @@ export function estimateRuns(
   )
   const logs = rows.map(({ speed }) => (work?.log ?? ln(UNKNOWN_RUN_MS)) - speed.log)
   const stepMs = STEP * exp(Math.min(...logs))
-  // A hair less, because equal times differ in their last digit.
+  // The epsilon keeps floating-point error from rounding equal times differently.
   const rounded = (log: number): number => Math.round(Math.ceil(exp(log) / stepMs - 1e-6) * stepMs)
   return new Map(
     rows.map(({ peer, speed }, at) => {
@@ -60,10 +60,7 @@ export function estimateRuns(
   )
 }
 
-/**
- * How long a program will run on some provider with this GPU, before anybody has bid for it. Undefined if nobody said it and
- * no earlier run shows it.
- */
+/** The expected run time on a typical provider with this GPU. Undefined without a declared or measured duration. */
 export function expectedRun(needs: RunNeeds, gpu: string, speeds: Speeds): RunTime | undefined {
   const speed = speedOf(speeds, { family: needs.family ?? '', gpu, provider: '' })
   const work = workOf(needs, speeds, [speed.log])
@@ -79,7 +76,7 @@ function runTime(work: Estimated, speed: Estimated, { spread }: Speeds): RunTime
 
 type RunNeeds = Pick<Requirements, 'durationMs' | 'family' | 'nodes' | 'gpus'>
 
-/** The logarithm of the time at speed 1, or undefined if nobody said it and no earlier run shows it. */
+/** The log of the run time at speed 1. Undefined without a declared or measured duration. */
 function workOf(needs: RunNeeds, { work }: Speeds, logSpeeds: readonly number[]): Estimated | undefined {
   const { durationMs, family = '', nodes } = needs
   if (durationMs === 0) return work.get(`${family}/${unitsPerNode(needs) * nodes}`)

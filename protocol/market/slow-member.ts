@@ -1,7 +1,4 @@
-/**
- * Finds the member for which the others of a gang wait after each step, and decides whether the program would be done sooner
- * with another provider in its place.
- */
+/** Finds a gang's straggler, and decides whether replacing it would finish the program sooner. */
 import type { PeerId } from '../messages/messages.ts'
 
 /** What is known of a gang whose program runs. Times are in ms. */
@@ -12,7 +9,7 @@ export interface GangPace {
   stepMs: number
   /** How long the program will probably still run with these members. */
   leftMs: number
-  /** For how long it gets no further if it starts again. */
+  /** The time that a restart costs. */
   restartMs: number
 }
 
@@ -27,7 +24,7 @@ const LEAST_GAIN_PER_COST = 2
 
 /**
  * Undefined if no member is worth replacing.
- * @param newcomerMs how long the provider that takes its place computes for a step. Default: no longer than the others
+ * @param newcomerMs the replacement's compute time per step. Default: no slower than the other members
  */
 export function findSlowMember(
   { computeMs, stepMs, leftMs, restartMs }: GangPace,

@@ -1,10 +1,10 @@
 /**
- * How fast providers run programs, learned from earlier runs:
+ * Learns how fast providers run programs, with a log-linear model:
  *
- *     log speed = what the data sheet says of the GPU + what this program makes of it + what is special about the provider
+ * log speed = the GPU's published log speed + a term per program and GPU + a term per provider
  *
- * The last two begin at 0 and move away from it as far as runs give reason to. The speed of a program is known only
- * relative to itself, in steps per second or in runs per second.
+ * The last two terms have a prior of 0 and are fitted to past runs. Speeds, in steps or runs per second, are comparable
+ * only between runs of the same program.
  */
 import { ln } from '../math.ts'
 import type { PeerId } from '../messages/messages.ts'
@@ -21,53 +21,53 @@ export interface SeenRun {
   provider: PeerId
   /** Absent if the program reported no steps. */
   stepsPerSecond?: number
-  /** How long it took from its start to its end. Only of a program that succeeded. */
+  /** The total run time. Only set if the program succeeded. */
   runMs?: number
-  /** Who says so. Absent: this peer has seen it itself. */
+  /** The peer that reported the run. Absent for this peer's own measurements. */
   by?: PeerId
   /** How far the expected time was off, in standard deviations of its logarithm. Absent if nothing was expected. */
   surprise?: number
 }
 
-/** A value with its uncertainty. Both are of natural logarithms. */
+/** The mean and variance of a value's natural logarithm. */
 export interface Estimated {
   log: number
   variance: number
 }
 
-/** What runs have shown. Keys are `family/gpu`, `family/gpus` and peer ids. */
+/** The fitted model. `programs` is keyed by `family/gpu`, and `work` by `family/gpus`. */
 export interface Speeds {
   programs: ReadonlyMap<string, Estimated>
   providers: ReadonlyMap<PeerId, Estimated>
   /** How long the programs of a family run at speed 1, in ms. */
   work: ReadonlyMap<string, Estimated>
-  /** Nine in ten runs ended within so many standard deviations of what was expected. */
+  /** The half-width of the 90 % prediction interval, in standard deviations. */
   spread: number
 }
 
-/** How much programs differ in what they gain from a GPU, and providers in what they make of the same one. */
+/** The prior variances of the program and provider terms. */
 const PROGRAM_VARIANCE = 0.8 ** 2
 const PROVIDER_SPREAD = 0.3
 const PROVIDER_VARIANCE = PROVIDER_SPREAD ** 2
-/** How much steps per second vary between runs, and how much the time of whole runs does. */
+/** The measurement noise of step rates and of total run times. */
 const RATE_VARIANCE = 0.1 ** 2
 const RUN_VARIANCE = 0.3 ** 2
-/** What others say counts less than what this peer has seen. */
+/** Other peers' reports get a higher variance, and so less weight, than own measurements. */
 const HEARD_VARIANCE = 0.2 ** 2
-/** One of the others counts as much as so many runs at most, and so do all of them together about one provider. */
+/** Caps the total weight, in runs, of each reporting peer and of all reports about one provider. */
 const HEARD_AT_MOST = 3
 /**
- * No speed counts as further from the middle of its series than this factor. Providers can report any speed, and one of them
- * must not decide what others are taken for.
+ * Speeds are clipped to this factor around their series' median. A provider can report any speed, and must not be able
+ * to skew the estimates of others.
  */
 const MOST_OFF = ln(12)
-/** Who is off by more than this factor about a provider that this peer knows is not believed in anything. */
+/** A peer whose report differs from own measurements by more than this factor is ignored entirely. */
 const MAX_LOG_ERROR = ln(2)
-/** The fit is good to a percent after so many rounds. */
+/** Enough iterations to converge within 1 %. */
 const ROUNDS = 12
-/** Normal distribution: nine in ten values are within so many standard deviations. */
+/** The half-width of a normal distribution's 90 % interval, in standard deviations. */
 export const NORMAL_SPREAD = 1.645
-/** So many runs with an expected time are enough to judge expectations by them. */
+/** The number of past predictions needed to calibrate the interval empirically. */
 const ENOUGH_SURPRISES = 20
 
 interface Observation {
@@ -76,7 +76,7 @@ interface Observation {
   program: string
   provider: PeerId
   by: PeerId | undefined
-  /** The logarithm of the speed, less what the data sheet says. */
+  /** The measured log speed minus the published one. */
   log: number
   weight: number
 }
@@ -88,7 +88,7 @@ export function learnSpeeds(runs: readonly SeenRun[]): Speeds {
     runs.flatMap((run) => (run.by === undefined && !isPositive(run.stepsPerSecond) ? seriesOf(run) : []))
   )
   const observations = runs.flatMap((run) => observed(run, timed))
-  // Each by itself, since what others say must not change what this peer has seen.
+  // Clip the two sets separately, so that other peers' reports cannot alter own measurements.
   const own = moderated(observations.filter(({ by }) => by === undefined))
   const heard = moderated(observations.filter(({ by }) => by !== undefined))
   const fit = new Fit([...own, ...heard])
@@ -114,7 +114,7 @@ function moderated(observations: readonly Observation[]): Observation[] {
   })
 }
 
-/** As `Float64Array.from`, which takes several times as long. */
+/** Equivalent to `Float64Array.from`, but several times faster. */
 function numbers<T>(rows: readonly T[], valueOf: (row: T) => number): Float64Array {
   const values = new Float64Array(rows.length)
   for (let at = 0; at < rows.length; at++) values[at] = valueOf(rows[at] as T)
@@ -127,11 +127,11 @@ function unheeded(one: Observation): Observation {
 
 /** The speed that is expected of a provider. */
 export interface ProviderSpeed extends Estimated {
-  /** A speed that it may well have. More than `log` if no run on this provider is known. */
+  /** An optimistic log speed. Greater than `log` if this provider has never been measured. */
   hopedLog: number
 }
 
-/** The speed of a V100 that nobody doubts. */
+/** The reference GPU's speed, with no uncertainty. */
 export const EQUAL_SPEED: ProviderSpeed = Object.freeze({ log: 0, variance: 0, hopedLog: 0 })
 
 /** How fast a provider runs programs of a family, compared with a V100 of an ordinary provider. */
@@ -170,7 +170,7 @@ function isPositive(value: number | undefined): value is number {
   return value !== undefined && value > 0 && Number.isFinite(value)
 }
 
-/** Least squares with a pull to 0, one group of unknowns after the other. */
+/** Ridge regression, solved by block coordinate descent. */
 class Fit {
   readonly #logs: Float64Array
   readonly #series: Unknowns
@@ -184,7 +184,7 @@ class Fit {
     this.#providers = new Unknowns(observations, ({ provider }) => provider, PROVIDER_VARIANCE)
   }
 
-  /** @param observations the same ones in the same order, with the weights that they have now */
+  /** @param observations the constructor's observations, in the same order, with updated weights */
   solve(observations: readonly Observation[]): void {
     const weights = numbers(observations, ({ weight }) => weight)
     const [series, programs, providers] = [this.#series, this.#programs, this.#providers]
@@ -195,7 +195,7 @@ class Fit {
     }
   }
 
-  /** Whether an observation without weight says something else of a provider than those that have one. */
+  /** Whether a held-out (zero-weight) observation disagrees with the fit for a known provider. */
   contradicts(observation: number): boolean {
     const groups = [this.#series, this.#programs, this.#providers]
     if (!this.#series.isKnownFor(observation) || !this.#providers.isKnownFor(observation)) return false
@@ -208,10 +208,10 @@ class Fit {
   }
 }
 
-/** Unknown values, of which each observation has one. Without a variance they may be anything. */
+/** One block of parameters. Each observation depends on exactly one of them. Without `variance` there is no prior. */
 class Unknowns {
   readonly #numberOf = new Map<string, number>()
-  /** The number of the unknown that each observation has. */
+  /** The parameter index of each observation. */
   readonly #at: Int32Array
   readonly #values: Float64Array
   readonly #weights: Float64Array
@@ -230,7 +230,7 @@ class Unknowns {
     this.#priorWeight = 1 / variance
   }
 
-  /** Sets each value to the mean of what the other unknowns leave of the observations, pulled to 0. */
+  /** Sets each parameter to the weighted mean of its residuals, shrunk toward 0. */
   update(logs: Float64Array, weights: Float64Array, a: Unknowns, b: Unknowns): void {
     const sums = new Float64Array(this.#values.length)
     this.#weights.fill(this.#priorWeight)
@@ -244,7 +244,7 @@ class Unknowns {
       if (this.#weights[at] !== 0) this.#values[at] = (sums[at] as number) / (this.#weights[at] as number)
   }
 
-  /** Whether any observation with a weight has the same unknown as this one. */
+  /** Whether this observation's parameter is supported by any weighted observation. */
   isKnownFor(observation: number): boolean {
     return (this.#weights[this.#at[observation] as number] as number) > this.#priorWeight
   }
@@ -263,7 +263,7 @@ class Unknowns {
   }
 }
 
-/** Limits what one peer, and what all peers together about one provider, can outweigh. */
+/** Caps the total weight per reporting peer, and then per provider. */
 function bounded(heard: readonly Observation[]): Observation[] {
   const bySigner = limited(heard, ({ by = '' }) => by)
   return limited(bySigner, ({ provider }) => provider)
@@ -276,7 +276,7 @@ function limited(rows: readonly Observation[], keyOf: (one: Observation) => stri
   return rows.map((row) => ({ ...row, weight: row.weight * Math.min(1, most / (totals.get(keyOf(row)) ?? most)) }))
 }
 
-/** How much work the programs of each family have: the time of their runs, times the speed that these had. */
+/** Each family's amount of work: run time multiplied by speed. */
 function workOf(runs: readonly SeenRun[], speeds: Pick<Speeds, 'programs' | 'providers'>): Speeds['work'] {
   const logs = new Map<string, number[]>()
   for (const run of runs) {
@@ -287,11 +287,11 @@ function workOf(runs: readonly SeenRun[], speeds: Pick<Speeds, 'programs' | 'pro
   return new Map([...logs].map(([key, values]) => [key, averageOf(values)]))
 }
 
-/** The mean, and how far the next value will probably be from it. */
+/** The mean and the predictive variance. */
 function averageOf(values: readonly number[]): Estimated {
   const count = values.length
   const log = values.reduce((sum, value) => sum + value, 0) / count
-  // With few values, runs are taken to differ as those of other programs do.
+  // `RUN_VARIANCE` acts as a prior while there are few values.
   const squares = values.reduce((sum, value) => sum + (value - log) ** 2, RUN_VARIANCE)
   return { log, variance: (squares / count) * (1 + 1 / count) }
 }

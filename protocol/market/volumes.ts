@@ -6,9 +6,9 @@ export const MAX_VOLUMES_PER_REQUESTER = 32
 
 /** Small files can take long to compute. */
 export const MIN_REFILL_MS = 10_000
-/** A bidder can claim any size. */
+/** Capped, because a bidder can claim any size. */
 const MAX_REFILL_MS = 600_000
-/** The job may need nothing of its default cache. */
+/** Lower for the default cache, which the job may not use at all. */
 const MAX_DEFAULT_REFILL_MS = 30_000
 const REFILL_BYTES_PER_MS = 12_500
 
@@ -24,7 +24,7 @@ export function heldBytes({ bid }: ReceivedBid, name: string): number | undefine
   return bid.volumes?.find((held) => held.name === name)?.sizeBytes
 }
 
-/** Makes a function for the time that a bidder needs to catch up with the one whose volumes save the most. */
+/** Returns each bidder's time penalty relative to the bidder whose volumes save the most time. */
 export function refillTimes(
   bids: readonly ReceivedBid[],
   volumesAt: (row: ReceivedBid) => JobVolume[] = () => []

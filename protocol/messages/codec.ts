@@ -1,6 +1,6 @@
 /**
- * Converts message bodies to protobuf and back. Signed messages inside a body travel as the bytes of their own
- * envelopes, exactly as they were signed. `envelope.ts` passes in the functions that encode and open them.
+ * Converts message bodies to and from protobuf. Nested signed messages are embedded as their original envelope bytes.
+ * `envelope.ts` supplies the functions that seal and open them.
  */
 import { wire } from '../../proto/wire.ts'
 import { type Malformed, SwarmError } from '../errors.ts'
@@ -132,7 +132,7 @@ const MESSAGE_TYPES: Readonly<Record<MessageType, MessageEntry>> = Object.freeze
 const ALL_TYPES = Object.keys(MESSAGE_TYPES) as MessageType[]
 const TYPE_BY_ID = new Map(ALL_TYPES.map((type) => [MESSAGE_TYPES[type].id, type]))
 
-/** Each message has the name of its type in `proto/swarm.proto`, but for the first letter. */
+/** The protobuf message for each type has the same name, capitalized. */
 const WIRE_TYPES = Object.fromEntries(
   ALL_TYPES.map((type): [string, WireType] => [
     type,
@@ -166,10 +166,10 @@ export function encodeBody(body: Message, seal: Seal): Uint8Array {
   return WIRE_TYPES[body.type].encode(plain).finish()
 }
 
-/** With the longest network name. */
+/** The overhead of an envelope, assuming the longest network name. */
 const ENVELOPE_BYTES = 178
 
-/** The most that a body without nested messages takes once it is signed. */
+/** An upper bound on the envelope size of a body that has no nested messages. */
 export function sealedBytesOf(body: Message): number {
   return encodeBody(body, () => new Uint8Array()).length + ENVELOPE_BYTES
 }

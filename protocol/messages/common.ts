@@ -18,12 +18,12 @@ export interface OfAttempt {
   attempt: number
 }
 
-/** The same for messages about a lease, or the hold that it was. */
+/** The common fields of messages about a hold or lease. */
 export interface OfLease extends OfAttempt {
   epoch: number
 }
 
-/** A signed message. Machines only see it after the interpreter has verified the signature. */
+/** A signed message. State machines see it only after the interpreter has verified the signature. */
 export interface Signed<M> {
   from: PeerId
   /** Wall-clock milliseconds, like `expiresAt`. */
@@ -53,13 +53,13 @@ export interface GpuRequest {
   /** The least compute capability, such as `8.0`. Absent or empty: any. */
   minCompute?: string
   /**
-   * Providers that do not say which driver they have fit as well. It is set if `minDriver` follows from the job's
-   * packages, so that such jobs still run on providers of older versions.
+   * Also accepts providers that do not report their driver. Set when `minDriver` is derived from the job's packages, so
+   * that such jobs still run on older providers.
    */
   driverIfKnown?: boolean
   /**
-   * The job's packages have code for GPUs of this compute capability and above, and below the other one. Absent or empty: for
-   * all. GPUs that do not say theirs fit as well.
+   * The job's packages have kernels for compute capabilities in [`codeFrom`, `codeBelow`). Absent or empty: no bound.
+   * GPUs that report no capability match too.
    */
   codeFrom?: string
   codeBelow?: string
@@ -89,17 +89,17 @@ export interface Blob {
 }
 
 /**
- * The container image in which a job's program runs, as providers have to know it before they say yes. With `libc`, these are
- * packages of Debian that are added to the provider's own system.
+ * What a provider must know about a job's container image before it bids. With `libc`, it instead describes Debian
+ * packages that are layered over the provider's own system.
  */
 export interface ImageNeed {
-  /** Digest of the list of its files, which names each layer. */
+  /** The digest of the manifest that lists the layers. */
   list: Digest
-  /** All layers as they travel. */
+  /** The download size of all layers. */
   sizeBytes: number
-  /** All layers unpacked, as well as the requester knows it. */
+  /** The requester's estimate of the unpacked size. */
   diskBytes: number
-  /** The registry that providers ask, such as `docker.io`. Empty: only the requester has the layers. */
+  /** The registry to pull from, such as `docker.io`. Empty: only the requester has the layers. */
   host: string
   /** What it was built for, as in `Versions.arch`. */
   arch: string
@@ -122,16 +122,13 @@ export interface Requirements {
   maxPriceMicroPerGpuHour: number
   acceptClaimed: boolean
   archiveBytes: number
-  /** Similar archives of one requester have similar sketches. Absent: it is uploaded whole, and not kept. */
+  /** A similarity sketch of the archive, for incremental uploads. Absent: it is uploaded whole and not cached. */
   archiveSketch?: string
   /** Expected run time. 0: unknown. */
   durationMs: number
   /** The longest time that the lease may last (`--max-time`). */
   termMs: number
-  /**
-   * A version, of which the minor counts, or `none` if the program needs no Ray. Empty: any version, but the same for
-   * all members.
-   */
+  /** Matched by minor version. `none`: the program needs no Ray. Empty: any version, but the same on all members. */
   ray: string
   python: string
   /** Digest of the requirements file, which lists what the program needs besides Ray and numpy. Empty: nothing. */
@@ -147,7 +144,7 @@ export interface Requirements {
   minNodes: number
   /** The package index that the requirements file names instead of the provider's. Absent or empty: none. */
   index?: string
-  /** Indexes that the requirements file names beside it. */
+  /** The requirements file's extra indexes. */
   extraIndexes?: string[]
   /** For estimating the build, see `protocol/fit/package-sketch.ts`. */
   packageSketch?: string
@@ -165,7 +162,7 @@ export interface Requirements {
   features?: string[]
   /** Members have to show relays `Commit.relayCommit` in place of the Commit. */
   relayCommit?: boolean
-  /** What is run, so that speeds of runs can be compared. Absent or empty: it cannot be compared with anything. */
+  /** Identifies the program, so that the speeds of its runs can be compared. Absent or empty: not comparable. */
   family?: string
   /** Absent: the program runs in the provider's own system. */
   image?: ImageNeed | undefined
@@ -204,7 +201,7 @@ export interface Dataset {
   name: string
   manifest: Blob
   sizeBytes: number
-  /** Peers that have it besides the requester: it is the result of an earlier job. Providers of older versions ask the requester. */
+  /** Other peers that hold it, as the result of an earlier job. Older providers download only from the requester. */
   keptBy?: DataHolder[]
 }
 
@@ -217,7 +214,7 @@ export interface DataHolder {
 export interface Versions {
   swarm: string
   ray: string
-  /** In an advert, the one for jobs that ask for none. In a bid or grant, the one that this job gets. */
+  /** In an advert, the provider's default Python. In a bid or grant, the version that this job gets. */
   python: string
   /** Other minor versions of Python that it has or installs on request. Absent or empty in grants and older versions. */
   pythons?: string[]
@@ -226,9 +223,9 @@ export interface Versions {
   driver?: string
   /** The highest CUDA version that the driver supports, such as `13.0`. Absent or empty: not known. */
   cuda?: string
-  /** Whether it looks at `Requirements.index`. Providers of older versions do not. */
+  /** Whether it honors `Requirements.index`. Older providers do not. */
   indexes?: boolean
-  /** Whether the lock that it makes as the lead suits members of several architectures. */
+  /** Whether, as the lead, it writes a lock file that works across CPU architectures. */
   mixedArch?: boolean
   /** Whether it fetches data sets from a model hub. Providers of older versions do not. */
   hub?: boolean
@@ -245,20 +242,20 @@ export interface Versions {
   /** Whether it runs programs in container images. Providers of older versions do not. */
   images?: boolean
   /**
-   * The C library of a system to which packages of Debian can be added, such as `2.36`. Absent or empty: they cannot be added,
-   * as in older versions.
+   * The system's glibc version, such as `2.36`. Absent or empty if Debian packages cannot be added, as in older
+   * versions.
    */
   libc?: string
   /**
-   * What its programs see of a data set that is still arriving, one of `DataFiles`. Absent or empty in older versions, where
-   * a program sees the files that have arrived.
+   * How programs see a dataset that is still downloading: one of `DataFiles`. Absent or empty in older versions, which
+   * show only the files downloaded so far.
    */
   dataFiles?: string
 }
 
 /**
- * - `waits`: all names; a program that opens a file waits until it is there
- * - `whole`: everything, since the program starts once all of the set is there
+ * - `waits`: all files are listed, and opening one blocks until it is downloaded
+ * - `whole`: the program starts only after the whole dataset is downloaded
  */
 export const DataFiles = { waits: 'waits', whole: 'whole' } as const
 
@@ -268,17 +265,17 @@ export interface Endpoint {
 }
 
 /**
- * What UDP can do where a node is.
- * - `open`: datagrams arrive also from addresses that the node has never sent to
- * - `easy`: its router or firewall lets in answers, and shows everybody the same port
- * - `hard`: its router shows every peer another port, so nobody can know it beforehand
- * - `none`: no datagram comes back
+ * A node's UDP reachability.
+ * - `open`: it receives unsolicited datagrams
+ * - `easy`: behind a stateful firewall, or a NAT with endpoint-independent mapping
+ * - `hard`: behind a symmetric NAT, which maps each destination to an unpredictable port
+ * - `none`: UDP is blocked
  */
 export const UdpReach = { open: 'open', easy: 'easy', hard: 'hard', none: 'none' } as const
 
 export type UdpReach = (typeof UdpReach)[keyof typeof UdpReach]
 
-/** A public node that passes on the datagrams of tunnels. */
+/** A public node that relays tunnel datagrams. */
 export interface RelayPoint extends Endpoint {
   peer: PeerId
   /** Round trip from the member that names this relay, in microseconds. 0: not known. */
@@ -286,8 +283,8 @@ export interface RelayPoint extends Endpoint {
 }
 
 /**
- * What a member tells the others of a job so that they find a path to it. Versions before paths were probed send
- * neither, and get a tunnel to the addresses alone.
+ * Hints that help other members find a path to this one. Versions without path probing send none, and are reached only
+ * at their endpoints.
  */
 export interface PathHints {
   /** Relays that this member can use, the nearest first. */
@@ -298,5 +295,10 @@ export interface PathHints {
   streams?: number
 }
 
-/** When a member wants streams in place of WireGuard: if that finds no path, outside its local network, or always. */
+/**
+ * When a member uses libp2p streams instead of WireGuard.
+ * - `fallback`: if WireGuard finds no path
+ * - `noUdp`: for all peers outside its local network
+ * - `always`: for all peers
+ */
 export const StreamUse = { fallback: 1, noUdp: 2, always: 3 } as const

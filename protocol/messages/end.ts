@@ -34,7 +34,7 @@ export interface Outcome {
   peer: PeerId
   detail: string
   lastLines: string[]
-  /** The provider that `peer` could not be joined to, if that was the reason. */
+  /** The provider that `peer` could not connect to, if that was the cause. */
   apart?: PeerId
 }
 
@@ -74,15 +74,15 @@ export interface UsageReceipt extends OfLease {
 }
 
 /**
- * A provider's word that its units worked for one lease alone during this time. It is signed by itself, so that anybody
- * can be shown it without the job. Two of them that contradict each other prove that a unit was leased twice at once.
+ * A provider's statement that its units served only one lease during this interval. It is signed separately, so it can
+ * be shown without revealing the job. Two overlapping ones form a double-lease proof.
  */
 export interface UnitTime {
   type: 'unitTime'
   units: UnitId[]
-  /** The digest of the Commit. It tells leases apart, and says nothing to peers that do not have the Commit. */
+  /** The Commit's digest, which identifies the lease without revealing its content. */
   commit: Digest
-  /** By the provider's own count for each unit, which follows the wall clock and never runs back. */
+  /** The provider's wall-clock time, adjusted so that it never goes backward for a unit. */
   sinceAt: number
   untilAt: number
 }
@@ -97,23 +97,21 @@ export interface LeaseEnd extends OfLease {
   detail: string
   output: Blob | undefined
   receipt: Signed<UsageReceipt> | undefined
-  /** The member that this one could not be joined to, if that was the reason. */
+  /** The member that this one could not connect to, if that was the cause. */
   apart?: PeerId
-  /** Why there is no output although the program ran: the disk had no room, not even for a note in its place. */
+  /** Why the program's output is missing: the disk was too full even for a placeholder note. */
   lost?: string
 }
 
-/**
- * The requester's signature under a received receipt. It is a message of its own, so that its envelope is the proof.
- */
+/** The requester's countersignature on a receipt. It is a separate message, so that its envelope serves as proof. */
 export interface ReceiptSignature {
   type: 'receiptSignature'
   receipt: Signed<UsageReceipt>
-  /** How fast the program ran, if it reported its steps. It is signed by itself, so that it can be shown without the price. */
+  /** The program's speed, if it reported steps. Signed separately, so it can be shown without revealing the price. */
   speed?: Signed<SpeedNote>
 }
 
-/** A requester's word about how fast a provider ran a program. The provider shows it to other requesters. */
+/** A requester's measurement of how fast a provider ran a program. The provider shows it to other requesters. */
 export interface SpeedNote {
   type: 'speedNote'
   provider: PeerId
@@ -147,9 +145,9 @@ export interface Result extends OfAttempt {
   outputs: Output[]
   log: Blob
   holders: PeerId[]
-  /** The last report of the program on the lead, for a requester that was away. */
+  /** The last progress report of the lead's program, in case the requester was offline. */
   lastReport?: ProgramReport | undefined
-  /** A summary of the scalars that it logged, for the same purpose. */
+  /** A summary of the logged scalars, in case the requester was offline. */
   scalars?: ScalarBatch | undefined
   /** With `needs.sync`: what all members reported, and whom the lead counts as lost. */
   sync?: SyncState | undefined

@@ -22,7 +22,9 @@ export type Sign = (data: Uint8Array) => Uint8Array
 /** Whether `signature` over `data` belongs to the key in this peer id. False for an id without a key. */
 export type Verify = (signer: PeerId, data: Uint8Array, signature: Uint8Array) => boolean
 
-/** As `wallMs` it switches the check of lifetimes off, because any comparison with NaN is false: an old proof still counts. */
+/**
+ * Pass as `wallMs` to skip the expiry check, as old proofs require. It works because comparisons with NaN are false.
+ */
 export const ANY_TIME: number = Number.NaN
 
 export interface OpenOptions {

@@ -26,7 +26,7 @@ export interface Terms {
   retentionMs: number
   /** How long the program may save its work when it is stopped. 0 or absent: `GRACE_MS` (`limits.ts`). */
   graceMs?: number
-  /** How long the sandbox of a program that failed is kept: its lease goes on, so that its requester can look into it. */
+  /** How long a failed program's lease and sandbox are kept for debugging. */
   holdMs?: number
   /**
    * The largest result that the requester takes from each member, before it is compressed. 0 or absent:
@@ -35,7 +35,7 @@ export interface Terms {
   resultBytes?: number
 }
 
-/** What requesters take that say nothing of it. */
+/** The result size limit of requesters that send no `resultBytes`. */
 export const OLD_RESULT_BYTES: number = 512 * 1024 * 1024
 
 /**
@@ -73,7 +73,7 @@ export interface Commit extends OfAttempt {
   data: Dataset[]
   /** Peers that may hold the run's storage from an earlier attempt, the best first. */
   storage: PeerId[]
-  /** The image in which the program runs, with its name for people. Absent: none. */
+  /** The program's container image, if any, with its display name. */
   image?: Dataset | undefined
   /** A copy without the job's content, which members show to tunnel relays. Absent: they show this Commit. */
   relayCommit?: Signed<Commit> | undefined

@@ -1,7 +1,7 @@
 /** Estimates how much of a job's archive a provider has from earlier jobs of the same requester. */
 import type { PeerId, Requirements } from './messages.ts'
 
-/** `Requirements.archiveSketch` has so many samples of so many hex digits. */
+/** `Requirements.archiveSketch` consists of `SKETCH_SAMPLES` samples of `SAMPLE_DIGITS` hex digits. */
 export const SKETCH_SAMPLES = 16
 export const SAMPLE_DIGITS = 4
 

@@ -16,7 +16,9 @@ export interface ResourceAdvert {
   addrs: string[]
   /** Milliseconds from `issuedAt` until the advert expires, at most 10 min. 0 removes the advert (a tombstone). */
   ttlMs: number
-  /** Driver version, compute capability and similar facts, for people. */
+  /**
+   * Free-form attributes for display, such as the driver version. Requesters also interpret some (README, section 4).
+   */
   notes: Record<string, string>
 }
 
@@ -31,11 +33,11 @@ export interface JobOffer extends OfAttempt {
   addrs: string[]
   trace: string
   /**
-   * One in this many of the fitting providers that hear the offer by gossip answers. 0 and 1: all answer. Asked
-   * directly, every provider answers.
+   * Sampling: only one in this many matching providers answers a gossiped offer. 0 or 1 means all. A direct offer is
+   * always answered.
    */
   oneIn: number
-  /** The requester waits for busy providers and understands `Free`. Absent in older versions, which only ask again. */
+  /** The requester will queue at busy providers and understands `Free`. Absent in older versions, which poll. */
   waits?: boolean
   /** Busy providers at which the requester would like to be introduced. Only sent to peers that owe it something. */
   introduceAt?: PeerId[]
@@ -55,7 +57,7 @@ export interface Bid extends OfAttempt {
   region: string
   versions: Versions
   addrs: string[]
-  /** What UDP can do at this provider. Absent or empty: not known. */
+  /** This provider's UDP reachability. Absent or empty if unknown. */
   udp?: UdpReach | ''
   /** How many relays for tunnels this provider can use. */
   relays?: number
@@ -63,7 +65,7 @@ export interface Bid extends OfAttempt {
   speeds?: Array<Signed<SpeedNote>>
   /** What this provider still has to fetch of the job's image. */
   imageBytes?: number
-  /** The requester's volumes at this provider. Offers name none, because everybody hears them. */
+  /** The requester's volumes at this provider. Offers do not name volumes, because offers are public. */
   volumes?: Array<{ name: string; sizeBytes: number }>
   /** About how much of the archive the provider has from this requester's earlier jobs. */
   heldArchiveBytes?: number
@@ -120,15 +122,14 @@ export interface Refusal extends OfAttempt {
   retryAfterMs: number
   final: boolean
   /**
-   * How many requesters wait here, this one included. It is called when its turn comes. Absent or 0: this provider calls
-   * nobody.
+   * The number of queued requesters, including this one. If above 0, the provider will send Free when it is its turn.
    */
   line?: number
 }
 
 /**
- * A provider that was busy has units for this job now, and keeps them for 2 s. The answer is an offer, or a Refusal if
- * the job needs none any more. Only sent to those whose offer has `waits`.
+ * Tells a queued requester that units are reserved for its job for 2 s. It answers with an offer, or with a Refusal if
+ * it no longer needs them. Sent only if the offer had `waits`.
  */
 export interface Free extends OfAttempt {
   type: 'free'
@@ -163,8 +164,8 @@ export interface LeaseGrant extends OfLease {
 }
 
 /**
- * Helps a peer at a provider that does not know it (README, section 5.2): `to` may take so much at `at`, for what the
- * signer owes it. Valid for one job, in ms of the reference GPU.
+ * A credit transfer (README, section 5.2): requester `to` may spend `unitMs` of the signer's allowance at provider
+ * `at`, against what the signer owes it. Valid for one job; `unitMs` is in ms of the reference GPU.
  */
 export interface Introduction extends OfAttempt {
   type: 'introduction'
@@ -174,13 +175,13 @@ export interface Introduction extends OfAttempt {
   expiresAt: number
 }
 
-/** A requester that waits shows an introduction to the provider that it is for. */
+/** A queued requester presents an introduction to the provider that it names. */
 export interface IntroductionShown extends OfAttempt {
   type: 'introductionShown'
   introduction: Signed<Introduction>
 }
 
-/** The provider tells the one that introduced `to` that the job has begun, and with the receipt how much it took. */
+/** From the provider to the introducer: the job of `to` has started or, with a receipt, ended after using `usedMs`. */
 export interface IntroductionUsed extends OfAttempt {
   type: 'introductionUsed'
   to: PeerId

@@ -14,7 +14,7 @@ export interface PoolStatus extends OfAttempt {
   room: number
   /** How long its last start took. */
   expectedMs: number
-  /** When it gives up a start. */
+  /** The timeout for starting a provider. */
   timeoutMs: number
   /** Why starts are delayed, or empty. */
   pending: string

@@ -1,4 +1,4 @@
-/** The member list of an attempt that outlives its members: first the originals by rank, then their replacements. */
+/** The member list of a fault-tolerant attempt: the original members by rank, then their replacements. */
 import type { Commit, Member, PeerId, Requirements } from './messages.ts'
 
 type Listed = Pick<Member, 'peer' | 'replaces'>
@@ -26,7 +26,9 @@ export function byRank<M extends Listed>(members: readonly M[]): M[] {
   return members.filter(isOriginal).map((first, rank) => members.findLast(({ replaces }) => replaces === rank) ?? first)
 }
 
-/** Whether training can go on without `peer`. Only an original can finish it. */
+/**
+ * Whether training can continue without `peer`. An original member must remain, because no replacement can finish it.
+ */
 export function canSpare(present: readonly Listed[], peer: PeerId, minNodes: number): boolean {
   const left = present.filter((member) => member.peer !== peer)
   return left.length >= minNodes && left.some(isOriginal)

@@ -13,22 +13,22 @@ export interface Heartbeat extends OfLease {
   /** From the head: how many changes the run's storage has seen in all attempts. 0 or absent: none, or not known. */
   stored?: number
   /**
-   * Before Started: what is done for an environment that is being made here or, if the lead says so, at any member. The
-   * phase timeout waits for it. Never empty.
+   * Before Started: the progress of an environment build at the sender or, from the lead, at any member. It extends the
+   * phase timeout. Never empty.
    */
   preparing?: string
   /** From the lead to the requester, while it keeps the sandbox of a program that failed. */
   held?: Held
   /**
-   * To the requester: the owner of this provider wants the job to go elsewhere within this time, if it can. 0: as soon as it
-   * can. Absent: it may stay, or the provider is of an older version.
+   * To the requester: the provider asks the job to migrate within this time, or as soon as possible if 0. Absent if the
+   * job may stay, and in older versions.
    */
   leavingMs?: number
-  /** From another member to the requester: it has heard the lead just now. Members of older versions never say so. */
+  /** To the requester: this member has recently heard from the lead. Older versions never set it. */
   hearsLead?: true
 }
 
-/** A program that failed, without its last lines. Its lease goes on for `leftMs` at most. */
+/** A failed program under inspection. `outcome` omits the log lines, and the lease lasts at most `leftMs` longer. */
 export interface Held {
   outcome: Outcome
   leftMs: number
@@ -54,7 +54,7 @@ export interface Exited extends OfLease {
   sync?: SyncState | undefined
 }
 
-/** What the program reported about its progress. It is only a claim of the job, and its size is limited. */
+/** A progress report from the program. It is unverified, and limited in size. */
 export interface ProgramReport {
   /** Grows with each report of this member. */
   number: number
@@ -78,9 +78,8 @@ export interface Loss {
 }
 
 /**
- * With `minNodes`: the members that are lost while the others continue. Only the lead creates these lists, and the one
- * with the highest `number`, which is how many are lost, counts. It goes to the requester and to all members, also the
- * lost ones, until each has sent it back.
+ * With `minNodes`: the lead's list of lost members. `number` is its length and serves as its version. The requester and
+ * the members acknowledge it by echoing it. Lost members get it too, and end their leases.
  */
 export interface Members extends OfAttempt {
   type: 'members'

@@ -30,7 +30,7 @@ export interface LatestScalar {
 }
 
 export const MAX_BATCH_CURVES = 100
-/** Of a run and a tag together. */
+/** The limit for `run` and `tag` combined. */
 export const MAX_CURVE_NAME_BYTES = 500
 const MAX_LATEST = 32
 
@@ -42,7 +42,7 @@ export function curveKey({ run, tag }: Pick<ScalarCurve, 'run' | 'tag'>): string
   return JSON.stringify([run, tag])
 }
 
-/** Where not all curves fit, losses matter most. */
+/** Sorts loss curves first, so that they survive truncation. */
 export function lossesFirst<T extends { tag: string }>(curves: readonly T[]): T[] {
   return curves.toSorted((a, b) => Number(/loss/i.test(b.tag)) - Number(/loss/i.test(a.tag)))
 }
@@ -60,13 +60,13 @@ export function latestScalars(
   return lossesFirst([...latest, ...before.filter((each) => !changed.has(curveKey(each)))]).slice(0, MAX_LATEST)
 }
 
-/** How far a value is from the last one that was kept. A sample takes the farthest, so spikes and NaN stay visible. */
+/** The distance from the last kept value. Downsampling keeps the farthest point, so spikes and NaN stay visible. */
 export function jump(from: number | null | undefined, to: number | null | undefined): number {
   if (!Number.isFinite(to)) return Number.isFinite(from) ? Infinity : -1
   return Math.abs(Number(to) - (Number.isFinite(from) ? Number(from) : 0))
 }
 
-/** At most `most` points: the first, the last, and one of each equal stretch between them. None is averaged. */
+/** Downsamples to at most `most` points: the first, the last, and one from each bucket between. Never averages. */
 export function thinned<Value extends number | null>(curve: ScalarCurve<Value>, most: number): ScalarCurve<Value> {
   const { run, tag, steps, values } = curve
   const stretches = Math.min(steps.length, Math.floor(most)) - 2

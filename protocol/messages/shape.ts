@@ -28,7 +28,7 @@ export const FAMILY_PATTERN = /^[!-~]{1,64}$/
 export const REGISTRY_PATTERN = /^([a-z0-9][a-z0-9.-]{0,252}|\[[0-9a-f:.]{2,45}\])(:\d{1,5})?$/
 /** Names of images are printed. */
 const IMAGE_NAME_PATTERN = /^[^\0-\x1f\x7f-\x9f]{1,512}$/
-/** Notes about speed in a bid. More are not read. */
+/** Speed notes in a bid beyond this many are ignored. */
 export const MAX_SPEED_NOTES = 4
 /** The length of an X25519 key, a preshared key and a Ray token. */
 const SECRET_BYTES = 32
@@ -135,7 +135,7 @@ function blobProblem(body: Message, field: string, blob: Blob | undefined, mayBe
 /** Names of data sets become folders in a sandbox. */
 export const DATASET_PATTERN = /^[A-Za-z0-9][A-Za-z0-9._-]{0,31}$/
 
-/** Most data sets of one job. Each costs its members a manifest and a folder. */
+/** Caps a job's datasets, because each costs every member a manifest and a directory. */
 export const MAX_DATASETS = 32
 
 function datasetsProblem(body: Commit): Malformed | undefined {
@@ -156,7 +156,7 @@ function datasetsProblem(body: Commit): Malformed | undefined {
   )
 }
 
-/** An image can have a program of its own. */
+/** The command may be empty if there is an image, which can have an entrypoint. */
 function commandProblem(body: Commit): Malformed | undefined {
   return body.command.length > 0 || body.image !== undefined ? undefined : malformed(body, 'command', 'is required')
 }
@@ -178,7 +178,6 @@ function imageNeedProblem(body: Message, { image }: Requirements): Malformed | u
 
 /** Names of metrics are printed, so they are plain ASCII without spaces. */
 export const METRIC_PATTERN = /^[!-~]{1,64}$/
-/** Most metrics in one report. */
 export const MAX_METRICS = 32
 
 function metricsProblem(body: Message, field: string, { metrics }: ProgramReport): Malformed | undefined {

@@ -15,7 +15,7 @@ export interface SyncState {
   started: boolean
   /** Untrusted lines for the job's summary. */
   notes: string[]
-  /** The members that the program has excluded, and how many were left on its side then. */
+  /** The members that the program has excluded. `left` is how many remained in its partition. */
   lost: PeerId[]
   left: number
   /** The member that saved the final weights in place of rank 0, or empty. */

@@ -1,30 +1,27 @@
 /**
- * Everybody joins through the same few well-known nodes, and none of them has room for all. Once most of a node's connections
- * are taken, it names other peers to each newcomer, which connects to those and leaves.
+ * Load shedding for bootstrap nodes, which cannot stay connected to everyone. A node near its connection limit refers
+ * each newcomer to other peers, and the newcomer connects to those and disconnects.
  */
 import type { Rng } from '../rng.ts'
 
-/** Parts of a node's connections. Above the first it names others to newcomers, above the second they cannot stay. */
+/** Fractions of the connection limit. A busy node refers newcomers elsewhere, and a full one does not let them stay. */
 const BUSY_SHARE = 0.8
 const FULL_SHARE = 0.95
-/** Most peers that are named to one newcomer. */
+/** The most peers in one referral. */
 export const MAX_NAMED = 16
-/** How long a newcomer may take to find a place elsewhere. */
+/** How long a newcomer has to connect elsewhere. */
 export const MOVE_MS = 10_000
 
 export function isBusy(links: number, most: number): boolean {
   return links > most * BUSY_SHARE
 }
 
-/**
- * Whether a newcomer that wants to stay may do so.
- * @param isRelayed it is behind a router, and others reach it through this node
- */
+/** Whether a newcomer may stay connected. @param isRelayed it is behind NAT and uses this node as its relay */
 export function mayStay(links: number, most: number, isRelayed: boolean): boolean {
   return isRelayed || links <= most * FULL_SHARE
 }
 
-/** Draws the peers that are named: as many parts of the internet as possible, so that no single owner can fill the list. */
+/** Samples peers for a referral from as many IP networks as possible, so that no single operator can fill the list. */
 export function drawPeers<T extends { network: string }>(peers: readonly T[], rng: Rng): T[] {
   const drawn = peers.map((peer) => ({ peer, place: rng.uint32() })).sort((a, b) => a.place - b.place)
   const seen = new Map<string, number>()

@@ -1,6 +1,6 @@
 /**
- * Who may not take part in a network for a time, as its maintainers have signed it. Maintainers who agree to abuse this could exclude
- * anybody. So an exclusion needs a proof that every node checks itself, or it ends after 90 days in a year.
+ * Temporary bans signed by a network's maintainers. Colluding maintainers could ban anyone, so a ban is limited to 90
+ * days a year unless it carries a proof that every node verifies itself.
  */
 import { wire } from '../../proto/wire.ts'
 import type { Malformed } from '../errors.ts'
@@ -10,15 +10,15 @@ import { keyOfPeer } from './file-wire.ts'
 
 export interface Exclusion {
   peer: PeerId
-  /** For people: what this peer has done. */
+  /** The human-readable reason. */
   why: string
   untilMs: number
-  /** What shows it to everybody. */
+  /** A double-lease proof. */
   proof?: Uint8Array
 }
 
 const DAY_MS = 86_400_000
-/** The longest time without a proof, from the day on which the file was made, and from the day on which a node first saw it. */
+/** The longest ban without a proof, counted both from the file's creation and from when a node first saw the ban. */
 export const MAX_UNPROVEN_MS: number = 90 * DAY_MS
 /** After this time a peer can be excluded without a proof again. */
 const FORGOTTEN_MS = 365 * DAY_MS
@@ -26,7 +26,7 @@ export const MAX_EXCLUSIONS = 256
 export const MAX_LIST_BYTES: number = 512 * 1024
 export const MAX_WHY_CHARS = 200
 
-/** Whether these bytes prove that the peer has broken a promise. */
+/** Whether these bytes are a valid double-lease proof against the peer. */
 export type VerifyProof = (peer: PeerId, proof: Uint8Array) => boolean
 
 /** Sorted, so that the same exclusions always have the same digest. */
@@ -75,12 +75,12 @@ export function exclusionsProblem(
   return undefined
 }
 
-/** When this node has first seen that somebody is excluded, by its own clock. */
+/** When this node first saw each peer's ban, by its own clock. */
 export type FirstSeen = Readonly<Record<PeerId, number>>
 
 /**
- * The exclusions that hold now. The time without a proof also counts from `firstSeen`, so that neither a wrong clock nor new
- * files with the same name in them make it longer.
+ * The bans in effect. An unproven ban also expires relative to `firstSeen`, so that neither a wrong clock nor a
+ * reissued ban can extend it.
  */
 export function exclusionsNow(
   list: readonly Exclusion[],
@@ -93,7 +93,7 @@ export function exclusionsNow(
   })
 }
 
-/** Notes who is excluded from now on, and forgets what is long over. */
+/** Records newly seen bans, and forgets those first seen over a year ago. */
 export function noteSeen(firstSeen: FirstSeen, list: readonly Exclusion[], nowMs: number): FirstSeen {
   // A time in the future was noted while the clock was wrong.
   const kept = Object.entries(firstSeen)
