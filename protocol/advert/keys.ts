@@ -11,7 +11,7 @@ import { gpuClass } from '../fit/gpu-models.ts'
 export const ANY_GPU_CLASS = 'gpu'
 /** The class of providers without GPUs. */
 export const CPU_CLASS = 'cpu'
-/** Most keys of one advert. DHT nodes refuse an advert with more. */
+/** DHT servers refuse an advert with more keys. */
 export const MAX_KEYS_PER_ADVERT = 16
 
 const KEY_PREFIX = '/swarm/cap/v1/'

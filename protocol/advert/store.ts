@@ -8,15 +8,11 @@ import type { PeerId, Requirements, ResourceAdvert, Signed } from '../messages/m
 import { advertKeys, isCapabilityKey, MAX_KEYS_PER_ADVERT } from './keys.ts'
 import { advertMismatch } from '../fit/advert.ts'
 
-/** Largest envelope of an advert: 2 KiB. */
+/** The size limit of an advert's envelope. */
 export const MAX_ADVERT_BYTES = 2048
-/** Most live adverts under one key. */
 export const MAX_ADVERTS_PER_KEY = 256
-/**
- * Most providers in one store, including tombstones. It limits the store to about 16 MiB, whatever keys others send.
- */
+/** Includes tombstones. Bounds the store at about 16 MiB, whatever keys other peers send. */
 export const MAX_PROVIDERS = 8192
-/** Most adverts in one answer. The cursor leads to the next ones. */
 export const MAX_PAGE_SIZE = 32
 
 /** Why an advert is not stored under a key. */
@@ -29,7 +25,6 @@ export const PutRefusal = {
   foreignKey: 'foreign-key',
   full: 'full'
 } as const
-/** One of the reasons above. */
 export type PutRefusal = (typeof PutRefusal)[keyof typeof PutRefusal]
 
 /**
@@ -80,7 +75,6 @@ export function advertEndsAt(signed: Signed<ResourceAdvert>): number {
   return Math.min(signed.issuedAt + signed.body.ttlMs, signed.expiresAt)
 }
 
-/** Creates an empty store. */
 export function createAdvertStore() {
   const known = new Map<PeerId, StoredAdvert>()
   const byKey = new Map<string, Set<PeerId>>()

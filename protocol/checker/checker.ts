@@ -71,15 +71,15 @@ export function parseLog(text: string): LogLine[] {
   })
 }
 
-/** Formats a violation as one line for people: `I2 (lines 3, 9): unit …`. */
+/** Formats a violation as one line: `I2 (lines 3, 9): unit …`. */
 export function describeViolation({ invariant, message, lines }: Violation): string {
   return `${invariant} (${lines.length === 1 ? 'line' : 'lines'} ${lines.join(', ')}): ${message}`
 }
 
 /**
- * Leaves out what can no longer be judged. After a gap (`events:lost`) this is everything of a node about attempts that
- * did not begin after it. What the node still holds from before is unknown, as after a restart.
- * @returns a function that gives the line to check instead, or undefined if there is none
+ * Filters out what cannot be checked after a gap in a node's log (`events:lost`): its lines about attempts that began
+ * earlier. The gap is treated as a restart, since the node's holds are then unknown.
+ * @returns a function from a line to the line to check, or to undefined
  */
 function createGapFilter(): (line: LogLine) => LogLine | undefined {
   /** For each node with a gap, the jobs and attempts that have begun after its last one. */

@@ -14,7 +14,7 @@ export const JOURNALED: Readonly<Record<string, readonly RecordType[]>> = Object
   result: ['provider/gangResult', 'provider/copyAsked']
 })
 
-/** All other records are forgotten. In a long log most are renewals of leases. */
+/** Only these records are tracked. Most others in a long log are lease renewals. */
 const PROMISED: ReadonlySet<RecordType> = new Set(Object.values(JOURNALED).flat())
 
 /** Messages whose epoch must match that of the record. */
@@ -47,9 +47,7 @@ export function createJournaledRule(report: Report): Rule {
   }
 }
 
-/**
- * Records that are written when their time has come, at the next input of any kind. They are not caused by that input.
- */
+/** Records of an expiry, which any input may trigger without being their cause. */
 const TIMELY: ReadonlySet<RecordType> = new Set<RecordType>(['provider/holdOver'])
 
 /**

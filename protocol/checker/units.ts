@@ -32,7 +32,7 @@ const newUnits = () => ({
   working: new Map<string, { key: string; at: number }>(),
   leased: new Map<string, { key: string; at: number }>(),
   holds: new Map<string, Hold>(),
-  /** Until when records wait for a disk that a simulation has slowed down. One of them may end a hold. */
+  /** Until when a simulated slow disk delays writes, one of which may end a hold. */
   writingUntilMono: 0
 })
 type Units = ReturnType<typeof newUnits>

@@ -1,17 +1,17 @@
 /**
- * Decides whose results are repeated at another provider, and who was wrong if they differ. A result is right if two providers
- * have it. Somebody whose result is wrong is not asked again, and all that came from there is done anew.
+ * Spot-checks a map's results by rerunning pieces at other providers. A result is correct if two providers agree on it.
+ * A provider with a wrong result gets no more work, and all of its pieces are redone.
  */
 import type { Dispatcher } from './dispatcher.ts'
 import { PiecePhase, type Pieces } from './pieces.ts'
 
-/** How many opinions there are of one piece, at most: its result and those that check it. */
+/** The most results per piece, counting the original and its checks. */
 export const MAX_OPINIONS = 4
-/** A provider without checks is checked this many times as often as one with enough of them. */
+/** The multiplier on the check rate for a provider with no passed checks. */
 const NEW = 6
-/** After so many checks that agreed, a provider is checked half as often as the user asked for. */
+/** After this many passed checks, a provider's check rate is halved. */
 const PROVEN = 24
-/** So many pieces on which nobody agrees mean that the program never gives the same result twice. */
+/** This many pieces without any agreement mean that the program is nondeterministic. */
 const MAX_UNDECIDED = 3
 
 export class Checks {
@@ -19,7 +19,7 @@ export class Checks {
   readonly #dispatcher: Dispatcher
   /** The share of pieces that are checked, from 0 to 1. */
   readonly #share: number
-  /** Who has done a piece that is being checked, in this order. */
+  /** For each piece being checked, the providers that have run it, in order. */
   readonly #opinions = new Map<number, string[]>()
   /** How often each provider has agreed with others. */
   readonly #agreed = new Map<string, number>()
@@ -37,7 +37,7 @@ export class Checks {
     this.#wrong = new Set(wrong)
   }
 
-  /** Whether the program gives another result each time, so that checks say nothing. */
+  /** Whether the program is nondeterministic, which makes checks useless. */
   get isPointless(): boolean {
     return this.#undecided >= MAX_UNDECIDED && this.#undecided > this.#agreed.size
   }
@@ -55,9 +55,9 @@ export class Checks {
   }
 
   /**
-   * A provider has done a piece, which may be repeated now.
+   * Decides whether to check a piece that a provider has just finished.
    * @param chance a random number from 0 to 1
-   * @param alike other providers whose results would say nothing, such as those in the same part of the internet
+   * @param alike providers that may collude with it, such as those in the same IP network
    */
   begin(piece: number, provider: string, chance: number, alike: readonly string[] = []): void {
     if (this.#share === 0 || this.isPointless) return
@@ -69,9 +69,9 @@ export class Checks {
   }
 
   /**
-   * A check was answered.
-   * @param same which earlier results of the piece are the same, by their places
-   * @returns who was wrong. Their pieces have to be done anew
+   * Records the result of a check.
+   * @param same the indices of the piece's earlier results that match it
+   * @returns the providers that were wrong, whose pieces must be redone
    */
   answered(check: number, provider: string, same: readonly number[]): string[] {
     this.#pieces.set(check, PiecePhase.none)
@@ -95,20 +95,20 @@ export class Checks {
     return wrong
   }
 
-  /** A piece is done anew, so its checks are over. */
+  /** Cancels a piece's checks and queues it again. */
   reopen(piece: number): void {
     this.forget(piece)
     this.#dispatcher.reopen(piece)
   }
 
-  /** Nobody can or need check a piece any more. */
+  /** Cancels a piece's checks. */
   forget(piece: number): void {
     this.#opinions.delete(piece)
     for (let round = 1; round < MAX_OPINIONS; round++)
       this.#pieces.set(piece + round * this.#pieces.count, PiecePhase.none)
   }
 
-  /** No provider is there that could do what is left. */
+  /** Cancels all checks, for when no eligible provider is left. */
   forgetAll(): void {
     for (const piece of this.#opinions.keys()) this.forget(piece)
   }

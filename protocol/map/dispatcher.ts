@@ -1,21 +1,20 @@
 /**
- * Decides which piece goes to which worker, how many at one time, when a slow piece is started a second time, and when one that
- * fails is set aside. It has no clock and does nothing itself. Who has which piece is not in the journal: after a restart, the
- * workers say it.
+ * Schedules a map's pieces on workers: batching, speculative copies of slow pieces, retries, and setting failed pieces
+ * aside. It has no clock or IO. Assignments are not journaled; after a restart, the workers report theirs.
  */
 import { PiecePhase, type Pieces } from './pieces.ts'
 
-/** A worker has pieces for about this long, so that it never waits for the next ones. */
+/** Each worker's queue holds about this much work, so that it never waits for pieces. */
 const AHEAD_MS = 3_000
 /** The most pieces that a worker has at one time. */
 const MAX_AHEAD = 500
-/** As long as nobody knows how long a piece takes. The second one is on its way while the first is done. */
+/** The queue depth until a piece has been timed: one runs while the next is in transit. */
 const FIRST = 2
-/** A piece is started a second time if the other worker would probably need so many times as long for it. */
+/** An idle worker duplicates a piece if its current worker is expected to take this many times longer. */
 const SLOW = 1.5
-/** So many workers have a piece at one time, at most. */
+/** The most workers that may have the same piece at once. */
 const MAX_COPIES = 2
-/** A piece is set aside after it has failed so often, each time at another provider if there is one. */
+/** A piece is set aside after this many failures, at different providers if possible. */
 export const MAX_FAILURES = 2
 /** Weight of the latest piece in the mean time of a worker. */
 const WEIGHT = 0.2
@@ -23,7 +22,7 @@ const WEIGHT = 0.2
 /** A job that does pieces one after the other. Times are monotonic. */
 interface Worker {
   provider: string
-  /** What it was given and has not answered, in this order. */
+  /** Its assigned, unanswered pieces, in order. */
   has: number[]
   /** When it began with the first of them. */
   since: number
@@ -38,7 +37,9 @@ export interface Order {
   pieces: number[]
 }
 
-/** What became of an answer. `late`: the piece was over already, or is no longer this worker's, so the answer does not count. */
+/**
+ * The effect of an answer. `late` means ignored: the piece is already finished, or no longer assigned to this worker.
+ */
 export type Verdict = 'done' | 'again' | 'aside' | 'late'
 
 export class Dispatcher {
@@ -46,14 +47,14 @@ export class Dispatcher {
   readonly #workers = new Map<string, Worker>()
   /** How many workers have a piece. */
   readonly #copies = new Map<number, number>()
-  /** Pieces that were lost or have failed, which come before others. */
+  /** The retry queue of lost and failed pieces, which go before new ones. */
   #again: number[] = []
   /** Where a piece has failed, and how often its worker was lost. */
   readonly #failedAt = new Map<number, string[]>()
   readonly #losses = new Map<number, number>()
-  /** All pieces before this one were given to somebody once. */
+  /** The first piece that has never been assigned. */
   #next = 0
-  /** Over all workers. */
+  /** The mean time per piece across all workers. */
   #meanMs: number | undefined
 
   constructor(pieces: Pieces) {
@@ -69,25 +70,25 @@ export class Dispatcher {
     return [...this.#workers.keys()]
   }
 
-  /** What a worker was given and has not answered. The first one runs. */
+  /** A worker's assigned, unanswered pieces. The first one is running. */
   has(worker: string): readonly number[] {
     return this.#workers.get(worker)?.has ?? []
   }
 
-  /** Others than these providers do a piece once more. @param check its number after those of the pieces */
+  /** Queues a check for any provider outside `notAt`. Checks are numbered after the pieces. */
   check(check: number, notAt: readonly string[]): void {
     this.#pieces.set(check, PiecePhase.open)
     this.#failedAt.set(check, [...notAt])
     this.#again.push(check)
   }
 
-  /** A piece is done anew, since its result was wrong. */
+  /** Queues a piece again because its result was wrong. */
   reopen(piece: number): void {
     this.#pieces.set(piece, PiecePhase.open)
     if (!this.#copies.has(piece)) this.#again.push(piece)
   }
 
-  /** Whether nothing is left but checks, for which no provider is there. */
+  /** Whether only checks remain, and no current provider is eligible for them. */
   get isStuck(): boolean {
     const open = this.#again.filter((piece) => !this.#isOver(piece))
     return (
@@ -100,10 +101,10 @@ export class Dispatcher {
     )
   }
 
-  /** A worker takes pieces. @param has what it has already, from an earlier life of this node */
+  /** Adds a worker. @param has the pieces that it was assigned before this node restarted */
   join(worker: string, provider: string, has: readonly number[], now: number): void {
     this.#workers.set(worker, { provider, has: [], since: now, meanMs: undefined, isLeaving: false })
-    // It can have a piece twice: once answered, and once given again.
+    // A piece can be listed twice if it was answered and then reassigned.
     this.#give(worker, [...new Set(has)], now)
   }
 
@@ -112,21 +113,21 @@ export class Dispatcher {
     return this.#again.filter((piece) => this.#failedAt.has(piece)).length
   }
 
-  /** A worker ends when it has done what it has. */
+  /** Drains a worker: it finishes its pieces and gets no more. */
   rest(worker: string): void {
     const resting = this.#workers.get(worker)
     if (resting !== undefined) resting.isLeaving = true
   }
 
-  /** How often a piece was begun without an end that counts. */
+  /** How many runs of a piece have failed or were lost. */
   triesOf(piece: number): number {
     return (this.#failedAt.get(piece)?.length ?? 0) + (this.#losses.get(piece) ?? 0)
   }
 
   /**
-   * A worker is gone, and others do its pieces. However often that happens, it says nothing about a piece.
-   * @param isFault whether it was the fault of the piece that ran, such as that it needed too much memory
-   * @returns the piece that is set aside for that
+   * Removes a worker and requeues its pieces. Losing a worker never counts as a failure of a piece, unless `isFault`.
+   * @param isFault whether the running piece caused it, for example by running out of memory
+   * @returns the piece, if it is now set aside
    */
   leave(worker: string, isFault = false): number | undefined {
     const gone = this.#workers.get(worker)
@@ -144,7 +145,7 @@ export class Dispatcher {
   /** A worker has answered a piece. */
   answer(worker: string, piece: number, { isFine, tookMs }: { isFine: boolean; tookMs: number }, now: number): Verdict {
     const from = this.#workers.get(worker)
-    // A provider could answer the pieces of others, and confirm its own results.
+    // Without this check, a provider could answer pieces assigned to others and so confirm its own results.
     if (from?.has.includes(piece) !== true) return 'late'
     from.has = from.has.filter((one) => one !== piece)
     from.since = now
@@ -163,7 +164,7 @@ export class Dispatcher {
     return verdict
   }
 
-  /** Who is given what now. */
+  /** Assigns pieces to workers, and returns the new assignments. */
   orders(now: number): Order[] {
     const orders: Order[] = []
     const workers = [...this.#workers].sort(([, a], [, b]) => a.has.length - b.has.length)
@@ -178,7 +179,7 @@ export class Dispatcher {
     return orders
   }
 
-  /** Pieces that workers still have although another one has answered them. They can stop. */
+  /** Cancels assignments of pieces that another worker has already finished. */
   drops(): Order[] {
     const orders: Order[] = []
     for (const [id, worker] of this.#workers) {
@@ -260,18 +261,18 @@ export class Dispatcher {
   #mayGo(piece: number, provider: string): boolean {
     const failedAt = this.#failedAt.get(piece) ?? []
     if (!failedAt.includes(provider)) return true
-    // A check by the same provider would say nothing.
+    // A check by the same provider would prove nothing.
     return piece < this.#pieces.count && [...this.#workers.values()].every((other) => failedAt.includes(other.provider))
   }
 
-  /** The piece for which another worker will need the longest, if this one is probably done sooner. */
+  /** Picks a piece to duplicate: the one expected to finish last elsewhere, if this worker would be faster. */
   #slowest(id: string, { meanMs = this.#meanMs, provider }: Worker, now: number): number[] {
     if (meanMs === undefined) return []
     let [slowest, mostMs] = [-1, SLOW * meanMs]
     for (const [other, { has, since, meanMs: eachMs = this.#meanMs ?? 0 }] of this.#workers) {
       if (other === id) continue
       const forMs = now - since
-      // One that has taken longer than usual will probably take as long again.
+      // An overdue piece is expected to need as much time again as it has already taken.
       const firstMs = forMs < eachMs ? eachMs - forMs : forMs
       for (const [at, piece] of has.entries()) {
         const isFree =

@@ -1,19 +1,19 @@
 /** What is known of the pieces of a map. A map can have a million of them, so each takes a few bytes. */
 
-/** What became of a piece. The journal has what is not `open`. */
+/** A piece's state. Changes from `open` are journaled. */
 export const PiecePhase = {
   /** Nobody has done it yet. */
   open: 0,
   done: 1,
   /** It has failed so often that it is not tried again. */
   aside: 2,
-  /** A check that nobody has to do. */
+  /** An unused slot for a check. */
   none: 3
 } as const
 export type PiecePhase = (typeof PiecePhase)[keyof typeof PiecePhase]
 
 export class Pieces {
-  /** Without checks, which have the numbers after those of the pieces. */
+  /** The number of pieces. Checks are numbered from `count` upward. */
   readonly count: number
   readonly #phases: Uint8Array
   readonly #totals = [0, 0, 0, 0]

@@ -1,12 +1,12 @@
 /** How many workers a map should have now. */
 
-/** A worker takes about this long until it does its first piece. For less work, no new one is started. */
+/** A worker's startup time. No worker is started for less work than this. */
 const START_MS = 8_000
-/** So many look for a provider at one time before the first one has been found. */
+/** How many workers search for a provider at first. */
 const FIRST = 2
 
 export interface MapSize {
-  /** Pieces that are not over. */
+  /** Unfinished pieces. */
   left: number
   /** How many of them have failed somewhere, and need another provider. */
   retries: number
@@ -14,22 +14,22 @@ export interface MapSize {
   meanMs: number | undefined
   /** Workers that have a provider. */
   placed: number
-  /** Whether one has found all providers busy. It keeps on asking, and no other one does. */
+  /** Whether a worker has found all providers busy. Only that one keeps asking. */
   isCrowded: boolean
-  /** The most that there can be. */
+  /** The maximum number of workers. */
   most: number
   /** How much time is left until all should be done. Undefined if that is as soon as possible. */
   untilMs?: number | undefined
 }
 
-/** With a deadline, so many times the providers are taken that would just manage it. */
+/** With a deadline, the safety factor on the number of workers needed to meet it. */
 const SPARE = 1.25
 
-/** As many as there are pieces, as long as providers take them. Their number doubles, so a small network is not overrun. */
+/** Up to one worker per piece. The count at most doubles at each step, so that a small network is not flooded. */
 export function wantedWorkers({ left, retries, meanMs, placed, isCrowded, most, untilMs }: MapSize): number {
   if (left === 0) return 0
   const room = placed + (isCrowded ? 1 : Math.max(FIRST, placed))
-  // What the present ones have done before a new one begins needs no new one.
+  // Do not add workers for work that the current ones will finish before a new one has started.
   const useful =
     meanMs === undefined || placed === 0
       ? left
@@ -40,6 +40,6 @@ export function wantedWorkers({ left, retries, meanMs, placed, isCrowded, most, 
 
 function neededBy(left: number, meanMs: number | undefined, untilMs: number): number {
   if (untilMs <= 0) return Infinity
-  // One piece tells how many it takes.
+  // The number needed is unknown until a piece has been timed.
   return meanMs === undefined ? FIRST : Math.ceil((SPARE * left * meanMs) / untilMs)
 }

@@ -12,11 +12,11 @@ import {
   type SignedFile
 } from './file.ts'
 
-/** What stands before an Ed25519 key in a peer id. */
+/** The bytes that precede an Ed25519 key in a peer id. */
 const PEER_PREFIX = new Uint8Array([0, 36, 8, 1, 18, 32])
 const KEY_BYTES = 32
 const SIGNATURE_BYTES = 64
-/** Each maintainer of two versions, and some that do not count. More would only cost time. */
+/** Enough for all maintainers of two versions, with some to spare. It bounds the cost of verification. */
 const MAX_SIGNATURES = 24
 
 /** The Ed25519 key in a peer id, or undefined if it has none. */
@@ -69,9 +69,9 @@ export function readFile(bytes: Uint8Array, signatures: Uint8Array[] = []): Sign
 
 /** A signed file as maintainers send it to each other, and as nodes keep it. */
 export interface FileParcel extends SignedFile {
-  /** The bytes of its list of exclusions, if it came along. */
+  /** The encoded ban list, if it is attached. */
   list?: Uint8Array
-  /** The version that it follows. It comes along while maintainers sign, so that they see what changes. */
+  /** The previous version. It is attached to drafts, so that maintainers can review the changes. */
   before?: SignedFile
 }
 

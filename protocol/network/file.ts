@@ -1,9 +1,9 @@
 /**
- * The network file: what the maintainers of an open network agree on. It names the maintainers, the seeds through which newcomers get
- * in, and the rules of the network. Each version is signed by enough maintainers of the version before and of its own, so whoever
- * has any version can check the way to the newest one. One maintainer alone can do nothing.
+ * The network file lists an open network's maintainers, bootstrap nodes (`seeds`) and rules. Each version needs a
+ * threshold of signatures from both its own maintainers and the previous version's, so a node with any version can
+ * verify the chain to the newest. No single maintainer can change it.
  *
- * No decision here depends on the time, so that a node whose clock is wrong still gets in.
+ * Nothing here depends on the current time, so a node with a wrong clock can still join.
  */
 import type { Malformed } from '../errors.ts'
 import type { Verify } from '../messages/envelope.ts'
@@ -11,14 +11,14 @@ import type { PeerId } from '../messages/messages.ts'
 import { concat, fromString } from 'uint8arrays'
 import { NETWORK_NAME } from './names.ts'
 
-/** A node that is always there for newcomers. */
+/** A bootstrap node. */
 export interface Seed {
   peer: PeerId
   /** Host and port: `203.0.113.7:4101`, `[2001:db8::7]:4101` or `seed.example.org:4101`. */
   address: string
 }
 
-/** Numbers that hold for the whole network, unless the owner of a machine has set others. */
+/** Network-wide defaults, which a machine's owner may override. */
 export interface NetworkRules {
   /** How much of the time strangers get while others wait, in percent. */
   strangersPercent: number
@@ -29,9 +29,9 @@ export interface NetworkFile {
   /** 1 for the first one. */
   version: number
   madeAt: number
-  /** When the maintainers should have made the next one. The file goes on working, since a network must not end with its maintainers. */
+  /** When the next version is due. An expired file keeps working, so that a network can outlive its maintainers. */
   endsAt: number
-  /** Each maintainer's public key, written as a peer id. */
+  /** The maintainers' public keys, as peer ids. The name is that of the wire field. */
   keepers: PeerId[]
   /** How many of them have to sign. */
   threshold: number
@@ -56,14 +56,14 @@ export const RULE_BOUNDS: Readonly<Record<keyof NetworkRules, { least: number; m
 
 export const USUAL_RULES: NetworkRules = { strangersPercent: RULE_BOUNDS.strangersPercent.usual }
 
-/** Most bytes of a value in the public DHT (BEP 44). */
+/** The size limit of a value in the public DHT (BEP 44). */
 export const MAX_FILE_BYTES = 996
 const MAINTAINERS = { least: 3, most: 9 }
 export const MAX_SEEDS = 16
 const DAY_MS = 86_400_000
-/** Somebody has to look at the seeds and maintainers at least this often. */
+/** Maintainers must review and reissue the file at least this often. */
 export const MAX_TERM_MS: number = 2 * 366 * DAY_MS
-/** Host and port of a seed. IPv6 stands in brackets. */
+/** A bootstrap node's `host:port`, with IPv6 addresses in brackets. */
 export const SEED_PATTERN: RegExp = /^(?:\[[0-9a-f:]{2,39}\]|[a-z0-9](?:[a-z0-9.-]{0,62}[a-z0-9])?):([1-9][0-9]{0,4})$/
 
 /** The first thing that is wrong with a file, or undefined. */
@@ -102,8 +102,8 @@ function rulesProblem(rules: NetworkRules): Malformed | undefined {
 }
 
 /**
- * Under which name the public DHT keeps a version (`salt` in BEP 44). Each version has its own, so that whoever was away finds
- * all of them, one after the other.
+ * The BEP 44 `salt` of a version in the public DHT. Each version has its own, so that a node that was offline can fetch
+ * the whole chain.
  */
 export function publicNameOf(network: string, version: number): Uint8Array {
   return fromString(`swarm/${network}/${version}`)
@@ -115,14 +115,14 @@ export function publicValueBytes(name: Uint8Array, seq: number, value: Uint8Arra
 }
 
 /**
- * What maintainers sign: the same as for a value in the public DHT. So whoever has a signed file can put it there, under the key of
- * each maintainer who signed it, and needs no maintainer for that.
+ * Maintainers sign the file in the format of a BEP 44 value. Any node can therefore republish it in the public DHT
+ * under each signer's key, with no maintainer online.
  */
 export function signedBytes({ file, bytes }: Pick<SignedFile, 'file' | 'bytes'>): Uint8Array {
   return publicValueBytes(publicNameOf(file.network, file.version), file.version, bytes)
 }
 
-/** Who of these maintainers has signed, with the signature. Each counts once. */
+/** The valid signatures, at most one per maintainer. */
 export function signaturesOf(
   signed: SignedFile,
   maintainers: readonly PeerId[],
@@ -160,7 +160,7 @@ export function nextProblem(before: NetworkFile, next: SignedFile, verify: Verif
   return fileProblem(file) ?? signersProblem(next, before, verify) ?? signersProblem(next, file, verify)
 }
 
-/** Why maintainers have not finished a file yet, or undefined if nodes take it. Only the first version has none before it. */
+/** Why nodes would not accept a draft yet, or undefined. `before` is absent only for the first version. */
 export function unfinished(signed: SignedFile & { before?: SignedFile }, verify: Verify): Malformed | undefined {
   return signed.before === undefined
     ? signersProblem(signed, signed.file, verify)
@@ -168,8 +168,8 @@ export function unfinished(signed: SignedFile & { before?: SignedFile }, verify:
 }
 
 /**
- * Goes from a trusted version to the newest one that `others` lead to. Their order does not matter, and those that do not fit
- * are left out. If there are two valid ones of the same version, the first one counts.
+ * The chain from a trusted version to the newest valid one in `others`, which may be unordered and contain invalid
+ * files. Of two valid files with the same version, the first wins.
  */
 export function newestOf(trusted: SignedFile, others: readonly SignedFile[], verify: Verify): SignedFile[] {
   const way = [trusted]

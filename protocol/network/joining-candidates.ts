@@ -1,19 +1,21 @@
 /** The addresses that a joining node has heard of, and which of them it dials next. */
 import type { PeerId } from '../messages/messages.ts'
 
-/** What may lead to a node of the network. */
+/** A dial candidate. */
 export interface Candidate {
   /** A remembered peer's id, or an address. */
   key: string
-  /** Whom the address is said to lead to. */
+  /** The peer that is claimed to be at this address. */
   peer?: PeerId | undefined
   /** IP address or name. */
   host: string
-  /** The part of the internet that one owner may have: the /16 of an IPv4 address. */
+  /** The address range that one operator might control: the /16 of an IPv4 address. */
   network: string
-  /** Whether a person has configured it. Then it is dialled whenever it is not connected. */
+  /** Configured by the user, and so redialed whenever it is disconnected. */
   isPinned?: boolean
-  /** Whether it is behind a relay, whose line each connection uses. Only a node without any link dials such peers. */
+  /**
+   * Reachable only through a relay. To spare the relay's bandwidth, it is dialed only when the node has no connection.
+   */
   isRelayed?: boolean
 }
 
@@ -23,26 +25,26 @@ export interface Target {
   isPinned: boolean
   /** Known after the first connection, if not before. */
   peer: PeerId | undefined
-  /** How many candidates this source had named before. */
+  /** Its position among the candidates of its source. */
   rank: number
   /** Dials since the last success, and why the last one failed. */
   failures: number
   reason: string
   notBeforeMs: number
-  /** When the dial that is under way began. */
+  /** When the pending dial began. */
   dialledAtMs: number | undefined
 }
 
-/** Most candidates of one host, so that nobody can fill a source with junk from a few addresses. */
+/** Caps candidates per host, so that an attacker with a few addresses cannot flood a source. */
 const MAX_PER_HOST = 4
-/** Most candidates of one source. Those of others have their own room. */
+/** Each source has its own quota, so that it cannot crowd out the others. */
 const MAX_PER_SOURCE = 256
-/** After so many dials to one part of the internet, others come first. */
+/** After this many dials to one IP network, other networks are preferred. */
 const FEW_PER_NETWORK = 2
 
 export class Candidates {
   #targets = new Map<string, Target>()
-  /** Dials since the node was last alone, by host and by network. */
+  /** Dial counts per host and per IP network, since the node last lost all connections. */
   #hosts = new Map<string, number>()
   #networks = new Map<string, number>()
   #dials = new Set<Target>()
@@ -60,7 +62,7 @@ export class Candidates {
     return this.#targets.get(key)
   }
 
-  /** When each dial that is under way began. */
+  /** The start times of pending dials. */
   dials(): number[] {
     return [...this.#dials].map(({ dialledAtMs }) => dialledAtMs ?? 0)
   }
@@ -107,7 +109,7 @@ export class Candidates {
     Object.assign(target, { failures: target.failures + 1, reason, notBeforeMs })
   }
 
-  /** All may be dialled at once again. Who has failed comes after those who have not. */
+  /** Clears all backoffs. Candidates that have failed still rank after the others. */
   beginAgain(): void {
     this.#hosts.clear()
     this.#networks.clear()
@@ -118,8 +120,8 @@ export class Candidates {
   }
 
   /**
-   * The next one to dial. New hosts come first, then parts of the internet that were tried less than twice and where no link
-   * leads. Sources take turns, so that one that is full of junk holds up nobody.
+   * The next candidate to dial. Prefers fewer failures, then untried hosts, then IP networks with few dials and no
+   * connection. Sources are interleaved, so that one full of junk does not delay the others.
    */
   best(isWanted: (target: Target) => boolean, linked: Iterable<string>): Target | undefined {
     const networks = new Set(linked)
@@ -143,7 +145,7 @@ export class Candidates {
     this.#dials.delete(target)
   }
 
-  /** Makes room by the candidate that failed most often. */
+  /** Evicts the candidate with the most failures. */
   #dropWorst(targets: readonly Target[]): boolean {
     const idle = targets.filter(({ failures, dialledAtMs }) => failures > 0 && dialledAtMs === undefined)
     const [worst] = idle.sort((a, b) => b.failures - a.failures)

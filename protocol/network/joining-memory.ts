@@ -1,21 +1,21 @@
-/** Which peers a node remembers for good, so that it gets in again after any time away. */
+/** The peers that a node remembers permanently, so that it can rejoin after any time offline. */
 import type { PeerId } from '../messages/messages.ts'
 
-/** Most good peers. There is no time after which they are forgotten: only better ones push them out. */
+/** The size of the set. Entries never expire; only higher-scoring peers evict them. */
 export const MAX_GOOD = 64
-/** The worth grows by one with each meeting, and each hour of a connection counts as one. */
+/** The maximum score. A peer gains a point per successful dial and per hour connected. */
 export const MAX_WORTH = 9
-/** Most others whose worth is counted, so that they can become better. */
+/** How many peers outside the set are scored, so that they can earn a place in it. */
 const MAX_OTHERS = 1024
 
-/** A peer with its new worth; 0: it is no longer among the good ones. */
+/** A peer and its new score. 0 means that it was evicted. */
 export type WorthChange = readonly [peer: PeerId, worth: number]
 
 export class GoodPeers {
   #good = new Map<PeerId, number>()
   #others = new Map<PeerId, number>()
 
-  /** The best first. The first two are the anchors of the next start. */
+  /** Highest score first. The first two are the anchor peers for the next start. */
   list(): PeerId[] {
     return [...this.#good].sort(([, a], [, b]) => b - a).map(([peer]) => peer)
   }
@@ -47,7 +47,7 @@ export class GoodPeers {
     ]
   }
 
-  /** The peer did not answer, while others did. It stays, but a better one takes its place sooner. */
+  /** Halves the score of a peer that did not answer while others did. */
   doubted(peer: PeerId): WorthChange[] {
     const before = this.#good.get(peer) ?? 1
     if (before === 1) return []

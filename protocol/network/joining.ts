@@ -1,43 +1,43 @@
 /**
- * How a node gets into its network and keeps enough links. Pure: the driver (`node/network/p2p/joining/joiner.ts`, or a simulator)
- * passes in what happens and the time, and carries out the effects.
+ * Bootstraps a node and maintains its connection count. It does no IO: `node/network/p2p/joining/joiner.ts` or a
+ * simulator supplies events and the time, and runs the effects.
  *
- * A node that has no link asks all its sources at once, since any of them may be dead or full of junk. It dials many
- * candidates at a time until it has three links in three parts of the internet: then no single owner can show it a network
- * of his own. After that it fills up to the wanted number slowly.
+ * A node without connections queries all discovery sources at once, since any may be dead or full of junk. It dials in
+ * parallel until it has connections in three different IP networks, so that no single operator can eclipse it. It then
+ * grows slowly to the target count.
  */
 import type { Moment } from '../machine.ts'
 import type { PeerId } from '../messages/messages.ts'
 import { type Candidate, Candidates, type Target } from './joining-candidates.ts'
 
-/** Most dials under way. A dial that is still silent after `PATIENCE_MS` gives its place to another one, but goes on. */
+/** The dial concurrency. A dial pending after `PATIENCE_MS` continues, but counts only toward `MAX_DIALS`. */
 const PLACES = 16
 const PATIENCE_MS = 1000
 const MAX_DIALS = 32
-/** A living node answers well within this time. What has failed once, or was configured by a person, gets longer. */
+/** Dial timeouts. A live node answers well within the first. Retries and configured peers get the second. */
 const FIRST_DIAL_MS = 3000
 const LATER_DIAL_MS = 10_000
-/** Links, and parts of the internet that they lead to, with which a node is in. */
+/** A node has joined once it has connections in this many IP networks. */
 const ENOUGH_LINKS = 3
-/** Most dials in one round of filling up. */
+/** The most dials in each round of growing toward the target count. */
 const FILL_DIALS = 8
-/** The pause between rounds that bring nobody new doubles up to this many times the first one. */
+/** The interval between unsuccessful rounds doubles, up to this multiple of `fillEveryMs`. */
 const MAX_FILL_PAUSES = 16
-/** Shortest and longest pause before a source is asked again whose answers cost other machines something. */
+/** The backoff range for querying remote sources, which puts load on other machines. */
 const ASK_AGAIN_MS = 15_000
 const MAX_ASK_AGAIN_MS = 600_000
-/** How long a node stays away from a peer that had no room for it. */
+/** How long a node avoids a full peer that referred it elsewhere. */
 const SENT_ON_MS = 600_000
 
 export interface SourcePlan {
   name: string
-  /** Whether asking costs other machines nothing. Such a source is also asked by a node that only wants more links. */
+  /** Querying it loads no other machine, so it is also used when the node merely wants more connections. */
   isLocal?: boolean
   /** The source is only asked if there is no link after this time. */
   delayMs?: number | undefined
 }
 
-/** Times in ms. The node's profile has them. */
+/** Tuning values from the node's profile. */
 export interface JoiningNumbers {
   joinBackoffMs: number
   joinBackoffMaxMs: number
@@ -47,15 +47,15 @@ export interface JoiningNumbers {
 
 export type JoiningInput =
   | { type: 'found'; source: string; candidates: readonly Candidate[] }
-  /** `isReached`: this node has connected to the peer, and not over a relay. */
+  /** `isReached`: this node dialed the peer directly, without a relay. */
   | { type: 'linked'; peer: PeerId; network: string; isReached: boolean }
   | { type: 'unlinked'; peer: PeerId }
-  /** A dial has succeeded. `linked` tells of the same link. */
+  /** A dial has succeeded. The same connection is also reported as `linked`. */
   | { type: 'reached'; key: string; peer: PeerId }
   | { type: 'failed'; key: string; reason: string }
-  /** A connected peer has no room and has named others. */
+  /** A connected peer is busy and has referred this node to others. */
   | { type: 'sentOn'; peer: PeerId }
-  /** `dueAtMs` has come. */
+  /** The timer for `dueAtMs` has fired. */
   | { type: 'time' }
 
 export type JoiningEffect =
@@ -66,7 +66,7 @@ export type JoiningEffect =
   /** This peer does not answer, while others do. */
   | { type: 'doubt'; peer: PeerId }
 
-/** Through whom a node came in. `source` is empty if the peer has connected to this node. */
+/** The peer through which a node joined. `source` is empty for an inbound connection. */
 export interface Entry {
   peer: PeerId
   source: string
@@ -78,22 +78,22 @@ interface Source extends SourcePlan {
 }
 
 export class Joining {
-  /** When `time` is due. */
+  /** When the driver must next send a `time` input. */
   dueAtMs = 0
-  /** The first link since the node was alone. */
+  /** The first connection since the node last had none. */
   entry: Entry | undefined
-  /** Since when there is no link; undefined if there is one. */
+  /** When the node lost its last connection. Undefined while it has one. */
   aloneSinceMs: number | undefined
   #numbers: JoiningNumbers
   #sources: Source[]
   #candidates = new Candidates()
-  /** Connected peers with the part of the internet that they are in. */
+  /** The IP network of each connected peer. */
   #links = new Map<PeerId, string>()
   #fillAtMs = 0
   #fillPauseMs: number
-  /** Dials that are left in this round of filling up. */
+  /** The dials left in this round. */
   #fillDials = 0
-  /** Peers that did not answer while this node was alone. Perhaps its own line was dead. */
+  /** Peers that failed while this node had no connection. They are not penalized yet, as its own uplink may be down. */
   #silent = new Set<PeerId>()
 
   constructor(sources: readonly SourcePlan[], numbers: JoiningNumbers) {
@@ -152,7 +152,7 @@ export class Joining {
     if (this.#links.size === 0) this.#beAlone(nowMs)
   }
 
-  /** All is tried anew: the node may be at another place than before. */
+  /** Retries everything after losing all connections, because the host may have moved to another network. */
   #beAlone(nowMs: number): void {
     this.aloneSinceMs = nowMs
     this.entry = undefined
@@ -188,7 +188,7 @@ export class Joining {
     const { joinBackoffMs, joinBackoffMaxMs } = this.#numbers
     const most = Math.min(joinBackoffMaxMs, joinBackoffMs * 2 ** target.failures)
     this.#candidates.failed(target, reason, monoMs + most / 2 + rng.below(most / 2))
-    // An address may be a lie about a good peer. Only a dial by peer id says something about the peer.
+    // Anyone can attach a false address to a good peer, so only a failed dial by peer id counts against it.
     if (target.peer !== key || target.failures > 1 || this.#isUp(target)) return []
     if (this.#links.size > 0) return [{ type: 'doubt', peer: key }]
     this.#silent.add(key)
@@ -249,7 +249,7 @@ export class Joining {
     return begun.length < MAX_DIALS && begun.filter((atMs) => nowMs - atMs < PATIENCE_MS).length < PLACES
   }
 
-  /** The next time at which something changes by itself. */
+  /** The next deadline. */
   #nextMs(nowMs: number): number {
     const isAlone = this.#links.size === 0
     const times = [

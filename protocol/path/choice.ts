@@ -1,6 +1,6 @@
 /**
- * Which path the packets between two members take. The first one that answers is used at once. After that a direct path
- * goes before a relay, unless the relay is clearly faster, and a path that no longer answers is left within seconds.
+ * Path selection for the tunnel between two members. The first path that answers is used immediately. After that, a
+ * direct path is preferred unless a relay is clearly faster, and a dead path is abandoned within seconds.
  */
 import type { PathStats } from './meter.ts'
 
@@ -14,7 +14,7 @@ export const PathReason = {
   faster: 'faster',
   /** It loses fewer packets. */
   cleaner: 'cleaner',
-  /** The path before it no longer answers. */
+  /** The previous path stopped answering. */
   lost: 'lost'
 } as const
 
@@ -23,37 +23,37 @@ export type PathReason = (typeof PathReason)[keyof typeof PathReason]
 /** The path in use. */
 export interface PathChoice {
   id: string
-  /** Monotonic ms since when it is in use. */
+  /** When it was selected. */
   sinceMono: number
-  /** For so long it is left only if it dies. */
+  /** The hold-down time, during which it is abandoned only if it dies. */
   stayMs: number
   why: PathReason
 }
 
-/** A path is dead after so many probes without answer, if the first of them is this old. */
+/** A path is dead once this many probes are unanswered and the first of them is `DEAD_AFTER_MS` old. */
 const DEAD_AFTER_PROBES = 3
 const DEAD_AFTER_MS = 1_500
 
 /** Another path has to be better by this factor, so that noise does not move a tunnel. */
 const CLEARLY_BETTER = 0.95
-/** On short lines a twentieth is only noise, so the gain has to be this large too. */
+/** The minimum absolute gain, because 5 % of a short round trip is only noise. */
 const LEAST_GAIN_MS = 2
-/** What a relay costs in comparison with a direct path: a share of its round trip, and a fixed part. */
+/** The penalty for relayed paths: a factor on the round trip, plus a constant. */
 const RELAY_FACTOR = 1.02
 const RELAY_MS = 2
 /** Jitter up to this share of the round trip is usual for a link, and hardly moves the measured round trip. */
 const LINK_JITTER = 0.5
 /**
- * So much loss can be chance among the few probes that there are. Each percent above it counts like half a round trip
- * more, since TCP slows down as much.
+ * Loss up to this rate may be sampling noise. Each percent above it adds half a round trip to the cost, which is about
+ * how much it slows TCP.
  */
 const NORMAL_LOSS = 0.04
 const LOSS_WEIGHT = 50
 
-/** A tunnel stays on its path for this long after the second choice. Each further change doubles the time, up to the cap. */
+/** Flap damping: the hold-down time after the first switch. Each further switch doubles it, up to the cap. */
 const STAY_MS = 1_000
 const STAY_CAP_MS = 600_000
-/** This time halves again for each such time without a change. */
+/** The hold-down time decays with this half-life while the path is stable. */
 const STAY_HALF_LIFE_MS = 120_000
 
 /**
@@ -86,8 +86,8 @@ export function isDead({ missed, waitingSinceMono }: PathStats, monoMs: number):
 }
 
 /**
- * Jitter that all paths have comes from busy machines at their ends. Round trips then differ by so much by chance, so a
- * relay has to gain more than that.
+ * Jitter common to all paths comes from busy hosts, not from the network. It is measurement noise, so a relay must win
+ * by more than that.
  */
 function sharedJitterMs(paths: readonly PathStats[]): number {
   const known = paths.flatMap(({ jitterMs, rttMs = 0 }) =>
@@ -102,13 +102,13 @@ function cheapest(paths: readonly PathStats[], noiseMs: number): PathStats | und
   return best
 }
 
-/** The round trip in ms, with what else speaks against a path. */
+/** The round trip in ms, plus penalties for loss and relaying. */
 function cost({ rttMs, loss, isRelay }: PathStats, noiseMs: number): number {
   const trip = (rttMs ?? Number.POSITIVE_INFINITY) * (1 + LOSS_WEIGHT * Math.max(0, loss - NORMAL_LOSS))
   return isRelay ? RELAY_FACTOR * trip + RELAY_MS + noiseMs : trip
 }
 
-/** A direct path need not be clearly better than a relay, since what a relay costs is a margin already. */
+/** A direct path needs no extra margin over a relay, because the relay penalty already is one. */
 function isBetter(path: PathStats, than: PathStats, noiseMs: number): boolean {
   const [own, other] = [cost(path, noiseMs), cost(than, noiseMs)]
   if (than.isRelay && !path.isRelay) return own < other

@@ -4,45 +4,45 @@
 export interface PathStats {
   id: string
   isRelay: boolean
-  /** Usual round trip of the last answers. Absent: this path has never answered. */
+  /** The baseline round trip of recent probes. Absent if the path has never answered. */
   rttMs?: number
-  /** How much longer than `rttMs` the slow ones among these answers took (90th percentile). Absent: there are too few. */
+  /** The 90th percentile of recent round trips, minus `rttMs`. Absent with too few samples. */
   jitterMs?: number
   /** Share of the last probes that got no answer, 0 to 1. The probes of an outage do not count. */
   loss: number
-  /** Probes without an answer in time since the last answer. */
+  /** Probes that timed out since the last answer. */
   missed: number
-  /** When the first probe left that no answer has followed. Absent: nothing is awaited. */
+  /** When the oldest unanswered probe was sent, if any. */
   waitingSinceMono?: number
 }
 
-/** Probes that `loss` looks back at. Fewer ones count as many, so one lost packet at the beginning is no bad line. */
+/** The window for `loss`, in probes. It is always the divisor, so that one early loss does not look like a bad link. */
 const LOSS_WINDOW = 100
 /**
- * The round trip is that of the quickest of so many answers, or of the second where all are there. Answers wait in queues,
- * and for a busy processor at both ends, but none comes too early.
+ * The RTT is the minimum of this many samples, or the second smallest once the window is full. Queues and busy CPUs can
+ * only add delay.
  */
 const RTT_WINDOW = 12
-/** Fewest answers that show how much the round trip varies. */
+/** The minimum number of samples for estimating jitter. */
 const JITTER_ANSWERS = 4
-/** A path that misses so many probes in a row was cut. They say nothing about its usual loss. */
+/** This many consecutive misses are an outage, and do not count as packet loss. */
 const OUTAGE_PROBES = 3
 
-/** An answer is in time within three usual round trips, but at least and at most within these times. */
+/** The bounds of the probe timeout, which is three times the RTT. */
 const LEAST_PATIENCE_MS = 250
 const MOST_PATIENCE_MS = 3_000
-/** The same for a path that has never answered. */
+/** The probe timeout of a path that has never answered. */
 const FIRST_PATIENCE_MS = 1_000
-/** Probes that are remembered while no answer comes. */
+/** Caps the outstanding probes that are tracked. */
 const MOST_OPEN_PROBES = 32
 
-/** The first probes of a path follow each other quickly, which also opens the routers on both sides. */
+/** A path starts with a burst of probes, which also punches holes in the NATs on both sides. */
 const FIRST_PROBES = 10
 const FIRST_PROBE_MS = 200
-/** Time between two probes of the path in use, and of another one. */
+/** The probe intervals of the active path and of standby paths. */
 const IN_USE_PROBE_MS = 1_000
 const SPARE_PROBE_MS = 5_000
-/** After a miss the path in use is asked at once; others less and less often, by this much with each miss. */
+/** The active path's probe interval after a miss. For a dead standby path, the interval is this much per miss. */
 const DOUBTFUL_PROBE_MS = 250
 
 interface Probe {
@@ -50,7 +50,7 @@ interface Probe {
   sentMono: number
 }
 
-/** Measures one path. It has no clock: whoever sends the probes gives it the moment of everything. */
+/** Measures one path. It has no clock: the caller passes in the time. */
 export class PathMeter {
   readonly id: string
   readonly isRelay: boolean
@@ -68,18 +68,18 @@ export class PathMeter {
     this.isRelay = path.isRelay
   }
 
-  /** Counts a probe that leaves now. The result is its number, which the answer has to repeat. */
+  /** Registers an outgoing probe, and returns the sequence number that its answer must echo. */
   send(monoMs: number): number {
     this.#number += 1
-    // The first one stays, because it tells since when no answer has come.
+    // Keep the oldest probe, which marks the start of the silence.
     if (this.#open.length === MOST_OPEN_PROBES) this.#open.splice(1, 1)
     this.#open.push({ number: this.#number, sentMono: monoMs })
     return this.#number
   }
 
   /**
-   * Takes an answer, also a late one: a path that has become slow is not dead.
-   * @returns false if no open probe has this number, because the answer is a copy, far too late, or made up
+   * Records an answer, even a late one, because a slow path is not dead.
+   * @returns false if no outstanding probe has this number: the answer is a duplicate, far too late, or forged
    */
   answer(number: number, monoMs: number): boolean {
     const at = this.#open.findIndex((open) => open.number === number)

@@ -2,11 +2,10 @@
 import type { PeerId, RelayPoint } from '../messages/messages.ts'
 
 /**
- * The relays that both members try, the best first: those with the least sum of both round trips, and among equals by
- * peer id. Both members come to the same list, because both compute it from the lists that they sent each other. A
- * relay that only one of them named is worth a try, too, but comes later.
- * @param own with the addresses that the result has, if both lists name a relay
- * @param members the two members, who cannot be relays between themselves
+ * The relays that both members try, ordered by the sum of their two round trips, then by peer id. Both compute the same
+ * list from the lists they exchanged. Relays that only one of them measured come later.
+ * @param own its address wins if both lists contain a relay
+ * @param members the tunnel's two ends, which cannot relay for themselves
  */
 export function shortlistRelays(
   own: readonly RelayPoint[],

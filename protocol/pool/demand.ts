@@ -6,7 +6,7 @@ import type { PoolTurn } from './turn.ts'
 
 /** How long idle providers wait for the job that asked for them. */
 const CLAIM_MS = 120_000
-/** A call can cross the job's next offer, so it is repeated for this long. */
+/** Free can race with the job's next offer, so it is repeated for this long. */
 const CALL_MS = 3000
 const MAX_UNUSED_BACKOFF_MS = 3_600_000
 const MAX_UNUSED = 1024
@@ -43,7 +43,10 @@ function oneLine(reason: string): string {
   return line.length <= MAX_REASON_CHARS ? line : `${line.slice(0, MAX_REASON_CHARS)}…`
 }
 
-/** What earlier demands leave for a job. Without new starts, that is only what is idle or starting already. */
+/**
+ * How many providers are left for a job after earlier demands. If none can be started, only idle and starting ones
+ * count.
+ */
 function roomFor(turn: PoolTurn, { job, share }: Asking): number {
   const { demands } = turn.state
   const at = demands.findIndex((each) => each.job === job)
@@ -65,7 +68,7 @@ export function onDemand(turn: PoolTurn, asking: Asking, count: number, expiring
   const demand = { ...before, requester, job, attempt, providers: count * share, heardMono: turn.nowMono }
   turn.update({ demands: before === undefined ? [...demands, demand] : demands.with(demands.indexOf(before), demand) })
   if (demand.readyMono !== undefined && turn.nowMono - demand.readyMono < CALL_MS) turn.calls.push(demand)
-  // A new provider would have no more time than one that has not worked yet.
+  // Replace an expiring provider only if it has been used. Otherwise its replacement would have no more time.
   for (const slot of turn.slots('idle')) {
     const { peer = '', leases = [] } = slot.provider ?? {}
     if (expiring.includes(peer) && (leases.length > 0 || slot.isAdopted === true)) turn.drain(slot)
@@ -92,7 +95,7 @@ export function onLease(turn: PoolTurn, { requester, job, attempt }: Attempt): v
   })
 }
 
-/** Drops demands that have expired, and calls the jobs whose providers have become ready. */
+/** Drops expired demands, and notifies the jobs whose providers are ready. */
 export function settleDemands(turn: PoolTurn): void {
   const { nowMono } = turn
   for (const demand of turn.state.demands) {
@@ -104,7 +107,7 @@ export function settleDemands(turn: PoolTurn): void {
   const demands: Demand[] = []
   for (const demand of turn.state.demands) {
     const needed = providersFor([...demands, demand])
-    // A demand that the cluster cannot meet is not held against its requester, who is called to learn the cause.
+    // A demand that the cluster cannot meet causes no backoff. Its requester is notified so that it learns the cause.
     if (needed > supply || (needed <= idle && demand.readyMono === undefined)) turn.calls.push(demand)
     if (needed <= supply)
       demands.push({ ...demand, readyMono: needed > idle ? undefined : (demand.readyMono ?? nowMono) })
@@ -116,7 +119,7 @@ function dropUnused(turn: PoolTurn, demand: Demand): void {
   const { demands, unused, slots } = turn.state
   const { requester } = demand
   turn.update({ demands: demands.filter((each) => each !== demand) })
-  // A map or study that has used the pool ends by canceling the workers that still wait.
+  // No backoff for a requester that has used the pool: maps and studies normally end by canceling queued workers.
   if (slots.some(({ provider }) => provider?.leases.some((lease) => lease.requester === requester))) return
   const before = unused.find((each) => each.requester === requester)
   const backoff = { ...nextBackoff(before, turn.nowMono, MAX_UNUSED_BACKOFF_MS), requester }

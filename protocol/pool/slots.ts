@@ -4,7 +4,7 @@ import { DEMAND_TTL_MS, isHeard, providersFor, type Slot, useOf } from './state.
 import { type PoolTurn, reasonOf } from './turn.ts'
 import type { ClusterSlot, PoolInput, ProviderReport } from './types.ts'
 
-/** Without demand, no start would show that the cause has passed. */
+/** Failures expire, because without demand no successful start would ever clear them. */
 const FAILURE_KEPT_MS = 3_600_000
 
 export function onPoolInput(turn: PoolTurn, input: PoolInput): void {
@@ -79,7 +79,7 @@ function withReason(text: string, slot: Slot): string {
   return reason === undefined ? text : `${text}: ${reason}`
 }
 
-/** A hold alone is no work, or each job's spare would keep one more provider. */
+/** Providers with only a hold do not count, or each job's spare Award would keep an extra provider running. */
 function countWorking(turn: PoolTurn): number {
   return turn.slots('busy').filter(({ provider }) => provider?.isUnleased !== true).length
 }
@@ -90,7 +90,10 @@ export function noteNeed(turn: PoolTurn): void {
   turn.update({ neededMono: [...Array<number>(needed).fill(turn.nowMono), ...neededMono.slice(needed)] })
 }
 
-/** The most providers that were needed at once in this time. Jobs that take turns on several do not keep them all. */
+/**
+ * The peak number of providers needed in the last `ms`. Unlike an idle timer per provider, it lets the pool shrink when
+ * jobs rotate over its providers.
+ */
 function neededWithin({ state, nowMono, policy }: PoolTurn, ms: number): number {
   return Math.min(policy.max, state.neededMono.filter((mono) => nowMono - mono <= ms).length)
 }
@@ -101,14 +104,14 @@ export function drainSurplus(turn: PoolTurn): void {
   for (const slot of idle.slice(0, Math.max(0, surplus))) turn.drain(slot)
 }
 
-/** The oldest requests keep their place in the cluster's queue. */
+/** Cancels surplus starts, newest first, so that the oldest keep their place in the cluster's queue. */
 function cancelSurplus(turn: PoolTurn): void {
   const surplus = turn.slots('starting', 'idle').length + countWorking(turn) - neededWithin(turn, DEMAND_TTL_MS)
   const unready = turn
     .slots('starting')
     .filter(({ phase, provider }) => phase === 'pending' || provider !== undefined)
     .toSorted((a, b) => b.sinceMono - a.sinceMono)
-  // One that runs may be about to accept a job.
+  // A running provider may be about to accept a job, so it is drained rather than stopped.
   for (const slot of unready.slice(0, Math.max(0, surplus))) {
     if (slot.provider === undefined) turn.stop(slot)
     else turn.drain(slot)

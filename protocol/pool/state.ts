@@ -82,7 +82,7 @@ export function isHeard({ provider }: Slot, nowMono: number): boolean {
 /** How many whole providers these demands take. */
 export function providersFor(demands: ReadonlyArray<Pick<Demand, 'providers'>>): number {
   const sum = demands.reduce((total, { providers }) => total + providers, 0)
-  // Nine ninths add up to a little more than 1.
+  // The epsilon absorbs floating-point error: nine ninths add up to slightly more than 1.
   return sum === 0 ? 0 : Math.ceil(sum - 1e-9)
 }
 

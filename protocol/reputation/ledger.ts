@@ -1,26 +1,25 @@
 /**
- * Reputation: what this peer and others gave each other. Each peer counts for itself, from receipts that both sides have
- * signed, so nobody can gain anything by what others say. When machines are short, a provider serves those first who
- * have room with it (`roomOf`).
+ * The reputation ledger: how much compute this peer and each other peer have given each other. Every peer keeps its
+ * own, from countersigned receipts only, so third-party claims earn nothing. A busy provider first serves the peers
+ * that have an allowance with it (`roomOf`).
  *
- * All amounts are milliseconds of the reference GPU (`worth.ts`). They lose half of their weight every 90 days.
+ * Amounts are in milliseconds of the reference GPU (`worth.ts`), and decay with a half-life of 90 days.
  */
 import type { PeerId } from '../messages/messages.ts'
 import { pow } from '../math.ts'
 
-/** What this peer and others gave each other, in milliseconds of a reference GPU. */
 export interface Ledger {
   accounts: Readonly<Record<PeerId, Account>>
   /**
-   * The ids of receipts that were booked while those of earlier releases are still being read, so that none is counted twice.
-   * Absent once the ledger is complete.
+   * The ids of receipts booked while those that predate the ledger are still being imported, so that none counts twice.
+   * Absent once the import is complete.
    */
   unread?: readonly string[]
-  /** Peers that leased a unit twice, and until when they are strangers for that (`proof.ts`). */
+  /** Peers with a double-lease proof against them, and until when they have no allowance (`proof.ts`). */
   broken?: Readonly<Record<PeerId, number>>
 }
 
-/** What passed between this peer and another one, a row for each ten days. */
+/** The history with one peer, in ten-day buckets. */
 export type Account = readonly Passed[]
 
 export interface Passed {
@@ -30,20 +29,23 @@ export interface Passed {
   gaveMs: number
   /** What the other peer took from this one. */
   tookMs: number
-  /** What it gave by introducing this peer to others, less what it took by being introduced. */
+  /** Its net credit from introductions (see `bookIntroduction`). */
   introducedMs: number
-  /** What this peer gave to those whom the other one had introduced. It is a part of `introducedMs`, and shown to people. */
+  /** What this peer gave to requesters that the other one introduced. Already in `introducedMs`; only for display. */
   gaveFriendsMs?: number
 }
 
-/** An amount that passes between this peer and `peer`. */
+/** A change to the account with `peer`. */
 export interface Booking extends Partial<Omit<Passed, 'tenDays'>> {
   peer: PeerId
-  /** When it passed, by the clock of this peer. */
+  /** When it happened, by this peer's clock. */
   wallMs: number
 }
 
-/** `by` lets `to` take `unitMs` at `at`: `at` gives it for what it owes `by`, and `by` for what it owes `to`. */
+/**
+ * A credit transfer: provider `at` gives `unitMs` to requester `to`, which reduces both the debt of `at` to the
+ * introducer `by`, and the debt of `by` to `to`.
+ */
 export interface Introduced {
   by: PeerId
   to: PeerId
@@ -54,19 +56,18 @@ export interface Introduced {
 const DAY_MS = 86_400_000
 const ROW_MS = 10 * DAY_MS
 const HALF_LIFE_ROWS = 9
-/** A peer may take more than it gave by this part of what it ever gave, so that a beginning is possible. */
+/** A peer may overdraw by this multiple of what it has given, so that an exchange can get started. */
 export const CREDIT = 1
-/** The most that a peer may take on credit: 100 h. */
+/** The overdraft limit. */
 export const MOST_CREDIT_MS = 100 * 3_600_000
-/** Rows of an account. With so many, the oldest has lost more than 99 % of its weight. */
+/** Buckets per account. The oldest has by then lost more than 99 % of its weight. */
 const MOST_ROWS = 72
 
-/** The ledger of a new peer. */
 export function emptyLedger(): Ledger {
   return { accounts: {} }
 }
 
-/** The ledger of a peer whose receipts of earlier releases are still to be read. */
+/** A ledger into which older receipts have yet to be imported. */
 export function unreadLedger(): Ledger {
   return { accounts: {}, unread: [] }
 }
@@ -76,20 +77,20 @@ export function isComplete(ledger: Ledger | undefined): boolean {
   return ledger !== undefined && ledger.unread === undefined
 }
 
-/** What `peer` may still take here before strangers. With 0 or less it is a stranger itself. */
+/** How much `peer` may still use here with priority. At 0 or below it is queued as a stranger. */
 export function roomOf(ledger: Ledger, peer: PeerId, wallMs: number): number {
   const { gaveMs, tookMs, introducedMs } = balanceOf(ledger, peer, wallMs)
   const room = gaveMs - tookMs + introducedMs + creditFor(gaveMs)
   return (ledger.broken?.[peer] ?? 0) > wallMs ? Math.min(0, room) : room
 }
 
-/** What this peer may still take at `peer` before strangers, if both have the same receipts. */
+/** How much this peer may still use at `peer` with priority, assuming that both have the same receipts. */
 export function roomAt(ledger: Ledger, peer: PeerId, wallMs: number): number {
   const { gaveMs, tookMs, introducedMs } = balanceOf(ledger, peer, wallMs)
   return tookMs - gaveMs - introducedMs + creditFor(tookMs)
 }
 
-/** What passed between this peer and another one, at the weight that it has now. */
+/** The decayed totals of the account with `peer`. */
 export function balanceOf(
   { accounts }: Ledger,
   peer: PeerId,
@@ -106,7 +107,7 @@ export function balanceOf(
   return sum
 }
 
-/** The ledger with what earlier receipts say. Only a ledger that lacks them takes them. */
+/** Imports the totals of older receipts, unless the ledger is already complete. */
 export function withPast(ledger: Ledger, past: Ledger['accounts']): Ledger {
   if (ledger.unread === undefined) return ledger
   const rows = Object.entries(past).flatMap(([peer, account]) =>
@@ -124,8 +125,8 @@ export function book(ledger: Ledger, bookings: readonly Booking[]): Ledger {
 }
 
 /**
- * The ledger after an introduction, at any of the three peers. It moves the same debt on both pairs, so the one that
- * introduces neither wins nor loses. A negative `unitMs` takes back what was not used.
+ * Books an introduction at any of its three parties. Both debts change by the same amount, so the introducer breaks
+ * even. A negative `unitMs` refunds unused credit.
  */
 export function bookIntroduction(
   ledger: Ledger,
@@ -162,7 +163,7 @@ function withBooking(
     introducedMs: row.introducedMs + introducedMs,
     ...(friendsMs === 0 ? {} : { gaveFriendsMs: friendsMs })
   }
-  // What is dropped follows from the number of rows and not from the clock, which may be a year off for a while.
+  // Prune by count rather than by age, because the clock may temporarily be far off.
   return at === -1 ? [...account, next].slice(-MOST_ROWS) : account.with(at, next)
 }
 
@@ -170,7 +171,7 @@ function rowOf(wallMs: number): number {
   return Math.floor(wallMs / ROW_MS)
 }
 
-/** What a clock puts into the future counts as new. */
+/** Buckets dated in the future get full weight. */
 function weightAfter(rows: number): number {
   return rows <= 0 ? 1 : (WEIGHTS[rows] ?? 0)
 }

@@ -1,33 +1,33 @@
 /**
- * Proofs that a provider leased one unit twice at the same time. Each receipt has a `UnitTime`, which the provider signs
- * by itself. An honest provider never signs for the same time of a unit in two leases (`provider/units.ts`), so two that
- * overlap convict it. They name no job and no requester, and anybody can check them.
+ * Double-lease proofs. Each receipt contains a separately signed `UnitTime`. An honest provider never signs overlapping
+ * intervals for one unit (`provider/units.ts`), so two that overlap prove that it leased the unit twice. They reveal
+ * neither job nor requester, and anyone can verify them.
  */
 import { wire } from '../../proto/wire.ts'
 import type { Malformed } from '../errors.ts'
 import { ANY_TIME, openEnvelope, type Verify } from '../messages/envelope.ts'
 import type { PeerId, Signed, UnitId, UnitTime } from '../messages/messages.ts'
 
-/** The largest proof. Two times of eight units need 2 KiB. */
+/** The size limit of a proof. Two UnitTimes of eight units each take 2 KiB. */
 export const PROOF_LIMIT_BYTES: number = 8 * 1024
-/** How long a broken promise counts, from the end of the time that was given twice. */
+/** How long a proof stays in effect after the end of the overlap. */
 export const PROOF_COUNTS_MS: number = 90 * 86_400_000
 
 /** What a proof shows. */
 export interface DoubleLease {
   peer: PeerId
   unit: UnitId
-  /** When the two leases had the unit together, and for how long. */
+  /** The start of the overlap, which lasted `forMs`. */
   at: number
   forMs: number
-  /** From then on the proof counts no more. */
+  /** When the proof expires. */
   untilAt: number
 }
 
 /** A proof that was checked, or what is wrong with it. */
 export type ReadProof = { ok: true; promise: DoubleLease } | ({ ok: false } & Malformed)
 
-/** What two times prove together, if they contradict each other. */
+/** The double lease that two UnitTimes prove, if they overlap. */
 export function findDoubleLease(one: Signed<UnitTime>, other: Signed<UnitTime>): DoubleLease | undefined {
   const [a, b] = [one.body, other.body]
   if (one.from !== other.from || a.commit === b.commit) return undefined
@@ -38,7 +38,7 @@ export function findDoubleLease(one: Signed<UnitTime>, other: Signed<UnitTime>):
   return { peer: one.from, unit, at, forMs: endAt - at, untilAt: endAt + PROOF_COUNTS_MS }
 }
 
-/** The first of these times that contradicts this one. */
+/** The first known UnitTime that overlaps this one. */
 export function contradictionOf(
   time: Signed<UnitTime>,
   known: Iterable<Signed<UnitTime>>
@@ -47,7 +47,7 @@ export function contradictionOf(
   return undefined
 }
 
-/** The bytes of a proof, from the envelopes of two times. */
+/** Encodes a proof from two UnitTime envelopes. */
 export function makeProof(one: Uint8Array, other: Uint8Array): Uint8Array {
   return new Uint8Array(wire.BrokenPromise.encode({ one, other }).finish())
 }
@@ -58,7 +58,7 @@ export function proves(peer: PeerId, proof: Uint8Array, context: { network: stri
   return read.ok && read.promise.peer === peer
 }
 
-/** Checks a proof from the signatures on. Whoever brings it need not be believed. */
+/** Verifies a proof and its signatures, so its sender need not be trusted. */
 export function readProof(bytes: Uint8Array, { network, verify }: { network: string; verify: Verify }): ReadProof {
   if (bytes.length > PROOF_LIMIT_BYTES)
     return { ok: false, field: 'proof', reason: `${bytes.length} bytes, at most ${PROOF_LIMIT_BYTES}` }

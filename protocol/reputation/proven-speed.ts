@@ -1,4 +1,4 @@
-/** How fast a provider's GPU counts: as fast as it is said to be only if this peer's own runs bear that out. */
+/** A GPU's advertised speed counts toward reputation only if this peer's own runs confirm it. */
 import { publishedLogSpeed } from '../market/gpu-speeds.ts'
 import type { SeenRun } from '../market/speeds.ts'
 import { exp, ln } from '../math.ts'
@@ -7,7 +7,7 @@ import type { PeerId } from '../messages/messages.ts'
 /** A program may gain less from a fast GPU than others do. A GPU that seems slower than this part is taken for slower. */
 const LEAST_PART = 0.5
 
-/** A GPU of a provider, as that advertises it. `speed` is compared with the reference GPU. */
+/** A GPU as its provider advertises it. `speed` is relative to the reference GPU. */
 export interface AdvertisedGpu {
   provider: PeerId
   gpu: string
@@ -30,7 +30,7 @@ export function provenSpeed(runs: readonly SeenRun[], { provider, gpu, speed }: 
   return proven >= LEAST_PART * speed ? speed : proven
 }
 
-/** The logarithm of a run's speed, by another one of the same program. Undefined if they cannot be compared. */
+/** A run's log speed, inferred from another run of the same program. Undefined if they are not comparable. */
 function comparedLog(run: SeenRun, other: SeenRun): number | undefined {
   if (run.family !== other.family || run.gpus !== other.gpus) return undefined
   const ratio = ratioOf(run.stepsPerSecond, other.stepsPerSecond) ?? ratioOf(other.runMs, run.runMs)

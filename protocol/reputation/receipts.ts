@@ -1,4 +1,4 @@
-/** What countersigned receipts are worth in the ledger. Both of their sides book them. */
+/** Books countersigned receipts in the ledger, at both the provider and the requester. */
 import type { PeerId, ReceiptSignature, Signed, UsageReceipt } from '../messages/messages.ts'
 import { book, bookIntroduction, type Booking, type Introduced, type Ledger } from './ledger.ts'
 
@@ -7,10 +7,7 @@ export function receiptId({ job, attempt, epoch, provider }: UsageReceipt): stri
   return `${job}/${attempt}/${epoch}/${provider}`
 }
 
-/**
- * The use in a receipt for which the provider signed by itself. It can be convicted if it gives the same time to somebody
- * else (`proof.ts`).
- */
+/** The usage covered by the receipt's UnitTime, for which a double lease could be proven (`proof.ts`). */
 export function provedUnitMs({ unitMs, units, unitTime }: UsageReceipt): number {
   if (unitTime === undefined) return 0
   return Math.min(unitMs, units.length * (unitTime.body.untilAt - unitTime.body.sinceAt))
@@ -20,9 +17,9 @@ export function provedUnitMs({ unitMs, units, unitTime }: UsageReceipt): number 
 export interface SignedReceipt {
   role: 'provider' | 'requester'
   signature: Signed<ReceiptSignature>
-  /** What the use was worth. Default: as on the reference GPU. */
+  /** The ledger value of the usage. Default: as if it ran on the reference GPU. */
   worthMs?: number | undefined
-  /** The requester was introduced for this job. What goes beyond `unitMs` is its own. */
+  /** The introduction used for this job. Usage beyond its `unitMs` is charged to the requester itself. */
   introduced?: Introduced | undefined
 }
 
@@ -36,8 +33,8 @@ export function bookReceipt(ledger: Ledger, receipt: SignedReceipt): Ledger {
 }
 
 /**
- * The times are those that this peer itself has written, since the other one could write what suits it. They are right:
- * peers whose clocks differ by more than 30 s do not understand each other.
+ * Uses the timestamp that this peer wrote, since the other could forge its own. It is accurate enough, because peers
+ * whose clocks differ by more than 30 s reject each other's messages.
  */
 export function bookingOf({ role, signature, worthMs }: SignedReceipt): Booking {
   const { provider, requester, endedAt, unitMs } = receiptOf(signature)
@@ -46,7 +43,7 @@ export function bookingOf({ role, signature, worthMs }: SignedReceipt): Booking 
   return { peer: provider, gaveMs: worth, wallMs: signature.issuedAt }
 }
 
-/** What a peer does for itself is no reputation. */
+/** Running one's own jobs earns no reputation. */
 export function isOwn({ provider, requester }: Record<'provider' | 'requester', PeerId>): boolean {
   return provider === requester
 }

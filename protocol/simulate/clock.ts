@@ -25,7 +25,7 @@ export class NodeClock {
     this.#startMono = mono
   }
 
-  /** Somebody sets the wall clock. */
+  /** Steps the wall clock. */
   shift(ms: number): void {
     this.#skewMs += ms
   }

@@ -5,7 +5,7 @@ import type { PeerState } from '../peer.ts'
 import { endKey } from '../requester/job.ts'
 import { contradictionOf } from '../reputation/proof.ts'
 
-/** Compares the units' times of all receipts, as requesters do that meet. */
+/** Compares the UnitTimes of all receipts, as requesters do with each other. */
 export class DoubleLeaseEvidence {
   /** Providers that leased a unit twice at once, as far as that can be proved. */
   readonly broken = new Set<PeerId>()
@@ -22,10 +22,10 @@ export class DoubleLeaseEvidence {
   }
 }
 
-/** What a provider says that has one GPU and offers it twice, the second time with this behind its name. */
+/** The suffix on the id under which a cheating provider offers its GPU a second time. */
 export const SECOND_LIFE = '’'
 
-/** Hides from others that the provider keeps two books for one GPU. */
+/** Strips the suffix from outgoing messages, so that other peers see a single GPU. */
 export function asOneGpu<M extends Message>(body: M): M {
   return JSON.parse(JSON.stringify(body).replaceAll(SECOND_LIFE, '')) as M
 }

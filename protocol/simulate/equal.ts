@@ -38,7 +38,7 @@ export function changedParts(
   return undefined
 }
 
-/** Freezes a value with everything in it, so that a machine that changes its input throws. */
+/** Freezes a value recursively, so that a state machine that mutates its input throws. */
 export function deepFreeze<T>(value: T): T {
   if (typeof value !== 'object' || value === null || Object.isFrozen(value) || value instanceof Uint8Array) return value
   Object.freeze(value)

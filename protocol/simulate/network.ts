@@ -36,7 +36,7 @@ export interface Endpoint {
   unreachable(packet: Packet): void
 }
 
-/** Delivers messages, with delays, losses, duplicates and changes of order, and separates nodes from each other. */
+/** Delivers messages with delay, loss, duplication, reordering and partitions. */
 export class Network {
   faults: Faults = NO_FAULTS
   readonly nodes = new Map<PeerId, Endpoint>()

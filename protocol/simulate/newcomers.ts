@@ -1,6 +1,6 @@
 /**
- * Nodes that join a network, under a virtual clock: each runs the machine of `protocol/network/joining.ts`. Members of the
- * network have a limited number of connections, and send newcomers on once most of them are taken.
+ * Simulates bootstrapping in virtual time, with `protocol/network/joining.ts` at each newcomer. Existing members have a
+ * connection limit, and refer newcomers elsewhere when they near it.
  */
 import type { Candidate } from '../network/joining-candidates.ts'
 import { drawPeers, isBusy, mayStay, MOVE_MS } from '../network/admission.ts'
@@ -8,14 +8,14 @@ import { Joining, type JoiningInput, type JoiningNumbers, type SourcePlan } from
 import { createRng, type Rng } from '../rng.ts'
 import { Kernel } from './kernel.ts'
 
-/** What stands behind an address: a member of the network, nobody, a closed port, or something that takes connections and says nothing. */
+/** What a dial finds at an address: a member of the network, no answer, or a closed port. */
 export type Behind = 'member' | 'silent' | 'closed'
 
 interface Member {
   candidate: Candidate
   most: number
   links: Set<Newcomer>
-  /** Others that it can name. */
+  /** The peers that it can refer newcomers to. */
   knows: string[]
   refused: number
 }
@@ -62,7 +62,7 @@ export class NewcomerWorld {
     return new Newcomer(this, options)
   }
 
-  /** What a dial ends with, and after which time. `undefined`: there is never an answer. */
+  /** The result and duration of a dial. Undefined if it is never answered. */
   answerOf(key: string): { afterMs: number; isOpen: boolean } | undefined {
     const behind = this.#places.get(key)?.behind ?? 'silent'
     if (behind === 'silent') return undefined
@@ -74,7 +74,7 @@ export class NewcomerWorld {
 export class Newcomer {
   readonly machine: Joining
   readonly links = new Set<string>()
-  /** When it had its first, second, … link, from its start on. */
+  /** The time from its start to each new connection. */
   readonly linkedAfterMs: number[] = []
   readonly asked: string[] = []
   readonly dialled: string[] = []
@@ -145,7 +145,7 @@ export class Newcomer {
     if (isBusy(member.links.size, member.most)) this.#moveOn(key, member)
   }
 
-  /** The member names others. The newcomer leaves as soon as it has another link, or stays if there is room. */
+  /** Follows a referral. The newcomer disconnects once it has another connection, or else stays if there is room. */
   #moveOn(key: string, member: Member): void {
     const { kernel, rng, members } = this.#world
     const others = member.knows.flatMap((other) => members.get(other)?.candidate ?? [])

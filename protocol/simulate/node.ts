@@ -29,7 +29,6 @@ const LATER_TYPES: ReadonlySet<string> = new Set(['free', 'introduction', 'intro
 /** A healthy disk writes in less than this. */
 const WRITE_MS = 4
 
-/** What a node is created with. */
 export interface NodeOptions {
   kernel: Kernel
   network: Network
@@ -43,7 +42,7 @@ export interface NodeOptions {
   /** How much faster its clocks run than true time, in parts per million. Negative: slower. */
   driftPpm: number
   freeze: boolean
-  /** It keeps two books for one GPU (`promises.ts`). @default false */
+  /** It leases one GPU twice (`double-leases.ts`). @default false */
   cheats?: boolean
   /** See `DriverOptions`. @default false */
   passesStaleTimers?: boolean | undefined
@@ -54,10 +53,7 @@ export interface NodeOptions {
   fail: (message: string) => void
 }
 
-/**
- * Its disk is a little slower than its machine, as in a real node. A crash at any moment keeps what is on disk and loses
- * the rest.
- */
+/** As in a real node, disk writes lag behind the state machine. A crash keeps what is on disk and loses the rest. */
 export class SimNode implements Endpoint {
   readonly self: PeerId
   up = false
@@ -77,7 +73,7 @@ export class SimNode implements Endpoint {
   #folded: PeerState
   /** The state after the latest turn. */
   #checked: PeerState
-  /** Lines of the journal that are not on disk yet, with the events that tell of them. */
+  /** Journal lines that are not on disk yet, with their `journal:written` events. */
   #writing: Array<{ line: string; event: SwarmEvent }> = []
   #lastWriteAt = 0
   #slowDisk = { untilAt: 0, mostMs: 0 }
@@ -136,7 +132,7 @@ export class SimNode implements Endpoint {
     this.input({ type: 'report', report: { type: 'contacts', contacts } })
   }
 
-  /** Crashes now. Records that were not on disk yet are written up to a random one. */
+  /** Crashes now. A random prefix of the pending writes reaches the disk. */
   crash(downMs: number): void {
     if (!this.up) return
     this.up = false
@@ -186,7 +182,7 @@ export class SimNode implements Endpoint {
     this.#standStill(forMs, (key) => !isDeadlineForOthers(this.state, key))
   }
 
-  /** Handles nothing for a while. Timers for which that time `counts` and that are due then fire in their order. */
+  /** Pauses the node. Timers selected by `counts` keep running and fire in order afterwards; the others pause too. */
   #standStill(forMs: number, counts: (key: string) => boolean, onWake = (): void => {}): void {
     const { kernel } = this.#options
     const asleep: Array<() => void> = []
@@ -374,7 +370,7 @@ export class SimNode implements Endpoint {
   }
 }
 
-/** A machine that throws if it changes an input or a state. */
+/** Wraps a state machine so that it throws if it mutates an input or a state. */
 function frozen<S, R extends PeerRecord>(machine: Machine<S, R>): Machine<S, R> {
   return { ...machine, decide: (state, input, at) => deepFreeze(machine.decide(state, deepFreeze(input), at)) }
 }

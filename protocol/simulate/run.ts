@@ -19,10 +19,7 @@ import { gangOf, type Job } from '../requester/job.ts'
  * (60 s), waits, backoffs, and the search for providers after a loss.
  */
 const LIVENESS_MS = 600_000 + TERM_MS + 300_000 + COME_BACK_MS
-/**
- * How long providers may take to remove everything after the last job: the time of an orphan (10 min) and its last
- * renewal.
- */
+/** The time allowed for cleanup after the last job: the orphan timeout (10 min) plus the last renewal. */
 const REST_MS = 900_000
 
 /** How to run a scenario. */
@@ -51,7 +48,7 @@ export interface RunReport {
   crashes: number
   /** How many effects each node ran. */
   effects: Record<PeerId, number>
-  /** Providers that can be convicted of having leased a unit twice at once. */
+  /** Providers with a double-lease proof against them. */
   convicted: PeerId[]
   /** The ledger of each node at the end. */
   ledgers: Record<PeerId, Ledger>

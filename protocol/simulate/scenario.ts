@@ -18,7 +18,7 @@ export interface NodePlan {
   settings: ProviderSettings
   skewMs: number
   driftPpm: number
-  /** It keeps two books for one GPU (`promises.ts`). @default false */
+  /** It leases one GPU twice (`double-leases.ts`). @default false */
   cheats?: true
   /** Nodes of edition 1 do not know the messages that came with edition 2. @default 1 */
   edition?: Edition
@@ -44,12 +44,12 @@ export interface JobPlan {
 export type FaultPlan =
   | { type: 'crash'; atMs: number; peer: PeerId; downMs: number }
   | { type: 'crashAtEffect'; peer: PeerId; effect: number; downMs: number }
-  /** After a crash the journal is that of an older copy, and the wall clock is off by this much more. */
+  /** A crash followed by a restore from an older backup, with the wall clock shifted by `clockMs`. */
   | { type: 'restore'; atMs: number; peer: PeerId; downMs: number; lostPerMille: number; clockMs: number }
   | { type: 'cut'; atMs: number; from: PeerId[]; to: PeerId[]; forMs: number }
   /** Each write to the journal that begins in this time takes up to `mostMs`. */
   | { type: 'slowDisk'; atMs: number; peer: PeerId; forMs: number; mostMs: number }
-  /** Somebody sets the wall clock. */
+  /** Steps the wall clock. */
   | { type: 'clockJump'; atMs: number; peer: PeerId; byMs: number }
   /** The host sleeps, and has no network for `offlineMs` after it. On Linux the monotonic clock does not count the sleep. */
   | { type: 'suspend'; atMs: number; peer: PeerId; forMs: number; offlineMs: number; countsSleep: boolean }
@@ -77,7 +77,7 @@ export type FaultPlan =
       downMs: number
     }
 
-/** Everything that belongs to a seed. */
+/** The complete input of a simulated run. */
 export interface Scenario {
   seed: number
   nodes: NodePlan[]
@@ -140,7 +140,7 @@ function drawEditions(rng: Rng, nodes: NodePlan[]): void {
   for (const node of nodes) node.edition = kind === 0 || (kind === 1 && rng.below(2) === 0) ? 1 : 2
 }
 
-/** In a third of the runs some pairs of providers cannot be joined. */
+/** In a third of the runs, some pairs of providers cannot connect. */
 function drawApart(rng: Rng, providers: NodePlan[]): Array<readonly [PeerId, PeerId]> {
   const perMille = rng.below(3) === 0 ? rng.below(700) : 0
   const pairs = providers.flatMap(({ self: a }, at) => providers.slice(at + 1).map(({ self: b }) => [a, b] as const))

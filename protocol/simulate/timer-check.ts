@@ -1,18 +1,20 @@
-/** Checks that no stale timer acts (I12), by what a machine has decided and regardless of when its effects ran. */
+/**
+ * Checks that no stale timer fires (I12). It follows the state machine's decisions, not the timing of their effects.
+ */
 import type { Input } from '../inputs.ts'
 import type { Decision, Moment } from '../machine.ts'
 import type { PeerRecord, PeerState } from '../peer.ts'
 import { isRunning } from '../provider/lease-phases.ts'
 import { parseTimerKey } from '../requester/phases.ts'
 
-/** A drifting clock rounds the time of a timer. */
+/** Tolerance for rounding when a timer is converted to a drifting clock. */
 const ROUNDING_MS = 2
 
-/** The timers that the machine of one process believes to have. */
+/** Tracks the timers that one process's state machine has set. */
 export class TimerCheck {
   #timers = new Map<string, { dueMonoMs: number; phase: string | undefined }>()
 
-  /** Why a turn must not have happened, or undefined. Has to see every turn. */
+  /** Returns the violation in this turn, if any. Must be called for every turn. */
   see(before: PeerState, input: Input, at: Moment, turn: Decision<PeerState, PeerRecord>): string | undefined {
     const fault = input.type === 'timer' ? this.#fire(before, input.key, at.monoMs) : undefined
     for (const effect of turn.effects) {

@@ -12,7 +12,7 @@ import { SimNode } from './node.ts'
 import { gangSpec, providerSettings } from './scenario.ts'
 
 const MINUTE = 60_000
-/** What a step takes on an ordinary provider, and what the members need to exchange its result. */
+/** A step's compute time on an ordinary provider, and the time to exchange gradients. */
 const COMPUTE_MS = 500
 const EXCHANGE_MS = 50
 const REPORT_EVERY_MS = 10_000
@@ -25,7 +25,7 @@ export interface TrainingMarket {
   hash: Hash
   seed: number
   providers: number
-  /** How many of them are slow, which nobody knows, and how fast they are. */
+  /** How many providers run at `slowSpeed` without advertising it. */
   slow: number
   slowSpeed: number
   jobs: number
@@ -51,7 +51,7 @@ class Market {
   readonly #kernel = new Kernel()
   readonly #nodes = new Map<PeerId, SimNode>()
   readonly #slow: ReadonlySet<PeerId>
-  /** By job: steps that are stored, and how often something was. */
+  /** Each job's last checkpointed step, and its number of checkpoints. */
   readonly #saved = new Map<string, { step: number; changes: number }>()
   readonly #submittedAt = new Map<string, number>()
   readonly #result: TrainingResult = { meanMs: 0, replaced: 0, succeeded: 0 }

@@ -1,4 +1,4 @@
-/** What surrounds a simulated node besides the network: its sandboxes, its disk and its directory. */
+/** A simulated node's environment apart from the network: sandboxes, file transfers and DHT lookups. */
 import { overlaps } from '../fit/slots.ts'
 import type { Effect, LeaseKey } from '../effects.ts'
 import type { Report } from '../inputs.ts'
@@ -110,7 +110,7 @@ export class World {
     const about = { lease, epoch, peer: peer.peer }
     this.#later(1, 20, { type: 'tunnelOpen', ...about })
     if (!this.#options.areApart(this.self, peer.peer)) return this.#later(5, 60, { type: 'tunnelUp', ...about })
-    // Some nodes know why.
+    // Sometimes the node reports the failure; otherwise the tunnel times out.
     if (this.#chance(300)) this.#later(100, 9_000, { type: 'tunnelFailed', ...about, reason: 'as drawn' })
   }
 

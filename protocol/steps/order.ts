@@ -1,12 +1,12 @@
-/** Steps that depend on each other: in which order they run, and what follows when one ends. */
+/** Schedules a pipeline's steps by their dependencies. */
 
 export const StepPhase = {
-  /** For others to end. */
+  /** Its dependencies have not finished. */
   waiting: 'waiting',
   running: 'running',
   done: 'done',
   failed: 'failed',
-  /** It will not run, or was stopped, because a step that belongs to it has failed. */
+  /** It will not run, or was stopped, because a dependency or all of its dependents failed. */
   skipped: 'skipped',
   /** The user has stopped it. */
   stopped: 'stopped'
@@ -15,9 +15,9 @@ export type StepPhase = (typeof StepPhase)[keyof typeof StepPhase]
 
 export interface Step {
   name: string
-  /** The steps that have to end well before. */
+  /** The steps that must succeed first. */
   after: readonly string[]
-  /** Whether its own result comes to the user. Otherwise it matters only for later steps. */
+  /** Whether its result is downloaded for the user. Otherwise it matters only to later steps. */
   isWanted: boolean
   phase: StepPhase
 }
@@ -25,13 +25,13 @@ export interface Step {
 /** What to do now, by the names of steps. */
 export interface Next {
   start: string[]
-  /** They run, and nobody needs them any more. */
+  /** Running steps that are no longer needed. */
   stop: string[]
-  /** They will never run. */
+  /** Waiting steps that will never run. */
   skip: string[]
 }
 
-/** Steps that wait for each other in a circle, each before the one that waits for it. Undefined if there are none. */
+/** A dependency cycle, with each step before its dependent. Undefined if there is none. */
 export function circleIn(steps: ReadonlyArray<Pick<Step, 'name' | 'after'>>): string[] | undefined {
   const byName = new Map(steps.map((step) => [step.name, step]))
   const isFine = new Set<string>()
@@ -52,7 +52,7 @@ export function circleIn(steps: ReadonlyArray<Pick<Step, 'name' | 'after'>>): st
   return undefined
 }
 
-/** Steps in an order in which each comes after those that it needs. There must be no circle. */
+/** Sorts steps topologically. Throws on a cycle. */
 export function inOrder<S extends Pick<Step, 'name' | 'after'>>(steps: readonly S[]): S[] {
   const placed = new Set<string>()
   const ordered: S[] = []
@@ -78,7 +78,7 @@ export function nextSteps(steps: readonly Step[]): Next {
     skip.push(name)
   }
   const stop: string[] = []
-  // From the last to the first: a step whose only reader is stopped does not matter either.
+  // In reverse order, so that skipping a step also skips the dependencies that only it needed.
   for (const { name, isWanted } of ordered.toReversed()) {
     const phase = phases.get(name)
     if (isWanted || (phase !== StepPhase.running && phase !== StepPhase.waiting)) continue

@@ -1,6 +1,6 @@
 /** Decides whether a trial should start on a slow provider, or wait for a quick one that works on another trial. */
 
-/** Room for one trial at a time at a provider. */
+/** A provider's capacity for one trial at a time. */
 export interface Place {
   /** 0 if it is free now. */
   freeInMs: number
@@ -9,15 +9,15 @@ export interface Place {
 }
 
 /**
- * How many trials should start now if each of the `left` trials goes where it is done soonest. With many left, every free
- * place gets one. The last ones wait if quick places are done with all of them before a slow place is done with one.
+ * How many trials to start now, if each of the `left` trials goes where it would finish soonest. Near the end, a slow
+ * place stays idle if faster ones can finish all remaining trials before it finishes one.
  */
 export function startsNow(places: readonly Place[], left: number): number {
   return places.filter(({ freeInMs, trialMs }, at) => freeInMs === 0 && doneElsewhere(places, at, trialMs) < left)
     .length
 }
 
-/** How many trials the other places can do before this one is done with its first. Of two at once, the first place counts. */
+/** How many trials the other places can finish before this one finishes its first. Ties go to the lower index. */
 function doneElsewhere(places: readonly Place[], self: number, untilMs: number): number {
   return places.reduce((sum, { freeInMs, trialMs }, at) => {
     const trials = (untilMs - freeInMs) / trialMs

@@ -4,7 +4,6 @@ import { gridPoint, type Params, randomPoint, type Space } from './space.ts'
 
 /** The names of the searchers. `tpe` and `gp` are from Optuna. */
 export const SEARCHERS = ['tpe', 'gp', 'random', 'grid'] as const
-/** One of the names above. */
 export type SearcherName = (typeof SEARCHERS)[number]
 
 /** A searcher and its seed. */

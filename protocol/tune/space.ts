@@ -21,7 +21,7 @@ export interface RangeDistribution {
 export interface ChoiceDistribution {
   type: 'choice'
   values: readonly ParameterValue[]
-  /** Each value as the program reads it in JSON. Set if a person wrote numbers that JavaScript would write otherwise. */
+  /** Each value's JSON text. Set if the study file spells a number differently than JavaScript would, such as `1.0`. */
   written?: readonly string[]
 }
 
@@ -87,8 +87,8 @@ export function gridValues(distribution: Distribution): readonly ParameterValue[
 }
 
 /**
- * The parameters as JSON. A number of a continuous range has a point, and those of a list have the digits of the study file:
- * Python takes `1` for another type than `1.0`, and JavaScript would round a seed beyond 2^53.
+ * The parameters as JSON. Floats always have a decimal point, and choices keep the study file's spelling, because
+ * Python distinguishes `1` from `1.0` and JavaScript would round a seed above 2^53.
  */
 export function paramsJson(space: Space, params: Params): string {
   const members = Object.entries(params).map(

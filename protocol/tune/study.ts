@@ -16,7 +16,7 @@ export interface StudyPlan {
   trials: number
   /** Undefined: every trial runs to its own end. */
   asha: AshaOptions | undefined
-  /** Most trials at a time. 0: as many as there are leases. */
+  /** The limit on concurrent trials. 0: as many as there are leases. */
   parallel: number
   /** How many jobs of a trial may be lost before the trial fails. */
   maxLosses: number
@@ -36,7 +36,6 @@ export interface RungResult extends Report {
   verdict: Verdict
 }
 
-/** A trial of a study. */
 export type Trial = ReturnType<typeof newTrial>
 
 /** Why a study is over. */
@@ -128,7 +127,7 @@ function newTrial(number: number, params: Params) {
     providers: [] as readonly string[],
     /** How many providers it lost, including those that its job replaced by itself. */
     losses: 0,
-    /** How many jobs it lost. Each had already begun again by itself as often as a job does. */
+    /** How many of its jobs were lost, each after using up its own restarts. */
     lostJobs: 0,
     /**
      * By step, ascending. If a step was reported several times, the newest value counts. A step that is repeated after a
@@ -140,7 +139,7 @@ function newTrial(number: number, params: Params) {
     redone: 0,
     /** The step of the last report of its current job. Undefined if there was none. */
     at: undefined as number | undefined,
-    /** Why it ended or is ending, for people. Empty for a completed trial. */
+    /** Why it ended or is ending, for display. Empty for a completed trial. */
     reason: '',
     /** The phase in which a `stopping` trial will end, once its job has ended. */
     ends: undefined as 'stopped' | 'completed' | 'failed' | undefined
@@ -195,7 +194,7 @@ function reported(
   const redone = trial.redone + Math.max(0, Math.min(step, last) - before)
   const change = { attempt, heard: number, at: step, redone, losses: trial.losses + (moved ? 1 : 0) }
   if (reports.length === 0 || step > last) return { ...change, reports: [...reports, { step, value }] }
-  // The same step is reported again, without having been repeated.
+  // A second report for the same step, not a rerun after a loss, so the newer value wins.
   if (step === last && before === last) return { ...change, reports: [...reports.slice(0, -1), { step, value }] }
   return change
 }

@@ -1,4 +1,4 @@
-/** The phases of a trial, with a frozen table of transitions. Only what the table contains can happen. */
+/** The phases of a trial, and the allowed transitions. */
 import { statesOf, transitions } from '../states.ts'
 
 /**
@@ -29,10 +29,8 @@ export const TRIAL_TRANSITIONS = transitions({
  * are final, unless the trial is run again.
  */
 export const TrialPhase = statesOf(TRIAL_TRANSITIONS)
-/** One of the phases above. */
 export type TrialPhase = keyof typeof TrialPhase
 
-/** What moves a trial to another phase. */
 export type TrialEvent = keyof (typeof TRIAL_TRANSITIONS)[TrialPhase]
 
 /** The next phase, or undefined if the event has no effect in this phase. */
