@@ -1,6 +1,7 @@
 /** Shows a summary as a table in the terminal. */
 import { type Column, fits, table, type TableSink } from '../../node/app/format/table.ts'
-import { type Metric, metricOf } from '../sim/metrics/metrics.ts'
+import type { Metric } from '../sim/metrics/metric.ts'
+import { metricOf } from '../sim/metrics/metrics.ts'
 import { formatNumber } from './format.ts'
 import { cellName } from './cells.ts'
 import { LEAST_RUNS } from './estimate.ts'

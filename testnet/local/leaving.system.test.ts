@@ -5,8 +5,9 @@ import { join } from 'node:path'
 import test from 'ava'
 import { type Running, TIMEOUT_MS } from './_running.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
+import { logTail } from './node-process.ts'
 import type { NodePlan } from './plan.ts'
-import { logTail, until } from './process.ts'
+import { until } from './process.ts'
 
 /** Saves only at SIGTERM, in a file and in the job's storage. After a restart it completes a chain of 100,000 hashes. */
 const CHAIN = `

@@ -1,11 +1,7 @@
 /** Starts and ends the node processes of a testnet, each in its own network namespace. */
-import { spawn } from 'node:child_process'
-import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { identify, isAlive, type ProcessId, signalProcess } from '../../node/machine/privileged/host/process-table.ts'
+import { isAlive, type ProcessId, signalProcess } from '../../node/machine/privileged/host/process-table.ts'
 import { TestnetError } from './command.ts'
-import type { NodePlan } from './plan.ts'
 
 /** The entry point of the command `swarm`. */
 export const cliMain = fileURLToPath(new URL('../../node/app/cli/main.ts', import.meta.url))
@@ -25,35 +21,6 @@ export function testnetEnvironment(extra: Record<string, string>): Record<string
  */
 export function inNamespace(namespace: string, argv: string[]): string[] {
   return ['nsenter', `--net=/run/netns/${namespace}`, ...argv]
-}
-
-/**
- * Runs `swarm start` for a node. Its output goes to `<dataDir>/node.log`, and it continues after this process has
- * ended.
- */
-export function startNode(plan: NodePlan, bootstrap: string[]): ProcessId {
-  mkdirSync(plan.dataDir, { recursive: true, mode: 0o700 })
-  const log = openSync(join(plan.dataDir, 'node.log'), 'a', 0o600)
-  const env = testnetEnvironment({
-    ...plan.env,
-    ...(bootstrap.length > 0 ? { SWARM_BOOTSTRAP: bootstrap.join(',') } : {})
-  })
-  const [file, ...args] = inNamespace(plan.namespace, [process.execPath, plan.main ?? cliMain, 'start'])
-  const child = spawn(file ?? 'nsenter', args, { env, stdio: ['ignore', log, log], detached: true })
-  closeSync(log)
-  child.unref()
-  const id = child.pid === undefined ? undefined : identify(child.pid)
-  if (id === undefined) throw new TestnetError('ERR_TESTNET_START', `${plan.name} did not start:\n${logTail(plan)}`)
-  return id
-}
-
-/** The last lines of a node's log, for error messages. */
-export function logTail(plan: NodePlan, lines = 20): string {
-  try {
-    return readFileSync(join(plan.dataDir, 'node.log'), 'utf8').split('\n').slice(-lines).join('\n')
-  } catch {
-    return '(no log)'
-  }
 }
 
 /**

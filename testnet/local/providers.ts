@@ -1,8 +1,15 @@
 /** Waits until requesters find the providers of a testnet. In a young network that takes a moment. */
-import { answer } from '../../node/app/http/client.ts'
+import { answer, type ApiClient } from '../../node/app/http/client.ts'
+import type { NodeStatus } from '../../node/jobs/node.ts'
 import type { NodePlan } from './plan.ts'
 import { until } from './process.ts'
-import type { Testnet } from './testnet.ts'
+
+interface Nodes {
+  nodes: readonly NodePlan[]
+  running: (node: NodePlan) => boolean
+  status: (node: NodePlan) => Promise<NodeStatus | undefined>
+  client: (node: NodePlan) => ApiClient
+}
 
 /** What every provider has. */
 const ANYTHING = {
@@ -23,7 +30,7 @@ const ANYTHING = {
  * @throws TestnetError ERR_TESTNET_TIMEOUT
  */
 export async function waitForProviders(
-  testnet: Testnet,
+  testnet: Nodes,
   requesters: readonly NodePlan[],
   timeoutMs: number
 ): Promise<void> {

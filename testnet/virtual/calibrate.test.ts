@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import test from 'ava'
 import { durationMs, nodeCount } from '../sim/scenario/scenario.ts'
-import type { LevelFigure } from '../sim/validate/levels.ts'
+import type { LevelFigure } from '../sim/validate/check.ts'
 import { outsideTolerance, packageVersions } from './calibrate.ts'
 import { calibrationScenario } from './calibration-scenario.ts'
 import type { Calibration } from '../cli/sim/calibrate.ts'

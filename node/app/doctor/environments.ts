@@ -1,7 +1,7 @@
 /** Checks whether this machine can install what the requirements files of jobs list. */
 import { given } from '../../core/given.ts'
 import { asRoot, TYPED } from '../../core/installation.ts'
-import { whyNoBuilds } from '../../jobs/running/host/environments.ts'
+import { whyNoBuilds } from '../../jobs/running/host/host.ts'
 import { checkOf, fine, warn } from './check.ts'
 import { weakerSandbox } from './sandboxes.ts'
 

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import type { NvidiaGpu } from '../../machine/gpu/nvidia.ts'
+import type { NvidiaGpu } from '../../machine/gpu/nvidia-rows.ts'
 import { driverFindings, driverlessGpus } from './gpu-driver.ts'
 
 test('an NVIDIA GPU without its driver is found, and other devices are left alone', async (t) => {

@@ -4,7 +4,7 @@
  */
 import { copyFile, link, readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Blob, Digest } from '../../../protocol/messages/messages.ts'
+import type { Blob, Digest, JobId } from '../../../protocol/messages/messages.ts'
 import { DIGEST_PATTERN } from '../../../protocol/messages/shape.ts'
 import { type Section, SYNCED } from '../../core/store/database.ts'
 import { Turns } from '../../core/turns.ts'
@@ -18,6 +18,11 @@ const PART_RETENTION_MS = 86_400_000
 interface Owned {
   sizeBytes: number
   sinceAt: number
+}
+
+/** Owner of a provider's blobs of an attempt. */
+export function attemptOwner(job: JobId, attempt: number): string {
+  return `${job}/${attempt}`
 }
 
 /** Call `open` first. Owners are texts like `j-…/1`. */

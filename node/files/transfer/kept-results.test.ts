@@ -10,7 +10,7 @@ import { fetchBlob } from '../blob/fetch.ts'
 import { fetchManifest } from '../blob/fetch-manifest.ts'
 import { LocalSource } from '../blob/source.ts'
 import { blobs, bytes, folder, JOB } from './_network.ts'
-import { attemptOwner } from './result-holder.ts'
+import { attemptOwner } from './blobs.ts'
 import { askToKeep, KeptResults } from './kept-results.ts'
 
 const MIB = 1024 * 1024

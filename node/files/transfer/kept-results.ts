@@ -16,9 +16,8 @@ import { checkKept, type KeptResult, MAX_NOTE_LENGTH } from '../data/kept-result
 import { leftOutOfResult } from '../data/result-notes.ts'
 import { scan } from '../data/scan.ts'
 import { askUntilReady } from './ask.ts'
-import type { BlobStore } from './blobs.ts'
+import { attemptOwner, type BlobStore } from './blobs.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
-import { attemptOwner } from './result-holder.ts'
 import type { KeepRequest } from './wire.ts'
 
 /** How long a request is held open while the result is unpacked. It is shorter than the silence after which a client gives up. */

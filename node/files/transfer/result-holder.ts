@@ -6,7 +6,7 @@ import type { Effect } from '../../../protocol/effects.ts'
 import type { Blob, JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { EmitTo, ReportTo } from '../../network/interpreter/world.ts'
-import type { BlobStore } from './blobs.ts'
+import { attemptOwner, type BlobStore } from './blobs.ts'
 import type { TransferClient } from './client.ts'
 
 type KeepOutputs = Extract<Effect, { type: 'keepOutputs' }>
@@ -19,11 +19,6 @@ const KEEP_MS = 60_000
  * on its way over this disk it would take twice the time and the room.
  */
 const MAX_KEPT_BYTES = 544 * 1024 * 1024
-
-/** Owner of a provider's blobs of an attempt. */
-export function attemptOwner(job: JobId, attempt: number): string {
-  return `${job}/${attempt}`
-}
 
 export interface ResultHolderOptions {
   client: TransferClient

@@ -1,7 +1,9 @@
 /** Names and places of the environments of jobs. An environment is a layer of packages on top of the managed one. */
 import { createHash } from 'node:crypto'
 import { dirname, join } from 'node:path'
+import { readFileSync } from 'node:fs'
 import type { Digest } from '../../../protocol/messages/messages.ts'
+import { LOCK_FILE } from './python-lock.ts'
 import type { PythonEnvironment } from './python.ts'
 
 /** Where a venv or a layer has its modules. */
@@ -21,6 +23,11 @@ export const PROJECT_VARIABLE = 'SWARM_INSTALL_PROJECT'
 /** The default folder for environments of jobs. It is beside the managed environment. */
 export function layersFolder(environment: PythonEnvironment): string {
   return join(dirname(environment.path), 'layers')
+}
+
+/** Names the lock in the names of environments that were made from it. */
+export function lockTag(): string {
+  return `lock-${digestOfText(readFileSync(LOCK_FILE)).slice(0, 8)}`
 }
 
 /**

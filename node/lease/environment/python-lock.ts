@@ -2,9 +2,7 @@
  * The exact packages of the managed environment. They are the same on all providers, so that what a job's requirements
  * lead to does not depend on the day on which a provider was set up. `scripts/lock-python.ts` writes the file.
  */
-import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { digestOfText } from './layer-names.ts'
 
 /** Lines that pip and uv can install, with a hash for each kind of machine. */
 export const LOCK_FILE: string = fileURLToPath(new URL('python-lock.txt', import.meta.url))
@@ -16,9 +14,4 @@ export const LOCKED_ARCHITECTURES: readonly string[] = ['x86_64', 'aarch64']
 /** Whether the lock has wheels for a machine. */
 export function isLocked(pythonMinor: string, arch: string): boolean {
   return LOCKED_PYTHONS.includes(pythonMinor) && LOCKED_ARCHITECTURES.includes(arch)
-}
-
-/** Names the lock in the names of environments that were made from it. */
-export function lockTag(): string {
-  return `lock-${digestOfText(readFileSync(LOCK_FILE)).slice(0, 8)}`
 }

@@ -3,7 +3,7 @@
  * of a core on machines whose driver does not stay loaded. One prints the values of all GPUs, the other their processes.
  */
 import type { Clock } from '../../core/clock.ts'
-import type { NvidiaGpu } from '../../machine/gpu/nvidia.ts'
+import type { NvidiaGpu } from '../../machine/gpu/nvidia-rows.ts'
 import { EndlessProgram } from './endless-program.ts'
 import type { GpuProcess, GpuSample, GpuSamples } from './samples.ts'
 import { GPU_FIELDS, type GpuRow, type InstanceProcess, parseGpuRow, ProcessReader } from './smi-output.ts'

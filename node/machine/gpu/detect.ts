@@ -2,7 +2,8 @@
 import { readdir, readFile, readlink } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { type AmdGpu, type AmdPlaces, detectAmd } from './amd.ts'
-import { detectNvidia, type NvidiaGpu, type NvidiaPlaces } from './nvidia.ts'
+import type { NvidiaGpu } from './nvidia-rows.ts'
+import { detectNvidia, type NvidiaPlaces } from './nvidia.ts'
 
 export interface GpuReport {
   gpus: NvidiaGpu[]

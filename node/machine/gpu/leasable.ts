@@ -3,7 +3,7 @@ import { gpuClass, marketedGb } from '../../../protocol/fit/gpu-grammar.ts'
 import type { UnitId } from '../../../protocol/messages/messages.ts'
 import type { GpuDevice } from '../privileged/verbs.ts'
 import type { AmdGpu } from './amd.ts'
-import type { NvidiaGpu } from './nvidia.ts'
+import type { NvidiaGpu } from './nvidia-rows.ts'
 
 /** A GPU or a MIG slice that makes one unit. */
 export interface Gpu {

@@ -5,7 +5,7 @@ import { dirname, resolve } from 'node:path'
 import { allocationProblems, readAllocation } from './allocation.ts'
 import type { AmdGpu } from './amd.ts'
 import { detectGpus } from './detect.ts'
-import type { NvidiaGpu } from './nvidia.ts'
+import type { NvidiaGpu } from './nvidia-rows.ts'
 import { makeUnits, type Units, type UnitSettings } from './units.ts'
 import { assignedGpus, gpusWith, visibleGpus } from './visible.ts'
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
 import type { AmdGpu } from './amd.ts'
-import type { NvidiaGpu } from './nvidia.ts'
+import type { NvidiaGpu } from './nvidia-rows.ts'
 import { makeUnits } from './units.ts'
 import { assignedGpus, visibleGpus } from './visible.ts'
 

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import type { UnitId } from '../../../protocol/messages/messages.ts'
 import { namesIn, readText } from '../privileged/host/read.ts'
 import type { AmdGpu } from './amd.ts'
-import type { NvidiaGpu } from './nvidia.ts'
+import type { NvidiaGpu } from './nvidia-rows.ts'
 
 export interface VisibleGpus {
   /** GPUs and MIG slices, in the order in which programs see them. */

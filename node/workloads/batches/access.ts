@@ -14,21 +14,12 @@ import type { Place } from '../serving/gateway/spare.ts'
 import type { Served } from '../serving/gateway/target.ts'
 import type { BatchView } from '../serving/setup.ts'
 import type { ShownBatches } from '../serving/shown-batches.ts'
-import type { Admission, Way } from './line-run.ts'
+import type { Admission, LineAnswer, Way } from './line-run.ts'
 
 /** A service that was stopped is looked for so often, since its user may start it again. */
 const LOOK_MS = 1000
 /** A limit of a key is looked at again after this time, because its owner can change it. */
 const LIMIT_MS = 60_000
-
-/** What a replica has answered. */
-export interface LineAnswer {
-  status: number
-  body: Buffer
-  tokens: Tokens
-  /** The replica asks for so much patience. */
-  retryAfterMs?: number
-}
 
 export interface AccessOptions {
   /** Such as `/v1/chat/completions`. */

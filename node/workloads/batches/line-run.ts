@@ -4,7 +4,7 @@ import { Queue } from '../../core/turns.ts'
 import { fieldsIn } from '../../core/text/json.ts'
 import { errorBody } from '../base/api-errors.ts'
 import { isFull } from '../base/replicas/connections.ts'
-import type { LineAnswer } from './access.ts'
+import type { Tokens } from '../serving/guest.ts'
 import type { Ask } from './input.ts'
 import type { Result } from './results.ts'
 
@@ -17,6 +17,15 @@ const [FIRST_WAIT_MS, MAX_WAIT_MS] = [500, 60_000]
 /** A line that has lost so many replicas may be why they end. From then on only one such line is asked at a time. */
 const SUSPICIOUS = 2
 const MAX_LOSSES = 5
+
+/** What a replica has answered. */
+export interface LineAnswer {
+  status: number
+  body: Buffer
+  tokens: Tokens
+  /** The replica asks for so much patience. */
+  retryAfterMs?: number
+}
 
 /** A place at a replica for one question. */
 export interface Admission {

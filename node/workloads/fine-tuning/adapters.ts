@@ -6,11 +6,11 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { linkOrCopy } from '../../core/disk/hard-link.ts'
+import type { SwarmNode } from '../../jobs/node.ts'
 import { Connections } from '../base/replicas/connections.ts'
 import type { Services } from '../serving/services.ts'
 import { ReplicaState, type ReplicaView } from '../base/replicas/plan.ts'
 import { type ServiceSetup, TuningEngine } from '../serving/setup.ts'
-import type { FineTuning, FineTuningOptions } from './fine-tuning.ts'
 import { type Loading, loadAdapter } from './engines.ts'
 import { sendFolder } from './send-folder.ts'
 import { PeopleError } from '../../jobs/people/errors.ts'
@@ -20,10 +20,18 @@ const RETRY_MS = 5_000
 const LOAD_MS = 600_000
 
 export type TunedServices = Pick<Services, 'get' | 'setups' | 'wait'>
+export type AdapterNode = Pick<SwarmNode, 'attach' | 'openPort' | 'datasetRules'>
+
+/** The fine-tuning jobs that produce the adapters. */
+interface AdapterSource {
+  opened: () => Promise<unknown>
+  adaptersOf: (setup: ServiceSetup) => Map<string, string>
+  onRefused: (model: string, reason: string) => void
+}
 
 export class Adapters {
-  readonly #tuning: Pick<FineTuning, 'adaptersOf' | 'onRefused' | 'opened'>
-  readonly #node: FineTuningOptions['node']
+  readonly #tuning: AdapterSource
+  readonly #node: AdapterNode
   readonly #services: TunedServices
   /** Folder for the data sets of engines that only read adapters when they start. */
   readonly #served: string
@@ -45,8 +53,8 @@ export class Adapters {
   #changed = new AbortController()
 
   constructor(
-    tuning: Pick<FineTuning, 'adaptersOf' | 'onRefused' | 'opened'>,
-    { node, services }: FineTuningOptions,
+    tuning: AdapterSource,
+    { node, services }: { node: AdapterNode; services: TunedServices },
     served: string
   ) {
     this.#tuning = tuning

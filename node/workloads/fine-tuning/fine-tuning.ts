@@ -5,9 +5,8 @@ import { type ClientFiles, newId, nowS } from '../client-files/client-files.ts'
 import { createdMsOf, nextCreatedMs } from '../client-files/creation-order.ts'
 import { RefusedError } from '../base/api-errors.ts'
 import { Workloads } from '../base/workloads.ts'
-import type { SwarmNode } from '../../jobs/node.ts'
 import type { ServiceSetup } from '../serving/setup.ts'
-import { Adapters, type TunedServices } from './adapters.ts'
+import { type AdapterNode, Adapters, type TunedServices } from './adapters.ts'
 import type { CreateRequest } from './create-request.ts'
 import { JobFolder } from './job-folder.ts'
 import type { TrainingNode } from './training.ts'
@@ -15,7 +14,7 @@ import { hasEnded, type TuningJob, type TuningRecord, TuningStatus } from './tun
 import { TuningRun } from './tuning-run.ts'
 
 export interface FineTuningOptions {
-  node: TrainingNode & Pick<SwarmNode, 'attach' | 'openPort' | 'datasetRules'>
+  node: TrainingNode & AdapterNode
   services: TunedServices
   files: ClientFiles
   dataDir: string

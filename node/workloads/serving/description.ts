@@ -2,7 +2,9 @@
 import { isHubAddress, parseHubAddress } from '../../files/models/address.ts'
 import type { Refusal } from '../base/api-errors.ts'
 import { spent } from '../base/replicas/budget.ts'
-import type { Service } from './service.ts'
+import type { ReplicaSet } from '../base/replicas/replica-set.ts'
+import type { Spare } from './gateway/spare.ts'
+import type { Scaler } from './scaling/scaler.ts'
 import { ReplicaState } from '../base/replicas/plan.ts'
 import { isResting, type ServiceSetup, type ServiceView } from './setup.ts'
 import { isTuned, modelsOf } from './setup-changes.ts'
@@ -13,7 +15,15 @@ const LOADING_RETRY_MS = 5_000
 const NO_ROOM =
   'no provider has room for the new version alongside the old one: run the command again with `--replace` to stop the old one first, with a short downtime'
 
-type Described = Pick<Service, 'setup' | 'spare' | 'models' | 'replicas' | 'scaler' | 'trouble' | 'version'>
+interface Described {
+  setup: ServiceSetup
+  spare: Spare
+  models: string[]
+  replicas: ReplicaSet
+  scaler: Scaler
+  trouble: string
+  version: number
+}
 
 export function viewOf(service: Described, origin: string): ServiceView {
   const { setup, models, replicas, scaler, spare, version } = service

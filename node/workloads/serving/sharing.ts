@@ -1,17 +1,24 @@
 /** Lets other people use the services of this node, and this node use theirs. */
 import type { SwarmNode } from '../../jobs/node.ts'
-import type { Access, Listener } from './address.ts'
+import type { Access, Listener, ServiceAddress } from './address.ts'
 import { WorkloadError } from '../base/errors.ts'
 import type { KeyPlan } from './guest.ts'
+import type { JoinedServices } from './joined-services.ts'
 import type { JoinedView } from './joined.ts'
 import type { KeyView } from './keys.ts'
-import type { Services } from './services.ts'
+
+interface SharedServices {
+  address: ServiceAddress
+  joined: JoinedServices
+  names: () => Promise<string[]>
+  settleAddress: () => Promise<void>
+}
 
 export class Sharing {
-  readonly #services: Services
+  readonly #services: SharedServices
   readonly #node: Pick<SwarmNode, 'invited'>
 
-  constructor(services: Services, node: Pick<SwarmNode, 'invited'>) {
+  constructor(services: SharedServices, node: Pick<SwarmNode, 'invited'>) {
     this.#services = services
     this.#node = node
   }

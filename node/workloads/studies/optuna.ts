@@ -8,10 +8,9 @@ import { createInterface, type Interface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { SwarmError } from '../../../protocol/errors.ts'
 import type { Params } from '../../../protocol/tune/space.ts'
-import { type Trial, lastValue } from '../../../protocol/tune/study.ts'
+import { lastValue, type StudyPlan, type Trial } from '../../../protocol/tune/study.ts'
 import { isOver } from '../../../protocol/tune/trial-phases.ts'
 import { ensureOptuna } from './environment.ts'
-import type { Searcher, SearcherOptions } from './searcher-queue.ts'
 
 const SCRIPT = fileURLToPath(new URL('optuna.py', import.meta.url))
 
@@ -22,6 +21,26 @@ interface Response {
   params?: Params
   error?: string
   missing?: string
+}
+
+/** Proposes points and learns from results. The caller must wait for each call before the next one. */
+export interface Searcher {
+  /** The point for trial `number`, counted from 0. Undefined if there are no more points. */
+  ask: (number: number) => Promise<Params | undefined>
+  /** Takes the result of a trial that has ended. */
+  tell: (trial: Trial) => Promise<void>
+  close: () => Promise<void>
+}
+
+export interface SearcherOptions {
+  plan: StudyPlan
+  /** All earlier trials, including those that still run. */
+  trials: readonly Trial[]
+  /** Python from which Optuna's environment is made. Default: the first suitable one */
+  python?: string | undefined
+  onProgress: (line: string) => void
+  /** Cancels the start, which then fails with the signal's reason. */
+  signal?: AbortSignal
 }
 
 /** Starts Optuna and passes on all earlier trials. @throws EnvironmentError, SwarmError */

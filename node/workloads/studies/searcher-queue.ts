@@ -4,26 +4,7 @@ import type { Params } from '../../../protocol/tune/space.ts'
 import type { Study, StudyPlan, Trial } from '../../../protocol/tune/study.ts'
 import { isOver } from '../../../protocol/tune/trial-phases.ts'
 import { Queue } from '../../core/turns.ts'
-
-/** Proposes points and learns from results. The caller must wait for each call before the next one. */
-export interface Searcher {
-  /** The point for trial `number`, counted from 0. Undefined if there are no more points. */
-  ask: (number: number) => Promise<Params | undefined>
-  /** Takes the result of a trial that has ended. */
-  tell: (trial: Trial) => Promise<void>
-  close: () => Promise<void>
-}
-
-export interface SearcherOptions {
-  plan: StudyPlan
-  /** All earlier trials, including those that still run. */
-  trials: readonly Trial[]
-  /** Python from which Optuna's environment is made. Default: the first suitable one */
-  python?: string | undefined
-  onProgress: (line: string) => void
-  /** Cancels the start, which then fails with the signal's reason. */
-  signal?: AbortSignal
-}
+import type { Searcher } from './optuna.ts'
 
 export interface SearcherQueueOptions {
   plan: StudyPlan

@@ -4,7 +4,12 @@ import { decodeRecords, encodeRecords } from '../../../protocol/journal.ts'
 import { applyStudy, EMPTY_STUDY, nextTasks, type Study, type StudyRecord } from '../../../protocol/tune/study.ts'
 import { Journal } from '../base/journal.ts'
 import { TrialPace } from './pace.ts'
-import type { TrialTimes } from './view.ts'
+
+/** When a trial began and ended. The protocol's state has no times. */
+export interface TrialTimes {
+  startedAt?: number
+  endedAt?: number
+}
 
 /** Writes records to the journal first, and then applies them. A study that is killed continues from its journal. */
 export class StudyLog {

@@ -2,7 +2,7 @@
 import { bestTrial, lastValue, type StudyPlan, type Trial, trialsInAll } from '../../../protocol/tune/study.ts'
 import type { ProgramJob } from '../base/program-job.ts'
 import { given } from '../../core/given.ts'
-import type { StudyLog } from './study-log.ts'
+import type { StudyLog, TrialTimes } from './study-log.ts'
 
 /** The content of `study.json`. The folder also has a journal, which `StudyLog` writes. */
 export interface StudySetup {
@@ -71,12 +71,6 @@ export interface StudyView
   steps: number
   /** Grows with every change, so that `wait` can wait for the next one. */
   version: number
-}
-
-/** When a trial began and ended. The protocol's state has no times. */
-export interface TrialTimes {
-  startedAt?: number
-  endedAt?: number
 }
 
 /** What is neither in the setup of a study nor in its journal. */

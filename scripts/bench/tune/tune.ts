@@ -6,8 +6,7 @@
  * of different speed.
  */
 import { ensureOptuna } from '../../../node/workloads/studies/environment.ts'
-import { openOptuna } from '../../../node/workloads/studies/optuna.ts'
-import type { Searcher } from '../../../node/workloads/studies/searcher-queue.ts'
+import { openOptuna, type Searcher } from '../../../node/workloads/studies/optuna.ts'
 import { createRng } from '../../../protocol/rng.ts'
 import { powerLaw, simulateStudy, type StudyRun, type StudyWorld } from '../../../protocol/tune/_simulate.ts'
 import { plainPoint } from '../../../protocol/tune/searcher.ts'

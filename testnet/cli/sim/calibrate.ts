@@ -3,7 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { table } from '../../../node/app/format/table.ts'
 import type { Output, Sink } from '../../../node/app/terminal/output.ts'
-import type { LevelFigure } from '../../sim/validate/levels.ts'
+import type { LevelFigure } from '../../sim/validate/check.ts'
 import { runAction, FOUND_EXIT_CODE } from './action.ts'
 import {
   compareModels,

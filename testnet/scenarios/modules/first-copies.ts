@@ -4,7 +4,7 @@
  *
  * Unlike `gossip_latency`, this also counts nodes that were offline when the message was published.
  */
-import type { Metric } from '../../sim/metrics/metrics.ts'
+import type { Metric } from '../../sim/metrics/metric.ts'
 import type { Observer } from '../../sim/scenario/modules.ts'
 
 const METRICS: Record<string, Metric> = {

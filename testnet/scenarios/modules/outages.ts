@@ -2,7 +2,7 @@
  * An observer module that measures how long nodes stay offline, and which part of all nodes is offline. In a scenario:
  * `modules: { observer: modules/outages.ts }`
  */
-import type { Metric } from '../../sim/metrics/metrics.ts'
+import type { Metric } from '../../sim/metrics/metric.ts'
 import type { Observer } from '../../sim/scenario/modules.ts'
 
 const METRICS: Record<string, Metric> = {

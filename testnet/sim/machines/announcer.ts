@@ -8,7 +8,7 @@ import type { ResourceAdvert } from '../../../protocol/messages/messages.ts'
 import type { World } from '../part.ts'
 import { Purpose } from '../math/random.ts'
 import type { Directory } from './directory.ts'
-import type { Adverts } from './host.ts'
+import type { Adverts } from './node.ts'
 import { REPAIR_MS } from './times.ts'
 
 /** Keeps the adverts of all providers in the directory. */

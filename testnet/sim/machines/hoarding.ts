@@ -2,8 +2,7 @@
 import { HOLD_TTL_MS } from '../../../protocol/limits.ts'
 import { named, specOf } from '../workload/jobs.ts'
 import type { Directory } from './directory.ts'
-import type { Host } from './host.ts'
-import type { MachineNode } from './node.ts'
+import type { Host, MachineNode } from './node.ts'
 import type { Offers } from './offers.ts'
 
 /** Its job numbers begin here, far above those of real jobs. */

@@ -5,8 +5,7 @@ import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { Message } from '../../../protocol/messages/messages.ts'
 import type { PeerRecord } from '../../../protocol/peer.ts'
 import type { Kernel } from '../kernel.ts'
-import type { NodeLog } from './host.ts'
-import type { MachineNode, Packet } from './node.ts'
+import type { MachineNode, NodeLog, Packet } from './node.ts'
 import { EPOCH_AT } from './times.ts'
 
 /**

@@ -4,8 +4,7 @@
  */
 import type { Effect } from '../../../protocol/effects.ts'
 import type { Directory } from './directory.ts'
-import type { Host } from './host.ts'
-import type { MachineNode } from './node.ts'
+import type { Host, MachineNode } from './node.ts'
 import type { Offers } from './offers.ts'
 import { peerName } from './peers.ts'
 

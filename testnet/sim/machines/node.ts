@@ -3,21 +3,23 @@
  * after their turn. A crash keeps what is on disk and loses the rest. A hanging node handles nothing until it resumes.
  */
 import { Driver } from '../../../protocol/driver.ts'
-import type { Effect } from '../../../protocol/effects.ts'
+import type { Effect, SwarmEvent } from '../../../protocol/effects.ts'
 import type { Input } from '../../../protocol/inputs.ts'
 import type { Moment, PeerOptions } from '../../../protocol/machine.ts'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import { MAX_SKEW_MS, HEARTBEAT_EVERY_MS, MESSAGE_TTL_MS } from '../../../protocol/limits.ts'
-import type { Heartbeat, Message, PeerId, Signed } from '../../../protocol/messages/messages.ts'
+import type { Heartbeat, Message, PeerId, ResourceAdvert, Signed } from '../../../protocol/messages/messages.ts'
 import type { PeerMachine, PeerMachineOptions, PeerRecord, PeerState } from '../../../protocol/peer.ts'
 import { createPeer } from '../../../protocol/peer.ts'
 import type { Ledger } from '../../../protocol/reputation/ledger.ts'
-import type { Host } from './host.ts'
+import type { Kernel } from '../kernel.ts'
+import type { World } from '../part.ts'
 import { Journal } from './journal.ts'
+import type { Programs } from './programs.ts'
 import { SimRng } from './rng.ts'
 import { Sandbox } from './sandbox.ts'
 import { Steady } from './steady.ts'
-import type { TimedLease } from './timers.ts'
+import type { TimedLease, TimerTable } from './timers.ts'
 import { EPOCH_AT, JOURNAL_MS } from './times.ts'
 
 /** A message between two nodes. */
@@ -32,6 +34,49 @@ export interface Packet {
 
 /** Creates a node's machine: the real one, or a misbehaving one around it. */
 export type MachineFactory = (options: PeerMachineOptions) => PeerMachine
+
+/** Writes the event logs of all nodes. */
+export interface NodeLog {
+  emit(node: MachineNode, event: SwarmEvent): void
+  written(node: MachineNode, records: readonly PeerRecord[], input: number): void
+  received(node: MachineNode, packet: Packet): void
+}
+
+/** The adverts of all nodes. */
+export interface Adverts {
+  advertise(node: number, advert: ResourceAdvert): void
+  /** When a node last started. */
+  beganAt(node: number): number
+  /** When a node that has been idle since its start announces itself next; undefined if it offers nothing. */
+  next(node: number): number | undefined
+}
+
+/** The run, as the nodes see it. */
+export interface Host {
+  readonly kernel: Kernel
+  readonly world: World
+  readonly timers: TimerTable
+  readonly log: NodeLog
+  readonly adverts: Adverts
+  readonly programs: Programs
+  /** Inputs that machines have handled so far. */
+  turns: number
+  send(from: MachineNode, to: PeerId, body: Message, ttlMs: number): void
+  /** Sends the same message to several peers. */
+  sendToAll(from: MachineNode, to: readonly PeerId[], body: Message, ttlMs: number): void
+  publish(from: MachineNode, topics: readonly string[], body: Message, ttlMs: number): void
+  lookup(node: MachineNode, effect: Extract<Effect, { type: 'lookup' }>): void
+  /** Calls the node's `written` at this time. */
+  wake(node: MachineNode, atMs: number): void
+  /** Calls `then` after a delay, unless the node has stopped by then. */
+  later(node: MachineNode, afterMs: number, then: () => void): void
+  /** A node's machine, created if there is none. */
+  machine(node: number): MachineNode
+  /** A node's current peer id. */
+  peerId(node: number): PeerId
+  /** The running node of a peer; undefined if it has stopped or was replaced. */
+  peer(id: PeerId): MachineNode | undefined
+}
 
 export interface NodeOptions {
   index: number

@@ -10,8 +10,7 @@ import type { NodeClass } from '../scenario/scenario.ts'
 import { exchangeMs, lineBytesPerMs, withExchange } from '../workload/exchange.ts'
 import type { JobPlan } from '../workload/jobs.ts'
 import type { TrueSpeeds } from '../workload/true-speeds.ts'
-import type { Host } from './host.ts'
-import type { MachineNode } from './node.ts'
+import type { WorkHost, WorkNode } from './work-host.ts'
 
 /** The work of one job. Progress is in ms of work with all its nodes. */
 interface JobWork {
@@ -31,7 +30,7 @@ interface JobWork {
 interface Program {
   work: JobWork
   lease: LeaseKey
-  node: MachineNode
+  node: WorkNode
   /** Members that work, the lead first. */
   members: PeerId[]
   /** Progress at `since`, how much of it is saved, and the speed from then on. */
@@ -58,7 +57,7 @@ const STEP_MS = 100
 const SUCCEEDED = outcomeOf(EndCause.succeeded, '')
 
 export class Programs {
-  #host: Host
+  #host: WorkHost
   #metrics: Recorder
   #speeds: TrueSpeeds | undefined
   #works = new Map<JobId, JobWork>()
@@ -66,7 +65,7 @@ export class Programs {
   #byPeer = new Map<PeerId, Set<Program>>()
 
   /** @param speeds how fast programs are at each node; undefined if they are equally fast everywhere */
-  constructor(host: Host, metrics: Recorder, speeds?: TrueSpeeds) {
+  constructor(host: WorkHost, metrics: Recorder, speeds?: TrueSpeeds) {
     this.#host = host
     this.#metrics = metrics
     this.#speeds = speeds
@@ -87,7 +86,7 @@ export class Programs {
   }
 
   /** Starts a program from the last checkpoint, if a member that has it is online. */
-  start(node: MachineNode, { lease, members }: { lease: LeaseKey; members: PeerId[] }, done: Program['done']): void {
+  start(node: WorkNode, { lease, members }: { lease: LeaseKey; members: PeerId[] }, done: Program['done']): void {
     const job = lease.slice(0, lease.lastIndexOf('/'))
     const work = this.#works.get(job)
     if (work === undefined) return

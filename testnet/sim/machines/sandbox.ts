@@ -5,9 +5,8 @@ import type { Effect, LeaseKey } from '../../../protocol/effects.ts'
 import type { Report } from '../../../protocol/inputs.ts'
 import { EndCause, type Output, type PeerId } from '../../../protocol/messages/messages.ts'
 import { WorkTable } from '../../../protocol/simulate/work-table.ts'
-import type { Host } from './host.ts'
-import type { MachineNode } from './node.ts'
 import type { Tunnel } from '../net/routes.ts'
+import type { Programs } from './programs.ts'
 import {
   APART_MS,
   HEAD_LISTENING_MS,
@@ -20,6 +19,7 @@ import {
   TUNNEL_MS,
   WORKER_READY_MS
 } from './times.ts'
+import type { WorkHost, WorkNode } from './work-host.ts'
 
 /** Each time is drawn between 0.85 and 1.3 times its median; both are in thousandths. */
 const SPREAD_LEAST = 850
@@ -27,13 +27,13 @@ const SPREAD = 450
 
 /** The work of one node. It is removed when the node restarts. */
 export class Sandbox {
-  #node: MachineNode
-  #host: Host
+  #node: WorkNode
+  #host: WorkHost & { programs: Programs }
   #works: WorkTable
   /** Whether its node offers units that it does not have, so that preparing them fails. */
   isLiar = false
 
-  constructor(node: MachineNode, host: Host) {
+  constructor(node: WorkNode, host: WorkHost & { programs: Programs }) {
     this.#node = node
     this.#host = host
     this.#works = new WorkTable(node.self, (name) => ({ sha256: name, sizeBytes: OUTPUT_BYTES }))

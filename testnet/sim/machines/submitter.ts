@@ -7,7 +7,7 @@ import { exchangeMs, lineBytesPerMs } from '../workload/exchange.ts'
 import type { TrueSpeeds } from '../workload/true-speeds.ts'
 import type { Role } from './adversaries.ts'
 import type { Directory } from './directory.ts'
-import type { Host } from './host.ts'
+import type { Host } from './node.ts'
 import type { Offers } from './offers.ts'
 import type { PastRuns } from './past-runs.ts'
 

@@ -1,6 +1,7 @@
 /** Records the metrics of a run. It accepts only names of `METRICS`, and gives plain data at the end. */
 import { Digest } from './digest.ts'
-import { METRICS, type Metric, metricOf, type MetricKind } from './metrics.ts'
+import type { Metric, MetricKind } from './metric.ts'
+import { METRICS, metricOf } from './metrics.ts'
 import type { Recorder } from './recorder.ts'
 import type { MetricValues, SeriesValue } from './values.ts'
 import { SwarmError } from '../../../protocol/errors.ts'

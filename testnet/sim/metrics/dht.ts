@@ -2,7 +2,7 @@
  * Metrics of the Kademlia model. Depth, rounds and requests of a look-up are three different numbers, which
  * publications often confuse.
  */
-import type { Metric } from './metrics.ts'
+import type { Metric } from './metric.ts'
 
 /** The part of `METRICS` for the DHT. */
 export const DHT_METRICS = {

@@ -1,5 +1,5 @@
 /** Metrics of the GossipSub model. */
-import type { Metric } from './metrics.ts'
+import type { Metric } from './metric.ts'
 
 /** The part of `METRICS` for gossip. */
 export const GOSSIP_METRICS = {

@@ -1,5 +1,5 @@
 /** Metrics of Swarm's own protocol: offers, jobs, failure detection, partitions and rewards. */
-import type { Metric } from './metrics.ts'
+import type { Metric } from './metric.ts'
 
 /** The part of `METRICS` for jobs and leases. */
 export const MACHINE_METRICS = {

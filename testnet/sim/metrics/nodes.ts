@@ -1,5 +1,5 @@
 /** Metrics of the nodes and the network, whatever runs on them. The world records them. */
-import type { Metric } from './metrics.ts'
+import type { Metric } from './metric.ts'
 
 /** The part of `METRICS` for nodes and network. */
 export const NODE_METRICS = {

@@ -1,6 +1,6 @@
 /** The metrics of one run as plain data, for files and for other threads. */
 
-import type { Metric } from './metrics.ts'
+import type { Metric } from './metric.ts'
 
 /** The values of a distribution in the measured phase. If `n` is 0 the others are null, because JSON has no NaN. */
 export interface DistributionValue {

@@ -6,7 +6,7 @@
 import type { ReceivedBid } from '../../../protocol/market/bid.ts'
 import type { MarketView, Ranker } from '../../../protocol/market/ranker.ts'
 import type { Requirements } from '../../../protocol/messages/messages.ts'
-import type { Metric } from '../metrics/metrics.ts'
+import type { Metric } from '../metrics/metric.ts'
 import type { Stream } from '../math/random.ts'
 
 /** How a node went offline or came back, as in a schedule. */

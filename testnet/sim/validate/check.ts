@@ -2,7 +2,6 @@
  * One row of the validation: a published figure or a theorem, our experiment, and the allowed difference between the
  * two.
  */
-import type { Levels } from './levels.ts'
 
 /** The result of an experiment. */
 export interface Answer {
@@ -17,6 +16,28 @@ export interface Answer {
 export interface ScenarioHash {
   hash: string
   part: number
+}
+
+/** One figure, measured at two levels. */
+export interface LevelFigure {
+  /** For example `lookup_rpcs mean`. */
+  figure: string
+  unit: string
+  /** `ours` is from the level that is checked, `theirs` from the more realistic one. */
+  ours: number | null
+  theirs: number | null
+  /** ours / theirs - 1. */
+  difference: number | null
+  /** Largest allowed difference. Without it the figure is only shown. */
+  tolerance?: number
+}
+
+/** The comparisons that `sim calibrate` makes. */
+export interface Levels {
+  models: (seed: number) => Promise<readonly LevelFigure[]>
+  processes: (seed: number) => Promise<readonly LevelFigure[]>
+  /** Why real processes cannot run on this machine. Undefined if they can. */
+  whyNoProcesses: string | undefined
 }
 
 /** Things that some rows need and that are not available on every machine. */

@@ -1,6 +1,6 @@
 import test from 'ava'
-import { answerCheck, NOT_MEASURED } from './check.ts'
-import { judge, type LevelFigure, levelChecks } from './levels.ts'
+import { answerCheck, type LevelFigure, NOT_MEASURED } from './check.ts'
+import { judge, levelChecks } from './levels.ts'
 
 function figure(ours: number | null, theirs: number | null, tolerance?: number): LevelFigure {
   const difference = ours === null || theirs === null ? null : ours / theirs - 1

@@ -2,30 +2,8 @@
  * V18 compares the models with real libp2p in virtual time. V19 compares the latter with real processes. Both need
  * packages that the simulator does not import, so the caller of the validation passes the comparisons in.
  */
-import type { Check, Answer } from './check.ts'
+import type { Answer, Check, LevelFigure } from './check.ts'
 import { digits } from './check.ts'
-
-/** One figure, measured at two levels. */
-export interface LevelFigure {
-  /** For example `lookup_rpcs mean`. */
-  figure: string
-  unit: string
-  /** `ours` is from the level that is checked, `theirs` from the more realistic one. */
-  ours: number | null
-  theirs: number | null
-  /** ours / theirs - 1. */
-  difference: number | null
-  /** Largest allowed difference. Without it the figure is only shown. */
-  tolerance?: number
-}
-
-/** The comparisons that `sim calibrate` makes. */
-export interface Levels {
-  models: (seed: number) => Promise<readonly LevelFigure[]>
-  processes: (seed: number) => Promise<readonly LevelFigure[]>
-  /** Why real processes cannot run on this machine. Undefined if they can. */
-  whyNoProcesses: string | undefined
-}
 
 const NOT_AVAILABLE = 'real libp2p is not part of the simulator: `swarm-testnet sim validate` hands it in'
 

@@ -7,7 +7,7 @@ import { execa } from 'execa'
 import { listen } from '../../web/_server.ts'
 import { blobs, bytes, folder, JOB, startNetwork } from '../_network.ts'
 import { ask } from '../ask.ts'
-import { attemptOwner } from '../result-holder.ts'
+import { attemptOwner } from '../blobs.ts'
 import { Listing, Messages, Reply } from './messages.ts'
 import { DirectUploads } from './provider.ts'
 

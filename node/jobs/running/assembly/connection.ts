@@ -16,8 +16,7 @@ import { ReachWatch } from '../reach-watch.ts'
 import { createTunnelRelays } from '../tunnel-relays.ts'
 import { TwinWatch } from '../../../network/twin.ts'
 import type { MeetingPoints } from '../../../lease/work/parts/network.ts'
-import type { InterpreterLink } from './interpreter.ts'
-import type { Foundation } from './foundation.ts'
+import type { Foundation, InterpreterLink } from './foundation.ts'
 import { addOwnNetworks } from '../../../machine/egress/own-networks.ts'
 
 /** Makes these parts. They do not listen yet. */

@@ -1,5 +1,6 @@
 /** What every other part of a node stands on: its store, its key, its log, and what this machine can do. */
 import { join } from 'node:path'
+import type { PeerState } from '../../../../protocol/peer.ts'
 import { systemClock } from '../../../core/clock.ts'
 import { leaveFree } from '../../../core/disk/disk-space.ts'
 import { publicName } from '../../../core/text/public-name.ts'
@@ -7,6 +8,7 @@ import { checkNotStray, type ClosedNetwork, knownNetwork } from '../../../core/n
 import type { Config } from '../../../core/config/index.ts'
 import { membershipIn } from '../../../core/config/membership.ts'
 import { type ProjectKey, readProjectKey } from '../../../core/config/project-key.ts'
+import type { EmitTo, ReportTo } from '../../../network/interpreter/world.ts'
 import type { NodeOverrides } from './overrides.ts'
 import { EventLog } from '../../../core/events/events.ts'
 import { MachineUsage } from '../../../core/usage/machine.ts'
@@ -107,4 +109,14 @@ export type Foundation = Awaited<ReturnType<typeof layFoundation>>
 /** The closed network of a project or a join token, whose nodes have no invitation to it. */
 function networkOf(key: Pick<ProjectKey, 'secret'> | undefined): ClosedNetwork | undefined {
   return key?.secret === undefined ? undefined : { secret: Buffer.from(key.secret, 'base64url'), addresses: [] }
+}
+
+/**
+ * What parts of a node ask of its interpreter. It needs most of them itself and is made after them, so they get this in its
+ * place. Nothing of it may be called before the interpreter exists.
+ */
+export interface InterpreterLink {
+  stateOf: () => PeerState
+  report: ReportTo
+  emit: EmitTo
 }

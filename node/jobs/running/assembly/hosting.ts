@@ -4,10 +4,9 @@ import { Hosting, type HostingOptions } from '../host/hosting.ts'
 import { hostWork } from '../host/work.ts'
 import type { Connection } from './connection.ts'
 import type { Exchange } from './exchange.ts'
-import type { Foundation } from './foundation.ts'
+import type { Foundation, InterpreterLink } from './foundation.ts'
 import type { Records } from './records.ts'
 import { leasedUnits } from '../views.ts'
-import type { InterpreterLink } from './interpreter.ts'
 import type { NodeOverrides } from './overrides.ts'
 
 export async function openHosting(

@@ -10,21 +10,11 @@ import type { PeopleNode } from '../../people/people-node.ts'
 import type { Hosting } from '../host/hosting.ts'
 import type { Connection } from './connection.ts'
 import type { Exchange } from './exchange.ts'
-import type { Foundation } from './foundation.ts'
+import type { Foundation, InterpreterLink } from './foundation.ts'
 import type { Records } from './records.ts'
 import { LateMessages } from '../late-messages.ts'
 import { Waiters } from '../waiters.ts'
-import { assertNever, type EmitTo, type ReportTo, type TransferEffect } from '../../../network/interpreter/world.ts'
-
-/**
- * What parts of a node ask of its interpreter. It needs most of them itself and is made after them, so they get this in its
- * place. Nothing of it may be called before the interpreter exists.
- */
-export interface InterpreterLink {
-  stateOf: () => PeerState
-  report: ReportTo
-  emit: EmitTo
-}
+import { assertNever, type TransferEffect } from '../../../network/interpreter/world.ts'
 
 /**
  * @param state the state from which the protocol goes on

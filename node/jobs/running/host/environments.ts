@@ -1,5 +1,5 @@
 /** The Python environments that a provider builds for jobs: whether it builds any, and what its bids say about them. */
-import { existsSync, watch } from 'node:fs'
+import { watch } from 'node:fs'
 import { join } from 'node:path'
 import type { ProviderSettings } from '../../../../protocol/provider-settings.ts'
 import { PYTORCH } from '../../../../protocol/fit/indexes.ts'
@@ -8,8 +8,7 @@ import type { Config } from '../../../core/config/index.ts'
 import { hasOwnIndex } from '../../../lease/environment/packages/indexes.ts'
 import type { Layers } from '../../../lease/environment/layers/layers.ts'
 import type { PipSettings } from '../../../lease/environment/packages/pip-settings.ts'
-import { TYPED } from '../../../core/installation.ts'
-import type { Host } from './host.ts'
+import { type Host, whyNoBuilds } from './host.ts'
 
 const GIB = 2 ** 30
 /** A build changes several files. Its bids are updated once, when nothing has changed for this long. */
@@ -25,20 +24,6 @@ export interface Environments {
   /** Sets what is called when an environment was added or removed, also by another node of this user. */
   subscribe: (onChange: () => void) => void
   close: () => Promise<void>
-}
-
-/** Why this host builds no environments, or undefined if it does. */
-export function whyNoBuilds(
-  config: Pick<Config, 'build'>,
-  { environment, attachMissing, missing }: Pick<Host, 'environment' | 'attachMissing' | 'missing'>
-): string | undefined {
-  if (!config.build) return 'building environments is disabled (--no-build)'
-  if (environment === undefined || missing.length > 0) return 'this machine cannot run jobs'
-  if (attachMissing !== undefined) return attachMissing
-  const pip = join(environment.path, 'lib', `python${environment.pythonMinor}`, 'site-packages', 'pip')
-  return existsSync(pip)
-    ? undefined
-    : `the managed environment has no pip; remove ${environment.path}, then run ${TYPED.setup}`
 }
 
 /** Opens the environments of this host. Undefined if it builds none. */

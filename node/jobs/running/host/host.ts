@@ -16,7 +16,6 @@ import { ownerName } from '../../../lease/work/names.ts'
 import { JobDisks } from './disks.ts'
 import { limitWarnings } from './limits.ts'
 import { layersFolder } from '../../../lease/environment/layer-names.ts'
-import { whyNoBuilds } from './environments.ts'
 import { Levels, pythonFolders, type Rejected } from './levels.ts'
 import { CONSENT_HINT } from '../../../core/offering/sandbox.ts'
 
@@ -158,6 +157,20 @@ export async function probeAgain(config: Config, { disks }: Host): Promise<Pick<
   const { detectResources } = await import('../../../machine/gpu/resources.ts')
   const { diskMib, notes } = await detectResources(config.dataDir, config)
   return { diskMib: (await disks?.offeredMib(diskMib)) ?? diskMib, notes }
+}
+
+/** Why this host builds no environments, or undefined if it does. */
+export function whyNoBuilds(
+  config: Pick<Config, 'build'>,
+  { environment, attachMissing, missing }: Pick<Host, 'environment' | 'attachMissing' | 'missing'>
+): string | undefined {
+  if (!config.build) return 'building environments is disabled (--no-build)'
+  if (environment === undefined || missing.length > 0) return 'this machine cannot run jobs'
+  if (attachMissing !== undefined) return attachMissing
+  const pip = join(environment.path, 'lib', `python${environment.pythonMinor}`, 'site-packages', 'pip')
+  return existsSync(pip)
+    ? undefined
+    : `the managed environment has no pip; remove ${environment.path}, then run ${TYPED.setup}`
 }
 
 /** What this machine cannot do although the settings allow it, one sentence each. */

@@ -1,5 +1,5 @@
 import test from 'ava'
-import type { NvidiaGpu } from '../../../machine/gpu/nvidia.ts'
+import type { NvidiaGpu } from '../../../machine/gpu/nvidia-rows.ts'
 import type { Host } from './host.ts'
 import { cacheRoomMib, hostSettings } from './settings.ts'
 

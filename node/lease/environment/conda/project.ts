@@ -7,10 +7,10 @@ import { readTextFile } from '../../../core/disk/text-file.ts'
 import { type Additions, withAdditions } from '../project/added-packages.ts'
 import { condaPython, PUBLIC_CHANNEL, selected, withIncluded } from '../project/conda.ts'
 import type { Declared } from '../project/declared.ts'
+import { pythonWithin } from '../project/machines.ts'
 import { programNeeds } from '../project/program/imports.ts'
 import { filesOf } from '../project/packages.ts'
 import { readPipLines } from '../project/pip-lines.ts'
-import { pythonWithin } from '../project/python-version.ts'
 import { CondaSpec, isTooLarge, MAX_SPEC_BYTES, specName } from './spec.ts'
 
 /** With YAML's failsafe schema `1.10` stays as it is written, and a key without a value is ''. */

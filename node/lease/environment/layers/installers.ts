@@ -5,8 +5,8 @@ import { buildPhase, PIP, type PipEnd, type PipHost, quoted, runPip } from '../p
 import { formatLock } from '../packages/requirements.ts'
 import { UV, type UvEnd } from '../packages/uv.ts'
 import type { InstalledPackage } from './package-store.ts'
-import { makeFolder } from './wheel-gathering.ts'
-import { gatherWheels, type WheelWant } from './wheels.ts'
+import { makeFolder, type WheelWant } from './wheel-gathering.ts'
+import { gatherWheels } from './wheels.ts'
 import { readAllocation } from '../../../machine/gpu/allocation.ts'
 
 const WHEELS = '--require-hashes --only-binary=:all: --no-deps'

@@ -15,7 +15,7 @@ import { unlessSilent } from '../packages/silent-index.ts'
 import { type UvEnd, withUv } from '../packages/uv.ts'
 import { installEach, installTogether } from './installers.ts'
 import type { PackageStore, StoredPackage } from './package-store.ts'
-import type { WheelMembers, WheelWant } from './wheels.ts'
+import type { WheelMembers, WheelWant } from './wheel-gathering.ts'
 import { moveIntoPlace } from '../../../core/disk/sync.ts'
 
 const run = promisify(execFile)

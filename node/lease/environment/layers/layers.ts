@@ -19,7 +19,7 @@ import { buildLayer, type LayerWant } from './layer.ts'
 import { LayerIndex } from './layer-index.ts'
 import { digestOfText, layersFolder, layerTag } from '../layer-names.ts'
 import { estimate, toRemove, usedBytes } from './layer-policy.ts'
-import { PackageLocks } from './package-locks.ts'
+import { PackageLocks, type PackageLocksOptions } from './package-locks.ts'
 import { PackageStore } from './package-store.ts'
 import type { PipHost } from '../packages/pip.ts'
 import { parseLock, parseRequirements } from '../packages/requirements.ts'
@@ -40,14 +40,11 @@ const EMPTY_LOCK = digestOfText('')
 export { digestOfText, layersFolder, layerTag }
 
 /** Options of `Layers`. */
-export interface LayersOptions extends PipHost {
+export interface LayersOptions extends PipHost, Pick<PackageLocksOptions, 'indexes' | 'wallMs'> {
   /** The folder of all environments of this user. */
   dir: string
   /** The limit for all environments together. */
   maxBytes: number
-  /** Package indexes that jobs may choose. Default: none. */
-  indexes?: readonly string[]
-  wallMs: () => number
   /** Called when an environment was built or removed, or waits to be built. */
   onChange: () => void
   /** How long a build goes on when nobody waits for it any more. @default 10000 */

@@ -11,7 +11,6 @@ import { BuildQueue } from './build-queue.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { withIndexes } from '../packages/indexes.ts'
 import type { KnownLock, LayerIndex } from './layer-index.ts'
-import type { LayersOptions } from './layers.ts'
 import { digestOfText, readPackagesId } from '../layer-names.ts'
 import { type PipHost, withFolder } from '../packages/pip.ts'
 import { raylessImports } from '../packages/ray-use.ts'
@@ -29,7 +28,10 @@ const MAX_REMEMBERED = 1024
 const RESOLVE_TIMEOUT_MS = 10 * 60_000
 
 /** What `PackageLocks` needs. */
-export interface PackageLocksOptions extends PipHost, Pick<LayersOptions, 'indexes' | 'wallMs'> {
+export interface PackageLocksOptions extends PipHost {
+  /** Package indexes that jobs may choose. Default: none. */
+  indexes?: readonly string[]
+  wallMs: () => number
   index: LayerIndex
   timer: StepTimer
   base: () => Promise<Base>

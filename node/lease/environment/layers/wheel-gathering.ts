@@ -5,11 +5,12 @@
 import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { Blob, Digest } from '../../../../protocol/messages/messages.ts'
 import { type PipHost, runPip } from '../packages/pip.ts'
 import type { IndexedWheel } from '../packages/pylock.ts'
+import type { LockEntry } from '../packages/requirements.ts'
 import { DOWNLOAD_WHEELS } from './wheel-scripts.ts'
 import type { WheelStore } from './wheel-store.ts'
-import type { WheelMembers, WheelWant } from './wheels.ts'
 
 const MIB = 2 ** 20
 /** How long members and index are compared. */
@@ -28,6 +29,28 @@ interface Download {
   done: Promise<void>
   isOver: boolean
   stop: () => Promise<void>
+}
+
+/** The other members of a job, as far as they have wheels. */
+export interface WheelMembers {
+  /** The wheels that at least one of them has. */
+  offered: (wheels: readonly Digest[], signal: AbortSignal) => Promise<ReadonlySet<Digest>>
+  /** Fetches one of these into a file, and checks it. */
+  fetch: (wheel: Blob, file: string, signal: AbortSignal) => Promise<void>
+}
+
+/** What `gatherWheels` needs to know. */
+export interface WheelWant {
+  lock: readonly LockEntry[]
+  /** A folder for the work, which no build may write to. */
+  folder: string
+  store: WheelStore
+  /** The limit for the environment. */
+  maxBytes: number
+  /** Undefined if this host is the only member. */
+  members?: WheelMembers | undefined
+  signal: AbortSignal
+  onProgress: (line: string) => void
 }
 
 /** One run for wheels that are not in the store. */

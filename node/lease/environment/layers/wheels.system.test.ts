@@ -10,7 +10,7 @@ import { never } from '../_layers.ts'
 import { findEnvironment } from '../environment.ts'
 import { digestOfText, Layers } from './layers.ts'
 import { whyNoUv } from '../packages/uv.ts'
-import type { WheelMembers } from './wheels.ts'
+import type { WheelMembers } from './wheel-gathering.ts'
 
 const MIB = 2 ** 20
 const environment = await findEnvironment()

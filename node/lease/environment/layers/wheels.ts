@@ -6,42 +6,19 @@
  */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Blob, Digest } from '../../../../protocol/messages/messages.ts'
 import { listLocalWheels } from '../packages/local-wheels.ts'
 import { type PipHost, runPip } from '../packages/pip.ts'
 import { type IndexedWheel, wheelsOf } from '../packages/pylock.ts'
-import { formatLock, type LockEntry } from '../packages/requirements.ts'
+import { formatLock } from '../packages/requirements.ts'
 import { UV, uvFlags } from '../packages/uv.ts'
-import { Gathering, makeFolder, missingOf, sizeOf } from './wheel-gathering.ts'
+import { Gathering, makeFolder, missingOf, sizeOf, type WheelWant } from './wheel-gathering.ts'
 import { LIST_WHEELS } from './wheel-scripts.ts'
-import type { StoredWheel, WheelStore } from './wheel-store.ts'
+import type { StoredWheel } from './wheel-store.ts'
 
 const MIB = 2 ** 20
 /** Smaller wheels are left to uv. */
 const LARGE_BYTES = 16 * MIB
 const LIST = 'list.json'
-
-/** The other members of a job, as far as they have wheels. */
-export interface WheelMembers {
-  /** The wheels that at least one of them has. */
-  offered: (wheels: readonly Digest[], signal: AbortSignal) => Promise<ReadonlySet<Digest>>
-  /** Fetches one of these into a file, and checks it. */
-  fetch: (wheel: Blob, file: string, signal: AbortSignal) => Promise<void>
-}
-
-/** What `gatherWheels` needs to know. */
-export interface WheelWant {
-  lock: readonly LockEntry[]
-  /** A folder for the work, which no build may write to. */
-  folder: string
-  store: WheelStore
-  /** The limit for the environment. */
-  maxBytes: number
-  /** Undefined if this host is the only member. */
-  members?: WheelMembers | undefined
-  signal: AbortSignal
-  onProgress: (line: string) => void
-}
 
 /** Returns the large wheels of a lock that are on this disk afterwards. Rejects only if the signal aborts. */
 export async function gatherWheels(host: PipHost, want: WheelWant): Promise<StoredWheel[]> {

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import type { PythonEnvironment } from '../python.ts'
 import { LayerError, PACKAGE_PROBLEMS } from '../errors.ts'
 import { explainPip } from './explain.ts'
-import type { PipHost } from './pip.ts'
+import type { PipSettings } from './pip-settings.ts'
 import { NO_PROBLEM } from './pip-problem.ts'
 
 /** Starts uv in a script whose `$0` is the environment's Python. */
@@ -75,7 +75,7 @@ export type UvEnd<T> = { result: T } | { output: string }
  * @throws LayerError unreachable, if an index does not answer and pip would only wait for it again, or does without it in vain
  */
 export async function withUv<T>(
-  host: Pick<PipHost, 'environment' | 'settings'>,
+  host: { environment: PythonEnvironment; settings: () => Promise<PipSettings> },
   onProgress: (line: string) => void,
   work: (flags: string) => Promise<UvEnd<T>>,
   withPip: () => Promise<T>

@@ -4,8 +4,9 @@ import { rangeIn } from '../packages/version-ranges.ts'
 import { type Declared, extrasAndMarker, type Origin, nameIn, type ProjectFile } from './declared.ts'
 import { CUDA_LIBRARY } from './fetch/download-size.ts'
 import { holds, MACHINES } from './machines.ts'
-import { type PipLineOptions, readPipLines } from './pip-lines.ts'
+import { readPipLines } from './pip-lines.ts'
 import type { ScriptMetadata } from './program/script-metadata.ts'
+import type { PipLineOptions } from './requirement.ts'
 import { hasSources, Sources } from './sources.ts'
 
 export interface Additions {

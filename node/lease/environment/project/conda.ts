@@ -10,9 +10,10 @@ import { readRequirementsFile } from '../packages/requirements-file.ts'
 import { logicalLines, normalName } from '../packages/requirements.ts'
 import type { Declared, ProjectFile } from './declared.ts'
 import type { Wanted } from './extras.ts'
-import { declaredBy, readPipLines } from './pip-lines.ts'
+import { pythonWithin } from './machines.ts'
+import { readPipLines } from './pip-lines.ts'
 import { provides } from './program/python-modules.ts'
-import { pythonWithin } from './python-version.ts'
+import { declaredBy } from './requirement.ts'
 
 /** Resolves micromamba's selectors, such as `- sel(win): pywin32`, for Linux. */
 export function selected(dependencies: unknown): unknown {

@@ -96,7 +96,7 @@ function isPackage(
 
 /** A build gets its requirements from the provider's index, where a private name may be a stranger's package. */
 async function whyNotBuilt(dir: string, requires: readonly string[]): Promise<string | undefined> {
-  const [{ Sources }, { declaredBy }] = await Promise.all([import('./sources.ts'), import('./pip-lines.ts')])
+  const [{ Sources }, { declaredBy }] = await Promise.all([import('./sources.ts'), import('./requirement.ts')])
   try {
     const sources = new Sources(dir)
     const placed = requires.flatMap((line) => declaredBy(line, dir)).flatMap((each) => sources.place(each, []))

@@ -4,8 +4,7 @@ import { normalName } from '../packages/requirements.ts'
 import { satisfies } from '../packages/version-ranges.ts'
 import { type Declared, isPypi, type ProjectFile, pytorchOptions } from './declared.ts'
 import { chooseSets, type PackageSet, setLabel, type Wanted } from './extras.ts'
-import { holds, type Machine, MACHINES, markerOf } from './machines.ts'
-import { acceptsPython, pythonWithin } from './python-version.ts'
+import { acceptsPython, holds, type Machine, MACHINES, markerOf, pythonWithin } from './machines.ts'
 
 /** What a project or a package needs. */
 export interface Need {

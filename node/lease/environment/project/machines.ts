@@ -134,3 +134,19 @@ export function markerOf(some: readonly Machine[], all: readonly Machine[]): str
   const texts = groups.map(({ pythons, isAll, ofArch }) => (isAll ? ofArch : `${ofArch} and (${pythons})`))
   return texts.map((text) => (texts.length > 1 ? `(${text})` : text)).join(' or ')
 }
+
+/** Whether any release of a minor version is in a range. */
+export function acceptsPython(specifier: string | undefined, python: string): boolean {
+  if (specifier === undefined) return true
+  const named = specifier.match(/(?<=\d\.\d+\.)\d+/g) ?? []
+  return ['0', '99', ...named].some((patch) => satisfies(`${python}.${patch}`, specifier))
+}
+
+/**
+ * The version to ask for, given a range such as `>=3.12`: the oldest one, for which most packages have wheels. Undefined if
+ * all fit, so that any provider can take the job, or if none does.
+ */
+export function pythonWithin(specifier: string | undefined): string | undefined {
+  const fitting = LOCKED_PYTHONS.filter((minor) => acceptsPython(specifier, minor))
+  return fitting.length === LOCKED_PYTHONS.length ? undefined : fitting[0]
+}

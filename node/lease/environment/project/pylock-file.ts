@@ -8,8 +8,7 @@ import { normalName } from '../packages/requirements.ts'
 import { FROM_GIT, FROM_URL, itself, local, type ProjectFile, pytorchOptions } from './declared.ts'
 import { chooseSets, type PackageSet, setLabel, type Wanted } from './extras.ts'
 import { declaredOf, fileNameOf, isForLinux, type LockedPackage } from './lock-graph.ts'
-import { holds, type Machine, MACHINES, markerOf } from './machines.ts'
-import { acceptsPython } from './python-version.ts'
+import { acceptsPython, holds, type Machine, MACHINES, markerOf } from './machines.ts'
 
 const Place = z.looseObject({
   url: z.string().optional(),

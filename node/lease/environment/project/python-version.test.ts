@@ -2,8 +2,9 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { projectFolder } from './_project.ts'
+import { pythonWithin } from './machines.ts'
 import { findProject } from './packages.ts'
-import { projectPython, pythonWithin } from './python-version.ts'
+import { projectPython } from './python-version.ts'
 
 test('a range asks for its oldest Python, unless all fit', (t) => {
   const expected = {

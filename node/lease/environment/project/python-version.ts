@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { readTextFile } from '../../../core/disk/text-file.ts'
-import { satisfies } from '../packages/version-ranges.ts'
 import { LOCKED_PYTHONS } from '../python-lock.ts'
+import { acceptsPython, pythonWithin } from './machines.ts'
 
 /** The files that name a version, the one that counts first, each with a reader for its range. */
 const SOURCES: ReadonlyArray<readonly [name: string, rangeIn: (path: string) => Promise<string | undefined>]> = [
@@ -45,22 +45,6 @@ async function pinnedRange(path: string): Promise<string | undefined> {
 /** The minor version in `.python-version`, which uv and pyenv write, if providers may have it. */
 export async function pinnedPython(dir: string): Promise<string | undefined> {
   return pythonWithin(await pinnedRange(join(dir, '.python-version')))
-}
-
-/** Whether any release of a minor version is in a range. */
-export function acceptsPython(specifier: string | undefined, python: string): boolean {
-  if (specifier === undefined) return true
-  const named = specifier.match(/(?<=\d\.\d+\.)\d+/g) ?? []
-  return ['0', '99', ...named].some((patch) => satisfies(`${python}.${patch}`, specifier))
-}
-
-/**
- * The version to ask for, given a range such as `>=3.12`: the oldest one, for which most packages have wheels. Undefined if
- * all fit, so that any provider can take the job, or if none does.
- */
-export function pythonWithin(specifier: string | undefined): string | undefined {
-  const fitting = LOCKED_PYTHONS.filter((minor) => acceptsPython(specifier, minor))
-  return fitting.length === LOCKED_PYTHONS.length ? undefined : fitting[0]
 }
 
 /**

@@ -5,7 +5,7 @@ import test, { type ExecutionContext } from 'ava'
 import { LayerError, LayerErrorCode } from '../../environment/errors.ts'
 import type { LayerWant } from '../../environment/layers/layer.ts'
 import type { Layers } from '../../environment/layers/layers.ts'
-import type { WheelMembers } from '../../environment/layers/wheels.ts'
+import type { WheelMembers } from '../../environment/layers/wheel-gathering.ts'
 import { TransferError, TransferErrorCode } from '../../../files/transfer/errors.ts'
 import { preparingCause, LeaseEnvironment, type LeaseEnvironmentOptions } from './environment.ts'
 

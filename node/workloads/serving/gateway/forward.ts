@@ -3,30 +3,11 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { breakOff, pass, type Passed } from './answer.ts'
 import { type Refusal, refuse } from '../../base/api-errors.ts'
 import { type Asked, isFull } from '../../base/replicas/connections.ts'
-import { type Loaded, quickest, type Turn } from '../../base/replicas/load.ts'
+import { quickest, type Turn } from '../../base/replicas/load.ts'
+import type { Backend, Limits } from './backend.ts'
 import type { Prefixes } from './prefixes.ts'
 import type { Spare } from './spare.ts'
 import type { WaitingLine } from './waiting-line.ts'
-
-/** A replica as requests see it. */
-export interface Backend extends Loaded {
-  id: string
-  /** Names of its models. Empty if it does not speak OpenAI's API. */
-  models: readonly string[]
-  ask: (asked: Asked) => Promise<IncomingMessage>
-  /** Whether its program still takes connections. */
-  isThere: () => Promise<boolean>
-  /** Called when it did not answer at all, with the reason. */
-  failed: (error: unknown) => void
-}
-
-/** How many requests a replica may have at one time. */
-export interface Limits {
-  /** Also those that wait for it. */
-  maxRequests: number
-  /** How many of them it gets. */
-  parallelRequests: number
-}
 
 /** The replicas of one service. */
 export interface Backends {

@@ -4,7 +4,6 @@
  */
 import type { Tokens } from '../guest.ts'
 import { memberOf, withMember } from './json-member.ts'
-import type { Question } from './target.ts'
 
 /** The longest `usage` that is read. */
 const MAX_USAGE_CHARS = 4096
@@ -16,6 +15,15 @@ const END_OF_EVENT = /\r?\n\r?\n/g
 const MAX_EVENT_CHARS = 1024 * 1024
 /** What engines need on average, for answers without a `usage`. */
 const CHARS_PER_TOKEN = 4
+
+/** The fields of a question that matter here. */
+export interface Question {
+  model?: string
+  messages?: unknown
+  prompt?: unknown
+  stream?: unknown
+  stream_options?: unknown
+}
 
 /** Whether the engine would not count the tokens of this stream. */
 export function lacksUsage(path: string, question: Question | undefined): boolean {

@@ -4,7 +4,7 @@ import type { Refusal } from '../../base/api-errors.ts'
 import { eachPart } from './each-part.ts'
 import { jsonFault } from './json-fault.ts'
 import { withMember } from './json-member.ts'
-import type { Question } from './target.ts'
+import type { Question } from './meter.ts'
 
 /** Enough for many pictures in a prompt, and for what OpenAI's own API takes. */
 export const MAX_BODY_BYTES = 64 * 1024 * 1024

@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from 'ava'
 import { Load } from '../../base/replicas/load.ts'
-import type { Backend } from './forward.ts'
+import type { Backend } from './backend.ts'
 import { Spare } from './spare.ts'
 
 /** One replica whose program answers one request at a time, on a clock of its own. */

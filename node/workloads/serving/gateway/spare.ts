@@ -4,7 +4,7 @@
  */
 import type { BatchView } from '../setup.ts'
 import { ShownBatches } from '../shown-batches.ts'
-import type { Backend, Limits } from './forward.ts'
+import type { Backend, Limits } from './backend.ts'
 import { Pace } from './pace.ts'
 
 /** How often places are looked for while lines wait and nothing else happens. */

@@ -2,7 +2,9 @@
 import type { Refusal } from '../../base/api-errors.ts'
 import { withSingleSlashes } from '../../../core/text/single-slashes.ts'
 import type { Guest } from '../guest.ts'
-import type { Backend, Backends } from './forward.ts'
+import type { Backend } from './backend.ts'
+import type { Backends } from './forward.ts'
+import type { Question } from './meter.ts'
 
 /** A service as requests see it. */
 export interface Served extends Backends {
@@ -13,15 +15,6 @@ export interface Served extends Backends {
   isGiven: (model: string) => boolean
   /** Another node has let this one use it, and nobody else. */
   isJoined?: boolean
-}
-
-/** The fields of a question that matter here. */
-export interface Question {
-  model?: string
-  messages?: unknown
-  prompt?: unknown
-  stream?: unknown
-  stream_options?: unknown
 }
 
 export interface Target {

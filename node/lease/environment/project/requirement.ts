@@ -1,0 +1,120 @@
+/** The package that one requirement names: from an index, a URL, a repository or a directory. */
+import { existsSync, readFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { unescape as unescapeUrl } from 'node:querystring'
+import { readTextFile } from '../../../core/disk/text-file.ts'
+import { normalName, parseRequirements, type Requirement } from '../packages/requirements.ts'
+import { askedAs, type Declared, FROM_GIT, FROM_URL, hashesIn, itself, local, type Origin } from './declared.ts'
+import { holds, MACHINES } from './machines.ts'
+
+export const ARCHIVE = /\.(whl|zip|tar\.\w+|tgz)$/
+/** The file of a release begins with its package's name. The archive of a repository does not. */
+const RELEASE = /^(?!.*\/(archive|tarball|zipball)\/).*-\d[^/\\]*\.(whl|zip|tar\.\w+|tgz)$/
+const SUBDIRECTORY = /[#&]subdirectory=([^&]+)/
+const PYTHON_MARKER = /\bpython_(?:full_)?version\b/
+/** A project whose dependencies only its build can tell, as with `setup.py`. */
+export function dynamicProject(dir: string, extras: readonly string[]): Declared {
+  const name = nameInFolder(dir)
+  const origin = { path: '.', extras: [...extras] }
+  return {
+    ...itself(normalName(name ?? nameOfFile(resolve(dir)))),
+    origin,
+    ...(name === undefined ? { isGuess: true } : {})
+  }
+}
+
+export function hasSetupDependencies(dir: string): boolean {
+  const files = ['setup.py', 'setup.cfg'].map((name) => join(dir, name))
+  return files.some(
+    (file) => existsSync(file) && /\b(install_requires|extras_require)\b/.test(readFileSync(file, 'latin1'))
+  )
+}
+
+export interface PipLineOptions {
+  /** Set if pip gets the lines, with any Python. It then evaluates markers about Python's version, and builds `.`. */
+  isForPip?: boolean | undefined
+}
+
+/** The package of one line. Empty if it is for other systems. */
+export function declaredBy(line: string, dir: string, { isForPip }: PipLineOptions = {}): Declared[] {
+  const requirement = requirementOf(line)
+  const marker = (requirement?.text ?? line).split(requirement === undefined ? /\s;|;\s/ : ';')[1]
+  const isDecided = marker !== undefined && !(isForPip === true && PYTHON_MARKER.test(marker))
+  if (isDecided && !MACHINES.some((machine) => holds(marker, machine))) return []
+  if (requirement === undefined) return [askedAs(fromPlace(line, dir), line)]
+  const { name, version, hashes } = requirement
+  // PyPI has no builds such as 2.9.0+cu126.
+  return [{ name, line, indexes: hashes.length > 0 || version.includes('+') ? {} : undefined }]
+}
+
+export function requirementOf(line: string): Requirement | undefined {
+  try {
+    return ARCHIVE.test(line) ? undefined : parseRequirements(line)[0]
+  } catch {
+    return undefined
+  }
+}
+
+/** A line with a URL or a path. It can hold a password, so no message repeats a URL. */
+function fromPlace(line: string, dir: string): Declared {
+  const [, named, rest = line] = /^([\w.-]+)\s*(?:\[[^\]]*\])?\s*@\s*(.*)$/.exec(line) ?? []
+  const [address = ''] = rest.split(/\s+;|;\s|\s+--/)
+  const path = address.replace(/[?#].*$|\[[^\]]*\]$/, '').replace(/^file:(\/\/)?/, '')
+  const given = named ?? /[#&]egg=([\w.-]+)/.exec(address)?.[1]
+  const guess = given === undefined && !RELEASE.test(path) ? { isGuess: true as const } : {}
+  if (/^[a-z][a-z+]+:\/\/|^git[+@]/i.test(path)) {
+    const last = SUBDIRECTORY.exec(address)?.[1] ?? path.replace(/(?<=\/\/[^/]*\/.*)@.*$/, '')
+    const name = normalName(given ?? nameOfFile(last))
+    return {
+      name,
+      line: '',
+      problem: path.startsWith('git') ? FROM_GIT : FROM_URL,
+      origin: remoteOrigin(address, line),
+      ...guess
+    }
+  }
+  if (named !== undefined || /[/\\]|^\./.test(path) || ARCHIVE.test(path) || existsSync(resolve(dir, path))) {
+    const name = given ?? nameInFolder(resolve(dir, path))
+    const origin = {
+      path: address.startsWith('file:') ? unescapeUrl(path) : path,
+      subdirectory: SUBDIRECTORY.exec(address)?.[1],
+      hashes: hashesIn(line)
+    }
+    return {
+      ...local(normalName(name ?? nameOfFile(resolve(dir, path))), path),
+      origin,
+      ...(name === undefined ? guess : {})
+    }
+  }
+  return { name: nameOfFile(/^[\w.-]*/.exec(line)?.[0] ?? ''), line: '', problem: 'providers do not accept its line' }
+}
+
+/** Undefined for version control systems other than git. */
+function remoteOrigin(address: string, line: string): Origin | undefined {
+  const subdirectory = SUBDIRECTORY.exec(address)?.[1]
+  const url = address.replace(/#.*$|\[[\w,.-]*\]$/, '')
+  if (/^https?:/i.test(url)) return { url, subdirectory, hashes: hashesIn(line) }
+  const [, git, ref] = /^(?:git\+|(?=git))((?:\w+:\/\/[^/]*|[^:]*:)[^@]*)(?:@(.+))?$/.exec(url) ?? []
+  return git === undefined ? undefined : { git, ref, subdirectory }
+}
+
+/** `flash-attn` for `…/flash_attn-2.8-cp311-linux_x86_64.whl`, and `tool` for `…/tool.git` or `…/tool/archive/main.zip`. */
+export function nameOfFile(path: string): string {
+  const parts = path.replace(/\/(-\/)?(archive|tarball|zipball)\/.*$/, '').split(/[/\\]/)
+  const last = parts.findLast((part) => part !== '') ?? ''
+  const name = ARCHIVE.test(last) ? last.replace(ARCHIVE, '').replace(/-v?\d.*$/, '') : last.replace(/\.git$/, '')
+  return normalName(name)
+}
+
+/** The name that a package's own files give it. */
+function nameInFolder(folder: string): string | undefined {
+  const patterns = [
+    ['pyproject.toml', /^\[(?:project|tool\.poetry)\]\s*$(?:(?!^\[)[^])*?^name\s*=\s*["']([\w.-]+)/m],
+    ['setup.cfg', /^name\s*=\s*([\w.-]+)/m],
+    ['setup.py', /\bsetup\([^]*?\bname\s*=\s*["']([\w.-]+)/]
+  ] as const
+  const named = patterns.flatMap(([file, pattern]) =>
+    existsSync(join(folder, file)) ? (pattern.exec(readTextFile(join(folder, file)))?.[1] ?? []) : []
+  )
+  return named[0]
+}
