@@ -11,7 +11,7 @@ const RAY_PREFIX = new RegExp(
   `^(?:${SGR_SOURCE})*\\(([^()]{1,200}?) pid=(\\d+)(?:, ip=100\\.64\\.(\\d{1,3})\\.(\\d{1,3}))?\\)(?:${SGR_SOURCE})* ?`
 )
 
-/** With `--per-node`, the lead writes this prefix before each line (`node/lease/work/parts/ranks.ts`). */
+/** With `--per-node`, the lead writes this prefix before each line (`node/lease/runtime/rank-logs.ts`). */
 export const RANK_PREFIX = /^\(rank \d{1,3}, ip=100\.64\.(\d{1,3})\.(\d{1,3})\) /
 
 /** Longer lines are cut, so that a log without line breaks does not fill the memory. */

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { LiveLog } from '../../files/transfer/live-log.ts'
 import { epoch, JOB, lease, testWork } from './_fakes.ts'
-import { RankLogs } from './parts/ranks.ts'
+import { RankLogs } from '../runtime/rank-logs.ts'
 import { LineSplitter } from '../runtime/tail.ts'
 import { hostNames, jobName } from './names.ts'
 

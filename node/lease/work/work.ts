@@ -11,7 +11,8 @@ import { RecentMap } from '../../core/recent-map.ts'
 import type { RecentBandwidths } from '../bandwidth/bandwidth.ts'
 import { LeaseWork } from './lease-work.ts'
 import { jobName } from './names.ts'
-import type { LeaseInfo, WorkOptions } from './parts/options.ts'
+import type { LeaseInfo } from './parts/context.ts'
+import type { WorkOptions } from './parts/options.ts'
 
 const MAX_RECENT_BANDWIDTHS = 256
 

@@ -8,7 +8,7 @@ import type { JobId, PeerId } from '../../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import { hasOwnSystem } from '../../../../protocol/fit/image.ts'
 import type { Access } from '../../../files/transfer/access.ts'
-import type { LeaseInfo } from '../../../lease/work/parts/options.ts'
+import type { LeaseInfo } from '../../../lease/work/parts/context.ts'
 import { replacementNumber } from '../../../../protocol/messages/roster.ts'
 
 /**

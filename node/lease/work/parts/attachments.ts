@@ -6,7 +6,7 @@ import type { Privileged, SandboxProcess } from '../../../machine/privileged/ver
 import type { AttachmentOptions } from '../../runtime/attachment.ts'
 import type { RayNode } from '../../runtime/lease.ts'
 import { TransferError, TransferErrorCode } from '../../../files/transfer/errors.ts'
-import type { LeaseContext } from './parts.ts'
+import type { LeaseContext } from './context.ts'
 
 /** How long a shell that nobody uses any more may take to end the programs in it. */
 const HANG_UP_MS = 3000

@@ -5,7 +5,7 @@
 import { NameForwarder } from '../../../machine/egress/name-forwarder.ts'
 import { NAMES_PORT } from '../../../machine/privileged/egress/egress-rules.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
-import type { LeaseContext } from './parts.ts'
+import type { LeaseContext } from './context.ts'
 
 /** How often the host's own public addresses are checked. Many homes get a new one every day, and peers report it. */
 const CHECK_MS = 30_000

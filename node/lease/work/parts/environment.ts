@@ -21,9 +21,9 @@ import type { LeaseSourceBuilds } from '../../runtime/source-builds.ts'
 import type { StoredWheel } from '../../environment/layers/wheel-store.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import type { TransferClient } from '../../../files/transfer/client.ts'
+import type { LeaseContext } from './context.ts'
 import type { OtherPython } from './python.ts'
 import { whileSaying } from './reports.ts'
-import type { LeaseContext } from './parts.ts'
 
 /** What `LeaseEnvironment` needs. */
 export interface LeaseEnvironmentOptions

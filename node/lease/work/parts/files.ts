@@ -11,7 +11,7 @@ import { attemptOwner, type BlobStore } from '../../../files/transfer/blobs.ts'
 import type { TransferClient } from '../../../files/transfer/client.ts'
 import { LOST_NOTE } from '../../../files/transfer/output-folder.ts'
 import type { ReceivedUpload, UploadCache } from '../../../files/transfer/upload/cache.ts'
-import type { LeaseContext } from './parts.ts'
+import type { LeaseContext } from './context.ts'
 
 /** Downloads below this size say little about the rate, because most of their time is round trips. */
 const MIN_MEASURED_BYTES = 1 << 20

@@ -1,7 +1,7 @@
 /** Tells a job whose GPU broke that the fault is the provider's and not its own. */
 import type { UnitOffer } from '../../../../protocol/messages/messages.ts'
 import type { GpuFault, GpuFaults } from '../../gpus/faults.ts'
-import type { LeaseContext } from './parts.ts'
+import type { LeaseContext } from './context.ts'
 
 export interface LeaseGpusOptions extends Pick<LeaseContext, 'signal'> {
   /** Absent on machines without GPUs. */

@@ -4,7 +4,8 @@ import { HttpSource } from '../../../files/blob/http-source.ts'
 import { MESH_JOB_API_PORT } from '../../../files/job-api/mesh-agent.ts'
 import { JobHub } from '../../../files/job-hub/job-hub.ts'
 import { HUB_NOTE } from '../../../files/transfer/log-notes.ts'
-import type { LeaseContext, LeaseParts, LeaseWorkOptions } from './parts.ts'
+import type { LeaseContext } from './context.ts'
+import type { LeaseParts, LeaseWorkOptions } from './parts.ts'
 
 const PATIENCE_MS = 60_000
 

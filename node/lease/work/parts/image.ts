@@ -18,8 +18,8 @@ import { hiddenByUpload, layOut } from '../../image/own-files.ts'
 import { checkCuda, type ImageSettings, readSettings } from '../../image/settings.ts'
 import { imageProgram } from '../../runtime/image-program.ts'
 import { Inside } from '../../sandbox/spec.ts'
+import type { LeaseContext } from './context.ts'
 import { arrivedText } from './data.ts'
-import type { LeaseContext } from './parts.ts'
 import { whileSaying } from './reports.ts'
 
 /** The name of the image's own settings among its files. All others are layers. */

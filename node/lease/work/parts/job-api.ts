@@ -18,7 +18,7 @@ import { within } from '../../../core/waiting.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import type { StorageService } from '../../../files/storage/service.ts'
 import { JOB_API_URL } from '../../sandbox/spec.ts'
-import type { LeaseContext } from './parts.ts'
+import type { LeaseContext } from './context.ts'
 import { LeaseStorage } from './storage.ts'
 import type { Meter } from '../../../core/usage/web-meter.ts'
 

@@ -30,7 +30,7 @@ import { generateWireguardKeys } from '../../../network/wireguard/keys.ts'
 import { HEAD_ADDRESS, JobMesh, type MeshOptions } from '../../../network/wireguard/mesh.ts'
 import { ownEndpoints } from '../../../network/wireguard/own-endpoints.ts'
 import type { MeshPorts } from '../../../network/wireguard/ports.ts'
-import type { LeaseContext } from './parts.ts'
+import type { LeaseContext } from './context.ts'
 import { memberAddresses, overlayPrefix } from '../names.ts'
 import { byRank } from '../../../../protocol/messages/roster.ts'
 

@@ -1,19 +1,9 @@
 /** What the work of leases is given: the parts of the node that it uses, and what it has to know of each lease. */
-import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import type { LeaseKey } from '../../../../protocol/effects.ts'
-import type {
-  Blob,
-  Dataset,
-  GpuRequest,
-  PeerId,
-  UnitId,
-  UnitOffer,
-  Versions
-} from '../../../../protocol/messages/messages.ts'
+import type { PeerId, UnitId, UnitOffer } from '../../../../protocol/messages/messages.ts'
 import type { GpuSamples } from '../../gpus/samples.ts'
 import type { Clock } from '../../../core/clock.ts'
 import type { CondaAccess } from '../../environment/conda/consent.ts'
-import type { Gpus } from '../../environment/packages/cuda.ts'
 import type { Layers } from '../../environment/layers/layers.ts'
 import type { LayerStore } from '../../image/layer-store.ts'
 import type { EmitTo, ReportTo } from '../../../network/interpreter/world.ts'
@@ -33,70 +23,11 @@ import type { UploadCache } from '../../../files/transfer/upload/cache.ts'
 import type { OwnAddresses } from '../../../network/wireguard/endpoints.ts'
 import type { MeshMode } from '../../../network/streams/choice.ts'
 import type { MeshPorts } from '../../../network/wireguard/ports.ts'
+import type { LeaseInfo } from './context.ts'
 import type { MeetingPoints } from './network.ts'
-import type { StorageInfo } from './storage.ts'
 import type { DiskWatchOptions } from '../disk-watch.ts'
 import type { PythonSource } from './python.ts'
-import type { SyncPlace } from '../rank-variables.ts'
 import type { HostPolicy } from '../../../files/web/host-policy.ts'
-
-/** What the work of a lease needs to know from the peer's state, because no effect contains it. */
-export interface LeaseInfo {
-  /** Whether all members can build source packages. */
-  buildsSources?: boolean
-  requester: PeerId
-  driver: PeerId | undefined
-  /** All members, this one included. Undefined before the Commit. */
-  members?: readonly PeerId[] | undefined
-  /** The architecture of each member, such as `x64`. */
-  architectures?: readonly string[] | undefined
-  /** Whether the job can go on with fewer members. */
-  isElastic?: boolean
-  /** Whether every member runs the job's command (`--per-node`). */
-  isPerNode?: boolean
-  sync?: SyncPlace | undefined
-  /** Whether this member joined a running attempt. Nothing that it writes counts. */
-  isReplacement?: boolean
-  /** The owner has set `--no-attach`. */
-  refusesAttach?: boolean
-  /** Whether all members set the variables that make one training of their programs. Older versions do not. */
-  joinsTrainings?: boolean
-  /** Whether the lease is past Started, and so billed. */
-  isRunning?: boolean
-  hasSetup?: boolean
-  /** The time limit, from Started on. */
-  termMs?: number | undefined
-  /** Whether the job has `--forget`. */
-  forgets?: boolean
-  archiveSketch?: string | undefined
-  /** What this provider has granted. */
-  versions?: Versions
-  /** The job's command. Undefined before the Commit. */
-  command?: string[] | undefined
-  /** How long the members may take to get ready. Undefined before the Commit. */
-  startMs?: number | undefined
-  /** What the Commit says about the run's storage. */
-  storage?: StorageInfo | undefined
-  /** The job's data sets. Undefined before the Commit. */
-  data?: readonly Dataset[] | undefined
-  /** The container image in which the program runs. Undefined if it needs none, and before the Commit. */
-  image?: Dataset | undefined
-  /** Whether there will be one. */
-  wantsImage?: boolean
-  /** Packages of Debian that its programs find beside the host's own. Undefined if it needs none, and before the Commit. */
-  packages?: Dataset | undefined
-  /** The largest result that the requester takes. Undefined if it does not say so, as in older versions. */
-  resultBytes?: number | undefined
-  /** The job's requirements file. Undefined if it has none, and before the Commit. */
-  requirements?: Blob | undefined
-  /** The package indexes that this file chooses. */
-  indexes?: IndexNeeds
-  packageSketch?: string | undefined
-  features?: string[] | undefined
-  /** The GPUs that the job asks for, and those that it has. */
-  gpus?: GpuRequest | undefined
-  gpuVersions?: Gpus
-}
 
 /** What work on this host needs. */
 export interface WorkOptions {

@@ -1,10 +1,9 @@
 /** The parts that do the work of one lease, and what they share. `LeaseWork` says when each does what. */
-import type { Effect } from '../../../../protocol/effects.ts'
-import type { JobName } from '../../../machine/privileged/names.ts'
 import type { LeaseBandwidth, RecentBandwidths } from '../../bandwidth/bandwidth.ts'
 import type { RayNode } from '../../runtime/lease.ts'
 import type { LocalLease } from '../../../files/transfer/local.ts'
 import type { LeaseAttachments } from './attachments.ts'
+import type { LeaseContext } from './context.ts'
 import type { LeaseGpus } from './gpus.ts'
 import type { LeaseData } from './data.ts'
 import type { LeaseJobApi } from './job-api.ts'
@@ -23,15 +22,14 @@ import type { LeaseResults } from './results.ts'
 import type { LeaseSaving } from './saving.ts'
 import type { LeaseSourceBuilds } from '../../runtime/source-builds.ts'
 import type { LeaseUsage } from './usage.ts'
-import type { LeaseInfo, WorkOptions } from './options.ts'
+import type { WorkOptions } from './options.ts'
 
 /** What the work of one lease is given. */
-export interface LeaseWorkOptions extends Omit<WorkOptions, 'ray' | 'leaseInfo'> {
+export interface LeaseWorkOptions
+  extends Omit<WorkOptions, 'ray' | 'leaseInfo'>,
+    Pick<LeaseContext, 'info' | 'effect' | 'name'> {
   ray: RayNode
   recentBandwidths: RecentBandwidths
-  info: () => LeaseInfo | undefined
-  effect: Extract<Effect, { type: 'prepareWork' }>
-  name: JobName
 }
 
 /** Others may ask for some of them. */
@@ -58,36 +56,4 @@ export interface LeaseParts extends LocalLease {
   results: LeaseResults
   saving: LeaseSaving
   usage: LeaseUsage
-}
-
-/** What `LeaseWork` tells its parts. */
-export interface LeaseSignals {
-  /** Aborted when the lease begins to stop. */
-  signal: AbortSignal
-  /** Aborted when stopped programs get no more time to save their work. */
-  over: AbortSignal
-  /** Aborted when no program of the lease runs any more. */
-  ended: AbortSignal
-  /** Resolves once the sandbox exists. */
-  sandbox: () => Promise<void>
-  /** Resolves once the working directory is in the sandbox. Programs that started before do not see it. */
-  work: () => Promise<void>
-  /** Whether the program may start before Ray is up. */
-  isAheadOfRay: () => boolean
-  /** Variables for every process of the job, by which its output can be assigned to this run. */
-  identity: { SWARM_JOB: string; SWARM_TRACE: string }
-}
-
-/** What all parts can know and tell. */
-export interface LeaseContext
-  extends LeaseSignals,
-    Pick<LeaseWorkOptions, 'self' | 'name' | 'info' | 'clock' | 'effect'>,
-    Pick<LeaseWorkOptions['effect'], 'lease' | 'epoch' | 'job' | 'attempt' | 'requester'>,
-    Pick<LeaseReports, 'emit' | 'timeStep'> {
-  /** The lease's own folder on this host. */
-  folder: string
-  /** See `rootOf`. */
-  root: string
-  /** Called every few seconds while something is prepared, so that the attempt waits. @param line for people */
-  onPreparing: (line: string) => void
 }

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { TransferError, TransferErrorCode } from '../../../files/transfer/errors.ts'
-import type { LeaseContext } from './parts.ts'
+import type { LeaseContext } from './context.ts'
 
 /** How long a program has to begin to listen. This is shorter than the silence after which a client gives up. */
 const LISTEN_MS = 10_000

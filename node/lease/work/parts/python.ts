@@ -1,7 +1,7 @@
 /** Gets the version of Python that a job asks for, if it is not this provider's own. The sandbox waits for it. */
 import type { Layers } from '../../environment/layers/layers.ts'
 import type { PythonEnvironment } from '../../environment/python.ts'
-import type { LeaseContext } from './parts.ts'
+import type { LeaseContext } from './context.ts'
 import { whileSaying } from './reports.ts'
 
 /** A managed environment besides the provider's own. */

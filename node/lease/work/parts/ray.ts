@@ -8,8 +8,8 @@ import type { PrepareOptions, StartOptions } from '../../runtime/runtime.ts'
 import { RayPort } from '../../runtime/ray/ports.ts'
 import { leaseLimits, slotLimits } from '../../sandbox/limits.ts'
 import { HEAD_ADDRESS } from '../../../network/wireguard/mesh.ts'
+import type { LeaseContext } from './context.ts'
 import type { LeaseNetwork } from './network.ts'
-import type { LeaseContext } from './parts.ts'
 import { hostNames, memberAddresses } from '../names.ts'
 
 /** What `LeaseRay` needs. */

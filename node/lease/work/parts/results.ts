@@ -6,8 +6,8 @@ import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { outOfMemoryText } from '../../runtime/driver.ts'
 import { type RayError, RayErrorCode } from '../../runtime/errors.ts'
 import type { RayNode } from '../../runtime/lease.ts'
+import type { LeaseContext } from './context.ts'
 import type { LeaseFiles } from './files.ts'
-import type { LeaseContext } from './parts.ts'
 import type { LeaseReports } from './reports.ts'
 
 /** How long an output waits for room on a full disk: the files of another lease may be on their way out. */

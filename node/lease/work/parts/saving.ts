@@ -7,8 +7,8 @@ import { createInterface } from 'node:readline'
 import type { Outcome } from '../../../../protocol/messages/messages.ts'
 import type { SandboxProcess } from '../../../machine/privileged/verbs.ts'
 import type { RayNode } from '../../runtime/lease.ts'
+import type { LeaseContext } from './context.ts'
 import { whileSaying } from './reports.ts'
-import type { LeaseContext } from './parts.ts'
 import { fieldsIn } from '../../../core/text/json.ts'
 
 /**

@@ -4,6 +4,8 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
+import type { MeshAgent } from '../../../files/job-api/mesh-agent.ts'
+import type { JobApiServer } from '../../../files/job-api/server.ts'
 import { fetchMissing, restoreStorage, type RestoreOptions } from '../../../files/storage/restore.ts'
 import type { StorageEntry } from '../../../files/storage/entry.ts'
 import { PrimaryStorage } from '../../../files/storage/primary.ts'
@@ -13,8 +15,7 @@ import { type ReplicaMember, Replicas } from '../../../files/storage/replicas.ts
 import { forwardRoute, storageRoute, withoutWrites } from '../../../files/storage/storage-route.ts'
 import type { DiskStore } from '../../../files/storage/disk-store.ts'
 import type { StorageService } from '../../../files/storage/service.ts'
-import type { LeaseJobApi } from './job-api.ts'
-import type { LeaseContext } from './parts.ts'
+import type { LeaseContext, StorageInfo } from './context.ts'
 import { JobApiRefusal, type JobApiRoute } from '../../../files/job-api/route.ts'
 
 /** If no other member can take the second copy, they are asked again after this time. */
@@ -22,15 +23,10 @@ const COPY_RETRY_MS = 10_000
 /** The requester hears of changes with the heartbeats, so more reports would tell it nothing. */
 const REPORT_MS = 1_000
 
-/** What the attempt's Commit says about the storage. */
-export interface StorageInfo {
-  requester: PeerId
-  head: PeerId
-  retentionMs: number
-  /** The peers that may have the files of earlier attempts, best first. */
-  holders: readonly PeerId[]
-  /** Set at a replacement. */
-  discardsWrites?: boolean
+interface JobApi {
+  own: JobApiServer
+  mesh: JobApiServer
+  agent: MeshAgent
 }
 
 /** What `LeaseStorage` needs. */
@@ -69,11 +65,7 @@ export class LeaseStorage {
    * Adds the storage's routes to the job API servers.
    * @param members all members of the attempt, in the order of the signed list
    */
-  begin(
-    jobApi: Pick<LeaseJobApi, 'own' | 'mesh' | 'agent'>,
-    members: readonly ReplicaMember[],
-    info: StorageInfo
-  ): void {
+  begin(jobApi: JobApi, members: readonly ReplicaMember[], info: StorageInfo): void {
     const { self, storages } = this.#options
     const store = (): Promise<DiskStore> => this.#openStore(info)
     jobApi.mesh.add(replicaRoute(store, storages.maxBytes, this.#room))
@@ -138,7 +130,7 @@ export class LeaseStorage {
 
   /** Serves the storage. It is opened at its first use, or at once if earlier attempts may have left files. */
   #serve(
-    jobApi: Pick<LeaseJobApi, 'own' | 'mesh' | 'agent'>,
+    jobApi: JobApi,
     members: readonly ReplicaMember[],
     info: StorageInfo,
     openStore: () => Promise<DiskStore>
@@ -154,7 +146,7 @@ export class LeaseStorage {
 
   #open(
     store: DiskStore,
-    { agent }: Pick<LeaseJobApi, 'agent'>,
+    { agent }: Pick<JobApi, 'agent'>,
     members: readonly ReplicaMember[],
     { requester, holders, head }: StorageInfo
   ): PrimaryStorage {

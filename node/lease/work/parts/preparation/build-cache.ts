@@ -11,7 +11,8 @@ import { PROJECT_VARIABLE } from '../../../environment/layer-names.ts'
 import { type SetupResults, setupKey } from '../../../environment/layers/setup-results.ts'
 import type { Resolution, ResolutionCache, WheelCache } from '../../../environment/packages/source-builder.ts'
 import { Inside } from '../../../sandbox/spec.ts'
-import type { LeaseContext, LeaseParts, LeaseWorkOptions } from '../parts.ts'
+import type { LeaseContext } from '../context.ts'
+import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
 import { buildInputs, OF_ONE_JOB } from './build-inputs.ts'
 
 const COPY_TIMEOUT_MS = 5 * 60_000

@@ -2,7 +2,8 @@
 import { stat } from 'node:fs/promises'
 import { release } from 'node:os'
 import { MARKS_VARIABLE } from '../../../../files/transfer/log-marks.ts'
-import type { LeaseContext, LeaseWorkOptions } from '../parts.ts'
+import type { LeaseContext } from '../context.ts'
+import type { LeaseWorkOptions } from '../parts.ts'
 
 /** These differ between jobs, so nothing that depends on them could ever be reused. */
 export const OF_ONE_JOB: string[] = ['SWARM_JOB', 'SWARM_TRACE', 'SWARM_NOTE', 'SWARM_NOTEBOOK_TOKEN', MARKS_VARIABLE]

@@ -8,7 +8,8 @@ import { PROJECT_NOTE, PROJECT_VARIABLE } from '../../../environment/layer-names
 import { lastLines } from '../../../runtime/tail.ts'
 import { indexVariables } from '../../../sandbox/index-variables.ts'
 import { Inside, RUNTIME_PYTHON } from '../../../sandbox/spec.ts'
-import type { LeaseContext, LeaseParts } from '../parts.ts'
+import type { LeaseContext } from '../context.ts'
+import type { LeaseParts } from '../parts.ts'
 import type { LeasePreparation, PreparationStep } from './preparation.ts'
 
 const installCommand = (root: string): string[] => [

@@ -17,7 +17,7 @@ import { SETUP_FAILURE } from '../../../../files/transfer/log-notes.ts'
 import { release } from '../../../../files/web/web-client.ts'
 import { MAX_LOG_BYTES } from '../../../runtime/driver.ts'
 import type { LeaseParts } from '../parts.ts'
-import { type RankMember, rankPrefix } from '../ranks.ts'
+import { type RankMember, rankPrefix } from '../../../runtime/rank-logs.ts'
 import { type SetupFailure, SetupScript, type SetupScriptOptions } from './setup-script.ts'
 
 const POLL_MS = 250

@@ -6,7 +6,8 @@ import type { VolumeDirectory } from '../../../volumes/directory.ts'
 import { VOLUME_NOTE } from '../../../../files/transfer/log-notes.ts'
 import { mountPath, overlap, volumesProblem } from '../../../volumes/spec.ts'
 import { cacheVariables } from '../../../volumes/variables.ts'
-import type { LeaseContext, LeaseParts, LeaseWorkOptions } from '../parts.ts'
+import type { LeaseContext } from '../context.ts'
+import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
 
 const MIB = 2 ** 20
 /** The end of a job waits no longer for the size of its volumes. */

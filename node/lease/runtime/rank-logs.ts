@@ -1,13 +1,13 @@
 /** With `--per-node` the job's command runs on every member. The logs of all their processes are merged. */
 import { appendFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { JobId, PeerId } from '../../../../protocol/messages/messages.ts'
-import { MAX_LOG_BYTES } from '../../runtime/driver.ts'
-import type { TransferClient } from '../../../files/transfer/client.ts'
-import { LiveLog } from '../../../files/transfer/live-log.ts'
-import { markAsStderr, StreamSplitter } from '../../../files/transfer/log-marks.ts'
-import { LineSplitter } from '../../runtime/tail.ts'
-import { Queue } from '../../../core/turns.ts'
+import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
+import { MAX_LOG_BYTES } from './driver.ts'
+import type { TransferClient } from '../../files/transfer/client.ts'
+import { LiveLog } from '../../files/transfer/live-log.ts'
+import { markAsStderr, StreamSplitter } from '../../files/transfer/log-marks.ts'
+import { LineSplitter } from './tail.ts'
+import { Queue } from '../../core/turns.ts'
 
 /** A member with its rank, which is its place in the signed list, and its address in the mesh. */
 export interface RankMember {
