@@ -1,6 +1,5 @@
 /** Messages about the end of an attempt: its outcome, the usage, and the results. */
 import type { Blob, Digest, OfAttempt, OfLease, PeerId, Signed, UnitId } from './common.ts'
-import type { ProgramReport } from './running.ts'
 import type { SyncState } from './sync.ts'
 import type { ScalarBatch } from './scalars.ts'
 
@@ -133,6 +132,15 @@ export interface Output {
   peer: PeerId
   name: string
   blob: Blob
+}
+
+/** A progress report from the program. It is unverified, and limited in size. */
+export interface ProgramReport {
+  /** Grows with each report of this member. */
+  number: number
+  /** E.g. loss, epoch or samples_per_s. At most 32 metrics, whose names have at most 64 characters. */
+  metrics: Record<string, number>
+  step: number
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Messages while a program runs: heartbeats, signed usage, progress, and lost members. */
 import type { OfAttempt, OfLease, PeerId } from './common.ts'
-import type { EndCause, Outcome } from './end.ts'
+import type { EndCause, Outcome, ProgramReport } from './end.ts'
 import type { SyncState } from './sync.ts'
 
 /**
@@ -52,15 +52,6 @@ export interface Exited extends OfLease {
   type: 'exited'
   outcome: Outcome
   sync?: SyncState | undefined
-}
-
-/** A progress report from the program. It is unverified, and limited in size. */
-export interface ProgramReport {
-  /** Grows with each report of this member. */
-  number: number
-  /** E.g. loss, epoch or samples_per_s. At most 32 metrics, whose names have at most 64 characters. */
-  metrics: Record<string, number>
-  step: number
 }
 
 /**

@@ -4,10 +4,10 @@ import { selectUnits } from '../fit/units.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
 import type { Requirements, UnitOffer } from '../messages/messages.ts'
 import { takesUnits } from './lease-phases.ts'
+import type { Call } from './queue-state.ts'
 import type { LeaseRow } from './state.ts'
 import type { Turn } from './turn.ts'
 import { isTested, rows } from './units.ts'
-import type { Call } from './waiting.ts'
 
 /** The units occupied by holds, leases and the given reservations. @param yields selects rows to treat as free */
 export function takenUnits(turn: Turn, calls: readonly Call[], yields?: (row: LeaseRow) => boolean): Taken[] {

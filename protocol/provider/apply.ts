@@ -1,7 +1,7 @@
 /** The provider's reducer, the only place where its state changes. It ignores records that do not fit the state. */
 import type { LeaseKey } from '../effects.ts'
-import { applyErased } from './erase.ts'
 import type { DurableRecord, ProviderRecord } from './record.ts'
+import { applyErased } from './redact.ts'
 import type { LeaseRow, ProviderLive, ProviderState, ProviderTable, Copy, Gang } from './state.ts'
 import { type LeaseEvent, LeasePhase, nextPhase } from './lease-phases.ts'
 import { type Blob, EndCause, type LeaseEnd } from '../messages/messages.ts'

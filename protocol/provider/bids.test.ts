@@ -2,8 +2,7 @@ import { BID_VALID_MS } from '../limits.ts'
 import test from 'ava'
 import type { Bid } from '../messages/messages.ts'
 import { createRng } from '../rng.ts'
-import { bidFor, type BidRow, MAX_BIDS, NO_BIDS, validBids, withBid } from './bids.ts'
-import type { Attempt } from './state.ts'
+import { type Attempt, bidFor, type BidRow, MAX_BIDS, NO_BIDS, validBids, withBid } from './bids.ts'
 
 const seed = Number(process.env['SWARM_SEED'] ?? 1)
 

@@ -5,7 +5,6 @@
 import { BID_VALID_MS } from '../limits.ts'
 import type { Bid, JobId, PeerId } from '../messages/messages.ts'
 import { labelHash } from '../rng.ts'
-import type { Attempt } from './state.ts'
 
 /** A bid that was sent, with its requester and the monotonic time. */
 export interface BidRow {
@@ -34,6 +33,13 @@ export const MAX_BIDS = 256
 const NO_ROWS: BidList = Object.freeze({ marks: Object.freeze([]), rows: Object.freeze([]) })
 
 export const NO_BIDS: Bids = Object.freeze({ recent: NO_ROWS, earlier: NO_ROWS, sinceMono: 0 })
+
+/** Identifies one attempt at running a job. */
+export interface Attempt {
+  requester: PeerId
+  job: JobId
+  attempt: number
+}
 
 /** The latest bid for an attempt, which may have expired. */
 export function bidFor({ recent, earlier }: Bids, asking: Attempt): BidRow | undefined {

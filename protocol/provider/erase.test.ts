@@ -1,5 +1,5 @@
 import test from 'ava'
-import { withoutHostedText } from './erase.ts'
+import { withoutHostedText } from './redact.ts'
 import type { ProviderTable } from './state.ts'
 
 test("a table for a backup keeps exit codes, and the text of the node's own jobs only", (t) => {

@@ -7,20 +7,10 @@ import type { LeaseKey } from '../effects.ts'
 import type { JobId, JobOffer, MessageOf, PeerId, ReceiptSignature, Signed } from '../messages/messages.ts'
 import { roomAt, roomOf } from '../reputation/ledger.ts'
 import { expectedWorthMs, speedOfUnits } from '../reputation/worth.ts'
-import type { LeaseRow } from './state.ts'
+import type { Issued, LeaseRow } from './state.ts'
 import { leaseKey } from './state.ts'
 import { timerKey, type Turn } from './turn.ts'
 import { isSameJob, lineOf, updateLine } from './waiting.ts'
-
-/** An introduction issued by this peer. Its credit is refunded at `untilAt` unless the provider reports its use. */
-export interface Issued {
-  to: PeerId
-  at: PeerId
-  unitMs: number
-  attempt: number
-  untilAt: number
-  termMs: number
-}
 
 /** How long an introduction can be used. */
 const VALID_MS = 600_000

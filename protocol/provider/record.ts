@@ -19,8 +19,8 @@ import type {
   Result,
   Signed
 } from '../messages/messages.ts'
-import type { Issued } from './introductions.ts'
-import type { Introducer, ProviderLive, Usage } from './state.ts'
+import type { Introducer } from './queue-state.ts'
+import type { Issued, ProviderLive, Usage } from './state.ts'
 import type { Introduced } from '../reputation/ledger.ts'
 import type { SyncState } from '../messages/sync.ts'
 import type { ScalarBatch } from '../messages/scalars.ts'

@@ -33,8 +33,7 @@ import type {
 import type { CopyPhase, GangPhase, TunnelPhase } from './gang-phases.ts'
 import { type Bids, NO_BIDS } from './bids.ts'
 import type { LeasePhase } from './lease-phases.ts'
-import type { Issued } from './introductions.ts'
-import type { Line } from './waiting.ts'
+import type { Introducer, Line } from './queue-state.ts'
 import type { SyncState } from '../messages/sync.ts'
 import type { ScalarBatch } from '../messages/scalars.ts'
 
@@ -144,6 +143,16 @@ export interface Copy {
   retentionMs: number
 }
 
+/** An introduction issued by this peer. Its credit is refunded at `untilAt` unless the provider reports its use. */
+export interface Issued {
+  to: PeerId
+  at: PeerId
+  unitMs: number
+  attempt: number
+  untilAt: number
+  termMs: number
+}
+
 /** The durable part of the state, which a replay restores. */
 export interface ProviderTable {
   /** The last epoch that was used. 0 in a fresh store. */
@@ -155,12 +164,6 @@ export interface ProviderTable {
   copies: Record<LeaseKey, Copy>
   /** Introductions by this peer whose use is not known yet, by job. Absent in older journals. */
   introductions?: Readonly<Record<JobId, Issued>>
-}
-
-/** Who introduced a requester, and the credit granted, in ms of the reference GPU. */
-export interface Introducer {
-  by: PeerId
-  unitMs: number
 }
 
 /** The tunnel to another member, as this member sees it. */
@@ -285,13 +288,6 @@ export function initialState(): ProviderState {
 
 export function leaseKey(job: JobId, attempt: number): LeaseKey {
   return `${job}/${attempt}`
-}
-
-/** Identifies one attempt at running a job. */
-export interface Attempt {
-  requester: PeerId
-  job: JobId
-  attempt: number
 }
 
 /** The SHA-256 of this key is the gang hash, which breaks ties between competing holds. */

@@ -6,6 +6,7 @@ import { DEFAULT_TERM_MS } from '../limits.ts'
 import type { LeaseKey } from '../effects.ts'
 import type { Requirements } from '../messages/messages.ts'
 import { takesUnits } from './lease-phases.ts'
+import type { Share } from './queue-state.ts'
 import type { Turn } from './turn.ts'
 
 /** The strangers' fraction of the time, unless the network's maintainers set another. */
@@ -14,15 +15,6 @@ const USUAL_PART = 0.03
 const MOST_SAVED_MS = 7_200_000
 /** The longest run that may start on the strangers' share. */
 const LONGEST_RUN_MS = 3_600_000
-
-/** Durations are in unit-milliseconds: two units for an hour count as two hours. */
-export interface Share {
-  /** The balance at `mono`, before charging `runs`. Negative if strangers have overdrawn their share. */
-  readonly savedMs: number
-  readonly mono: number
-  /** The active runs on this share, with their expected usage. */
-  readonly runs: Readonly<Record<LeaseKey, number>>
-}
 
 export const NO_SHARE: Share = Object.freeze({ savedMs: 0, mono: 0, runs: Object.freeze({}) })
 

@@ -2,8 +2,9 @@
 import { wholeUnitOf } from '../fit/slots.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
 import type { UnitId, UnitOffer, UsageReceipt } from '../messages/messages.ts'
+import type { Attempt } from './bids.ts'
 import { LeasePhase, takesUnits } from './lease-phases.ts'
-import { type Attempt, attemptKey, type LeaseRow, type Usage } from './state.ts'
+import { attemptKey, type LeaseRow, type Usage } from './state.ts'
 import type { Turn } from './turn.ts'
 import { RESTORED_GAP_MS } from '../limits.ts'
 

@@ -4,45 +4,12 @@
  */
 import { WAITING_MS } from '../limits.ts'
 import type { LeaseKey } from '../effects.ts'
-import type { JobOffer, PeerId, Requirements, UnitId } from '../messages/messages.ts'
-import { NO_SHARE, type Share } from './strangers-share.ts'
-import { type Attempt, type Introducer, leaseKey } from './state.ts'
+import type { JobOffer, PeerId } from '../messages/messages.ts'
+import type { Attempt } from './bids.ts'
+import type { Line, Waiting } from './queue-state.ts'
+import { NO_SHARE } from './strangers-share.ts'
+import { leaseKey } from './state.ts'
 import type { Turn } from './turn.ts'
-
-/** A queued job, with its latest attempt. */
-export interface Waiting extends Attempt {
-  readonly needs: Requirements
-  /** The requester's IP network. Empty if unknown. */
-  readonly origin: string
-  /** The introduction that it presented, with its expiry (wall clock). */
-  readonly introduced?: Introducer & { untilAt: number }
-  /** When it asked for the first and for the last time (monotonic). */
-  readonly sinceMono: number
-  readonly askedMono: number
-  /** When the requester will poll again. Set only for older versions, which do not understand Free. */
-  readonly againMono?: number
-}
-
-/** Units reserved for the requester at the front of the queue. */
-export interface Call extends Attempt {
-  readonly units: readonly UnitId[]
-  readonly untilMono: number
-  readonly needs: Requirements
-  /** Granted from the strangers' share, ahead of peers with an allowance. */
-  readonly isShare: boolean
-  /** Set if the requester owes its priority to an introduction. */
-  readonly introduced?: Introducer | undefined
-  /** The requester now has a hold, which cannot be preempted until the reservation expires. */
-  readonly hasCome: boolean
-}
-
-export interface Line {
-  readonly waiting: readonly Waiting[]
-  readonly calls: readonly Call[]
-  /** A random salt for the lottery among strangers, so that nobody can generate a peer id that always wins. */
-  readonly draw: string
-  readonly share: Share
-}
 
 /** The maximum queue length, in jobs. */
 export const MAX_WAITING = 256

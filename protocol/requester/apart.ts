@@ -1,10 +1,7 @@
 /** Pairs of providers that could not connect to each other. Later attempts of the job use at most one of each pair. */
 import type { AreApart } from '../market/joinable.ts'
 import { EndCause, type LeaseEnd, type Outcome, type PeerId } from '../messages/messages.ts'
-import { type Job, memberOf } from './job.ts'
-
-/** Two providers, in ascending order. */
-export type Pair = readonly [PeerId, PeerId]
+import { type Job, memberOf, type Pair } from './job.ts'
 
 /**
  * The pair that an outcome, or the end of `peer`'s lease, names as its reason. Undefined if there is none, or if the two

@@ -1,28 +1,13 @@
 /** Tracks a job's progress across attempts, and stops restarting a job that makes none (README, section 9.1). */
 import { EndCause, type Outcome } from '../messages/messages.ts'
-import { gangOf, type Job } from './job.ts'
+import { gangOf, type Headway, type Job } from './job.ts'
 import { restartsOf } from './losses.ts'
 import { elapsedMs } from './phases.ts'
+import type { Judged } from './records.ts'
 import type { Turn } from './turn.ts'
 
 /** Without checkpoints or reports, running this much longer than any earlier attempt counts as progress. */
 const LONGER_BY_MS = 60_000
-
-/** A program's progress. */
-export interface Headway {
-  /** The number of changes to the run's storage. */
-  stored: number
-  /** The step of its last report. */
-  step: number
-  /** Its running time, so that a program with no visible progress is not abandoned too early. */
-  ranMs?: number
-}
-
-/** What is recorded about a lost attempt. */
-export interface Judged {
-  headway?: Headway
-  fruitless?: number
-}
 
 /** Infrastructure failures: a provider, its node or Ray was lost. The program's own exit is never one. */
 const LOSSES: ReadonlySet<EndCause> = new Set([

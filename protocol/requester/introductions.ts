@@ -8,6 +8,7 @@ import { expectedWorthMs } from '../reputation/worth.ts'
 import type { GangMember, Job } from './job.ts'
 import { fitted, offerOf } from './job-offer.ts'
 import { JobState } from './job-states.ts'
+import type { Introducing } from './state.ts'
 import type { Turn } from './turn.ts'
 
 /** Each round asks `ASKED` of the `CHOSEN_FROM` peers that owe this requester the most. */
@@ -15,13 +16,6 @@ const ASKED = 3
 const CHOSEN_FROM = 12
 /** Caps the providers listed in a request, because an offer must fit into 1 KiB. */
 const MAX_NAMED = 4
-
-export interface Introducing {
-  /** The busy providers for which introductions were requested. */
-  at: readonly PeerId[]
-  /** The introductions received, at most one per provider. */
-  given: ReadonlyArray<Signed<Introduction>>
-}
 
 /**
  * Resends valid introductions in case they were lost, and requests more for providers that would queue the job as a

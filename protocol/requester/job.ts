@@ -1,9 +1,10 @@
 /** A job as its requester stores it. */
+import { needsConda } from '../fit/features.ts'
 import type { Funnel } from '../market/funnel.ts'
 import type { Link } from '../market/links.ts'
 import type { RunTime } from '../market/run-time.ts'
 import type { Relation } from '../contacts.ts'
-import type { JobSpec } from '../job-spec.ts'
+import type { Demands, JobSpec } from '../job-spec.ts'
 import type {
   Commit,
   Digest,
@@ -20,8 +21,6 @@ import type {
   UnitId,
   Versions
 } from '../messages/messages.ts'
-import type { Pair } from './apart.ts'
-import type { Headway } from './headway.ts'
 import type { JobState } from './job-states.ts'
 
 /**
@@ -78,6 +77,16 @@ export interface GangMember {
   replaces?: number
   addedMs?: number
   hasJoined?: true
+}
+
+/** A program's progress. */
+export interface Headway {
+  /** The number of changes to the run's storage. */
+  stored: number
+  /** The step of its last report. */
+  step: number
+  /** Its running time, so that a program with no visible progress is not abandoned too early. */
+  ranMs?: number
 }
 
 /** A committed attempt. All of them are kept, because receipts may arrive much later. */
@@ -142,6 +151,9 @@ export interface Exclusion {
   failures: number
   hard: boolean
 }
+
+/** Two providers, in ascending order. */
+export type Pair = readonly [PeerId, PeerId]
 
 /** A job as the journal restores it. */
 export interface Job {
@@ -219,4 +231,30 @@ export function gangOf(job: Job | undefined): Gang | undefined {
 
 export function memberOf(gang: Gang | undefined, peer: PeerId | undefined): GangMember | undefined {
   return gang?.members.find((member) => member.peer === peer)
+}
+
+/** Compares digests, because jobs submitted by 0.3.0 end with a fallback that has no packages. */
+export function keepsPackages(job: Job, next: Demands): boolean {
+  return next.requirements?.sha256 === job.spec.requirements?.sha256
+}
+
+/** Applies the job's next fallback. Providers that failed to install the same packages stay excluded. */
+export function relaxed(job: Job, { attempt, lostPackages }: { attempt: number; lostPackages?: string }): Job {
+  const [next, ...otherwise] = job.spec.otherwise ?? []
+  if (next === undefined) return job
+  const { requirements: _, driverReason: _reason, otherwise: _otherwise, ...spec } = job.spec
+  const { fitting: _fitting, ...rest } = job
+  const losesConda = needsConda(spec.needs) && !needsConda(next.needs)
+  return {
+    ...rest,
+    spec: { ...spec, ...next, ...(otherwise.length === 0 ? {} : { otherwise }) },
+    relaxed: attempt,
+    ...(lostPackages === undefined ? {} : { lostPackages }),
+    ...(losesConda ? { lostConda: true as const } : {}),
+    ...(spec.needs.python === '' || needsConda(spec.needs)
+      ? {}
+      : { projectPython: job.projectPython ?? spec.needs.python }),
+    failures: 0,
+    ...(keepsPackages(job, next) && !losesConda ? {} : { excluded: {}, lastFailure: undefined })
+  }
 }

@@ -4,6 +4,7 @@ import type { GangPace } from '../market/slow-member.ts'
 import type { PeerId, ProgramReport } from '../messages/messages.ts'
 import { type Gang, gangOf, type Job } from './job.ts'
 import { elapsedMs } from './phases.ts'
+import type { MemberPace } from './state.ts'
 import type { Turn } from './turn.ts'
 import { isOriginal } from '../messages/roster.ts'
 
@@ -20,17 +21,6 @@ interface Sample {
   step: number
   computeMs: number
   steps?: number
-}
-
-/** What one member has reported in this attempt. Times count from Started. */
-export interface MemberPace {
-  /** The compute times of recent steps. `computeMs` is their median, once the window is full. */
-  recentMs: readonly number[]
-  computeMs: number | undefined
-  first: { step: number; elapsedMs: number }
-  last: { step: number; elapsedMs: number }
-  /** How many steps there will be. 0: not known. */
-  steps: number
 }
 
 /** Remembers what a report says about the speed of its member. */

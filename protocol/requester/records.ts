@@ -3,10 +3,15 @@ import type { Funnel } from '../market/funnel.ts'
 import type { JobSpec } from '../job-spec.ts'
 import type { Commit, Digest, JobId, Loss, Outcome, Output, PeerId, Result } from '../messages/messages.ts'
 import type { Introduced } from '../reputation/ledger.ts'
-import type { Headway, Judged } from './headway.ts'
-import type { EndedLease, Exclusion, Gang, PlanRow, Replacing, GangMember } from './job.ts'
+import type { EndedLease, Exclusion, Gang, GangMember, Headway, PlanRow, Replacing } from './job.ts'
 import type { JobEvent } from './job-states.ts'
 import type { JobLive, JobProgress, RequesterState } from './state.ts'
+
+/** What is recorded about a lost attempt. */
+export interface Judged {
+  headway?: Headway
+  fruitless?: number
+}
 
 /** Records that are journalled. Wall-clock times end in `At` or are called `at`. */
 export type RequesterDurable =

@@ -5,7 +5,7 @@
 import { CONDA_UNSOLVED, needsConda } from '../fit/features.ts'
 import type { Demands } from '../job-spec.ts'
 import { EndCause, type JobId, RefusalCode } from '../messages/messages.ts'
-import type { Job } from './job.ts'
+import { type Job, keepsPackages } from './job.ts'
 import { lastStarted } from './losses.ts'
 import { hasOptionalPackages } from './outcome.ts'
 import type { Turn } from './turn.ts'
@@ -55,30 +55,4 @@ function blamesPackages({ spec, lastFailure }: Job, next: Demands, funnel: Job['
   if (lastFailure?.cause === EndCause.preparing || lastFailure?.cause === EndCause.notStarted) return true
   if (spec.driverReason !== undefined || spec.needs.features?.length !== next.needs.features?.length) return true
   return funnel?.refused[RefusalCode.environment] !== undefined
-}
-
-/** Compares digests, because jobs submitted by 0.3.0 end with a fallback that has no packages. */
-function keepsPackages(job: Job, next: Demands): boolean {
-  return next.requirements?.sha256 === job.spec.requirements?.sha256
-}
-
-/** Applies the job's next fallback. Providers that failed to install the same packages stay excluded. */
-export function relaxed(job: Job, { attempt, lostPackages }: { attempt: number; lostPackages?: string }): Job {
-  const [next, ...otherwise] = job.spec.otherwise ?? []
-  if (next === undefined) return job
-  const { requirements: _, driverReason: _reason, otherwise: _otherwise, ...spec } = job.spec
-  const { fitting: _fitting, ...rest } = job
-  const losesConda = needsConda(spec.needs) && !needsConda(next.needs)
-  return {
-    ...rest,
-    spec: { ...spec, ...next, ...(otherwise.length === 0 ? {} : { otherwise }) },
-    relaxed: attempt,
-    ...(lostPackages === undefined ? {} : { lostPackages }),
-    ...(losesConda ? { lostConda: true as const } : {}),
-    ...(spec.needs.python === '' || needsConda(spec.needs)
-      ? {}
-      : { projectPython: job.projectPython ?? spec.needs.python }),
-    failures: 0,
-    ...(keepsPackages(job, next) && !losesConda ? {} : { excluded: {}, lastFailure: undefined })
-  }
 }

@@ -6,14 +6,28 @@ import type { SeenRun } from '../market/speeds.ts'
 import type { MismatchCount } from '../fit/advert.ts'
 import { mismatchText } from '../fit/nvidia.ts'
 import { bidMismatch, type ReceivedBid } from '../market/bid.ts'
-import type { JobId, LeaseGrant, Outcome, PeerId, Refusal, Requirements, Signed } from '../messages/messages.ts'
+import type {
+  Introduction,
+  JobId,
+  LeaseGrant,
+  Outcome,
+  PeerId,
+  Refusal,
+  Requirements,
+  Signed
+} from '../messages/messages.ts'
 import type { PoolStatus } from '../messages/pool.ts'
 import { NO_CONTACTS, withPoolProviders } from './audience.ts'
 import type { Job } from './job.ts'
-import type { Introducing } from './introductions.ts'
-import type { MemberPace } from './pace.ts'
 import type { AudienceRule } from '../job-spec.ts'
 import type { LatestScalar } from '../messages/scalars.ts'
+
+export interface Introducing {
+  /** The busy providers for which introductions were requested. */
+  at: readonly PeerId[]
+  /** The introductions received, at most one per provider. */
+  given: ReadonlyArray<Signed<Introduction>>
+}
 
 /**
  * The volatile state of a job: what this process knows about its providers. A restart loses it, and nothing important
@@ -89,6 +103,17 @@ export interface JobProgress {
 export type RequesterState = ReturnType<typeof initialRequester> & {
   /** The monotonic time at which this host last woke from a sleep. */
   wokeMonoMs?: number
+}
+
+/** What one member has reported in this attempt. Times count from Started. */
+export interface MemberPace {
+  /** The compute times of recent steps. `computeMs` is their median, once the window is full. */
+  recentMs: readonly number[]
+  computeMs: number | undefined
+  first: { step: number; elapsedMs: number }
+  last: { step: number; elapsedMs: number }
+  /** How many steps there will be. 0: not known. */
+  steps: number
 }
 
 /** The volatile state of a job at its beginning. */

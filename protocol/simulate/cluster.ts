@@ -1,5 +1,4 @@
 /** A simulated cluster, in which a pool starts whole nodes. */
-import type { ProviderSettings } from '../provider-settings.ts'
 import { EndCause, type PeerId } from '../messages/messages.ts'
 import {
   type ClusterSlot,
@@ -11,19 +10,7 @@ import {
 import type { Kernel } from './kernel.ts'
 import type { Network } from './network.ts'
 import { openEnds, type SimNode } from './node.ts'
-import type { NodePlan } from './scenario.ts'
-
-export interface ClusterPlan {
-  /** From the request until the provider has its GPUs, and from then until it accepts jobs. */
-  queueMs: number
-  bootMs: number
-  /** How its providers differ from what the pool advertises. @default not at all */
-  actual?: Partial<ProviderSettings>
-  /** `away`: it answers nothing. `quota`: it refuses starts. `full`: it schedules nothing. */
-  outages?: Array<{ kind: 'away' | 'quota' | 'full'; atMs: number; forMs: number }>
-  /** When it evicts its oldest provider. */
-  evictionsAtMs?: number[]
-}
+import type { ClusterPlan, NodePlan } from './scenario.ts'
 
 export interface ClusterReport {
   starts: number

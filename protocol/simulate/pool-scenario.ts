@@ -5,9 +5,16 @@ import type { JobSpec } from '../job-spec.ts'
 import type { Hash } from '../messages/envelope.ts'
 import type { PeerId, Requirements } from '../messages/messages.ts'
 import type { PoolPolicy } from '../pool/types.ts'
-import type { ClusterPlan } from './cluster.ts'
 import { NO_FAULTS } from './network.ts'
-import { gangSpec, type JobPlan, type NodePlan, type Scenario, settingsOf, unitOf } from './scenario.ts'
+import {
+  type ClusterPlan,
+  gangSpec,
+  type JobPlan,
+  type NodePlan,
+  type Scenario,
+  settingsOf,
+  unitOf
+} from './scenario.ts'
 
 export interface JobWish {
   atMs: number

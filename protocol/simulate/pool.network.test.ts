@@ -1,10 +1,9 @@
 import test, { type ExecutionContext } from 'ava'
 import { createRng } from '../rng.ts'
 import { hash, ONE_SEED, runSeed, SEEDS } from './_seeds.ts'
-import type { ClusterPlan } from './cluster.ts'
 import { type JobWish, poolNode, providerNode, scenarioWith } from './pool-scenario.ts'
 import { simulate } from './run.ts'
-import type { FaultPlan, NodePlan } from './scenario.ts'
+import type { ClusterPlan, FaultPlan, NodePlan } from './scenario.ts'
 
 const POLICY = { max: 3, idleMs: 60_000, startTimeoutMs: 180_000 }
 const START_MS = 20_000

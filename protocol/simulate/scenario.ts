@@ -8,9 +8,19 @@ import type { Hash } from '../messages/envelope.ts'
 import type { JobId, PeerId, UnitOffer } from '../messages/messages.ts'
 import { PLAIN_PROGRAM } from '../messages/messages.ts'
 import type { Rng } from '../rng.ts'
-import type { ClusterPlan } from './cluster.ts'
 import type { Faults } from './network.ts'
-import type { ProgramFault } from './sync-programs.ts'
+
+export interface ClusterPlan {
+  /** From the request until the provider has its GPUs, and from then until it accepts jobs. */
+  queueMs: number
+  bootMs: number
+  /** How its providers differ from what the pool advertises. @default not at all */
+  actual?: Partial<ProviderSettings>
+  /** `away`: it answers nothing. `quota`: it refuses starts. `full`: it schedules nothing. */
+  outages?: Array<{ kind: 'away' | 'quota' | 'full'; atMs: number; forMs: number }>
+  /** When it evicts its oldest provider. */
+  evictionsAtMs?: number[]
+}
 
 /** A node: what it offers (nothing for a mere requester), and the error of its clocks. */
 export interface NodePlan {
@@ -39,6 +49,9 @@ export interface JobPlan {
   /** Peers that must learn nothing of it (I13). @default none */
   hiddenFrom?: PeerId[]
 }
+
+/** `raise` makes all ranks fail, and `unsaved` keeps this one from saving in place of rank 0. */
+export type ProgramFault = 'kill' | 'hang' | 'raise' | 'slow' | 'unsaved'
 
 /** A fault. Times are in ms from the beginning of the run. */
 export type FaultPlan =

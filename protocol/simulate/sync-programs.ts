@@ -10,12 +10,10 @@ import type { LeaseRow } from '../provider/state.ts'
 import type { Kernel } from './kernel.ts'
 import type { Network } from './network.ts'
 import type { SimNode } from './node.ts'
+import type { ProgramFault } from './scenario.ts'
+import { SYNC_COMMAND } from './world.ts'
 
-export const SYNC_COMMAND = 'sync'
 const STEP_MS = 1_000
-
-/** `raise` makes all ranks fail, and `unsaved` keeps this one from saving in place of rank 0. */
-export type ProgramFault = 'kill' | 'hang' | 'raise' | 'slow' | 'unsaved'
 
 interface Process {
   node: SimNode

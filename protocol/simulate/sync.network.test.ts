@@ -6,7 +6,7 @@ import { createRng } from '../rng.ts'
 import { hash, ONE_SEED, runSeed, SEEDS, Totals } from './_seeds.ts'
 import { simulate } from './run.ts'
 import { drawScenario, type FaultPlan, gangSpec, providerSettings, type Scenario } from './scenario.ts'
-import { SYNC_COMMAND } from './sync-programs.ts'
+import { SYNC_COMMAND } from './world.ts'
 
 type How = Extract<FaultPlan, { type: 'rank' }>['how']
 const hit = (rank: number, how: How, atMs = 15_000, forMs = 50_000): FaultPlan => ({

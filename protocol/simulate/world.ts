@@ -7,7 +7,8 @@ import type { Rng } from '../rng.ts'
 import type { Kernel } from './kernel.ts'
 import type { Network } from './network.ts'
 import { WorkTable } from './work-table.ts'
-import { SYNC_COMMAND } from './sync-programs.ts'
+
+export const SYNC_COMMAND = 'sync'
 
 export interface WorldOptions {
   kernel: Kernel

@@ -1,7 +1,7 @@
 /** Keeps the names, commands and log lines of other people's jobs out of a backup, which no later deletion can reach. */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { applyAllPeer, initialPeer, type PeerRecord, type PeerState, withoutVolatile } from '../../../protocol/peer.ts'
-import { withoutHostedText } from '../../../protocol/provider/erase.ts'
+import { withoutHostedText } from '../../../protocol/provider/redact.ts'
 import { redacted } from '../../core/events/redact.ts'
 import { SectionName } from '../../core/store/database.ts'
 import { entryOfLine, lineOf } from '../../core/store/dump.ts'

@@ -7,7 +7,7 @@
  *     due/JOB/REQUESTER          when the provider deletes the job without being asked
  */
 import type { Digest, JobId, PeerId } from '../../../protocol/messages/messages.ts'
-import type { RequestedJob } from '../../../protocol/provider/erase.ts'
+import type { RequestedJob } from '../../../protocol/provider/redact.ts'
 import { type Section, SYNCED } from '../../core/store/database.ts'
 import { Queue } from '../../core/turns.ts'
 

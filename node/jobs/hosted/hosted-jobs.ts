@@ -4,7 +4,7 @@
  */
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
-import type { RequestedJob } from '../../../protocol/provider/erase.ts'
+import type { RequestedJob } from '../../../protocol/provider/redact.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import { type Section, timeKey } from '../../core/store/database.ts'
 import { entrySlices } from '../../core/store/slices.ts'

@@ -19,7 +19,7 @@ import {
   type UnitOffer,
   RefusalCode
 } from '../../messages/messages.ts'
-import { bidFor, withBid } from '../bids.ts'
+import { type Attempt, bidFor, withBid } from '../bids.ts'
 import { driverMismatch, needsAtPool } from '../../fit/nvidia.ts'
 import { closedText, fitsIn, hoursProblem } from '../hours.ts'
 import { MAX_VOLUMES_PER_REQUESTER } from '../../market/volumes.ts'
@@ -27,7 +27,7 @@ import { udpWord } from '../../fit/udp.ts'
 import { unitMismatch } from '../../fit/units.ts'
 import { introduce } from '../introductions.ts'
 import { notesFor } from '../speed-notes.ts'
-import type { Attempt, LeaseRow } from '../state.ts'
+import type { LeaseRow } from '../state.ts'
 import { LeasePhase, takesUnits } from '../lease-phases.ts'
 import type { Turn } from '../turn.ts'
 import { isOrphan, isWeaker, rows } from '../units.ts'

@@ -4,21 +4,12 @@ import type { ProviderSettings } from '../../provider-settings.ts'
 import { isSlot } from '../../fit/slots.ts'
 import type { JobOffer, MessageOf, Refusal, Requirements, UnitOffer } from '../../messages/messages.ts'
 import { allocate, takenUnits } from '../allocation.ts'
-import { type Attempt, type Introducer, type LeaseRow, leaseKey } from '../state.ts'
+import type { Attempt } from '../bids.ts'
+import type { Call, Introducer, Waiting } from '../queue-state.ts'
+import { type LeaseRow, leaseKey } from '../state.ts'
 import { settled, withRun } from '../strangers-share.ts'
 import { timerKey, type Turn } from '../turn.ts'
-import {
-  type Call,
-  countWaiting,
-  dequeue,
-  enqueue,
-  expectAgain,
-  forgetOld,
-  isSameJob,
-  lineOf,
-  updateLine,
-  type Waiting
-} from '../waiting.ts'
+import { countWaiting, dequeue, enqueue, expectAgain, forgetOld, isSameJob, lineOf, updateLine } from '../waiting.ts'
 import { backfillRule } from './backfill.ts'
 import { firstOf, isAtHome, type Next } from './waiting-order.ts'
 

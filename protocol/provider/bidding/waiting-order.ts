@@ -8,11 +8,11 @@ import type { PeerId, Requirements } from '../../messages/messages.ts'
 import { roomOf } from '../../reputation/ledger.ts'
 import { expectedRunMs, speedOfUnits } from '../../reputation/worth.ts'
 import { takesUnits } from '../lease-phases.ts'
-import type { Introducer } from '../state.ts'
+import type { Introducer, Line, Waiting } from '../queue-state.ts'
 import { isShort, leftMs } from '../strangers-share.ts'
 import type { Turn } from '../turn.ts'
 import { rows } from '../units.ts'
-import { type Line, lineOf, type Waiting } from '../waiting.ts'
+import { lineOf } from '../waiting.ts'
 
 export interface Next {
   readonly entry: Waiting

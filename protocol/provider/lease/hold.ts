@@ -14,12 +14,13 @@ import {
   type Signed,
   type Award
 } from '../../messages/messages.ts'
-import { validBids } from '../bids.ts'
+import { type Attempt, validBids } from '../bids.ts'
+import type { Introducer } from '../queue-state.ts'
 import { endLease } from './ending.ts'
 import { allocate, displacedBy, sharedUnit, takenUnits } from '../allocation.ts'
 import { archiveProblem, busyReason, requestProblem } from '../bidding/offer.ts'
 import { isWeaker, rows, unitIds, isOrphan } from '../units.ts'
-import { type Attempt, attemptKey, type Introducer, type LeaseRow, leaseKey } from '../state.ts'
+import { attemptKey, type LeaseRow, leaseKey } from '../state.ts'
 import { isLive, LeasePhase } from '../lease-phases.ts'
 import { timerKey, type Turn } from '../turn.ts'
 import { endWait, unitsFor } from '../bidding/waiting-calls.ts'

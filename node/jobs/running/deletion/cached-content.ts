@@ -1,7 +1,7 @@
 /** Deletes what jobs share by content: datasets, images, kept results and Python environments. */
 import type { Digest } from '../../../../protocol/messages/messages.ts'
-import type { RequestedJob } from '../../../../protocol/provider/erase.ts'
 import { takesUnits } from '../../../../protocol/provider/lease-phases.ts'
+import type { RequestedJob } from '../../../../protocol/provider/redact.ts'
 import type { Remaining } from '../../../files/transfer/deletion.ts'
 import { eraseEnvironment, hasEnvironment, isBuilding, locksOf } from '../../../lease/environment/layers/erase.ts'
 import { eraseSetupResults } from '../../../lease/environment/layers/setup-results.ts'

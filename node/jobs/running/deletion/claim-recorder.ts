@@ -1,8 +1,9 @@
 /** Writes claims as leases come and go, and reconstructs them for jobs that ran under a version without claims. */
 import { Feature } from '../../../../protocol/fit/features.ts'
 import type { Digest } from '../../../../protocol/messages/messages.ts'
-import { type RequestedJob, unerasedLeases } from '../../../../protocol/provider/erase.ts'
+import { unerasedLeases } from '../../../../protocol/provider/erase.ts'
 import { takesUnits } from '../../../../protocol/provider/lease-phases.ts'
+import type { RequestedJob } from '../../../../protocol/provider/redact.ts'
 import { type LeaseRow, leaseKey } from '../../../../protocol/provider/state.ts'
 import type { LogEvent } from '../../../core/events/events.ts'
 import { digestOfText, layersFolder } from '../../../lease/environment/layer-names.ts'

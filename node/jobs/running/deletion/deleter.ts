@@ -1,6 +1,7 @@
 /** Deletes a job at its requester's request and signs that it did (protocol/README.md, section 10.4). */
 import type { Digest, PeerId } from '../../../../protocol/messages/messages.ts'
-import { type RequestedJob, unerasedLeases, whyNotErasable } from '../../../../protocol/provider/erase.ts'
+import { unerasedLeases, whyNotErasable } from '../../../../protocol/provider/erase.ts'
+import type { RequestedJob } from '../../../../protocol/provider/redact.ts'
 import { Slots } from '../../../core/slots.ts'
 import { Queue } from '../../../core/turns.ts'
 import { within } from '../../../core/waiting.ts'

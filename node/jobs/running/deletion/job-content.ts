@@ -2,7 +2,7 @@
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { withoutVolatile } from '../../../../protocol/peer.ts'
-import type { RequestedJob } from '../../../../protocol/provider/erase.ts'
+import type { RequestedJob } from '../../../../protocol/provider/redact.ts'
 import { isPresent, unlessMissing } from '../../../core/disk/missing.ts'
 import { syncAll } from '../../../core/disk/sync.ts'
 import { redactFile } from '../../../core/events/redact.ts'

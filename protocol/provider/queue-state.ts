@@ -1,0 +1,54 @@
+/** The state of a provider's queue, which `waiting.ts` and `strangers-share.ts` change. */
+import type { LeaseKey } from '../effects.ts'
+import type { PeerId, Requirements, UnitId } from '../messages/messages.ts'
+import type { Attempt } from './bids.ts'
+
+/** Who introduced a requester, and the credit granted, in ms of the reference GPU. */
+export interface Introducer {
+  by: PeerId
+  unitMs: number
+}
+
+/** A queued job, with its latest attempt. */
+export interface Waiting extends Attempt {
+  readonly needs: Requirements
+  /** The requester's IP network. Empty if unknown. */
+  readonly origin: string
+  /** The introduction that it presented, with its expiry (wall clock). */
+  readonly introduced?: Introducer & { untilAt: number }
+  /** When it asked for the first and for the last time (monotonic). */
+  readonly sinceMono: number
+  readonly askedMono: number
+  /** When the requester will poll again. Set only for older versions, which do not understand Free. */
+  readonly againMono?: number
+}
+
+/** Units reserved for the requester at the front of the queue. */
+export interface Call extends Attempt {
+  readonly units: readonly UnitId[]
+  readonly untilMono: number
+  readonly needs: Requirements
+  /** Granted from the strangers' share, ahead of peers with an allowance. */
+  readonly isShare: boolean
+  /** Set if the requester owes its priority to an introduction. */
+  readonly introduced?: Introducer | undefined
+  /** The requester now has a hold, which cannot be preempted until the reservation expires. */
+  readonly hasCome: boolean
+}
+
+/** Durations are in unit-milliseconds: two units for an hour count as two hours. */
+export interface Share {
+  /** The balance at `mono`, before charging `runs`. Negative if strangers have overdrawn their share. */
+  readonly savedMs: number
+  readonly mono: number
+  /** The active runs on this share, with their expected usage. */
+  readonly runs: Readonly<Record<LeaseKey, number>>
+}
+
+export interface Line {
+  readonly waiting: readonly Waiting[]
+  readonly calls: readonly Call[]
+  /** A random salt for the lottery among strangers, so that nobody can generate a peer id that always wins. */
+  readonly draw: string
+  readonly share: Share
+}
