@@ -27,7 +27,7 @@ const COPIED_FILES = [
   'node/machine/privileged/shared-network/native/*.{c,h}',
   'node/lease/environment/python-lock.txt',
   'node/workloads/fine-tuning/program/requirements.txt',
-  'node/app/engines/programs/**/*.txt',
+  'node/app/cli/serve/engine/**/*.txt',
   'testnet/{experiment,sim,scenarios}/**/*.{json,yaml}',
   'testnet/scenarios/modules/*.ts',
   'testnet/examples/**/*.{py,txt,yaml,md}',

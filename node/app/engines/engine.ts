@@ -11,8 +11,11 @@ import type { ServeFlags } from './flags.ts'
 export const MODEL_SET = 'model'
 export const MODEL_FOLDER = `${Inside.data}/${MODEL_SET}`
 
-/** The Python programs that providers get, and their requirements. Running services name these files, so they stay here. */
-export const PROGRAMS = join(import.meta.dirname, 'programs')
+/**
+ * The engines' Python programs and requirements files. They cannot move: a stored service has the absolute path of its
+ * requirements file, and reads it for each new replica.
+ */
+export const PROGRAMS = join(import.meta.dirname, '../cli/serve/engine')
 
 /** What the programs of jobs get if nothing is asked for. */
 export const USUAL_MEMORY = '1GB'

@@ -22,7 +22,7 @@ import { providerSettings } from './settings.ts'
 import { tokenFile } from './token.ts'
 import { takeOwnership } from '../../../core/store/ownership.ts'
 
-const MAIN = 'node/app/daemon/slurm/main.ts'
+const MAIN = 'node/app/cli/slurm/allocation/main.ts'
 
 export interface AllocationFlags {
   gpus?: string

@@ -80,7 +80,7 @@ test('a mistyped subcommand or the name of a service is not taken for a program'
   for (const args of [['lst'], ['chat'], ['sclae', 'chat', '3']])
     t.throws(() => refuseMistyped(args, false), { message: `'${args[0]}' is not a subcommand of swarm serve` })
   t.notThrows(() => refuseMistyped(['lst'], true))
-  for (const args of [['python', 'main.py'], ['../programs'], ['hf:a/b'], ['service.yaml'], []])
+  for (const args of [['python', 'main.py'], ['./engine'], ['hf:a/b'], ['service.yaml'], []])
     t.notThrows(() => refuseMistyped(args, false), args.join(' '))
 })
 

@@ -1,7 +1,7 @@
 /** The parts of `model_servers` that need no packages. */
 import test from 'ava'
 import { execa } from 'execa'
-import { PROGRAMS } from '../engine.ts'
+import { PROGRAMS } from './engine.ts'
 
 const python = async (program: string): Promise<string> =>
   (await execa('python3', ['-B', '-c', program], { cwd: PROGRAMS })).stdout
