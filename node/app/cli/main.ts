@@ -1,8 +1,8 @@
-/** The main file of `swarm`. `v8-settings.ts` and `start/memory.ts` keep an idle node small. */
+/** The main file of `swarm`. `v8-settings.ts` and `memory.ts` in `daemon/` keep an idle node small. */
 import '../../core/no-inspector.ts'
 import { enableCompileCache } from 'node:module'
 import { mendUserFolders } from '../../core/disk/user-folders.ts'
-import './v8-settings.ts'
+import '../daemon/v8-settings.ts'
 
 mendUserFolders()
 enableCompileCache()

@@ -1,6 +1,6 @@
 /** A map of a million lines, each a piece, with workers of this process: the memory and the processor time that it takes. */
 // The memory of a node depends on these.
-import '../../../node/app/cli/v8-settings.ts'
+import '../../../node/app/daemon/v8-settings.ts'
 import { createWriteStream } from 'node:fs'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'

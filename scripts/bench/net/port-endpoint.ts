@@ -4,7 +4,7 @@
  */
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
-import '../../../node/app/cli/v8-settings.ts'
+import '../../../node/app/daemon/v8-settings.ts'
 import { NO_METRICS } from '../../../node/core/events/metrics.ts'
 import { PortListener } from '../../../node/app/http/forward/listener.ts'
 import { createP2p } from '../../../node/network/p2p/create-p2p.ts'

@@ -1,5 +1,6 @@
 /** `swarm drain` and `swarm stop --when-idle`: a node takes no new jobs, and those of others that run there end first. */
 import { setTimeout as delay } from 'node:timers/promises'
+import { printLeases } from '../../format/node.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
 import { NodeUnreachableError } from '../../http/unix-fetch.ts'
 import type { LeaseView, ProviderView } from '../../../jobs/node.ts'
@@ -103,17 +104,6 @@ export async function untilIdle(
   } finally {
     steps.close()
   }
-}
-
-/** Whose job it is: the name of a friend, or else the peer id. */
-export function ownerOf({ friend, requester }: Pick<LeaseView, 'friend' | 'requester'>): string {
-  return friend === undefined ? requester : plain(friend)
-}
-
-/** Lists the jobs of others that run on this machine. */
-export function printLeases({ line }: Sink, leases: readonly LeaseView[]): void {
-  line(`${count(leases.length, 'hosted job')} ${leases.length === 1 ? 'is' : 'are'} running here:`)
-  for (const lease of leases) line(`  ${lease.job}  ${plain(lease.name)}  (${lease.phase}) for ${ownerOf(lease)}`)
 }
 
 function printWaiting(err: Sink, leases: readonly LeaseView[], stop: boolean): void {

@@ -7,7 +7,7 @@ import { EVERYBODY, FRIENDS, LET_FRIENDS_IN, ME, servesFriends } from '../../../
 import { TYPED } from '../../../core/installation.ts'
 import { asking } from '../../connection/connect.ts'
 import { coresAndMemory, units } from '../../format/gpus.ts'
-import { ownerOf } from './drain.ts'
+import { newerVersion, ownerOf } from '../../format/node.ts'
 import { type Fields, printFields } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { usageTable } from '../../format/usage.ts'
@@ -106,12 +106,6 @@ function excludedText({ networkFile: file }: NodeStatus): string {
     ({ peer, why, untilAt }) => `${peer} until ${momentText(untilAt, Date.now())}: ${plain(why)}`
   )
   return rows?.join('\n') ?? ''
-}
-
-/** Empty if the node runs what is installed. */
-export function newerVersion({ installed }: Pick<NodeStatus, 'installed'>): string {
-  if (installed?.newer === undefined) return ''
-  return `${plain(installed.newer)} is in ${installed.folder}; switch this node to it with: ${TYPED.swarm} update`
 }
 
 /** What the owner lends besides the GPUs and cores of the offer. */

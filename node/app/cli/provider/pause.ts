@@ -1,8 +1,9 @@
 /** `swarm provider pause` and `resume`: this machine takes no new jobs of others for a while. */
+import { printLeases } from '../../format/node.ts'
 import { answer } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { asking, connect, placeFlags } from '../../connection/connect.ts'
-import { printLeases, untilIdle } from '../own-node/drain.ts'
+import { untilIdle } from '../own-node/drain.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { plain } from '../../format/text.ts'
 import { count } from '../../format/units.ts'

@@ -4,18 +4,18 @@
  * on, and so does one that logs to a file.
  */
 import { constants } from 'node:os'
-import type { Config } from '../../../core/config/index.ts'
-import { lifetimeOf } from '../../../core/offering/lifetime.ts'
-import { formatDuration } from '../../../core/text/duration.ts'
-import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
-import { JobPhase } from '../../../jobs/job.ts'
-import type { SwarmNode } from '../../../jobs/node.ts'
-import { readText } from '../../../machine/privileged/host/read.ts'
-import { printLeases } from '../own-node/drain.ts'
-import { ExitCode } from '../../command/exit-codes.ts'
-import { listed } from '../../format/units.ts'
-import type { NodeOutput } from '../../daemon/log-file.ts'
-import type { Sink } from '../../terminal/output.ts'
+import type { Config } from '../../core/config/index.ts'
+import { lifetimeOf } from '../../core/offering/lifetime.ts'
+import { formatDuration } from '../../core/text/duration.ts'
+import { NodeError, NodeErrorCode } from '../../core/errors.ts'
+import { JobPhase } from '../../jobs/job.ts'
+import type { SwarmNode } from '../../jobs/node.ts'
+import { readText } from '../../machine/privileged/host/read.ts'
+import { printLeases } from '../format/node.ts'
+import { ExitCode } from '../command/exit-codes.ts'
+import { listed } from '../format/units.ts'
+import type { NodeOutput } from './log-file.ts'
+import type { Sink } from '../terminal/output.ts'
 
 /**
  * Two interrupts within this time count as one: a terminal sends Ctrl+C to a whole process group, and a wrapper in it may pass

@@ -1,9 +1,9 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
-import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
-import type { SwarmNode } from '../../../jobs/node.ts'
+import { NodeError, NodeErrorCode } from '../../core/errors.ts'
+import type { SwarmNode } from '../../jobs/node.ts'
 import { lifecycle } from './lifecycle.ts'
-import type { NodeOutput } from '../../daemon/log-file.ts'
+import type { NodeOutput } from './log-file.ts'
 
 /** A node with one job of others, or without. Its `closed` is settled by the test. */
 function setUp(t: ExecutionContext, { offering = true, isFile = false, leases = 0 } = {}) {

@@ -5,7 +5,7 @@ import { setFlagsFromString } from 'node:v8'
 // can: with a factor of one it stays at 2 MiB.
 setFlagsFromString('--semi-space-growth-factor=1')
 // A full collection stops a node for 50-150 ms, and V8 would run one during every tenth job. So the heap may grow more before
-// that, and `collectWhenIdle` (start/memory.ts) returns the memory instead of V8's own memory reducer.
+// that, and `collectWhenIdle` (memory.ts) returns the memory instead of V8's own memory reducer.
 setFlagsFromString('--heap-growing-percent=60')
 setFlagsFromString('--memory-reducer-gc-count=0')
 // Bytes that pass through a node lie outside the heap, and V8 would run a full collection for every 32 to 64 MB of them. They took

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { statusOf } from '../../http/_samples.ts'
+import { statusOf } from '../http/_samples.ts'
 import { logNewerVersions } from './newer.ts'
 
 test('the log names each version that is installed under a running node once', async (t) => {

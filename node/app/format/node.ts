@@ -1,0 +1,23 @@
+/** Text that both a node's log and the commands print about the node. */
+import { TYPED } from '../../core/installation.ts'
+import type { LeaseView, NodeStatus } from '../../jobs/node.ts'
+import type { Sink } from '../terminal/output.ts'
+import { plain } from './text.ts'
+import { count } from './units.ts'
+
+/** Whose job it is: the name of a friend, or else the peer id. */
+export function ownerOf({ friend, requester }: Pick<LeaseView, 'friend' | 'requester'>): string {
+  return friend === undefined ? requester : plain(friend)
+}
+
+/** Lists the jobs of others that run on this machine. */
+export function printLeases({ line }: Sink, leases: readonly LeaseView[]): void {
+  line(`${count(leases.length, 'hosted job')} ${leases.length === 1 ? 'is' : 'are'} running here:`)
+  for (const lease of leases) line(`  ${lease.job}  ${plain(lease.name)}  (${lease.phase}) for ${ownerOf(lease)}`)
+}
+
+/** Empty if the node runs what is installed. */
+export function newerVersion({ installed }: Pick<NodeStatus, 'installed'>): string {
+  if (installed?.newer === undefined) return ''
+  return `${plain(installed.newer)} is in ${installed.folder}; switch this node to it with: ${TYPED.swarm} update`
+}
