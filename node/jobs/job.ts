@@ -2,35 +2,37 @@
  * Jobs and their receipts as the HTTP API, the command line and the testnet see them. Times whose names end in `At` are
  * milliseconds of the wall clock, those in `Ms` are durations.
  */
+import type * as z from 'zod'
 import type { Duplex } from 'node:stream'
 import type { CondaSpec } from '../lease/environment/conda/spec.ts'
-import type {
-  Digest,
-  EndCause,
-  JobId,
-  Outcome,
-  PeerId,
-  Requirements,
-  UnitOffer,
-  UsageReceipt,
-  SyncMode
-} from '../../protocol/messages/messages.ts'
-import type { Relation } from '../../protocol/contacts.ts'
+import type { Digest, JobId, Requirements } from '../../protocol/messages/messages.ts'
 import type { JobTimes } from '../../protocol/job-spec.ts'
-import type { RunTime } from '../../protocol/market/run-time.ts'
 import type { DatasetUse, JobOrigin } from '../files/data/dataset-use.ts'
-import type { JobDataView } from '../files/data/progress.ts'
-import type { LogPart } from '../files/transfer/job-files.ts'
-import type { LogEvent } from '../core/events/events.ts'
-import type { PairView } from '../network/paths/view.ts'
-import type { JobRecipe, ResultUpload } from '../files/transfer/job-files.ts'
+import type { JobRecipe } from '../files/transfer/job-files.ts'
 import type { PartOf } from './fields/parts.ts'
-import type { Idle } from '../core/usage/idle.ts'
-import type { MemberUsage } from '../core/usage/view.ts'
-import type { LatestScalar } from '../../protocol/messages/scalars.ts'
 import type { Location } from '../files/buckets/logins.ts'
 import type { RequestedData } from '../files/data/own-sets.ts'
-import type { WaitingForBusy } from '../core/text/waiting-for-busy.ts'
+import type {
+  PackedSourceSchema,
+  SubmittedImageSchema,
+  SubmittedPackagesSchema,
+  SubmittedSchema
+} from './submitted-schema.ts'
+import type {
+  ForecastSchema,
+  FunnelSchema,
+  JobNetworkSchema,
+  JobSchema,
+  JobsSchema,
+  MemberSchema,
+  ProgressSchema,
+  ReceiptSchema,
+  ResultSchema,
+  SpanSchema,
+  TimelineSchema
+} from './job-schema.ts'
+
+export { JobPhase } from './phase.ts'
 
 /** A job as a user submits it, with fields of `fields/table.ts`. The node fills in the sizes and digests in `needs`. */
 export interface JobSubmission extends PartOf<'job'> {
@@ -149,166 +151,31 @@ export interface IntendedRun {
   bytes: number
 }
 
-export interface Forecast {
-  /** Absent if no earlier run of the program has ended well. */
-  run?: RunTime
-  /** From the submission to the start of the program. Absent if this node has not started any job yet. */
-  startMs?: number
-}
+export type Forecast = z.infer<typeof ForecastSchema>
 
-/** What a job was fixed to when it was submitted. */
-export interface SubmittedJob {
-  job: JobId
-  archive: PackedSource
-  image?: SubmittedImage
-  apt?: SubmittedPackages
-  /** The rules that restrict its providers. */
-  restrictedBy?: string[]
-}
+/** What a job was pinned to when it was submitted. */
+export type SubmittedJob = z.infer<typeof SubmittedSchema>
 
-/** The packages of Debian that all members of a job get. */
-export interface SubmittedPackages {
-  /** Those that were named, with their versions. */
-  name: string
-  /** How many they are with what they need. */
-  count: number
-  sizeBytes: number
-}
+/** The Debian packages of a job. */
+export type SubmittedPackages = z.infer<typeof SubmittedPackagesSchema>
 
 /** The container image of a job, which all its members get. */
-export interface SubmittedImage {
-  /** With its digest: `docker.io/library/python:3.12@sha256:…`. */
-  name: string
-  sizeBytes: number
-  /** Only who has a login can read it at its registry. Providers get it from this node, and can read it too. */
-  isPrivate?: true
-}
+export type SubmittedImage = z.infer<typeof SubmittedImageSchema>
 
-/** The part of a working directory that goes to providers. `leftOut` has a sentence for each thing that does not. */
-export interface PackedSource {
-  sha256: Digest
-  sizeBytes: number
-  files: number
-  leftOut: string[]
-  /** About what the upload does contain, such as a password. */
-  uploadWarnings?: string[] | undefined
-}
-
-export const JobPhase = {
-  offered: 'offered',
-  planned: 'planned',
-  awarding: 'awarding',
-  committing: 'committing',
-  forming: 'forming',
-  running: 'running',
-  finishing: 'finishing',
-  waiting: 'waiting',
-  ended: 'ended'
-} as const
-export type JobPhase = (typeof JobPhase)[keyof typeof JobPhase]
+/** The part of a working directory that is uploaded. */
+export type PackedSource = z.infer<typeof PackedSourceSchema>
 
 /** One provider in a job's plan or gang. */
-export interface JobMember {
-  peer: PeerId
-  name: string
-  index: number
-  region: string
-  /** Whose machine it was when it was chosen. Absent in jobs of older versions. */
-  relation?: Relation
-  roles: Array<'head' | 'driver'>
-  units: UnitOffer[]
-  priceMicroPerGpuHour: number
-  epoch: number
-  /** Set if the provider was lost while the program ran and went on without it. `at` is when this node heard of the loss. */
-  lost?: { at: number; cause: EndCause; detail: string }
-  /** By when the job should go elsewhere if it can, because the provider's owner wants a break. */
-  leavesAt?: number
-  /** Why the provider could not keep what the program has written: its disk was full. */
-  unkept?: string
-  /** Set if the provider joined a running job: the rank that it took. It returns no files. */
-  replaces?: number
-  /** Set if `swarm job replace` needs no restart for this provider. */
-  replaceableInPlace?: true
-}
+export type JobMember = z.infer<typeof MemberSchema>
 
 /** How many providers were left after each step of the search. */
-export interface JobFunnel {
-  seen: number
-  matched: number
-  asked: number
-  answered: number
-  bids: number
-  refusals: Array<{ code: string; count: number; example: string }>
-  /** Set if providers are busy and the job asks for a whole machine, because it states no memory. */
-  couldShare?: boolean | undefined
-  /** The pools that fit. `room`: how many more providers each could start. */
-  pools?: Array<{ peer: PeerId; room: number; problem?: string | undefined }> | undefined
-}
+export type JobFunnel = z.infer<typeof FunnelSchema>
 
 /** The program's newest report (`swarm.report`). It is the job's own claim, and is forgotten when this node restarts. */
-export interface ProgressView {
-  peer: PeerId
-  step: number
-  /** By name. Null stands for a number that is not finite, such as a loss that diverged. */
-  metrics: Record<string, number | null>
-  /** When the report reached this node. */
-  at: number
-}
+export type ProgressView = z.infer<typeof ProgressSchema>
 
 /** One row of `swarm job list`. */
-export interface JobView {
-  job: JobId
-  name: string
-  attempt: number
-  phase: JobPhase
-  trace: string
-  submittedAt: number
-  startedAt: number | undefined
-  endedAt: number | undefined
-  nodes: number
-  command: string[]
-  /** The command as it was typed, such as `uv run train.py`. Absent if providers run it unchanged. */
-  typedCommand?: string[] | undefined
-  /** What it asks of each provider, with `gpus` as in `--gpus`. 0 means any amount. Absent in jobs of older versions. */
-  requested?: { gpus?: string; cpus: number; memoryMib: number }
-  dryRun?: true
-  /** The container image in which it runs, with its digest. Absent if it needs none. */
-  image?: string
-  /** The packages of Debian that are added to the systems of its providers, with their versions. Absent if it needs none. */
-  apt?: string
-  /**
-   * How its environment differs from its project's, such as `python 3.11 instead of 3.12`. `withPackageChanges` adds
-   * what providers report.
-   */
-  packageChanges?: string[]
-  /** The rules that limit its providers, such as `--only mine`. Absent if it may go to anyone. */
-  restrictedBy?: string[]
-  /** Names of the providers that still run it, although a later ban or change of friends excludes them. */
-  noLongerAllowed?: string[]
-  /** With `--sync`: whether the mode became active in the latest attempt, and the lines for its summary. */
-  sync?: { mode: SyncMode; started: boolean; notes: string[] }
-  output: string
-  /** The planned, granted or leased providers, whichever is the latest. */
-  members: JobMember[]
-  /** Who wrote which part of the log, one for each attempt that ran. Absent in the first attempt. */
-  logParts?: LogPart[]
-  funnel: JobFunnel
-  /** Set if the phase is `ended`, and sometimes already while it is `finishing`. */
-  outcome: Outcome | undefined
-  /** Absent until the program reports something. */
-  progress?: ProgressView
-  /** The latest scalars that a running program has logged with other libraries. Absent if it reports. */
-  scalars?: LatestScalar[]
-  /** What a provider last said that it prepares, such as packages or a model. Only until the program runs. */
-  preparing?: string
-  /** Set while the sandbox of a program that failed is kept, so that one can look into it. `untilAt` is when that ends. */
-  held?: { outcome: Outcome; untilAt: number }
-  /**
-   * Set while all providers that fit are busy: how many there are, how many of them call this node when it is its turn, `why`
-   * for people, and until when the job waits. Also set while it waits for `pools`.
-   */
-  waiting?: WaitingForBusy & { why: string; untilAt?: number }
-}
+export type JobView = z.infer<typeof JobSchema>
 
 /** Selects jobs. Everything that is given has to fit. */
 export interface JobQuery {
@@ -329,70 +196,22 @@ export interface JobQuery {
   id?: string | undefined
 }
 
-/** Jobs, the newest first. `next` is there if older ones fit too: it is the `before` of the next page. */
-export interface JobPage {
-  jobs: JobView[]
-  next?: JobId
-}
+/** A page of jobs, newest first. */
+export type JobPage = z.infer<typeof JobsSchema>
 
 /** A step of a run and how long it took. protocol/README.md, section 12, lists the steps. */
-export interface Span {
-  step: string
-  node: string
-  startMs: number
-  ms: number
-}
+export type Span = z.infer<typeof SpanSchema>
 
-/** How the members of a job reached each other, as each of them said. Jobs on one provider have none of it. */
-export interface JobNetwork {
-  /** The way of member `peer` to member `pair.peer`. */
-  paths: Array<{ attempt: number; peer: PeerId; pair: PairView }>
-  /** Members that did not say. */
-  untold: Array<{ attempt: number; peer: PeerId; reason: string }>
-}
+/** The paths between the members of a multi-node job, as each reported them. */
+export type JobNetwork = z.infer<typeof JobNetworkSchema>
 
 /** Everything that is known of a job: its events on this node, the steps of all members, receipts and data sets. */
-export interface JobEventHistory {
-  view: JobView
-  events: LogEvent[]
-  spans: Span[]
+export interface JobEventHistory extends z.infer<typeof TimelineSchema> {
   receipts: ReceiptView[]
-  /** The job's data sets, and how much of them each member has. */
-  data: JobDataView[]
-  /** Absent in nodes of version 0.1.0. */
-  network?: JobNetwork
-  /** How busy the providers of the last attempt are or were. Absent if none of them said so. */
-  usage?: MemberUsage[]
-  /** Set while the job's GPUs have done nothing for minutes. */
-  idle?: Idle
 }
 
-/** What came back of a job. `missing` is true for a provider that had nothing to give or could not be reached. */
-export interface JobResult {
-  job: JobId
-  outcome: Outcome
-  output: string
-  /** Set if the result belongs in a bucket. */
-  upload?: ResultUpload | undefined
-  /** Absolute path of the log. */
-  log: string
-  /** How the installed packages differ from those of the project, one entry for each. Absent if none does. */
-  packageChanges?: string[]
-  providers: Array<{
-    peer: PeerId
-    name: string
-    folder: string
-    sizeBytes: number
-    missing: boolean
-    reason: string
-    /** What did not fit of the working directory. The result is complete without it. Absent if all of it came back. */
-    leftBehind?: string
-    /** Until when the provider keeps the result for later jobs, wall clock in ms. `folder` is empty if it did not come here. */
-    keptUntilAt?: number
-    /** With an empty `folder`: where the stored result was last downloaded. It may have been moved or edited since. */
-    downloadedTo?: string
-  }>
-}
+/** The result of a finished job. */
+export type JobResult = z.infer<typeof ResultSchema>
 
 export interface ResultOptions {
   output?: string
@@ -446,15 +265,8 @@ export interface PortTarget {
 }
 
 /** A receipt as this node keeps it, and who signed it. */
-export interface ReceiptView extends Omit<UsageReceipt, 'type' | 'unitTime'> {
-  id: string
-  role: 'requester' | 'provider' | 'both'
-  signed: 'both' | 'provider'
-  /** Why the requester did not sign. Empty if it signed or was not asked yet. */
-  dispute: string
-  /** How fast the requester saw its program run. Absent if that reported no steps. */
-  speed?: { family: string; gpu: string; gpus: number; stepsPerSecond: number }
-  /** The signed messages as they came, for `swarm receipts verify FILE`. */
+export interface ReceiptView extends Omit<z.infer<typeof ReceiptSchema>, 'envelope'> {
+  /** The signed messages as received, for `swarm receipts verify FILE`. */
   bytes: Uint8Array
 }
 

@@ -2,30 +2,22 @@
  * A running Swarm node as the HTTP API, the command line and the testnet see it. `create.ts` makes one. Times whose names end
  * in `At` are milliseconds of the wall clock, those in `Ms` are durations.
  */
+import type * as z from 'zod'
 import type { Duplex } from 'node:stream'
 import type { AuditNode } from './audit/audit.ts'
-import type { Closed } from '../core/offering/times.ts'
-import type { JobId, PeerId, Requirements, ResourceAdvert, UnitOffer } from '../../protocol/messages/messages.ts'
+import type { JobId, PeerId, Requirements } from '../../protocol/messages/messages.ts'
 import type { SwarmEvent } from '../../protocol/effects.ts'
 import type { ProviderSettings } from '../../protocol/provider-settings.ts'
-import type { ClockView } from '../network/clocks.ts'
-import type { Maintainers, NetworkFileView } from '../network/maintainers/maintainers.ts'
-import type { TwinView } from '../network/twin.ts'
-import type { InstalledView } from '../core/code/installed.ts'
+import type { Maintainers } from '../network/maintainers/maintainers.ts'
 import type { DataNode } from '../files/data/data-node.ts'
 import type { LogEvent } from '../core/events/events.ts'
-import type { DoubleLease } from '../../protocol/reputation/proof.ts'
-import type { KnownProvider } from './history/known-providers.ts'
-import type { MeasuredProvider } from './measuring/measured-providers.ts'
 import type { VolumesNode } from './volumes/own-volumes.ts'
 import type { Missed } from './hosted/passed-by.ts'
-import type { HostedJob } from './hosted/hosted-jobs.ts'
 import type { Invited } from './invitations/invited.ts'
 import type { PeopleNode } from './people/people-node.ts'
-import type { OwnerLink, OwnerView } from './tokens/owner-link.ts'
+import type { OwnerLink } from './tokens/owner-link.ts'
 import type { TokenNode } from './tokens/token-node.ts'
 import type { ProjectNode } from './projects/project-node.ts'
-import type { ReputationView } from './receipts/reputation-view.ts'
 import type {
   Attachment,
   AttachTarget,
@@ -47,164 +39,36 @@ import type {
   ReceiptView,
   SubmittedJob
 } from './job.ts'
-import type { JoiningView, PeerView, Reachability } from '../network/p2p/p2p.ts'
-import type { ReachView } from '../network/reach.ts'
-import type { RelayUsage } from '../network/relay/server.ts'
+import type { PeerView } from '../network/p2p/p2p.ts'
 import type { UsageMeter } from '../core/usage/view.ts'
 import type { DatasetRules } from './dataset-rules.ts'
-import type { Isolation } from '../machine/privileged/isolation.ts'
-import type { PoolView } from '../../protocol/pool/types.ts'
-import type { ContactedHost } from './hosted/contacted-hosts.ts'
+import type { ContactedSchema, HostedSchema } from './hosted/schema.ts'
+import type {
+  AlertSchema,
+  LeaseSchema,
+  ListingSchema,
+  ProviderSchema,
+  ProvidersSchema,
+  StatusSchema
+} from './node-schema.ts'
 
 /** A lease on this node's units. */
-export interface LeaseView {
-  job: JobId
-  attempt: number
-  epoch: number
-  requester: PeerId
-  /** The friend who has that machine. */
-  friend?: string
-  phase: 'held' | 'leased' | 'started' | 'ending'
-  units: UnitOffer[]
-  priceMicroPerGpuHour: number
-  /** The job's name, as its requester calls it. */
-  name: string
-  /** How busy its GPUs, cores and memory are. Absent until its work has begun. */
-  usage?: UsageMeter[]
-}
+export type LeaseView = z.infer<typeof LeaseSchema>
 
 /** Something that the owner of a node should know. The rules are in `alerts/rules.ts`. */
-export interface AlertView {
-  rule: string
-  /** `note`: worth knowing, and no reason to disturb anybody. */
-  severity: 'warning' | 'note'
-  text: string
-  /** The command that helps, or an empty text. */
-  fix: string
-  sinceAt: number
-}
+export type AlertView = z.infer<typeof AlertSchema>
 
 /** What `swarm status` and `swarm start` print. */
-export interface NodeStatus {
-  peer: PeerId
-  name: string
-  network: string
-  version: string
-  pid: number
-  dataDir: string
-  startedAt: number
-  /** Addresses at which others can dial this node, best first. */
-  addrs: string[]
-  /**
-   * `SWARM_BOOTSTRAP=… npm start`, or `swarm start`: the command with which others join through this node. Empty if nobody can
-   * dial it, and in closed networks.
-   */
-  joinLine: string
-  /** Nodes through which others get in, this one or others that are easier to reach. Absent in nodes of version 0.2.0. */
-  joinAddresses?: string[]
-  /** Tells closed networks of one name apart. Absent if the network has no secret. */
-  networkMark?: string
-  /** Whose provider this node is by a join token. */
-  owner?: OwnerView
-  reachability: Reachability
-  /** How others reach this node, and what that means. Absent in nodes of version 0.1.0. */
-  reach?: ReachView
-  /** What this node has done as a relay for tunnels of others. Absent if it has done nothing. */
-  relaying?: RelayUsage
-  /** Bootstrap addresses that failed, and why. */
-  joinFailures: Array<{ address: string; reason: string }>
-  /** Through whom this node came into its network, or how long it has been alone. Absent in nodes of version 0.2.0. */
-  joining?: JoiningView
-  connectedPeers: number
-  provider: ProviderView
-  /** The pools that have joined with this node's tokens. Absent if there are none. */
-  pools?: Array<PoolView & { peer: PeerId; name: string }>
-  /** This node's own jobs that have not ended. */
-  activeJobs: JobId[]
-  /** What could not be done at the start, one sentence each, the most important first. */
-  warnings: string[]
-  /** What a rule has found since the node runs. Absent in nodes of version 0.2.0. */
-  alerts?: readonly AlertView[]
-  /** Whose clock is off, by the times that peers sign. Absent in nodes of version 0.1.0. */
-  clock?: ClockView
-  /** What the node may use of this machine's line and GPUs, beside its offer. Absent in nodes of version 0.2.0. */
-  limits?: {
-    relayMbps: number
-    leaveFreeBytes: number
-    trafficBytes: number
-    trafficUsedBytes: number
-    powerLimit: string
-  }
-  /** What the maintainers of an open network have signed. Absent in other networks. */
-  networkFile?: NetworkFileView
-  /** Another machine that uses this node's key. The network sees only one of the two. */
-  twin?: TwinView
-  /** The version that runs, and the one that is installed. Absent in nodes of 0.1.0, and in nodes without files of their own. */
-  installed?: InstalledView
-  /** What this node gave others, and what it can take for that. Absent in nodes of version 0.2.0. */
-  standing?: ReputationView
-}
+export type NodeStatus = z.infer<typeof StatusSchema>
 
 /** What this node offers. `settings.runtimeMissing` says why it offers nothing, or is empty. */
-export interface ProviderView {
-  settings: ProviderSettings
-  leases: LeaseView[]
-  /** Whether the node was asked to take no new jobs until it is told to offer again. */
-  draining: boolean
-  /** When jobs that still run are ended, if a deadline was given. */
-  drainsUntilAt?: number
-  /** The disk that unpacked container images take, and may take. Absent if none run here. */
-  imageSpace?: { usedBytes: number; maxBytes: number }
-  /** What separates jobs from this machine. Absent if no sandbox works, or none was tried. */
-  isolation?: Isolation
-  /** The better sandboxes that do not work here, the best one first. */
-  unavailable?: Array<{ sandbox: Isolation['sandbox']; missing: string[] }>
-  /** Why this machine is not offered. Absent if it is. */
-  notOffered?: string
-  /** Present while it serves nobody else, because its owner has not confirmed its recovery from a damaged file. */
-  isOwnerOnly?: boolean
-  /** Present if that is a pause, or the end of the machine's hours. */
-  closed?: Closed
-  /** When jobs are taken, as the setting has it. Absent: always. */
-  hours?: string
-  /** The setting `dataHosts`. Absent in nodes up to version 0.4.0. */
-  dataHosts?: string[]
-  /** Present if this node is a pool. `settings` then describes one of its providers. */
-  pool?: PoolView
-}
+export type ProviderView = z.infer<typeof ProviderSchema>
 
 /** A provider that a query found, with the advert that it signed. */
-export interface ProviderListing {
-  peer: PeerId
-  advert: ResourceAdvert
-  issuedAt: number
-  self: boolean
-  /** The friend who has this machine. */
-  friend?: string
-  /** What this node can take there before strangers, in ms of the reference GPU. Absent if it is a stranger there. */
-  roomMs?: number
-  /** What this node has seen of it itself. Absent if none of its jobs ran there, or if it was not asked for. */
-  known?: KnownProvider
-  /** How fast its units were when this node measured them. */
-  measured?: Omit<MeasuredProvider, 'units'>
-  /** It leased a unit twice at the same time. `proof` is base64, for the maintainers of a network. */
-  broken?: DoubleLease & { proof: string }
-  /** Present for a pool, whose advert describes one of its providers. `freeUnits` includes those that it could start. */
-  pool?: Pick<PoolView, 'max' | 'pending' | 'problem'> & { running: number; freeUnits: number }
-  /** The pool in the same result that has started this provider, and whose numbers include it. */
-  poolOf?: PeerId
-}
+export type ProviderListing = z.infer<typeof ListingSchema>
 
 /** The providers that match a query, and how many did not. */
-export interface ProviderQueryResult {
-  providers: ProviderListing[]
-  seen: number
-  matched: number
-  /** If no provider matches: the reasons, and how many providers each of them excluded. */
-  unfit: Array<{ code: string; count: number; example: string }>
-  /** One sentence for each node that holds adverts and could not be asked. */
-  failed: string[]
-}
+export type ProviderQueryResult = z.infer<typeof ProvidersSchema>
 
 /** Settings of the provider that can change while the node runs. */
 export type ProviderPatch = Partial<
@@ -227,9 +91,9 @@ export type ProviderPatch = Partial<
   dataHosts?: string[]
 }
 
-/** What somebody has run on this machine. `friend` is the name of a friend. */
-export type HostedView = HostedJob & { friend?: string }
-export type ContactedView = ContactedHost & { friend?: string }
+/** A job that ran on this machine. */
+export type HostedView = z.infer<typeof HostedSchema>
+export type ContactedView = z.infer<typeof ContactedSchema>
 
 /** Jobs of others on this machine: one of them, or all of some requesters. */
 export type JobsToEnd = { job: JobId } | { requesters: readonly PeerId[] }

@@ -2,11 +2,13 @@
  * Detects clock skew from the timestamps that peers sign. Messages with more than 30 s of skew are dropped, so a wrong
  * clock isolates a node. This module works out whose clock is wrong.
  */
+import type * as z from 'zod'
 import { someNames } from '../core/text/some-names.ts'
 import type { PeerId } from '../../protocol/messages/messages.ts'
 import type { Clock } from '../core/clock.ts'
 import { RecentMap } from '../core/recent-map.ts'
 import { duration } from '../core/text/duration.ts'
+import type { ClockSchema } from './schema.ts'
 
 /** Smaller skew is not reported, because messages can be delayed by seconds. */
 const TOLERANCE_MS = 15_000
@@ -20,20 +22,8 @@ const ANSWER_EVERY_MS = 60_000
 /** Minimum interval, per peer, between signature checks of messages that were dropped for clock skew. */
 const CHECK_EVERY_MS = 1000
 
-/** Whose clock is off, as far as signed times tell. */
-export interface ClockView {
-  /**
-   * `right`: most peers agree with this machine. `own`: at least two peers, and most of all, agree on another time.
-   * `unclear`: a peer has another time, and nobody else can tell who is right. `unknown`: no peer has sent its time.
-   */
-  verdict: 'right' | 'own' | 'unclear' | 'unknown'
-  /** By how much this machine's clock is ahead of the others, in ms; negative if it is behind. 0 if it is right. */
-  aheadMs: number
-  /** How many peers' times were compared. */
-  compared: number
-  /** Peers whose own clock is off, and by how much it is ahead. */
-  peers: Array<{ peer: PeerId; aheadMs: number }>
-}
+/** Clock skew, estimated from the timestamps that peers sign. */
+export type ClockView = z.infer<typeof ClockSchema>
 
 interface Reading {
   aheadMs: number

@@ -1,25 +1,10 @@
 /** Says in one line how others reach this node, and what that means for jobs. */
+import type * as z from 'zod'
 import { UdpReach } from '../../protocol/messages/common.ts'
 import type { Reach } from './p2p/p2p.ts'
 import type { PublicDhtView } from './p2p/public-dht/public-dht.ts'
-import type { PortMappingView } from './p2p/port-mapping/port-mapper.ts'
-
-/** How a node is reached. */
-export const ReachKind = {
-  /** It has met nobody who could tell. */
-  unknown: 'unknown',
-  /** It has met nodes of its local network alone. */
-  local: 'local',
-  public: 'public',
-  /** Through relays at first, then directly. */
-  punched: 'punched',
-  relayed: 'relayed',
-  /** No datagram arrives, so tunnels cannot be made. */
-  noUdp: 'no-udp',
-  /** Not at all, because it has found no relay. */
-  unreached: 'unreached'
-} as const
-export type ReachKind = (typeof ReachKind)[keyof typeof ReachKind]
+import { ReachKind } from './reach-kind.ts'
+import type { ReachViewSchema } from './schema.ts'
 
 /** What is known about the way to this node. */
 export interface ReachFacts extends Reach {
@@ -31,12 +16,7 @@ export interface ReachFacts extends Reach {
 }
 
 /** How this node is reached, for people and for `swarm status --json`. */
-export interface ReachView extends Reach {
-  kind: ReachKind
-  text: string
-  /** What the router does with requests to forward ports. Absent if it was not asked. */
-  router?: PortMappingView
-}
+export type ReachView = z.infer<typeof ReachViewSchema>
 
 const LISTED =
   "its address is listed in BitTorrent's public DHT, where new nodes find it (disable with --no-public-dht)"

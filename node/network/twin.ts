@@ -2,16 +2,14 @@
  * Notices that another machine uses this node's key, as when a data folder was copied and both were started. Others then
  * see only one of the two, now this one and now that.
  */
+import type * as z from 'zod'
 import type { PeerId, ResourceAdvert, Signed } from '../../protocol/messages/messages.ts'
 import type { Clock } from '../core/clock.ts'
 import { isDirect } from './direct.ts'
+import type { TwinSchema } from './schema.ts'
 
 /** The other machine, as its last advert describes it. */
-export interface TwinView {
-  name: string
-  addrs: string[]
-  seenAt: number
-}
+export type TwinView = z.infer<typeof TwinSchema>
 
 /** After this time without another advert of it, the other machine counts as gone. */
 const GONE_MS = 20 * 60_000

@@ -7,7 +7,6 @@ import { createHash, randomBytes } from 'node:crypto'
 import { globSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import type { JobDataView } from '../../node/files/data/progress.ts'
 import type { ServiceView } from '../../node/workloads/serving/setup.ts'
 import type { StepsView } from '../../node/workloads/pipelines/setup.ts'
 import { HUB_COMMIT, WEIGHTS } from './_hub-models.ts'
@@ -16,6 +15,7 @@ import { TIMEOUT_MS, withTimeout } from './_running.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
 import { command } from './command.ts'
 import { inNamespace, until } from './process.ts'
+import type { JobDataView } from '../../node/files/data/schema.ts'
 
 const MIB = 2 ** 20
 /** Limits a node's line to 1 MB/s. */

@@ -9,10 +9,10 @@ import type { SwarmNode } from '../../jobs/node.ts'
 import { needs, TestNetwork } from '../../jobs/running/_network.ts'
 import { partsOf } from '../../jobs/running/deletion/_markers.ts'
 import type { JobMaker } from '../http/context.ts'
-import type { DatasetTrailJson } from '../http/schema/audit.ts'
 import { serveApi } from '../http/server.ts'
 import { socketPath } from '../http/socket.ts'
 import { type Ended, makePlace, start } from './_harness.ts'
+import type { DatasetTrailJson } from '../../jobs/audit/schema.ts'
 
 async function cliOf(
   t: ExecutionContext,

@@ -2,7 +2,6 @@
 import { csvLine } from '../../core/text/csv.ts'
 import { isFinal } from '../../jobs/audit/holder.ts'
 import { answer } from '../http/client.ts'
-import type { DatasetTrailJson } from '../http/schema/audit.ts'
 import type { Invocation } from '../command/command.ts'
 import { ExitCode } from '../command/exit-codes.ts'
 import { ensureNode } from '../connection/background.ts'
@@ -13,6 +12,7 @@ import { plain } from '../format/text.ts'
 import { dateTime, shortPeer } from '../format/units.ts'
 import { waitForAnswers } from './run/progress/deletion.ts'
 import { type Output, printJson } from '../terminal/output.ts'
+import type { DatasetTrailJson } from '../../jobs/audit/schema.ts'
 
 const CSV_COLUMNS: Record<string, (holder: DatasetTrailJson['holders'][number]) => string | undefined> = {
   digest: ({ digest }) => digest,

@@ -10,7 +10,6 @@ import { answer, type ApiClient, apiClient } from '../http/client.ts'
 import { isAlive } from '../http/socket.ts'
 import { until } from '../../machine/privileged/host/wait.ts'
 import type { NodeStatus } from '../../jobs/node.ts'
-import { ReachKind } from '../../network/reach.ts'
 import { holderOf } from '../../core/store/holder.ts'
 import type { Invocation } from '../command/command.ts'
 import { backgroundLog, type NodePlace, placeFlags } from './connect.ts'
@@ -20,6 +19,7 @@ import type { Sink } from '../terminal/output.ts'
 import { createSteps } from '../format/steps.ts'
 import { checkDisk } from '../../core/disk/unwritable.ts'
 import { checkOwnership } from '../../core/store/ownership.ts'
+import { ReachKind } from '../../network/reach-kind.ts'
 
 /** How many of the log's last lines are shown if the start fails. */
 const SHOWN_LINES = 50

@@ -1,5 +1,4 @@
 /** A node with much to see, for pictures of the page and tests of its looks. What peers say is as hostile as it can be. */
-import { DELETION_STATES } from '../../jobs/audit/holder.ts'
 import { stepTimesOf } from '../../core/usage/_step-times.ts'
 import type { UsageMeter, UsageSeries } from '../../core/usage/view.ts'
 import type { LeaseView } from '../../jobs/node.ts'
@@ -7,6 +6,7 @@ import type { JobView, ReceiptView } from '../../jobs/job.ts'
 import type { Report } from '../../jobs/history/reports.ts'
 import { createNodeDouble, type NodeDouble } from '../http/_node-double.ts'
 import { jobOf, OTHER, SELF, statusOf } from '../http/_samples.ts'
+import { DELETION_STATES } from '../../jobs/audit/schema.ts'
 
 const HOUR_MS = 3_600_000
 const POINTS = 230

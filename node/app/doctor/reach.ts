@@ -2,9 +2,10 @@
 import { networkInterfaces } from 'node:os'
 import type { Config } from '../../core/config/index.ts'
 import { ipKind } from '../../network/ip-kinds.ts'
-import { ReachKind, type ReachView } from '../../network/reach.ts'
+import type { ReachView } from '../../network/reach.ts'
 import { checkOf, type Finding, fine, warn } from './check.ts'
 import { usesOnlyStreams } from './sandboxes.ts'
+import { ReachKind } from '../../network/reach-kind.ts'
 
 export const reach = checkOf('reach', 'reached by others', 'provider', async (context) => {
   const { config, status } = context

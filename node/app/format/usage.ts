@@ -1,11 +1,12 @@
 /** Shows how busy the GPUs, cores and memory of leases are, and why GPUs idle. */
-import { type Idle, IdleReason } from '../../core/usage/idle.ts'
+import type { Idle } from '../../core/usage/idle.ts'
 import { CPU_METER, type Levels, LEVELS, type UsageMeter } from '../../core/usage/view.ts'
 import type { Sink } from '../terminal/output.ts'
 import { sparkLine } from './spark-line.ts'
 import { tableOf } from './table.ts'
 import { plain } from './text.ts'
 import { count, duration, listed } from './units.ts'
+import { IdleReason } from '../../core/usage/idle-reason.ts'
 
 const LINE_WIDTH = 16
 /** With more rows, the equal GPUs of a provider share one. */

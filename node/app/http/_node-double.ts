@@ -2,7 +2,6 @@
 import { Duplex } from 'node:stream'
 import type { DataView } from '../../files/data/data-node.ts'
 import { DataError, DataErrorCode } from '../../files/data/errors.ts'
-import type { JobDataView } from '../../files/data/progress.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import type {
   AttachTarget,
@@ -27,6 +26,7 @@ import { createIdentity, createVerify } from '../../network/p2p/identity.ts'
 import type { PeerView } from '../../network/p2p/p2p.ts'
 import { JOB, jobOf, OTHER, SELF, statusOf } from './_samples.ts'
 import { NO_DATASET_RULES } from '../../jobs/_no-dataset-rules.ts'
+import type { JobDataView } from '../../files/data/schema.ts'
 
 /** The double, with what a test needs to play a job on it. */
 export interface NodeDouble extends SwarmNode {

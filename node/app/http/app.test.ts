@@ -13,9 +13,10 @@ import { Uploads } from '../../files/uploads.ts'
 import { Studies } from '../../workloads/studies/studies.ts'
 import { createApi } from './app.ts'
 import { OPERATIONS } from './operations.ts'
-import { FilesSchema, JobSchema, JobsSchema, EventHistorySchema } from './schema/jobs.ts'
-import { receiptJson, ReceiptsSchema } from './schema/receipts.ts'
-import { StatusSchema } from './schema/status.ts'
+import { FilesSchema } from './schema/jobs.ts'
+import { receiptJson } from './schema/receipts.ts'
+import { EventHistorySchema, JobSchema, JobsSchema, ReceiptsSchema } from '../../jobs/job-schema.ts'
+import { StatusSchema } from '../../jobs/node-schema.ts'
 
 const NEEDS = {
   nodes: 2,

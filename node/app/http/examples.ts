@@ -2,7 +2,7 @@
  * Examples for the OpenAPI document. What a field may hold follows from its name, so that a new operation has an example of its
  * own. Where that says too little, `EXAMPLES` has more.
  */
-import { all } from './schema/common.ts'
+import { all } from '../../core/schema.ts'
 
 /** The part of a JSON Schema that examples are made of. */
 interface Schema {

@@ -7,7 +7,6 @@ import { UDP_ADVICE } from '../../../protocol/fit/udp.ts'
 import { EndCause } from '../../../protocol/messages/messages.ts'
 import { UNWELCOME } from '../../core/config/project-key.ts'
 import { clockWarnings } from '../../network/clocks.ts'
-import { ReachKind } from '../../network/reach.ts'
 import { printHowToReturn } from '../connection/background-work.ts'
 import { fieldList } from '../format/table.ts'
 import { plain, shellWord } from '../format/text.ts'
@@ -19,6 +18,7 @@ import { programAdvice } from './program-advice.ts'
 import { nameOf } from './text.ts'
 import { funnelAdvice, funnelLine, poolProblemLines, refusalLines, restrictionLines } from './refusals.ts'
 import type { Submission } from '../submit/job/submission.ts'
+import { ReachKind } from '../../network/reach-kind.ts'
 
 /** One line for each provider whose files did not all come back. @param result undefined if the node has none */
 export function missingOutputs(result: JobResult | undefined): string[] {

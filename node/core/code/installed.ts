@@ -1,4 +1,5 @@
 /** Tells whether the folder from which this node was started has another version by now. */
+import type * as z from 'zod'
 import { execFile } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -6,18 +7,12 @@ import { promisify } from 'node:util'
 import { areSame, isUpToDate, look as stampsOf } from './changes.ts'
 import { ownFiles } from './files.ts'
 import { readNote, type Source, type Stamps } from './note.ts'
+import type { InstalledSchema } from './schema.ts'
 
 const execute = promisify(execFile)
 
-/** Swarm as it runs here, and as it is installed. */
-export interface InstalledView {
-  /** The clone or package from which the node was started. */
-  folder: string
-  /** The version that runs, with its commit. */
-  running: string
-  /** The version that is in the folder now. Absent if the files are those that run. */
-  newer?: string
-}
+/** The running and the installed version of Swarm. */
+export type InstalledView = z.infer<typeof InstalledSchema>
 
 /** An answer counts for this long. Some programs ask for a node's status ten times a second, and each look takes 3 ms. */
 const FRESH_MS = 250

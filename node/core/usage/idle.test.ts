@@ -1,6 +1,7 @@
 import test from 'ava'
-import { findIdle, IDLE_MS, IdleReason, UNEXPLAINED_IDLE_MS } from './idle.ts'
+import { findIdle, IDLE_MS, UNEXPLAINED_IDLE_MS } from './idle.ts'
 import type { Levels } from './view.ts'
+import { IdleReason } from './idle-reason.ts'
 
 const gpu = (now: Levels, peak: Levels = { utilisationPct: 100, memoryMib: 9000 }) => ({ unit: 'GPU-a', now, peak })
 const cpu = (utilisationPct: number) => ({ unit: 'cpu', now: { utilisationPct }, peak: {} })

@@ -2,8 +2,11 @@
  * Decides whether a job's GPUs idle, and what for. Programs save checkpoints, evaluate and load for a minute or two, which
  * is no news.
  */
+import type * as z from 'zod'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { CPU_METER, type UsageMeter } from './view.ts'
+import { IdleReason } from './idle-reason.ts'
+import type { IdleSchema } from './schema.ts'
 
 /** A GPU that is less busy than this idles. Desktops and drivers take a few percent. */
 export const BUSY_PCT = 5
@@ -16,32 +19,8 @@ export const IDLE_MS = 3 * 60_000
 /** Without a reason that is known for sure, the program gets more time: it may only be loading. */
 export const UNEXPLAINED_IDLE_MS = 5 * 60_000
 
-export const IdleReason = {
-  /** The data sets have not come yet. */
-  data: 'data',
-  /** Other members compute, and these wait for them. */
-  behind: 'behind',
-  /** No program has opened a GPU since the start. */
-  unused: 'unused',
-  /** The program computes on the CPU. */
-  cpu: 'cpu',
-  /** Something else, such as a download or a lock. */
-  unknown: 'unknown'
-} as const
-export type IdleReason = (typeof IdleReason)[keyof typeof IdleReason]
-
-/** GPUs that do nothing. */
-export interface Idle {
-  reason: IdleReason
-  /** The members whose GPUs idle. */
-  peers: PeerId[]
-  /** Those whose GPUs are busy. */
-  busy: PeerId[]
-  /** For how long all of them have idled. */
-  idleMs: number
-  /** With `data`: how much the member with the least has. */
-  dataPct?: number
-}
+/** The idle GPUs of a job. */
+export type Idle = z.infer<typeof IdleSchema>
 
 /** What is known of one member with GPUs. */
 export interface GpuMember {

@@ -2,51 +2,24 @@
  * How busy the GPUs, cores and memory of a lease are, as people and other nodes see it. Each member measures itself and
  * tells its requester, which has to take its word.
  */
-import type { PeerId } from '../../../protocol/messages/messages.ts'
-import type { StepTimes } from './step-times.ts'
+import type * as z from 'zod'
+import type { LevelsSchema, MemberUsageSchema, MeterSchema, SeriesSchema } from './schema.ts'
 
-/** What is measured. A value that nobody can tell is absent. */
-export interface Levels {
-  utilisationPct?: number
-  memoryMib?: number
-  temperatureC?: number
-  powerW?: number
-}
+/** One sample. A value that cannot be measured is absent. */
+export type Levels = z.infer<typeof LevelsSchema>
 
 export const LEVELS = ['utilisationPct', 'memoryMib', 'temperatureC', 'powerW'] as const
 
-/** Values over time: the first is for the time from `startAt` on, each next one for `everyMs` later. */
-export interface UsageSeries {
-  startAt: number
-  everyMs: number
-  utilisationPct?: Array<number | null>
-  memoryMib?: Array<number | null>
-  temperatureC?: Array<number | null>
-  powerW?: Array<number | null>
-}
+/** Samples over time. */
+export type UsageSeries = z.infer<typeof SeriesSchema>
 
 /** Name of the meter for all cores and the memory of a lease. Those of GPUs have the names of their units. */
 export const CPU_METER = 'cpu'
 
 /** One GPU, or the cores and the memory of a lease, since the job's program could start. */
-export interface UsageMeter {
-  unit: string
-  /** Such as `rtx4090`, or `cpu`. */
-  model: string
-  memoryTotalMib?: number
-  now: Levels
-  mean: Levels
-  peak: Levels
-  /** Absent for old jobs with very many GPUs. */
-  series?: UsageSeries
-}
+export type UsageMeter = z.infer<typeof MeterSchema>
 
-export interface MemberUsage {
-  peer: PeerId
-  meters: UsageMeter[]
-  /** Of the member's slowest process, in multi-node training with torch. */
-  stepTimes?: StepTimes
-}
+export type MemberUsage = z.infer<typeof MemberUsageSchema>
 
 /** What a member says: first all it knows, then what is new. */
 export interface UsagePiece {

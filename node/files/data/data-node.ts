@@ -1,4 +1,5 @@
 /** What the node's API offers for data sets: `swarm data add|list|remove`. */
+import type * as z from 'zod'
 import type { BlobCache } from '../blob/cache.ts'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import type { Clock } from '../../core/clock.ts'
@@ -10,28 +11,13 @@ import { leftOutOfSet } from './scan.ts'
 import type { Buckets } from '../buckets/buckets.ts'
 import type { BucketLogin } from '../buckets/logins.ts'
 import { given } from '../../core/given.ts'
+import type { CacheSchema, DataSchema } from './schema.ts'
 
-/** A data set with a name on this node. */
-export interface DataView {
-  name: string
-  /** Absolute path of its file or folder. */
-  path: string
-  addedAt: number
-  /** The providers that may get it. Absent for anyone. */
-  only?: string | undefined
-  sizeBytes: number
-  files: number
-  /** `changed`: some files have changed since they were hashed, and the next run reads them again. */
-  state: 'ready' | 'changed' | 'missing'
-  /** What is wrong with it, as a sentence; empty if nothing is. */
-  problem: string
-}
+/** A named dataset of this node. */
+export type DataView = z.infer<typeof DataSchema>
 
 /** Size of the cache with the data sets of other nodes' jobs. */
-export interface CacheView {
-  usedBytes: number
-  maxBytes: number
-}
+export type CacheView = z.infer<typeof CacheSchema>
 
 /** Part of `SwarmNode`. All methods reject with `DataError`. */
 export interface DataNode {

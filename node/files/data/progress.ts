@@ -3,7 +3,6 @@
  * word.
  */
 import * as z from 'zod'
-import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { DATASET_PATTERN, MAX_DATASETS } from '../../../protocol/messages/shape.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 
@@ -12,7 +11,7 @@ export const SetState = { coming: 'coming', complete: 'complete', failed: 'faile
 export type SetState = (typeof SetState)[keyof typeof SetState]
 
 const BYTES = z.int().min(0)
-const PROGRESS = z.object({
+export const SetProgressSchema = z.object({
   name: z.string().regex(DATASET_PATTERN),
   sizeBytes: BYTES,
   /** Verified and on the member's disk. */
@@ -25,7 +24,7 @@ const PROGRESS = z.object({
   fromMembersBytes: BYTES,
   state: z.enum(SetState)
 })
-export type SetProgress = z.infer<typeof PROGRESS>
+export type SetProgress = z.infer<typeof SetProgressSchema>
 
 /** Events that carry a whole `SetProgress`, and the state that each stands for. */
 const STATE_OF_EVENT: Readonly<Record<string, SetState>> = {
@@ -34,19 +33,10 @@ const STATE_OF_EVENT: Readonly<Record<string, SetState>> = {
   'data:stopped': SetState.stopped
 }
 
-/** A data set of a job, with the progress of each member that answered. */
-export interface JobDataView {
-  name: string
-  /** Absolute path on its owner's disk. */
-  path: string
-  sizeBytes: number
-  members: Array<{ peer: PeerId; name: string; progress?: SetProgress | undefined }>
-}
-
 /** The valid entries of what a member sent. */
 export function checkProgress(value: unknown): SetProgress[] {
   const given = Array.isArray(value) ? value.slice(0, MAX_DATASETS) : []
-  return given.flatMap((each) => PROGRESS.safeParse(each).data ?? [])
+  return given.flatMap((each) => SetProgressSchema.safeParse(each).data ?? [])
 }
 
 /** How much of its sets an attempt had when it ended, from the events that recorded it. */

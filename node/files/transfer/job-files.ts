@@ -2,6 +2,7 @@
  * What a requester stores of its jobs: what the user asked for (section `jobs` of the store), the program's variables
  * (a file with mode 0600 that is deleted at the job's end), and its log. The store contains no secrets.
  */
+import type * as z from 'zod'
 import { readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Blob, JobId, PeerId } from '../../../protocol/messages/messages.ts'
@@ -15,7 +16,7 @@ import { LiveLog } from './live-log.ts'
 import { unmarkedSize } from './log-marks.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
-import type { Location } from '../buckets/logins.ts'
+import type { LogPartSchema, ResultUploadSchema } from '../output-schema.ts'
 
 /** How the command line was asked for a job, without the values of variables. It is kept, so that `job again` can repeat it. */
 export interface JobRecipe {
@@ -47,21 +48,11 @@ export interface UnpackedOutput {
   leftBehind?: string
 }
 
-/** The part of a job's log that one attempt wrote: the byte at which it begins, and the providers of that attempt. */
-export interface LogPart {
-  offset: number
-  members: Array<{ name: string; index: number; roles: Array<'head' | 'driver'> }>
-}
+/** The part of a job's log that one attempt wrote. */
+export type LogPart = z.infer<typeof LogPartSchema>
 
 /** The upload of a result to a bucket. */
-export interface ResultUpload extends Location {
-  /** Why the result is not there. Absent once it is. */
-  problem?: string | undefined
-  files?: number | undefined
-  sizeBytes?: number | undefined
-  /** Symbolic links that lead to no file of the result. */
-  skipped?: string[] | undefined
-}
+export type ResultUpload = z.infer<typeof ResultUploadSchema>
 
 /** What is stored of a job beside the protocol's journal. */
 export interface JobRecord {

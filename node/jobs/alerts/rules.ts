@@ -7,10 +7,10 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { isProviderFault } from '../../../protocol/market/past-failures.ts'
 import type { Idle } from '../../core/usage/idle.ts'
 import { CPU_METER, type UsageMeter } from '../../core/usage/view.ts'
-import { ReachKind } from '../../network/reach.ts'
 import type { Missed } from '../hosted/passed-by.ts'
 import type { JobView } from '../job.ts'
 import type { HostedView, NodeStatus } from '../node.ts'
+import { ReachKind } from '../../network/reach-kind.ts'
 
 /** What rules look at. */
 export interface Facts {

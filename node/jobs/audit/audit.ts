@@ -6,14 +6,9 @@ import { DeletionRequests, type DeletionRequestsOptions } from './deletion-reque
 import { fromHistory, type TrailEntry, withDatasets } from './entry.ts'
 import type { Holder, HolderView } from './holder.ts'
 import { dataFlows, derivedFrom, type PastJobs } from './named-later.ts'
-import type { TrailGap } from './trail.ts'
+import type { DatasetTrailJson } from './schema.ts'
 
-export interface DatasetTrail {
-  name: string
-  /** The trail is complete for jobs since this time. */
-  sinceAt: number
-  /** Absent unless the node was restored from a backup. */
-  gaps?: TrailGap[] | undefined
+export interface DatasetTrail extends Omit<DatasetTrailJson, 'holders'> {
   holders: HolderView[]
 }
 

@@ -1,20 +1,13 @@
 /** What this node has seen of providers itself: the jobs that ran there, and how fast they were. */
+import type * as z from 'zod'
 import { isProviderFault } from '../../../protocol/market/past-failures.ts'
 import { learnSpeeds, type SeenRun } from '../../../protocol/market/speeds.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { ReceiptView } from '../job.ts'
+import type { KnownProviderSchema } from './schema.ts'
 
 /** What is known of one provider. */
-export interface KnownProvider {
-  /** Jobs of this node that ran there. */
-  jobs: number
-  /** Those of them that ended because of the provider. */
-  lost: number
-  /** The time of its units that they used. */
-  unitMs: number
-  /** How fast programs ran, compared with other providers that have the same GPUs. Absent if no program can tell. */
-  speed?: number
-}
+export type KnownProvider = z.infer<typeof KnownProviderSchema>
 
 /** The newest receipts say enough, and are read within a moment. */
 export const RECEIPTS_READ = 2_000

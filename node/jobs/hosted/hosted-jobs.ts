@@ -2,7 +2,7 @@
  * What others have run on this machine, for years: who, when, on which GPUs and how much it took. Never the command, the
  * files, the variables or the log, which are theirs.
  */
-import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
+import type * as z from 'zod'
 import type { PeerState } from '../../../protocol/peer.ts'
 import type { RequestedJob } from '../../../protocol/provider/redact.ts'
 import type { LogEvent } from '../../core/events/events.ts'
@@ -10,24 +10,10 @@ import { type Section, timeKey } from '../../core/store/database.ts'
 import { entrySlices } from '../../core/store/slices.ts'
 import type { Taken } from '../../lease/work/parts/usage.ts'
 import { Queue } from '../../core/turns.ts'
+import type { HostedJobSchema } from './schema.ts'
 
 /** One lease of somebody else's job, or of this node's own. */
-export interface HostedJob extends Taken {
-  job: JobId
-  attempt: number
-  name: string
-  requester: PeerId
-  startedAt: number
-  endedAt: number
-  /** How long it had its GPUs and cores, without the time in which the lease was suspended. */
-  ranMs: number
-  /** The models of its GPUs. Empty: only cores. */
-  gpus: string[]
-  /** Such as `succeeded`. */
-  cause: string
-  /** Credits in millionths. */
-  amountMicro: number
-}
+export type HostedJob = z.infer<typeof HostedJobSchema>
 
 export interface HostedJobsOptions {
   section: Section

@@ -1,20 +1,18 @@
 /** Counts the jobs that this machine could have run, had it cost less: what its owner has to know to choose a price. */
+import type * as z from 'zod'
 import { DAY_MS } from '../../core/text/duration.ts'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { JobId, Message, PeerId, Signed } from '../../../protocol/messages/messages.ts'
 import { isWelcome, needsProblem } from '../../../protocol/provider/bidding/offer.ts'
 import type { Section } from '../../core/store/database.ts'
 import { Queue } from '../../core/turns.ts'
+import type { MissedSchema } from './schema.ts'
 
 /** An offer comes several times. More jobs than this are not told apart within a day. */
 const MAX_REMEMBERED = 10_000
 
-/** Jobs that wanted such a machine for less. */
-export interface Missed {
-  jobs: number
-  /** The most that one of them would have paid for a GPU hour, in millionths of a credit. */
-  bestMicro: number
-}
+/** Jobs that this machine could have run at a lower price. */
+export type Missed = z.infer<typeof MissedSchema>
 
 export class PassedBy {
   readonly #section: Section

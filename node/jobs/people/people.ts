@@ -2,41 +2,25 @@
  * The people whom this machine's owner knows: friends, whose jobs may run here, and those whom she has banned. A person can
  * have several machines, and whatever is said of a person goes for all of them.
  */
+import type * as z from 'zod'
 import { createHash, randomBytes } from 'node:crypto'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
 import { PEER_ID } from '../../core/text/peer-id.ts'
 import { KEY_BYTES } from './friend-text.ts'
 import { readLists, saveLists } from './lists-file.ts'
+import type { BanViewSchema, FriendSchema, MachineSchema, OpenInvitationSchema, PeopleSchema } from './schema.ts'
 
 /** A machine of a friend. */
-export interface Machine {
-  peer: PeerId
-  /** Where it was last reached, so that this node finds it again after a long time. */
-  addrs: string[]
-}
+export type Machine = z.infer<typeof MachineSchema>
 
-export interface Friend {
-  name: string
-  machines: Machine[]
-  sinceAt: number
-}
+export type Friend = z.infer<typeof FriendSchema>
 
 /** Somebody whose jobs do not run here. */
-export interface Ban {
-  /** A friend's name, or the peer id of somebody without a name. */
-  name: string
-  /** All machines of that person, also those that came later. */
-  peers: PeerId[]
-  sinceAt: number
-}
+export type Ban = z.infer<typeof BanViewSchema>
 
 /** An invitation that can still be used. */
-export interface OpenInvitation {
-  name: string
-  createdAt: number
-  expiresAt: number
-}
+export type OpenInvitation = z.infer<typeof OpenInvitationSchema>
 
 interface StoredInvitation extends OpenInvitation {
   /** SHA-256 of the key: who reads the file cannot use it. */
@@ -53,11 +37,7 @@ interface Stored {
   own?: PeerId[]
 }
 
-export interface PeopleView {
-  friends: Friend[]
-  bans: Ban[]
-  invitations: OpenInvitation[]
-}
+export type PeopleView = z.infer<typeof PeopleSchema>
 
 export const MAX_NAME_CHARS = 32
 /** A person's name, in any script. */

@@ -1,16 +1,11 @@
 /** The projects of this node's owner: makes their keys, and remembers whom it still has to tell that one was withdrawn. */
+import type * as z from 'zod'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { PeopleError, PeopleErrorCode } from '../people/errors.ts'
 import { readLists, saveLists } from '../people/lists-file.ts'
-import type { Machine } from '../people/people.ts'
-import type { Grant } from './grant.ts'
+import type { ProjectSchema } from './schema.ts'
 
-export interface OwnProject extends Omit<Grant, 'machines' | 'owner' | 'network'> {
-  createdAt: number
-  machines: Machine[]
-  /** Set if its key was withdrawn: machines that have not heard of it yet. */
-  untold?: PeerId[]
-}
+export type OwnProject = z.infer<typeof ProjectSchema>
 
 export class OwnProjects {
   readonly #file: string

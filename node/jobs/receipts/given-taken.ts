@@ -1,19 +1,12 @@
 /** What this machine gave others and what this node took of others, by day. */
+import type * as z from 'zod'
 import type { ReceiptView } from '../job.ts'
+import type { ExchangedSchema, GivenTakenSchema } from './schema.ts'
 
-/** Of one direction. A GPU and a machine without GPUs count the same. */
-export interface Exchanged {
-  leases: number
-  unitMs: number
-  amountMicro: number
-}
+/** Usage in one direction. A GPU and a CPU-only machine count the same. */
+export type Exchanged = z.infer<typeof ExchangedSchema>
 
-export interface GivenTaken {
-  gave: Exchanged
-  took: Exchanged
-  /** Only days with something in them. `at` is their first moment in local time. */
-  days: Array<{ at: number; gaveMs: number; tookMs: number }>
-}
+export type GivenTaken = z.infer<typeof GivenTakenSchema>
 
 /** Receipts of this node's own jobs on its own machine count for neither side. */
 export async function givenTaken(receipts: AsyncIterable<ReceiptView>): Promise<GivenTaken> {

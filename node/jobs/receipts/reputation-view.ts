@@ -1,14 +1,10 @@
 /** Reputation as people see it: what this machine gave others, and what it can take before strangers for it. */
+import type * as z from 'zod'
 import { type Ledger, roomAt } from '../../../protocol/reputation/ledger.ts'
+import type { ReputationSchema } from './schema.ts'
 
 /** Times are those of the reference GPU (`protocol/reputation/worth.ts`). */
-export interface ReputationView {
-  /** What this machine ever gave others. */
-  gaveMs: number
-  /** What it can take at providers before strangers, and how many those are. */
-  roomMs: number
-  providers: number
-}
+export type ReputationView = z.infer<typeof ReputationSchema>
 
 export function reputationView(ledger: Ledger, wallMs: number): ReputationView {
   const rooms = Object.keys(ledger.accounts).map((peer) => roomAt(ledger, peer, wallMs))

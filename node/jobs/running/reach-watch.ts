@@ -11,7 +11,8 @@ import { TYPED } from '../../core/installation.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
 import type { PublicDht } from '../../network/p2p/public-dht/public-dht.ts'
 import type { PortMapper, PortMappingView } from '../../network/p2p/port-mapping/port-mapper.ts'
-import { describeReach, ReachKind, type ReachView } from '../../network/reach.ts'
+import { describeReach, type ReachView } from '../../network/reach.ts'
+import { ReachKind } from '../../network/reach-kind.ts'
 
 const LOOK_MS = 1000
 /** A finding counts as settled when this many looks in a row had it. */

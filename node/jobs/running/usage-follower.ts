@@ -11,9 +11,10 @@ import type { EventLog, LogEvent } from '../../core/events/events.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
 import type { JobFiles } from '../../files/transfer/job-files.ts'
-import { findIdle, type GpuMember, type Idle, type IdleReason } from '../../core/usage/idle.ts'
+import { findIdle, type GpuMember, type Idle } from '../../core/usage/idle.ts'
 import { keptUsage, ToldUsage } from '../../core/usage/told.ts'
 import type { MemberUsage } from '../../core/usage/view.ts'
+import type { IdleReason } from '../../core/usage/idle-reason.ts'
 
 const RETRY_MS = 1000
 const MAX_RETRY_MS = 60_000

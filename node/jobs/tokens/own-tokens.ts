@@ -1,36 +1,23 @@
 /** The join tokens that this node has created, the machines of each, and those whose token was revoked. */
+import type * as z from 'zod'
 import { randomBytes } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import type { PoolView } from '../../../protocol/pool/types.ts'
 import { PeopleError, PeopleErrorCode } from '../people/errors.ts'
 import { KEY_BYTES } from '../people/friend-text.ts'
 import { readLists, saveLists } from '../people/lists-file.ts'
 import type { Machine } from '../people/people.ts'
 import { digestOf, idOf } from './token.ts'
+import type { TokenMachineSchema, TokenSchema } from './schema.ts'
 
 /** The file is read and written as a whole. */
 const MAX_TOKENS = 1000
 /** Each container has a new key, so the lists of absent and revoked machines keep only the latest. */
 const MAX_REMEMBERED = 10_000
 
-export interface TokenMachine extends Machine {
-  name: string
-  /** Present if the machine is a pool. */
-  pool?: PoolView
-  /** The pool that started it. */
-  poolOf?: PeerId
-}
+export type TokenMachine = z.infer<typeof TokenMachineSchema>
 
-export interface TokenView {
-  id: string
-  /** Whether its machines count for `--only mine`. */
-  mine: boolean
-  createdAt: number
-  /** No new machine can join after this. Those that have joined stay, so the token is kept until it is revoked. */
-  expiresAt: number
-  machines: TokenMachine[]
-}
+export type TokenView = z.infer<typeof TokenSchema>
 
 interface StoredToken extends TokenView {
   /** SHA-256 of the key: who reads the file cannot use it. */

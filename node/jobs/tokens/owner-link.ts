@@ -1,4 +1,5 @@
 /** A provider's side of join tokens: checks in with its owner, and keeps her friends and bans for when she is offline. */
+import type * as z from 'zod'
 import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Verify } from '../../../protocol/messages/envelope.ts'
@@ -21,6 +22,7 @@ import {
   rosterDigest
 } from './check-in.ts'
 import { JoinTokenError } from './token.ts'
+import type { OwnerSchema } from './schema.ts'
 
 /** How long a stop waits for the owner to take note. */
 const LEAVE_MS = 2000
@@ -28,14 +30,7 @@ const FIRST_RETRY_MS = 250
 const NOBODY: Roster = { name: '', own: [], friends: [], banned: [] }
 const UNREACHABLE: Answer = { refusal: "the node of the join token's owner is offline or unreachable", isFinal: false }
 
-export interface OwnerView {
-  peer: PeerId
-  /** Empty until this node has joined. */
-  name: string
-  /** The token's id. */
-  token: string
-  hasJoined: boolean
-}
+export type OwnerView = z.infer<typeof OwnerSchema>
 
 export interface OwnerLinkOptions {
   config: Pick<Config, 'dataDir' | 'name' | 'pool'>

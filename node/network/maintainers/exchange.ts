@@ -3,6 +3,7 @@
  * for what comes next. Whoever has got a new version shows its number to its peers, so it reaches everybody within seconds. The
  * numbers also tell a node that somebody keeps a newer version from it.
  */
+import type * as z from 'zod'
 import type { PeerId as Libp2pPeerId, Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { lpStream } from '@libp2p/utils'
@@ -17,6 +18,7 @@ import { decoded } from '../p2p/errors.ts'
 import { sendFrame, serveFrames } from '../p2p/frames.ts'
 import type { SwarmLibp2p } from '../p2p/swarm-libp2p.ts'
 import type { NetworkFiles } from './network-files.ts'
+import type { WithheldSchema } from '../schema.ts'
 
 export const NETWORK_FILE_PROTOCOL = '/swarm/network-file/1.0.0'
 
@@ -38,10 +40,7 @@ const MAX_SHOWN = 256
 const LEAST_WITNESSES = 3
 
 /** A version that others have, and that nobody gives to this node. */
-export interface Withheld {
-  version: number
-  peers: number
-}
+export type Withheld = z.infer<typeof WithheldSchema>
 
 export type FileExchange = ReturnType<typeof exchangeFiles>
 

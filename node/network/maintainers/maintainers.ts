@@ -1,4 +1,5 @@
 /** What the maintainers of this node's network have signed, as the other parts of the node see it. Usual networks have no maintainers. */
+import type * as z from 'zod'
 import { join } from 'node:path'
 import type { Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -11,11 +12,12 @@ import type { PublicDht } from '../p2p/public-dht/public-dht.ts'
 import type { SwarmLibp2p } from '../p2p/swarm-libp2p.ts'
 import type { PeerSource } from '../p2p/peer-source.ts'
 import { NetworkFileError, problemText } from './errors.ts'
-import { exchangeFiles, type FileExchange, type Withheld } from './exchange.ts'
+import { exchangeFiles, type FileExchange } from './exchange.ts'
 import { NetworkFiles } from './network-files.ts'
 import { createPublicCopies, type PublicCopies } from './public-copies.ts'
 import { firstFiles } from './read-file.ts'
 import { seedSource } from './seeds.ts'
+import type { ExclusionSchema, NetworkFileSchema } from '../schema.ts'
 
 export interface MaintainersOptions {
   network: string
@@ -34,31 +36,15 @@ export interface MaintainersOptions {
   isWelcome: (peer: PeerId) => boolean
 }
 
-export interface ExclusionView {
-  peer: PeerId
-  why: string
-  untilAt: number
-  isProven: boolean
-}
+export type ExclusionView = z.infer<typeof ExclusionSchema>
 
 /** An exclusion as people see it, in answers and with `--json`. */
 export function viewExclusion({ peer, why, untilMs, proof }: Exclusion): ExclusionView {
   return { peer, why, untilAt: untilMs, isProven: proof !== undefined }
 }
 
-/** The network file, for people. */
-export interface NetworkFileView {
-  version: number
-  madeAt: number
-  endsAt: number
-  keepers: PeerId[]
-  threshold: number
-  seeds: Array<{ peer: PeerId; address: string }>
-  /** Who may not take part now, and why. */
-  exclusions: ExclusionView[]
-  /** A newer version that others have, and that nobody gives to this node. */
-  withheld?: Withheld
-}
+/** The network file as the API shows it. */
+export type NetworkFileView = z.infer<typeof NetworkFileSchema>
 
 export class Maintainers {
   readonly #options: MaintainersOptions

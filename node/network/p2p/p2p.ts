@@ -2,11 +2,13 @@
  * The network as the rest of the node sees it: envelopes, offers by gossip, adverts in the DHT, and streams.
  * `create-p2p.ts` implements it.
  */
+import type * as z from 'zod'
 import type { Stream } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { MismatchCount } from '../../../protocol/fit/advert.ts'
-import type { Endpoint, RelayPoint, UdpReach } from '../../../protocol/messages/common.ts'
+import type { Endpoint, RelayPoint } from '../../../protocol/messages/common.ts'
 import type { PeerId, Requirements, ResourceAdvert, Signed } from '../../../protocol/messages/messages.ts'
+import type { JoiningSchema, PeerSchema, ReachabilitySchema, ReachSchema } from '../schema.ts'
 
 /**
  * Each channel has its own protocol, `/swarm/market/1.0.0` or `/swarm/mesh/1.0.0`, and one outbound stream for each
@@ -37,44 +39,17 @@ export interface LookupResult {
   failed: string[]
 }
 
-/** A peer in status output. Times are wall clock, in ms. */
-export interface PeerView {
-  peer: PeerId
-  addrs: string[]
-  connected: boolean
-  direction?: 'inbound' | 'outbound'
-  rttMs?: number
-  agent?: string
-  lastSeenAt?: number
-}
+/** A known peer. */
+export type PeerView = z.infer<typeof PeerSchema>
 
 /** Whether other nodes can connect to this one, with the observations that say so. */
-export interface Reachability {
-  reachable: 'yes' | 'no' | 'unknown'
-  evidence: string[]
-}
+export type Reachability = z.infer<typeof ReachabilitySchema>
 
-/** Bootstrap status. Both fields are absent right after startup. */
-export interface JoiningView {
-  /**
-   * The first peer that the node connected to, and how it was discovered. `source` is empty for an inbound connection.
-   */
-  through?: { peer: PeerId; source: string }
-  /** Set while no peer is connected. `unanswered` counts the addresses that failed. */
-  alone?: { forMs: number; unanswered: number }
-}
+/** The state of bootstrapping. Both fields are absent right after the start. */
+export type JoiningView = z.infer<typeof JoiningSchema>
 
 /** How this node is reached, as far as it is known. */
-export interface Reach {
-  /** The NAT's behavior for UDP. Empty until it has been probed. */
-  udp: UdpReach | ''
-  /** The observed public address, if this node is behind NAT. */
-  seenAs?: string
-  /** Whether others can open connections to this node without a relay. */
-  isPublic: boolean
-  /** Peers through which others connect to this node. */
-  relays: PeerId[]
-}
+export type Reach = z.infer<typeof ReachSchema>
 
 /** Serves a stream that a peer has opened. */
 export type StreamHandler = (stream: Stream, from: PeerId) => Promise<void>

@@ -1,50 +1,19 @@
 /** What a member of a job knows of its way to each other member, for people. */
+import type * as z from 'zod'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
+import type { CandidateSchema, PairSchema } from './schema.ts'
 
-/** What a member knows of its way to another member. */
-export interface PairView {
-  peer: PeerId
-  state: 'searching' | 'up' | 'failed'
-  /** From the first probe to the first answer. */
-  foundMs?: number
-  /** Index of the candidate in use. */
-  used?: number
-  /** Why this one, in a few words for people. */
-  why: string
-  /** What carries the pair's TCP connections, if it does not use WireGuard. */
-  streams?: 'tls' | 'libp2p'
-  /** MTU of the tunnel. */
-  mtu: number
-  candidates: CandidateView[]
-  /** Bandwidth from the other member over the candidate in use, in Mbit/s. Absent if it was not measured. */
-  receiveMbps?: number
-}
+/** The path from one member to another. */
+export type PairView = z.infer<typeof PairSchema>
 
 export function usedCandidate({ used, candidates }: PairView): CandidateView | undefined {
   return used === undefined ? undefined : candidates[used]
 }
 
 /** An address by which another member may be reached. */
-export interface CandidateView {
-  kind: CandidateKind
-  address: string
-  port: number
-  /** The relay's peer id, and the name that it gives itself. */
-  relay?: PeerId
-  relayName?: string
-  rttMs?: number
-  /** Share of the last pings without an answer, 0 to 1. */
-  loss?: number
-  mtu?: number
-}
+export type CandidateView = z.infer<typeof CandidateSchema>
 
-/**
- * - `lan`: a private address of the member itself
- * - `public`: an address that everybody can send to
- * - `mapped`: the address under which a router shows the member
- * - `relay`: a port at a relay, which passes datagrams on to the member
- */
-export type CandidateKind = 'lan' | 'public' | 'mapped' | 'relay'
+export type CandidateKind = CandidateView['kind']
 
 /** Who a relay is. */
 export type RelayLabel = Pick<CandidateView, 'relay' | 'relayName'>

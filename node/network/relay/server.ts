@@ -2,6 +2,7 @@
  * Relays the tunnels of jobs whose members cannot reach each other. A public node does this for any two members of a
  * signed Commit, and for nobody else. Each of them asks by itself; the relay joins them by the Commit and their names.
  */
+import type * as z from 'zod'
 import { createHash, randomBytes } from 'node:crypto'
 import { addAbortListener } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -16,6 +17,7 @@ import { type Gang, Gangs, Refusal } from './gangs.ts'
 import { type PortSource, type RelayEnd, RelayPort } from './ports.ts'
 import { COOKIE_BYTES, decodeRequest, encodeAnswer, type RelayAnswer } from './wire.ts'
 import { Queue } from '../../core/turns.ts'
+import type { RelayUsageSchema } from '../schema.ts'
 
 /** Most pairs at the same time: in all, for one requester's jobs, and for one member. */
 const MAX_PAIRS = 256
@@ -59,12 +61,7 @@ interface MemberEnd extends RelayEnd {
 }
 
 /** What a node has done as a relay. */
-export interface RelayUsage {
-  /** Pairs whose tunnels go over this node now. */
-  pairs: number
-  /** What all pairs have exchanged since the node's start. */
-  bytes: number
-}
+export type RelayUsage = z.infer<typeof RelayUsageSchema>
 
 /** Two members and their ends. An end is there once its member has asked. */
 interface Pair {

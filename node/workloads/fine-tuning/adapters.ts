@@ -9,11 +9,12 @@ import { linkOrCopy } from '../../core/disk/hard-link.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { Connections } from '../base/replicas/connections.ts'
 import type { Services } from '../serving/services.ts'
-import { ReplicaState, type ReplicaView } from '../base/replicas/plan.ts'
+import type { ReplicaView } from '../base/replicas/plan.ts'
 import { type ServiceSetup, TuningEngine } from '../serving/setup.ts'
 import { type Loading, loadAdapter } from './engines.ts'
 import { sendFolder } from './send-folder.ts'
 import { PeopleError } from '../../jobs/people/errors.ts'
+import { ReplicaState } from '../base/replicas/state.ts'
 
 const RETRY_MS = 5_000
 /** How long a fine-tuning job waits for an engine to take its adapter. */

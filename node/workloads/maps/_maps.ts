@@ -10,7 +10,8 @@ import { unpackArchive } from '../../files/archive/unpack.ts'
 import type { JobSubmission } from '../../jobs/job.ts'
 import { FakeNode } from '../base/_fake-node.ts'
 import { Maps, type MapsOptions, type MapSubmission } from './maps.ts'
-import { MapState, type MapView } from './setup.ts'
+import type { MapView } from './setup.ts'
+import { MapState } from './state.ts'
 
 const PACKAGE = new URL('../../python', import.meta.url).pathname
 /**

@@ -11,11 +11,12 @@ import { SavedState } from '../base/saved-state.ts'
 import { Checker } from './checking/checker.ts'
 import { PieceList } from './inputs/piece-list.ts'
 import { Collector, type Final } from './results/collector.ts'
-import { type MapSetup, MapState, type MapView } from './setup.ts'
+import type { MapSetup, MapView } from './setup.ts'
 import type { Arrived } from './workers/worker-link.ts'
 import { type MapNode, Workers } from './workers/workers.ts'
 import { given } from '../../core/given.ts'
 import { ALL_RESULTS } from './results/result-folder.ts'
+import { MapState } from './state.ts'
 
 /** How often slow pieces are looked for, and people see how far it is. */
 const TICK_MS = 1_000

@@ -18,9 +18,10 @@ import { addDigests, hasOtherArguments, isOtherWork } from './reruns/inputs.ts'
 import { checkUnchanged, withUnchangedContents } from './reruns/unchanged.ts'
 import { isDefaultFolder, ResultFolder, resultPaths } from './results/result-folder.ts'
 import type { MapNode } from './workers/workers.ts'
-import { INPUT_LIST, type MapPlan, type MapSetup, MapState, type MapView } from './setup.ts'
+import { INPUT_LIST, type MapPlan, type MapSetup, type MapView } from './setup.ts'
 import { checkPrivacyKept, restrictions, ruleOf, withOrigin, type RulesNode } from '../base/privacy.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
+import { MapState } from './state.ts'
 
 /** What does the pieces at providers, and `swarm.pieces`. They travel with the program, so that any version of Swarm will do. */
 const OWN_FILES = {

@@ -1,7 +1,10 @@
 /** Maps as a user asks for them, and as the API shows them. Times in `At` are wall clock, those in `Ms` durations. */
+import type * as z from 'zod'
 import type { ProgramJob } from '../base/program-job.ts'
 import type { Source } from './inputs/sources.ts'
 import type { Contents } from '../base/reruns/identity.ts'
+import type { MapState } from './state.ts'
+import type { MapSchema, WorkerSchema } from './schema.ts'
 
 /** The file in a map's folder that lists the paths of its inputs, for `JobOrigin.inputList`. */
 export const INPUT_LIST = 'inputs.json'
@@ -39,17 +42,6 @@ export interface MapPlan {
   doneBy?: number | undefined
 }
 
-export const MapState = {
-  running: 'running',
-  /** All pieces are over. Some may have failed. */
-  completed: 'completed',
-  /** Its user has stopped it. */
-  stopped: 'stopped',
-  /** Its program does not run. */
-  failed: 'failed'
-} as const
-export type MapState = (typeof MapState)[keyof typeof MapState]
-
 /** How many pieces there are, and what became of them. */
 export interface PieceCounts {
   pieces: number
@@ -84,49 +76,7 @@ export interface MapSetup extends MapPlan {
     }
 }
 
-/** A provider that does pieces, or will. */
-export interface WorkerView {
-  job: string
-  /** Empty until there is one. */
-  provider: string
-  /** As those of a service have it. `ready`: it does pieces. */
-  state: string
-  /** How many it has done since this node has started. */
-  done: number
-}
+/** A job that runs pieces. */
+export type WorkerView = z.infer<typeof WorkerSchema>
 
-export interface MapView extends PieceCounts {
-  name: string
-  state: MapState
-  /** Why it has ended. Empty if all pieces are done, or it runs. */
-  reason: string
-  /** What it waits for. Empty if for nothing. */
-  note: string
-  workers: WorkerView[]
-  output: string
-  openedAt: number
-  endedAt?: number
-  /** About how long the rest will take. Absent until some pieces are done. */
-  leftMs?: number
-  /** What it has cost so far, and about what the rest will cost, in millionths of a credit. */
-  spentMicro: number
-  leftMicro?: number
-  /** How many results were compared with those of other providers since this node has started. */
-  checked: number
-  /** How many pieces were done anew because results of their providers were wrong. */
-  redone: number
-  /** Providers with wrong results, which do no more pieces. */
-  wrongProviders: string[]
-  /** The pieces that have failed, with the end of what they said. The first ones, if there are many. */
-  failures: Array<{ piece: number; input: string; reason: string }>
-  /** Likely mistakes in the inputs or the program, and workers that were given up. */
-  warnings?: string[] | undefined
-  /** What was not packed of the program's folder, and why. Only in the answer to a submission. */
-  leftOut?: string[]
-  /** About what the upload does contain, such as a password. */
-  uploadWarnings?: string[] | undefined
-  /** The rules that restrict its providers. Only in the answer to a submission. */
-  restrictedBy?: string[]
-  /** Grows with each change, so that `wait` can wait for the next one. */
-  version: number
-}
+export type MapView = z.infer<typeof MapSchema>

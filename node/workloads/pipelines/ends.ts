@@ -2,11 +2,12 @@
 import { EndCause } from '../../../protocol/messages/messages.ts'
 import { StepPhase } from '../../../protocol/steps/order.ts'
 import type { JobResult, JobView } from '../../jobs/job.ts'
-import { MapState, type MapView } from '../maps/setup.ts'
+import type { MapView } from '../maps/setup.ts'
 import { endDetail, jobEnd } from '../../jobs/job-end.ts'
 import { readBy } from './order.ts'
 import type { SavedStep } from './setup.ts'
 import { providerOf } from './view.ts'
+import { MapState } from '../maps/state.ts'
 
 /** So often a step starts again that was lost with its provider. */
 const MAX_LOSSES = 3

@@ -1,9 +1,12 @@
 /** Steps as a user asks for them, as they are stored, and as the API shows them. Times in `At` are wall clock. */
+import type * as z from 'zod'
 import type { Digest, JobId } from '../../../protocol/messages/messages.ts'
 import type { StepPhase } from '../../../protocol/steps/order.ts'
 import type { JobSubmission } from '../../jobs/job.ts'
 import type { Contents } from '../base/reruns/identity.ts'
-import { MapState, type PieceCounts } from '../maps/setup.ts'
+import type { PieceCounts } from '../maps/setup.ts'
+import type { StepSchema, StepsSchema } from './schema.ts'
+import { MapState } from '../maps/state.ts'
 
 /** The job of a step, without what each of its runs has of its own. */
 export type StepJob = Omit<
@@ -92,35 +95,6 @@ export interface StepsSetup {
 export const StepsState = MapState
 export type StepsState = MapState
 
-export interface StepView
-  extends Pick<SavedStep, 'name' | 'phase' | 'reason' | 'provider' | 'output' | 'startedAt' | 'endedAt' | 'pieces'> {
-  /** Its latest job. */
-  job?: JobId
-  /** The name of its map, if it is one. */
-  map?: string
-  /** The steps that have to end well before, also those whose results it reads. */
-  after: string[]
-  /** What its job does at the moment, such as `offered` or `running`. Empty if it does not run. */
-  doing: string
-}
+export type StepView = z.infer<typeof StepSchema>
 
-export interface StepsView {
-  name: string
-  state: StepsState
-  steps: StepView[]
-  output: string
-  openedAt: number
-  endedAt?: number
-  /** Why no step can begin or end at the moment, such as a full disk. */
-  note?: string
-  /** Which files were moved out of the way of results, which data has changed meanwhile, and what maps warn of. */
-  warnings?: string[]
-  /** What was not packed of the programs' folders, and why. Only in the answer to a submission. */
-  leftOut?: string[]
-  /** About what the upload does contain, such as a password. */
-  uploadWarnings?: string[] | undefined
-  /** The rules that restrict its providers. Only in the answer to a submission. */
-  restrictedBy?: string[]
-  /** Grows with each change, so that `wait` can wait for the next one. */
-  version: number
-}
+export type StepsView = z.infer<typeof StepsSchema>

@@ -4,9 +4,10 @@ import { rm } from 'node:fs/promises'
 import { programJob } from '../../jobs/job.ts'
 import type { Source } from '../maps/inputs/sources.ts'
 import type { Maps } from '../maps/maps.ts'
-import { MapState, type MapView } from '../maps/setup.ts'
+import type { MapView } from '../maps/setup.ts'
 import { inputOfStep } from './order.ts'
 import type { SavedStep } from './setup.ts'
+import { MapState } from '../maps/state.ts'
 
 /** Longer names would be no names of maps. */
 const MAX_NAME = 32

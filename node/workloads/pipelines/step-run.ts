@@ -12,7 +12,7 @@ import { SavedState } from '../base/saved-state.ts'
 import { JobPhase, type JobView } from '../../jobs/job.ts'
 import { changeSince, type IdentityNode } from '../base/reruns/identity.ts'
 import { resultPaths } from '../maps/results/result-folder.ts'
-import { MapState, type MapView } from '../maps/setup.ts'
+import type { MapView } from '../maps/setup.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { afterJob, afterMap, again, failed } from './ends.ts'
 import { isWanted, stepOfInputs, stepsBefore } from './order.ts'
@@ -22,6 +22,7 @@ import type { StepMaps } from './step-maps.ts'
 import { storedResults } from './stored-results.ts'
 import { dataOf, submissionOf } from './submission.ts'
 import { viewOf } from './view.ts'
+import { MapState } from '../maps/state.ts'
 
 export interface StepRunOptions {
   node: Pick<SwarmNode, 'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'events' | 'logs' | 'findJob'> & IdentityNode

@@ -5,10 +5,10 @@ import { spent } from '../base/replicas/budget.ts'
 import type { ReplicaSet } from '../base/replicas/replica-set.ts'
 import type { Spare } from './gateway/spare.ts'
 import type { Scaler } from './scaling/scaler.ts'
-import { ReplicaState } from '../base/replicas/plan.ts'
 import { isResting, type ServiceSetup, type ServiceView } from './setup.ts'
 import { isTuned, modelsOf } from './setup-changes.ts'
 import { given } from '../../core/given.ts'
+import { ReplicaState } from '../base/replicas/state.ts'
 
 const LOADING_RETRY_MS = 5_000
 

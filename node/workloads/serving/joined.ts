@@ -2,6 +2,7 @@
  * A service of another node that has invited this one. Requests go to that node and not straight to the replicas: only the
  * requester of their jobs may connect to them, and the inviting node counts what each guest uses.
  */
+import type * as z from 'zod'
 import type { IncomingMessage } from 'node:http'
 import type { Invitation } from '../../jobs/invitations/invitation.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
@@ -14,6 +15,7 @@ import { Prefixes } from './gateway/prefixes.ts'
 import { Spare } from './gateway/spare.ts'
 import type { Served } from './gateway/target.ts'
 import { WaitingLine } from './gateway/waiting-line.ts'
+import type { JoinedSchema } from './schema.ts'
 
 /** The other node has its own limits. This one keeps a slow service from filling the memory. */
 const MAX_REQUESTS = 1000
@@ -21,14 +23,8 @@ const MAX_REQUESTS = 1000
 const MODELS_MS = 60_000
 const ASK_MODELS_MS = 20_000
 
-/** As the user sees it. */
-export interface JoinedView {
-  name: string
-  /** The node that serves it. */
-  peer: string
-  models: string[]
-  expiresAt?: number | undefined
-}
+/** A service of another node that this node may use. */
+export type JoinedView = z.infer<typeof JoinedSchema>
 
 export class Joined implements Served, Backend {
   readonly name: string

@@ -2,9 +2,11 @@
  * What requests to services took, under the names that vLLM's own metrics have, so that its dashboards show them. vLLM counts for
  * one engine. Here each figure also has its service, replica and key.
  */
+import type * as z from 'zod'
 import { Counter, Gauge, Histogram, Registry } from 'prom-client'
 import type { Tokens } from './guest.ts'
 import { given } from '../../core/given.ts'
+import type { FigureSchema } from './schema.ts'
 
 const LABELS = ['model_name', 'service', 'replica', 'key'] as const
 type Label = (typeof LABELS)[number]
@@ -29,25 +31,8 @@ export interface RequestFigures {
   end: (reason: FinishedReason, tokens: Tokens) => void
 }
 
-/** The figures of one key at one replica. Means are over all requests since the node has started. */
-export interface FigureRow {
-  model: string
-  /** Whose key. Absent for programs of this machine. */
-  key?: string
-  /** The job. Absent while requests wait for a replica. */
-  replica?: string
-  requests: number
-  running: number
-  waiting: number
-  promptTokens: number
-  completionTokens: number
-  /** Until the first token of a stream. */
-  firstTokenMs?: number
-  /** Of one answer, after its first token. */
-  tokensPerSecond?: number
-  /** Until the end of an answer. */
-  durationMs?: number
-}
+/** The metrics of one key at one replica. Means cover all requests since the node started. */
+export type FigureRow = z.infer<typeof FigureSchema>
 
 /** How many requests there are at the moment with the same labels. */
 type Known = Map<string, { labels: Labels; count: number }>

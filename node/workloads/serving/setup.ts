@@ -1,8 +1,8 @@
 /** Services as a user asks for them, and as the API shows them. Times in `At` are wall clock, those in `Ms` durations. */
-import type { JobId } from '../../../protocol/messages/messages.ts'
+import type * as z from 'zod'
 import type { ProgramJob } from '../base/program-job.ts'
-import type { ReplicaRange, ReplicaSetPlan, ReplicaSetSetup, ReplicaView } from '../base/replicas/plan.ts'
-import type { FigureRow } from './metrics.ts'
+import type { ReplicaRange, ReplicaSetPlan, ReplicaSetSetup } from '../base/replicas/plan.ts'
+import type { BatchSchema, ServiceSchema } from './schema.ts'
 
 /** What a service runs, and how many times. */
 export interface ServicePlan extends ReplicaSetPlan {
@@ -43,59 +43,10 @@ export function isResting(plan: Pick<ServicePlan, 'replicas'>): boolean {
   return rangeOf(plan).max === 0
 }
 
-/** A batch that a service answers. */
-export interface BatchView {
-  batch: string
-  /** Whose it is. Absent for programs of this machine. */
-  key?: string | undefined
-  /** How many lines it has, and how many of them have their result. */
-  total: number
-  done: number
-  /** Why it does nothing at the moment, and needs no replica: a limit of its key. */
-  waits?: string | undefined
-}
+/** A batch that a service is processing. */
+export type BatchView = z.infer<typeof BatchSchema>
 
-export interface ServiceView {
-  name: string
-  /** `idle`: no replica runs, and the next request starts one. `resting`: its user has ended all replicas. */
-  state: 'starting' | 'ready' | 'idle' | 'resting' | 'failed'
-  /** What is wrong, or why it is not ready. Empty if all is well. */
-  note: string
-  /** The address for clients that takes all paths of the program. */
-  url: string
-  /** Names of the models that it answers to, if it speaks OpenAI's API. */
-  models: string[]
-  wanted: number
-  /** Present if the number of replicas follows demand. */
-  range?: ReplicaRange
-  /** Why so many replicas are wanted now. Present with `range`. */
-  reason?: string
-  /** What the replicas cost in an hour and may cost, in millionths of a credit. Present if there is a budget. */
-  budget?: { spentMicroPerHour: number; mostMicroPerHour: number }
-  /** When it ends by itself. Absent if it goes on until its user stops it. */
-  endsAt?: number
-  generation: number
-  /** Why the last change did not run, so that the program before it took its place again. Absent after another change. */
-  takenBack?: string
-  /** The job whose program failed last. Present if the service was given up, or the last change was taken back. */
-  failedJob?: JobId
-  /** The changed program waits, since no provider has room for it beside the one that answers. `mayPause` lets it begin. */
-  lacksRoom?: true
-  replicas: ReplicaView[]
-  /** Batches under way that it answers. Absent if there are none. */
-  batches?: BatchView[]
-  /** What its requests took since this node has started, by model, key and replica. Absent in lists, and while somebody waits for a change. */
-  figures?: FigureRow[]
-  openedAt: number
-  /** Grows with each change that `wait` tells. */
-  version: number
-  /** What was not packed of the working directory. Only after a submission. */
-  leftOut?: string[]
-  /** About what the upload does contain, such as a password. */
-  uploadWarnings?: string[] | undefined
-  /** The rules that restrict its providers. Only in the answer to a submission. */
-  restrictedBy?: string[]
-}
+export type ServiceView = z.infer<typeof ServiceSchema>
 
 /** How an engine gets an adapter. */
 export const TuningEngine = {

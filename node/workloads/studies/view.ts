@@ -1,8 +1,11 @@
 /** A study as the API, the command line and the result files see it. Times that end in `At` are wall-clock milliseconds. */
+import type * as z from 'zod'
 import { bestTrial, lastValue, type StudyPlan, type Trial, trialsInAll } from '../../../protocol/tune/study.ts'
 import type { ProgramJob } from '../base/program-job.ts'
 import { given } from '../../core/given.ts'
 import type { StudyLog, TrialTimes } from './study-log.ts'
+import { StudyState } from './state.ts'
+import type { StudySchema, TrialSchema } from './schema.ts'
 
 /** The content of `study.json`. The folder also has a journal, which `StudyLog` writes. */
 export interface StudySetup {
@@ -18,60 +21,9 @@ export interface StudySetup {
   renewed?: string
 }
 
-/** The state of a study. `interrupted` means that it has not ended and does not run; `swarm tune resume` continues it. */
-export const StudyState = {
-  running: 'running',
-  interrupted: 'interrupted',
-  completed: 'completed',
-  stopped: 'stopped',
-  failed: 'failed'
-} as const
-export type StudyState = (typeof StudyState)[keyof typeof StudyState]
+export type TrialView = z.infer<typeof TrialSchema>
 
-export interface TrialView
-  extends Pick<Trial, 'number' | 'params' | 'phase' | 'losses' | 'redone' | 'reason'>,
-    TrialTimes {
-  /** Absent until the job was submitted. */
-  job?: string
-  /** The names of the providers that ran the trial, in order. */
-  providers: string[]
-  /** The step and the value of the last report. The value is absent if it was not a finite number. */
-  step: number
-  value?: number
-  reports: Array<{ step: number; value: number | null }>
-  rungs: Array<{ rung: number; value: number | null; verdict: 'continue' | 'stop' }>
-}
-
-export interface StudyView
-  extends Pick<StudySetup, 'name' | 'output' | 'openedAt'>,
-    Pick<StudyPlan, 'metric' | 'mode'> {
-  state: StudyState
-  /** Why the study was stopped or failed. Empty otherwise. */
-  reason: string
-  /** What the study waits for or, if for nothing, since which trial its program has changed. Otherwise empty. */
-  note: string
-  searcher: string
-  seed: number
-  asha?: { grace: number; max: number; eta: number }
-  /** What was not packed of the program's folder, and why. Only set in the response to a submission. */
-  leftOut?: string[]
-  /** About what the upload does contain, such as a password. */
-  uploadWarnings?: string[] | undefined
-  /** The rules that restrict its providers. Only in the answer to a submission. */
-  restrictedBy?: string[]
-  /** How many trials there will be. */
-  wanted: number
-  /** How many trials can run at once, as of the last search for providers. */
-  slots: number
-  endedAt?: number
-  trials: TrialView[]
-  /** The number of the best trial. Absent until a trial has a value. */
-  best?: number
-  /** How many steps were reported, including those that were repeated after losses. */
-  steps: number
-  /** Grows with every change, so that `wait` can wait for the next one. */
-  version: number
-}
+export type StudyView = z.infer<typeof StudySchema>
 
 /** What is neither in the setup of a study nor in its journal. */
 interface StudyStatus extends Pick<StudyView, 'note' | 'slots' | 'version'> {

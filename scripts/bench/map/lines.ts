@@ -9,9 +9,9 @@ import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { Maps, type MapsOptions, type MapSubmission } from '../../../node/workloads/maps/maps.ts'
-import { MapState } from '../../../node/workloads/maps/setup.ts'
 import { FakeNode } from '../../../node/workloads/base/_fake-node.ts'
 import { type Bench, type Cleanup, runCleanup } from '../bench.ts'
+import { MapState } from '../../../node/workloads/maps/state.ts'
 
 const LINES = 1_000_000
 const PROVIDERS = 10

@@ -1,12 +1,12 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import type { JobDataView } from '../../../node/files/data/progress.ts'
 import { answer } from '../../../node/app/http/client.ts'
 import type { Example, StepRun } from '../runner/definition.ts'
 import type { ExampleNetwork } from '../runner/network.ts'
 import { command } from '../../local/command.ts'
 import type { NodePlan } from '../../local/plan.ts'
 import { inNamespace, until } from '../../local/process.ts'
+import type { JobDataView } from '../../../node/files/data/schema.ts'
 
 interface Result {
   members: number

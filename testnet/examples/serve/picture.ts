@@ -2,7 +2,7 @@
 import { linear, timeline } from '../../report/scale.ts'
 import { drawing, element, label, tooltip } from '../../report/svg.ts'
 import { LIGHT_THEME } from '../../report/theme.ts'
-import type { ReplicaState } from '../../../node/workloads/base/replicas/plan.ts'
+import type { ReplicaState } from '../../../node/workloads/base/replicas/state.ts'
 
 /** A line of the file that `chat.py` writes. Times are in seconds since 1970. */
 export interface Request {

@@ -2,10 +2,10 @@
 import type { JSX } from 'preact'
 import { coverageText, deletionText, NOT_PROOF, untilText } from '../../format/deletion.ts'
 import { dateTime, shortPeer } from '../../format/units.ts'
-import type { DatasetTrailJson } from '../../http/schema/audit.ts'
 import { useLive } from '../api.tsx'
 import { Confirm } from '../parts/controls.tsx'
 import { Card, Empty, Failed, OnlyHere, Table, Theirs } from '../parts/layout.tsx'
+import type { DatasetTrailJson } from '../../../jobs/audit/schema.ts'
 
 const REFRESH_MS = 5000
 

@@ -1,9 +1,10 @@
 /** Shows the data sets of a job: how much of them each provider has, and where it came from. */
-import type { JobDataView, SetProgress } from '../../../files/data/progress.ts'
+import type { SetProgress } from '../../../files/data/progress.ts'
 import { tableOf } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { bytes } from '../../format/units.ts'
 import type { Sink } from '../../terminal/output.ts'
+import type { JobDataView } from '../../../files/data/schema.ts'
 
 /** A table with a row for each data set and provider. Empty for a job without data sets. */
 export function dataTable(sink: Sink, data: readonly JobDataView[]): string {

@@ -1,9 +1,10 @@
 /** Maps in words. */
-import { MapState, type MapView } from '../../../workloads/maps/setup.ts'
+import type { MapView } from '../../../workloads/maps/setup.ts'
 import { tableOf } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { count, credits, duration, listed, roughly } from '../../format/units.ts'
 import type { Sink } from '../../terminal/output.ts'
+import { MapState } from '../../../workloads/maps/state.ts'
 
 /** `412 of 1000 done, 3 failed; 8 providers; about 2 min left` */
 export function progressText({

@@ -12,7 +12,6 @@ import { type Fields, printFields } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { usageTable } from '../../format/usage.ts'
 import { bytes, count, credits, duration, hours } from '../../format/units.ts'
-import { ReachKind } from '../../../network/reach.ts'
 import { momentText } from '../../../core/offering/moment.ts'
 import { howToMeet } from '../network/open.ts'
 import { type Sink, warn } from '../../terminal/output.ts'
@@ -22,6 +21,7 @@ import type { Isolation } from '../../../machine/privileged/isolation.ts'
 import { sandboxFields } from '../../format/sandbox.ts'
 import { poolLine } from '../../format/pools.ts'
 import { dataHostsText } from '../../../core/offering/data-hosts.ts'
+import { ReachKind } from '../../../network/reach-kind.ts'
 
 export const showStatus = asking((client) => client.status.$get()).telling((status, output) => {
   printFields(output.out, { ...identity(output.out, status), ...offer(output.out, status), ...work(status) })

@@ -18,7 +18,6 @@ import { canAsk } from '../../terminal/question.ts'
 import { OPEN_NETWORK } from '../../../../protocol/network/names.ts'
 import { printFields } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
-import { ReachKind } from '../../../network/reach.ts'
 import { type Output, printJson, warn } from '../../terminal/output.ts'
 import { identity, offer } from '../own-node/status.ts'
 import { settleWithin } from '../../../core/waiting.ts'
@@ -33,6 +32,7 @@ import { logNewerVersions } from '../../daemon/newer.ts'
 import { logNotices } from '../../daemon/notices.ts'
 import { withFreePort } from '../../daemon/shared-port.ts'
 import { checkOwnership } from '../../../core/store/ownership.ts'
+import { ReachKind } from '../../../network/reach-kind.ts'
 
 /** How long the API may take to close, and the process to end by itself after that. */
 const API_CLOSE_MS = 5000

@@ -1,7 +1,7 @@
 /** `swarm tune study.yaml`, `resume` and `watch`: start or continue a study, and follow it to its end. */
 import { answer, type ApiClient } from '../../http/client.ts'
 import { withShipped } from '../../../core/installation.ts'
-import { StudyState, type StudyView } from '../../../workloads/studies/view.ts'
+import type { StudyView } from '../../../workloads/studies/view.ts'
 import { followWork } from '../../connection/background-work.ts'
 import { ensureNode, waitForProviders } from '../../connection/background.ts'
 import type { Invocation } from '../../command/command.ts'
@@ -18,6 +18,7 @@ import { printStudy } from './manage.ts'
 import { readStudyFile, type TuneFlags } from '../../submit/study/study-file.ts'
 import { noteForget } from '../../submit/job/forget-note.ts'
 import { chooseAudience, confirmSecrets } from '../../submit/job/strangers.ts'
+import { StudyState } from '../../../workloads/studies/state.ts'
 
 /** Starts a study, or continues the one with the file's name. @throws UsageError, CliError, and the node's errors */
 export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {

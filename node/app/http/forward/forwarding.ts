@@ -1,21 +1,15 @@
 /** Forwards ports of this machine into a job until the job ends, also when it starts again on other providers. */
+import type * as z from 'zod'
 import type { JobId } from '../../../../protocol/messages/messages.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { JobPhase, type JobView } from '../../../jobs/job.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
 import { memberAt } from '../../../jobs/running/requester/ports.ts'
 import { type Forward, PortListener } from './listener.ts'
+import type { ForwardEventSchema } from './schema.ts'
 
 /** What happens to forwarded ports. */
-export type ForwardEvent =
-  /** `wanted` is there if that port of this machine was taken, and `local` is another one. */
-  | { type: 'listening'; local: number; port: number; rank?: number | undefined; wanted?: number | undefined }
-  /** The job runs. `providers` are their names by rank, and `lead` is the rank that runs the program. */
-  | { type: 'running'; attempt: number; providers: string[]; lead: number }
-  /** The job does not run yet, or not at the moment. */
-  | { type: 'waiting'; phase: JobPhase }
-  | { type: 'refused'; port: number; rank?: number | undefined; reason: string }
-  | { type: 'ended' }
+export type ForwardEvent = z.infer<typeof ForwardEventSchema>
 
 type ForwardingNode = Pick<SwarmNode, 'findJob' | 'openPort' | 'events' | 'wait'>
 

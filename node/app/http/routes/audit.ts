@@ -1,11 +1,11 @@
 /** Routes below `/v1/audit`: which providers have had a dataset or a job, and requests to delete it. */
 import { Hono } from 'hono'
 import type { ApiContext } from '../context.ts'
-import type { DatasetTrailJson } from '../schema/audit.ts'
 import { JobParam } from '../schema/common.ts'
 import { DataParam } from '../schema/data.ts'
 import { receiptJson } from '../schema/receipts.ts'
 import { accept } from '../validate.ts'
+import type { DatasetTrailJson } from '../../../jobs/audit/schema.ts'
 
 export function auditRoutes({ node }: ApiContext) {
   const trailOf = async (name: string): Promise<DatasetTrailJson> => {

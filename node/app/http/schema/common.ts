@@ -1,13 +1,7 @@
 /** Zod schemas that several routes share. What the fields mean stands in `protocol/messages/messages.ts`. */
 import { isAbsolute } from 'node:path'
 import * as z from 'zod'
-import {
-  Egress,
-  EndCause,
-  type Outcome,
-  type Requirements,
-  type UnitOffer
-} from '../../../../protocol/messages/messages.ts'
+import { Egress, type Requirements } from '../../../../protocol/messages/messages.ts'
 import { apiShape } from '../../../jobs/fields/schema.ts'
 
 /** A job's id in the path of a request. */
@@ -15,25 +9,6 @@ export const JobParam = z.object({ job: z.string().regex(/^j-[0-9a-f]{16}$/, 'mu
 
 /** A path on this machine, on which the command line and the node both run. */
 export const AbsolutePath = z.string().refine(isAbsolute, 'must be an absolute path')
-
-/** The same for several fields: their kind in a schema. */
-export function all<const Name extends string, Same>(same: Same, ...names: Name[]): Record<Name, Same> {
-  return Object.fromEntries(names.map((name) => [name, same])) as Record<Name, Same>
-}
-
-/** A whole number from 0 to the largest that a double holds exactly. */
-export const Count = z.number().int().nonnegative()
-
-export const Unit: z.ZodType<UnitOffer> = z.object({
-  unit: z.string(),
-  model: z.string(),
-  vramMib: Count,
-  memoryGb: z.number().nonnegative(),
-  claimed: z.boolean(),
-  cpus: z.number().nonnegative(),
-  memoryMib: Count,
-  compute: z.string().optional()
-})
 
 const Gpus = z.object({
   models: z.array(z.string().max(64)).max(16),
@@ -44,15 +19,6 @@ const Gpus = z.object({
 })
 
 const { perNode, egress, minNodes, ...required } = apiShape('needs')
-
-/** What is installed at a provider. */
-export const VersionsSchema = z.object({
-  ...all(z.string(), 'swarm', 'ray', 'python', 'arch'),
-  ...all(z.string().optional(), 'driver', 'cuda', 'libc', 'dataFiles', 'sandbox', 'lacks'),
-  pythons: z.array(z.string()).optional(),
-  features: z.array(z.string()).optional(),
-  ...all(z.boolean().optional(), 'indexes', 'mixedArch', 'hub', 'images', 'forgets', 'relayCommit')
-})
 
 /** What a job needs. The node adds the size of the archive itself. Requests of 0.1.0 may lack what has a default here. */
 export const Needs = z
@@ -68,16 +34,6 @@ export const Needs = z
   .transform((needs) => ({ ...needs, gpus: needs.gpus }))
 
 export type NeedsInput = Omit<Requirements, 'archiveBytes' | 'requirements' | 'packageSketch' | 'dataBytes' | 'image'>
-
-export const EndCauseSchema = z.enum(EndCause)
-
-export const OutcomeSchema: z.ZodType<Outcome> = z.object({
-  cause: EndCauseSchema,
-  exitCode: z.number().int(),
-  ...all(z.string(), 'signal', 'peer', 'detail'),
-  lastLines: z.array(z.string()),
-  apart: z.string().optional()
-})
 
 /** A wait is answered after this time even if nothing has changed, so that no connection stays silent for a minute. */
 export const MAX_WAIT_MS = 20_000

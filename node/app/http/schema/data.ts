@@ -1,8 +1,6 @@
-/** Schemas of data sets, and of the request that names one. */
+/** Schemas of requests about datasets and credentials. */
 import * as z from 'zod'
-import type { CacheView, DataView } from '../../../files/data/data-node.ts'
-import { type JobDataView, type SetProgress, SetState } from '../../../files/data/progress.ts'
-import { all, AbsolutePath, Count } from './common.ts'
+import { AbsolutePath } from './common.ts'
 import { only } from '../../../jobs/fields/kinds.ts'
 import { apiSchema } from '../../../jobs/fields/schema.ts'
 
@@ -37,32 +35,3 @@ export const BucketLoginSchema = z.object({
   caBundle: AbsolutePath.optional()
 })
 export const DataParam = z.object({ name: z.string().max(256) })
-
-const DataSchema = z.object({
-  ...all(z.string(), 'name', 'path', 'problem'),
-  ...all(Count, 'addedAt', 'sizeBytes', 'files'),
-  state: z.enum(['ready', 'changed', 'missing']),
-  only: z.string().optional()
-}) satisfies z.ZodType<DataView>
-
-/** `widerJobs` were submitted before the rule, and allow providers that it excludes. */
-export const DataAddedSchema = DataSchema.extend({
-  widerJobs: z.array(z.object({ job: z.string(), name: z.string(), isStopped: z.boolean() })).optional()
-})
-
-const CacheSchema: z.ZodType<CacheView> = z.object({ usedBytes: Count, maxBytes: Count })
-
-export const DataListSchema = z.object({ sets: z.array(DataSchema), cache: CacheSchema })
-
-const ProgressSchema: z.ZodType<SetProgress> = z.object({
-  name: z.string(),
-  ...all(Count, 'sizeBytes', 'haveBytes', 'cachedBytes', 'fetchedBytes', 'fromMembersBytes'),
-  state: z.enum(SetState)
-})
-
-export const JobDataSchema: z.ZodType<JobDataView> = z.object({
-  name: z.string(),
-  path: z.string(),
-  sizeBytes: Count,
-  members: z.array(z.object({ peer: z.string(), name: z.string(), progress: ProgressSchema.optional() }))
-})

@@ -1,39 +1,21 @@
-/** Schemas of jobs, and of the request that submits one. */
+/** Schemas of requests about jobs, and of the responses that their routes assemble. */
 import { isAbsolute } from 'node:path'
 import { CondaSpec, isTooLarge } from '../../../lease/environment/conda/spec.ts'
 import * as z from 'zod'
-import {
-  type EarlierSubmission,
-  type Forecast,
-  type JobFunnel,
-  type JobMember,
-  type JobNetwork,
-  JobPhase,
-  type JobResult,
-  type JobView,
-  OF_ONE_JOB,
-  type OfOneJob,
-  type ProgressView,
-  type Span
-} from '../../../jobs/job.ts'
+import { type EarlierSubmission, OF_ONE_JOB, type OfOneJob } from '../../../jobs/job.ts'
 import { commaList } from '../../../core/text/comma-list.ts'
-import type { ForwardEvent } from '../forward/forwarding.ts'
-import type { LogEvent } from '../../../core/events/events.ts'
-import type { PairView } from '../../../network/paths/view.ts'
 import { MAX_SCRIPT_CHARS, plainName } from '../../../jobs/fields/kinds.ts'
 import { apiSchema, apiShape } from '../../../jobs/fields/schema.ts'
 import { PHASES } from '../../../jobs/fields/table.ts'
 import { JOB_STATES } from '../../../jobs/history/query.ts'
 import { parseTarget, TARGETS } from '../../../core/notify/target.ts'
-import { all, AbsolutePath, Count, EndCauseSchema, JobParam, Needs, OutcomeSchema, Unit } from './common.ts'
-import { BucketUrl, JobDataSchema } from './data.ts'
-import { ReceiptSchema } from './receipts.ts'
-import { IdleSchema, MemberUsageSchema } from './usage.ts'
+import { AbsolutePath, JobParam, Needs } from './common.ts'
+import { BucketUrl } from './data.ts'
 import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts'
 import { SYNC_ONLY_IN_JOBS } from '../../../jobs/fields/sync.ts'
-import { SYNC_MODES } from '../../../../protocol/messages/messages.ts'
 import { isUrl, MAX_URL_CHARS } from '../../../files/buckets/address.ts'
-import { AwaitedPoolSchema, FunnelPoolSchema } from './pools.ts'
+import { all, Count } from '../../../core/schema.ts'
+import { Port, Rank } from '../forward/schema.ts'
 
 export const PythonVersion = z.string().regex(/^3\.\d{1,2}$/, 'must be a version like 3.12')
 
@@ -188,177 +170,7 @@ export const EarlierSubmissionSchema: z.ZodType<EarlierSubmission> = RecipeSchem
   archive: z.string()
 })
 
-export const SubmittedSchema = z.object({
-  job: z.string(),
-  archive: z.object({
-    sha256: z.string(),
-    sizeBytes: Count,
-    files: Count,
-    uploadWarnings: z.array(z.string()).optional(),
-    leftOut: z.array(z.string())
-  }),
-  restrictedBy: z.array(z.string()).optional(),
-  image: z.object({ name: z.string(), sizeBytes: Count, isPrivate: z.literal(true).optional() }).optional(),
-  apt: z.object({ name: z.string(), count: Count, sizeBytes: Count }).optional()
-})
-
-const MemberSchema: z.ZodType<JobMember> = z.object({
-  ...all(z.string(), 'peer', 'name', 'region'),
-  ...all(Count, 'index', 'priceMicroPerGpuHour', 'epoch'),
-  relation: z.enum(['mine', 'friend', 'stranger']).optional(),
-  roles: z.array(z.enum(['head', 'driver'])),
-  units: z.array(Unit),
-  lost: z.object({ at: Count, cause: EndCauseSchema, detail: z.string() }).optional(),
-  leavesAt: Count.optional(),
-  unkept: z.string().optional(),
-  replaces: Count.optional(),
-  replaceableInPlace: z.literal(true).optional()
-})
-
-const LogWriter = z.object({ name: z.string(), index: Count, roles: z.array(z.enum(['head', 'driver'])) })
-
-const FunnelSchema: z.ZodType<JobFunnel> = z.object({
-  ...all(Count, 'seen', 'matched', 'asked', 'answered', 'bids'),
-  couldShare: z.boolean().optional(),
-  pools: z.array(FunnelPoolSchema).optional(),
-  refusals: z.array(z.object({ code: z.string(), count: Count, example: z.string() }))
-})
-
 const CURVE_NAME = all(z.string(), 'run', 'tag')
-
-const ProgressSchema: z.ZodType<ProgressView> = z.object({
-  peer: z.string(),
-  step: Count,
-  metrics: z.record(z.string(), z.number().nullable()),
-  at: Count
-})
-
-/** Fields that can be undefined, which JSON leaves out. */
-type Absent =
-  | 'image'
-  | 'apt'
-  | 'packageChanges'
-  | 'startedAt'
-  | 'endedAt'
-  | 'outcome'
-  | 'progress'
-  | 'preparing'
-  | 'held'
-  | 'waiting'
-
-export const JobSchema: z.ZodType<Omit<JobView, Absent> & Partial<Pick<JobView, Absent>>> = z.object({
-  ...all(z.string(), 'job', 'name', 'trace', 'output'),
-  ...all(Count, 'attempt', 'submittedAt', 'nodes'),
-  phase: z.enum(JobPhase),
-  startedAt: Count.optional(),
-  endedAt: Count.optional(),
-  command: z.array(z.string()),
-  ...all(z.string().optional(), 'image', 'apt', 'preparing'),
-  ...all(z.array(z.string()).optional(), 'typedCommand', 'packageChanges', 'restrictedBy', 'noLongerAllowed'),
-  sync: z.object({ mode: z.enum(SYNC_MODES), started: z.boolean(), notes: z.array(z.string()) }).optional(),
-  requested: z.object({ gpus: z.string().optional(), cpus: z.number(), memoryMib: z.number() }).optional(),
-  dryRun: z.literal(true).optional(),
-  members: z.array(MemberSchema),
-  logParts: z.array(z.object({ offset: Count, members: z.array(LogWriter) })).optional(),
-  funnel: FunnelSchema,
-  outcome: OutcomeSchema.optional(),
-  progress: ProgressSchema.optional(),
-  scalars: z.array(z.object({ ...CURVE_NAME, step: z.number(), value: z.number().nullable() })).optional(),
-  held: z.object({ outcome: OutcomeSchema, untilAt: Count }).optional(),
-  waiting: z
-    .object({
-      busy: Count,
-      calls: Count,
-      why: z.string(),
-      untilAt: Count.optional(),
-      pools: z.array(AwaitedPoolSchema).optional()
-    })
-    .optional()
-})
-
-/** `next` is there if older jobs fit too: it is the `before` of the next page. */
-export const JobsSchema = z.object({ jobs: z.array(JobSchema), next: z.string().optional() })
-
-/** A line of the event log. Events have more fields of their own. */
-export const EventSchema: z.ZodType<LogEvent> = z.looseObject({
-  event: z.string(),
-  t: z.number(),
-  mono: z.number(),
-  node: z.string(),
-  ...all(z.string().optional(), 'trace', 'job', 'peer'),
-  attempt: Count.optional(),
-  epoch: Count.optional()
-})
-
-const SpanSchema: z.ZodType<Span> = z.object({
-  step: z.string(),
-  node: z.string(),
-  startMs: z.number(),
-  ms: z.number()
-})
-
-const PairSchema: z.ZodType<PairView> = z.object({
-  peer: z.string(),
-  state: z.enum(['searching', 'up', 'failed']),
-  foundMs: z.number().optional(),
-  receiveMbps: z.number().optional(),
-  used: Count.optional(),
-  why: z.string(),
-  streams: z.enum(['tls', 'libp2p']).optional(),
-  mtu: z.number(),
-  candidates: z.array(
-    z.object({
-      kind: z.enum(['lan', 'public', 'mapped', 'relay']),
-      address: z.string(),
-      port: z.number(),
-      relay: z.string().optional(),
-      relayName: z.string().optional(),
-      ...all(z.number().optional(), 'rttMs', 'loss', 'mtu')
-    })
-  )
-})
-
-const NetworkSchema: z.ZodType<JobNetwork> = z.object({
-  paths: z.array(z.object({ attempt: Count, peer: z.string(), pair: PairSchema })),
-  untold: z.array(z.object({ attempt: Count, peer: z.string(), reason: z.string() }))
-})
-
-export const EventHistorySchema = z.object({
-  view: JobSchema,
-  events: z.array(EventSchema),
-  spans: z.array(SpanSchema),
-  receipts: z.array(ReceiptSchema),
-  data: z.array(JobDataSchema),
-  network: NetworkSchema.optional(),
-  usage: z.array(MemberUsageSchema).optional(),
-  idle: IdleSchema.optional()
-})
-
-export const TimelineSchema = EventHistorySchema.omit({ receipts: true })
-
-export const ResultSchema: z.ZodType<JobResult> = z.object({
-  ...all(z.string(), 'job', 'output', 'log'),
-  upload: z
-    .object({
-      url: z.string(),
-      ...all(z.string().optional(), 'endpoint', 'problem'),
-      ...all(Count.optional(), 'files', 'sizeBytes'),
-      skipped: z.array(z.string()).optional()
-    })
-    .optional(),
-  outcome: OutcomeSchema,
-  packageChanges: z.array(z.string()).optional(),
-  providers: z.array(
-    z.object({
-      ...all(z.string(), 'peer', 'name', 'folder', 'reason'),
-      sizeBytes: Count,
-      missing: z.boolean(),
-      leftBehind: z.string().optional(),
-      keptUntilAt: z.number().optional(),
-      downloadedTo: z.string().optional()
-    })
-  )
-})
 
 /** `gpu` is such as `rtx4090`, or `cpu`; `bytes` is what has to be sent to the providers. */
 export const ForecastAskSchema = z.object({
@@ -367,11 +179,6 @@ export const ForecastAskSchema = z.object({
   gpus: z.number().int().positive().max(64).default(1),
   nodes: z.number().int().positive().max(1024).default(1),
   bytes: Count.default(0)
-})
-/** Without `run`, no earlier run of the program has ended well. Without `startMs`, this node has started no job yet. */
-export const ForecastSchema: z.ZodType<Forecast> = z.object({
-  run: z.object({ ms: Count, leastMs: Count, mostMs: Count, spread: z.number().optional() }).optional(),
-  startMs: Count.optional()
 })
 
 /** `output` is a folder into which the result is unpacked once more. */
@@ -407,9 +214,6 @@ export const ConfirmSchema = z.object({ accept: z.boolean() })
 export const ReplaceSchema = z.object({ provider: z.string().min(1).max(128), now: z.boolean().default(false) })
 export const DashboardSchema = z.object({ url: z.string(), page: z.string() })
 
-const Port = z.number().int().min(1).max(65_535)
-const Rank = z.number().int().nonnegative().max(255)
-
 /** Ports of this machine that lead into a job. Without `local` they have the same number, and 0 means any free one. */
 export const ForwardSchema = z.object({
   ports: z
@@ -417,14 +221,6 @@ export const ForwardSchema = z.object({
     .min(1)
     .max(64)
 })
-
-export const ForwardEventSchema: z.ZodType<ForwardEvent> = z.discriminatedUnion('type', [
-  z.object({ type: z.literal('listening'), local: Port, port: Port, rank: Rank.optional(), wanted: Port.optional() }),
-  z.object({ type: z.literal('running'), attempt: Count, providers: z.array(z.string()), lead: Count }),
-  z.object({ type: z.literal('waiting'), phase: z.enum(JobPhase) }),
-  z.object({ type: z.literal('refused'), port: Port, rank: Rank.optional(), reason: z.string() }),
-  z.object({ type: z.literal('ended') })
-])
 
 /** A whole number in a query, whose values are text. */
 const Whole = z

@@ -1,8 +1,8 @@
-/** Schemas of maps, and of the request that starts one. */
+/** Schemas of the request that starts a map. */
 import * as z from 'zod'
-import { MapState, type MapView } from '../../../workloads/maps/setup.ts'
-import { all, AbsolutePath, Count } from './common.ts'
+import { AbsolutePath } from './common.ts'
 import { FolderSchema, ProgramJobSchema, ProgramName, SubmitSchema } from './jobs.ts'
+import { Count } from '../../../core/schema.ts'
 
 export const MapSubmitSchema = z.object({
   name: ProgramName,
@@ -26,19 +26,3 @@ export const MapSubmitSchema = z.object({
     })
     .optional()
 })
-
-export const MapSchema: z.ZodType<MapView> = z.object({
-  ...all(z.string(), 'name', 'reason', 'note', 'output'),
-  state: z.enum(MapState),
-  ...all(Count, 'pieces', 'done', 'failed', 'openedAt', 'spentMicro', 'checked', 'redone', 'version'),
-  workers: z.array(z.object({ job: z.string(), provider: z.string(), state: z.string(), done: Count })),
-  ...all(Count.optional(), 'endedAt', 'leftMs', 'leftMicro'),
-  wrongProviders: z.array(z.string()),
-  failures: z.array(z.object({ piece: Count, input: z.string(), reason: z.string() })),
-  warnings: z.array(z.string()).optional(),
-  restrictedBy: z.array(z.string()).optional(),
-  uploadWarnings: z.array(z.string()).optional(),
-  leftOut: z.array(z.string()).optional()
-}) as unknown as z.ZodType<MapView>
-
-export const MapsSchema = z.object({ maps: z.array(MapSchema) })

@@ -1,10 +1,10 @@
-/** Schemas of friends and bans. */
+/** Schemas of requests about friends, bans, privacy, project keys and join tokens. */
 import * as z from 'zod'
 import { only } from '../../../jobs/fields/kinds.ts'
 import { apiSchema } from '../../../jobs/fields/schema.ts'
 import { FRIEND_NAME } from '../../../jobs/people/people.ts'
-import { AbsolutePath, all, Count } from './common.ts'
-import { PoolSchema } from './pools.ts'
+import { AbsolutePath } from './common.ts'
+import { Count } from '../../../core/schema.ts'
 
 const Name = z.string().regex(FRIEND_NAME, { error: '1 to 32 letters, digits, dots, dashes or underscores' })
 /** A friend's name, or a peer id. */
@@ -15,24 +15,6 @@ export const FriendJoinSchema = z.object({ invitation: z.string().max(16_384), n
 export const WhoParam = z.object({ who: Who })
 /** `endJobs`: their jobs that run here are asked to end too. */
 export const BanSchema = z.object({ who: Who, endJobs: z.boolean().default(false) })
-
-export const FriendSchema = z.object({
-  name: z.string(),
-  machines: z.array(z.object({ peer: z.string(), addrs: z.array(z.string()) })),
-  sinceAt: Count
-})
-export const BanViewSchema = z.object({ name: z.string(), peers: z.array(z.string()), sinceAt: Count })
-export const PeopleSchema = z.object({
-  friends: z.array(FriendSchema),
-  bans: z.array(BanViewSchema),
-  invitations: z.array(z.object({ name: z.string(), createdAt: Count, expiresAt: Count }))
-})
-/** `running`: the jobs of theirs that run here. `withdrawn`: their keys and invitations to services. */
-export const BannedSchema = z.object({
-  ban: BanViewSchema,
-  running: z.array(z.string()),
-  withdrawn: z.array(z.string())
-})
 
 export const OwnMachinesSchema = z.object({
   machines: z.array(z.object({ peer: z.string(), friend: z.string().optional() }))
@@ -58,31 +40,6 @@ export const ExposureSchema = z.object({ warning: z.string().optional() })
 
 /** `unitMs`: how long its jobs may have GPUs on each machine. */
 export const ProjectAddSchema = z.object({ name: Name, unitMs: Count.positive(), endsAt: Count })
-export const ProjectSchema = z.object({
-  id: z.string(),
-  name: z.string(),
-  ...all(Count, 'unitMs', 'endsAt', 'createdAt'),
-  machines: FriendSchema.shape.machines,
-  untold: z.array(z.string()).optional()
-})
-/** `untold`: machines that have not heard yet that the key was withdrawn. */
-export const ProjectRemovedSchema = z.object({ project: ProjectSchema, untold: z.array(z.string()) })
 
 /** `mine`: its machines count for `--only mine`. */
 export const TokenCreateSchema = z.object({ expiresAt: Count.max(8.64e15), mine: z.boolean().default(false) })
-export const TokenSchema = z.object({
-  id: z.string(),
-  mine: z.boolean(),
-  ...all(Count, 'createdAt', 'expiresAt'),
-  machines: z.array(
-    z.object({
-      peer: z.string(),
-      name: z.string(),
-      addrs: z.array(z.string()),
-      pool: PoolSchema.optional(),
-      poolOf: z.string().optional()
-    })
-  )
-})
-/** `untold`: machines that could not be reached. */
-export const TokenRevokedSchema = z.object({ token: TokenSchema, untold: z.array(z.string()) })

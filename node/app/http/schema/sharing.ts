@@ -1,8 +1,8 @@
 /** Schemas of keys and invitations for services. */
 import * as z from 'zod'
 import type { KeyView } from '../../../workloads/serving/keys.ts'
-import { all, Count } from './common.ts'
 import { ProgramName } from './jobs.ts'
+import { all, Count } from '../../../core/schema.ts'
 
 const Limits = z.object({
   name: ProgramName,
@@ -28,11 +28,5 @@ export const KeySchema: z.ZodType<KeyView> = z.object({
   requests: Count,
   tokens: Tokens,
   node: z.string().optional()
-}) as unknown as z.ZodType<KeyView>
-export const JoinedSchema = z.object({
-  name: z.string(),
-  peer: z.string(),
-  models: z.array(z.string()),
-  expiresAt: Count.optional()
 })
 export const NetworkSchema = z.object({ network: ListenSchema.optional() })

@@ -1,8 +1,6 @@
-/** Schemas of steps, and of the request that starts them. */
+/** Schemas of the request that starts a pipeline. */
 import * as z from 'zod'
-import { StepPhase } from '../../../../protocol/steps/order.ts'
-import { StepsState, type StepsView } from '../../../workloads/pipelines/setup.ts'
-import { all, AbsolutePath, Count } from './common.ts'
+import { AbsolutePath } from './common.ts'
 import { FolderSchema, ProgramName, StepJobSchema, SubmitSchema } from './jobs.ts'
 import { SYNC_ONLY_IN_JOBS } from '../../../jobs/fields/sync.ts'
 
@@ -34,30 +32,3 @@ export const StepsSubmitSchema = z.object({
     .min(1)
     .max(256)
 })
-
-export const StepsSchema: z.ZodType<StepsView> = z.object({
-  name: z.string(),
-  state: z.enum(StepsState),
-  steps: z.array(
-    z.object({
-      ...all(z.string(), 'name', 'reason', 'doing'),
-      after: z.array(z.string()),
-      phase: z.enum(StepPhase),
-      ...all(z.string().optional(), 'job', 'map', 'provider', 'output'),
-      pieces: z.object({ pieces: Count, done: Count, failed: Count }).optional(),
-      startedAt: Count.optional(),
-      endedAt: Count.optional()
-    })
-  ),
-  output: z.string(),
-  openedAt: Count,
-  endedAt: Count.optional(),
-  note: z.string().optional(),
-  warnings: z.array(z.string()).optional(),
-  restrictedBy: z.array(z.string()).optional(),
-  uploadWarnings: z.array(z.string()).optional(),
-  leftOut: z.array(z.string()).optional(),
-  version: Count
-}) as unknown as z.ZodType<StepsView>
-
-export const StepsListSchema = z.object({ steps: z.array(StepsSchema) })

@@ -1,6 +1,5 @@
 /** Everything that is known of a job: this node's events, and what each member answers about its steps and its data sets. */
 import type { JobId, PeerId } from '../../../../protocol/messages/messages.ts'
-import type { JobDataView } from '../../../files/data/progress.ts'
 import { given } from '../../../core/given.ts'
 import type { EventLog, LogEvent } from '../../../core/events/events.ts'
 import type { JobMember, JobNetwork, JobEventHistory, JobView, Span } from '../../job.ts'
@@ -10,6 +9,7 @@ import { checkPairs } from '../../../files/transfer/pair-feed.ts'
 import type { StepSpan } from '../../../files/transfer/wire.ts'
 import type { PairView } from '../../../network/paths/view.ts'
 import type { NodeParts } from '../parts.ts'
+import type { JobDataView } from '../../../files/data/schema.ts'
 
 /** How long the members have to answer. */
 const MEMBERS_TIMEOUT_MS = 2_000

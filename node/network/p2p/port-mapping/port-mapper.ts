@@ -4,6 +4,7 @@
  * Forwardings last 20 minutes and are renewed every 10, so that those of a crashed node end by themselves. Some routers
  * only know permanent ones. Therefore a file names what was asked for, and the next start gives that back.
  */
+import type * as z from 'zod'
 import { rm, writeFile } from 'node:fs/promises'
 import type { Endpoint } from '../../../../protocol/messages/messages.ts'
 import { ipKind } from '../../ip-kinds.ts'
@@ -14,6 +15,7 @@ import { findUpnp } from './upnp.ts'
 import { Queue } from '../../../core/turns.ts'
 import { within } from '../../../core/waiting.ts'
 import { readJson } from '../../../core/text/json.ts'
+import type { PortMappingSchema } from '../../schema.ts'
 
 const LIFETIME_SECONDS = 1200
 const RENEW_MS = 600_000
@@ -27,21 +29,8 @@ const OPEN_MS = 1000
 /** How long a stopping node waits for the router. */
 const STOP_MS = 1500
 
-/** What the router does for this node, for people. */
-export interface PortMappingView {
-  /**
-   * - `asking`: not known yet
-   * - `works`: the router forwards ports on request
-   * - `none`: no router answers, or it refuses
-   * - `behind-another`: it has no public address itself, so that nothing comes through it
-   */
-  state: 'asking' | 'works' | 'none' | 'behind-another'
-  method?: Router['method']
-  /** The router's address on its far side. */
-  externalAddress?: string
-  /** Why no port is forwarded. */
-  why?: string
-}
+/** The state of port mapping at the router. */
+export type PortMappingView = z.infer<typeof PortMappingSchema>
 
 export interface PortMapperOptions {
   /** Names the forwardings that were asked for, until they are given back. */

@@ -1,6 +1,7 @@
 /** What a replica set runs, and the states of its replicas. Times in `At` are wall clock, those in `Ms` durations. */
-import type { JobId } from '../../../../protocol/messages/messages.ts'
+import type * as z from 'zod'
 import type { ProgramJob } from '../program-job.ts'
+import type { ReplicaSchema } from './schema.ts'
 
 /** From so many replicas to so many, as requests need them. */
 export interface ReplicaRange {
@@ -43,35 +44,4 @@ export interface ReplicaSetSetup extends ReplicaSetPlan {
 /** What it takes to follow the replicas of one generation. */
 export type ReplicaPlan = Pick<ReplicaSetSetup, 'generation' | 'port' | 'health' | 'loadMs' | 'job'>
 
-export const ReplicaState = {
-  /** Its job looks for a provider, or is being prepared there. */
-  placing: 'placing',
-  /** All providers that fit are busy. Its job asks them again and again. */
-  waiting: 'waiting',
-  /** The program runs and does not answer yet. */
-  loading: 'loading',
-  ready: 'ready',
-  /** It was ready, and does not answer its health check. It gets no requests. */
-  silent: 'silent',
-  /** It gets no new requests, and ends when it has answered those that it has. */
-  leaving: 'leaving'
-} as const
-export type ReplicaState = (typeof ReplicaState)[keyof typeof ReplicaState]
-
-export interface ReplicaView {
-  job: JobId
-  state: ReplicaState
-  generation: number
-  /** Names of its providers. Empty until they are found. */
-  providers: string[]
-  /** What it does, such as `fetching model: 26 % of 8.0 GB`. Absent if it takes requests. */
-  doing?: string
-  /** When it began with that. Present with `doing`. */
-  sinceAt?: number
-  /** Requests under way. */
-  outstanding: number
-  /** Requests that it has answered. */
-  answered: number
-  /** How long requests wait for the first byte. Absent before the first. */
-  firstByteMs?: number
-}
+export type ReplicaView = z.infer<typeof ReplicaSchema>

@@ -3,8 +3,9 @@ import { RefusalCode } from '../../../../protocol/messages/messages.ts'
 import { JobPhase, type JobView } from '../../../jobs/job.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
 import { preparingText } from '../../../core/preparing.ts'
-import { type ReplicaPlan, ReplicaState, type ReplicaView } from './plan.ts'
+import type { ReplicaPlan, ReplicaView } from './plan.ts'
 import { poolWaitText } from '../../../core/text/waiting-for-busy.ts'
+import { ReplicaState } from './state.ts'
 
 const MAX_NAMES = 3
 

@@ -9,9 +9,10 @@ import { isStopping } from '../errors.ts'
 import { jobEnd } from '../../../jobs/job-end.ts'
 import { type Cost, priceLimit, spent } from './budget.ts'
 import { Replica, type ReplicaEnd, type ReplicaOptions, type ReplicaNode } from './replica.ts'
-import { ReplicaState, type ReplicaSetSetup } from './plan.ts'
+import type { ReplicaSetSetup } from './plan.ts'
 import { mayBeStricter } from '../privacy.ts'
 import { detailOf, isRuledOut } from './replica-end.ts'
+import { ReplicaState } from './state.ts'
 
 /** How long a job searches by itself while all providers are busy. */
 const WAIT_MS = 5 * 60_000

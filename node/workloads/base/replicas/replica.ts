@@ -9,8 +9,9 @@ import { type Asked, Connections, isAway, isCut, isFull, isShut } from './connec
 import { modelsIn } from './model-list.ts'
 import { Load } from './load.ts'
 import { isPlaced, ReplicaProgress } from './replica-progress.ts'
-import { type ReplicaPlan, ReplicaState, type ReplicaView } from './plan.ts'
+import type { ReplicaPlan, ReplicaView } from './plan.ts'
 import { isPoolStarting } from '../../../core/text/waiting-for-busy.ts'
+import { ReplicaState } from './state.ts'
 
 /** The part of a node that replicas use. */
 export type ReplicaNode = Pick<SwarmNode, 'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'openPort' | 'noteEvent'>

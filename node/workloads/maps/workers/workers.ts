@@ -13,10 +13,11 @@ import { waitingText } from '../../base/waiting-text.ts'
 import type { Turn } from '../../base/replicas/load.ts'
 import type { Replica, ReplicaNode } from '../../base/replicas/replica.ts'
 import { ReplicaSet } from '../../base/replicas/replica-set.ts'
-import { ReplicaState, type ReplicaSetSetup } from '../../base/replicas/plan.ts'
+import type { ReplicaSetSetup } from '../../base/replicas/plan.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
 import { INPUT_LIST, type MapSetup, type WorkerView } from '../setup.ts'
 import { type Arrived, WorkerLink, type WorkerLinkOptions } from './worker-link.ts'
+import { ReplicaState } from '../../base/replicas/state.ts'
 
 /** Inside of the sandbox. Other programs seldom use it. */
 const PORT = 20_070

@@ -1,0 +1,13 @@
+/** The list of services. It is apart from the requests, so that routes do not load the schemas of responses. */
+import * as z from 'zod'
+import { BatchSchema, JoinedSchema, ServiceSchema } from '../../../workloads/serving/schema.ts'
+import { ListenSchema } from './sharing.ts'
+
+export const ServicesSchema = z.object({
+  address: z.string(),
+  key: z.string(),
+  services: z.array(ServiceSchema),
+  joined: z.array(JoinedSchema),
+  batches: z.array(BatchSchema).optional(),
+  network: ListenSchema.optional()
+})

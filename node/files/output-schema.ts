@@ -1,0 +1,17 @@
+/** API schemas of a job's log and uploaded result. */
+import * as z from 'zod'
+import { Count } from '../core/schema.ts'
+
+export const LogPartSchema = z.object({
+  offset: Count.describe("the byte at which the attempt's output starts"),
+  members: z.array(z.object({ name: z.string(), index: Count, roles: z.array(z.enum(['head', 'driver'])) }))
+})
+
+export const ResultUploadSchema = z.object({
+  url: z.string(),
+  endpoint: z.string().optional(),
+  problem: z.string().optional().describe('why the result is not in the bucket; absent once it is'),
+  files: Count.optional(),
+  sizeBytes: Count.optional(),
+  skipped: z.array(z.string()).optional().describe('symbolic links that point to no file of the result')
+})

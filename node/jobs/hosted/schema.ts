@@ -1,0 +1,30 @@
+/** API schemas of a provider's history. */
+import * as z from 'zod'
+import { all, Count } from '../../core/schema.ts'
+
+export const MissedSchema = z.object({
+  jobs: Count,
+  bestMicro: Count.describe('the highest price per GPU hour that one would have paid, in millionths of a credit')
+})
+
+export const HostedJobSchema = z.object({
+  ...all(z.string(), 'job', 'name', 'requester'),
+  cause: z.string().describe('such as `succeeded`'),
+  ...all(Count, 'attempt', 'startedAt', 'endedAt'),
+  ranMs: Count.describe('duration of the lease, without the time that it was suspended'),
+  amountMicro: Count.describe('in millionths of a credit'),
+  gpus: z.array(z.string()).describe('GPU models; empty for a CPU-only job'),
+  ...all(z.number().optional(), 'cpuMs', 'memoryMib', 'diskMib'),
+  receivedBytes: Count.optional(),
+  sentBytes: Count.optional()
+})
+
+export const HostedSchema = HostedJobSchema.extend({
+  friend: z.string().optional().describe("the requester's name, if a friend")
+})
+
+export const ContactedSchema = z.object({
+  ...all(z.string(), 'job', 'requester', 'host'),
+  ...all(Count, 'attempt', 'firstAt', 'receivedBytes', 'sentBytes'),
+  friend: z.string().optional()
+})

@@ -1,0 +1,210 @@
+/** API schemas of a job's state, event history and result. */
+import * as z from 'zod'
+import { SYNC_MODES } from '../../protocol/messages/messages.ts'
+import type { LogEvent } from '../core/events/events.ts'
+import { all, Count } from '../core/schema.ts'
+import { IdleSchema, MemberUsageSchema } from '../core/usage/schema.ts'
+import { JobDataSchema } from '../files/data/schema.ts'
+import { LogPartSchema, ResultUploadSchema } from '../files/output-schema.ts'
+import { PairSchema } from '../network/paths/schema.ts'
+import { JobPhase } from './phase.ts'
+import { AwaitedPoolSchema, EndCauseSchema, OutcomeSchema, Unit } from './protocol-schema.ts'
+
+export const MemberSchema = z.object({
+  ...all(z.string(), 'peer', 'name', 'region'),
+  ...all(Count, 'index', 'priceMicroPerGpuHour', 'epoch'),
+  relation: z
+    .enum(['mine', 'friend', 'stranger'])
+    .optional()
+    .describe('whose machine it was when chosen; absent in jobs of older versions'),
+  roles: z.array(z.enum(['head', 'driver'])),
+  units: z.array(Unit),
+  lost: z
+    .object({ at: Count, cause: EndCauseSchema, detail: z.string() })
+    .optional()
+    .describe('set if the program continued without this provider; `at` is when this node learned of it'),
+  leavesAt: Count.optional().describe("when the provider's owner wants the job to have moved elsewhere"),
+  unkept: z.string().optional().describe("why the provider could not store the program's files: a full disk"),
+  replaces: Count.optional().describe('the rank that it took over in a running job; it returns no files'),
+  replaceableInPlace: z.literal(true).optional().describe('`swarm job replace` needs no restart for it')
+})
+
+export const FunnelSchema = z.object({
+  ...all(Count, 'seen', 'matched', 'asked', 'answered', 'bids'),
+  couldShare: z
+    .boolean()
+    .optional()
+    .describe('providers are busy, and the job needs a whole machine because it states no memory'),
+  pools: z
+    .array(z.object({ peer: z.string(), room: Count, problem: z.string().optional() }))
+    .optional()
+    .describe('the pools that fit; `room` is how many more providers each could start'),
+  refusals: z.array(z.object({ code: z.string(), count: Count, example: z.string() }))
+})
+
+export const ProgressSchema = z.object({
+  peer: z.string(),
+  step: Count,
+  metrics: z.record(z.string(), z.number().nullable()).describe('null stands for NaN or infinity'),
+  at: Count.describe('when the report reached this node')
+})
+
+const WaitingSchema = z.object({
+  busy: Count.describe('number of providers that fit but are busy'),
+  calls: Count.describe('how many of them have queued the job'),
+  why: z.string(),
+  untilAt: Count.optional().describe('when the job stops waiting'),
+  pools: z.array(AwaitedPoolSchema).optional()
+})
+
+export const JobSchema = z.object({
+  ...all(z.string(), 'job', 'name', 'trace', 'output'),
+  ...all(Count, 'attempt', 'submittedAt', 'nodes'),
+  phase: z.enum(JobPhase),
+  startedAt: Count.optional(),
+  endedAt: Count.optional(),
+  command: z.array(z.string()),
+  image: z.string().optional().describe('its container image, with the digest'),
+  apt: z.string().optional().describe('its Debian packages, with their versions'),
+  preparing: z.string().optional().describe('what a provider is preparing, such as a model, until the program runs'),
+  typedCommand: z
+    .array(z.string())
+    .optional()
+    .describe('the command as typed, such as `uv run train.py`, if providers run a different one'),
+  packageChanges: z
+    .array(z.string())
+    .optional()
+    .describe("how its environment differs from the project's, such as `python 3.11 instead of 3.12`"),
+  restrictedBy: z.array(z.string()).optional().describe('the rules that restrict its providers, such as `--only mine`'),
+  noLongerAllowed: z
+    .array(z.string())
+    .optional()
+    .describe('providers that still run it, although a later ban or change of friends excludes them'),
+  sync: z
+    .object({ mode: z.enum(SYNC_MODES), started: z.boolean(), notes: z.array(z.string()) })
+    .optional()
+    .describe('with `--sync`: whether the mode became active in the latest attempt, and lines for the summary'),
+  requested: z
+    .object({ gpus: z.string().optional(), cpus: z.number(), memoryMib: z.number() })
+    .optional()
+    .describe('resources per provider, with `gpus` as in `--gpus`; 0 means any; absent in jobs of older versions'),
+  dryRun: z.literal(true).optional(),
+  members: z.array(MemberSchema).describe('the planned, granted or leased providers, whichever is the latest'),
+  logParts: z.array(LogPartSchema).optional().describe('one for each attempt that ran; absent in the first'),
+  funnel: FunnelSchema.describe('how many providers were left after each step of the search'),
+  outcome: OutcomeSchema.optional().describe('set in the phase `ended`, and sometimes in `finishing`'),
+  progress: ProgressSchema.optional().describe("the program's latest report"),
+  scalars: z
+    .array(z.object({ run: z.string(), tag: z.string(), step: z.number(), value: z.number().nullable() }))
+    .optional()
+    .describe('the latest scalars that a running program logged with other libraries; absent if it reports'),
+  held: z
+    .object({ outcome: OutcomeSchema, untilAt: Count })
+    .optional()
+    .describe('set while the sandbox of a failed program is kept for debugging'),
+  waiting: WaitingSchema.optional().describe('set while the job waits for busy providers or for pools')
+})
+
+export const JobsSchema = z.object({
+  jobs: z.array(JobSchema),
+  next: z.string().optional().describe('set if older jobs match too: pass it as `before` for the next page')
+})
+
+/** A line of the event log. Events have more fields of their own. */
+export const EventSchema: z.ZodType<LogEvent> = z.looseObject({
+  event: z.string(),
+  t: z.number(),
+  mono: z.number(),
+  node: z.string(),
+  ...all(z.string().optional(), 'trace', 'job', 'peer'),
+  attempt: Count.optional(),
+  epoch: Count.optional()
+})
+
+export const SpanSchema = z.object({ step: z.string(), node: z.string(), startMs: z.number(), ms: z.number() })
+
+export const JobNetworkSchema = z.object({
+  paths: z
+    .array(z.object({ attempt: Count, peer: z.string(), pair: PairSchema }))
+    .describe('each leads from `peer` to `pair.peer`'),
+  untold: z
+    .array(z.object({ attempt: Count, peer: z.string(), reason: z.string() }))
+    .describe('members that did not report their paths')
+})
+
+export const TimelineSchema = z.object({
+  view: JobSchema,
+  events: z.array(EventSchema),
+  spans: z.array(SpanSchema),
+  data: z.array(JobDataSchema).describe("the job's datasets, and how much of them each member has"),
+  network: JobNetworkSchema.optional().describe('absent in version 0.1.0'),
+  usage: z.array(MemberUsageSchema).optional().describe('utilization in the latest attempt, if reported'),
+  idle: IdleSchema.optional().describe("set while the job's GPUs have been idle for minutes")
+})
+
+export const ReceiptSchema = z.object({
+  ...all(z.string(), 'id', 'job', 'provider', 'requester'),
+  dispute: z.string().describe('why the requester did not sign; empty if it signed or was not asked yet'),
+  envelope: z.string().describe('the signed bytes in base64, from which all other fields are read'),
+  role: z.enum(['requester', 'provider', 'both']),
+  ...all(Count, 'attempt', 'epoch', 'startedAt', 'endedAt'),
+  ...all(Count, 'unitMs', 'signedUnitMs', 'priceMicroPerGpuHour', 'amountMicro'),
+  units: z.array(z.string()),
+  cause: EndCauseSchema,
+  signed: z.enum(['both', 'provider']),
+  speed: z
+    .object({ family: z.string(), gpu: z.string(), gpus: Count, stepsPerSecond: z.number() })
+    .optional()
+    .describe('throughput that the requester observed; absent if the program reported no steps')
+})
+
+export const ReceiptsSchema = z.object({
+  receipts: z.array(ReceiptSchema),
+  next: z.string().optional().describe('with `limit`, set if there may be more: pass it as `after`')
+})
+
+export const VerdictSchema = z.object({
+  valid: z.boolean(),
+  problems: z.array(z.string()),
+  receipt: ReceiptSchema.optional()
+})
+
+export const EventHistorySchema = TimelineSchema.extend({ receipts: z.array(ReceiptSchema) })
+
+const ProviderResultSchema = z.object({
+  ...all(z.string(), 'peer', 'name', 'folder', 'reason'),
+  sizeBytes: Count,
+  missing: z.boolean().describe('the provider had no result or was unreachable'),
+  leftBehind: z
+    .string()
+    .optional()
+    .describe('what did not fit of the working directory; the result is complete without it'),
+  keptUntilAt: z
+    .number()
+    .optional()
+    .describe('until when the provider keeps the result for later jobs; `folder` is empty if it was not downloaded'),
+  downloadedTo: z
+    .string()
+    .optional()
+    .describe('with an empty `folder`: where the result was last downloaded; it may have changed since')
+})
+
+export const ResultSchema = z.object({
+  job: z.string(),
+  output: z.string(),
+  log: z.string().describe('absolute path of the log'),
+  upload: ResultUploadSchema.optional().describe('set if the result goes to a bucket'),
+  outcome: OutcomeSchema,
+  packageChanges: z.array(z.string()).optional().describe("how the installed packages differ from the project's"),
+  providers: z.array(ProviderResultSchema)
+})
+
+export const ForecastSchema = z.object({
+  run: z
+    .object({ ms: Count, leastMs: Count, mostMs: Count, spread: z.number().optional() })
+    .optional()
+    .describe('the run time; absent if no earlier run of the program succeeded'),
+  startMs: Count.optional().describe(
+    "time from submission to the program's start; absent until this node has started a job"
+  )
+})

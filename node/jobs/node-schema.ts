@@ -1,0 +1,153 @@
+/** API schemas of a node's status, of what it offers, and of the providers that it finds. */
+import * as z from 'zod'
+import { InstalledSchema } from '../core/code/schema.ts'
+import { all, Count } from '../core/schema.ts'
+import { MeterSchema } from '../core/usage/schema.ts'
+import {
+  ClockSchema,
+  JoiningSchema,
+  NetworkFileSchema,
+  ReachabilitySchema,
+  ReachViewSchema,
+  RelayUsageSchema,
+  TwinSchema
+} from '../network/schema.ts'
+import { KnownProviderSchema } from './history/schema.ts'
+import { AdvertSchema, ListedPoolSchema, PoolSchema, Settings, Unit } from './protocol-schema.ts'
+import { ReputationSchema } from './receipts/schema.ts'
+import { OwnerSchema } from './tokens/schema.ts'
+
+export const LeaseSchema = z.object({
+  job: z.string(),
+  requester: z.string(),
+  name: z.string().describe("the job's name"),
+  ...all(Count, 'attempt', 'epoch', 'priceMicroPerGpuHour'),
+  friend: z.string().optional().describe("the requester's name, if a friend"),
+  phase: z.enum(['held', 'leased', 'started', 'ending']),
+  units: z.array(Unit),
+  usage: z.array(MeterSchema).optional().describe('utilization; absent until the work has started')
+})
+
+const Sandbox = z.enum(['full', 'userns', 'process'])
+
+export const ProviderSchema = z.object({
+  settings: Settings,
+  leases: z.array(LeaseSchema),
+  draining: z.boolean().describe('whether the node accepts no new jobs until it is resumed'),
+  drainsUntilAt: Count.optional().describe('the deadline at which running jobs are stopped'),
+  imageSpace: z
+    .object({ usedBytes: Count, maxBytes: Count })
+    .optional()
+    .describe('disk space of unpacked container images; absent if none run here'),
+  isolation: z
+    .object({
+      sandbox: Sandbox,
+      network: z.enum(['wireguard', 'streams']),
+      ...all(z.boolean(), 'hasOwnUser', 'hidesFiles', 'hasOwnNetwork', 'limitsMemory')
+    })
+    .optional()
+    .describe('how jobs are isolated; absent if no sandbox works or none was tried'),
+  unavailable: z
+    .array(z.object({ sandbox: Sandbox, missing: z.array(z.string()) }))
+    .optional()
+    .describe('stronger sandboxes that do not work here, strongest first'),
+  notOffered: z.string().optional().describe('why this machine is not offered'),
+  isOwnerOnly: z
+    .boolean()
+    .optional()
+    .describe('it serves only its owner, who has yet to confirm its recovery from a damaged file'),
+  closed: z
+    .object({ by: z.enum(['pause', 'hours']), untilAt: Count.optional() })
+    .optional()
+    .describe('set while it is paused or outside its hours'),
+  hours: z.string().optional().describe('the setting `hours`; absent if it always accepts jobs'),
+  dataHosts: z.array(z.string()).optional().describe('the setting `dataHosts`; absent up to version 0.4.0'),
+  pool: PoolSchema.optional().describe('set if this node is a pool; `settings` then describes one of its providers')
+})
+
+export const AlertSchema = z.object({
+  rule: z.string(),
+  text: z.string(),
+  fix: z.string().describe('a command that helps, or empty'),
+  severity: z.enum(['warning', 'note']).describe('a note is no reason to notify anyone'),
+  sinceAt: Count
+})
+
+export const StatusSchema = z.object({
+  ...all(z.string(), 'peer', 'name', 'network', 'version', 'dataDir'),
+  joinLine: z
+    .string()
+    .describe('the command to join through this node; empty if it cannot be dialed or the network is private'),
+  ...all(Count, 'pid', 'startedAt', 'connectedPeers'),
+  addrs: z.array(z.string()).describe('addresses at which peers can dial this node, best first'),
+  activeJobs: z.array(z.string()).describe("this node's own jobs that have not ended"),
+  warnings: z.array(z.string()).describe('what failed at startup, most important first'),
+  joinAddresses: z
+    .array(z.string())
+    .optional()
+    .describe('bootstrap addresses, of this node or of more reachable ones; absent in version 0.2.0'),
+  networkMark: z.string().optional().describe('distinguishes private networks with the same name'),
+  owner: OwnerSchema.optional().describe('the node whose join token this provider uses'),
+  reachability: ReachabilitySchema,
+  reach: ReachViewSchema.optional().describe('how peers reach this node; absent in version 0.1.0'),
+  relaying: RelayUsageSchema.optional().describe('absent if this node has relayed nothing'),
+  joinFailures: z
+    .array(z.object({ address: z.string(), reason: z.string() }))
+    .describe('bootstrap addresses that failed'),
+  joining: JoiningSchema.optional().describe('the state of bootstrapping; absent in version 0.2.0'),
+  provider: ProviderSchema,
+  pools: z
+    .array(PoolSchema.extend({ peer: z.string(), name: z.string() }))
+    .optional()
+    .describe("the pools that joined with this node's tokens"),
+  alerts: z.array(AlertSchema).readonly().optional().describe('alerts since the node started; absent in version 0.2.0'),
+  limits: z
+    .object({
+      relayMbps: z.number(),
+      ...all(Count, 'leaveFreeBytes', 'trafficBytes', 'trafficUsedBytes'),
+      powerLimit: z.string()
+    })
+    .optional()
+    .describe("the owner's limits on bandwidth, traffic and GPU power; absent in version 0.2.0"),
+  networkFile: NetworkFileSchema.optional().describe('what the maintainers of an open network have signed'),
+  twin: TwinSchema.optional().describe("another machine with this node's key; the network sees only one of them"),
+  clock: ClockSchema.optional().describe('clock skew; absent in version 0.1.0'),
+  installed: InstalledSchema.optional().describe(
+    'absent in version 0.1.0, and in nodes without their own copy of Swarm'
+  ),
+  standing: ReputationSchema.optional().describe("this node's reputation; absent in version 0.2.0")
+})
+
+export const ListingSchema = z.object({
+  peer: z.string(),
+  advert: AdvertSchema,
+  issuedAt: Count,
+  self: z.boolean(),
+  known: KnownProviderSchema.optional().describe("this node's experience with it, if any and if requested"),
+  measured: z
+    .object({ at: Count, verdict: z.enum(['fits', 'slow', 'busy', 'unknown', 'wrong']), teraflops: z.number() })
+    .optional()
+    .describe("this node's benchmark of its units"),
+  broken: z
+    .object({ peer: z.string(), unit: z.string(), at: Count, forMs: Count, untilAt: Count, proof: z.string() })
+    .optional()
+    .describe('it leased a unit twice at once; `proof` is base64, for the network maintainers'),
+  friend: z.string().optional().describe('the friend who owns this machine'),
+  roomMs: Count.optional().describe(
+    'what this node can use there with priority over strangers, in time of the reference GPU'
+  ),
+  pool: ListedPoolSchema.optional().describe(
+    'set for a pool, whose advert describes one provider; `freeUnits` includes those it could start'
+  ),
+  poolOf: z.string().optional().describe('the pool in this result that started this provider and counts it')
+})
+
+export const ProvidersSchema = z.object({
+  providers: z.array(ListingSchema),
+  seen: Count,
+  matched: Count,
+  unfit: z
+    .array(z.object({ code: z.string(), count: Count, example: z.string() }))
+    .describe('if no provider matches: the reasons, and how many providers each excluded'),
+  failed: z.array(z.string()).describe('a sentence for each node that stores adverts and could not be queried')
+})

@@ -1,0 +1,84 @@
+/** API schemas of types that `protocol/` declares, since it cannot import zod. The compiler compares the two. */
+import * as z from 'zod'
+import { Egress, EndCause, UdpReach } from '../../protocol/messages/messages.ts'
+import type { Outcome, ResourceAdvert, UnitOffer } from '../../protocol/messages/messages.ts'
+import type { PoolView } from '../../protocol/pool/types.ts'
+import type { ProviderSettings } from '../../protocol/provider-settings.ts'
+import { all, Count } from '../core/schema.ts'
+
+export const Unit: z.ZodType<UnitOffer> = z.object({
+  unit: z.string(),
+  model: z.string(),
+  vramMib: Count,
+  memoryGb: z.number().nonnegative(),
+  claimed: z.boolean(),
+  cpus: z.number().nonnegative(),
+  memoryMib: Count,
+  compute: z.string().optional()
+})
+
+/** What is installed at a provider. */
+const VersionsSchema = z.object({
+  ...all(z.string(), 'swarm', 'ray', 'python', 'arch'),
+  ...all(z.string().optional(), 'driver', 'cuda', 'libc', 'dataFiles', 'sandbox', 'lacks'),
+  pythons: z.array(z.string()).optional(),
+  features: z.array(z.string()).optional(),
+  ...all(z.boolean().optional(), 'indexes', 'mixedArch', 'hub', 'images', 'forgets', 'relayCommit')
+})
+
+export const EndCauseSchema = z.enum(EndCause)
+
+export const OutcomeSchema: z.ZodType<Outcome> = z.object({
+  cause: EndCauseSchema,
+  exitCode: z.number().int(),
+  ...all(z.string(), 'signal', 'peer', 'detail'),
+  lastLines: z.array(z.string()),
+  apart: z.string().optional()
+})
+
+export const Settings: z.ZodType<ProviderSettings> = z.object({
+  offering: z.boolean(),
+  units: z.array(Unit),
+  ...all(z.string(), 'region', 'name', 'runtimeMissing'),
+  ...all(Count, 'priceMicroPerGpuHour', 'maxTermMs', 'maxArchiveBytes', 'diskMib'),
+  allow: z.array(z.string()),
+  ...all(z.array(z.string()).optional(), 'friends', 'banned', 'images', 'heldImages', 'environments'),
+  heldVolumes: z.record(z.string(), z.array(z.object({ name: z.string(), sizeBytes: Count }))).optional(),
+  strangersPart: z.number().optional(),
+  ...all(z.boolean().optional(), 'attach', 'builds', 'leaving'),
+  powerLimit: z.string().optional(),
+  ...all(Count.optional(), 'imageMib', 'dataMib', 'buildMs', 'relays', 'leasesEndAt', 'exitsAt', 'offeredAgainAt'),
+  versions: VersionsSchema,
+  installedPythons: z.record(z.string(), z.array(z.string())).optional(),
+  addrs: z.array(z.string()),
+  notes: z.record(z.string(), z.string()),
+  egress: z.enum(Egress).optional(),
+  udp: z.enum([...Object.values(UdpReach), '']).optional(),
+  withheld: z
+    .array(z.object({ unit: z.string(), model: z.string(), reason: z.string(), ownUse: z.string().optional() }))
+    .optional()
+})
+
+export const AdvertSchema: z.ZodType<ResourceAdvert> = z.object({
+  type: z.literal('resourceAdvert'),
+  ...all(Count, 'seq', 'freeUnits', 'diskMib', 'priceMicroPerGpuHour', 'ttlMs'),
+  name: z.string(),
+  region: z.string(),
+  units: z.array(Unit),
+  versions: VersionsSchema,
+  addrs: z.array(z.string()),
+  notes: z.record(z.string(), z.string())
+})
+
+const CAUSES = all(z.string().optional(), 'pending', 'problem')
+
+export const PoolSchema = z.object({
+  ...all(Count, 'max', 'starting', 'idle', 'busy', 'stopping'),
+  providers: z.array(z.string()),
+  ...CAUSES,
+  retryInMs: z.number().optional()
+}) satisfies z.ZodType<PoolView>
+
+export const ListedPoolSchema = z.object({ ...all(Count, 'max', 'running', 'freeUnits'), ...CAUSES })
+
+export const AwaitedPoolSchema = z.object({ peer: z.string(), starting: Count, expectedMs: z.number(), ...CAUSES })

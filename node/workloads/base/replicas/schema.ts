@@ -1,0 +1,19 @@
+/** API schema of a replica. */
+import * as z from 'zod'
+import { Count } from '../../../core/schema.ts'
+import { ReplicaState } from './state.ts'
+
+export const ReplicaSchema = z.object({
+  job: z.string(),
+  state: z.enum(ReplicaState),
+  generation: Count,
+  outstanding: Count.describe('requests in flight'),
+  answered: Count.describe('completed requests'),
+  providers: z.array(z.string()).describe('names of its providers; empty until it is placed'),
+  doing: z
+    .string()
+    .optional()
+    .describe('its activity while it takes no requests, such as `fetching model: 26 % of 8.0 GB`'),
+  sinceAt: Count.optional().describe('when `doing` started'),
+  firstByteMs: Count.optional().describe('time to first byte; absent before the first request')
+})

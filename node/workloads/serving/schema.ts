@@ -1,0 +1,60 @@
+/** API schemas of a service's state. */
+import * as z from 'zod'
+import { all, Count } from '../../core/schema.ts'
+import { ReplicaSchema } from '../base/replicas/schema.ts'
+import { WorkloadSchema } from '../base/schema.ts'
+
+export const BatchSchema = z.object({
+  batch: z.string(),
+  key: z.string().optional().describe('name of its API key; absent for local clients'),
+  total: Count.describe('number of requests'),
+  done: Count.describe('how many of them have a result'),
+  waits: z.string().optional().describe('the limit of its key that pauses it; it needs no replica meanwhile')
+})
+
+export const FigureSchema = z.object({
+  model: z.string(),
+  key: z.string().optional().describe('name of the API key; absent for local clients'),
+  replica: z.string().optional().describe('its job; absent while requests wait for a replica'),
+  ...all(Count, 'requests', 'running', 'waiting', 'promptTokens', 'completionTokens'),
+  firstTokenMs: Count.optional().describe('mean time to the first token of a stream'),
+  tokensPerSecond: z.number().optional().describe('mean rate of one response after its first token'),
+  durationMs: Count.optional().describe('mean time to the end of a response')
+})
+
+export const ServiceSchema = WorkloadSchema.extend({
+  state: z
+    .enum(['starting', 'ready', 'idle', 'resting', 'failed'])
+    .describe('`idle`: scaled to zero until the next request; `resting`: scaled to zero by its user'),
+  note: z.string().describe('what is wrong or why it is not ready, or empty'),
+  url: z.string().describe('base URL for all paths of the program'),
+  models: z.array(z.string()).describe('the models that it serves through the OpenAI API'),
+  wanted: Count,
+  generation: Count,
+  range: z.object({ min: Count, max: Count }).optional().describe('set with autoscaling'),
+  reason: z.string().optional().describe('with autoscaling: why this many replicas are wanted'),
+  takenBack: z.string().optional().describe('why the last update was rolled back'),
+  failedJob: z.string().optional().describe('the job that failed last, if the service failed or was rolled back'),
+  budget: z
+    .object({ spentMicroPerHour: Count, mostMicroPerHour: Count })
+    .optional()
+    .describe('with a budget: the current and the maximum cost, in millionths of a credit'),
+  endsAt: Count.optional().describe('when it stops by itself'),
+  lacksRoom: z
+    .literal(true)
+    .optional()
+    .describe('an update waits for capacity for an extra replica; `mayPause` lets it start'),
+  replicas: z.array(ReplicaSchema),
+  batches: z.array(BatchSchema).optional().describe('batches in progress'),
+  figures: z
+    .array(FigureSchema)
+    .optional()
+    .describe('request metrics since this node started, by model, key and replica; absent in lists and waits')
+})
+
+export const JoinedSchema = z.object({
+  name: z.string(),
+  peer: z.string().describe('the node that serves it'),
+  models: z.array(z.string()),
+  expiresAt: Count.optional()
+})
