@@ -35,7 +35,7 @@ const CHECKS: Check[] = [
     name: 'generated code',
     run: async () => (await staleFiles()).map((file) => `proto/gen/${file} is out of date: run \`npm run gen\``)
   },
-  { name: 'settings in .env.example and docs', run: staleDocuments },
+  { name: '.env.example and generated docs', run: staleDocuments },
   { name: 'schemas for editors', run: staleSchemas },
   { name: 'unit tests, with the rules for imports', run: unitTests }
 ]

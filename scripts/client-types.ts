@@ -53,6 +53,15 @@ const PLAIN: Readonly<Record<string, string>> = {
 /** Statuses after which there is no answer to read. */
 const NO_ANSWER = '101'
 
+/** Objects with fewer fields in common may be alike by chance. */
+const MIN_SHARED_FIELDS = 5
+
+/** The declarations of an object's fields, by name. */
+type Fields = ReadonlyMap<string, string>
+
+/** The interfaces that have been written so far. */
+const interfaces = new Map<string, Fields>()
+
 function typeOf(schema: Schema): string {
   const { $ref, type, enum: values, items = {}, anyOf, oneOf, allOf } = schema
   if ($ref !== undefined) return $ref.split('/').at(-1) ?? ''
@@ -66,17 +75,45 @@ function typeOf(schema: Schema): string {
   return type === 'object' ? objectOf(schema) : (PLAIN[type ?? ''] ?? 'unknown')
 }
 
-function objectOf({ properties = {}, required = [], additionalProperties, propertyNames }: Schema): string {
-  const fields = Object.entries(properties).map(([name, schema]) => {
-    const isRequired = required.includes(name)
-    return `${comment(schema.description)}${field(name, isRequired, typeOf(schema))}`
-  })
+function objectOf(schema: Schema): string {
+  const { properties = {}, additionalProperties, propertyNames } = schema
   const others = typeof additionalProperties === 'object' ? typeOf(additionalProperties) : undefined
-  if (others === 'unknown' && fields.length > 0) fields.push('[field: string]: unknown')
-  if (others === undefined || fields.length > 0) return `{\n${fields.join('\n')} }`
+  if (others === undefined || Object.keys(properties).length > 0) return partsOf(schema).join(' & ')
   return propertyNames?.enum === undefined
     ? `Record<string, ${others}>`
     : `Partial<Record<${typeOf(propertyNames)}, ${others}>>`
+}
+
+function fieldsOf({ properties = {}, required = [], additionalProperties }: Schema): Fields {
+  const fields = new Map(
+    Object.entries(properties).map(([name, schema]) => [
+      name,
+      `${comment(schema.description)}${field(name, required.includes(name), typeOf(schema))}`
+    ])
+  )
+  if (typeof additionalProperties === 'object' && typeOf(additionalProperties) === 'unknown')
+    fields.set('', '[field: string]: unknown')
+  return fields
+}
+
+/** An object as its own fields, preceded by the earlier interface whose fields it mostly repeats, if there is one. */
+function partsOf(schema: Schema): string[] {
+  const fields = fieldsOf(schema)
+  for (const [base, inherited] of interfaces) {
+    const omitted = [...inherited.keys()].filter((name) => fields.get(name) !== inherited.get(name))
+    const shared = inherited.size - omitted.length
+    if (shared < MIN_SHARED_FIELDS || shared < 2 * omitted.length || inherited.has('')) continue
+    const own = [...fields].filter(([name, text]) => inherited.get(name) !== text).map(([, text]) => text)
+    return [omitted.length === 0 ? base : `Omit<${base}, ${typeOf({ enum: omitted })}>`, `{\n${own.join('\n')} }`]
+  }
+  return [`{\n${[...fields.values()].join('\n')} }`]
+}
+
+function declarationOf(name: string, schema: Schema): string {
+  if (schema.properties === undefined) return `type ${name} = ${typeOf(schema)}`
+  const parts = partsOf(schema)
+  interfaces.set(name, fieldsOf(schema))
+  return `interface ${name} ${parts.length > 1 ? 'extends ' : ''}${parts.join(' ')}`
 }
 
 function field(name: string, isRequired: boolean, type: string): string {
@@ -110,10 +147,10 @@ function operationOf(method: string, path: string, operation: Operation): string
 /** The text of `CLIENT_TYPES`. */
 export function clientTypes(): string {
   const { paths, components } = openApi('', createApi({} as ApiContext, '').routes) as unknown as Document
-  const named = Object.entries(components.schemas).map(([name, schema]) => {
-    const type = typeOf(schema)
-    return `${comment(schema.description)}export ${type.startsWith('{') ? `interface ${name}` : `type ${name} =`} ${type}`
-  })
+  interfaces.clear()
+  const named = Object.entries(components.schemas).map(
+    ([name, schema]) => `${comment(schema.description)}export ${declarationOf(name, schema)}`
+  )
   const operations = Object.entries(paths).flatMap(([path, methods]) =>
     Object.entries(methods).flatMap(([method, operation]) => operationOf(method, path, operation))
   )

@@ -1,6 +1,7 @@
 /**
  * Writes `.env.example` and `docs/settings.md` from the table of settings, and the tables of fields in `docs/job-files.md` and
- * `docs/service-reference.md` from those of jobs and services. `npm run gen` writes them, and `npm run check` checks them.
+ * `docs/service-reference.md` from those of jobs and services, and the routes in `docs/http-api.md`.
+ * `npm run gen` writes them, and `npm run check` checks them.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -17,6 +18,7 @@ import { settingOf } from '../node/core/config/setting.ts'
 import { flagLabel } from '../node/app/submit/job/needs.ts'
 import { type Field, JOB_FIELDS, PHASES, SERVICE_FIELDS } from '../node/jobs/fields/table.ts'
 import { prometheusRules } from '../node/jobs/alerts/prometheus-rules.ts'
+import { SECTIONS } from '../node/app/http/operations.ts'
 import { ROOT } from './root.ts'
 
 /** The beginning of `docs/settings.md`. */
@@ -107,12 +109,31 @@ function pageOfFields(file: string): string {
   )
 }
 
+/** `docs/http-api.md`: its handwritten introduction, then a table for each group of operations. */
+function apiPage(): string {
+  const introduction = /^[^]*<!-- `npm run gen` writes the rest .*-->\n/.exec(read('docs/http-api.md'))?.[0]
+  if (introduction === undefined)
+    throw new Error('docs/http-api.md lacks the comment "`npm run gen` writes the rest …"')
+  const tables = Object.entries(SECTIONS).flatMap(([heading, operations]) => [
+    `## ${heading}`,
+    '',
+    '| operation | description |',
+    '|---|---|',
+    ...Object.entries(operations).map(([name, [summary, , , media]]) =>
+      line(`\`${name.replaceAll(/:(\w+)/g, '{$1}')}\``, media === undefined ? summary : `${summary} (\`${media}\`)`)
+    ),
+    ''
+  ])
+  return [introduction, ...tables].join('\n')
+}
+
 /** The generated files by their path. */
 const DOCUMENTS: ReadonlyArray<readonly [string, () => string]> = [
   ['.env.example', envExample],
   ['docs/settings.md', settingsPage],
   ['docs/job-files.md', () => pageOfFields('docs/job-files.md')],
   ['docs/service-reference.md', () => pageOfFields('docs/service-reference.md')],
+  ['docs/http-api.md', apiPage],
   ['docs/prometheus-rules.yaml', prometheusRules],
   ['charts/swarm/prometheus-rules.yaml', prometheusRules]
 ]

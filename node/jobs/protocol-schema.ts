@@ -18,7 +18,7 @@ export const Unit: z.ZodType<UnitOffer> = z.object({
 })
 
 /** What is installed at a provider. */
-const VersionsSchema = z.object({
+export const VersionsSchema = z.object({
   ...all(z.string(), 'swarm', 'ray', 'python', 'arch'),
   ...all(z.string().optional(), 'driver', 'cuda', 'libc', 'dataFiles', 'sandbox', 'lacks'),
   pythons: z.array(z.string()).optional(),

@@ -6,7 +6,6 @@ import { EXIT_CODES } from '../../node/app/command/exit-codes.ts'
 import { createProgram } from '../../node/app/cli/program.ts'
 import { JobFileSchema } from '../../node/app/submit/job-schema.ts'
 import { StudyFileSchema } from '../../node/jobs/fields/study-file.ts'
-import { OPERATIONS } from '../../node/app/http/operations.ts'
 import { BENCH_GROUPS } from '../bench/registry.ts'
 import { ROOT } from '../root.ts'
 
@@ -33,11 +32,6 @@ test('commands.md has every command', async (t) => {
     commands.map((command) => command.name()).filter((name) => !new RegExp(`[ \`]${name}[ \`]`).test(cells)),
     []
   )
-})
-
-test('http-api.md has every operation of the API, and no other', (t) => {
-  const operations = Object.keys(OPERATIONS).map((name) => name.replaceAll(/:(\w+)/g, '{$1}'))
-  t.deepEqual(names('http-api.md').sort(), operations.sort())
 })
 
 test('job-files.md and studies.md have every field', (t) => {

@@ -118,191 +118,79 @@ export interface JobFields {
 }
 
 /** The program and requirements of a study's trial. */
-export interface TrialJob {
-  /** program and arguments; a string is split on spaces, except inside quotes */
-  command?: string | Array<string | number | boolean> | undefined
-  /** GPUs per node, like A100, A100:40GB, 24GB.. (at least 24 GB), A100:2 (two GPUs) or A100,H100 (either model); 0 or none for CPU only (default: none) */
-  gpus?: string | number | undefined
-  /** CPU cores per node (default: 1) */
-  cpus?: number | undefined
-  /** memory per node, like 4GB (default: 1GB) */
-  memory?: string | undefined
-  /** provider region, like eu (default: any) */
-  region?: string | undefined
-  /** maximum price per GPU hour (default: no limit) */
-  maxPrice?: number | undefined
-  /** minimum NVIDIA driver version, like 580; 0 accepts any (default: derived from the requirements) */
-  minDriver?: string | number | boolean | undefined
-  /** CUDA version that the driver must support, like 13.0 (default: any) */
-  minCuda?: string | number | boolean | undefined
-  /** minimum GPU compute capability, like 8.0; 0 accepts any (default: derived from the requirements) */
-  minCompute?: string | number | boolean | undefined
-  /** also accept fake GPUs that providers advertise for testing */
-  acceptClaimed?: boolean | undefined
-  /** providers that may see the job: mine, friends, friends' names like anna,ben, or anyone (default: the only setting, or else anyone) */
-  only?: string | undefined
-  /** have providers delete the data, image, results, command and log after the job, and sign that they did */
-  forget?: boolean | undefined
-  /** what a provider's sandbox must guarantee: full, or some of network,memory,paths,user,files (default: any) */
-  isolation?: string | undefined
-  /** outbound network access for the program: none or internet (default: none, except on providers that cannot block it) */
-  egress?: 'none' | 'internet' | undefined
-  /** container image to run in: a name like python:3.12, an archive from `docker save`, or . to build the directory's Dockerfile (default: the provider's own system) */
-  image?: string | undefined
-  /** Debian 12 packages to install, like ffmpeg,git (default: none) */
-  apt?: string | undefined
-  /** file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock file, requirements.txt, … in the working directory) */
-  requirements?: string | undefined
-  /** package to install in addition to the project's, like tqdm or numpy==2.1.0 */
-  with?: string | Array<string> | undefined
-  /** extra of pyproject.toml to install (default: the smallest one that covers the imports) */
-  extra?: string | Array<string> | undefined
-  /** project dependency group to install, like dev (default: the smallest one that covers the imports) */
-  group?: string | Array<string> | undefined
-  /** bash script that runs once on each provider before the program, like 'make' */
-  setup?: string | undefined
-  /** file, directory or pattern that --setup depends on; its result is reused when only other files change (default: all uploaded files) */
-  setupInputs?: string | Array<string> | undefined
-  /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a URL (s3://BUCKET/PREFIX, https://…), a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
-  data?: Record<string, string | null> | undefined
-  /** directory that the provider caches for your later jobs; none turns off the default (default: ~/.cache on your own and friends' machines, except in maps and pipelines) */
-  volume?: string | Array<string> | undefined
-  /** directory to upload to the providers, excluding files matched by .gitignore and .swarmignore; none uploads nothing (default: the current directory, or the one that contains the YAML file) */
-  workingDir?: string | undefined
-  /** environment variable for the program; a name without a value copies it from this shell */
-  env?: Record<string, string | number | boolean | null> | undefined
-  /** file of environment variables, one K=V per line */
-  envFile?: string | Array<string> | undefined
-  /** Ray version, or none to run without Ray, which starts faster (default: any) */
-  ray?: string | number | boolean | undefined
-  /** Python version, like 3.12 (default: the project's, or else the providers' own, usually 3.11) */
-  python?: string | number | boolean | undefined
-  /** stop the job after this time (default: 24h) */
-  maxTime?: string | undefined
-  /** expected run time, used to choose providers */
-  duration?: string | undefined
-  /** fast optimizes for the earliest finish, cheap for the lowest cost (default: fast) */
-  prefer?: 'fast' | 'cheap' | undefined
+export interface TrialJob
+  extends Omit<
+    JobFields,
+    | 'name'
+    | 'nodes'
+    | 'minNodes'
+    | 'perNode'
+    | 'sync'
+    | 'by'
+    | 'after'
+    | 'wait'
+    | 'restarts'
+    | 'replaceSlow'
+    | 'result'
+    | 'output'
+    | 'notify'
+  > {
   /** has no effect in studies and services; remove it, and choose providers with prefer: fast or cheap */
   by?: string | undefined
-  /** label that groups similar jobs for run time estimates (default: derived from the program and requirements) */
-  family?: string | undefined
-  /** timeout for collecting bids (bids=3s), installing packages and transferring files (prepare, estimated by the providers), starting the program (start=60s), or running while your node is offline (orphan=10m); the values shown are the defaults */
-  timeouts?:
-    | {
-        /** timeout for collecting bids (default: 3s) */
-        bids?: string | undefined
-        /** minimum time allowed for building environments and transferring files (default: the providers' estimate) */
-        prepare?: string | undefined
-        /** timeout from lease to program start, in addition to the preparation time (default: 60s) */
-        start?: string | undefined
-        /** how long providers keep the job running while your node is offline (default: 10m) */
-        orphan?: string | undefined
-      }
-    | undefined
-  /** grace period for the program to save its work when it is stopped (default: 30s) */
-  grace?: string | undefined
-  /** if the program fails, keep its sandbox for this long for debugging */
-  hold?: string | undefined
-  /** how long providers keep a result that has not been downloaded (default: 7d) */
-  retention?: string | undefined
-  /** free-text note, shown by `swarm job show` and available to the program as $SWARM_NOTE */
-  note?: string | undefined
 }
 
 /** The program and requirements of a service's replica. */
-export interface ReplicaJob {
-  /** program and arguments; a string is split on spaces, except inside quotes */
-  command?: string | Array<string | number | boolean> | undefined
-  /** number of providers (default: 1) */
-  nodes?: number | undefined
-  /** run the program on every provider, as torchrun and similar launchers require (default: run it once) */
-  perNode?: boolean | undefined
-  /** GPUs per node, like A100, A100:40GB, 24GB.. (at least 24 GB), A100:2 (two GPUs) or A100,H100 (either model); 0 or none for CPU only (default: none) */
-  gpus?: string | number | undefined
-  /** CPU cores per node (default: 1) */
-  cpus?: number | undefined
-  /** memory per node, like 4GB (default: 1GB) */
-  memory?: string | undefined
-  /** provider region, like eu (default: any) */
-  region?: string | undefined
-  /** maximum price per GPU hour (default: no limit) */
-  maxPrice?: number | undefined
-  /** minimum NVIDIA driver version, like 580; 0 accepts any (default: derived from the requirements) */
-  minDriver?: string | number | boolean | undefined
-  /** CUDA version that the driver must support, like 13.0 (default: any) */
-  minCuda?: string | number | boolean | undefined
-  /** minimum GPU compute capability, like 8.0; 0 accepts any (default: derived from the requirements) */
-  minCompute?: string | number | boolean | undefined
-  /** also accept fake GPUs that providers advertise for testing */
-  acceptClaimed?: boolean | undefined
-  /** providers that may see the job: mine, friends, friends' names like anna,ben, or anyone (default: the only setting, or else anyone) */
-  only?: string | undefined
-  /** have providers delete the data, image, results, command and log after the job, and sign that they did */
-  forget?: boolean | undefined
-  /** what a provider's sandbox must guarantee: full, or some of network,memory,paths,user,files (default: any) */
-  isolation?: string | undefined
-  /** outbound network access for the program: none or internet (default: none, except on providers that cannot block it) */
-  egress?: 'none' | 'internet' | undefined
-  /** container image to run in: a name like python:3.12, an archive from `docker save`, or . to build the directory's Dockerfile (default: the provider's own system) */
-  image?: string | undefined
-  /** Debian 12 packages to install, like ffmpeg,git (default: none) */
-  apt?: string | undefined
-  /** file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock file, requirements.txt, … in the working directory) */
-  requirements?: string | undefined
-  /** package to install in addition to the project's, like tqdm or numpy==2.1.0 */
-  with?: string | Array<string> | undefined
-  /** extra of pyproject.toml to install (default: the smallest one that covers the imports) */
-  extra?: string | Array<string> | undefined
-  /** project dependency group to install, like dev (default: the smallest one that covers the imports) */
-  group?: string | Array<string> | undefined
-  /** bash script that runs once on each provider before the program, like 'make' */
-  setup?: string | undefined
-  /** file, directory or pattern that --setup depends on; its result is reused when only other files change (default: all uploaded files) */
-  setupInputs?: string | Array<string> | undefined
-  /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a URL (s3://BUCKET/PREFIX, https://…), a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
-  data?: Record<string, string | null> | undefined
-  /** directory that the provider caches for your later jobs; none turns off the default (default: ~/.cache on your own and friends' machines, except in maps and pipelines) */
-  volume?: string | Array<string> | undefined
-  /** directory to upload to the providers, excluding files matched by .gitignore and .swarmignore; none uploads nothing (default: the current directory, or the one that contains the YAML file) */
-  workingDir?: string | undefined
-  /** environment variable for the program; a name without a value copies it from this shell */
-  env?: Record<string, string | number | boolean | null> | undefined
-  /** file of environment variables, one K=V per line */
-  envFile?: string | Array<string> | undefined
-  /** Ray version, or none to run without Ray, which starts faster (default: any) */
-  ray?: string | number | boolean | undefined
-  /** Python version, like 3.12 (default: the project's, or else the providers' own, usually 3.11) */
-  python?: string | number | boolean | undefined
-  /** stop the job after this time (default: 24h) */
-  maxTime?: string | undefined
-  /** expected run time, used to choose providers */
-  duration?: string | undefined
-  /** fast optimizes for the earliest finish, cheap for the lowest cost (default: fast) */
-  prefer?: 'fast' | 'cheap' | undefined
+export interface ReplicaJob
+  extends Omit<
+    JobFields,
+    | 'name'
+    | 'minNodes'
+    | 'sync'
+    | 'by'
+    | 'after'
+    | 'wait'
+    | 'hold'
+    | 'restarts'
+    | 'replaceSlow'
+    | 'result'
+    | 'output'
+    | 'notify'
+  > {
   /** has no effect in studies and services; remove it, and choose providers with prefer: fast or cheap */
   by?: string | undefined
-  /** label that groups similar jobs for run time estimates (default: derived from the program and requirements) */
-  family?: string | undefined
-  /** timeout for collecting bids (bids=3s), installing packages and transferring files (prepare, estimated by the providers), starting the program (start=60s), or running while your node is offline (orphan=10m); the values shown are the defaults */
-  timeouts?:
+}
+
+/** The requirements of a job, in the form that the node accepts. */
+export interface JobNeeds {
+  nodes: number
+  sync?: 'compressed' | 'local' | undefined
+  cpus: number
+  memoryMib: number
+  region: string
+  maxPriceMicroPerGpuHour: number
+  acceptClaimed: boolean
+  forget?: boolean | undefined
+  isolation?: string | undefined
+  ray: string
+  python: string
+  termMs: number
+  durationMs: number
+  gpus?:
     | {
-        /** timeout for collecting bids (default: 3s) */
-        bids?: string | undefined
-        /** minimum time allowed for building environments and transferring files (default: the providers' estimate) */
-        prepare?: string | undefined
-        /** timeout from lease to program start, in addition to the preparation time (default: 60s) */
-        start?: string | undefined
-        /** how long providers keep the job running while your node is offline (default: 10m) */
-        orphan?: string | undefined
+        models: Array<string>
+        minMemoryGb: number
+        maxMemoryGb: number
+        count: number
+        minDriver?: string | undefined
+        minCuda?: string | undefined
+        minCompute?: string | undefined
       }
     | undefined
-  /** grace period for the program to save its work when it is stopped (default: 30s) */
-  grace?: string | undefined
-  /** how long providers keep a result that has not been downloaded (default: 7d) */
-  retention?: string | undefined
-  /** free-text note, shown by `swarm job show` and available to the program as $SWARM_NOTE */
-  note?: string | undefined
+  /** whether a job without GPUs may share a machine with other jobs */
+  packed?: boolean | undefined
+  perNode?: boolean | undefined
+  egress?: '' | 'internet' | undefined
+  minNodes?: number | undefined
 }
 
 /** The settings shared by the jobs of a map, a study or a service, in the form that the node accepts. */
@@ -318,37 +206,7 @@ export interface ProgramJob {
   family?: string | undefined
   maxRestarts?: number | undefined
   note?: string | undefined
-  needs: {
-    nodes: number
-    sync?: 'compressed' | 'local' | undefined
-    cpus: number
-    memoryMib: number
-    region: string
-    maxPriceMicroPerGpuHour: number
-    acceptClaimed: boolean
-    forget?: boolean | undefined
-    isolation?: string | undefined
-    ray: string
-    python: string
-    termMs: number
-    durationMs: number
-    gpus?:
-      | {
-          models: Array<string>
-          minMemoryGb: number
-          maxMemoryGb: number
-          count: number
-          minDriver?: string | undefined
-          minCuda?: string | undefined
-          minCompute?: string | undefined
-        }
-      | undefined
-    /** whether a job without GPUs may share a machine with other jobs */
-    packed?: boolean | undefined
-    perNode?: boolean | undefined
-    egress?: '' | 'internet' | undefined
-    minNodes?: number | undefined
-  }
+  needs: JobNeeds
   command: Array<string>
   requirements?: string | undefined
   packages?:
@@ -448,6 +306,235 @@ export interface Unit {
   compute?: string | undefined
 }
 
+/** What is installed at a provider. */
+export interface Versions {
+  swarm: string
+  ray: string
+  python: string
+  arch: string
+  driver?: string | undefined
+  cuda?: string | undefined
+  libc?: string | undefined
+  dataFiles?: string | undefined
+  sandbox?: string | undefined
+  lacks?: string | undefined
+  pythons?: Array<string> | undefined
+  features?: Array<string> | undefined
+  indexes?: boolean | undefined
+  mixedArch?: boolean | undefined
+  hub?: boolean | undefined
+  images?: boolean | undefined
+  forgets?: boolean | undefined
+  relayCommit?: boolean | undefined
+}
+
+/** The state of a pool. */
+export interface PoolState {
+  max: number
+  starting: number
+  idle: number
+  busy: number
+  stopping: number
+  providers: Array<string>
+  pending?: string | undefined
+  problem?: string | undefined
+  retryInMs?: number | undefined
+}
+
+/** One sample of utilization. */
+export interface UsageLevels {
+  utilisationPct?: number | undefined
+  memoryMib?: number | undefined
+  temperatureC?: number | undefined
+  powerW?: number | undefined
+}
+
+/** The utilization of a GPU, or of CPU cores and memory. */
+export interface UsageMeter {
+  unit: string
+  /** such as `rtx4090`, or `cpu` */
+  model: string
+  memoryTotalMib?: number | undefined
+  now: UsageLevels
+  mean: UsageLevels
+  peak: UsageLevels
+  /** absent for old jobs with very many GPUs */
+  series?:
+    | {
+        /** when the first sample starts */
+        startAt: number
+        /** interval between samples */
+        everyMs: number
+        utilisationPct?: Array<number | null> | undefined
+        memoryMib?: Array<number | null> | undefined
+        temperatureC?: Array<number | null> | undefined
+        powerW?: Array<number | null> | undefined
+      }
+    | undefined
+}
+
+/** What the maintainers of a network have signed. */
+export interface NetworkFile {
+  version: number
+  madeAt: number
+  endsAt: number
+  threshold: number
+  /** peer IDs of the network maintainers */
+  keepers: Array<string>
+  /** bootstrap nodes */
+  seeds: Array<{
+    peer: string
+    address: string
+  }>
+  /** peers that are banned now */
+  exclusions: Array<{
+    peer: string
+    why: string
+    untilAt: number
+    isProven: boolean
+  }>
+  /** a newer version that peers have but do not send */
+  withheld?:
+    | {
+        version: number
+        peers: number
+      }
+    | undefined
+}
+
+/** A friend and their machines. */
+export interface Friend {
+  name: string
+  machines: Array<{
+    peer: string
+    /** its last known addresses, to find it again after a long time */
+    addrs: Array<string>
+  }>
+  sinceAt: number
+}
+
+/** A join token and its machines. */
+export interface JoinToken {
+  id: string
+  /** whether its machines count for `--only mine` */
+  mine: boolean
+  createdAt: number
+  /** no machine can join later; those that joined stay until the token is revoked */
+  expiresAt: number
+  machines: Array<{
+    peer: string
+    /** its last known addresses, to find it again after a long time */
+    addrs: Array<string>
+    name: string
+    /** set if the machine is a pool */
+    pool?: PoolState | undefined
+    /** the pool that started it */
+    poolOf?: string | undefined
+  }>
+}
+
+/** A project's key and its limits. */
+export interface ProjectKey {
+  id: string
+  name: string
+  /** GPU time that its jobs may use on each machine */
+  unitMs: number
+  endsAt: number
+  createdAt: number
+  machines: Array<{
+    peer: string
+    /** its last known addresses, to find it again after a long time */
+    addrs: Array<string>
+  }>
+  /** set once the key is revoked: machines that have not been notified yet */
+  untold?: Array<string> | undefined
+}
+
+/** An API key or an invitation to a service, with its usage. */
+export interface ApiKey {
+  name: string
+  kind: 'key' | 'invitation'
+  services: Array<string>
+  requestsPerMinute?: number | undefined
+  tokensPerDay?: number | undefined
+  maxRequests?: number | undefined
+  expiresAt?: number | undefined
+  usedAt?: number | undefined
+  createdAt: number
+  requests: number
+  tokens: {
+    prompt: number
+    completion: number
+  }
+  node?: string | undefined
+}
+
+/** A named dataset. */
+export interface Dataset {
+  name: string
+  /** absolute path of its file or directory */
+  path: string
+  /** what is wrong with it, or empty */
+  problem: string
+  addedAt: number
+  sizeBytes: number
+  files: number
+  /** `changed`: files have changed, and the next run hashes them again */
+  state: 'ready' | 'changed' | 'missing'
+  /** the providers that may receive it; absent for anyone */
+  only?: string | undefined
+}
+
+/** Volumes at providers. */
+export interface Volumes {
+  volumes: Array<{
+    name: string
+    sizeBytes: number
+    usedAt: number
+    jobs: number
+    peer: string
+    provider: string
+  }>
+  unreachable: Array<{
+    peer: string
+    provider: string
+  }>
+}
+
+/** What a job was pinned to when it was submitted. */
+export interface SubmittedJob {
+  job: string
+  archive: {
+    sha256: string
+    sizeBytes: number
+    files: number
+    /** warnings about uploaded content, such as a password */
+    uploadWarnings?: Array<string> | undefined
+    /** what was not uploaded, and why */
+    leftOut: Array<string>
+  }
+  /** the rules that restrict its providers */
+  restrictedBy?: Array<string> | undefined
+  image?:
+    | {
+        /** with its digest: `docker.io/library/python:3.12@sha256:…` */
+        name: string
+        sizeBytes: number
+        /** its registry requires a login; providers get it from this node and can read it */
+        isPrivate?: true | undefined
+      }
+    | undefined
+  apt?:
+    | {
+        /** the requested packages, with their versions */
+        name: string
+        /** number of packages, including dependencies */
+        count: number
+        sizeBytes: number
+      }
+    | undefined
+}
+
 /** The state of a job. */
 export interface JobState {
   job: string
@@ -461,13 +548,21 @@ export interface JobState {
   startedAt?: number | undefined
   endedAt?: number | undefined
   command: Array<string>
+  /** its container image, with the digest */
   image?: string | undefined
+  /** its Debian packages, with their versions */
   apt?: string | undefined
+  /** what a provider is preparing, such as a model, until the program runs */
   preparing?: string | undefined
+  /** the command as typed, such as `uv run train.py`, if providers run a different one */
   typedCommand?: Array<string> | undefined
+  /** how its environment differs from the project's, such as `python 3.11 instead of 3.12` */
   packageChanges?: Array<string> | undefined
+  /** the rules that restrict its providers, such as `--only mine` */
   restrictedBy?: Array<string> | undefined
+  /** providers that still run it, although a later ban or change of friends excludes them */
   noLongerAllowed?: Array<string> | undefined
+  /** with `--sync`: whether the mode became active in the latest attempt, and lines for the summary */
   sync?:
     | {
         mode: 'compressed' | 'local'
@@ -475,6 +570,7 @@ export interface JobState {
         notes: Array<string>
       }
     | undefined
+  /** resources per provider, with `gpus` as in `--gpus`; 0 means any; absent in jobs of older versions */
   requested?:
     | {
         gpus?: string | undefined
@@ -483,6 +579,7 @@ export interface JobState {
       }
     | undefined
   dryRun?: true | undefined
+  /** the planned, granted or leased providers, whichever is the latest */
   members: Array<{
     peer: string
     name: string
@@ -490,9 +587,11 @@ export interface JobState {
     index: number
     priceMicroPerGpuHour: number
     epoch: number
+    /** whose machine it was when chosen; absent in jobs of older versions */
     relation?: 'mine' | 'friend' | 'stranger' | undefined
     roles: Array<'head' | 'driver'>
     units: Array<Unit>
+    /** set if the program continued without this provider; `at` is when this node learned of it */
     lost?:
       | {
           at: number
@@ -500,13 +599,19 @@ export interface JobState {
           detail: string
         }
       | undefined
+    /** when the provider's owner wants the job to have moved elsewhere */
     leavesAt?: number | undefined
+    /** why the provider could not store the program's files: a full disk */
     unkept?: string | undefined
+    /** the rank that it took over in a running job; it returns no files */
     replaces?: number | undefined
+    /** `swarm job replace` needs no restart for it */
     replaceableInPlace?: true | undefined
   }>
+  /** one for each attempt that ran; absent in the first */
   logParts?:
     | Array<{
+        /** the byte at which the attempt's output starts */
         offset: number
         members: Array<{
           name: string
@@ -515,13 +620,16 @@ export interface JobState {
         }>
       }>
     | undefined
+  /** how many providers were left after each step of the search */
   funnel: {
     seen: number
     matched: number
     asked: number
     answered: number
     bids: number
+    /** providers are busy, and the job needs a whole machine because it states no memory */
     couldShare?: boolean | undefined
+    /** the pools that fit; `room` is how many more providers each could start */
     pools?:
       | Array<{
           peer: string
@@ -535,15 +643,20 @@ export interface JobState {
       example: string
     }>
   }
+  /** set in the phase `ended`, and sometimes in `finishing` */
   outcome?: Outcome | undefined
+  /** the program's latest report */
   progress?:
     | {
         peer: string
         step: number
+        /** null stands for NaN or infinity */
         metrics: Record<string, number | null>
+        /** when the report reached this node */
         at: number
       }
     | undefined
+  /** the latest scalars that a running program logged with other libraries; absent if it reports */
   scalars?:
     | Array<{
         run: string
@@ -552,17 +665,22 @@ export interface JobState {
         value: number | null
       }>
     | undefined
+  /** set while the sandbox of a failed program is kept for debugging */
   held?:
     | {
         outcome: Outcome
         untilAt: number
       }
     | undefined
+  /** set while the job waits for busy providers or for pools */
   waiting?:
     | {
+        /** number of providers that fit but are busy */
         busy: number
+        /** how many of them have queued the job */
         calls: number
         why: string
+        /** when the job stops waiting */
         untilAt?: number | undefined
         pools?:
           | Array<{
@@ -583,7 +701,9 @@ export interface Receipt {
   job: string
   provider: string
   requester: string
+  /** why the requester did not sign; empty if it signed or was not asked yet */
   dispute: string
+  /** the signed bytes in base64, from which all other fields are read */
   envelope: string
   role: 'requester' | 'provider' | 'both'
   attempt: number
@@ -597,6 +717,7 @@ export interface Receipt {
   units: Array<string>
   cause: EndCause
   signed: 'both' | 'provider'
+  /** throughput that the requester observed; absent if the program reported no steps */
   speed?:
     | {
         family: string
@@ -621,53 +742,267 @@ export interface NodeEvent {
   [field: string]: unknown
 }
 
-/** The state of a map. */
-export interface MapState {
+/** What the states of all workloads have in common. */
+export interface WorkloadState {
   name: string
+  openedAt: number
+  /** increases with each change; pass it as `since` to wait for the next */
+  version: number
+  /** on submission: the rules that restrict its providers */
+  restrictedBy?: Array<string> | undefined
+  /** warnings about uploaded content, such as a password */
+  uploadWarnings?: Array<string> | undefined
+  /** on submission: what was not uploaded, and why */
+  leftOut?: Array<string> | undefined
+}
+
+/** A job's state, events and spans. */
+export interface JobTimeline {
+  view: JobState
+  events: Array<NodeEvent>
+  spans: Array<{
+    step: string
+    node: string
+    startMs: number
+    ms: number
+  }>
+  /** the job's datasets, and how much of them each member has */
+  data: Array<{
+    name: string
+    /** absolute path on the requester's disk */
+    path: string
+    sizeBytes: number
+    members: Array<{
+      peer: string
+      name: string
+      progress?:
+        | {
+            name: string
+            sizeBytes: number
+            haveBytes: number
+            cachedBytes: number
+            fetchedBytes: number
+            fromMembersBytes: number
+            state: 'coming' | 'complete' | 'failed' | 'stopped'
+          }
+        | undefined
+    }>
+  }>
+  /** absent in version 0.1.0 */
+  network?:
+    | {
+        /** each leads from `peer` to `pair.peer` */
+        paths: Array<{
+          attempt: number
+          peer: string
+          pair: {
+            peer: string
+            state: 'searching' | 'up' | 'failed'
+            /** time from the first probe to the first reply */
+            foundMs?: number | undefined
+            /** bandwidth from `peer` on the path in use, if measured */
+            receiveMbps?: number | undefined
+            /** index of the candidate in use */
+            used?: number | undefined
+            /** why that candidate was chosen */
+            why: string
+            /** the transport of TCP connections, if not WireGuard */
+            streams?: 'tls' | 'libp2p' | undefined
+            /** MTU of the tunnel */
+            mtu: number
+            candidates: Array<{
+              /** the member's private, public or NAT-mapped address, or a port at a relay */
+              kind: 'lan' | 'public' | 'mapped' | 'relay'
+              address: string
+              port: number
+              /** the relay's peer ID */
+              relay?: string | undefined
+              /** the name that the relay claims */
+              relayName?: string | undefined
+              rttMs?: number | undefined
+              /** packet loss of recent pings, from 0 to 1 */
+              loss?: number | undefined
+              mtu?: number | undefined
+            }>
+          }
+        }>
+        /** members that did not report their paths */
+        untold: Array<{
+          attempt: number
+          peer: string
+          reason: string
+        }>
+      }
+    | undefined
+  /** utilization in the latest attempt, if reported */
+  usage?:
+    | Array<{
+        peer: string
+        meters: Array<UsageMeter>
+        /** of the member's slowest process, in multi-node PyTorch training */
+        stepTimes?:
+          | {
+              rank: number
+              world: number
+              strategy: 'ddp' | 'compressed' | 'local' | 'pipeline' | 'other'
+              gradientBytes: number
+              isStarting: boolean
+              total: {
+                steps: number
+                computeMs: number
+                waitMs: number
+                sentBytes: number
+              }
+              recent: {
+                steps: number
+                computeMs: number
+                waitMs: number
+                sentBytes: number
+              }
+              current: {
+                steps: number
+                computeMs: number
+                waitMs: number
+                sentBytes: number
+              }
+              medianComputeMs: number
+            }
+          | undefined
+      }>
+    | undefined
+  /** set while the job's GPUs have been idle for minutes */
+  idle?:
+    | {
+        reason: 'data' | 'behind' | 'unused' | 'cpu' | 'unknown'
+        /** members whose GPUs are idle */
+        peers: Array<string>
+        /** members whose GPUs are busy */
+        busy: Array<string>
+        /** how long all of `peers` have been idle */
+        idleMs: number
+        /** with the reason `data`: download progress of the slowest member */
+        dataPct?: number | undefined
+      }
+    | undefined
+}
+
+/** A provider that has had a job or a dataset. */
+export interface DataHolder {
+  peer: string
+  /** as the provider claims */
+  name: string
+  /** as the provider claims */
+  region: string
+  /** at its first award */
+  relation: 'mine' | 'friend' | 'stranger' | 'unknown'
+  /** a spare got an award but no commit */
+  role: 'member' | 'spare'
+  attempts: Array<number>
+  fromAt: number
+  /** when this node received the final deletion statement */
+  confirmedAt?: number | undefined
+  statement?:
+    | {
+        text: string
+        signature: string
+      }
+    | undefined
+  remaining?:
+    | Array<{
+        kind: 'data' | 'environment'
+        digest: string
+        reason: 'other-requester' | 'in-use'
+      }>
+    | undefined
+  job: string
+  jobName: string
+  jobEndedAt?: number | undefined
+  /** of the dataset's manifest; absent if the job had it in another form, such as in its working directory */
+  digest?: string | undefined
+  /** the job is older than the audit trail, so it may have had more holders */
+  isFromHistory: boolean
+  deletion: 'not-requested' | 'deferred' | 'open' | 'unable' | 'shared' | 'confirmed'
+  /** why the deletion is deferred or open; it can quote the provider */
   reason: string
+}
+
+/** The audit trail of a dataset. */
+export interface DatasetTrail {
+  name: string
+  /** the trail is complete for jobs since this time */
+  sinceAt: number
+  /** set if the node was restored from a backup */
+  gaps?:
+    | Array<{
+        fromAt: number
+        untilAt: number
+      }>
+    | undefined
+  holders: Array<
+    DataHolder & {
+      receipts: Array<Receipt>
+    }
+  >
+}
+
+/** The state of a map. */
+export interface MapState extends WorkloadState {
+  state: 'running' | 'completed' | 'stopped' | 'failed'
+  /** why it ended; empty while it runs, or if all pieces are done */
+  reason: string
+  /** what it waits for, or empty */
   note: string
   output: string
-  state: 'running' | 'completed' | 'stopped' | 'failed'
   pieces: number
   done: number
   failed: number
-  openedAt: number
+  /** cost so far, in millionths of a credit */
   spentMicro: number
+  /** results compared with those of other providers since this node started */
   checked: number
+  /** pieces rerun because their providers returned wrong results */
   redone: number
-  version: number
   workers: Array<{
     job: string
+    /** empty until it is placed */
     provider: string
+    /** as for a service's replica; it runs pieces while `ready` */
     state: string
+    /** pieces finished since this node started */
     done: number
   }>
   endedAt?: number | undefined
+  /** estimated remaining time; absent until some pieces are done */
   leftMs?: number | undefined
+  /** estimated remaining cost */
   leftMicro?: number | undefined
+  /** providers that returned wrong results and get no more pieces */
   wrongProviders: Array<string>
+  /** the first failed pieces, with the end of their output */
   failures: Array<{
     piece: number
     input: string
     reason: string
   }>
+  /** likely mistakes in the inputs or the program, and abandoned workers */
   warnings?: Array<string> | undefined
-  restrictedBy?: Array<string> | undefined
-  uploadWarnings?: Array<string> | undefined
-  leftOut?: Array<string> | undefined
 }
 
 /** The state of a pipeline. */
-export interface StepsState {
-  name: string
+export interface StepsState extends WorkloadState {
+  /** `failed`: a step failed, and all that could run without it are done */
   state: 'running' | 'completed' | 'stopped' | 'failed'
   steps: Array<{
     name: string
     reason: string
+    /** the activity of its job, such as `offered` or `running`; empty if it has none */
     doing: string
+    /** steps that must succeed first, including those whose results it reads */
     after: Array<string>
     phase: 'waiting' | 'running' | 'done' | 'failed' | 'skipped' | 'stopped'
+    /** its latest job */
     job?: string | undefined
+    /** the name of its map, if it is one */
     map?: string | undefined
     provider?: string | undefined
     output?: string | undefined
@@ -682,32 +1017,31 @@ export interface StepsState {
     endedAt?: number | undefined
   }>
   output: string
-  openedAt: number
   endedAt?: number | undefined
+  /** why no step can start or end now, such as a full disk */
   note?: string | undefined
+  /** files moved aside for results, data that has changed, and the warnings of maps */
   warnings?: Array<string> | undefined
-  restrictedBy?: Array<string> | undefined
-  uploadWarnings?: Array<string> | undefined
-  leftOut?: Array<string> | undefined
-  version: number
 }
 
 /** The state of a study. */
-export interface StudyState {
-  name: string
+export interface StudyState extends WorkloadState {
+  state: 'running' | 'interrupted' | 'completed' | 'stopped' | 'failed'
+  /** why it was stopped or failed, or empty */
   reason: string
+  /** what it waits for, or else since which trial its program has changed, or empty */
   note: string
   metric: string
   searcher: string
   output: string
-  state: 'running' | 'interrupted' | 'completed' | 'stopped' | 'failed'
   mode: 'min' | 'max'
   seed: number
+  /** total number of trials */
   wanted: number
+  /** how many trials can run at once, as of the last search for providers */
   slots: number
-  openedAt: number
+  /** reported steps, including those repeated after a provider was lost */
   steps: number
-  version: number
   asha?:
     | {
         grace: number
@@ -715,9 +1049,6 @@ export interface StudyState {
         eta: number
       }
     | undefined
-  restrictedBy?: Array<string> | undefined
-  uploadWarnings?: Array<string> | undefined
-  leftOut?: Array<string> | undefined
   endedAt?: number | undefined
   trials: Array<{
     number: number
@@ -725,9 +1056,13 @@ export interface StudyState {
     redone: number
     params: Record<string, number | string | boolean>
     phase: 'asked' | 'running' | 'stopping' | 'stopped' | 'completed' | 'failed'
+    /** absent until the job is submitted */
     job?: string | undefined
+    /** names of the providers that ran the trial, in order */
     providers: Array<string>
+    /** of the last report */
     step: number
+    /** of the last report; absent if it was not finite */
     value?: number | undefined
     reports: Array<{
       step: number
@@ -742,75 +1077,98 @@ export interface StudyState {
     endedAt?: number | undefined
     reason: string
   }>
+  /** number of the best trial; absent until a trial has a value */
   best?: number | undefined
 }
 
 /** The state of a service. */
-export interface ServiceState {
-  name: string
-  note: string
-  url: string
+export interface ServiceState extends WorkloadState {
+  /** `idle`: scaled to zero until the next request; `resting`: scaled to zero by its user */
   state: 'starting' | 'ready' | 'idle' | 'resting' | 'failed'
+  /** what is wrong or why it is not ready, or empty */
+  note: string
+  /** base URL for all paths of the program */
+  url: string
+  /** the models that it serves through the OpenAI API */
   models: Array<string>
   wanted: number
   generation: number
-  openedAt: number
-  version: number
+  /** set with autoscaling */
   range?:
     | {
         min: number
         max: number
       }
     | undefined
+  /** with autoscaling: why this many replicas are wanted */
   reason?: string | undefined
+  /** why the last update was rolled back */
   takenBack?: string | undefined
+  /** the job that failed last, if the service failed or was rolled back */
   failedJob?: string | undefined
+  /** with a budget: the current and the maximum cost, in millionths of a credit */
   budget?:
     | {
         spentMicroPerHour: number
         mostMicroPerHour: number
       }
     | undefined
+  /** when it stops by itself */
   endsAt?: number | undefined
+  /** an update waits for capacity for an extra replica; `mayPause` lets it start */
   lacksRoom?: true | undefined
   replicas: Array<{
     job: string
     state: 'placing' | 'waiting' | 'loading' | 'ready' | 'silent' | 'leaving'
     generation: number
+    /** requests in flight */
     outstanding: number
+    /** completed requests */
     answered: number
+    /** names of its providers; empty until it is placed */
     providers: Array<string>
+    /** its activity while it takes no requests, such as `fetching model: 26 % of 8.0 GB` */
     doing?: string | undefined
+    /** when `doing` started */
     sinceAt?: number | undefined
+    /** time to first byte; absent before the first request */
     firstByteMs?: number | undefined
   }>
+  /** batches in progress */
   batches?:
     | Array<{
         batch: string
+        /** name of its API key; absent for local clients */
         key?: string | undefined
+        /** number of requests */
         total: number
+        /** how many of them have a result */
         done: number
+        /** the limit of its key that pauses it; it needs no replica meanwhile */
         waits?: string | undefined
       }>
     | undefined
+  /** request metrics since this node started, by model, key and replica; absent in lists and waits */
   figures?:
     | Array<{
         model: string
+        /** name of the API key; absent for local clients */
         key?: string | undefined
+        /** its job; absent while requests wait for a replica */
         replica?: string | undefined
         requests: number
         running: number
         waiting: number
         promptTokens: number
         completionTokens: number
+        /** mean time to the first token of a stream */
         firstTokenMs?: number | undefined
+        /** mean rate of one response after its first token */
         tokensPerSecond?: number | undefined
+        /** mean time to the end of a response */
         durationMs?: number | undefined
       }>
     | undefined
-  restrictedBy?: Array<string> | undefined
-  uploadWarnings?: Array<string> | undefined
-  leftOut?: Array<string> | undefined
 }
 
 /** What a node offers, and its leases. */
@@ -852,26 +1210,7 @@ export interface ProviderState {
     leasesEndAt?: number | undefined
     exitsAt?: number | undefined
     offeredAgainAt?: number | undefined
-    versions: {
-      swarm: string
-      ray: string
-      python: string
-      arch: string
-      driver?: string | undefined
-      cuda?: string | undefined
-      libc?: string | undefined
-      dataFiles?: string | undefined
-      sandbox?: string | undefined
-      lacks?: string | undefined
-      pythons?: Array<string> | undefined
-      features?: Array<string> | undefined
-      indexes?: boolean | undefined
-      mixedArch?: boolean | undefined
-      hub?: boolean | undefined
-      images?: boolean | undefined
-      forgets?: boolean | undefined
-      relayCommit?: boolean | undefined
-    }
+    versions: Versions
     installedPythons?: Record<string, Array<string>> | undefined
     addrs: Array<string>
     notes: Record<string, string>
@@ -889,57 +1228,30 @@ export interface ProviderState {
   leases: Array<{
     job: string
     requester: string
+    /** the job's name */
     name: string
     attempt: number
     epoch: number
     priceMicroPerGpuHour: number
+    /** the requester's name, if a friend */
     friend?: string | undefined
     phase: 'held' | 'leased' | 'started' | 'ending'
     units: Array<Unit>
-    usage?:
-      | Array<{
-          unit: string
-          model: string
-          memoryTotalMib?: number | undefined
-          now: {
-            utilisationPct?: number | undefined
-            memoryMib?: number | undefined
-            temperatureC?: number | undefined
-            powerW?: number | undefined
-          }
-          mean: {
-            utilisationPct?: number | undefined
-            memoryMib?: number | undefined
-            temperatureC?: number | undefined
-            powerW?: number | undefined
-          }
-          peak: {
-            utilisationPct?: number | undefined
-            memoryMib?: number | undefined
-            temperatureC?: number | undefined
-            powerW?: number | undefined
-          }
-          series?:
-            | {
-                startAt: number
-                everyMs: number
-                utilisationPct?: Array<number | null> | undefined
-                memoryMib?: Array<number | null> | undefined
-                temperatureC?: Array<number | null> | undefined
-                powerW?: Array<number | null> | undefined
-              }
-            | undefined
-        }>
-      | undefined
+    /** utilization; absent until the work has started */
+    usage?: Array<UsageMeter> | undefined
   }>
+  /** whether the node accepts no new jobs until it is resumed */
   draining: boolean
+  /** the deadline at which running jobs are stopped */
   drainsUntilAt?: number | undefined
+  /** disk space of unpacked container images; absent if none run here */
   imageSpace?:
     | {
         usedBytes: number
         maxBytes: number
       }
     | undefined
+  /** how jobs are isolated; absent if no sandbox works or none was tried */
   isolation?:
     | {
         sandbox: 'full' | 'userns' | 'process'
@@ -950,35 +1262,30 @@ export interface ProviderState {
         limitsMemory: boolean
       }
     | undefined
+  /** stronger sandboxes that do not work here, strongest first */
   unavailable?:
     | Array<{
         sandbox: 'full' | 'userns' | 'process'
         missing: Array<string>
       }>
     | undefined
+  /** why this machine is not offered */
   notOffered?: string | undefined
+  /** it serves only its owner, who has yet to confirm its recovery from a damaged file */
   isOwnerOnly?: boolean | undefined
+  /** set while it is paused or outside its hours */
   closed?:
     | {
         by: 'pause' | 'hours'
         untilAt?: number | undefined
       }
     | undefined
+  /** the setting `hours`; absent if it always accepts jobs */
   hours?: string | undefined
+  /** the setting `dataHosts`; absent up to version 0.4.0 */
   dataHosts?: Array<string> | undefined
-  pool?:
-    | {
-        max: number
-        starting: number
-        idle: number
-        busy: number
-        stopping: number
-        providers: Array<string>
-        pending?: string | undefined
-        problem?: string | undefined
-        retryInMs?: number | undefined
-      }
-    | undefined
+  /** set if this node is a pool; `settings` then describes one of its providers */
+  pool?: PoolState | undefined
 }
 
 /** Identity, addresses and reachability of a node, and what it offers. */
@@ -988,19 +1295,28 @@ export interface NodeStatus {
   network: string
   version: string
   dataDir: string
+  /** the command to join through this node; empty if it cannot be dialed or the network is private */
   joinLine: string
   pid: number
   startedAt: number
   connectedPeers: number
+  /** addresses at which peers can dial this node, best first */
   addrs: Array<string>
+  /** this node's own jobs that have not ended */
   activeJobs: Array<string>
+  /** what failed at startup, most important first */
   warnings: Array<string>
+  /** bootstrap addresses, of this node or of more reachable ones; absent in version 0.2.0 */
   joinAddresses?: Array<string> | undefined
+  /** distinguishes private networks with the same name */
   networkMark?: string | undefined
+  /** the node whose join token this provider uses */
   owner?:
     | {
         peer: string
+        /** empty until this node has joined */
         name: string
+        /** the token's ID */
         token: string
         hasJoined: boolean
       }
@@ -1009,42 +1325,58 @@ export interface NodeStatus {
     reachable: 'yes' | 'no' | 'unknown'
     evidence: Array<string>
   }
+  /** how peers reach this node; absent in version 0.1.0 */
   reach?:
     | {
+        /** UDP reachability; empty until it has been probed */
+        udp: 'open' | 'easy' | 'hard' | 'none' | ''
+        /** the public address that peers observe, if behind NAT */
+        seenAs?: string | undefined
+        /** whether peers can dial this node without a relay */
+        isPublic: boolean
+        /** peers that relay connections to this node */
+        relays: Array<string>
         kind: 'unknown' | 'local' | 'public' | 'punched' | 'relayed' | 'no-udp' | 'unreached'
         text: string
-        udp: 'open' | 'easy' | 'hard' | 'none' | ''
-        seenAs?: string | undefined
-        isPublic: boolean
-        relays: Array<string>
+        /** absent if port mapping was not tried */
         router?:
           | {
+              /** `none`: no router replies, or it refuses; `behind-another`: double NAT */
               state: 'asking' | 'works' | 'none' | 'behind-another'
               method?: 'NAT-PMP' | 'UPnP' | undefined
+              /** the router's WAN address */
               externalAddress?: string | undefined
+              /** why no port is mapped */
               why?: string | undefined
             }
           | undefined
       }
     | undefined
+  /** absent if this node has relayed nothing */
   relaying?:
     | {
+        /** tunnels that this node relays now */
         pairs: number
+        /** relayed since the node started */
         bytes: number
       }
     | undefined
+  /** bootstrap addresses that failed */
   joinFailures: Array<{
     address: string
     reason: string
   }>
+  /** the state of bootstrapping; absent in version 0.2.0 */
   joining?:
     | {
+        /** the first peer, and the source of its address (empty for an inbound connection) */
         through?:
           | {
               peer: string
               source: string
             }
           | undefined
+        /** set while no peer is connected; `unanswered` counts the addresses that failed */
         alone?:
           | {
               forMs: number
@@ -1054,30 +1386,28 @@ export interface NodeStatus {
       }
     | undefined
   provider: ProviderState
+  /** the pools that joined with this node's tokens */
   pools?:
-    | Array<{
-        max: number
-        starting: number
-        idle: number
-        busy: number
-        stopping: number
-        providers: Array<string>
-        pending?: string | undefined
-        problem?: string | undefined
-        retryInMs?: number | undefined
-        peer: string
-        name: string
-      }>
+    | Array<
+        PoolState & {
+          peer: string
+          name: string
+        }
+      >
     | undefined
+  /** alerts since the node started; absent in version 0.2.0 */
   alerts?:
     | Array<{
         rule: string
         text: string
+        /** a command that helps, or empty */
         fix: string
+        /** a note is no reason to notify anyone */
         severity: 'warning' | 'note'
         sinceAt: number
       }>
     | undefined
+  /** the owner's limits on bandwidth, traffic and GPU power; absent in version 0.2.0 */
   limits?:
     | {
         relayMbps: number
@@ -1087,31 +1417,9 @@ export interface NodeStatus {
         powerLimit: string
       }
     | undefined
-  networkFile?:
-    | {
-        version: number
-        madeAt: number
-        endsAt: number
-        threshold: number
-        keepers: Array<string>
-        seeds: Array<{
-          peer: string
-          address: string
-        }>
-        exclusions: Array<{
-          peer: string
-          why: string
-          untilAt: number
-          isProven: boolean
-        }>
-        withheld?:
-          | {
-              version: number
-              peers: number
-            }
-          | undefined
-      }
-    | undefined
+  /** what the maintainers of an open network have signed */
+  networkFile?: NetworkFile | undefined
+  /** another machine with this node's key; the network sees only one of them */
   twin?:
     | {
         name: string
@@ -1119,28 +1427,41 @@ export interface NodeStatus {
         seenAt: number
       }
     | undefined
+  /** clock skew; absent in version 0.1.0 */
   clock?:
     | {
+        /** `right`: most peers agree with this clock; `own`: most, and at least two, agree on another time; `unclear`: a peer differs and no other can decide; `unknown`: no peer has sent its time */
         verdict: 'right' | 'own' | 'unclear' | 'unknown'
+        /** this clock's skew: negative if it is behind, 0 if it is right */
         aheadMs: number
+        /** number of peers compared */
         compared: number
+        /** peers whose own clock is skewed */
         peers: Array<{
           peer: string
           aheadMs: number
         }>
       }
     | undefined
+  /** absent in version 0.1.0, and in nodes without their own copy of Swarm */
   installed?:
     | {
+        /** the clone or package from which the node was started */
         folder: string
+        /** the running version, with its commit */
         running: string
+        /** the version now in `folder`, if it differs */
         newer?: string | undefined
       }
     | undefined
+  /** this node's reputation; absent in version 0.2.0 */
   standing?:
     | {
+        /** all compute that this machine has provided, in time of the reference GPU */
         gaveMs: number
+        /** how much it can use with priority over strangers */
         roomMs: number
+        /** number of providers that give it this priority */
         providers: number
       }
     | undefined
@@ -1148,7 +1469,8 @@ export interface NodeStatus {
 
 /** Every operation of the API by its method and path: what it takes, and what it answers. */
 export interface Operations {
-  /** The settings this node was started with, and the source of each */
+  /** Get the node's identity, addresses, reachability and offered resources */ 'GET /v1/status': { answer: NodeStatus }
+  /** Get the settings that the node started with, and the source of each */
   'GET /v1/settings': {
     answer: {
       settings: Array<{
@@ -1162,9 +1484,7 @@ export interface Operations {
       }>
     }
   }
-  /** Identity, addresses and reachability of this node, and what it offers */
-  'GET /v1/status': { answer: NodeStatus }
-  /** Known and connected peers */
+  /** List known and connected peers */
   'GET /v1/peers': {
     answer: {
       peers: Array<{
@@ -1178,22 +1498,24 @@ export interface Operations {
       }>
     }
   }
-  /** Prometheus metrics */
+  /** Get Prometheus metrics */
   'GET /v1/metrics': { answer: AsyncIterable<Uint8Array> }
-  /** An unencrypted snapshot of the database, for `swarm backup`; its format may change */
+  /** Get an unencrypted snapshot of the database, for `swarm backup`. Its format may change */
   'GET /v1/store': { answer: AsyncIterable<Uint8Array> }
-  /** Live events, as server-sent events */
+  /** Stream live events as server-sent events */
   'GET /v1/events': {
     query?: { job?: string | undefined; sinceAt?: string | undefined }
     answer: AsyncIterable<Uint8Array>
   }
-  /** Open this node's dashboard on loopback; the URL works once */
+  /** Get the OpenAPI description of this API */
+  'GET /openapi.json': { answer: {} }
+  /** Serve the dashboard on loopback and return a single-use URL */
   'POST /v1/dashboard': {
     answer: {
       url: string
     }
   }
-  /** Expose the dashboard to phones and other machines at this address, with TLS; they can view, pause and stop */
+  /** Serve the dashboard to other devices at `host`, with TLS. Those devices can only view, pause and stop */
   'PUT /v1/dashboard/network': {
     body: {
       host: string
@@ -1203,13 +1525,13 @@ export interface Operations {
       fingerprint: string
     }
   }
-  /** Stop exposing the dashboard to other machines */
+  /** Turn off remote access to the dashboard */
   'DELETE /v1/dashboard/network': {
     answer: {
       closed: boolean
     }
   }
-  /** Stop this node */
+  /** Shut down the node gracefully */
   'POST /v1/shutdown': {
     body: {
       force: boolean
@@ -1219,7 +1541,7 @@ export interface Operations {
       stopping: boolean
     }
   }
-  /** Stop accepting new jobs and let hosted jobs finish */
+  /** Stop accepting other people's jobs, and let running ones finish until `deadlineMs`. `stop` then shuts down the node */
   'POST /v1/drain': {
     body: {
       deadlineMs?: number | undefined
@@ -1228,40 +1550,79 @@ export interface Operations {
     }
     answer: ProviderState
   }
-  /** Search the network for providers */
+  /** Stop accepting other people's jobs for `forMs`. `now` also stops running jobs */
+  'POST /v1/provider/pause': {
+    body: {
+      forMs?: number | undefined
+      now?: boolean | undefined
+    }
+    answer: ProviderState
+  }
+  /** List the jobs that ran here between `fromAt` and `toAt`, with their requester and resource usage, and the hosts contacted for them */
+  'GET /v1/provider/history': {
+    query?: { fromAt?: number | undefined; toAt?: number | undefined }
+    answer: {
+      jobs: Array<{
+        job: string
+        name: string
+        requester: string
+        /** such as `succeeded` */
+        cause: string
+        attempt: number
+        startedAt: number
+        endedAt: number
+        /** duration of the lease, without the time that it was suspended */
+        ranMs: number
+        /** in millionths of a credit */
+        amountMicro: number
+        /** GPU models; empty for a CPU-only job */
+        gpus: Array<string>
+        cpuMs?: number | undefined
+        memoryMib?: number | undefined
+        diskMib?: number | undefined
+        receivedBytes?: number | undefined
+        sentBytes?: number | undefined
+        /** the requester's name, if a friend */
+        friend?: string | undefined
+      }>
+      hosts?:
+        | Array<{
+            job: string
+            requester: string
+            host: string
+            attempt: number
+            firstAt: number
+            receivedBytes: number
+            sentBytes: number
+            friend?: string | undefined
+          }>
+        | undefined
+    }
+  }
+  /** Count the jobs of the last `days` that this machine could have run at a lower price */
+  'GET /v1/provider/missed': {
+    query?: { days?: number | undefined }
+    answer: {
+      jobs: number
+      /** the highest price per GPU hour that one would have paid, in millionths of a credit */
+      bestMicro: number
+    }
+  }
+  /** Stop another user's job on this machine, after it has had time to save its work */
+  'POST /v1/provider/end': {
+    body: {
+      job: string
+    }
+    answer: {
+      ending: Array<string>
+    }
+  }
+  /** Accept jobs again after a pause or a drain */
+  'POST /v1/provider/resume': { answer: ProviderState }
+  /** Search for providers by querying the nodes that store their advertisements */
   'POST /v1/providers/search': {
     body: {
-      needs: {
-        nodes: number
-        sync?: 'compressed' | 'local' | undefined
-        cpus: number
-        memoryMib: number
-        region: string
-        maxPriceMicroPerGpuHour: number
-        acceptClaimed: boolean
-        forget?: boolean | undefined
-        isolation?: string | undefined
-        ray: string
-        python: string
-        termMs: number
-        durationMs: number
-        gpus?:
-          | {
-              models: Array<string>
-              minMemoryGb: number
-              maxMemoryGb: number
-              count: number
-              minDriver?: string | undefined
-              minCuda?: string | undefined
-              minCompute?: string | undefined
-            }
-          | undefined
-        /** whether a job without GPUs may share a machine with other jobs */
-        packed?: boolean | undefined
-        perNode?: boolean | undefined
-        egress?: '' | 'internet' | undefined
-        minNodes?: number | undefined
-      }
+      needs: JobNeeds
       limit?: number | undefined
       measure?: boolean | undefined
     }
@@ -1278,39 +1639,26 @@ export interface Operations {
           name: string
           region: string
           units: Array<Unit>
-          versions: {
-            swarm: string
-            ray: string
-            python: string
-            arch: string
-            driver?: string | undefined
-            cuda?: string | undefined
-            libc?: string | undefined
-            dataFiles?: string | undefined
-            sandbox?: string | undefined
-            lacks?: string | undefined
-            pythons?: Array<string> | undefined
-            features?: Array<string> | undefined
-            indexes?: boolean | undefined
-            mixedArch?: boolean | undefined
-            hub?: boolean | undefined
-            images?: boolean | undefined
-            forgets?: boolean | undefined
-            relayCommit?: boolean | undefined
-          }
+          versions: Versions
           addrs: Array<string>
           notes: Record<string, string>
         }
         issuedAt: number
         self: boolean
+        /** this node's experience with it, if any and if requested */
         known?:
           | {
+              /** this node's jobs that ran there */
               jobs: number
+              /** how many of them ended because of the provider */
               lost: number
+              /** the unit time that they used */
               unitMs: number
+              /** throughput relative to other providers with the same GPUs, if known */
               speed?: number | undefined
             }
           | undefined
+        /** this node's benchmark of its units */
         measured?:
           | {
               at: number
@@ -1318,6 +1666,7 @@ export interface Operations {
               teraflops: number
             }
           | undefined
+        /** it leased a unit twice at once; `proof` is base64, for the network maintainers */
         broken?:
           | {
               peer: string
@@ -1328,8 +1677,11 @@ export interface Operations {
               proof: string
             }
           | undefined
+        /** the friend who owns this machine */
         friend?: string | undefined
+        /** what this node can use there with priority over strangers, in time of the reference GPU */
         roomMs?: number | undefined
+        /** set for a pool, whose advert describes one provider; `freeUnits` includes those it could start */
         pool?:
           | {
               max: number
@@ -1339,21 +1691,24 @@ export interface Operations {
               problem?: string | undefined
             }
           | undefined
+        /** the pool in this result that started this provider and counts it */
         poolOf?: string | undefined
       }>
       seen: number
       matched: number
+      /** if no provider matches: the reasons, and how many providers each excluded */
       unfit: Array<{
         code: string
         count: number
         example: string
       }>
+      /** a sentence for each node that stores adverts and could not be queried */
       failed: Array<string>
     }
   }
-  /** What this node offers, and its leases */
+  /** Get this node's offered resources and leases */
   'GET /v1/provider': { answer: ProviderState }
-  /** Change what this node offers */
+  /** Change what this node offers. `save` persists the change across restarts */
   'PATCH /v1/provider': {
     body: {
       offering?: boolean | undefined
@@ -1372,108 +1727,213 @@ export interface Operations {
     }
     answer: ProviderState
   }
-  /** Current and last-day utilization of this machine's GPUs, CPU cores and memory, by any process */
+  /** Get this machine's total utilization, now and over the last day */
   'GET /v1/provider/usage': {
     answer: {
-      meters: Array<{
-        unit: string
-        model: string
-        memoryTotalMib?: number | undefined
-        now: {
-          utilisationPct?: number | undefined
-          memoryMib?: number | undefined
-          temperatureC?: number | undefined
-          powerW?: number | undefined
-        }
-        mean: {
-          utilisationPct?: number | undefined
-          memoryMib?: number | undefined
-          temperatureC?: number | undefined
-          powerW?: number | undefined
-        }
-        peak: {
-          utilisationPct?: number | undefined
-          memoryMib?: number | undefined
-          temperatureC?: number | undefined
-          powerW?: number | undefined
-        }
-        series?:
-          | {
-              startAt: number
-              everyMs: number
-              utilisationPct?: Array<number | null> | undefined
-              memoryMib?: Array<number | null> | undefined
-              temperatureC?: Array<number | null> | undefined
-              powerW?: Array<number | null> | undefined
-            }
-          | undefined
-      }>
+      meters: Array<UsageMeter>
     }
   }
-  /** Pause accepting new jobs for some time */
-  'POST /v1/provider/pause': {
-    body: {
-      forMs?: number | undefined
-      now?: boolean | undefined
-    }
-    answer: ProviderState
-  }
-  /** Jobs hosted on this machine from `fromAt` to `toAt`, with their requesters and usage */
-  'GET /v1/provider/history': {
-    query?: { fromAt?: number | undefined; toAt?: number | undefined }
+  /** Get this node's copy of the network file: the bootstrap nodes and rules that the maintainers signed */
+  'GET /v1/network-file': {
     answer: {
-      jobs: Array<{
-        job: string
+      file: string
+    }
+  }
+  /** Submit a newer network file, which the node passes to its peers */
+  'POST /v1/network-file': {
+    body: {
+      file: string
+    }
+    answer: NetworkFile
+  }
+  /** List friends (who can run jobs here), bans and unused invitations */
+  'GET /v1/people': {
+    answer: {
+      friends: Array<Friend>
+      bans: Array<{
+        /** a friend's name, or else a peer ID */
         name: string
-        requester: string
-        cause: string
-        attempt: number
-        startedAt: number
-        endedAt: number
-        ranMs: number
-        amountMicro: number
-        friend?: string | undefined
-        gpus: Array<string>
-        cpuMs?: number | undefined
-        memoryMib?: number | undefined
-        diskMib?: number | undefined
-        receivedBytes?: number | undefined
-        sentBytes?: number | undefined
+        /** all machines of that person, including those added later */
+        peers: Array<string>
+        sinceAt: number
       }>
-      hosts?:
-        | Array<{
-            job: string
-            requester: string
-            host: string
-            attempt: number
-            firstAt: number
-            receivedBytes: number
-            sentBytes: number
-            friend?: string | undefined
-          }>
-        | undefined
+      invitations: Array<{
+        name: string
+        createdAt: number
+        expiresAt: number
+      }>
     }
   }
-  /** Jobs in the last `days` that this machine could have run at a lower price */
-  'GET /v1/provider/missed': {
-    query?: { days?: number | undefined }
-    answer: {
-      jobs: number
-      bestMicro: number
-    }
-  }
-  /** Stop one hosted job; it can save a checkpoint first */
-  'POST /v1/provider/end': {
+  /** Create an invitation for one of a friend's machines */
+  'POST /v1/people/invitations': {
     body: {
-      job: string
+      name: string
+      expiresAt: number
     }
     answer: {
-      ending: Array<string>
+      invitation: string
     }
   }
-  /** Resume accepting jobs after a pause or a drain */
-  'POST /v1/provider/resume': { answer: ProviderState }
-  /** Run a program, with the fields of a job file; paths in it are relative to `folder` */
+  /** Accept a friend's invitation, so that each of you can run jobs on the other's machine */
+  'POST /v1/people/friends': {
+    body: {
+      invitation: string
+      name?: string | undefined
+    }
+    answer: Friend
+  }
+  /** Remove a friend and stop accepting their jobs */
+  'DELETE /v1/people/friends/:who': { params: { who: string }; answer: Friend }
+  /** Ban a person or a peer ID, overriding all other permissions. `endJobs` also stops their running jobs */
+  'POST /v1/people/bans': {
+    body: {
+      who: string
+      endJobs?: boolean | undefined
+    }
+    answer: {
+      ban: {
+        /** a friend's name, or else a peer ID */
+        name: string
+        /** all machines of that person, including those added later */
+        peers: Array<string>
+        sinceAt: number
+      }
+      /** their jobs that run here */
+      running: Array<string>
+      /** their revoked API keys and invitations to services */
+      withdrawn: Array<string>
+    }
+  }
+  /** Lift a ban */
+  'DELETE /v1/people/bans/:who': {
+    params: { who: string }
+    answer: {
+      /** a friend's name, or else a peer ID */
+      name: string
+      /** all machines of that person, including those added later */
+      peers: Array<string>
+      sinceAt: number
+    }
+  }
+  /** List the other machines that you have marked as your own */
+  'GET /v1/people/own': {
+    answer: {
+      machines: Array<{
+        peer: string
+        friend?: string | undefined
+      }>
+    }
+  }
+  /** Mark a peer ID or a friend's current machines as your own */
+  'PUT /v1/people/own/:who': {
+    params: { who: string }
+    answer: {
+      machines: Array<{
+        peer: string
+        friend?: string | undefined
+      }>
+    }
+  }
+  /** Stop counting a machine as your own */
+  'DELETE /v1/people/own/:who': {
+    params: { who: string }
+    answer: {
+      machines: Array<{
+        peer: string
+        friend?: string | undefined
+      }>
+    }
+  }
+  /** Get the setting `only`: the providers that may see your jobs. It is empty until you choose */
+  'GET /v1/privacy': {
+    answer: {
+      only: string
+    }
+  }
+  /** Change and save the setting `only`; it applies to new jobs */
+  'PUT /v1/privacy': {
+    body: {
+      only: string
+    }
+    answer: {
+      only: string
+    }
+  }
+  /** Find out what strangers may receive of jobs without `only`. It sends nothing */
+  'POST /v1/privacy/check': {
+    body: {
+      /** the caller's SWARM_ONLY; the check fails if the node would ignore it */
+      callerOnly?: string | undefined
+      jobs: Array<{
+        variables?: Array<string> | undefined
+        data?:
+          | Array<{
+              name: string
+              path?: string | undefined
+            }>
+          | undefined
+        inputs?: Array<string> | undefined
+        from?: string | undefined
+      }>
+    }
+    answer: {
+      warning?: string | undefined
+    }
+  }
+  /** List join tokens and their machines */
+  'GET /v1/people/tokens': {
+    answer: {
+      tokens: Array<JoinToken>
+    }
+  }
+  /** Create a reusable token with which machines join as your providers */
+  'POST /v1/people/tokens': {
+    body: {
+      expiresAt: number
+      mine?: boolean | undefined
+    }
+    answer: {
+      id: string
+      token: string
+      warnings: Array<string>
+    }
+  }
+  /** Revoke a join token by its ID, and remove its machines */
+  'DELETE /v1/people/tokens/:who': {
+    params: { who: string }
+    answer: {
+      token: JoinToken
+      /** machines that were unreachable */
+      untold: Array<string>
+    }
+  }
+  /** List the project keys that let CI use your friends' machines */
+  'GET /v1/people/projects': {
+    answer: {
+      projects: Array<ProjectKey>
+    }
+  }
+  /** Create a key that lets a project's ephemeral machines use friends' machines, within limits */
+  'POST /v1/people/projects': {
+    body: {
+      name: string
+      unitMs: number
+      endsAt: number
+    }
+    answer: {
+      key: string
+    }
+  }
+  /** Revoke a project's key */
+  'DELETE /v1/people/projects/:who': {
+    params: { who: string }
+    answer: {
+      project: ProjectKey
+      /** machines that have not been notified yet */
+      untold: Array<string>
+    }
+  }
+  /** Run a program. `job` has the fields of a job file, with paths relative to `folder` */
   'POST /v1/run/job': {
     body: {
       folder: string
@@ -1482,34 +1942,11 @@ export interface Operations {
       imports?: Array<string> | undefined
       callerPython?: string | undefined
     }
-    answer: {
-      job: string
-      archive: {
-        sha256: string
-        sizeBytes: number
-        files: number
-        uploadWarnings?: Array<string> | undefined
-        leftOut: Array<string>
-      }
-      restrictedBy?: Array<string> | undefined
-      image?:
-        | {
-            name: string
-            sizeBytes: number
-            isPrivate?: true | undefined
-          }
-        | undefined
-      apt?:
-        | {
-            name: string
-            count: number
-            sizeBytes: number
-          }
-        | undefined
+    answer: SubmittedJob & {
       output: string
     }
   }
-  /** Run a program over many inputs, with the fields of a job file; paths are relative to `folder` */
+  /** Run a map from the fields of a job file, over `inputs` written as you would type them in `folder` */
   'POST /v1/run/map': {
     body: {
       folder: string
@@ -1523,11 +1960,12 @@ export interface Operations {
     }
     answer: MapState
   }
-  /** Start a study, with the fields of a study file; paths are relative to `folder` */
+  /** Start a study from the fields of a study file */
   'POST /v1/run/study': {
     body: {
       /** The name of the study. Running a file with the same name resumes it. */
       name: string
+      /** The program and resources of a trial, as in a job file. Each trial is a job on one provider. */
       job: TrialJob
       /** The search space: hyperparameters by name. */
       space: Record<
@@ -1602,7 +2040,7 @@ export interface Operations {
     }
     answer: StudyState
   }
-  /** Serve a model by its name, or a program, with the fields of job and service files */
+  /** Serve a `model` by name, or a program, from the fields of a service file */
   'POST /v1/run/service': {
     body: {
       folder: string
@@ -1610,6 +2048,7 @@ export interface Operations {
       name?: string | undefined
       /** a Hugging Face model name, such as hf:Qwen/Qwen3-0.6B */
       model?: string | undefined
+      /** the program and requirements of a replica, as in a job file */
       job?: ReplicaJob | undefined
       /** The number of replicas, or a minimum and maximum for autoscaling. Default: 1. */
       replicas?:
@@ -1640,7 +2079,7 @@ export interface Operations {
     }
     answer: ServiceState
   }
-  /** Jobs that this node requested, newest first */
+  /** List this requester's jobs, newest first: by default the last 1,000, plus all from the last week. Filter with `limit`, `state`, `sinceAt`, `name`, `text` (matches the name or command) and `id` (a prefix). For the next page, pass the response's `next` as `?before=` */
   'GET /v1/jobs': {
     query?: {
       limit?: string | undefined
@@ -1654,59 +2093,17 @@ export interface Operations {
     }
     answer: {
       jobs: Array<JobState>
+      /** set if older jobs match too: pass it as `before` for the next page */
       next?: string | undefined
     }
   }
-  /** Pack, journal and offer a job */
+  /** Submit a job: pack it, record it in the journal and offer it to providers */
   'POST /v1/jobs': {
-    body: {
-      only?: string | undefined
-      image?: string | undefined
-      apt?: string | undefined
-      setup?: string | undefined
-      setupInputs?: string | Array<string> | undefined
-      volume?: string | Array<string> | undefined
-      prefer?: 'fast' | 'cheap' | undefined
-      doneBy?: number | undefined
-      family?: string | undefined
+    body: ProgramJob & {
       waitMs: number
-      maxRestarts?: number | undefined
       replaceSlow?: boolean | undefined
       result?: 'here' | 'provider' | 'both' | undefined
-      note?: string | undefined
       name: string
-      needs: {
-        nodes: number
-        sync?: 'compressed' | 'local' | undefined
-        cpus: number
-        memoryMib: number
-        region: string
-        maxPriceMicroPerGpuHour: number
-        acceptClaimed: boolean
-        forget?: boolean | undefined
-        isolation?: string | undefined
-        ray: string
-        python: string
-        termMs: number
-        durationMs: number
-        gpus?:
-          | {
-              models: Array<string>
-              minMemoryGb: number
-              maxMemoryGb: number
-              count: number
-              minDriver?: string | undefined
-              minCuda?: string | undefined
-              minCompute?: string | undefined
-            }
-          | undefined
-        /** whether a job without GPUs may share a machine with other jobs */
-        packed?: boolean | undefined
-        perNode?: boolean | undefined
-        egress?: '' | 'internet' | undefined
-        minNodes?: number | undefined
-      }
-      command: Array<string>
       source:
         | {
             dir: string
@@ -1725,60 +2122,7 @@ export interface Operations {
         | undefined
       dryRun: boolean
       confirm: boolean
-      requirements?: string | undefined
-      packages?:
-        | {
-            text: string
-            python?: string | undefined
-            conda?:
-              | {
-                  name?: string | undefined
-                  lock?:
-                    | {
-                        path: string
-                        python?: string | undefined
-                      }
-                    | undefined
-                  specs: Array<string>
-                  pip: Array<string>
-                  variables: Record<string, string>
-                  replaced: Array<string>
-                  usesRay: boolean
-                  isRequired: boolean
-                }
-              | undefined
-            lostConda?: boolean | undefined
-            raylessImports?: Array<string> | undefined
-            isOptional?: boolean | undefined
-            changes?: Array<string> | undefined
-            otherPythons?: Array<string> | undefined
-          }
-        | undefined
-      project?:
-        | {
-            version?: string | undefined
-          }
-        | undefined
-      modulesIn?: Array<string> | undefined
-      data?:
-        | Array<{
-            name: string
-            path?: string | undefined
-            hub?: string | undefined
-          }>
-        | undefined
       after?: Array<string> | undefined
-      times?:
-        | {
-            bidsMs?: number | undefined
-            prepareMs?: number | undefined
-            startMs?: number | undefined
-            orphanMs?: number | undefined
-            graceMs?: number | undefined
-            holdMs?: number | undefined
-            retentionMs?: number | undefined
-          }
-        | undefined
       recipe?:
         | {
             flags: Record<string, string | boolean | Array<string>>
@@ -1790,33 +2134,9 @@ export interface Operations {
       notify?: Array<string> | undefined
       marksStderr?: boolean | undefined
     }
-    answer: {
-      job: string
-      archive: {
-        sha256: string
-        sizeBytes: number
-        files: number
-        uploadWarnings?: Array<string> | undefined
-        leftOut: Array<string>
-      }
-      restrictedBy?: Array<string> | undefined
-      image?:
-        | {
-            name: string
-            sizeBytes: number
-            isPrivate?: true | undefined
-          }
-        | undefined
-      apt?:
-        | {
-            name: string
-            count: number
-            sizeBytes: number
-          }
-        | undefined
-    }
+    answer: SubmittedJob
   }
-  /** Estimate a program's run time and start delay from earlier runs, without contacting providers */
+  /** Estimate the run time and start delay of `command` on `nodes` machines with `gpus` GPUs of model `gpu`. Uses earlier runs and contacts no other node */
   'POST /v1/jobs/forecast': {
     body: {
       command: Array<string>
@@ -1826,6 +2146,7 @@ export interface Operations {
       bytes?: number | undefined
     }
     answer: {
+      /** the run time; absent if no earlier run of the program succeeded */
       run?:
         | {
             ms: number
@@ -1834,19 +2155,20 @@ export interface Operations {
             spread?: number | undefined
           }
         | undefined
+      /** time from submission to the program's start; absent until this node has started a job */
       startMs?: number | undefined
     }
   }
-  /** Why a job failed and what to try, as lines of text */
+  /** Get a job's status */
+  'GET /v1/jobs/:job': { params: { job: string }; answer: JobState }
+  /** Explain why a job has not succeeded and how to fix it. `lines` has the text that `swarm run` prints */
   'GET /v1/jobs/:job/advice': {
     params: { job: string }
     answer: {
       lines: Array<string>
     }
   }
-  /** State of a job */
-  'GET /v1/jobs/:job': { params: { job: string }; answer: JobState }
-  /** The submission of a job, without the values of environment variables */
+  /** Get the options that a job was submitted with, without the values of environment variables */
   'GET /v1/jobs/:job/submission': {
     params: { job: string }
     answer: {
@@ -1859,398 +2181,22 @@ export interface Operations {
       archive: string
     }
   }
-  /** Events, spans and receipts of a job */
+  /** Get a job's full event history: events, spans and receipts */
   'GET /v1/jobs/:job/story': {
     params: { job: string }
-    answer: {
-      view: JobState
-      events: Array<NodeEvent>
-      spans: Array<{
-        step: string
-        node: string
-        startMs: number
-        ms: number
-      }>
+    answer: JobTimeline & {
       receipts: Array<Receipt>
-      data: Array<{
-        name: string
-        path: string
-        sizeBytes: number
-        members: Array<{
-          peer: string
-          name: string
-          progress?:
-            | {
-                name: string
-                sizeBytes: number
-                haveBytes: number
-                cachedBytes: number
-                fetchedBytes: number
-                fromMembersBytes: number
-                state: 'coming' | 'complete' | 'failed' | 'stopped'
-              }
-            | undefined
-        }>
-      }>
-      network?:
-        | {
-            paths: Array<{
-              attempt: number
-              peer: string
-              pair: {
-                peer: string
-                state: 'searching' | 'up' | 'failed'
-                foundMs?: number | undefined
-                receiveMbps?: number | undefined
-                used?: number | undefined
-                why: string
-                streams?: 'tls' | 'libp2p' | undefined
-                mtu: number
-                candidates: Array<{
-                  kind: 'lan' | 'public' | 'mapped' | 'relay'
-                  address: string
-                  port: number
-                  relay?: string | undefined
-                  relayName?: string | undefined
-                  rttMs?: number | undefined
-                  loss?: number | undefined
-                  mtu?: number | undefined
-                }>
-              }
-            }>
-            untold: Array<{
-              attempt: number
-              peer: string
-              reason: string
-            }>
-          }
-        | undefined
-      usage?:
-        | Array<{
-            peer: string
-            meters: Array<{
-              unit: string
-              model: string
-              memoryTotalMib?: number | undefined
-              now: {
-                utilisationPct?: number | undefined
-                memoryMib?: number | undefined
-                temperatureC?: number | undefined
-                powerW?: number | undefined
-              }
-              mean: {
-                utilisationPct?: number | undefined
-                memoryMib?: number | undefined
-                temperatureC?: number | undefined
-                powerW?: number | undefined
-              }
-              peak: {
-                utilisationPct?: number | undefined
-                memoryMib?: number | undefined
-                temperatureC?: number | undefined
-                powerW?: number | undefined
-              }
-              series?:
-                | {
-                    startAt: number
-                    everyMs: number
-                    utilisationPct?: Array<number | null> | undefined
-                    memoryMib?: Array<number | null> | undefined
-                    temperatureC?: Array<number | null> | undefined
-                    powerW?: Array<number | null> | undefined
-                  }
-                | undefined
-            }>
-            stepTimes?:
-              | {
-                  rank: number
-                  world: number
-                  strategy: 'ddp' | 'compressed' | 'local' | 'pipeline' | 'other'
-                  gradientBytes: number
-                  isStarting: boolean
-                  total: {
-                    steps: number
-                    computeMs: number
-                    waitMs: number
-                    sentBytes: number
-                  }
-                  recent: {
-                    steps: number
-                    computeMs: number
-                    waitMs: number
-                    sentBytes: number
-                  }
-                  current: {
-                    steps: number
-                    computeMs: number
-                    waitMs: number
-                    sentBytes: number
-                  }
-                  medianComputeMs: number
-                }
-              | undefined
-          }>
-        | undefined
-      idle?:
-        | {
-            reason: 'data' | 'behind' | 'unused' | 'cpu' | 'unknown'
-            peers: Array<string>
-            busy: Array<string>
-            idleMs: number
-            dataPct?: number | undefined
-          }
-        | undefined
     }
   }
-  /** Bytes of the log, starting at an offset */
+  /** Get a job's timeline: its event history without messages, reports and receipts. For a long job, this is much smaller */
+  'GET /v1/jobs/:job/road': { params: { job: string }; answer: JobTimeline }
+  /** Read the log from a byte offset */
   'GET /v1/jobs/:job/logs': {
     params: { job: string }
     query?: { offset?: string | undefined; follow?: 'true' | 'false' | undefined; marks?: 'true' | 'false' | undefined }
     answer: AsyncIterable<Uint8Array>
   }
-  /** Wait until a job reaches a phase */
-  'GET /v1/jobs/:job/wait': {
-    params: { job: string }
-    query?: { until?: 'planned' | 'running' | 'ended' | undefined }
-    answer: JobState
-  }
-  /** Stop a job */
-  'POST /v1/jobs/:job/stop': { params: { job: string }; answer: JobState }
-  /** Accept or decline a plan */
-  'POST /v1/jobs/:job/confirm': {
-    params: { job: string }
-    body: {
-      accept: boolean
-    }
-    answer: JobState
-  }
-  /** Replace a provider, now or after the next write to the job storage */
-  'POST /v1/jobs/:job/replace': {
-    params: { job: string }
-    body: {
-      provider: string
-      now?: boolean | undefined
-    }
-    answer: JobState
-  }
-  /** Result of a finished job */
-  'POST /v1/jobs/:job/result': {
-    params: { job: string }
-    body: {
-      output?: string | undefined
-      uploadTo?:
-        | {
-            url: string
-          }
-        | undefined
-    }
-    answer: {
-      job: string
-      output: string
-      log: string
-      upload?:
-        | {
-            url: string
-            endpoint?: string | undefined
-            problem?: string | undefined
-            files?: number | undefined
-            sizeBytes?: number | undefined
-            skipped?: Array<string> | undefined
-          }
-        | undefined
-      outcome: Outcome
-      packageChanges?: Array<string> | undefined
-      providers: Array<{
-        peer: string
-        name: string
-        folder: string
-        reason: string
-        sizeBytes: number
-        missing: boolean
-        leftBehind?: string | undefined
-        keptUntilAt?: number | undefined
-        downloadedTo?: string | undefined
-      }>
-    }
-  }
-  /** Open the job's Ray dashboard on loopback */
-  'POST /v1/jobs/:job/dashboard': {
-    params: { job: string }
-    answer: {
-      url: string
-      page: string
-    }
-  }
-  /** Close the job's Ray dashboard */
-  'DELETE /v1/jobs/:job/dashboard': {
-    params: { job: string }
-    answer: {
-      closed: boolean
-    }
-  }
-  /** Forward local ports to a running job while this request is open, and stream their status */
-  'POST /v1/jobs/:job/forward': {
-    params: { job: string }
-    body: {
-      ports: Array<{
-        port: number
-        rank?: number | undefined
-        local?: number | undefined
-      }>
-    }
-    answer: AsyncIterable<Uint8Array>
-  }
-  /** Open the JupyterLab of a `swarm notebook` on loopback */
-  'POST /v1/jobs/:job/notebook': {
-    params: { job: string }
-    answer: {
-      url: string
-      page: string
-    }
-  }
-  /** The timeline of a job, without messages, reports and receipts, which make up most of a long one */
-  'GET /v1/jobs/:job/road': {
-    params: { job: string }
-    answer: {
-      view: JobState
-      events: Array<NodeEvent>
-      spans: Array<{
-        step: string
-        node: string
-        startMs: number
-        ms: number
-      }>
-      data: Array<{
-        name: string
-        path: string
-        sizeBytes: number
-        members: Array<{
-          peer: string
-          name: string
-          progress?:
-            | {
-                name: string
-                sizeBytes: number
-                haveBytes: number
-                cachedBytes: number
-                fetchedBytes: number
-                fromMembersBytes: number
-                state: 'coming' | 'complete' | 'failed' | 'stopped'
-              }
-            | undefined
-        }>
-      }>
-      network?:
-        | {
-            paths: Array<{
-              attempt: number
-              peer: string
-              pair: {
-                peer: string
-                state: 'searching' | 'up' | 'failed'
-                foundMs?: number | undefined
-                receiveMbps?: number | undefined
-                used?: number | undefined
-                why: string
-                streams?: 'tls' | 'libp2p' | undefined
-                mtu: number
-                candidates: Array<{
-                  kind: 'lan' | 'public' | 'mapped' | 'relay'
-                  address: string
-                  port: number
-                  relay?: string | undefined
-                  relayName?: string | undefined
-                  rttMs?: number | undefined
-                  loss?: number | undefined
-                  mtu?: number | undefined
-                }>
-              }
-            }>
-            untold: Array<{
-              attempt: number
-              peer: string
-              reason: string
-            }>
-          }
-        | undefined
-      usage?:
-        | Array<{
-            peer: string
-            meters: Array<{
-              unit: string
-              model: string
-              memoryTotalMib?: number | undefined
-              now: {
-                utilisationPct?: number | undefined
-                memoryMib?: number | undefined
-                temperatureC?: number | undefined
-                powerW?: number | undefined
-              }
-              mean: {
-                utilisationPct?: number | undefined
-                memoryMib?: number | undefined
-                temperatureC?: number | undefined
-                powerW?: number | undefined
-              }
-              peak: {
-                utilisationPct?: number | undefined
-                memoryMib?: number | undefined
-                temperatureC?: number | undefined
-                powerW?: number | undefined
-              }
-              series?:
-                | {
-                    startAt: number
-                    everyMs: number
-                    utilisationPct?: Array<number | null> | undefined
-                    memoryMib?: Array<number | null> | undefined
-                    temperatureC?: Array<number | null> | undefined
-                    powerW?: Array<number | null> | undefined
-                  }
-                | undefined
-            }>
-            stepTimes?:
-              | {
-                  rank: number
-                  world: number
-                  strategy: 'ddp' | 'compressed' | 'local' | 'pipeline' | 'other'
-                  gradientBytes: number
-                  isStarting: boolean
-                  total: {
-                    steps: number
-                    computeMs: number
-                    waitMs: number
-                    sentBytes: number
-                  }
-                  recent: {
-                    steps: number
-                    computeMs: number
-                    waitMs: number
-                    sentBytes: number
-                  }
-                  current: {
-                    steps: number
-                    computeMs: number
-                    waitMs: number
-                    sentBytes: number
-                  }
-                  medianComputeMs: number
-                }
-              | undefined
-          }>
-        | undefined
-      idle?:
-        | {
-            reason: 'data' | 'behind' | 'unused' | 'cpu' | 'unknown'
-            peers: Array<string>
-            busy: Array<string>
-            idleMs: number
-            dataPct?: number | undefined
-          }
-        | undefined
-    }
-  }
-  /** Metrics that the program reported over time, in at most 1,000 points */
+  /** Get the metrics that the program reported over time, in at most 1,000 points */
   'GET /v1/jobs/:job/reports': {
     params: { job: string }
     answer: {
@@ -2270,7 +2216,30 @@ export interface Operations {
         | undefined
     }
   }
-  /** Resubmit a job from `swarm run`, with any changes in `flags` */
+  /** List the downloaded result files, by provider */
+  'GET /v1/jobs/:job/files': {
+    params: { job: string }
+    answer: {
+      folders: Array<{
+        peer: string
+        name: string
+        folder: string
+        reason: string
+        files: Array<{
+          path: string
+          sizeBytes: number
+        }>
+        isCut: boolean
+      }>
+    }
+  }
+  /** Read the result file `path` from provider `peer`, or its first `limit` bytes */
+  'GET /v1/jobs/:job/file': {
+    params: { job: string }
+    query: { peer: string; path: string; limit?: string | undefined }
+    answer: AsyncIterable<Uint8Array>
+  }
+  /** Resubmit a `swarm run` job with different `flags` */
   'POST /v1/jobs/:job/again': {
     params: { job: string }
     body: {
@@ -2296,56 +2265,118 @@ export interface Operations {
           >
         | undefined
     }
-    answer: {
-      job: string
-      archive: {
-        sha256: string
-        sizeBytes: number
-        files: number
-        uploadWarnings?: Array<string> | undefined
-        leftOut: Array<string>
-      }
-      restrictedBy?: Array<string> | undefined
-      image?:
+    answer: SubmittedJob
+  }
+  /** Wait until the job reaches the requested state */
+  'GET /v1/jobs/:job/wait': {
+    params: { job: string }
+    query?: { until?: 'planned' | 'running' | 'ended' | undefined }
+    answer: JobState
+  }
+  /** Stop a job */
+  'POST /v1/jobs/:job/stop': { params: { job: string }; answer: JobState }
+  /** Accept or decline a plan */
+  'POST /v1/jobs/:job/confirm': {
+    params: { job: string }
+    body: {
+      accept: boolean
+    }
+    answer: JobState
+  }
+  /** Replace `provider` with another provider, either `now` or after the program next writes to the job storage */
+  'POST /v1/jobs/:job/replace': {
+    params: { job: string }
+    body: {
+      provider: string
+      now?: boolean | undefined
+    }
+    answer: JobState
+  }
+  /** Get a job's result */
+  'POST /v1/jobs/:job/result': {
+    params: { job: string }
+    body: {
+      output?: string | undefined
+      uploadTo?:
         | {
-            name: string
-            sizeBytes: number
-            isPrivate?: true | undefined
-          }
-        | undefined
-      apt?:
-        | {
-            name: string
-            count: number
-            sizeBytes: number
+            url: string
           }
         | undefined
     }
-  }
-  /** The downloaded files of a finished job, by provider */
-  'GET /v1/jobs/:job/files': {
-    params: { job: string }
     answer: {
-      folders: Array<{
+      job: string
+      output: string
+      /** absolute path of the log */
+      log: string
+      /** set if the result goes to a bucket */
+      upload?:
+        | {
+            url: string
+            endpoint?: string | undefined
+            /** why the result is not in the bucket; absent once it is */
+            problem?: string | undefined
+            files?: number | undefined
+            sizeBytes?: number | undefined
+            /** symbolic links that point to no file of the result */
+            skipped?: Array<string> | undefined
+          }
+        | undefined
+      outcome: Outcome
+      /** how the installed packages differ from the project's */
+      packageChanges?: Array<string> | undefined
+      providers: Array<{
         peer: string
         name: string
         folder: string
         reason: string
-        files: Array<{
-          path: string
-          sizeBytes: number
-        }>
-        isCut: boolean
+        sizeBytes: number
+        /** the provider had no result or was unreachable */
+        missing: boolean
+        /** what did not fit of the working directory; the result is complete without it */
+        leftBehind?: string | undefined
+        /** until when the provider keeps the result for later jobs; `folder` is empty if it was not downloaded */
+        keptUntilAt?: number | undefined
+        /** with an empty `folder`: where the result was last downloaded; it may have changed since */
+        downloadedTo?: string | undefined
       }>
     }
   }
-  /** One of these files, or its first `limit` bytes */
-  'GET /v1/jobs/:job/file': {
+  /** Serve the job's Ray dashboard on loopback */
+  'POST /v1/jobs/:job/dashboard': {
     params: { job: string }
-    query: { peer: string; path: string; limit?: string | undefined }
+    answer: {
+      url: string
+      page: string
+    }
+  }
+  /** Close the job's Ray dashboard */
+  'DELETE /v1/jobs/:job/dashboard': {
+    params: { job: string }
+    answer: {
+      closed: boolean
+    }
+  }
+  /** Forward local ports to a running job while the request stays open. Status updates are streamed as server-sent events */
+  'POST /v1/jobs/:job/forward': {
+    params: { job: string }
+    body: {
+      ports: Array<{
+        port: number
+        rank?: number | undefined
+        local?: number | undefined
+      }>
+    }
     answer: AsyncIterable<Uint8Array>
   }
-  /** Receipts of this node */
+  /** Serve the JupyterLab of a `swarm notebook` job on loopback */
+  'POST /v1/jobs/:job/notebook': {
+    params: { job: string }
+    answer: {
+      url: string
+      page: string
+    }
+  }
+  /** List signed usage receipts, newest first. With `?limit=500`, pass the response's `next` as `?after=` for the next page */
   'GET /v1/receipts': {
     query?: {
       job?: string | undefined
@@ -2356,10 +2387,11 @@ export interface Operations {
     }
     answer: {
       receipts: Array<Receipt>
+      /** with `limit`, set if there may be more: pass it as `after` */
       next?: string | undefined
     }
   }
-  /** Usage that this node provided and consumed, in total and by day */
+  /** Get the compute that this node provided and used since `sinceAt`, in total and per day */
   'GET /v1/receipts/sum': {
     query?: { sinceAt?: string | undefined }
     answer: {
@@ -2373,6 +2405,7 @@ export interface Operations {
         unitMs: number
         amountMicro: number
       }
+      /** only days with usage; `at` is the start of the day in local time */
       days: Array<{
         at: number
         gaveMs: number
@@ -2391,19 +2424,72 @@ export interface Operations {
       receipt?: Receipt | undefined
     }
   }
-  /** Named datasets, and the size of the cache */
+  /** Start uploading a job's working directory */
+  'POST /v1/uploads': {
+    answer: {
+      upload: string
+    }
+  }
+  /** Add the file `path`. The body is its content, with no size limit */
+  'PUT /v1/uploads/:upload/file': {
+    params: { upload: string }
+    query: { path: string }
+    body: Uint8Array
+    answer: {
+      added: boolean
+    }
+  }
+  /** Run `command` in the uploaded directory with `swarm run` `flags`, and discard the upload */
+  'POST /v1/uploads/:upload/run': {
+    params: { upload: string }
+    body: {
+      command: Array<string>
+      flags?:
+        | Partial<
+            Record<
+              | 'nodes'
+              | 'minNodes'
+              | 'gpus'
+              | 'cpus'
+              | 'memory'
+              | 'region'
+              | 'maxPrice'
+              | 'acceptClaimed'
+              | 'maxTime'
+              | 'duration'
+              | 'wait'
+              | 'prefer'
+              | 'name'
+              | 'note',
+              string | boolean | null
+            >
+          >
+        | undefined
+      only?: string | undefined
+      forget?: boolean | undefined
+    }
+    answer: SubmittedJob
+  }
+  /** Discard an upload */
+  'DELETE /v1/uploads/:upload': {
+    params: { upload: string }
+    answer: {
+      removed: boolean
+    }
+  }
+  /** Start JupyterLab on a provider, optionally with `gpus` */
+  'POST /v1/notebooks': {
+    body: {
+      gpus?: string | undefined
+      only?: string | undefined
+      forget?: boolean | undefined
+    }
+    answer: SubmittedJob
+  }
+  /** List named datasets and the size of the cache */
   'GET /v1/data': {
     answer: {
-      sets: Array<{
-        name: string
-        path: string
-        problem: string
-        addedAt: number
-        sizeBytes: number
-        files: number
-        state: 'ready' | 'changed' | 'missing'
-        only?: string | undefined
-      }>
+      sets: Array<Dataset>
       cache: {
         usedBytes: number
         maxBytes: number
@@ -2417,15 +2503,8 @@ export interface Operations {
       path: string
       only?: string | undefined
     }
-    answer: {
-      name: string
-      path: string
-      problem: string
-      addedAt: number
-      sizeBytes: number
-      files: number
-      state: 'ready' | 'changed' | 'missing'
-      only?: string | undefined
+    answer: Dataset & {
+      /** jobs submitted before the rule that allow providers which it excludes */
       widerJobs?:
         | Array<{
             job: string
@@ -2435,7 +2514,7 @@ export interface Operations {
         | undefined
     }
   }
-  /** Check files against the rules of datasets before they are copied into a job */
+  /** Check files against the rules of datasets before you send them into a running job */
   'POST /v1/data/admit': {
     body: {
       job: string
@@ -2448,27 +2527,37 @@ export interface Operations {
       paths?: number | undefined
     }
   }
-  /** Set the token for a hub's gated and private models, for this node's own jobs */
-  'PUT /v1/data/hub-token': {
-    body: {
-      token: string
-      hub?: string | undefined
-    }
+  /** Remove the name and the rule of a dataset */
+  'DELETE /v1/data/:name': {
+    params: { name: string }
     answer: {
-      kept: boolean
+      removed: boolean
     }
   }
-  /** Set the login for a private container image, for this node's own jobs */
-  'PUT /v1/data/image-login': {
-    body: {
-      image: string
-      login: string
-    }
+  /** Ask providers for this node's volumes */
+  'GET /v1/volumes': { answer: Volumes }
+  /** Remove a volume from providers, and list what was removed */
+  'DELETE /v1/volumes/:name': { params: { name: string }; query?: { provider?: string | undefined }; answer: Volumes }
+  /** List the dataset names that the audit trail knows */
+  'GET /v1/audit/names': {
     answer: {
-      kept: boolean
+      datasets: Array<{
+        name: string
+      }>
     }
   }
-  /** Set the endpoint and keys for `s3://` URLs, for this node's own jobs */
+  /** List the providers that have had a dataset, with receipts and deletion statements */
+  'GET /v1/audit/data/:name': { params: { name: string }; answer: DatasetTrail }
+  /** Ask providers to delete a dataset and its jobs; answers come later */
+  'POST /v1/audit/data/:name/forget': { params: { name: string }; answer: DatasetTrail }
+  /** List the providers that have had a job, and the state of its deletion */
+  'GET /v1/audit/jobs/:job': {
+    params: { job: string }
+    answer: {
+      holders: Array<DataHolder>
+    }
+  }
+  /** Set the endpoint and keys for `s3://` URLs */
   'PUT /v1/data/buckets/login': {
     body: {
       urls: Array<string>
@@ -2494,190 +2583,33 @@ export interface Operations {
       removed: boolean
     }
   }
-  /** Remove the name and the rule of a dataset */
-  'DELETE /v1/data/:name': {
-    params: { name: string }
+  /** Set the token that the node uses to download private or gated models */
+  'PUT /v1/data/hub-token': {
+    body: {
+      token: string
+      hub?: string | undefined
+    }
     answer: {
-      removed: boolean
+      kept: boolean
     }
   }
-  /** Ask providers for this node's volumes */
-  'GET /v1/volumes': {
+  /** Set the credentials that the node uses to pull a private container image */
+  'PUT /v1/data/image-login': {
+    body: {
+      image: string
+      login: string
+    }
     answer: {
-      volumes: Array<{
-        name: string
-        sizeBytes: number
-        usedAt: number
-        jobs: number
-        peer: string
-        provider: string
-      }>
-      unreachable: Array<{
-        peer: string
-        provider: string
-      }>
+      kept: boolean
     }
   }
-  /** Remove a volume from providers, and list what was removed */
-  'DELETE /v1/volumes/:name': {
-    params: { name: string }
-    query?: { provider?: string | undefined }
-    answer: {
-      volumes: Array<{
-        name: string
-        sizeBytes: number
-        usedAt: number
-        jobs: number
-        peer: string
-        provider: string
-      }>
-      unreachable: Array<{
-        peer: string
-        provider: string
-      }>
-    }
-  }
-  /** List the dataset names that the audit trail knows */
-  'GET /v1/audit/names': {
-    answer: {
-      datasets: Array<{
-        name: string
-      }>
-    }
-  }
-  /** List the providers that have had a dataset, with receipts and deletion statements */
-  'GET /v1/audit/data/:name': {
-    params: { name: string }
-    answer: {
-      name: string
-      sinceAt: number
-      gaps?:
-        | Array<{
-            fromAt: number
-            untilAt: number
-          }>
-        | undefined
-      holders: Array<{
-        peer: string
-        name: string
-        region: string
-        job: string
-        jobName: string
-        reason: string
-        relation: 'mine' | 'friend' | 'stranger' | 'unknown'
-        role: 'member' | 'spare'
-        attempts: Array<number>
-        digest?: string | undefined
-        fromAt: number
-        jobEndedAt?: number | undefined
-        confirmedAt?: number | undefined
-        isFromHistory: boolean
-        deletion: 'not-requested' | 'deferred' | 'open' | 'unable' | 'shared' | 'confirmed'
-        statement?:
-          | {
-              text: string
-              signature: string
-            }
-          | undefined
-        remaining?:
-          | Array<{
-              kind: 'data' | 'environment'
-              digest: string
-              reason: 'other-requester' | 'in-use'
-            }>
-          | undefined
-        receipts: Array<Receipt>
-      }>
-    }
-  }
-  /** Ask providers to delete a dataset and its jobs; answers come later */
-  'POST /v1/audit/data/:name/forget': {
-    params: { name: string }
-    answer: {
-      name: string
-      sinceAt: number
-      gaps?:
-        | Array<{
-            fromAt: number
-            untilAt: number
-          }>
-        | undefined
-      holders: Array<{
-        peer: string
-        name: string
-        region: string
-        job: string
-        jobName: string
-        reason: string
-        relation: 'mine' | 'friend' | 'stranger' | 'unknown'
-        role: 'member' | 'spare'
-        attempts: Array<number>
-        digest?: string | undefined
-        fromAt: number
-        jobEndedAt?: number | undefined
-        confirmedAt?: number | undefined
-        isFromHistory: boolean
-        deletion: 'not-requested' | 'deferred' | 'open' | 'unable' | 'shared' | 'confirmed'
-        statement?:
-          | {
-              text: string
-              signature: string
-            }
-          | undefined
-        remaining?:
-          | Array<{
-              kind: 'data' | 'environment'
-              digest: string
-              reason: 'other-requester' | 'in-use'
-            }>
-          | undefined
-        receipts: Array<Receipt>
-      }>
-    }
-  }
-  /** List the providers that have had a job, and the state of its deletion */
-  'GET /v1/audit/jobs/:job': {
-    params: { job: string }
-    answer: {
-      holders: Array<{
-        peer: string
-        name: string
-        region: string
-        job: string
-        jobName: string
-        reason: string
-        relation: 'mine' | 'friend' | 'stranger' | 'unknown'
-        role: 'member' | 'spare'
-        attempts: Array<number>
-        digest?: string | undefined
-        fromAt: number
-        jobEndedAt?: number | undefined
-        confirmedAt?: number | undefined
-        isFromHistory: boolean
-        deletion: 'not-requested' | 'deferred' | 'open' | 'unable' | 'shared' | 'confirmed'
-        statement?:
-          | {
-              text: string
-              signature: string
-            }
-          | undefined
-        remaining?:
-          | Array<{
-              kind: 'data' | 'environment'
-              digest: string
-              reason: 'other-requester' | 'in-use'
-            }>
-          | undefined
-      }>
-    }
-  }
-  /** All studies of this node */
+  /** List this requester's studies */
   'GET /v1/studies': {
     answer: {
       studies: Array<StudyState>
     }
   }
-  /** Start a study, or resume one with the same settings */
+  /** Start a study, or resume an identical one */
   'POST /v1/studies': {
     body: {
       name: string
@@ -2723,22 +2655,22 @@ export interface Operations {
     }
     answer: StudyState
   }
-  /** State of a study */
+  /** Get a study's status */
   'GET /v1/studies/:study': { params: { study: string }; answer: StudyState }
-  /** Remove a study; its output is kept */
+  /** Remove a study and keep its output */
   'DELETE /v1/studies/:study': {
     params: { study: string }
     answer: {
       removed: boolean
     }
   }
-  /** Wait until a study changes */
+  /** Wait until the study changes */
   'GET /v1/studies/:study/wait': { params: { study: string }; query: { since: string }; answer: StudyState }
   /** Resume a stopped study */
   'POST /v1/studies/:study/resume': { params: { study: string }; answer: StudyState }
   /** Stop a study and its trials */
   'POST /v1/studies/:study/stop': { params: { study: string }; answer: StudyState }
-  /** All pipelines of this node */
+  /** List this node's pipelines */
   'GET /v1/steps': {
     answer: {
       steps: Array<StepsState>
@@ -2753,106 +2685,10 @@ export interface Operations {
       steps: Array<{
         name: string
         after?: Array<string> | undefined
-        job: {
-          only?: string | undefined
-          image?: string | undefined
-          apt?: string | undefined
-          setup?: string | undefined
-          setupInputs?: string | Array<string> | undefined
-          volume?: string | Array<string> | undefined
-          prefer?: 'fast' | 'cheap' | undefined
-          doneBy?: number | undefined
-          family?: string | undefined
+        job: ProgramJob & {
           waitMs: number
-          maxRestarts?: number | undefined
           replaceSlow?: boolean | undefined
           result?: 'here' | 'provider' | 'both' | undefined
-          note?: string | undefined
-          needs: {
-            nodes: number
-            sync?: 'compressed' | 'local' | undefined
-            cpus: number
-            memoryMib: number
-            region: string
-            maxPriceMicroPerGpuHour: number
-            acceptClaimed: boolean
-            forget?: boolean | undefined
-            isolation?: string | undefined
-            ray: string
-            python: string
-            termMs: number
-            durationMs: number
-            gpus?:
-              | {
-                  models: Array<string>
-                  minMemoryGb: number
-                  maxMemoryGb: number
-                  count: number
-                  minDriver?: string | undefined
-                  minCuda?: string | undefined
-                  minCompute?: string | undefined
-                }
-              | undefined
-            /** whether a job without GPUs may share a machine with other jobs */
-            packed?: boolean | undefined
-            perNode?: boolean | undefined
-            egress?: '' | 'internet' | undefined
-            minNodes?: number | undefined
-          }
-          command: Array<string>
-          requirements?: string | undefined
-          packages?:
-            | {
-                text: string
-                python?: string | undefined
-                conda?:
-                  | {
-                      name?: string | undefined
-                      lock?:
-                        | {
-                            path: string
-                            python?: string | undefined
-                          }
-                        | undefined
-                      specs: Array<string>
-                      pip: Array<string>
-                      variables: Record<string, string>
-                      replaced: Array<string>
-                      usesRay: boolean
-                      isRequired: boolean
-                    }
-                  | undefined
-                lostConda?: boolean | undefined
-                raylessImports?: Array<string> | undefined
-                isOptional?: boolean | undefined
-                changes?: Array<string> | undefined
-                otherPythons?: Array<string> | undefined
-              }
-            | undefined
-          project?:
-            | {
-                version?: string | undefined
-              }
-            | undefined
-          modulesIn?: Array<string> | undefined
-          data?:
-            | Array<{
-                name: string
-                path?: string | undefined
-                hub?: string | undefined
-              }>
-            | undefined
-          times?:
-            | {
-                bidsMs?: number | undefined
-                prepareMs?: number | undefined
-                startMs?: number | undefined
-                orphanMs?: number | undefined
-                graceMs?: number | undefined
-                holdMs?: number | undefined
-                retentionMs?: number | undefined
-              }
-            | undefined
           notify?: Array<string> | undefined
         }
         map?:
@@ -2870,20 +2706,20 @@ export interface Operations {
     }
     answer: StepsState
   }
-  /** State of a pipeline */
+  /** Get a pipeline's status */
   'GET /v1/steps/:steps': { params: { steps: string }; answer: StepsState }
-  /** Remove a pipeline that is not running; its results are kept */
+  /** Remove a pipeline that is not running, and keep its results */
   'DELETE /v1/steps/:steps': {
     params: { steps: string }
     answer: {
       removed: boolean
     }
   }
-  /** Wait until a pipeline has changed since version `since` */
+  /** Wait until the pipeline changes after version `since` */
   'GET /v1/steps/:steps/wait': { params: { steps: string }; query: { since: string }; answer: StepsState }
   /** Stop a pipeline and its jobs */
   'POST /v1/steps/:steps/stop': { params: { steps: string }; answer: StepsState }
-  /** All maps of this node */
+  /** List this node's maps */
   'GET /v1/maps': {
     answer: {
       maps: Array<MapState>
@@ -2915,22 +2751,22 @@ export interface Operations {
     }
     answer: MapState
   }
-  /** State of a map */
+  /** Get a map's status */
   'GET /v1/maps/:map': { params: { map: string }; answer: MapState }
-  /** Remove a map; its results are kept */
+  /** Remove a map and keep its output */
   'DELETE /v1/maps/:map': {
     params: { map: string }
     answer: {
       removed: boolean
     }
   }
-  /** Wait until a map changes */
+  /** Wait until the map changes */
   'GET /v1/maps/:map/wait': { params: { map: string }; query: { since: string }; answer: MapState }
   /** Resume a map that has ended */
   'POST /v1/maps/:map/resume': { params: { map: string }; answer: MapState }
   /** Stop a map and its jobs */
   'POST /v1/maps/:map/stop': { params: { map: string }; answer: MapState }
-  /** All services of this node, with their address and key */
+  /** List services, with the endpoint and API key for clients */
   'GET /v1/services': {
     answer: {
       address: string
@@ -2938,6 +2774,7 @@ export interface Operations {
       services: Array<ServiceState>
       joined: Array<{
         name: string
+        /** the node that serves it */
         peer: string
         models: Array<string>
         expiresAt?: number | undefined
@@ -2945,9 +2782,13 @@ export interface Operations {
       batches?:
         | Array<{
             batch: string
+            /** name of its API key; absent for local clients */
             key?: string | undefined
+            /** number of requests */
             total: number
+            /** how many of them have a result */
             done: number
+            /** the limit of its key that pauses it; it needs no replica meanwhile */
             waits?: string | undefined
           }>
         | undefined
@@ -2959,7 +2800,7 @@ export interface Operations {
         | undefined
     }
   }
-  /** Start a service, or update the one with this name without downtime */
+  /** Start a service, or update the service with this name without downtime */
   'POST /v1/services': {
     body: {
       name: string
@@ -2995,9 +2836,9 @@ export interface Operations {
     }
     answer: ServiceState
   }
-  /** State of a service */
+  /** Get the status of a service and its replicas */
   'GET /v1/services/:service': { params: { service: string }; answer: ServiceState }
-  /** Change the number of replicas; 0 scales the service to zero */
+  /** Change the number of replicas and `parallelRequests`. 0 replicas scales the service to zero */
   'PATCH /v1/services/:service': {
     params: { service: string }
     body: {
@@ -3018,30 +2859,26 @@ export interface Operations {
       stopped: boolean
     }
   }
-  /** Wait until a service changes */
+  /** Chat with a served model. The response is streamed in OpenAI's format */
+  'POST /v1/services/:service/chat': {
+    params: { service: string }
+    body: {
+      model: string
+      messages: Array<{
+        role: 'system' | 'user' | 'assistant'
+        content: string
+      }>
+    }
+    answer: AsyncIterable<Uint8Array>
+  }
+  /** Wait until the service changes */
   'GET /v1/services/:service/wait': { params: { service: string }; query: { since: string }; answer: ServiceState }
-  /** Stop the old version before the new one starts, if no provider has capacity for both */
+  /** Allow an update that needs brief downtime because there is no capacity for an extra replica */
   'POST /v1/services/:service/replace': { params: { service: string }; answer: ServiceState }
-  /** Keys and invitations issued to other people, with their usage */
+  /** List other people's API keys and invitations, with their usage */
   'GET /v1/sharing/keys': {
     answer: {
-      keys: Array<{
-        name: string
-        kind: 'key' | 'invitation'
-        services: Array<string>
-        requestsPerMinute?: number | undefined
-        tokensPerDay?: number | undefined
-        maxRequests?: number | undefined
-        expiresAt?: number | undefined
-        usedAt?: number | undefined
-        createdAt: number
-        requests: number
-        tokens: {
-          prompt: number
-          completion: number
-        }
-        node?: string | undefined
-      }>
+      keys: Array<ApiKey>
     }
   }
   /** Create an API key for clients on other machines */
@@ -3054,26 +2891,11 @@ export interface Operations {
       expiresAt?: number | undefined
       services?: Array<string> | undefined
     }
-    answer: {
-      name: string
-      kind: 'key' | 'invitation'
-      services: Array<string>
-      requestsPerMinute?: number | undefined
-      tokensPerDay?: number | undefined
-      maxRequests?: number | undefined
-      expiresAt?: number | undefined
-      usedAt?: number | undefined
-      createdAt: number
-      requests: number
-      tokens: {
-        prompt: number
-        completion: number
-      }
-      node?: string | undefined
+    answer: ApiKey & {
       key: string
     }
   }
-  /** Revoke a key or an invitation */
+  /** Revoke an API key or an invitation */
   'DELETE /v1/sharing/keys/:name': {
     params: { name: string }
     answer: {
@@ -3090,26 +2912,11 @@ export interface Operations {
       expiresAt?: number | undefined
       service: string
     }
-    answer: {
-      name: string
-      kind: 'key' | 'invitation'
-      services: Array<string>
-      requestsPerMinute?: number | undefined
-      tokensPerDay?: number | undefined
-      maxRequests?: number | undefined
-      expiresAt?: number | undefined
-      usedAt?: number | undefined
-      createdAt: number
-      requests: number
-      tokens: {
-        prompt: number
-        completion: number
-      }
-      node?: string | undefined
+    answer: ApiKey & {
       invitation: string
     }
   }
-  /** Accept an invitation from another node */
+  /** Accept an invitation to another node's service */
   'POST /v1/sharing/joined': {
     body: {
       invitation: string
@@ -3117,6 +2924,7 @@ export interface Operations {
     }
     answer: {
       name: string
+      /** the node that serves it */
       peer: string
       models: Array<string>
       expiresAt?: number | undefined
@@ -3129,7 +2937,7 @@ export interface Operations {
       left: boolean
     }
   }
-  /** Expose the services to other machines at this address */
+  /** Accept requests from other machines at this address */
   'PUT /v1/sharing/network': {
     body: {
       host: string
@@ -3144,7 +2952,7 @@ export interface Operations {
         | undefined
     }
   }
-  /** Restrict the services to this machine and invited nodes */
+  /** Accept requests only from this machine and from invited nodes */
   'DELETE /v1/sharing/network': {
     answer: {
       network?:
@@ -3155,434 +2963,4 @@ export interface Operations {
         | undefined
     }
   }
-  /** Chat with a served model; the response is streamed in OpenAI's format */
-  'POST /v1/services/:service/chat': {
-    params: { service: string }
-    body: {
-      model: string
-      messages: Array<{
-        role: 'system' | 'user' | 'assistant'
-        content: string
-      }>
-    }
-    answer: AsyncIterable<Uint8Array>
-  }
-  /** Start uploading a job's working directory */
-  'POST /v1/uploads': {
-    answer: {
-      upload: string
-    }
-  }
-  /** Add a file to an upload; the body is its content */
-  'PUT /v1/uploads/:upload/file': {
-    params: { upload: string }
-    query: { path: string }
-    body: Uint8Array
-    answer: {
-      added: boolean
-    }
-  }
-  /** Run a program in the uploaded directory, with the flags of `swarm run` and the same file exclusions */
-  'POST /v1/uploads/:upload/run': {
-    params: { upload: string }
-    body: {
-      command: Array<string>
-      flags?:
-        | Partial<
-            Record<
-              | 'nodes'
-              | 'minNodes'
-              | 'gpus'
-              | 'cpus'
-              | 'memory'
-              | 'region'
-              | 'maxPrice'
-              | 'acceptClaimed'
-              | 'maxTime'
-              | 'duration'
-              | 'wait'
-              | 'prefer'
-              | 'name'
-              | 'note',
-              string | boolean | null
-            >
-          >
-        | undefined
-      only?: string | undefined
-      forget?: boolean | undefined
-    }
-    answer: {
-      job: string
-      archive: {
-        sha256: string
-        sizeBytes: number
-        files: number
-        uploadWarnings?: Array<string> | undefined
-        leftOut: Array<string>
-      }
-      restrictedBy?: Array<string> | undefined
-      image?:
-        | {
-            name: string
-            sizeBytes: number
-            isPrivate?: true | undefined
-          }
-        | undefined
-      apt?:
-        | {
-            name: string
-            count: number
-            sizeBytes: number
-          }
-        | undefined
-    }
-  }
-  /** Start JupyterLab on a leased machine */
-  'POST /v1/notebooks': {
-    body: {
-      gpus?: string | undefined
-      only?: string | undefined
-      forget?: boolean | undefined
-    }
-    answer: {
-      job: string
-      archive: {
-        sha256: string
-        sizeBytes: number
-        files: number
-        uploadWarnings?: Array<string> | undefined
-        leftOut: Array<string>
-      }
-      restrictedBy?: Array<string> | undefined
-      image?:
-        | {
-            name: string
-            sizeBytes: number
-            isPrivate?: true | undefined
-          }
-        | undefined
-      apt?:
-        | {
-            name: string
-            count: number
-            sizeBytes: number
-          }
-        | undefined
-    }
-  }
-  /** Remove an uploaded directory */
-  'DELETE /v1/uploads/:upload': {
-    params: { upload: string }
-    answer: {
-      removed: boolean
-    }
-  }
-  /** The latest network file signed by the maintainers of this node's network */
-  'GET /v1/network-file': {
-    answer: {
-      file: string
-    }
-  }
-  /** Accept a newer network file and distribute it to other nodes */
-  'POST /v1/network-file': {
-    body: {
-      file: string
-    }
-    answer: {
-      version: number
-      madeAt: number
-      endsAt: number
-      threshold: number
-      keepers: Array<string>
-      seeds: Array<{
-        peer: string
-        address: string
-      }>
-      exclusions: Array<{
-        peer: string
-        why: string
-        untilAt: number
-        isProven: boolean
-      }>
-      withheld?:
-        | {
-            version: number
-            peers: number
-          }
-        | undefined
-    }
-  }
-  /** Friends, bans and unused invitations */
-  'GET /v1/people': {
-    answer: {
-      friends: Array<{
-        name: string
-        machines: Array<{
-          peer: string
-          addrs: Array<string>
-        }>
-        sinceAt: number
-      }>
-      bans: Array<{
-        name: string
-        peers: Array<string>
-        sinceAt: number
-      }>
-      invitations: Array<{
-        name: string
-        createdAt: number
-        expiresAt: number
-      }>
-    }
-  }
-  /** Create an invitation for one of a friend's machines */
-  'POST /v1/people/invitations': {
-    body: {
-      name: string
-      expiresAt: number
-    }
-    answer: {
-      invitation: string
-    }
-  }
-  /** Accept a friend's invitation: each side can then run jobs on the other's machine */
-  'POST /v1/people/friends': {
-    body: {
-      invitation: string
-      name?: string | undefined
-    }
-    answer: {
-      name: string
-      machines: Array<{
-        peer: string
-        addrs: Array<string>
-      }>
-      sinceAt: number
-    }
-  }
-  /** Stop accepting jobs from a friend */
-  'DELETE /v1/people/friends/:who': {
-    params: { who: string }
-    answer: {
-      name: string
-      machines: Array<{
-        peer: string
-        addrs: Array<string>
-      }>
-      sinceAt: number
-    }
-  }
-  /** Projects whose ephemeral machines can use friends' machines */
-  'GET /v1/people/projects': {
-    answer: {
-      projects: Array<{
-        id: string
-        name: string
-        unitMs: number
-        endsAt: number
-        createdAt: number
-        machines: Array<{
-          peer: string
-          addrs: Array<string>
-        }>
-        untold?: Array<string> | undefined
-      }>
-    }
-  }
-  /** Create a key that lets a project's ephemeral machines use friends' machines, within limits */
-  'POST /v1/people/projects': {
-    body: {
-      name: string
-      unitMs: number
-      endsAt: number
-    }
-    answer: {
-      key: string
-    }
-  }
-  /** Revoke a project's key */
-  'DELETE /v1/people/projects/:who': {
-    params: { who: string }
-    answer: {
-      project: {
-        id: string
-        name: string
-        unitMs: number
-        endsAt: number
-        createdAt: number
-        machines: Array<{
-          peer: string
-          addrs: Array<string>
-        }>
-        untold?: Array<string> | undefined
-      }
-      untold: Array<string>
-    }
-  }
-  /** Join tokens and their machines */
-  'GET /v1/people/tokens': {
-    answer: {
-      tokens: Array<{
-        id: string
-        mine: boolean
-        createdAt: number
-        expiresAt: number
-        machines: Array<{
-          peer: string
-          name: string
-          addrs: Array<string>
-          pool?:
-            | {
-                max: number
-                starting: number
-                idle: number
-                busy: number
-                stopping: number
-                providers: Array<string>
-                pending?: string | undefined
-                problem?: string | undefined
-                retryInMs?: number | undefined
-              }
-            | undefined
-          poolOf?: string | undefined
-        }>
-      }>
-    }
-  }
-  /** Create a reusable token with which machines join as your providers */
-  'POST /v1/people/tokens': {
-    body: {
-      expiresAt: number
-      mine?: boolean | undefined
-    }
-    answer: {
-      id: string
-      token: string
-      warnings: Array<string>
-    }
-  }
-  /** Revoke a join token by its ID, and remove its machines */
-  'DELETE /v1/people/tokens/:who': {
-    params: { who: string }
-    answer: {
-      token: {
-        id: string
-        mine: boolean
-        createdAt: number
-        expiresAt: number
-        machines: Array<{
-          peer: string
-          name: string
-          addrs: Array<string>
-          pool?:
-            | {
-                max: number
-                starting: number
-                idle: number
-                busy: number
-                stopping: number
-                providers: Array<string>
-                pending?: string | undefined
-                problem?: string | undefined
-                retryInMs?: number | undefined
-              }
-            | undefined
-          poolOf?: string | undefined
-        }>
-      }
-      untold: Array<string>
-    }
-  }
-  /** The other machines that you have marked as your own */
-  'GET /v1/people/own': {
-    answer: {
-      machines: Array<{
-        peer: string
-        friend?: string | undefined
-      }>
-    }
-  }
-  /** Mark a peer ID or a friend's current machines as your own */
-  'PUT /v1/people/own/:who': {
-    params: { who: string }
-    answer: {
-      machines: Array<{
-        peer: string
-        friend?: string | undefined
-      }>
-    }
-  }
-  /** Stop counting a machine as your own */
-  'DELETE /v1/people/own/:who': {
-    params: { who: string }
-    answer: {
-      machines: Array<{
-        peer: string
-        friend?: string | undefined
-      }>
-    }
-  }
-  /** The providers that may see jobs without an `only` field */
-  'GET /v1/privacy': {
-    answer: {
-      only: string
-    }
-  }
-  /** Change and save the setting `only`; it applies to new jobs */
-  'PUT /v1/privacy': {
-    body: {
-      only: string
-    }
-    answer: {
-      only: string
-    }
-  }
-  /** What strangers may receive of jobs without `only`; sends nothing */
-  'POST /v1/privacy/check': {
-    body: {
-      /** the caller's SWARM_ONLY; the check fails if the node would ignore it */
-      callerOnly?: string | undefined
-      jobs: Array<{
-        variables?: Array<string> | undefined
-        data?:
-          | Array<{
-              name: string
-              path?: string | undefined
-            }>
-          | undefined
-        inputs?: Array<string> | undefined
-        from?: string | undefined
-      }>
-    }
-    answer: {
-      warning?: string | undefined
-    }
-  }
-  /** Ban a person or a peer ID, overriding any allow rule; `endJobs` also stops their running jobs */
-  'POST /v1/people/bans': {
-    body: {
-      who: string
-      endJobs?: boolean | undefined
-    }
-    answer: {
-      ban: {
-        name: string
-        peers: Array<string>
-        sinceAt: number
-      }
-      running: Array<string>
-      withdrawn: Array<string>
-    }
-  }
-  /** Lift a ban */
-  'DELETE /v1/people/bans/:who': {
-    params: { who: string }
-    answer: {
-      name: string
-      peers: Array<string>
-      sinceAt: number
-    }
-  }
-  /** This document */
-  'GET /openapi.json': { answer: {} }
 }

@@ -2,7 +2,8 @@
 import type { Hono } from 'hono'
 import * as z from 'zod'
 import { exampleOf, EXAMPLES } from './examples.ts'
-import { NAMED_SCHEMAS, OPERATIONS, type Operation } from './operations.ts'
+import { OPERATIONS, type Operation } from './operations.ts'
+import { NAMED_SCHEMAS } from './schema/named.ts'
 import type { Taken } from './validate.ts'
 
 /** A part of the document: a JSON Schema, for example. */
@@ -68,10 +69,12 @@ export function openApi(version: string, routes: Hono['routes']): Json {
 
 function describe(
   key: string,
-  [summary, answer, status = 200, media = JSON_MEDIA]: Operation,
+  [markdown, answer, status = 200, media = JSON_MEDIA]: Operation,
   { param, query, json, bytes }: Taken,
   names: ReadonlyMap<string, string>
 ): Json {
+  // Relative links work only in the manual.
+  const summary = markdown.replaceAll(/\[(.+?)\]\(.+?\)/g, '$1')
   const body = json ?? bytes
   const bodyMedia = json === undefined ? 'application/octet-stream' : JSON_MEDIA
   const given = EXAMPLES[key] ?? {}
@@ -139,7 +142,8 @@ function partWithNames(part: unknown, names: ReadonlyMap<string, string>): unkno
   if (Array.isArray(part)) return part.map((each) => partWithNames(each, names))
   if (typeof part !== 'object' || part === null) return part
   const name = names.get(keyOf(part as Json))
-  return name === undefined ? withNames(part as Json, names) : { $ref: `${REF}${name}` }
+  if (name === undefined) return withNames(part as Json, names)
+  return { $ref: `${REF}${name}`, ...('description' in part ? { description: part.description } : {}) }
 }
 
 /** Descriptions are left out: the same schema can have others elsewhere. */

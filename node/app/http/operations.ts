@@ -1,9 +1,8 @@
 /**
- * What every operation of the API is for and what it answers. What it takes is read from the checks of its route: the OpenAPI
- * document is made of both, and a test compares this table with the routes.
+ * The summary and the response of every operation. Its request is read from the validators of its route. The OpenAPI
+ * document and the tables in `docs/http-api.md` are generated from here, and a test compares this table with the routes.
  */
 import * as z from 'zod'
-import { jobSchema } from '../../jobs/fields/schema.ts'
 import * as jobs from './schema/jobs.ts'
 import * as people from './schema/people.ts'
 import { VolumesSchema } from './schema/volumes.ts'
@@ -17,7 +16,6 @@ import {
   ForecastSchema,
   JobSchema,
   JobsSchema,
-  ReceiptSchema,
   ReceiptsSchema,
   ResultSchema,
   TimelineSchema,
@@ -34,7 +32,6 @@ import { MachineUsageSchema } from '../../core/usage/schema.ts'
 import { ProviderSchema, ProvidersSchema, StatusSchema } from '../../jobs/node-schema.ts'
 import { ContactedSchema, HostedSchema, MissedSchema } from '../../jobs/hosted/schema.ts'
 import { all } from '../../core/schema.ts'
-import { EndCauseSchema, OutcomeSchema, Unit } from '../../jobs/protocol-schema.ts'
 import { DataAddedSchema, DataListSchema } from '../../files/data/schema.ts'
 import { MapSchema, MapsSchema } from '../../workloads/maps/schema.ts'
 import { GivenTakenSchema } from '../../jobs/receipts/schema.ts'
@@ -42,7 +39,7 @@ import { ServicesSchema } from './schema/service-list.ts'
 import { StepsListSchema, StepsSchema } from '../../workloads/pipelines/schema.ts'
 import { StudiesSchema, StudySchema } from '../../workloads/studies/schema.ts'
 
-/** One method of one path. `status` is that of a success, and `media` that of the answer. */
+/** `summary` may link to pages in `docs/`. `status` is that of a success, and `media` is the media type of the response. */
 export type Operation = [summary: string, answer?: z.ZodType, status?: number, media?: string]
 
 const Text = z.string()
@@ -51,292 +48,352 @@ const ConfigRowSchema = z.object(all(z.string(), 'key', 'group', 'variable', 'fl
 /** The answer of an operation that only says that it has done something. */
 const done = (what: string): z.ZodType => z.object({ [what]: z.boolean() })
 
-/** By `METHOD path`, with parameters in the path as hono writes them. */
-export const OPERATIONS: Readonly<Record<string, Operation>> = {
-  'GET /v1/settings': [
-    'The settings this node was started with, and the source of each',
-    z.object({ settings: z.array(ConfigRowSchema) })
-  ],
-  'GET /v1/status': ['Identity, addresses and reachability of this node, and what it offers', StatusSchema],
-  'GET /v1/peers': ['Known and connected peers', PeersSchema],
-  'GET /v1/metrics': ['Prometheus metrics', Text, 200, 'text/plain'],
-  'GET /v1/store': [
-    'An unencrypted snapshot of the database, for `swarm backup`; its format may change',
-    Text,
-    200,
-    'application/octet-stream'
-  ],
-  'GET /v1/events': ['Live events, as server-sent events', EventSchema, 200, 'text/event-stream'],
-  'POST /v1/dashboard': ["Open this node's dashboard on loopback; the URL works once", node.NodeDashboardSchema],
-  'PUT /v1/dashboard/network': [
-    'Expose the dashboard to phones and other machines at this address, with TLS; they can view, pause and stop',
-    node.NetworkDashboardSchema
-  ],
-  'DELETE /v1/dashboard/network': ['Stop exposing the dashboard to other machines', done('closed')],
-  'POST /v1/shutdown': ['Stop this node', done('stopping')],
-  'POST /v1/drain': ['Stop accepting new jobs and let hosted jobs finish', ProviderSchema],
-  'POST /v1/providers/search': ['Search the network for providers', ProvidersSchema],
-  'GET /v1/provider': ['What this node offers, and its leases', ProviderSchema],
-  'GET /v1/provider/usage': [
-    "Current and last-day utilization of this machine's GPUs, CPU cores and memory, by any process",
-    MachineUsageSchema
-  ],
-  'PATCH /v1/provider': ['Change what this node offers', ProviderSchema],
-  'POST /v1/provider/pause': ['Pause accepting new jobs for some time', ProviderSchema],
-  'GET /v1/provider/history': [
-    'Jobs hosted on this machine from `fromAt` to `toAt`, with their requesters and usage',
-    z.object({ jobs: z.array(HostedSchema), hosts: z.array(ContactedSchema).optional() })
-  ],
-  'GET /v1/provider/missed': [
-    'Jobs in the last `days` that this machine could have run at a lower price',
-    MissedSchema
-  ],
-  'POST /v1/provider/end': [
-    'Stop one hosted job; it can save a checkpoint first',
-    z.object({ ending: z.array(z.string()) })
-  ],
-  'POST /v1/provider/resume': ['Resume accepting jobs after a pause or a drain', ProviderSchema],
-  'POST /v1/run/job': [
-    'Run a program, with the fields of a job file; paths in it are relative to `folder`',
-    RunningSchema,
-    201
-  ],
-  'POST /v1/run/map': [
-    'Run a program over many inputs, with the fields of a job file; paths are relative to `folder`',
-    MapSchema,
-    201
-  ],
-  'POST /v1/run/study': [
-    'Start a study, with the fields of a study file; paths are relative to `folder`',
-    StudySchema,
-    201
-  ],
-  'POST /v1/run/service': [
-    'Serve a model by its name, or a program, with the fields of job and service files',
-    ServiceSchema,
-    201
-  ],
-  'GET /v1/jobs': ['Jobs that this node requested, newest first', JobsSchema],
-  'POST /v1/jobs': ['Pack, journal and offer a job', SubmittedSchema, 201],
-  'POST /v1/jobs/forecast': [
-    "Estimate a program's run time and start delay from earlier runs, without contacting providers",
-    ForecastSchema
-  ],
-  'GET /v1/jobs/:job/advice': [
-    'Why a job failed and what to try, as lines of text',
-    z.object({ lines: z.array(z.string()) })
-  ],
-  'GET /v1/jobs/:job': ['State of a job', JobSchema],
-  'GET /v1/jobs/:job/submission': [
-    'The submission of a job, without the values of environment variables',
-    jobs.EarlierSubmissionSchema
-  ],
-  'GET /v1/jobs/:job/story': ['Events, spans and receipts of a job', EventHistorySchema],
-  'GET /v1/jobs/:job/logs': ['Bytes of the log, starting at an offset', Text, 200, 'application/octet-stream'],
-  'GET /v1/jobs/:job/wait': ['Wait until a job reaches a phase', JobSchema],
-  'POST /v1/jobs/:job/stop': ['Stop a job', JobSchema],
-  'POST /v1/jobs/:job/confirm': ['Accept or decline a plan', JobSchema],
-  'POST /v1/jobs/:job/replace': ['Replace a provider, now or after the next write to the job storage', JobSchema],
-  'POST /v1/jobs/:job/result': ['Result of a finished job', ResultSchema],
-  'GET /v1/jobs/:job/attach': [
-    'Connect to a shell or the SSH server in a running job, with the header `Upgrade: swarm-attach`',
-    Text,
-    101,
-    'application/octet-stream'
-  ],
-  'POST /v1/jobs/:job/dashboard': ["Open the job's Ray dashboard on loopback", jobs.DashboardSchema],
-  'DELETE /v1/jobs/:job/dashboard': ["Close the job's Ray dashboard", done('closed')],
-  'POST /v1/jobs/:job/forward': [
-    'Forward local ports to a running job while this request is open, and stream their status',
-    ForwardEventSchema,
-    200,
-    'text/event-stream'
-  ],
-  'POST /v1/jobs/:job/notebook': ['Open the JupyterLab of a `swarm notebook` on loopback', jobs.DashboardSchema],
-  'GET /v1/jobs/:job/road': [
-    'The timeline of a job, without messages, reports and receipts, which make up most of a long one',
-    TimelineSchema
-  ],
-  'GET /v1/jobs/:job/reports': [
-    'Metrics that the program reported over time, in at most 1,000 points',
-    jobs.ReportsSchema
-  ],
-  'POST /v1/jobs/:job/again': ['Resubmit a job from `swarm run`, with any changes in `flags`', SubmittedSchema, 201],
-  'GET /v1/jobs/:job/files': ['The downloaded files of a finished job, by provider', jobs.FilesSchema],
-  'GET /v1/jobs/:job/file': ['One of these files, or its first `limit` bytes', Text, 200, 'application/octet-stream'],
-  'GET /v1/receipts': ['Receipts of this node', ReceiptsSchema],
-  'GET /v1/receipts/sum': ['Usage that this node provided and consumed, in total and by day', GivenTakenSchema],
-  'POST /v1/receipts/verify': ['Verify a receipt', VerdictSchema],
-  'GET /v1/data': ['Named datasets, and the size of the cache', DataListSchema],
-  'POST /v1/data': ['Register a named dataset and hash it; `only` gives it a rule', DataAddedSchema, 201],
-  'POST /v1/data/admit': [
-    'Check files against the rules of datasets before they are copied into a job',
-    z.object({ admitted: z.boolean(), paths: z.int().optional() })
-  ],
-  'PUT /v1/data/hub-token': [
-    "Set the token for a hub's gated and private models, for this node's own jobs",
-    done('kept')
-  ],
-  'PUT /v1/data/image-login': ["Set the login for a private container image, for this node's own jobs", done('kept')],
-  'PUT /v1/data/buckets/login': ["Set the endpoint and keys for `s3://` URLs, for this node's own jobs", done('kept')],
-  'DELETE /v1/data/buckets/login': ['Delete the keys of all buckets', done('removed')],
-  'DELETE /v1/data/:name': ['Remove the name and the rule of a dataset', done('removed')],
-  'GET /v1/volumes': ["Ask providers for this node's volumes", VolumesSchema],
-  'DELETE /v1/volumes/:name': ['Remove a volume from providers, and list what was removed', VolumesSchema],
-  'GET /v1/audit/names': ['List the dataset names that the audit trail knows', AuditNamesSchema],
-  'GET /v1/audit/data/:name': [
-    'List the providers that have had a dataset, with receipts and deletion statements',
-    DatasetTrailSchema
-  ],
-  'POST /v1/audit/data/:name/forget': [
-    'Ask providers to delete a dataset and its jobs; answers come later',
-    DatasetTrailSchema
-  ],
-  'GET /v1/audit/jobs/:job': [
-    'List the providers that have had a job, and the state of its deletion',
-    JobHoldersSchema
-  ],
-  'GET /v1/studies': ['All studies of this node', StudiesSchema],
-  'POST /v1/studies': ['Start a study, or resume one with the same settings', StudySchema, 201],
-  'GET /v1/studies/:study': ['State of a study', StudySchema],
-  'GET /v1/studies/:study/wait': ['Wait until a study changes', StudySchema],
-  'POST /v1/studies/:study/resume': ['Resume a stopped study', StudySchema],
-  'POST /v1/studies/:study/stop': ['Stop a study and its trials', StudySchema],
-  'DELETE /v1/studies/:study': ['Remove a study; its output is kept', done('removed')],
-  'GET /v1/steps': ['All pipelines of this node', StepsListSchema],
-  'POST /v1/steps': ['Start a pipeline, or rerun its failed and changed steps', StepsSchema, 201],
-  'GET /v1/steps/:steps': ['State of a pipeline', StepsSchema],
-  'GET /v1/steps/:steps/wait': ['Wait until a pipeline has changed since version `since`', StepsSchema],
-  'POST /v1/steps/:steps/stop': ['Stop a pipeline and its jobs', StepsSchema],
-  'DELETE /v1/steps/:steps': ['Remove a pipeline that is not running; its results are kept', done('removed')],
-  'GET /v1/maps': ['All maps of this node', MapsSchema],
-  'POST /v1/maps': [
-    'Run a program over many inputs. A map with the same name runs only missing or changed pieces',
-    MapSchema,
-    201
-  ],
-  'GET /v1/maps/:map': ['State of a map', MapSchema],
-  'GET /v1/maps/:map/wait': ['Wait until a map changes', MapSchema],
-  'POST /v1/maps/:map/resume': ['Resume a map that has ended', MapSchema],
-  'POST /v1/maps/:map/stop': ['Stop a map and its jobs', MapSchema],
-  'DELETE /v1/maps/:map': ['Remove a map; its results are kept', done('removed')],
-  'GET /v1/services': ['All services of this node, with their address and key', ServicesSchema],
-  'POST /v1/services': ['Start a service, or update the one with this name without downtime', ServiceSchema, 201],
-  'GET /v1/services/:service': ['State of a service', ServiceSchema],
-  'GET /v1/services/:service/wait': ['Wait until a service changes', ServiceSchema],
-  'PATCH /v1/services/:service': ['Change the number of replicas; 0 scales the service to zero', ServiceSchema],
-  'POST /v1/services/:service/replace': [
-    'Stop the old version before the new one starts, if no provider has capacity for both',
-    ServiceSchema
-  ],
-  'DELETE /v1/services/:service': ['Stop a service and its replicas', done('stopped')],
-  'GET /v1/sharing/keys': [
-    'Keys and invitations issued to other people, with their usage',
-    z.object({ keys: z.array(sharing.KeySchema) })
-  ],
-  'POST /v1/sharing/keys': [
-    'Create an API key for clients on other machines',
-    sharing.KeySchema.and(z.object({ key: z.string() })),
-    201
-  ],
-  'DELETE /v1/sharing/keys/:name': ['Revoke a key or an invitation', done('removed')],
-  'POST /v1/sharing/invitations': [
-    'Invite another node to a service',
-    sharing.KeySchema.and(z.object({ invitation: z.string() })),
-    201
-  ],
-  'POST /v1/sharing/joined': ['Accept an invitation from another node', JoinedSchema, 201],
-  'DELETE /v1/sharing/joined/:name': ["Stop using another node's service", done('left')],
-  'PUT /v1/sharing/network': ['Expose the services to other machines at this address', sharing.NetworkSchema],
-  'DELETE /v1/sharing/network': ['Restrict the services to this machine and invited nodes', sharing.NetworkSchema],
-  'POST /v1/services/:service/chat': [
-    "Chat with a served model; the response is streamed in OpenAI's format",
-    Text,
-    200,
-    'text/event-stream'
-  ],
-  'POST /v1/uploads': ["Start uploading a job's working directory", z.object({ upload: z.string() }), 201],
-  'PUT /v1/uploads/:upload/file': ['Add a file to an upload; the body is its content', done('added'), 201],
-  'POST /v1/uploads/:upload/run': [
-    'Run a program in the uploaded directory, with the flags of `swarm run` and the same file exclusions',
-    SubmittedSchema,
-    201
-  ],
-  'POST /v1/notebooks': ['Start JupyterLab on a leased machine', SubmittedSchema, 201],
-  'DELETE /v1/uploads/:upload': ['Remove an uploaded directory', done('removed')],
-  'GET /v1/network-file': [
-    "The latest network file signed by the maintainers of this node's network",
-    node.PackedFileSchema
-  ],
-  'POST /v1/network-file': ['Accept a newer network file and distribute it to other nodes', NetworkFileSchema, 201],
-  'GET /v1/people': ['Friends, bans and unused invitations', PeopleSchema],
-  'POST /v1/people/invitations': [
-    "Create an invitation for one of a friend's machines",
-    z.object({ invitation: z.string() }),
-    201
-  ],
-  'POST /v1/people/friends': [
-    "Accept a friend's invitation: each side can then run jobs on the other's machine",
-    FriendSchema,
-    201
-  ],
-  'DELETE /v1/people/friends/:who': ['Stop accepting jobs from a friend', FriendSchema],
-  'GET /v1/people/projects': [
-    "Projects whose ephemeral machines can use friends' machines",
-    z.object({ projects: z.array(ProjectSchema) })
-  ],
-  'POST /v1/people/projects': [
-    "Create a key that lets a project's ephemeral machines use friends' machines, within limits",
-    z.object({ key: z.string() }),
-    201
-  ],
-  'DELETE /v1/people/projects/:who': ["Revoke a project's key", ProjectRemovedSchema],
-  'GET /v1/people/tokens': ['Join tokens and their machines', z.object({ tokens: z.array(TokenSchema) })],
-  'POST /v1/people/tokens': [
-    'Create a reusable token with which machines join as your providers',
-    z.object({ id: z.string(), token: z.string(), warnings: z.array(z.string()) }),
-    201
-  ],
-  'DELETE /v1/people/tokens/:who': ['Revoke a join token by its ID, and remove its machines', TokenRevokedSchema],
-  'GET /v1/people/own': ['The other machines that you have marked as your own', people.OwnMachinesSchema],
-  'PUT /v1/people/own/:who': ["Mark a peer ID or a friend's current machines as your own", people.OwnMachinesSchema],
-  'DELETE /v1/people/own/:who': ['Stop counting a machine as your own', people.OwnMachinesSchema],
-  'GET /v1/privacy': ['The providers that may see jobs without an `only` field', people.PrivacySchema],
-  'POST /v1/privacy/check': ['What strangers may receive of jobs without `only`; sends nothing', people.ExposureSchema],
-  'PUT /v1/privacy': ['Change and save the setting `only`; it applies to new jobs', people.PrivacySchema],
-  'POST /v1/people/bans': [
-    'Ban a person or a peer ID, overriding any allow rule; `endJobs` also stops their running jobs',
-    BannedSchema,
-    201
-  ],
-  'DELETE /v1/people/bans/:who': ['Lift a ban', BanViewSchema],
-  'GET /openapi.json': ['This document']
+/** By the heading in the manual, then by `METHOD path`, with path parameters in hono's syntax. */
+export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
+  Node: {
+    'GET /v1/status': ["Get the node's identity, addresses, reachability and offered resources", StatusSchema],
+    'GET /v1/settings': [
+      'Get the settings that the node started with, and the source of each',
+      z.object({ settings: z.array(ConfigRowSchema) })
+    ],
+    'GET /v1/peers': ['List known and connected peers', PeersSchema],
+    'GET /v1/metrics': ['Get Prometheus metrics', Text, 200, 'text/plain'],
+    'GET /v1/store': [
+      'Get an unencrypted snapshot of the database, for [`swarm backup`](backup.md). Its format may change',
+      Text,
+      200,
+      'application/octet-stream'
+    ],
+    'GET /v1/events': ['Stream live events as server-sent events', EventSchema, 200, 'text/event-stream'],
+    'GET /openapi.json': ['Get the OpenAPI description of this API'],
+    'POST /v1/dashboard': [
+      'Serve the [dashboard](dashboard.md) on loopback and return a single-use URL',
+      node.NodeDashboardSchema
+    ],
+    'PUT /v1/dashboard/network': [
+      'Serve the dashboard to other devices at `host`, with TLS. Those devices can only view, pause and stop',
+      node.NetworkDashboardSchema
+    ],
+    'DELETE /v1/dashboard/network': ['Turn off remote access to the dashboard', done('closed')],
+    'POST /v1/shutdown': ['Shut down the node gracefully', done('stopping')]
+  },
+  Providers: {
+    'POST /v1/drain': [
+      "Stop accepting other people's jobs, and let running ones finish until `deadlineMs`. `stop` then shuts down " +
+        'the node',
+      ProviderSchema
+    ],
+    'POST /v1/provider/pause': [
+      "Stop accepting other people's jobs for `forMs`. `now` also stops running jobs",
+      ProviderSchema
+    ],
+    'GET /v1/provider/history': [
+      'List the jobs that ran here between `fromAt` and `toAt`, with their requester and resource usage, and the ' +
+        'hosts contacted for them',
+      z.object({ jobs: z.array(HostedSchema), hosts: z.array(ContactedSchema).optional() })
+    ],
+    'GET /v1/provider/missed': [
+      'Count the jobs of the last `days` that this machine could have run at a lower price',
+      MissedSchema
+    ],
+    'POST /v1/provider/end': [
+      "Stop another user's job on this machine, after it has had time to save its work",
+      z.object({ ending: z.array(z.string()) })
+    ],
+    'POST /v1/provider/resume': ['Accept jobs again after a pause or a drain', ProviderSchema],
+    'POST /v1/providers/search': [
+      'Search for providers by querying the nodes that store their advertisements',
+      ProvidersSchema
+    ],
+    'GET /v1/provider': ["Get this node's offered resources and leases", ProviderSchema],
+    'GET /v1/provider/usage': ["Get this machine's total utilization, now and over the last day", MachineUsageSchema],
+    'PATCH /v1/provider': ['Change what this node offers. `save` persists the change across restarts', ProviderSchema]
+  },
+  'Network file, friends and bans': {
+    'GET /v1/network-file': [
+      "Get this node's copy of the network file: the bootstrap nodes and rules that the maintainers signed",
+      node.PackedFileSchema
+    ],
+    'POST /v1/network-file': [
+      'Submit a newer network file, which the node passes to its peers',
+      NetworkFileSchema,
+      201
+    ],
+    'GET /v1/people': ['List friends (who can run jobs here), bans and unused invitations', PeopleSchema],
+    'POST /v1/people/invitations': [
+      "Create an invitation for one of a friend's machines",
+      z.object({ invitation: z.string() }),
+      201
+    ],
+    'POST /v1/people/friends': [
+      "Accept a friend's invitation, so that each of you can run jobs on the other's machine",
+      FriendSchema,
+      201
+    ],
+    'DELETE /v1/people/friends/:who': ['Remove a friend and stop accepting their jobs', FriendSchema],
+    'POST /v1/people/bans': [
+      'Ban a person or a peer ID, overriding all other permissions. `endJobs` also stops their running jobs',
+      BannedSchema,
+      201
+    ],
+    'DELETE /v1/people/bans/:who': ['Lift a ban', BanViewSchema],
+    'GET /v1/people/own': [
+      'List the other machines that you have [marked as your own](privacy.md#mark-your-own-machines)',
+      people.OwnMachinesSchema
+    ],
+    'PUT /v1/people/own/:who': ["Mark a peer ID or a friend's current machines as your own", people.OwnMachinesSchema],
+    'DELETE /v1/people/own/:who': ['Stop counting a machine as your own', people.OwnMachinesSchema],
+    'GET /v1/privacy': [
+      'Get the setting `only`: [the providers that may see your jobs](privacy.md). It is empty until you choose',
+      people.PrivacySchema
+    ],
+    'PUT /v1/privacy': ['Change and save the setting `only`; it applies to new jobs', people.PrivacySchema],
+    'POST /v1/privacy/check': [
+      'Find out what strangers may receive of jobs without `only`. It sends nothing',
+      people.ExposureSchema
+    ],
+    'GET /v1/people/tokens': [
+      'List [join tokens](join-tokens.md) and their machines',
+      z.object({ tokens: z.array(TokenSchema) })
+    ],
+    'POST /v1/people/tokens': [
+      'Create a reusable token with which machines join as your providers',
+      z.object({ id: z.string(), token: z.string(), warnings: z.array(z.string()) }),
+      201
+    ],
+    'DELETE /v1/people/tokens/:who': ['Revoke a join token by its ID, and remove its machines', TokenRevokedSchema],
+    'GET /v1/people/projects': [
+      "List the project keys that let [CI](ci.md) use your friends' machines",
+      z.object({ projects: z.array(ProjectSchema) })
+    ],
+    'POST /v1/people/projects': [
+      "Create a key that lets a project's ephemeral machines use friends' machines, within limits",
+      z.object({ key: z.string() }),
+      201
+    ],
+    'DELETE /v1/people/projects/:who': ["Revoke a project's key", ProjectRemovedSchema]
+  },
+  'Submit a workload': {
+    'POST /v1/run/job': [
+      'Run a program. `job` has the fields of a [job file](job-files.md), with paths relative to `folder`',
+      RunningSchema,
+      201
+    ],
+    'POST /v1/run/map': [
+      'Run a [map](map.md) from the fields of a job file, over `inputs` written as you would type them in `folder`',
+      MapSchema,
+      201
+    ],
+    'POST /v1/run/study': ['Start a study from the fields of a [study file](studies.md)', StudySchema, 201],
+    'POST /v1/run/service': [
+      'Serve a `model` by name, or a program, from the fields of a [service file](service-reference.md#service-files)',
+      ServiceSchema,
+      201
+    ]
+  },
+  Jobs: {
+    'GET /v1/jobs': [
+      "List this requester's jobs, newest first: by default the last 1,000, plus all from the last week. Filter " +
+        'with `limit`, `state`, `sinceAt`, `name`, `text` (matches the name or command) and `id` (a prefix). For the ' +
+        "next page, pass the response's `next` as `?before=`",
+      JobsSchema
+    ],
+    'POST /v1/jobs': [
+      'Submit a job: pack it, record it in the journal and offer it to providers',
+      SubmittedSchema,
+      201
+    ],
+    'POST /v1/jobs/forecast': [
+      'Estimate the run time and start delay of `command` on `nodes` machines with `gpus` GPUs of model `gpu`. Uses' +
+        ' earlier runs and contacts no other node',
+      ForecastSchema
+    ],
+    'GET /v1/jobs/:job': ["Get a job's status", JobSchema],
+    'GET /v1/jobs/:job/advice': [
+      'Explain why a job has not succeeded and how to fix it. `lines` has the text that `swarm run` prints',
+      z.object({ lines: z.array(z.string()) })
+    ],
+    'GET /v1/jobs/:job/submission': [
+      'Get the options that a job was submitted with, without the values of environment variables',
+      jobs.EarlierSubmissionSchema
+    ],
+    'GET /v1/jobs/:job/story': ["Get a job's full event history: events, spans and receipts", EventHistorySchema],
+    'GET /v1/jobs/:job/road': [
+      "Get a job's timeline: its event history without messages, reports and receipts. For a long job, this is much" +
+        ' smaller',
+      TimelineSchema
+    ],
+    'GET /v1/jobs/:job/logs': ['Read the log from a byte offset', Text, 200, 'application/octet-stream'],
+    'GET /v1/jobs/:job/reports': [
+      'Get the metrics that the program reported over time, in at most 1,000 points',
+      jobs.ReportsSchema
+    ],
+    'GET /v1/jobs/:job/files': ['List the downloaded result files, by provider', jobs.FilesSchema],
+    'GET /v1/jobs/:job/file': [
+      'Read the result file `path` from provider `peer`, or its first `limit` bytes',
+      Text,
+      200,
+      'application/octet-stream'
+    ],
+    'POST /v1/jobs/:job/again': ['Resubmit a `swarm run` job with different `flags`', SubmittedSchema, 201],
+    'GET /v1/jobs/:job/wait': ['Wait until the job reaches the requested state', JobSchema],
+    'POST /v1/jobs/:job/stop': ['Stop a job', JobSchema],
+    'POST /v1/jobs/:job/confirm': ['Accept or decline a plan', JobSchema],
+    'POST /v1/jobs/:job/replace': [
+      'Replace `provider` with another provider, either `now` or after the program next writes to the job storage',
+      JobSchema
+    ],
+    'POST /v1/jobs/:job/result': ["Get a job's result", ResultSchema],
+    'POST /v1/jobs/:job/dashboard': ["Serve the job's Ray dashboard on loopback", jobs.DashboardSchema],
+    'DELETE /v1/jobs/:job/dashboard': ["Close the job's Ray dashboard", done('closed')],
+    'POST /v1/jobs/:job/forward': [
+      'Forward local ports to a running job while the request stays open. Status updates are streamed as ' +
+        'server-sent events',
+      ForwardEventSchema,
+      200,
+      'text/event-stream'
+    ],
+    'GET /v1/jobs/:job/attach': [
+      'Connect to a shell or the SSH server in a running job. Requires the header `Upgrade: swarm-attach`',
+      Text,
+      101,
+      'application/octet-stream'
+    ],
+    'POST /v1/jobs/:job/notebook': ['Serve the JupyterLab of a `swarm notebook` job on loopback', jobs.DashboardSchema]
+  },
+  Receipts: {
+    'GET /v1/receipts': [
+      "List signed usage receipts, newest first. With `?limit=500`, pass the response's `next` as `?after=` for the" +
+        ' next page',
+      ReceiptsSchema
+    ],
+    'GET /v1/receipts/sum': [
+      'Get the compute that this node provided and used since `sinceAt`, in total and per day',
+      GivenTakenSchema
+    ],
+    'POST /v1/receipts/verify': ['Verify a receipt', VerdictSchema]
+  },
+  'Uploads, notebooks and datasets': {
+    'POST /v1/uploads': ["Start uploading a job's working directory", z.object({ upload: z.string() }), 201],
+    'PUT /v1/uploads/:upload/file': [
+      'Add the file `path`. The body is its content, with no size limit',
+      done('added'),
+      201
+    ],
+    'POST /v1/uploads/:upload/run': [
+      'Run `command` in the uploaded directory with `swarm run` `flags`, and discard the upload',
+      SubmittedSchema,
+      201
+    ],
+    'DELETE /v1/uploads/:upload': ['Discard an upload', done('removed')],
+    'POST /v1/notebooks': ['Start JupyterLab on a provider, optionally with `gpus`', SubmittedSchema, 201],
+    'GET /v1/data': ['List named datasets and the size of the cache', DataListSchema],
+    'POST /v1/data': ['Register a named dataset and hash it; `only` gives it a rule', DataAddedSchema, 201],
+    'POST /v1/data/admit': [
+      'Check files against the rules of datasets before you send them into a running job',
+      z.object({ admitted: z.boolean(), paths: z.int().optional() })
+    ],
+    'DELETE /v1/data/:name': ['Remove the name and the rule of a dataset', done('removed')],
+    'GET /v1/volumes': ["Ask providers for this node's volumes", VolumesSchema],
+    'DELETE /v1/volumes/:name': ['Remove a volume from providers, and list what was removed', VolumesSchema],
+    'GET /v1/audit/names': ['List the dataset names that the audit trail knows', AuditNamesSchema],
+    'GET /v1/audit/data/:name': [
+      'List the providers that have had a dataset, with receipts and deletion statements',
+      DatasetTrailSchema
+    ],
+    'POST /v1/audit/data/:name/forget': [
+      'Ask providers to delete a dataset and its jobs; answers come later',
+      DatasetTrailSchema
+    ],
+    'GET /v1/audit/jobs/:job': [
+      'List the providers that have had a job, and the state of its deletion',
+      JobHoldersSchema
+    ],
+    'PUT /v1/data/buckets/login': ['Set the endpoint and keys for [`s3://` URLs](buckets.md)', done('kept')],
+    'DELETE /v1/data/buckets/login': ['Delete the keys of all buckets', done('removed')],
+    'PUT /v1/data/hub-token': ['Set the token that the node uses to download private or gated models', done('kept')],
+    'PUT /v1/data/image-login': [
+      'Set the credentials that the node uses to pull a private container image',
+      done('kept')
+    ]
+  },
+  Studies: {
+    'GET /v1/studies': ["List this requester's studies", StudiesSchema],
+    'POST /v1/studies': ['Start a study, or resume an identical one', StudySchema, 201],
+    'GET /v1/studies/:study': ["Get a study's status", StudySchema],
+    'GET /v1/studies/:study/wait': ['Wait until the study changes', StudySchema],
+    'POST /v1/studies/:study/resume': ['Resume a stopped study', StudySchema],
+    'POST /v1/studies/:study/stop': ['Stop a study and its trials', StudySchema],
+    'DELETE /v1/studies/:study': ['Remove a study and keep its output', done('removed')]
+  },
+  Pipelines: {
+    'GET /v1/steps': ["List this node's pipelines", StepsListSchema],
+    'POST /v1/steps': ['Start a pipeline, or rerun its failed and changed steps', StepsSchema, 201],
+    'GET /v1/steps/:steps': ["Get a pipeline's status", StepsSchema],
+    'GET /v1/steps/:steps/wait': ['Wait until the pipeline changes after version `since`', StepsSchema],
+    'POST /v1/steps/:steps/stop': ['Stop a pipeline and its jobs', StepsSchema],
+    'DELETE /v1/steps/:steps': ['Remove a pipeline that is not running, and keep its results', done('removed')]
+  },
+  Maps: {
+    'GET /v1/maps': ["List this node's maps", MapsSchema],
+    'POST /v1/maps': [
+      'Run a program over many inputs. A map with the same name runs only missing or changed pieces',
+      MapSchema,
+      201
+    ],
+    'GET /v1/maps/:map': ["Get a map's status", MapSchema],
+    'GET /v1/maps/:map/wait': ['Wait until the map changes', MapSchema],
+    'POST /v1/maps/:map/resume': ['Resume a map that has ended', MapSchema],
+    'POST /v1/maps/:map/stop': ['Stop a map and its jobs', MapSchema],
+    'DELETE /v1/maps/:map': ['Remove a map and keep its output', done('removed')]
+  },
+  Services: {
+    'GET /v1/services': ['List services, with the endpoint and API key for clients', ServicesSchema],
+    'POST /v1/services': ['Start a service, or update the service with this name without downtime', ServiceSchema, 201],
+    'GET /v1/services/:service': ['Get the status of a service and its replicas', ServiceSchema],
+    'POST /v1/services/:service/chat': [
+      "Chat with a served model. The response is streamed in OpenAI's format",
+      Text,
+      200,
+      'text/event-stream'
+    ],
+    'GET /v1/services/:service/wait': ['Wait until the service changes', ServiceSchema],
+    'PATCH /v1/services/:service': [
+      'Change the number of replicas and `parallelRequests`. 0 replicas scales the service to zero',
+      ServiceSchema
+    ],
+    'POST /v1/services/:service/replace': [
+      'Allow an update that needs brief downtime because there is no capacity for an extra replica',
+      ServiceSchema
+    ],
+    'DELETE /v1/services/:service': ['Stop a service and its replicas', done('stopped')]
+  },
+  'Service sharing and API keys': {
+    'GET /v1/sharing/keys': [
+      "List other people's API keys and invitations, with their usage",
+      z.object({ keys: z.array(sharing.KeySchema) })
+    ],
+    'POST /v1/sharing/keys': [
+      'Create an API key for clients on other machines',
+      sharing.KeySchema.and(z.object({ key: z.string() })),
+      201
+    ],
+    'DELETE /v1/sharing/keys/:name': ['Revoke an API key or an invitation', done('removed')],
+    'POST /v1/sharing/invitations': [
+      'Invite another node to a service',
+      sharing.KeySchema.and(z.object({ invitation: z.string() })),
+      201
+    ],
+    'POST /v1/sharing/joined': ["Accept an invitation to another node's service", JoinedSchema, 201],
+    'DELETE /v1/sharing/joined/:name': ["Stop using another node's service", done('left')],
+    'PUT /v1/sharing/network': ['Accept requests from other machines at this address', sharing.NetworkSchema],
+    'DELETE /v1/sharing/network': [
+      'Accept requests only from this machine and from invited nodes',
+      sharing.NetworkSchema
+    ]
+  }
 }
 
-/**
- * The schemas that have a name for programs: in the types of `swarm/client`. Name, meaning, schema, and whether programs send it
- * or get it. A schema stands after those that it has in it.
- */
-export const NAMED_SCHEMAS: ReadonlyArray<readonly [string, string, z.ZodType, 'input' | 'output']> = [
-  ['JobFields', 'A program and its requirements: the fields of a job file.', jobSchema(), 'input'],
-  ['TrialJob', "The program and requirements of a study's trial.", jobSchema('study'), 'input'],
-  ['ReplicaJob', "The program and requirements of a service's replica.", jobSchema('service'), 'input'],
-  [
-    'ProgramJob',
-    'The settings shared by the jobs of a map, a study or a service, in the form that the node accepts.',
-    jobs.ProgramJobSchema,
-    'input'
-  ],
-  ['EndCause', 'Why a job ended.', EndCauseSchema, 'output'],
-  ['Outcome', 'How a job ended.', OutcomeSchema, 'output'],
-  ['Unit', 'A GPU, or the share of a CPU-only machine that a job gets.', Unit, 'output'],
-  ['JobState', 'The state of a job.', JobSchema, 'output'],
-  ['Receipt', 'The usage record of a lease, signed by both sides.', ReceiptSchema, 'output'],
-  ['NodeEvent', 'An event. Most events have additional fields.', EventSchema, 'output'],
-  ['MapState', 'The state of a map.', MapSchema, 'output'],
-  ['StepsState', 'The state of a pipeline.', StepsSchema, 'output'],
-  ['StudyState', 'The state of a study.', StudySchema, 'output'],
-  ['ServiceState', 'The state of a service.', ServiceSchema, 'output'],
-  ['ProviderState', 'What a node offers, and its leases.', ProviderSchema, 'output'],
-  ['NodeStatus', 'Identity, addresses and reachability of a node, and what it offers.', StatusSchema, 'output']
-]
+export const OPERATIONS: Readonly<Record<string, Operation>> = Object.fromEntries(
+  Object.values(SECTIONS).flatMap((section) => Object.entries(section))
+)
