@@ -10,10 +10,7 @@ import { until } from '../../machine/privileged/host/wait.ts'
 import { serveApi } from '../http/server.ts'
 import { socketPath } from '../http/socket.ts'
 import { makePlace } from './_harness.ts'
-import { jobAgain, jobDescribed, jobIn } from './job/without-shell.ts'
-import { notebookIn } from './notebook/notebook.ts'
-import { serviceDescribed } from '../engines/service/described.ts'
-import { studyDescribed } from '../submit/study/described.ts'
+import { jobMaker } from '../daemon/job-maker.ts'
 
 const WAIT_MS = 60_000
 
@@ -45,11 +42,7 @@ export async function besideStranger(t: ExecutionContext): Promise<BesideStrange
   const server = await serveApi(node, {
     socket: socketPath(dataDir),
     version: swarmVersion(),
-    maker: {
-      ...{ again: jobAgain, described: jobDescribed, study: studyDescribed, run: jobIn, notebook: notebookIn },
-      service: async (asked) => await serviceDescribed(asked, { modelHub: undefined }),
-      explain: async () => []
-    },
+    maker: jobMaker({ modelHub: undefined }),
     shutdown: async () => {},
     onFault: (error) => t.log(error)
   })

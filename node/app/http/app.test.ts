@@ -84,13 +84,18 @@ function setUp() {
         closeNetwork: async () => {}
       },
       maker: {
-        again: async (_earlier, _view, flags) => ({ body: { ...SUBMISSION, note: String(flags['note']) }, notes: [] }),
-        described: async () => ({ body: SUBMISSION, notes: [] }),
+        again: async (_earlier, _view, flags) => ({
+          body: { ...SUBMISSION, note: String(flags['note']) },
+          notes: [],
+          warnings: []
+        }),
+        map: async () => await Promise.reject(new Error('not here')),
+        job: async () => ({ body: SUBMISSION, notes: [], warnings: [] }),
         study: async () => await Promise.reject(new Error('not here')),
         service: async () => await Promise.reject(new Error('not here')),
         explain: async ({ job }) => [`${job} was unlucky`],
-        run: async () => ({ body: SUBMISSION, notes: [] }),
-        notebook: async () => ({ body: SUBMISSION, notes: [] })
+        run: async () => ({ body: SUBMISSION, notes: [], warnings: [] }),
+        notebook: async () => ({ body: SUBMISSION, notes: [], warnings: [] })
       },
       uploads: new Uploads('/nowhere'),
       maps,

@@ -7,23 +7,17 @@ import type { Services } from '../../workloads/serving/services.ts'
 import type { Steps } from '../../workloads/pipelines/steps.ts'
 import type { Studies } from '../../workloads/studies/studies.ts'
 import type { ConfigRow } from '../../core/config/options.ts'
-import type { JobFile } from '../../jobs/fields/parts.ts'
-import type { StudyFileContent } from '../../jobs/fields/study-file.ts'
 import type { NodeDashboard } from '../dashboard/dashboard.ts'
 import type { Uploads } from '../../files/uploads.ts'
 import type { Dashboards } from './dashboards.ts'
-import type { SubmitSchema } from './schema/jobs.ts'
-import type { RunServiceSchema } from './schema/run.ts'
-import type { ServiceSubmitSchema } from './schema/services.ts'
-import type { StudySubmitSchema } from './schema/studies.ts'
+import type { RunJobSchema, RunMapSchema, RunServiceSchema, RunStudySchema } from './schema/run.ts'
 import type { WorkloadHold } from './workload-hold.ts'
 
-/** A submission, with a sentence for each file of its project whose packages it does not get. */
-export interface Made<Body> {
-  body: Body
+/** A submission that is not yet checked, with what it leaves out of its project, and its warnings. */
+export interface Made {
+  body: unknown
   notes: string[]
-  /** Whether a job's result folder is named after the time, and not by the user. */
-  isDefaultOutput?: boolean
+  warnings: string[]
 }
 
 /** Makes jobs of the flags of `swarm run`. */
@@ -33,33 +27,17 @@ export interface JobMaker {
     earlier: EarlierSubmission,
     view: JobView,
     change: Readonly<Record<string, string | boolean | null>>
-  ) => Promise<Made<z.input<typeof SubmitSchema>>>
-  /**
-   * The job that these fields describe. Paths in it are relative to `folder`. `imports` are modules that the program needs, if
-   * its files do not tell.
-   */
-  described: (
-    job: JobFile,
-    folder: string,
-    imports: readonly string[] | undefined
-  ) => Promise<Made<z.input<typeof SubmitSchema>>>
-  /** The study that a study file in `folder` would describe. */
-  study: (study: StudyFileContent, folder: string) => Promise<Made<z.input<typeof StudySubmitSchema>>>
-  /** The service that these fields describe. */
-  service: (asked: z.output<typeof RunServiceSchema>) => Promise<Made<z.input<typeof ServiceSubmitSchema>>>
+  ) => Promise<Made>
+  job: (asked: z.output<typeof RunJobSchema>) => Promise<Made>
+  map: (asked: z.output<typeof RunMapSchema>) => Promise<Made>
+  study: (asked: z.output<typeof RunStudySchema>) => Promise<Made>
+  service: (asked: z.output<typeof RunServiceSchema>) => Promise<Made>
   /** Why a job has not succeeded and what helps, line by line, as `swarm run` says it to this requester. */
   explain: (view: JobView, self: string) => Promise<string[]>
   /** JupyterLab, in an empty folder that is gone afterwards. */
-  notebook: (
-    dir: string,
-    flags: Readonly<Record<string, string | boolean>>
-  ) => Promise<Made<z.input<typeof SubmitSchema>>>
+  notebook: (dir: string, flags: Readonly<Record<string, string | boolean>>) => Promise<Made>
   /** A program in a folder that is gone afterwards. */
-  run: (
-    dir: string,
-    command: string[],
-    flags: Readonly<Record<string, string | boolean | null>>
-  ) => Promise<Made<z.input<typeof SubmitSchema>>>
+  run: (dir: string, command: string[], flags: Readonly<Record<string, string | boolean | null>>) => Promise<Made>
 }
 
 /** Given to `createApi` once, for all requests. */

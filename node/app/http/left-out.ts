@@ -6,6 +6,8 @@ import { resultPaths } from '../../workloads/maps/results/result-folder.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { withOwnFolder } from '../../core/disk/own-folder.ts'
 import type { Made } from './context.ts'
+import { SubmitSchema } from './schema/jobs.ts'
+import { check } from './validate.ts'
 
 type Uploading = Pick<JobSubmission, 'data' | 'image'>
 
@@ -21,27 +23,25 @@ export type Workload =
   | ({ job: Uploading } & Inputs)
   | { steps: ReadonlyArray<{ name: string; job: Uploading; map?: Inputs | undefined }> }
 
-/** @param notes what else the caller has left out */
+/** Submits a job. With `reserveOutput`, it gets a result directory that no other job has. */
 export async function submitJob(
   node: SwarmNode,
-  asked: JobSubmission,
+  { reserveOutput, ...asked }: JobSubmission & { reserveOutput?: boolean | undefined },
   signal?: AbortSignal,
   notes: readonly string[] = []
-): Promise<SubmittedJob> {
+): Promise<SubmittedJob & { output: string }> {
   const more = [...notes, ...(await leftOutOf(node, asked))]
   const warnings = await imageWarnings([asked])
-  const made = await node.submit(asked, signal)
+  const submit = async (output: string) => ({ ...(await node.submit({ ...asked, output }, signal)), output })
+  const made = await (reserveOutput === true && !asked.dryRun
+    ? withOwnFolder(asked.output, submit)
+    : submit(asked.output))
   return { ...made, archive: { ...withWarnings(made.archive, warnings), leftOut: [...made.archive.leftOut, ...more] } }
 }
 
-/** Submits a job of the `JobMaker`. */
-export async function submitMade(
-  node: SwarmNode,
-  { body, notes, isDefaultOutput }: Made<JobSubmission>,
-  signal?: AbortSignal
-): Promise<SubmittedJob> {
-  const submit = async (output: string) => await submitJob(node, { ...body, output }, signal, notes)
-  return await (isDefaultOutput === true ? withOwnFolder(body.output, submit) : submit(body.output))
+/** Submits a job that the node has described itself. It is checked like any other. */
+export async function submitDescribed(node: SwarmNode, { body, notes, warnings }: Made, signal?: AbortSignal) {
+  return { ...(await submitJob(node, check(SubmitSchema, body), signal, notes)), warnings }
 }
 
 export async function beginWorkload<Asked extends Workload, View extends UploadNotes>(

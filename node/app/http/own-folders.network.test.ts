@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import test from 'ava'
 import { TestNetwork } from '../../jobs/running/_network.ts'
-import { submitMade } from './left-out.ts'
+import { submitJob } from './left-out.ts'
 
 test('jobs of one second get a folder each, and without a provider leave only one that the user made', async (t) => {
   const network = await TestNetwork.create(t, { program: async () => 0 })
@@ -13,7 +13,7 @@ test('jobs of one second get a folder each, and without a provider leave only on
   const jobs: string[] = []
   for (const folder of [name, name, 'mine']) {
     const body = await network.submission(undefined, { output: join(results, folder) })
-    jobs.push((await submitMade(node, { body, notes: [], isDefaultOutput: folder === name })).job)
+    jobs.push((await submitJob(node, { ...body, reserveOutput: folder === name })).job)
   }
   const folders = jobs.map((job) => basename(node.job(job).output))
   t.deepEqual(folders, [name, `${name}-2`, 'mine'])

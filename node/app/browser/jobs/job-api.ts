@@ -10,8 +10,12 @@ export const uploadNotes: Map<string, string[]> = new Map()
 
 /** Submits a job and shows it. */
 export async function submitAndShow(path: string, body: object): Promise<void> {
-  const { job, archive } = await ask<SubmittedJob>('POST', path, body)
-  uploadNotes.set(job, [...archive.leftOut.map((note) => `Left out ${note}`), ...(archive.uploadWarnings ?? [])])
+  const { job, archive, warnings } = await ask<SubmittedJob & { warnings?: string[] }>('POST', path, body)
+  uploadNotes.set(job, [
+    ...archive.leftOut.map((note) => `Left out ${note}`),
+    ...(archive.uploadWarnings ?? []),
+    ...(warnings ?? [])
+  ])
   location.hash = `#/jobs/${job}`
 }
 

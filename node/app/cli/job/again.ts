@@ -1,20 +1,17 @@
 /** `swarm job again JOB`: submits a job with the flags and the program of an earlier one. */
-import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { isDevSession } from '../../../../protocol/fit/features.ts'
 import { answer } from '../../http/client.ts'
-import type { EarlierSubmission } from '../../../jobs/job.ts'
 import { NOTEBOOK_TOKEN } from '../../../jobs/running/requester/notebook.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { shellWord } from '../../format/text.ts'
-import { readEnvironment } from '../../submit/job/environment.ts'
-import { readFileVariables, withFlags } from '../../submit/job-file.ts'
+import { withFlags } from '../../submit/job-file.ts'
 import { flagLabel, type LabelOf } from '../../submit/job/needs.ts'
-import { LOST_WEBHOOK } from '../../submit/job/recipe.ts'
 import { submitAndFollow } from '../run/run.ts'
 import type { RunFlags } from '../../submit/job/submission.ts'
 import { connectToJob } from '../../connection/resolve-job.ts'
+import { flagsAgain, lostVariables, variablesAgain } from '../../submit/again.ts'
 
 /** Flags and a program on the command line take precedence over those of the earlier job. */
 export async function runAgain(invocation: Invocation<RunFlags>): Promise<number> {
@@ -58,55 +55,6 @@ export async function runAgain(invocation: Invocation<RunFlags>): Promise<number
         )
       }
     }
-  )
-}
-
-/** The flags of the earlier job, without the webhook, which was not kept. */
-export function flagsAgain({ flags }: EarlierSubmission): { flags: RunFlags; hasLostWebhook: boolean } {
-  const { notify = [], ...same } = flags as RunFlags
-  const left = notify.filter((how) => how !== LOST_WEBHOOK)
-  // Without any, those of the node's setting are told, rather than nobody.
-  return { flags: left.length > 0 ? { ...same, notify: left } : same, hasLostWebhook: left.length < notify.length }
-}
-
-export interface VariablesAgain extends Required<Pick<RunFlags, 'env' | 'envFile'>> {
-  fromJobFile: Record<string, string>
-  /** Those that have to be given again. */
-  missing: string[]
-  /** Files that are no longer there. */
-  lost: string[]
-}
-
-/** Finds the variables of the earlier job where they came from: its env files, its job file and this shell. */
-export function variablesAgain(
-  { variables, flags, jobFile }: EarlierSubmission,
-  typed: RunFlags,
-  own: NodeJS.ProcessEnv
-): VariablesAgain {
-  const before = flags as RunFlags
-  const [there, gone] = [true, false].map((is) => (before.envFile ?? []).filter((file) => existsSync(file) === is))
-  const env = [...(before.env ?? []).filter((name) => own[name] !== undefined), ...(typed.env ?? [])]
-  const envFile = [...(there ?? []), ...(typed.envFile ?? [])]
-  const given = readEnvironment(env, envFile, own)
-  const wanted = variables.filter((name) => !Object.hasOwn(given, name))
-  // The file may have changed since, and is read only if something of it is needed.
-  const isRead = wanted.length > 0 && jobFile !== undefined && existsSync(jobFile)
-  const inFile = isRead ? readFileVariables(jobFile, own, typed) : {}
-  const fromJobFile = Object.fromEntries(Object.entries(inFile).filter(([name]) => wanted.includes(name)))
-  const missing = wanted.filter((name) => !Object.hasOwn(fromJobFile, name))
-  const lost = [...(gone ?? []), ...(jobFile === undefined || existsSync(jobFile) ? [] : [jobFile])]
-  return { env, envFile, fromJobFile, missing, lost }
-}
-
-/** @param command the one that gives them */
-export function lostVariables(
-  { job }: EarlierSubmission,
-  { missing, lost }: VariablesAgain,
-  command: string
-): UsageError {
-  return new UsageError(
-    `the values of these environment variables of ${job} are not stored: ${missing.join(', ')}${lost.length === 0 ? '' : `; ${lost.join(' and ')} no longer exists`}`,
-    `pass them again: ${command}`
   )
 }
 

@@ -1,7 +1,6 @@
 /** `swarm map INPUT… -- PROGRAM`, `resume` and `watch`: start or continue a map, and follow it to its end. */
 import { createReadStream } from 'node:fs'
-import { join, resolve } from 'node:path'
-import { NO_RAY } from '../../../../protocol/fit/versions.ts'
+import { join } from 'node:path'
 import { credits, plainName } from '../../../jobs/fields/kinds.ts'
 import type { CheckPlan, MapView } from '../../../workloads/maps/setup.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
@@ -9,15 +8,13 @@ import { followWork } from '../../connection/background-work.ts'
 import { ensureNode, waitForProviders } from '../../connection/background.ts'
 import type { Invocation } from '../../command/command.ts'
 import { connect, findNode } from '../../connection/connect.ts'
-import { programJob } from '../../../jobs/job.ts'
 import { UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { type Output, printJson, processOutput, warn } from '../../terminal/output.ts'
 import { commandWords } from '../../submit/command-words.ts'
-import { printPackages, withProject } from '../../submit/job/packages.ts'
-import { keepOutOfArchives, outputFolder } from '../../submit/job/result-folder.ts'
+import { printPackages } from '../../submit/job/packages.ts'
+import { keepOutOfArchives } from '../../submit/job/result-folder.ts'
 import { printUploadNotes, printRestrictions } from '../run/run.ts'
-import { readSubmission } from '../../submit/job/submission.ts'
 import { ifGiven, readAs, whole } from '../../submit/job/values.ts'
 import { createSteps } from '../../format/steps.ts'
 import { plain } from '../../format/text.ts'
@@ -27,6 +24,7 @@ import { noteForget } from '../../submit/job/forget-note.ts'
 import { chooseAudience, confirmSecrets } from '../../submit/job/strangers.ts'
 import { withHubNotices } from '../../submit/job/hub-notices.ts'
 import { MapState } from '../../../workloads/maps/state.ts'
+import { describeMap } from '../../submit/map.ts'
 
 /** The file with all outputs, in the folder for results. */
 const RESULTS_FILE = 'results.txt'
@@ -40,31 +38,26 @@ export async function map(given: Invocation<MapFlags>): Promise<number> {
   const { env } = given
   const invocation = { ...given, flags, output: processOutput(flags.json === true) }
   const { output } = invocation
-  const made = readSubmission({ ray: NO_RAY, ...flags }, program, env, false)
-  const name =
-    flags.name === undefined ? (plainName.read?.(made.name) ?? 'map') : readAs(plainName, '--name', made.name)
-  const dir = 'dir' in made.source ? made.source.dir : resolve('.')
-  if (dir === '') throw new UsageError('a map needs a working directory', 'pass an empty one with --working-dir')
-  const without = 'dir' in made.source ? made.source.without : []
-  const { job, project } = await withProject(programJob(made), dir)
-  const folder = outputFolder(flags.output ?? join('swarm-results', name), name, new Date())
-  const limits = {
+  if (flags.name !== undefined) readAs(plainName, '--name', flags.name)
+  const plan = {
+    inputs,
     chunk: ifGiven(flags.chunk, (value) => whole('--chunk', value, 1, 1_000_000_000)),
     header: flags.header,
     maxCostMicro: ifGiven(flags.maxCost, (value) => readAs(COST, '--max-cost', value)),
-    ...readCheck(flags),
-    doneBy: made.doneBy
+    ...readCheck(flags)
   }
+  const { body, project, warnings } = await describeMap({ fields: flags, command: program, env }, plan)
+  const { job, dir, from } = body
+  if (dir === '') throw new UsageError('a map needs a working directory', 'pass an empty one with --working-dir')
+  for (const warning of warnings) warn(output.err, warning)
   const place = await findNode(flags, env)
   const client = await ensureNode(place, invocation)
   await waitForProviders(client, place, output.err)
-  const from = resolve('.')
-  const outgoing = { job, variables: Object.keys(made.env), map: { inputs, from } }
-  await confirmSecrets(invocation, [{ dir, without, job }])
+  const outgoing = { job, variables: Object.keys(body.env), map: { inputs, from } }
+  await confirmSecrets(invocation, [body])
   Object.assign(job, await chooseAudience(client, invocation, [outgoing]))
   noteForget(output.err, [job])
-  await keepOutOfArchives(folder, dir)
-  const body = { name, job, inputs, ...limits, dir, from, without, env: made.env, output: folder }
+  await keepOutOfArchives(body.output, dir)
   const begin = async (): Promise<MapView> => await answer(client.maps.$post({ json: body }))
   const view = await withHubNotices(client, { data: job.data }, (text) => output.err.line(text), begin)
   printUploadNotes(output.err, view)

@@ -1,51 +1,25 @@
 /** `swarm notebook`: JupyterLab on a leased machine, in a browser here. It is an ordinary job of one program. */
-import { randomBytes } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { isCondaFile } from '../../submit/job/conda.ts'
-import { NOTEBOOK_TOKEN } from '../../../jobs/running/requester/notebook.ts'
-import type { Made } from '../../http/context.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { connectToJob } from '../../connection/resolve-job.ts'
-import { type FlagChange, jobIn } from '../job/without-shell.ts'
 import { readExtras } from '../../submit/job/extras.ts'
 import { refuseBesideImage } from '../../submit/job/image.ts'
 import { flagLabel } from '../../submit/job/needs.ts'
 import { submitAndFollow } from '../run/run.ts'
-import type { RunFlags, Submission } from '../../submit/job/submission.ts'
+import type { RunFlags } from '../../submit/job/submission.ts'
 import { time } from '../../submit/job/values.ts'
 import { showPage } from './page.ts'
 import { watchNotebook } from './watch.ts'
+import { JUPYTERLAB, MEMORY, variablesFor } from '../../submit/notebook.ts'
 
 export interface NotebookFlags extends RunFlags {
   idle?: string
   browser: boolean
-}
-
-/** JupyterLab 4 began to keep its settings and extensions compatible; 4.4 is the first that runs with today's Python. */
-const JUPYTERLAB = 'jupyterlab>=4.4,<5'
-/** For JupyterLab, a kernel and Ray. The data of the notebook comes on top. */
-const MEMORY = '2GB'
-/** As `--idle` has it. */
-const IDLE_MS = 30 * 60_000
-const PROGRAM = ['python', '-m', 'swarm._notebook']
-
-function variablesFor(idleMs: number): Record<string, string> {
-  return {
-    [NOTEBOOK_TOKEN]: randomBytes(32).toString('hex'),
-    SWARM_NOTEBOOK_IDLE_S: String(Math.round(idleMs / 1000))
-  }
-}
-
-/** A notebook that somebody begins on the page, in a folder that is empty and gone afterwards. */
-export async function notebookIn(dir: string, change: FlagChange): Promise<Made<Submission>> {
-  const requirements = join(dir, 'requirements.txt')
-  writeFileSync(requirements, `${JUPYTERLAB}\n`)
-  const flags = { name: 'notebook', memory: MEMORY, minNodes: '1', requirements, ...change }
-  return await jobIn(dir, PROGRAM, flags, { variables: variablesFor(IDLE_MS) })
 }
 
 /** Starts a notebook and stays with it, or returns to one. */

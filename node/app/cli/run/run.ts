@@ -2,7 +2,6 @@
 import { answer, type ApiClient } from '../../http/client.ts'
 import type { PackedSource, SubmittedJob } from '../../../jobs/job.ts'
 import { withShipped } from '../../../core/installation.ts'
-import { isMpiLocal, mpiWarning } from '../../../lease/mpi/command.ts'
 import { ensureNode, waitForProviders } from '../../connection/background.ts'
 import type { CommonFlags, Invocation } from '../../command/command.ts'
 import { findNode } from '../../connection/connect.ts'
@@ -14,7 +13,7 @@ import { type Output, printDetail, printJson, processOutput, type Sink, warn } f
 import { canAsk } from '../../terminal/question.ts'
 import { flagsAroundFile, isYamlFile } from '../../submit/after-file.ts'
 import { printDryRun } from './dry-run.ts'
-import { inputWarning, scratchWarning } from '../../submit/job/differences.ts'
+import { inputWarning } from '../../submit/job/differences.ts'
 import { addRunFlags } from '../../submit/job/flags.ts'
 import {
   printApt,
@@ -24,19 +23,18 @@ import {
   warnOfAptModules,
   withHubNotices
 } from '../../submit/job/hub-notices.ts'
-import type { LabelOf } from '../../submit/job/needs.ts'
 import { npmNote } from '../../submit/job/npm-packages.ts'
-import { printPackages, withProject } from '../../submit/job/packages.ts'
+import { printPackages } from '../../submit/job/packages.ts'
 import { quietly } from './quiet.ts'
-import { recipeOf } from '../../submit/job/recipe.ts'
 import { keepOutOfArchives } from '../../submit/job/result-folder.ts'
 import { liftVariables } from '../../submit/job/runner-options.ts'
 import { createSteps } from '../../format/steps.ts'
-import { readSubmission, type RunFlags, type Submission } from '../../submit/job/submission.ts'
+import type { RunFlags, Submission } from '../../submit/job/submission.ts'
 import { printJobGoesOn } from '../../job-text/summary.ts'
 import { watchJob, type WatchOptions } from './progress/watch.ts'
 import { chooseAudience, confirmSecrets, warnOfUpload } from '../../submit/job/strangers.ts'
-import { withOwnFolder } from '../../../core/disk/own-folder.ts'
+import { describeJob, type JobOptions, workingDirOf } from '../../submit/describe.ts'
+import { postJob } from '../../connection/post-job.ts'
 
 /** After Ctrl+C during a submission, the command waits this long for the job's id. The job may already be on its way. */
 const ID_TIMEOUT_MS = 500
@@ -51,24 +49,15 @@ export async function run(given: Invocation<RunFlags>): Promise<number> {
 }
 
 /** Variables and messages for flags that did not come from the command line. */
-export interface Given {
-  label?: LabelOf
-  variables?: Record<string, string>
+export interface Given extends JobOptions {
   /** Whether `variables` are Swarm's own, and so no reason to warn of strangers. */
   hasOwnVariables?: boolean
   /** Where questions and warnings go while `--quiet` holds back the rest. */
   terminal?: Output
-  /** Files that hold variables. They are not packed. */
-  secretFiles?: string[]
   /** About a task's mounts, which are ordinary datasets to the node. */
   passwordWarnings?: string[]
-  jobFile?: string | undefined
   /** Whether the flags come from another tool's task file, whose user did not ask for `--per-node`. */
   isConverted?: boolean
-  /** What lists of jobs show in place of a generated command. */
-  typedCommand?: string[] | undefined
-  /** Whether anything in the folder may be imported later, as in a notebook. */
-  isOpen?: boolean
   /** Whether the log is printed as the program wrote it, without the providers' names. */
   isRawLog?: boolean
   /** Gets the program's stderr. Default: both of its streams are printed as one log. */
@@ -101,49 +90,36 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   }
   const { flags, args, output, env } = invocation
   const asks = canAsk(output) && flags.yes !== true && flags.detach !== true && flags.dryRun !== true
-  const read = readSubmission(flags, args, env, asks, given)
-  const dir = 'dir' in read.source ? read.source.dir : ''
-  const { job: asked, project, notes } = await withProject(read, dir, given.isOpen)
+  const request = { ...given, fields: flags, command: args, env, confirm: asks }
+  const { body: asked, project, notes, warnings } = await describeJob(request)
+  const dir = workingDirOf(asked)
   const marks = given.stderr === undefined || flags.detach === true ? {} : { marksStderr: true }
   const place = await findNode(flags, env)
   const client = await ensureNode(place, invocation)
   const { needs } = asked
-  const mpi =
-    needs.nodes > 1 && !isMpiLocal(read.env) ? mpiWarning(read.command, dir, needs.perNode === true) : undefined
-  for (const warning of [mpi, scratchWarning(read.command)])
-    if (warning !== undefined) warn((given.terminal ?? output).err, warning)
+  for (const warning of warnings) warn((given.terminal ?? output).err, warning)
   await waitForProviders(client, place, output.err)
   if (asks) {
     const { askIfAlone } = await import('../network/questions.ts')
     await askIfAlone(invocation, place, client)
   }
   const own = given.hasOwnVariables === true ? Object.keys(given.variables ?? {}) : []
-  const outgoing = { job: asked, variables: Object.keys(read.env).filter((name) => !own.includes(name)) }
-  if ('dir' in read.source)
+  const outgoing = { job: asked, variables: Object.keys(asked.env).filter((name) => !own.includes(name)) }
+  if ('dir' in asked.source)
     await confirmSecrets(
       { flags, output: given.terminal ?? output },
-      [{ ...read.source, job: asked }],
+      [{ ...asked.source, job: asked }],
       given.passwordWarnings
     )
   const chosen = await chooseAudience(client, { flags, output: given.terminal ?? output }, [outgoing])
-  const submission = {
-    ...asked,
-    ...marks,
-    ...chosen,
-    recipe: recipeOf(
-      { ...flags, ...chosen },
-      given.typedCommand ?? args,
-      { ...read, command: asked.command },
-      given.jobFile
-    )
-  }
+  const recipe = { ...asked.recipe, flags: { ...asked.recipe?.flags, ...chosen } }
+  const submission = { ...asked, ...marks, ...chosen, recipe }
   const { out, err } = output
   const sinceAt = Date.now()
   const steps = createSteps(err, sinceAt)
   steps.now(firstStep(submission, dir))
   using interrupt = listenForInterrupt()
-  const isDefault = flags.output === undefined || submission.uploadTo !== undefined
-  const send = async (): ReturnType<typeof submit> => await submit(client, submission, isDefault, interrupt.signal)
+  const send = async (): ReturnType<typeof submit> => await submit(client, submission, interrupt.signal)
   const submitted = await withHubNotices(client, submission, steps.note, send).finally(steps.close)
   if (submitted === undefined) {
     err.line('interrupted before the job was submitted; nothing was started')
@@ -222,24 +198,13 @@ type Submitted = Pick<SubmittedJob, 'job' | 'image' | 'apt' | 'restrictedBy'> & 
 }
 
 /** Submits a job. Undefined if the user left before its id was known, in which case the node drops the job. */
-async function submit(
-  client: ApiClient,
-  submission: Submission,
-  isDefaultOutput: boolean,
-  left: AbortSignal
-): Promise<Submitted | undefined> {
+async function submit(client: ApiClient, submission: Submission, left: AbortSignal): Promise<Submitted | undefined> {
   if ('dir' in submission.source && submission.source.dir !== '' && !submission.dryRun)
     await keepOutOfArchives(submission.output, submission.source.dir)
   const timeout = new AbortController()
   left.addEventListener('abort', () => void setTimeout(() => timeout.abort(), ID_TIMEOUT_MS).unref())
-  const post = async (output: string): Promise<Submitted> => ({
-    ...(await answer(client.jobs.$post({ json: { ...submission, output } }, { init: { signal: timeout.signal } }))),
-    output
-  })
   try {
-    return await (isDefaultOutput && !submission.dryRun
-      ? withOwnFolder(submission.output, post)
-      : post(submission.output))
+    return await postJob(client, submission, timeout.signal)
   } catch (error) {
     if (timeout.signal.aborted) return undefined
     throw error

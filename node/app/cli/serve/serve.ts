@@ -11,7 +11,7 @@ import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../../terminal/interrup
 import { type Output, printJson, processOutput, type Sink, warn } from '../../terminal/output.ts'
 import { canAsk } from '../../terminal/question.ts'
 import { flagsAroundFile, isYamlFile } from '../../submit/after-file.ts'
-import { printPackages, withProject } from '../../submit/job/packages.ts'
+import { printPackages } from '../../submit/job/packages.ts'
 import { printHubs, withHubNotices } from '../../submit/job/hub-notices.ts'
 import { printUploadNotes, printRestrictions } from '../run/run.ts'
 import { failureLines, printPackageChanges } from '../../job-text/summary.ts'
@@ -23,8 +23,8 @@ import { PauseQuestion } from './pause-question.ts'
 import { readService, refuseMistyped, type ServiceBody } from '../../engines/service/submission.ts'
 import { noteForget } from '../../submit/job/forget-note.ts'
 import { chooseAudience, confirmSecrets, type Outgoing } from '../../submit/job/strangers.ts'
-import { withEngineOrigin } from '../../engines/origin.ts'
 import { withLeave } from '../../engines/service/tuning.ts'
+import { describeService } from '../../engines/service/describe.ts'
 
 /** @throws UsageError, CliError, and the node's errors */
 export async function serve(given: Invocation<ServeFlags>): Promise<number> {
@@ -35,9 +35,9 @@ export async function serve(given: Invocation<ServeFlags>): Promise<number> {
   const typed = readService(flags, args, env, await knownModel(args, place.config, env), (text) =>
     warn(output.err, text)
   )
-  const read = await withEngineOrigin(typed, env, (text) => output.err.line(text))
-  const { job, project } = await withProject(read.job, read.dir)
-  const body = { ...read, job, ...(flags.replace === true ? { mayPause: true } : {}) }
+  const { body: read, project } = await describeService(typed, env, (text) => output.err.line(text))
+  const { job } = read
+  const body = { ...read, ...(flags.replace === true ? { mayPause: true } : {}) }
   const client = await ensureNode(place, invocation)
   await waitForProviders(client, place, output.err)
   await confirmSecrets(invocation, [body])

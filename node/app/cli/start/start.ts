@@ -33,6 +33,7 @@ import { logNotices } from '../../daemon/notices.ts'
 import { withFreePort } from '../../daemon/shared-port.ts'
 import { checkOwnership } from '../../../core/store/ownership.ts'
 import { ReachKind } from '../../../network/reach-kind.ts'
+import { jobMaker } from '../../daemon/job-maker.ts'
 
 /** How long the API may take to close, and the process to end by itself after that. */
 const API_CLOSE_MS = 5000
@@ -164,17 +165,7 @@ async function runHere(given: Output, loaded: LoadedConfig, socket: string, howT
       version: swarmVersion(),
       shutdown,
       onFault,
-      // Few nodes are ever asked to make a job themselves.
-      maker: {
-        again: async (...asked) => await (await import('../job/without-shell.ts')).jobAgain(...asked),
-        explain: async (...asked) => (await import('../job/without-shell.ts')).explain(...asked),
-        described: async (...asked) => await (await import('../job/without-shell.ts')).jobDescribed(...asked),
-        study: async (...asked) => await (await import('../../submit/study/described.ts')).studyDescribed(...asked),
-        service: async (asked) =>
-          await (await import('../../engines/service/described.ts')).serviceDescribed(asked, config),
-        run: async (...asked) => await (await import('../job/without-shell.ts')).jobIn(...asked),
-        notebook: async (...asked) => await (await import('../notebook/notebook.ts')).notebookIn(...asked)
-      },
+      maker: jobMaker(config),
       python: config.python,
       needsToken: config.sandbox !== 'full',
       webOrigins: config.webOrigins,

@@ -9,11 +9,11 @@ import { connect, findNode } from '../../connection/connect.ts'
 import { UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { liveLines } from '../../terminal/live-lines.ts'
-import { type Output, printJson, processOutput } from '../../terminal/output.ts'
+import { type Output, printJson, processOutput, warn } from '../../terminal/output.ts'
 import { flagsAroundFile } from '../../submit/after-file.ts'
 import { addRunFlags } from '../../submit/job/flags.ts'
 import { withHubNotices } from '../../submit/job/hub-notices.ts'
-import { printPackages, withProject } from '../../submit/job/packages.ts'
+import { printPackages } from '../../submit/job/packages.ts'
 import { keepOutOfArchives } from '../../submit/job/result-folder.ts'
 import { printUploadNotes, printRestrictions } from '../run/run.ts'
 import type { RunFlags } from '../../submit/job/submission.ts'
@@ -22,6 +22,7 @@ import { changes, headline, stepTable, summary } from './text.ts'
 import { noteForget } from '../../submit/job/forget-note.ts'
 import { chooseAudience, confirmSecrets } from '../../submit/job/strangers.ts'
 import { jobAddress } from '../../../files/data/address.ts'
+import { describeWorkload } from '../../submit/describe.ts'
 
 /** @throws UsageError, CliError, and the node's errors */
 export async function runSteps(given: Invocation<RunFlags>): Promise<number> {
@@ -58,8 +59,9 @@ export async function startSteps(invocation: Invocation<RunFlags>, body: StepsBo
     body.steps.map(({ job }) => job)
   )
   for (const step of body.steps) {
-    const { job, project } = await withProject(step.job, step.dir)
-    step.job = { ...chosen, ...job }
+    const { body: described, project, warnings } = await describeWorkload(step, env)
+    for (const warning of warnings) warn(output.err, `${step.name}: ${warning}`)
+    step.job = { ...chosen, ...described.job }
     if (step.dir !== '') await keepOutOfArchives(body.output, step.dir)
     printPackages(output.err, project)
   }

@@ -10,7 +10,7 @@ import { UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { type Output, warn } from '../../terminal/output.ts'
 import { withHubNotices } from '../../submit/job/hub-notices.ts'
-import { printPackages, withProject } from '../../submit/job/packages.ts'
+import { printPackages } from '../../submit/job/packages.ts'
 import { keepOutOfArchives } from '../../submit/job/result-folder.ts'
 import { printUploadNotes, printRestrictions } from '../run/run.ts'
 import { type Board, createBoard } from './board.ts'
@@ -19,6 +19,7 @@ import { readStudyFile, type TuneFlags } from '../../submit/study/study-file.ts'
 import { noteForget } from '../../submit/job/forget-note.ts'
 import { chooseAudience, confirmSecrets } from '../../submit/job/strangers.ts'
 import { StudyState } from '../../../workloads/studies/state.ts'
+import { describeWorkload } from '../../submit/describe.ts'
 
 /** Starts a study, or continues the one with the file's name. @throws UsageError, CliError, and the node's errors */
 export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
@@ -35,14 +36,16 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
       'see `swarm tune --help`'
     )
   const read = readStudyFile(withShipped(file), flags, env, (text) => warn(output.err, text))
-  const { job, project } = await withProject(read.job, read.dir)
+  const { body, project, warnings } = await describeWorkload(read, env)
+  const { job } = body
+  for (const warning of warnings) warn(output.err, warning)
   const place = await findNode(flags, env)
   const client = await ensureNode(place, invocation)
   await waitForProviders(client, place, output.err)
   await confirmSecrets(invocation, [read])
   const chosen = await chooseAudience(client, invocation, [{ job, variables: Object.keys(read.env) }])
   noteForget(output.err, [job])
-  const body = { ...read, job: { ...job, ...chosen } }
+  body.job = { ...job, ...chosen }
   await keepOutOfArchives(body.output, body.dir)
   const begin = async (): Promise<StudyView> => await answer(client.studies.$post({ json: body }))
   const view = await withHubNotices(client, body.job, (text) => output.err.line(text), begin)

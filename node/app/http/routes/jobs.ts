@@ -26,8 +26,8 @@ import {
   WaitQuery
 } from '../schema/jobs.ts'
 import { receiptJson } from '../schema/receipts.ts'
-import { submitJob, submitMade } from '../left-out.ts'
-import { accept, check } from '../validate.ts'
+import { submitJob, submitDescribed } from '../left-out.ts'
+import { accept } from '../validate.ts'
 import { streamed, streamedEvents } from './streamed.ts'
 
 /** Years of jobs are too many for one text. */
@@ -93,7 +93,7 @@ export function jobRoutes(context: ApiContext) {
       const { job } = c.req.valid('param')
       const [earlier, view] = await Promise.all([node.submission(job), node.findJob(job)])
       const made = await maker.again(earlier, view, c.req.valid('json').flags)
-      return c.json(await submitMade(node, { ...made, body: check(SubmitSchema, made.body) }), 201)
+      return c.json(await submitDescribed(node, made), 201)
     })
     .post('/:job/confirm', job, accept('json', ConfirmSchema), async (c) => {
       await node.confirm(c.req.valid('param').job, c.req.valid('json').accept)

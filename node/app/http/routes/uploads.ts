@@ -4,9 +4,9 @@ import * as z from 'zod'
 import { given } from '../../../core/given.ts'
 import type { Uploads } from '../../../files/uploads.ts'
 import type { ApiContext, Made } from '../context.ts'
-import { submitMade } from '../left-out.ts'
-import { AgainSchema, SubmitSchema } from '../schema/jobs.ts'
-import { accept, acceptBytes, check } from '../validate.ts'
+import { submitDescribed } from '../left-out.ts'
+import { AgainSchema } from '../schema/jobs.ts'
+import { accept, acceptBytes } from '../validate.ts'
 
 const UploadParam = z.object({ upload: z.string().regex(/^[0-9a-f]{32}$/, 'must be the id of an upload') })
 const UploadFileQuery = z.object({ path: z.string().min(1).max(4096) })
@@ -26,13 +26,9 @@ export const UPLOADED_FILE = /^\/v1\/uploads\/[0-9a-f]{32}\/file$/
 export function uploadRoutes({ node, maker, uploads }: ApiContext) {
   const upload = accept('param', UploadParam)
   /** Packs the folder for a job that `make` describes, and removes it. */
-  const submit = async (
-    id: string,
-    make: (dir: string) => Promise<Made<z.input<typeof SubmitSchema>>>,
-    signal: AbortSignal
-  ) => {
+  const submit = async (id: string, make: (dir: string) => Promise<Made>, signal: AbortSignal) => {
     const made = await make(uploads.folder(id))
-    const submitted = await submitMade(node, { ...made, body: check(SubmitSchema, made.body) }, signal)
+    const submitted = await submitDescribed(node, made, signal)
     await uploads.remove(id)
     return submitted
   }

@@ -137,13 +137,13 @@ const SubmitFields = z.object({
     .optional()
 })
 
-export const SubmitSchema = SubmitFields.extend({ marksStderr: z.boolean().optional() }).refine(
-  ({ command, image }) => command.length > 0 || image !== undefined,
-  {
-    path: ['command'],
-    error: 'must name a program, unless an image has one'
-  }
-)
+export const SubmitSchema = SubmitFields.extend({
+  marksStderr: z.boolean().optional(),
+  reserveOutput: z.boolean().optional().describe('if `output` exists, use `output-2` and so on')
+}).refine(({ command, image }) => command.length > 0 || image !== undefined, {
+  path: ['command'],
+  error: 'must name a program, unless an image has one'
+})
 
 /** What all jobs of a program have in common that is started again and again: a submission without the fields that differ. */
 export const ProgramJobSchema = SubmitFields.omit(

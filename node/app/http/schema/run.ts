@@ -24,7 +24,9 @@ export const RunJobSchema = z.strictObject({
 export const RunMapSchema = RunJobSchema.extend({
   inputs: MapSubmitSchema.shape.inputs,
   chunk: MapSubmitSchema.shape.chunk,
-  header: MapSubmitSchema.shape.header
+  header: MapSubmitSchema.shape.header,
+  check: MapSubmitSchema.shape.check,
+  maxCostMicro: MapSubmitSchema.shape.maxCostMicro
 })
 /** The fields of a study file. */
 export const RunStudySchema = StudyFileSchema.safeExtend({ folder: AbsolutePath })

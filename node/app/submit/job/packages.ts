@@ -23,7 +23,7 @@ const OTHER_WAYS =
   'list the packages to install with --requirements FILE, install none with --requirements none, or build them into an image with --image .'
 
 /** The parts of a job that are about packages and modules, as jobs, studies and services have them. */
-type ProjectFields = Pick<
+export type ProjectFields = Pick<
   Submission,
   'requirements' | 'packages' | 'modulesIn' | 'project' | 'command' | 'image' | 'setup'
 > &
@@ -42,10 +42,16 @@ type ProjectFields = Pick<
 export async function withProject<T extends ProjectFields>(
   job: T,
   dir: string | undefined,
-  isOpen = false
+  isOpen = false,
+  env = process.env
 ): Promise<{ job: T; project: FoundProject; notes: string[] }> {
   // A conda file that the user names has no wheels to fall back to.
-  const found = await withWheels(isCondaFile(job.requirements) ? { ...job, requirements: devNull } : job, dir, isOpen)
+  const found = await withWheels(
+    isCondaFile(job.requirements) ? { ...job, requirements: devNull } : job,
+    dir,
+    isOpen,
+    env
+  )
   const conda = await findConda({ ...job, command: found.job.command }, dir, isOpen && !isDevSession(job.command))
   if (conda === undefined) return found
   const { from, spec, python, differences } = conda
@@ -67,7 +73,8 @@ export async function withProject<T extends ProjectFields>(
 async function withWheels<T extends ProjectFields>(
   job: T,
   dir: string | undefined,
-  isOpen: boolean
+  isOpen: boolean,
+  env: NodeJS.ProcessEnv
 ): Promise<{ job: T; project: FoundProject; notes: string[] }> {
   if (dir === undefined || dir === '') return { job, project: { leftOut: [] }, notes: [] }
   const { findProject, NOT_NEEDED, UNREAD_WHY } = await import('../../../lease/environment/project/packages.ts')
@@ -87,8 +94,8 @@ async function withWheels<T extends ProjectFields>(
   const isInImage = job.image !== undefined
   const options = { wantsPackages, isOpen, isInImage, without, pythonPath: job.env?.['PYTHONPATH'], ...sets }
   const requirements = isInImage ? undefined : job.requirements
-  const named = requirements === undefined ? undefined : await namedFile(requirements, dir).catch(asUsageError)
-  const exported = isScriptAlone && script?.problem !== undefined ? await exportedScript(script, dir) : undefined
+  const named = requirements === undefined ? undefined : await namedFile(requirements, dir, env).catch(asUsageError)
+  const exported = isScriptAlone && script?.problem !== undefined ? await exportedScript(script, dir, env) : undefined
   const project = await findProject(dir, job.command, {
     ...options,
     added,
@@ -97,7 +104,7 @@ async function withWheels<T extends ProjectFields>(
     setup: job.setup,
     named: named ?? exported,
     hasRequirements: requirements !== undefined,
-    env: process.env
+    env
   }).catch(asUsageError)
   const { packages, usesSrc, command, unused, isOptional, raylessImports } = project
   const unread = unused?.why === UNREAD_WHY ? [`${unused.from} was not read`] : []
@@ -146,15 +153,19 @@ async function withWheels<T extends ProjectFields>(
   }
 }
 
-async function namedFile(path: string, dir: string): Promise<ProjectOptions['named']> {
+async function namedFile(path: string, dir: string, env: NodeJS.ProcessEnv): Promise<ProjectOptions['named']> {
   const { readNamedFile } = await import('../../../lease/environment/project/named-file.ts')
-  const file = await readNamedFile(path, dir, process.env)
+  const file = await readNamedFile(path, dir, env)
   return file && { from: basename(path), file }
 }
 
-async function exportedScript({ name, path }: ScriptMetadata, cwd: string): Promise<ProjectOptions['named']> {
+async function exportedScript(
+  { name, path }: ScriptMetadata,
+  cwd: string,
+  env: NodeJS.ProcessEnv
+): Promise<ProjectOptions['named']> {
   const { exportScript } = await import('../../../lease/environment/project/uv-project.ts')
-  const file = await exportScript(path, { cwd, env: process.env }).catch((cause: Error) => {
+  const file = await exportScript(path, { cwd, env }).catch((cause: Error) => {
     throw new UsageError(plain(`uv cannot export the packages of ${name}: ${cause.message}`), OTHER_WAYS, { cause })
   })
   return { from: name, file }

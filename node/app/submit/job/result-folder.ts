@@ -35,11 +35,12 @@ export function outputFolder(
 export function jobOutput(
   given: string | undefined,
   name: string,
-  flag: string
+  flag: string,
+  from?: string
 ): { output: string; uploadTo?: { url: string } } {
-  if (given === undefined || !isUrl(given)) return { output: outputFolder(given, name, new Date(), flag) }
+  if (given === undefined || !isUrl(given)) return { output: outputFolder(given, name, new Date(), flag, from) }
   parseBucketUrl(given)
-  return { output: outputFolder(undefined, name, new Date(), flag), uploadTo: { url: given } }
+  return { output: outputFolder(undefined, name, new Date(), flag, from), uploadTo: { url: given } }
 }
 
 /**

@@ -34,12 +34,21 @@ export interface RunFlags extends FieldFlags {
 /** The body of the request that submits a job. */
 export type Submission = InferRequestType<ApiClient['jobs']['$post']>['json']
 
+/** Where fields come from, if not from the command line. */
+export interface FieldOrigin {
+  /** How messages name a field. */
+  label?: LabelOf
+  /** For the program. Those of the fields replace them. */
+  variables?: Record<string, string>
+  /** Files that hold variables. They are not packed. */
+  secretFiles?: string[]
+  /** The default working directory, which also gets `swarm-results`. Default: the current directory */
+  directory?: string
+}
+
 /**
  * Reads flags and command, without changing anything on the disk.
  * @param asks whether the user is asked to confirm the plan
- * @param label returns how messages call a flag
- * @param variables for the program; those of the flags replace them
- * @param secretFiles files that hold these variables; like those of `--env-file` they are not packed
  * @throws UsageError
  */
 export function readSubmission(
@@ -47,11 +56,7 @@ export function readSubmission(
   words: string[],
   env: NodeJS.ProcessEnv,
   asks: boolean,
-  {
-    label = flagLabel,
-    variables = {},
-    secretFiles = []
-  }: { label?: LabelOf; variables?: Record<string, string>; secretFiles?: string[] } = {}
+  { label = flagLabel, variables = {}, secretFiles = [], directory }: FieldOrigin = {}
 ): Submission {
   const { flags, typed } = liftUvOptions(given, words)
   const { image } = flags
@@ -79,7 +84,7 @@ export function readSubmission(
     )
   // The own program of an image gets files only if somebody names their folder.
   const isAlone = flags.workingDir === undefined ? typed.length === 0 : isNone(flags.workingDir)
-  const dir = isAlone ? '' : workingFolder(flags.workingDir, label('workingDir'))
+  const dir = isAlone ? '' : workingFolder(flags.workingDir ?? directory, label('workingDir'))
   const command =
     image === undefined ? typedCommand(typed, dir, flags.egress === 'internet') : commandInImage(typed, dir)
   const entry = isAlone ? '' : entryPoint(command, dir, image !== undefined, flags.setup !== undefined)
@@ -98,7 +103,7 @@ export function readSubmission(
     command,
     source: { dir, without: [...secretFiles, ...(flags.envFile ?? []).map((file) => resolve(file))] },
     env: programEnv,
-    ...jobOutput(flags.output, name, label('output')),
+    ...jobOutput(flags.output, name, label('output'), directory),
     dryRun: flags.dryRun === true,
     confirm: asks,
     ...(flags.after === undefined ? {} : { after: [flags.after].flat() }),

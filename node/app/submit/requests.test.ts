@@ -2,7 +2,13 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { jobAgain, jobDescribed, jobIn } from './without-shell.ts'
+import type { JobFile } from '../../jobs/fields/parts.ts'
+import { repeatedJob } from './again.ts'
+import { requestedJob, uploadedJob } from './requests.ts'
+
+const { env } = process
+const jobDescribed = async (job: JobFile, folder: string, imports?: string[]) =>
+  await requestedJob({ job, folder, imports }, env)
 
 test('paths of a described job are relative to its folder, which also gets the results', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'swarm-described-'))
@@ -36,7 +42,11 @@ test('a client is told of a file whose packages its job does not get', async (t)
   const { notes } = await jobDescribed({ command: ['python', '-m', 'other'] }, folder, ['numpy'])
   t.regex(notes.join(), /^Pipfile: Swarm does not read its dependencies/)
   writeFileSync(join(folder, 'train.py'), 'import numpy')
-  t.deepEqual((await jobIn(folder, ['python', 'train.py'], {})).notes, notes, 'also the dashboard')
+  t.deepEqual(
+    (await uploadedJob(folder, {}, { command: ['python', 'train.py'], env })).notes,
+    notes,
+    'also the dashboard'
+  )
 })
 
 test('a rerun gets a folder of its own, which the next rerun does not inherit, unless the user named one', async (t) => {
@@ -44,9 +54,9 @@ test('a rerun gets a folder of its own, which the next rerun does not inherit, u
   t.teardown(() => rmSync(folder, { recursive: true }))
   const earlier = { job: 'j-1', command: ['true'], variables: [], archive: '', flags: { workingDir: folder } }
   const view = { name: 'true', output: join(folder, 'swarm-results', 'first') }
-  const { body, isDefaultOutput } = await jobAgain(earlier, view, {})
+  const { body } = await repeatedJob(earlier, view, {}, env)
   t.true(body.output.startsWith(join(folder, 'swarm-results', 'true-')))
-  t.deepEqual([isDefaultOutput, body.recipe?.flags['output']], [true, undefined])
-  const named = await jobAgain(earlier, view, { output: view.output })
-  t.deepEqual([named.isDefaultOutput, named.body.output], [undefined, view.output])
+  t.deepEqual([body.reserveOutput, body.recipe?.flags['output']], [true, undefined])
+  const named = await repeatedJob(earlier, view, { output: view.output }, env)
+  t.deepEqual([named.body.reserveOutput, named.body.output], [undefined, view.output])
 })

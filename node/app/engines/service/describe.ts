@@ -1,0 +1,42 @@
+/** Describes a service for every interface. */
+import { join } from 'node:path'
+import type * as z from 'zod'
+import type { Config } from '../../../core/config/index.ts'
+import type { RunServiceSchema } from '../../http/schema/run.ts'
+import { jobParts } from '../../submit/job-file.ts'
+import { withEngineOrigin } from '../origin.ts'
+import type { ServeFlags } from '../flags.ts'
+import { knownModel } from './model.ts'
+import { readService, type ServiceBody } from './submission.ts'
+import { type Described, describeWorkload } from '../../submit/describe.ts'
+
+/** What `swarm serve` would make of it in `folder`. @throws UsageError */
+export async function requestedService(
+  { folder, job = {}, model, ...more }: z.output<typeof RunServiceSchema>,
+  config: Pick<Config, 'modelHub'>,
+  own: NodeJS.ProcessEnv
+): Promise<Described<ServiceBody>> {
+  const { flags, command, env } = jobParts(job, join(folder, 'service'), (path) => path.join('.'), {})
+  const asked: ServeFlags = {
+    ...flags,
+    ...more,
+    env: Object.entries(env).map(([name, value]) => `${name}=${value}`)
+  }
+  const words = model === undefined ? command : [model, ...command]
+  return await describeService(readService(asked, words, own, await knownModel(words, config, own)), own)
+}
+
+/** Adds its engine and its project to a service. @param say gets progress, and where the engine comes from */
+export async function describeService(
+  typed: ServiceBody,
+  env: NodeJS.ProcessEnv,
+  say?: (text: string) => void
+): Promise<Described<ServiceBody>> {
+  const said: string[] = []
+  const read = await withEngineOrigin(typed, env, say ?? ((text) => said.push(text)))
+  const { notes, ...described } = await describeWorkload(read, env)
+  // Clients print notes as things that were left out.
+  if (read === typed && said.length > 0) notes.push(`an official build: ${said.join('; ')}`)
+  // A service downloads no results, and Swarm writes the command of an engine.
+  return { ...described, notes, warnings: [] }
+}

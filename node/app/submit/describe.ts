@@ -1,0 +1,70 @@
+/** Describes a job: every interface gets its submission and its warnings here, and only parses and prints. */
+import type { FoundProject } from '../../lease/environment/project/packages.ts'
+import { isMpiLocal, mpiWarning } from '../../lease/mpi/command.ts'
+import { scratchWarning } from './job/differences.ts'
+import { type ProjectFields, withProject } from './job/packages.ts'
+import { recipeOf } from './job/recipe.ts'
+import { type FieldOrigin, readSubmission, type RunFlags, type Submission } from './job/submission.ts'
+
+export interface JobOptions extends FieldOrigin {
+  jobFile?: string | undefined
+  /** What lists of jobs show in place of a generated command. */
+  typedCommand?: string[] | undefined
+  /** Whether anything in the directory may be imported later, as in a notebook. */
+  isOpen?: boolean
+  /** The modules that the program needs. Default: those that its files import */
+  imports?: readonly string[] | undefined
+  /** Whether the user confirms the plan. */
+  confirm?: boolean
+}
+
+export interface JobRequest extends JobOptions {
+  fields: RunFlags
+  command: string[]
+  /** The caller's environment. */
+  env: NodeJS.ProcessEnv
+}
+
+/** A request for the node, with what its user should know. */
+export interface Described<Body> {
+  body: Body
+  project: FoundProject
+  /** What the job does not get of its project: packages, Python, conda, or the project itself. */
+  notes: string[]
+  /** Where the command behaves differently in a job than on this machine. */
+  warnings: string[]
+}
+
+/** Needs no node, and creates no result directory. @throws UsageError */
+export async function describeJob(request: JobRequest): Promise<Described<Submission>> {
+  const { fields, command, env, imports } = request
+  const read = readSubmission(fields, command, env, request.confirm === true, request)
+  const dir = workingDirOf(read)
+  const probe = imports && { command: ['python', '-c', imports.map((name) => `import ${name}`).join('\n')] }
+  const { job, project, notes } = await withProject({ ...read, ...probe }, dir, request.isOpen, env)
+  const program = { command: probe === undefined ? job.command : read.command }
+  const recipe = recipeOf(fields, request.typedCommand ?? command, { ...read, ...program }, request.jobFile)
+  const isDefaultOutput = fields.output === undefined || read.uploadTo !== undefined
+  const body = { ...job, ...program, recipe, ...(isDefaultOutput && { reserveOutput: true }) }
+  return { body, project, notes, warnings: commandWarnings(read, dir, read.env) }
+}
+
+type Program = Pick<Submission, 'command' | 'needs'>
+
+/** The same for a study or a step, whose file was read with `readSubmission`. @throws UsageError */
+export async function describeWorkload<
+  Body extends { job: ProjectFields & Program; dir: string; env: Submission['env'] }
+>(read: Body, env: NodeJS.ProcessEnv): Promise<Described<Body>> {
+  const { job, project, notes } = await withProject(read.job, read.dir, false, env)
+  return { body: { ...read, job }, project, notes, warnings: commandWarnings(read.job, read.dir, read.env) }
+}
+
+/** Empty if no directory is uploaded. */
+export function workingDirOf({ source }: Submission): string {
+  return 'dir' in source ? source.dir : ''
+}
+
+function commandWarnings({ command, needs }: Program, dir: string, variables: Submission['env']): string[] {
+  const mpi = needs.nodes > 1 && !isMpiLocal(variables) ? mpiWarning(command, dir, needs.perNode === true) : undefined
+  return [mpi, scratchWarning(command)].filter((warning) => warning !== undefined)
+}

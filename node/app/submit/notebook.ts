@@ -1,0 +1,35 @@
+/** A notebook is an ordinary job whose program is JupyterLab. */
+import { randomBytes } from 'node:crypto'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { NOTEBOOK_TOKEN } from '../../jobs/running/requester/notebook.ts'
+import type { Described } from './describe.ts'
+import type { Submission } from './job/submission.ts'
+import { type FieldChange, uploadedJob } from './requests.ts'
+
+/** JupyterLab 4 began to keep its settings and extensions compatible; 4.4 is the first that runs with today's Python. */
+export const JUPYTERLAB = 'jupyterlab>=4.4,<5'
+/** For JupyterLab, a kernel and Ray. The data of the notebook comes on top. */
+export const MEMORY = '2GB'
+/** As `--idle` has it. */
+const IDLE_MS = 30 * 60_000
+const PROGRAM = ['python', '-m', 'swarm._notebook']
+
+export function variablesFor(idleMs: number): Record<string, string> {
+  return {
+    [NOTEBOOK_TOKEN]: randomBytes(32).toString('hex'),
+    SWARM_NOTEBOOK_IDLE_S: String(Math.round(idleMs / 1000))
+  }
+}
+
+/** A notebook of the dashboard, in an empty temporary folder. */
+export async function notebookIn(
+  dir: string,
+  change: FieldChange,
+  env: NodeJS.ProcessEnv
+): Promise<Described<Submission>> {
+  const requirements = join(dir, 'requirements.txt')
+  writeFileSync(requirements, `${JUPYTERLAB}\n`)
+  const fields = { name: 'notebook', memory: MEMORY, minNodes: '1', requirements, ...change }
+  return await uploadedJob(dir, fields, { command: PROGRAM, env, variables: variablesFor(IDLE_MS) })
+}

@@ -1,0 +1,90 @@
+/** Describes what programs and the dashboard ask for. They have no shell, and paths are relative to a folder that they name. */
+import { homedir } from 'node:os'
+import { join } from 'node:path'
+import { isUrl } from '../../files/buckets/address.ts'
+import { refused } from '../../files/buckets/errors.ts'
+import type { JobFile } from '../../jobs/fields/parts.ts'
+import type { StudyFileContent } from '../../jobs/fields/study-file.ts'
+import { preferringPython } from '../../jobs/preferred-python.ts'
+import { UsageError } from '../command/errors.ts'
+import { type Described, describeJob, describeWorkload, type JobRequest, workingDirOf } from './describe.ts'
+import { jobParts } from './job-file.ts'
+import { keepOutOfArchives, outputFolder } from './job/result-folder.ts'
+import type { RunFlags, Submission } from './job/submission.ts'
+import { describeMap } from './map.ts'
+import { type StudyBody, studyBody } from './study/study-file.ts'
+
+/** The body of `POST /v1/run/job`. */
+export interface RunRequest {
+  job: JobFile
+  folder: string
+  alsoFrom?: string[]
+  imports?: readonly string[] | undefined
+  callerPython?: string | undefined
+}
+
+/** Fields by their names. Null leaves one out. */
+export type FieldChange = Readonly<Record<string, string | boolean | null>>
+
+export function changedFields(fields: RunFlags, change: FieldChange): RunFlags {
+  return Object.fromEntries(Object.entries({ ...fields, ...change }).filter(([, value]) => value !== null))
+}
+
+/** Reads the fields of a job file for `describeJob`. Variables get no values from `env`. @throws UsageError */
+export function jobRequest({ job, folder, imports }: RunRequest, env: NodeJS.ProcessEnv): JobRequest {
+  if (job.command === undefined && job.image === undefined)
+    throw new UsageError('command: the program to run is missing', 'add one, such as "command": "python train.py"')
+  const { flags, command, label, ...parts } = jobParts(job, join(folder, 'job'), (path) => path.join('.'), {})
+  // The first one is the job file, and here is none.
+  const secretFiles = parts.secretFiles.slice(1)
+  return { fields: flags, command, directory: folder, env, label, variables: parts.env, secretFiles, imports }
+}
+
+export async function requestedJob(asked: RunRequest, env: NodeJS.ProcessEnv): Promise<Described<Submission>> {
+  const { folder, alsoFrom = [], callerPython } = asked
+  const described = await describeJob(jobRequest(asked, env))
+  const body = preferringPython(described.body, callerPython)
+  const dir = workingDirOf(body)
+  if (dir !== '') await keepOutOfArchives(body.output, dir, folder)
+  if (alsoFrom.length === 0) return { ...described, body }
+  return { ...described, body: { ...withoutRecipe(body), source: { ...body.source, dir, alsoFrom } } }
+}
+
+export async function requestedMap(
+  { job, folder, imports, callerPython, ...plan }: RunRequest & { inputs: string[] },
+  env: NodeJS.ProcessEnv
+) {
+  if (isUrl(job.output ?? '')) throw refused('output: a map cannot write to a bucket; name a directory')
+  const { body, ...described } = await describeMap(jobRequest({ job, folder, imports }, env), plan)
+  const dir = body.dir || folder
+  await keepOutOfArchives(body.output, dir, folder)
+  return { ...described, body: { ...body, dir, job: preferringPython(body.job, callerPython) } }
+}
+
+export async function requestedStudy(
+  { folder, ...value }: StudyFileContent & { folder: string },
+  env: NodeJS.ProcessEnv
+): Promise<Described<StudyBody>> {
+  const file = { value, at: (path: ReadonlyArray<string | number>) => path.join('.'), digits: () => undefined }
+  const read = studyBody(file, join(folder, 'study'), {}, {})
+  if (value.output === undefined) read.output = outputFolder(undefined, value.name, new Date(), 'output', folder)
+  const described = await describeWorkload(read, env)
+  await keepOutOfArchives(read.output, read.dir, folder)
+  return described
+}
+
+/** A program in a folder that a browser has uploaded. Its results go to the home directory. */
+export async function uploadedJob(
+  dir: string,
+  change: FieldChange,
+  request: Pick<JobRequest, 'command' | 'env' | 'variables'>
+): Promise<Described<Submission>> {
+  const fields = changedFields({}, { ...change, workingDir: dir })
+  const described = await describeJob({ ...request, fields, directory: homedir() })
+  return { ...described, body: withoutRecipe(described.body) }
+}
+
+/** A job cannot run again once its temporary folders are gone. */
+function withoutRecipe({ recipe: _, ...job }: Submission): Submission {
+  return job
+}
