@@ -25,7 +25,7 @@ import { ROOT } from './root.ts'
 const INTRODUCTION = [
   '# Node settings and environment variables',
   '',
-  '<!-- Written by `npm run gen` from node/core/config/table.ts: change it there. -->',
+  '<!-- Written by `npm run gen` from node/core/config/groups/: change it there. -->',
   '',
   'This page lists every setting of a node. You can set each one in three places. In order of precedence:',
   '',

@@ -1,16 +1,8 @@
 /** Shows settings as flags of a command, and as the rows of `swarm config`. */
+import { HELP_HEADINGS } from './definition.ts'
 import type { ConfigSource, LoadedConfig } from './load.ts'
 import { defaultOf, HIDDEN, settingOf } from './setting.ts'
-import {
-  CONFIG_KEYS,
-  flagOf,
-  groupOf,
-  HELP_HEADINGS,
-  variableOf,
-  type Config,
-  type ConfigGroup,
-  type ConfigKey
-} from './table.ts'
+import { CONFIG_KEYS, flagOf, groupOf, variableOf, type Config, type ConfigGroup, type ConfigKey } from './table.ts'
 
 /** One flag, as commander's `new Option(flags, description)` takes it. */
 export interface ConfigOption {

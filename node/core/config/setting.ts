@@ -1,6 +1,7 @@
 /** Looks up one setting by its key, to parse a value or to find its default. */
+import type { Setting } from './definition.ts'
 import { ConfigError } from './errors.ts'
-import { CONFIG_TABLE, type Config, type ConfigKey, type Setting } from './table.ts'
+import { CONFIG_TABLE, type Config, type ConfigKey } from './table.ts'
 import { pastedValue } from '../text/pasted.ts'
 
 /** Stands for a value that nobody may read. */

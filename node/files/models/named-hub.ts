@@ -4,7 +4,7 @@
  * their owners chose.
  */
 import { join } from 'node:path'
-import { HUB_ADDRESS } from '../../core/config/table.ts'
+import { HUB_ADDRESS } from '../../core/config/groups/provider.ts'
 import { cacheFolder } from '../../core/disk/user-folders.ts'
 import { ownWebOptions } from '../web/own-options.ts'
 import { TOKEN } from '../web/stored-tokens.ts'

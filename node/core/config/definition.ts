@@ -1,0 +1,36 @@
+import type { Kind } from './kinds.ts'
+
+/** The headings of `swarm start --help`, in order. A setting stands under that of its group unless it names a topic. */
+export const HELP_HEADINGS = {
+  common: 'Common options:',
+  provider: 'Provider limits and pricing:',
+  environment: 'Job environments:',
+  disk: 'Disk limits and caches:',
+  network: 'Networking:',
+  mesh: 'Connections between the providers of a job:',
+  jobs: 'Job timeouts and history:',
+  node: 'Logging, metrics and notifications:'
+} as const
+
+/** One setting. */
+export interface Setting<T> {
+  kind: Kind<NonNullable<T>>
+  /** A function if the default depends on the machine. */
+  default: T | ((env: NodeJS.ProcessEnv) => T)
+  /** The default in words, needed if it is a function or absent. */
+  defaultText?: string
+  topic?: keyof typeof HELP_HEADINGS
+  /** One sentence without a final period. For a switch that is on by default, it has to read well after "do not". */
+  description: string
+}
+
+export function setting<T>(value: Setting<T>): Setting<T> {
+  return value
+}
+
+/** A setting that may be absent, in which case the node decides by itself. */
+export function optional<T>(
+  value: Omit<Setting<T | undefined>, 'default' | 'kind'> & { kind: Kind<T>; defaultText: string }
+): Setting<T | undefined> {
+  return { ...value, kind: value.kind as Kind<NonNullable<T>>, default: undefined }
+}

@@ -1,0 +1,46 @@
+import { DEFAULT_TERMS, MAX_RESTARTS, MAX_RETENTION_MS } from '../../../../protocol/limits.ts'
+import { MINUTE_MS } from '../../text/duration.ts'
+import { setting } from '../definition.ts'
+import * as kinds from '../kinds.ts'
+
+export const jobs = {
+  phaseTimeoutMs: setting<number>({
+    kind: kinds.duration(5000),
+    default: DEFAULT_TERMS.phaseTimeoutMs,
+    description: 'Timeout from lease to program start, in addition to the preparation time that providers declare'
+  }),
+  orphanMs: setting<number>({
+    kind: kinds.duration(10_000),
+    default: DEFAULT_TERMS.orphanMs,
+    description:
+      'How long a job can run while its requester is offline before a provider may stop it; providers allow at most one hour'
+  }),
+  measureGpus: setting<boolean>({
+    kind: kinds.boolean,
+    default: true,
+    description:
+      "Benchmark a stranger's GPUs for a few seconds before running the first job on them (open network only)"
+  }),
+  restarts: setting<number>({
+    kind: kinds.integer(0, 10_000),
+    default: MAX_RESTARTS,
+    description: 'Maximum consecutive restarts without progress for a job with `--min-nodes` that loses providers'
+  }),
+  retentionMs: setting<number>({
+    kind: kinds.duration(MINUTE_MS),
+    default: MAX_RETENTION_MS,
+    description:
+      'How long a result is kept for its requester (providers allow at most 7 days), and the maximum time that the storage of a finished job is kept'
+  }),
+  historyDays: setting<number>({
+    kind: kinds.integer(1, 36_500, 'DAYS'),
+    default: 1825,
+    description: 'Number of days that this node keeps its own finished jobs in its history'
+  }),
+  historyLogsMib: setting<number>({
+    kind: kinds.integer(0, 100_000_000, 'MIB'),
+    default: 5120,
+    description:
+      "Disk limit for the logs of this node's finished jobs, in MiB; the oldest logs are deleted first, and their jobs stay in `swarm job list`"
+  })
+}
