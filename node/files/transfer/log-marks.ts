@@ -6,9 +6,6 @@ import { createReadStream, createWriteStream } from 'node:fs'
 import { constants, copyFile } from 'node:fs/promises'
 import { pipeline } from 'node:stream/promises'
 
-/** The variable of a job that asks for marks. Providers of 0.3.0 ignore it. */
-export const MARKS_VARIABLE = 'SWARM_MARK_STDERR'
-
 /** Each names the stream of the bytes after it. Terminals show neither, and both have the same length. */
 const STDERR_MARK = Buffer.from('\x1b_swarm:2\x1b\\')
 export const STDOUT_MARK = Buffer.from('\x1b_swarm:1\x1b\\')

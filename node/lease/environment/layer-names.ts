@@ -17,9 +17,6 @@ export const CHANGES_NOTE = 'swarm: packages of the folder: '
 /** Begins the line of a job's log that says why its project is not installed. */
 export const PROJECT_NOTE = 'swarm: the project itself is not installed: '
 
-/** The job variable that asks providers to install the working directory. Its value is the version from git, or empty. */
-export const PROJECT_VARIABLE = 'SWARM_INSTALL_PROJECT'
-
 /** The default folder for environments of jobs. It is beside the managed environment. */
 export function layersFolder(environment: PythonEnvironment): string {
   return join(dirname(environment.path), 'layers')

@@ -1,6 +1,6 @@
 /** Connects a requester to the JupyterLab of its job (`swarm notebook`, `node/python/swarm/_notebook.py`). */
 import type { Duplex } from 'node:stream'
-import { setupIn } from '../../../lease/work/setup-variables.ts'
+import { decodeFields } from '../../../lease/work/private-fields.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { type DashboardTunnel, JobPhase, type JobView } from '../../job.ts'
 import type { JobFiles } from '../../../files/transfer/job-files.ts'
@@ -30,7 +30,7 @@ export async function openNotebook(
     throw new NodeError(NodeErrorCode.noPort, `job ${job} (${name}) is not a notebook; \`swarm notebook\` starts one`)
   const stop = new AbortController()
   const connect = async (): Promise<Duplex> => await ports.open(job, { port: NOTEBOOK_PORT, signal: stop.signal })
-  const first = await retryWhileStarting(connect, setupIn(env).script === '' ? START_MS : WITH_SETUP_MS)
+  const first = await retryWhileStarting(connect, decodeFields(env).setup.script === '' ? START_MS : WITH_SETUP_MS)
   first.destroy()
   return { connect, headers: { authorization: `token ${token}` }, close: async () => stop.abort() }
 }

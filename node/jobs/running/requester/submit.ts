@@ -30,13 +30,11 @@ import { withDev, withSlurm } from '../../../../protocol/fit/features.ts'
 import { commandIn, refuseBoth, refuseWithGpus } from './image-demands.ts'
 import type { JobSubmission, SubmittedImage, SubmittedJob, SubmittedPackages } from '../../job.ts'
 import type { NodeParts } from '../parts.ts'
-import { PROJECT_VARIABLE } from '../../../lease/environment/layer-names.ts'
-import { condaVariables } from '../../../lease/environment/conda/spec.ts'
+import { withPython } from '../../../lease/environment/conda/spec.ts'
 import { Inside } from '../../../lease/sandbox/spec.ts'
-import { setupVariables } from '../../../lease/work/setup-variables.ts'
+import { decodeFields, encodeFields } from '../../../lease/work/private-fields.ts'
 import { archiveOwner } from '../../../files/transfer/collector.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
-import { MARKS_VARIABLE } from '../../../files/transfer/log-marks.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 import { type Lineage, originOf } from './lineage.ts'
 import { withSentSources } from './sent-sources.ts'
@@ -136,15 +134,14 @@ async function packAndKeep(
       origin,
       ...more,
       ...marks,
-      ...(PROJECT_VARIABLE in variables ? { installsProject: true as const } : {}),
+      ...(decodeFields(variables).project ? { installsProject: true as const } : {}),
       ...(submission.packages?.lostConda === true ? { lostConda: true as const } : {}),
       ...given({ packageChanges: submission.packages?.changes }),
       logAttempt: 0,
       unpacked: []
     }
     await lineage.track(record)
-    const conda = condaVariables(submission.packages?.conda, submission.needs.python)
-    await files.create(record, { ...variables, ...conda, ...setupVariables(asked.setup, asked.setupInputs) }, notify)
+    await files.create(record, variables, notify)
     return {
       ...{ job, trace, archive: { ...blob, files: count, ...notes } },
       ...(only.length === 0 ? {} : { restrictedBy: only.map(({ label }) => label) }),
@@ -171,20 +168,29 @@ function keepOf({ result = 'here', times }: JobSubmission): Pick<JobRecord, 'kee
 }
 
 /** The program's variables: those of its user, and what only the submission knows of it. */
-function variablesOf({
-  env,
-  modulesIn = [],
-  project,
-  image,
-  note,
-  marksStderr
-}: JobSubmission): Record<string, string> {
+function variablesOf(submission: JobSubmission): Record<string, string> {
+  const {
+    env,
+    modulesIn = [],
+    project,
+    image,
+    note,
+    marksStderr,
+    packages,
+    needs,
+    setup,
+    setupInputs = []
+  } = submission
   const modules = [env['PYTHONPATH'], ...modulesIn.map((folder) => `${Inside.work}/${folder}`)].filter(Boolean)
   return {
     ...given({ SWARM_NOTE: note }),
     ...env,
-    ...(project === undefined || image !== undefined ? {} : { [PROJECT_VARIABLE]: project.version ?? '' }),
-    ...(marksStderr === true ? { [MARKS_VARIABLE]: '1' } : {}),
+    ...encodeFields({
+      setup: setup === undefined ? undefined : { script: setup, inputs: [setupInputs].flat() },
+      conda: packages?.conda && withPython(packages.conda, needs.python),
+      project: project === undefined || image !== undefined ? undefined : { version: project.version ?? '' },
+      marksStderr
+    }),
     ...(modulesIn.length === 0 ? {} : { PYTHONPATH: modules.join(':') })
   }
 }

@@ -1,8 +1,6 @@
 /** What a job asks of conda. It reaches providers in a variable, so only the job's members see it. */
 import * as z from 'zod'
 
-export const CONDA_VARIABLE = 'SWARM_CONDA'
-
 /** Providers that install wheels instead pass the variable on to the program, and Linux allows 128 KiB for one. */
 export const MAX_SPEC_BYTES = 100_000
 
@@ -34,9 +32,8 @@ export function isTooLarge(spec: CondaSpec): boolean {
 }
 
 /** @param python the version of `--python`, which replaces the file's, or '' */
-export function condaVariables(spec: CondaSpec | undefined, python: string): Record<string, string> {
-  if (spec === undefined) return {}
+export function withPython(spec: CondaSpec, python: string): CondaSpec {
   const specs =
     python === '' ? spec.specs : [...spec.specs.filter((each) => specName(each) !== 'python'), `python=${python}`]
-  return { [CONDA_VARIABLE]: JSON.stringify({ ...spec, specs }) }
+  return { ...spec, specs }
 }

@@ -8,16 +8,14 @@ import { Feature } from '../../../../protocol/fit/features.ts'
 import { isGpu } from '../../../../protocol/fit/units.ts'
 import type { Effect } from '../../../../protocol/effects.ts'
 import { EndCause, type Outcome, type PeerId } from '../../../../protocol/messages/messages.ts'
-import { CONDA_VARIABLE } from '../../environment/conda/spec.ts'
 import { areHarmless, type Driver, type DriverExit, type DriverOptions, MAX_LOG_BYTES } from '../../runtime/driver.ts'
 import type { RayNode } from '../../runtime/lease.ts'
 import type { TransferClient } from '../../../files/transfer/client.ts'
 import { isTransient, TransferError } from '../../../files/transfer/errors.ts'
 import { LiveLog } from '../../../files/transfer/live-log.ts'
-import { MARKS_VARIABLE, STDOUT_MARK } from '../../../files/transfer/log-marks.ts'
+import { STDOUT_MARK } from '../../../files/transfer/log-marks.ts'
 import { HEAD_ADDRESS } from '../../../network/wireguard/mesh.ts'
 import type { JobVolume } from '../../../../protocol/market/volumes.ts'
-import { volumesIn, withVolumes } from '../../volumes/variables.ts'
 import { withHub } from '../../sandbox/hub-variables.ts'
 import { withDirectHosts } from '../direct-hosts.ts'
 import type { LeaseContext } from './context.ts'
@@ -26,7 +24,7 @@ import type { LeaseImage } from './image.ts'
 import type { LeaseMpi } from '../../mpi/launch.ts'
 import type { LeaseNetwork } from './network.ts'
 import { RankLogs } from '../../runtime/rank-logs.ts'
-import { type Setup, setupIn, withoutSetup } from '../setup-variables.ts'
+import { decodeFields, NODE_ONLY, Reserved, type Setup, withoutVariables } from '../private-fields.ts'
 import { hostNames } from '../names.ts'
 import { rankVariables, syncVariables } from '../rank-variables.ts'
 
@@ -98,15 +96,15 @@ export class LeaseProgram {
 
   /** Fetches the program's variables, which stay in memory. */
   async fetchEnv(): Promise<Record<string, string>> {
-    return withVolumes(withoutSetup(await this.#fetchAll()), [])
+    return withoutVariables(await this.#fetchAll(), NODE_ONLY)
   }
 
   async volumes(): Promise<JobVolume[]> {
-    return volumesIn(await this.#fetchAll())
+    return decodeFields(await this.#fetchAll()).volumes
   }
 
   async setup(): Promise<Setup> {
-    return setupIn(await this.#fetchAll())
+    return decodeFields(await this.#fetchAll()).setup
   }
 
   #fetchAll(): Promise<Record<string, string>> {
@@ -212,7 +210,7 @@ export class LeaseProgram {
     const { ray } = this.#options
     const surroundings = await this.surroundings(rank)
     const logFile = this.#logFile(rank)
-    const hasMarks = MARKS_VARIABLE in surroundings.env
+    const hasMarks = decodeFields(surroundings.env).marksStderr
     // The log of an earlier attempt may break off in the middle of stderr.
     if (hasMarks) await appendFile(logFile, STDOUT_MARK)
     return await ray.startDriver({
@@ -240,7 +238,7 @@ export class LeaseProgram {
   ): Promise<Pick<DriverOptions, 'env' | 'own' | 'headAddress' | 'metadata' | 'image'>> {
     const { identity } = this.#options
     const image = await this.#options.image.settings()
-    const { [CONDA_VARIABLE]: _, ...env } = { ...(await this.variables()), ...this.#activated }
+    const env = withoutVariables({ ...(await this.variables()), ...this.#activated }, [Reserved.conda])
     return {
       env: { ...env, ...identity },
       headAddress: HEAD_ADDRESS,

@@ -7,7 +7,7 @@ import { PassThrough, Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { ByteReader } from '../../../../files/blob/byte-reader.ts'
 import type { SandboxProcess } from '../../../../machine/privileged/verbs.ts'
-import { PROJECT_VARIABLE } from '../../../environment/layer-names.ts'
+import { Reserved } from '../../private-fields.ts'
 import { type SetupResults, setupKey } from '../../../environment/layers/setup-results.ts'
 import type { Resolution, ResolutionCache, WheelCache } from '../../../environment/packages/source-builder.ts'
 import { Inside } from '../../../sandbox/spec.ts'
@@ -18,7 +18,7 @@ import { buildInputs, OF_ONE_JOB } from './build-inputs.ts'
 const COPY_TIMEOUT_MS = 5 * 60_000
 const MAX_SIZE_DIGITS = 20
 /** Builds run without PYTHONPATH. The project's version can change with each commit. */
-const IGNORED_VARIABLES = [...OF_ONE_JOB, 'SWARM_TRIAL', 'PYTHONPATH', PROJECT_VARIABLE]
+const IGNORED_VARIABLES = [...OF_ONE_JOB, 'SWARM_TRIAL', 'PYTHONPATH', Reserved.project]
 /** With a variable such as `CFLAGS=-I/work/include`, a build reads files that the key does not cover. */
 const JOB_FILES = /\/(work|data|sent)\b/
 /** `prune --ci` leaves the wheels that uv has built, without their sources and build requirements. */

@@ -1,12 +1,18 @@
 /** What the result of a setup script or a source build depends on, besides its own files. */
 import { stat } from 'node:fs/promises'
 import { release } from 'node:os'
-import { MARKS_VARIABLE } from '../../../../files/transfer/log-marks.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseWorkOptions } from '../parts.ts'
+import { Reserved } from '../../private-fields.ts'
 
 /** These differ between jobs, so nothing that depends on them could ever be reused. */
-export const OF_ONE_JOB: string[] = ['SWARM_JOB', 'SWARM_TRACE', 'SWARM_NOTE', 'SWARM_NOTEBOOK_TOKEN', MARKS_VARIABLE]
+export const OF_ONE_JOB: string[] = [
+  'SWARM_JOB',
+  'SWARM_TRACE',
+  'SWARM_NOTE',
+  'SWARM_NOTEBOOK_TOKEN',
+  Reserved.marksStderr
+]
 /** An upgrade of the host's programs or libraries changes one of these. */
 const SYSTEM_FILES = ['/etc/ld.so.cache', '/usr/bin', '/usr/local/bin']
 

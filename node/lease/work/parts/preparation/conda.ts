@@ -7,10 +7,9 @@ import { setTimeout as delay } from 'node:timers/promises'
 import * as z from 'zod'
 import { CONDA_UNSOLVED, needsConda } from '../../../../../protocol/fit/features.ts'
 import { MAX_PHASE_TIMEOUT_MS } from '../../../../../protocol/limits.ts'
-import { valueIn } from '../../../../core/text/json.ts'
 import { jsonOf, reply } from '../../../../files/job-api/route.ts'
 import { CondaChannel } from '../../../environment/conda/channel.ts'
-import { CONDA_VARIABLE, CondaSpec } from '../../../environment/conda/spec.ts'
+import type { CondaSpec } from '../../../environment/conda/spec.ts'
 import { LayerError, LayerErrorCode } from '../../../environment/errors.ts'
 import { CHANGES_NOTE } from '../../../environment/layer-names.ts'
 import { condaForgeUrl, RATTLER } from '../../../environment/standalone.ts'
@@ -19,6 +18,7 @@ import { indexVariables } from '../../../sandbox/index-variables.ts'
 import { Inside } from '../../../sandbox/spec.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
+import { decodeFields } from '../../private-fields.ts'
 import { whileSaying } from '../reports.ts'
 import type { LeasePreparation } from './preparation.ts'
 
@@ -60,7 +60,7 @@ export class LeaseConda {
 
   async run(env: Readonly<Record<string, string>>): Promise<void> {
     const { conda, jobApi, effect, network, program, preparation, self, info } = this.#options
-    const { data: spec } = CondaSpec.safeParse(valueIn(env[CONDA_VARIABLE] ?? ''))
+    const spec = decodeFields(env).conda
     if (spec === undefined) throw new LayerError(LayerErrorCode.requirements, 'the conda environment is not valid')
     if (conda === undefined) throw new LayerError(LayerErrorCode.failed, 'this provider installs no conda environments')
     const deadline = AbortSignal.any([this.#options.signal, AbortSignal.timeout(MAX_PHASE_TIMEOUT_MS)])

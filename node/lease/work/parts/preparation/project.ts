@@ -4,12 +4,13 @@ import { ByteReader } from '../../../../files/blob/byte-reader.ts'
 import { reply } from '../../../../files/job-api/route.ts'
 import { release } from '../../../../files/web/web-client.ts'
 import { NOTE } from '../../../../files/transfer/log-notes.ts'
-import { PROJECT_NOTE, PROJECT_VARIABLE } from '../../../environment/layer-names.ts'
+import { PROJECT_NOTE } from '../../../environment/layer-names.ts'
 import { lastLines } from '../../../runtime/tail.ts'
 import { indexVariables } from '../../../sandbox/index-variables.ts'
 import { Inside, RUNTIME_PYTHON } from '../../../sandbox/spec.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseParts } from '../parts.ts'
+import { decodeFields } from '../../private-fields.ts'
 import type { LeasePreparation, PreparationStep } from './preparation.ts'
 
 const installCommand = (root: string): string[] => [
@@ -55,11 +56,11 @@ export class LeaseProject implements PreparationStep {
   }
 
   isWanted(env: Record<string, string>): boolean {
-    return PROJECT_VARIABLE in env
+    return decodeFields(env).project !== undefined
   }
 
   async run(own: Record<string, string>): Promise<void> {
-    const version = own[PROJECT_VARIABLE]
+    const version = decodeFields(own).project?.version
     const versions = version ? Object.fromEntries(VERSION_VARIABLES.map((name) => [name, version])) : {}
     const { code, summary, logFile } = await this.#options.preparation.tryRun({
       doing: 'installing the project',

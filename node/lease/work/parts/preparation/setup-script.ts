@@ -7,9 +7,9 @@ import { Feature } from '../../../../../protocol/fit/features.ts'
 import { recorderSpec, SetupRecorder } from '../../../runtime/setup-recorder.ts'
 import { indexVariables } from '../../../sandbox/index-variables.ts'
 import { Inside } from '../../../sandbox/spec.ts'
-import type { Setup } from '../../setup-variables.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
+import type { Setup } from '../../private-fields.ts'
 import { buildInputs, OF_ONE_JOB } from './build-inputs.ts'
 
 /** pip and uv unpack in `$TMPDIR`. This one is on disk, since /tmp is a small part of the job's memory. */

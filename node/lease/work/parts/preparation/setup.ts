@@ -12,7 +12,8 @@ import { pause } from '../../../../core/waiting.ts'
 import { ByteReader } from '../../../../files/blob/byte-reader.ts'
 import { JobApiRefusal, queryOf, reply } from '../../../../files/job-api/route.ts'
 import type { LeaseVolumes } from './volumes.ts'
-import { MARKS_VARIABLE, markAsStderr } from '../../../../files/transfer/log-marks.ts'
+import { markAsStderr } from '../../../../files/transfer/log-marks.ts'
+import { decodeFields } from '../../private-fields.ts'
 import { SETUP_FAILURE } from '../../../../files/transfer/log-notes.ts'
 import { release } from '../../../../files/web/web-client.ts'
 import { MAX_LOG_BYTES } from '../../../runtime/driver.ts'
@@ -133,7 +134,7 @@ export class LeaseSetup {
   }
 
   async #follow(member: RankMember, logFile: string, prefix: string): Promise<SetupFailure | undefined> {
-    const hasMarks = MARKS_VARIABLE in (await this.#options.program.fetchEnv())
+    const hasMarks = decodeFields(await this.#options.program.fetchEnv()).marksStderr
     for (let from = 0; ; ) {
       const { output, isOver, failure } = await this.#ask(member, from)
       if (isOver) return failure

@@ -1,0 +1,80 @@
+/**
+ * The codec for job fields that only a job's members may see. They are sent as reserved variables among the job's
+ * environment variables, not in its offer. The names and encodings are a wire format that older nodes read.
+ */
+import * as z from 'zod'
+import type { JobVolume } from '../../../protocol/market/volumes.ts'
+import { valueIn } from '../../core/text/json.ts'
+import { CondaSpec } from '../environment/conda/spec.ts'
+import { MAX_JOB_VOLUMES, VOLUME_NAME } from '../volumes/spec.ts'
+
+type Variables = Readonly<Record<string, string>>
+
+export interface Setup {
+  script: string
+  /** Paths or patterns in the working directory. Empty if the script depends on all of it. */
+  inputs: string[]
+}
+
+export interface PrivateFields {
+  setup: Setup
+  volumes: JobVolume[]
+  /** Undefined also if it is invalid. */
+  conda: CondaSpec | undefined
+  /** Asks providers to install the working directory as a package. The version comes from git, or is empty. */
+  project: { version: string } | undefined
+  /** Asks providers to mark stderr in the log. Those of 0.3.0 ignore it. */
+  marksStderr: boolean
+}
+
+export const Reserved = {
+  setup: 'SWARM_SETUP',
+  setupInputs: 'SWARM_SETUP_INPUTS',
+  volumes: 'SWARM_VOLUMES',
+  conda: 'SWARM_CONDA',
+  project: 'SWARM_INSTALL_PROJECT',
+  marksStderr: 'SWARM_MARK_STDERR'
+} as const
+
+/** Neither the preparation steps nor the program get these. */
+export const NODE_ONLY: readonly string[] = [Reserved.setup, Reserved.setupInputs, Reserved.volumes]
+
+const Volumes = z
+  .array(z.object({ name: z.string().regex(VOLUME_NAME), path: z.string().max(2048), defaultFor: z.hex().optional() }))
+  .max(MAX_JOB_VOLUMES + 1)
+
+export function encodeFields(fields: { [K in keyof PrivateFields]?: PrivateFields[K] | undefined }): Variables {
+  const { setup, volumes = [], conda, project, marksStderr } = fields
+  return {
+    ...(project && { [Reserved.project]: project.version }),
+    ...(marksStderr === true && { [Reserved.marksStderr]: '1' }),
+    ...(conda && { [Reserved.conda]: JSON.stringify(conda) }),
+    ...(setup && { [Reserved.setup]: setup.script, [Reserved.setupInputs]: setup.inputs.join('\n') }),
+    ...(volumes.length > 0 && { [Reserved.volumes]: JSON.stringify(volumes) })
+  }
+}
+
+/** JSON is parsed on access, so invalid `volumes` throw only in the step that reads them. */
+export function decodeFields(env: Variables): Readonly<PrivateFields> {
+  const { [Reserved.setup]: script = '', [Reserved.setupInputs]: inputs = '', [Reserved.project]: version } = env
+  return {
+    setup: { script, inputs: inputs.split('\n').filter((path) => path !== '') },
+    get volumes() {
+      return Volumes.parse(JSON.parse(env[Reserved.volumes] ?? '[]'))
+    },
+    get conda() {
+      return CondaSpec.safeParse(valueIn(env[Reserved.conda] ?? '')).data
+    },
+    project: version === undefined ? undefined : { version },
+    marksStderr: Reserved.marksStderr in env
+  }
+}
+
+export function withoutVariables(env: Variables, names: readonly string[]): Variables {
+  return Object.fromEntries(Object.entries(env).filter(([name]) => !names.includes(name)))
+}
+
+/** Volumes are assigned per member, after the submission. A user's variable of the same name must not add any. */
+export function withVolumes(env: Variables, volumes: readonly JobVolume[]): Variables {
+  return { ...withoutVariables(env, [Reserved.volumes]), ...encodeFields({ volumes: [...volumes] }) }
+}
