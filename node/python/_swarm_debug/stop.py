@@ -15,6 +15,7 @@ import threading
 from typing import Any
 
 from _swarm_debug import waiting
+from _swarm_hooks.ranks import launcher_ranks
 
 CHUNK_CHARS = 16384
 MAX_COMPLETIONS = 5000
@@ -90,8 +91,8 @@ class Stop:
         # What the program has printed so far belongs before the prompt.
         with contextlib.suppress(AttributeError, OSError, ValueError):
             sys.stdout.flush()
-        ranks = [os.environ.get(name) for name in ("RANK", "OMPI_COMM_WORLD_RANK", "PMI_RANK", "SWARM_NODE_RANK")]
-        who = next((f"rank {rank}, " for rank in ranks if rank), "") + f"pid {os.getpid()}"
+        ranks = launcher_ranks(ignore="SLURM_PROCID")
+        who = next((f"rank {rank}, " for rank in ranks), "") + f"pid {os.getpid()}"
         if not self._is_main:
             who += f", thread {threading.current_thread().name}"
         frame, line = self._debugger.stack[self._debugger.curindex]

@@ -16,13 +16,14 @@ from collections import deque
 from collections.abc import Callable
 from contextlib import closing, suppress
 
+from _swarm_hooks.ranks import launcher_ranks
+
 _EVERY_S = 0.25
 _TIMEOUT_S = 5
 _MAX_WAITING = 200_000
 _MAX_BATCH = 1000
 _MAX_NAME_BYTES = 500
 _MAX_STEP = 2**53 - 1
-_RANK_VARIABLES = ("RANK", "OMPI_COMM_WORLD_RANK", "PMI_RANK", "SLURM_PROCID", "SWARM_NODE_RANK")
 
 
 class Sender:
@@ -145,6 +146,6 @@ def _is_first_rank() -> bool:
         _ranks[pid] = distributed.get_rank()
     elif pid not in _ranks:
         # Alone, RANK is the program's own setting, such as the rank of a LoRA.
-        given = (os.environ.get(name, "") for name in _RANK_VARIABLES if name != "RANK" or "WORLD_SIZE" in os.environ)
+        given = launcher_ranks(ignore=None if "WORLD_SIZE" in os.environ else "RANK")
         _ranks[pid] = next((int(rank) for rank in given if rank.isdecimal()), 0)
     return _ranks[pid] == 0

@@ -1,13 +1,13 @@
 /** A host of the Slurm cluster: namespaces with their own name, network, processes and temporary directories. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { homedir } from 'node:os'
 import { join } from 'node:path'
+import { cacheFolder } from '../../../node/core/disk/user-folders.ts'
 import { output } from '../../rootless/command.ts'
 import { CLONE } from '../../rootless/site.ts'
 
 /** Where `unpack.sh` puts Slurm. */
-export const PACKAGES = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'swarm-slurm')
+export const PACKAGES = join(cacheFolder(), 'swarm-slurm')
 
 const BOOT = `name=$1 site=$2 clone=$3 packages=$4 disk=$2/disks/$1
 hostname "$name"

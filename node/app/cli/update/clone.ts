@@ -1,9 +1,10 @@
 /** Brings a clone to the newest commit of its branch, and its packages with it. */
 import { execFile, execFileSync } from 'node:child_process'
-import { accessSync, constants, existsSync, statSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { quietly, step } from '../../setup/progress.mjs'
 import { TYPED } from '../../../core/installation.ts'
+import { isWritable } from '../../../machine/privileged/host/read.ts'
 import { internalError } from '../../command/errors.ts'
 import { shellWord } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
@@ -94,13 +95,4 @@ function homeOf(uid: number, gid: number): string {
 
 function ownerOf(path: string): { uid: number; gid: number } {
   return statSync(path)
-}
-
-function isWritable(path: string): boolean {
-  try {
-    accessSync(path, constants.W_OK)
-    return true
-  } catch {
-    return false
-  }
 }

@@ -1,5 +1,5 @@
 /** Reads files and folders of `/proc`, `/sys` and others that may be missing at any moment. */
-import { readdirSync, readFileSync } from 'node:fs'
+import { accessSync, constants, readdirSync, readFileSync } from 'node:fs'
 
 /** The text of a file. Empty if there is none. */
 export function readText(file: string): string {
@@ -16,5 +16,15 @@ export function namesIn(folder: string): string[] {
     return readdirSync(folder)
   } catch {
     return []
+  }
+}
+
+/** False if the path does not exist. */
+export function isWritable(path: string): boolean {
+  try {
+    accessSync(path, constants.W_OK)
+    return true
+  } catch {
+    return false
   }
 }

@@ -7,7 +7,7 @@ import { run, runAny } from '../host/command.ts'
 import type { JobName } from '../names.ts'
 import { isBelow, isPublic, type ProcessHost } from './host.ts'
 import { type PythonMirrors, runMirror } from './mirrors.ts'
-import { isWritable } from './rules.ts'
+import { isWritable } from '../host/read.ts'
 import { shmOf, type Traces } from './traces.ts'
 import { findFilesOf, freeUid } from './users.ts'
 

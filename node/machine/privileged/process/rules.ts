@@ -1,6 +1,7 @@
 /** What Landlock lets a job open. Everything else is denied. */
-import { accessSync, constants, existsSync, globSync } from 'node:fs'
+import { existsSync, globSync } from 'node:fs'
 import { join } from 'node:path'
+import { isWritable } from '../host/read.ts'
 import { ETC_ENTRIES, SYSTEM_FOLDERS } from '../system-files.ts'
 import { isBelow } from './host.ts'
 
@@ -42,14 +43,5 @@ export function rulesFor(root: string, paths: Pick<Rules, 'read' | 'use' | 'own'
     unlisted: ['/dev/shm'],
     // A path into the folder of another member has to fail, and not be made here.
     shared: hasOwnUser ? ['/tmp', '/dev/shm'].filter((path) => !isBelow(root, path)) : []
-  }
-}
-
-export function isWritable(path: string): boolean {
-  try {
-    accessSync(path, constants.W_OK)
-    return true
-  } catch {
-    return false
   }
 }

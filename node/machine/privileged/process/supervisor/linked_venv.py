@@ -2,6 +2,7 @@
 
 A package is one link at first, since a link for each file takes 0.6 s. Installers need real directories in which they
 can replace links, so packages are expanded when one starts. All of this runs inside the sandbox, with the job's rights.
+It follows links and deletes files, so `mounts/attach.py`, which runs as root, must keep its own `link_files`.
 """
 
 from __future__ import annotations
