@@ -10,7 +10,7 @@ import type { PythonEnvironment } from '../../lease/environment/python.ts'
 import { isAlive } from '../../core/disk/file-lock.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import type { Config } from '../../core/config/index.ts'
-import { isWritable } from '../../core/disk/unwritable.ts'
+import { canWriteOrCreate } from '../../core/disk/unwritable.ts'
 import { type Choice, Levels, pythonFolders } from '../../jobs/running/host/levels.ts'
 import type { CheckContext } from './check.ts'
 
@@ -54,7 +54,7 @@ async function withChoice(
   config: Settings,
   work: (sandboxes: Pick<GpuSandboxes, 'privileged' | 'dir'>) => Promise<void>
 ): Promise<Choice> {
-  const root = join(isWritable(stateDir()) ? stateDir() : join(config.dataDir, 'host'), 'doctor')
+  const root = join(canWriteOrCreate(stateDir()) ? stateDir() : join(config.dataDir, 'host'), 'doctor')
   for (const name of await readdir(root).catch(() => []))
     if (!isAlive(Number.parseInt(name, 36))) await remove(join(root, name)).catch(() => {})
   const dir = join(root, process.pid.toString(36))

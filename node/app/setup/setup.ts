@@ -15,7 +15,7 @@ import { say, SetupError } from './progress.mjs'
 import { installSystem, removeSystem } from './system.ts'
 import type { Config } from '../../core/config/index.ts'
 import { USE_LOCAL_DISK } from '../../core/disk/shared-folder.ts'
-import { isWritable } from '../../core/disk/unwritable.ts'
+import { canWriteOrCreate } from '../../core/disk/unwritable.ts'
 import { takeOwnership } from '../../core/store/ownership.ts'
 
 /** The result of a set-up. */
@@ -51,7 +51,7 @@ export async function setUp({
   if (process.platform !== 'linux')
     throw new SetupError(`only Linux can host jobs: this machine can request jobs (\`${TYPED.start}\`, \`swarm run\`)`)
   // A node also finds the environment in its own data directory.
-  const dataDir = [defaultDataDir(), ownDir].find(isWritable)
+  const dataDir = [defaultDataDir(), ownDir].find(canWriteOrCreate)
   if (dataDir === undefined) throw new SetupError(`${ownDir} cannot be written: ${USE_LOCAL_DISK}`)
   if (dataDir !== defaultDataDir()) takeOwnership(dataDir, 'environments')
   const problems: string[] = []

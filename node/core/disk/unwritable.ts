@@ -40,12 +40,12 @@ export function diskProblem(dir: string): DiskProblem | undefined {
 }
 
 /** Whether this user can write to a folder, or create it. */
-export function isWritable(dir: string): boolean {
+export function canWriteOrCreate(dir: string): boolean {
   try {
     accessSync(dir, constants.W_OK)
     return true
   } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'ENOENT' && isWritable(dirname(dir))
+    return (error as NodeJS.ErrnoException).code === 'ENOENT' && canWriteOrCreate(dirname(dir))
   }
 }
 

@@ -10,7 +10,7 @@ import { offer } from '../own-node/status.ts'
 import { plain } from '../../format/text.ts'
 import { type Sink, warn } from '../../terminal/output.ts'
 import { USE_LOCAL_DISK } from '../../../core/disk/shared-folder.ts'
-import { isWritable } from '../../../core/disk/unwritable.ts'
+import { canWriteOrCreate } from '../../../core/disk/unwritable.ts'
 
 /** @throws CliError if the running node cannot restart with it. Nothing has changed then. */
 export async function setSandbox(
@@ -24,7 +24,7 @@ export async function setSandbox(
     throw new UsageError(`--sandbox: '${typed}' is not accepted`, `use ${SANDBOX_SETTINGS.join(', ')}`)
   if (place.sources.sandbox === 'environment' && place.config.sandbox !== sandbox)
     throw new UsageError(`SWARM_SANDBOX is set to ${place.config.sandbox}`, 'unset it, then repeat the command')
-  if (!isWritable(place.dataDir))
+  if (!canWriteOrCreate(place.dataDir))
     throw internalError('ERR_CONFIG_FILE', `${place.dataDir} cannot be written`, USE_LOCAL_DISK)
   const running = client && (await answer(client.settings.$get())).settings.find(({ key }) => key === 'sandbox')
   const restarts = client !== undefined && running?.value !== sandbox
