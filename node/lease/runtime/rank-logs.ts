@@ -29,7 +29,6 @@ const RETRY_MS = 50
 const MAX_RETRY_MS = 1000
 /** How often the last lines of other members are reported, if there are new ones. */
 const REPORT_MS = 1000
-/** How many lines are reported. */
 const LAST_LINES = 20
 /**
  * How long to wait for the last lines after all processes were told to end. They have 1.5 s after SIGTERM, and the
@@ -37,7 +36,6 @@ const LAST_LINES = 20
  */
 const DRAIN_MS = 4000
 
-/** What `RankLogs` needs. */
 export interface RankLogsOptions {
   self: PeerId
   job: JobId
@@ -52,7 +50,7 @@ export interface RankLogsOptions {
   client: Pick<TransferClient, 'followLog'>
   /** Called with the last lines of another member. If it is lost, nothing else is left of its log. */
   onLastLines: (peer: PeerId, lastLines: string[]) => void
-  /** Called when the merged log has reached its largest size. Nothing more is written to it. */
+  /** Called when the merged log has reached its size limit. Nothing more is written to it. */
   onFull: (message: string) => void
   /** The largest size of the merged log. Default 64 MiB. */
   maxBytes?: number
@@ -111,10 +109,7 @@ export class RankLogs {
     }
   }
 
-  /**
-   * Follows another member's log. It tries again while there is no log yet. After a broken connection it goes on at the
-   * next byte.
-   */
+  /** Streams another member's log. Retries until the log exists, and resumes at the same offset after a disconnect. */
   async #followOther(peer: PeerId, splitter: StreamSplitter): Promise<void> {
     const { client, job, attempt } = this.#options
     const { signal } = this.#stop
@@ -148,8 +143,7 @@ export class RankLogs {
     this.#bytes += text.length
     if (this.#bytes > maxBytes)
       onFull(`the logs of all ranks together grew beyond ${Math.floor(maxBytes / 1024 / 1024)} MiB`)
-    // Readers notice it through events of the file, which combine the lines of many ranks. If the lease has ended, the
-    // folder can be gone already.
+    // Readers watch the file, which batches the lines of many ranks. The directory may be gone if the lease has ended.
     void this.#writing.run(async () => await appendFile(file, text)).catch(() => {})
   }
 

@@ -2,7 +2,7 @@
 import { DEBUGGER_NOTE } from '../../files/transfer/log-notes.ts'
 import { JobApiRefusal, type JobApiRoute, reply } from '../../files/job-api/route.ts'
 
-/** The size of a log is watched only where and while its program runs. */
+/** Bounds the log, whose size is otherwise checked only while the program runs on this member. */
 const MAX_NOTES = 10_000
 
 export function breakpointRoute(

@@ -10,7 +10,6 @@ import type { Privileged } from '../../machine/privileged/verbs.ts'
 import type { JobName } from '../../machine/privileged/names.ts'
 
 const MIB = 1024 * 1024
-/** How often the disk is checked. */
 const CHECK_MS = 1000
 /**
  * The largest log file of a lease, such as Ray's. The program's own log has a limit of 64 MiB, which is checked
@@ -23,17 +22,17 @@ const LEAST_MIB = 1
  * The share of the disk's inodes that leases cannot take. A job that makes empty files takes no space, but many inodes.
  */
 const RESERVED_FILES_SHARE = 0.05
-/** If the disk is full, a lease that has taken this share of the free space is the reason. */
+/** A full disk is blamed on a lease that has used this share of the space that was free at its start. */
 const CULPRIT_SHARE = 0.25
 /**
  * After this many checks of a full disk the lease is ended, even if its folders are small. Deleted files that are still
- * open are in no folder's size.
+ * open take space, but count towards no directory.
  */
 const MAX_FULL_CHECKS = 3
 /** How long the files of a lease that filled the disk may take to be removed. Other leases are not ended meanwhile. */
 const CLEARING_MS = 120_000
 
-/** What the watches of one host share. */
+/** State shared by all disk watches of a host. */
 export interface DiskWatches {
   /** Until when the files of a lease that filled the disk are being removed, by `performance.now()`. */
   clearingUntil: number
@@ -41,7 +40,6 @@ export interface DiskWatches {
 
 const SHARED_WATCHES: DiskWatches = { clearingUntil: 0 }
 
-/** What `watchDisk` needs. */
 export interface DiskWatchOptions {
   /** A folder on the disk to which the lease writes. */
   dir: string
@@ -55,13 +53,13 @@ export interface DiskWatchOptions {
   volumesMib?: () => Promise<number>
   /** Evicts volumes from a full disk. */
   makeRoom?: () => Promise<void>
-  /** Called once, with a message for people. */
+  /** Called once, with a user-facing message. */
   onFull: (error: Error) => void
   signal: AbortSignal
   /** Reads the free space of a folder's disk. For tests. */
   spaceOf?: (dir: string) => Promise<DiskSpace>
   checkMs?: number
-  /** What the owner wants for himself. By default what `leaveFree` was told. */
+  /** The space that the owner wants left free. Default: the value passed to `leaveFree`. */
   ownersFreeMib?: number
   /** By default those of this process. */
   watches?: DiskWatches
@@ -69,8 +67,8 @@ export interface DiskWatchOptions {
 
 export interface DiskWatch {
   /**
-   * Whether the disk is full, with a message for people. For a program that has just failed: on a full disk it cannot
-   * even print, and it should not be blamed for that. Never rejects.
+   * Returns an error if the disk is full, and never rejects. Call it after a program fails, so that the program is not
+   * blamed: on a full disk it cannot even print the cause.
    */
   look: () => Promise<Error | undefined>
 }
@@ -93,13 +91,13 @@ async function watchDisk(options: DiskWatchOptions): Promise<DiskWatch> {
   const { spaceOf = diskSpace, watches = SHARED_WATCHES, ownersFreeMib = ownersMib() } = options
   const start = await spaceOf(dir).catch(() => undefined)
   if (start === undefined || signal.aborted) return { look: async () => undefined }
-  // If there was little space when the lease began, it may take half of it, but never what the owner wants for himself.
+  // If there was little space when the lease began, it may take half of it, but never the owner's reserve.
   const reserveMib = Math.max(LEAST_MIB, ownersFreeMib, Math.min(reserveMibOf(start), start.freeMib / 2))
   const reserveFiles = Math.min(start.totalFiles * RESERVED_FILES_SHARE, start.freeFiles / 2)
   let fullChecks = 0
   const isFull = ({ freeMib, freeFiles }: DiskSpace): boolean => freeMib < reserveMib || freeFiles < reserveFiles
   const explain = async ({ freeMib, freeFiles }: DiskSpace): Promise<{ usedMib: number; error: Error }> => {
-    // Nobody knows how many inodes a lease has taken.
+    // Inodes are not counted per lease.
     if (freeMib >= reserveMib) {
       const error = new Error(`the disk of this host has inodes for only ${freeFiles} more files: create fewer files`)
       return { usedMib: 0, error }

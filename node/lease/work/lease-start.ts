@@ -13,7 +13,7 @@ export interface LeaseStartOptions {
   identity: Record<string, string>
 }
 
-/** What has to be there first. */
+/** The steps that the start waits for. */
 export interface LeaseSteps {
   folders: Promise<void>
   /** The sandbox, with the member's mesh. */
@@ -67,9 +67,9 @@ export class LeaseStart {
         .then(async () => await this.#prepare(env, inputs))
         .then(async () => await this.#mountVolumes())
         .then(async () => await parts.mpi.open(env))
-      // A setup script runs after the start. No program is ahead of it, and checkpoints wait for it.
+      // A setup script runs after Started. Neither prestarting nor restoring checkpoints may come before it.
       if (!parts.setup.isWanted) void this.#startProgramAhead(prepared).catch(() => {})
-      // What an earlier attempt saved is newer than what the preparation writes.
+      // Restore last: an earlier attempt's files are newer than those that the preparation writes.
       const all = [...inputs, parts.setup.isWanted ? prepared : prepared.then(async () => await parts.saving.restore())]
       // If one of them fails, `start` does too.
       if (this.#isAheadOfRay)
@@ -80,18 +80,18 @@ export class LeaseStart {
       void Promise.allSettled(all).then(() => (waitsOnlyForRay = true))
       return all
     }
-    // A worker that starts ahead would miss what a shell script installs before it starts its program.
+    // A prestarted Ray worker would miss packages that a shell script installs before it runs the program.
     const workerAhead =
       !parts.setup.isWanted &&
       !this.#mayInstall &&
       !parts.environment.mayReplaceRayPackages &&
       !parts.preparation.isWanted(env)
     const ahead = { workerAhead, programAhead: this.#isAheadOfRay }
-    // Without Ray there is nothing that has to wait for the image, but for the program.
+    // Without Ray, only the program has to wait for the image.
     const image = this.#options.lease.effect.withoutRay === true ? undefined : await parts.image.settings()
     const caches = await parts.volumes.rayVariables(env)
     const start = { role: effect.role, token, env: { ...env, ...caches, ...identity }, image, ...ahead }
-    // Ray starts after its image, which may have used up the time for the start. It has a deadline of its own.
+    // Fetching the image may have used up the start timeout, so progress reports extend it. Ray has its own deadline.
     const say = (): void => {
       if (image !== undefined && waitsOnlyForRay)
         parts.reports.send({ type: 'preparing', line: 'starting Ray in the image' })
@@ -129,7 +129,7 @@ export class LeaseStart {
     if (!setup.isWanted) await volumes.mountDefault()
   }
 
-  /** The program can start. Another call changes nothing. */
+  /** Reports that the program can start. Idempotent. */
   #ready(): void {
     const { usage, reports, saving, setup } = this.#options.parts
     usage.begin()
@@ -138,9 +138,9 @@ export class LeaseStart {
   }
 
   /**
-   * Whether the program starts while Ray still does. Once it runs, the job cannot go to another provider if Ray fails. So
-   * Ray has to have started on this host before. With other members the program starts later too, because one of them may
-   * not get ready.
+   * Whether the program may start while Ray is still starting. A running job cannot move to another provider if Ray
+   * then fails, so Ray's last start on this host must have succeeded. Multi-node jobs always wait, because another
+   * member may never get ready.
    */
   #mayStartAhead(env: Record<string, string>): boolean {
     const { lease, parts } = this.#options
@@ -162,7 +162,7 @@ export class LeaseStart {
     parts.program.startAhead(command, isPerNode)
   }
 
-  /** Opens this member's job API servers. From then on the other members are asked for data sets, too. */
+  /** Opens this member's job API servers. From then on the other members are asked for datasets, too. */
   async #openJobApi(token: string): Promise<void> {
     const { lease, parts } = this.#options
     const { members } = parts.network
@@ -172,7 +172,7 @@ export class LeaseStart {
     parts.data?.addMembers(others, () => parts.jobApi.headers)
   }
 
-  /** What the environment and the image say about their progress comes first. */
+  /** Waits for the environment and the image first, so that their progress lines take precedence. */
   async #dataReady(): Promise<void> {
     const { environment, image, data, reports } = this.#options.parts
     await Promise.all([environment.ready, image.settings(), image.packages()])

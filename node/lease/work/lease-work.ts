@@ -10,14 +10,13 @@ import { type ConnectedParts, connectLeaseParts } from './wiring.ts'
 import { LeaseStart } from './lease-start.ts'
 
 /**
- * How long a lease waits for its mesh before it makes its sandbox and downloads the working directory. The import of
- * Ray and unpacking an archive take a core for a second or more, while the mesh takes 50 ms, and the message that a
- * spare provider is not needed takes 20. So these go first. On two cores with three members, the tunnels are then there
- * 100 ms earlier, and Ray is no later.
+ * How long the sandbox and the download of the working directory wait for the mesh. Importing Ray and unpacking each
+ * take a core for a second or more, while the mesh takes 50 ms and releasing a spare provider 20 ms. With three members
+ * on two cores, this brings the tunnels up 100 ms earlier and does not delay Ray.
  */
 const MESH_FIRST_MS = 250
 
-/** How long processes get to end if nothing of theirs is worth saving. */
+/** The grace period of processes that have nothing to save. */
 const SHORT_GRACE_MS = 1500
 
 type StartWork = Extract<Effect, { type: 'startWork' }>
@@ -28,12 +27,12 @@ export type LeaseEffect =
   | StartWork
   | StartProgram
 
-/** How long stopped programs may save their work. */
+/** The grace period in which stopped programs save their work. */
 interface Saving {
   graceMs: number
   /** Whether the program at the lead may need this member meanwhile. */
   afterLead: boolean
-  /** Whether another attempt may go on from what they save. */
+  /** Whether another attempt may resume from what they save. */
   goesOn: boolean
 }
 
@@ -57,14 +56,14 @@ export class LeaseWork {
   #joined: Promise<void> = Promise.resolve()
   #disk: Promise<DiskWatch> | undefined
   #stopping = new AbortController()
-  /** Aborted when stopped programs get no more time to save their work. */
+  /** Aborted when the grace period ends. */
   #savingOver = new AbortController()
   /** Aborted when no program of the lease runs any more. */
   #ended = new AbortController()
   #stopped: Promise<void> | undefined
   #isKilled = false
   #maxFlushMs = Infinity
-  /** Variables for every process of the job, by which its output can be assigned to this run. */
+  /** Set in every process of the job, to correlate its output with this run. */
   readonly #identity: { SWARM_JOB: string; SWARM_TRACE: string }
 
   constructor(options: LeaseWorkOptions) {
@@ -97,7 +96,7 @@ export class LeaseWork {
       .then(async () => await this.parts.data?.make())
     const ready = Promise.all([network, this.#folders])
     const python = this.parts.python().then(() => {})
-    // With this cause the requester may ask again, as it does when it can do without its project's Python.
+    // `notStarted` lets the requester retry, which it does if the job can run with another Python.
     this.parts.reports.watch(python, EndCause.notStarted)
     const launched = Promise.all([ready, python]).then(async () => {
       await this.parts.reports.timeStep('launcher', async () => await this.#makeSandbox())
@@ -135,7 +134,7 @@ export class LeaseWork {
     }
   }
 
-  /** Starts to fetch what the job needs besides its working directory: data sets and packages. */
+  /** Starts to fetch what the job needs besides its working directory: datasets and packages. */
   #fetchExtras(): void {
     if (this.#stopping.signal.aborted) return
     this.parts.data?.begin(this.#options.info()?.data ?? [])
@@ -159,14 +158,14 @@ export class LeaseWork {
     this.parts.reports.send({ type: 'archiveFetched', bytesPerSecond })
   }
 
-  /** Gives the job its files. It has to wait until all of them are there. */
+  /** Mounts the working directory in the sandbox. Call it only once all files are unpacked. */
   async #attachWork(): Promise<void> {
     this.#stopping.signal.throwIfAborted()
     const { privileged, name } = this.#options
     await this.parts.reports.timeStep('folder', async () => await privileged.attachWork?.(name))
   }
 
-  /** Before a program can use the GPUs. The end of the lease gives the earlier limits back. */
+  /** Call it before a program can use the GPUs. The previous limits are restored when the lease ends. */
   async limitPower(): Promise<void> {
     const { powerLimits, effect, privileged, name } = this.#options
     await privileged.limitPower?.(name, powerLimits?.(effect.units) ?? [])
@@ -222,7 +221,7 @@ export class LeaseWork {
    * @param saving absent if nothing is worth saving
    */
   stop(pack: boolean, saving?: Saving): Promise<void> {
-    // The node closes and does not wait for a program that still saves its work.
+    // The node is shutting down, which cuts the grace period short.
     if (this.#stopped !== undefined && !pack) this.#endSaving()
     this.#stopped ??= this.#stop(pack, saving).catch((error: unknown) => {
       this.#stopped = undefined
@@ -277,7 +276,7 @@ export class LeaseWork {
     if (saving?.goesOn === true && !over.aborted) await this.parts.saving.finish(over)
     else await this.parts.saving.end()
     this.#ended.abort()
-    // No program needs the files any more, and the steps below wait for parts that wait for them.
+    // Abort the downloads: no program needs them now, and they would block the steps below.
     this.parts.data?.abort()
     await this.parts.jobApi.close()
     const output = pack ? await this.parts.results.keepOutput() : undefined

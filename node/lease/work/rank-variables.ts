@@ -1,6 +1,6 @@
 /**
- * The variables by which a program finds its place among the members of a job with `--per-node`. Launchers and libraries
- * read them in place of flags, so that a command written for one machine makes one training of all members.
+ * The rank and rendezvous variables of a job with `--per-node`. Launchers and libraries read them in place of flags, so
+ * a command written for one machine trains across all members.
  */
 import type { SyncMode } from '../../../protocol/messages/messages.ts'
 import { survivesLosses } from '../../../protocol/messages/roster.ts'
@@ -8,7 +8,6 @@ import { survivesLosses } from '../../../protocol/messages/roster.ts'
 /** The port on which the process of rank 0 can listen for the others, at its mesh address. Ray does not use it. */
 export const MASTER_PORT = 20_050
 
-/** What the variables of a rank depend on. */
 export interface RankPlace {
   rank: number
   /** The members' mesh addresses by rank. */
@@ -16,11 +15,11 @@ export interface RankPlace {
   /** The number of leased GPUs of each member. */
   gpus: number
   /**
-   * Whether all members set the same variables. Providers of older versions set fewer, and a member would wait for them in
-   * vain if its own program looked for others.
+   * Whether all members set the same variables. Older providers set fewer, so their programs would never join the
+   * process group, and this member would hang.
    */
   isShared: boolean
-  /** The job's own variables. With `WORLD_SIZE=1` among them, each member trains for itself. */
+  /** The job's own variables. With `WORLD_SIZE=1` among them, each member trains independently. */
   env: Readonly<Record<string, string>>
 }
 
@@ -52,7 +51,7 @@ function torchrunVariables(rank: number, [master = '127.0.0.1', ...others]: read
   }
 }
 
-/** What makes one training of programs that would otherwise train on each member alone. */
+/** Joins programs into one process group that would otherwise train independently on each member. */
 function trainingVariables(rank: number, nodes: number, gpus: number): Record<string, string> {
   return {
     // LLaMA-Factory, ms-swift and others pass it on to torchrun.

@@ -41,7 +41,7 @@ import type { LeaseParts, LeaseWorkOptions } from './parts/parts.ts'
 import { breakpointRoute } from './breakpoint-route.ts'
 import { syncRoute } from '../../files/job-api/sync.ts'
 
-/** With the steps before the program, which build on the other parts. */
+/** Adds the preparation steps, which depend on the other parts. */
 export interface ConnectedParts extends LeaseParts {
   preparation: LeasePreparation
   setup: LeaseSetup
@@ -112,7 +112,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   jobApi.own.add(syncRoute((reported) => reports.send({ type: 'syncReported', reported })))
   jobApi.own.add(
     new PackageIndex({
-      // The names that a program asks for would leave a job that has no egress.
+      // Closed once the program runs: package names in requests could leak data from a job without egress.
       access: () =>
         options.info()?.isRunning === true && !setup.isPending
           ? undefined
@@ -124,7 +124,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   preparation.add('conda', new LeaseConda({ ...context, preparation, program, jobApi, network }))
   const project = new LeaseProject({ ...context, preparation, jobApi, network })
   preparation.add('project', project)
-  // The program and the other members get data sets through the job API.
+  // The program and the other members get datasets through the job API.
   const data =
     bulk && new LeaseData({ ...context, bulk, onFailed: (error: Error) => reports.fail(dataCause(error), error) })
   if (data !== undefined) {

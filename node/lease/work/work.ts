@@ -16,11 +16,10 @@ import type { WorkOptions } from './parts/options.ts'
 
 const MAX_RECENT_BANDWIDTHS = 256
 
-/** The work on this host. */
 export interface WorkRuntime extends WorkHandler {
   /** A lease that is prepared or runs here. */
   lease(job: JobId, attempt: number): LocalLease | undefined
-  /** Gives the GPUs of running leases the limits that count now. Rejects if one does not take its limit. */
+  /** Applies the current power limits to the GPUs of running leases. Rejects if a GPU refuses. */
   limitPower(): Promise<void>
   /** Kills the programs of all leases that are still saving their work after this time. */
   limitGrace?(withinMs: number): void
@@ -28,7 +27,6 @@ export interface WorkRuntime extends WorkHandler {
   close(): Promise<void>
 }
 
-/** Makes the work runtime of a host. */
 export function createWork(options: WorkOptions): WorkRuntime {
   const works = new Map<LeaseKey, LeaseWork>()
   const recentBandwidths: RecentBandwidths = new RecentMap(MAX_RECENT_BANDWIDTHS)

@@ -1,4 +1,4 @@
-/** Lets the job's requester into the sandbox of a lease: with a shell, or through an SSH server that starts when needed. */
+/** Gives the requester access to a lease's sandbox, through a shell or an SSH server that starts on demand. */
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { Duplex, type Readable } from 'node:stream'
@@ -8,14 +8,13 @@ import type { RayNode } from '../../runtime/lease.ts'
 import { TransferError, TransferErrorCode } from '../../../files/transfer/errors.ts'
 import type { LeaseContext } from './context.ts'
 
-/** How long a shell that nobody uses any more may take to end the programs in it. */
+/** How long a disconnected shell has to end its child processes before it is killed. */
 const HANG_UP_MS = 3000
 
-/** What `LeaseAttachments` needs. */
 export interface LeaseAttachmentsOptions extends Pick<LeaseContext, 'lease' | 'name' | 'work' | 'ended' | 'emit'> {
   ray: Pick<RayNode, 'startAttachment'>
   privileged: Pick<Privileged, 'connect'>
-  /** What the job's own program has too. */
+  /** The same environment that the job's program gets. */
   variables: () => Promise<Omit<AttachmentOptions, 'program'>>
 }
 
@@ -77,7 +76,7 @@ export class LeaseAttachments {
         return socket
       } catch (error) {
         if (this.#sshPort === port) this.#sshPort = undefined
-        // The server ends when it was not used for a while, which can be just now.
+        // Retry once: the server may just have reached its idle timeout.
         if (isAgain || error instanceof TransferError) throw error
       }
     }
@@ -102,9 +101,9 @@ export class LeaseAttachments {
 }
 
 /**
- * The pipes of a process as one connection. It stays open when the process has ended, until the other side leaves: that
- * one may still read, as slowly as somebody scrolls through `less`. A connection that closes early is cut, and the last
- * bytes, which have the exit code, would be lost.
+ * Wraps a process's pipes in a duplex stream. It stays open after the process exits, until the client disconnects,
+ * because the client may read slowly, as with `less`. Closing earlier would lose the last bytes, which carry the exit
+ * code.
  */
 function connectionOf({ stdin, stdout }: Pick<SandboxProcess, 'stdin'> & { stdout: Readable }): Duplex {
   const connection = new Duplex({
@@ -116,7 +115,7 @@ function connectionOf({ stdin, stdout }: Pick<SandboxProcess, 'stdin'> & { stdou
     },
     destroy(error, done) {
       stdin.destroy()
-      // Bytes that nobody reads would keep its descriptor open, and let the process wait.
+      // Unread output would keep the descriptor open and block the process.
       stdout.destroy()
       done(error)
     }

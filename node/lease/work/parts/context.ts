@@ -8,11 +8,11 @@ import type { Gpus } from '../../environment/packages/cuda.ts'
 import type { SyncPlace } from '../rank-variables.ts'
 import type { LeaseReports } from './reports.ts'
 
-/** What `LeaseWork` tells its parts. */
+/** The lease's lifecycle, as `LeaseWork` exposes it to its parts. */
 export interface LeaseSignals {
   /** Aborted when the lease begins to stop. */
   signal: AbortSignal
-  /** Aborted when stopped programs get no more time to save their work. */
+  /** Aborted when the grace period of stopped programs ends. */
   over: AbortSignal
   /** Aborted when no program of the lease runs any more. */
   ended: AbortSignal
@@ -22,7 +22,7 @@ export interface LeaseSignals {
   work: () => Promise<void>
   /** Whether the program may start before Ray is up. */
   isAheadOfRay: () => boolean
-  /** Variables for every process of the job, by which its output can be assigned to this run. */
+  /** Set in every process of the job, to correlate its output with this run. */
   identity: { SWARM_JOB: string; SWARM_TRACE: string }
 }
 
@@ -35,7 +35,7 @@ export interface StorageInfo {
   retentionMs: number
   /** The peers that may have the files of earlier attempts, best first. */
   holders: readonly PeerId[]
-  /** Set at a replacement. */
+  /** Set on a replacement member. */
   discardsWrites?: boolean
 }
 
@@ -54,11 +54,11 @@ export interface LeaseInfo {
   /** Whether every member runs the job's command (`--per-node`). */
   isPerNode?: boolean
   sync?: SyncPlace | undefined
-  /** Whether this member joined a running attempt. Nothing that it writes counts. */
+  /** Whether this member joined a running attempt. Its writes are discarded. */
   isReplacement?: boolean
   /** The owner has set `--no-attach`. */
   refusesAttach?: boolean
-  /** Whether all members set the variables that make one training of their programs. Older versions do not. */
+  /** Whether all members set the variables that join their programs into one process group. Older versions do not. */
   joinsTrainings?: boolean
   /** Whether the lease is past Started, and so billed. */
   isRunning?: boolean
@@ -68,7 +68,7 @@ export interface LeaseInfo {
   /** Whether the job has `--forget`. */
   forgets?: boolean
   archiveSketch?: string | undefined
-  /** What this provider has granted. */
+  /** The versions in this provider's LeaseGrant. */
   versions?: Versions
   /** The job's command. Undefined before the Commit. */
   command?: string[] | undefined
@@ -76,15 +76,15 @@ export interface LeaseInfo {
   startMs?: number | undefined
   /** What the Commit says about the run's storage. */
   storage?: StorageInfo | undefined
-  /** The job's data sets. Undefined before the Commit. */
+  /** The job's datasets. Undefined before the Commit. */
   data?: readonly Dataset[] | undefined
   /** The container image in which the program runs. Undefined if it needs none, and before the Commit. */
   image?: Dataset | undefined
-  /** Whether there will be one. */
+  /** Whether the job has an image. Known before the Commit. */
   wantsImage?: boolean
-  /** Packages of Debian that its programs find beside the host's own. Undefined if it needs none, and before the Commit. */
+  /** Debian packages to add to the host's. Undefined if it needs none, and before the Commit. */
   packages?: Dataset | undefined
-  /** The largest result that the requester takes. Undefined if it does not say so, as in older versions. */
+  /** The largest result that the requester accepts. Older requesters do not send it. */
   resultBytes?: number | undefined
   /** The job's requirements file. Undefined if it has none, and before the Commit. */
   requirements?: Blob | undefined
@@ -97,7 +97,7 @@ export interface LeaseInfo {
   gpuVersions?: Gpus
 }
 
-/** What all parts can know and tell. */
+/** The context that every part receives. */
 export interface LeaseContext
   extends LeaseSignals,
     Pick<PrepareWork, 'lease' | 'epoch' | 'job' | 'attempt' | 'requester'>,
@@ -111,6 +111,6 @@ export interface LeaseContext
   folder: string
   /** See `rootOf`. */
   root: string
-  /** Called every few seconds while something is prepared, so that the attempt waits. @param line for people */
+  /** Reports a progress line to the user. Call it every few seconds to extend the attempt's deadline. */
   onPreparing: (line: string) => void
 }

@@ -1,7 +1,7 @@
 /**
- * Brings the data sets of a job to one of its members. The download starts with the Commit, at the same time as
- * everything else that a lease needs. The program starts as soon as all names are there, and waits for a file when it
- * opens it. The folder is removed at the end of the lease, while the data stays in the node's cache.
+ * Downloads a job's datasets to this member, starting at the Commit and in parallel with the other preparation. The
+ * program starts once the directory tree exists, and blocks when it opens a file that has not arrived. The directory is
+ * removed with the lease; the data stays in the node's cache.
  */
 import { chmod, mkdir } from 'node:fs/promises'
 import type { Socket } from 'node:net'
@@ -30,14 +30,13 @@ import type { HostPolicy } from '../../../files/web/host-policy.ts'
 import { metered } from '../../../core/usage/web-meter.ts'
 import { meterSource } from '../../../files/web/meter-source.ts'
 
-/** How long a stopped program goes on waiting for files. Then its call fails, so that it can still save its work. */
+/** How long a stopping program stays blocked on a file. The call then fails, so that it can still save its work. */
 const MAX_WAIT_MS = 2000
 /** How many requests of other members are answered at a time. Each member sends 4. */
 const MAX_BLOB_REQUESTS = 64
-/** A heartbeat cuts off the rest of a line, which says why nothing arrives. */
+/** Heartbeats truncate longer lines, which would drop the reason why a download has stalled. */
 const LINE_CHARS = 120
 
-/** What `LeaseData` needs. */
 export interface LeaseDataOptions
   extends Pick<
     LeaseContext,
@@ -56,15 +55,15 @@ export interface LeaseDataOptions
         packages: Pick<DebianPackages, 'source'>
       }
     | undefined
-  /** Called once if a data set cannot be fetched. The message names the set, the file and the source. */
+  /** Called once if a dataset cannot be fetched. The message names the set, the file and the source. */
   onFailed: (error: Error) => void
 }
 
-/** The data sets of one lease. Call `make` before the sandbox is made, and `begin` at most once. */
+/** The datasets of one lease. Call `make` before the sandbox is made, and `begin` at most once. */
 export class LeaseData {
   /** The folder that the sandbox sees as `/data`. */
   readonly folder: string
-  /** Serves the data sets to the job's own processes, see `dataRoute`. */
+  /** Serves the datasets to the job's own processes, see `dataRoute`. */
   readonly route: JobApiRoute
   /** Serves the chunks that are here to the nodes of the other members. */
   readonly meshRoute: JobApiRoute
@@ -73,14 +72,14 @@ export class LeaseData {
   readonly #options: LeaseDataOptions
   #staging: string
   #sets: ArrivingSet[] = []
-  /** The layers of the job's image, which its programs do not see as a data set. */
+  /** The layers of the job's image, which its programs do not see as a dataset. */
   #image: ArrivingSet | undefined
   #running: Promise<void>[] = []
   #sources: BlobSource[] = []
   /** Who keeps results of earlier jobs. */
   #mirrors: BlobSource[] = []
   #stopping = new AbortController()
-  /** What makes programs wait for files. Resolves with undefined where nothing can. */
+  /** Blocks programs that open an incomplete file. Resolves with undefined if the sandbox cannot do that. */
   #gate: Promise<FileGate | undefined> | undefined
 
   constructor(options: LeaseDataOptions) {
@@ -106,7 +105,7 @@ export class LeaseData {
     await chmod(this.folder, 0o755)
   }
 
-  /** Starts to fetch the job's data sets from its requester. */
+  /** Starts to fetch the job's datasets from its requester. */
   begin(data: readonly Dataset[]): void {
     const { models } = this.#options
     const hub = (manifest: Manifest): BlobSource | undefined => models?.source(manifest)
@@ -124,7 +123,7 @@ export class LeaseData {
   #storeOf(manifest: Manifest): BlobSource | undefined {
     const { requester, folder } = this.#options
     const source = this.#sources.find(({ id }) => id === requester)
-    // This node's own jobs need no links: it reads the store as their requester.
+    // This node's own jobs need no download links: as their requester, it has access to the bucket.
     return source?.links === undefined ? undefined : directSource(manifest, source, this.#hosts, folder)
   }
 
@@ -134,7 +133,7 @@ export class LeaseData {
     const hub = (manifest: Manifest): BlobSource | undefined =>
       images?.packages.source(manifest) ?? images?.registries.source(manifest)
     const isRelayed = (manifest: Manifest): boolean => images?.registries.isRelayed(manifest, this.#hosts) === true
-    // An owner who names registries wants no layers that a requester made up.
+    // If the owner restricts registries, layers must come from them: a requester could forge its own.
     const isHubAlone = (manifest: Manifest): boolean =>
       images?.registries.takesAny === false && images.packages.source(manifest) === undefined
     const isShared = async (manifest: Manifest): Promise<boolean> =>
@@ -150,7 +149,7 @@ export class LeaseData {
     return this.#image
   }
 
-  /** @param folder where it appears */
+  /** @param folder where the dataset's files are placed */
   #start(
     dataset: Dataset,
     folder: string,
@@ -200,20 +199,19 @@ export class LeaseData {
     }
   }
 
-  /** Adds another source that may have the data sets. */
   addSource(source: BlobSource): void {
     this.#sources.push(source)
     for (const set of this.#sets) set.addSource(source)
   }
 
-  /** The chunks of a data set that are here, for the other members. Undefined for sets of other jobs. */
+  /** The chunks of a dataset that are here, for the other members. Undefined for sets of other jobs. */
   async holding(address: Digest): Promise<Holding | undefined> {
     return this.#sets.find((set) => set.address === address)?.holding ?? (await this.hubFiles?.holding(address))
   }
 
   /**
-   * Resolves when the program can start: it sees all names, and what it cannot wait for is complete.
-   * @param say called every few seconds with what has arrived, so that the attempt waits
+   * Resolves when the program can start: the directory tree exists, and files that it cannot block on are complete.
+   * @param say receives progress every few seconds, which extends the attempt's deadline
    */
   async ready(say: (line: string) => void): Promise<void> {
     const sets = this.#sets.filter((set) => set !== this.#image)
@@ -232,12 +230,11 @@ export class LeaseData {
     await privileged.refreshBind(name, '/data')
   }
 
-  /** The progress of each data set. */
   progress(): SetProgress[] {
     return this.#sets.map((set) => set.progress())
   }
 
-  /** Programs have to end. Calls that wait for a file fail soon, since no signal ends them. */
+  /** Makes calls that are blocked on a file fail soon. Signals cannot interrupt them, so the program could not exit. */
   endWaits(graceMs: number): void {
     const refuse = async (): Promise<void> => (await this.#gate)?.refuse()
     if (this.#gate !== undefined) setTimeout(() => void refuse(), Math.min(MAX_WAIT_MS, graceMs / 3)).unref()
@@ -248,7 +245,7 @@ export class LeaseData {
     this.#stopping.abort()
   }
 
-  /** Ends all downloads, and allows the cache to remove the data sets. Never rejects. */
+  /** Ends all downloads, and allows the cache to remove the datasets. Never rejects. */
   async stop(): Promise<void> {
     this.abort()
     await Promise.all(this.#running)
@@ -302,8 +299,8 @@ export function arrivedText(set: ArrivingSet): string {
 }
 
 /**
- * The cause that a failure has for the lease. A full cache or disk, or a model hub that cannot be reached, is a problem of
- * this provider. Any other failure would happen elsewhere too.
+ * Maps a download error to the lease's end cause. A full cache or disk, or a model hub that cannot be reached, is a
+ * problem of this provider. Any other failure would happen elsewhere too.
  */
 export function dataCause(error: Error): EndCause {
   const own: DataErrorCode[] = [DataErrorCode.full, DataErrorCode.hub, DataErrorCode.gate]

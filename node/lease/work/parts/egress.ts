@@ -1,18 +1,17 @@
-/**
- * Connects a lease to the internet if its job asked for that: the link, the name server at its end, and the blocked
- * addresses.
- */
+/** Gives a lease internet access if its job asked for it: a network link, a DNS forwarder and an address blocklist. */
 import { NameForwarder } from '../../../machine/egress/name-forwarder.ts'
 import { NAMES_PORT } from '../../../machine/privileged/egress/egress-rules.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import type { LeaseContext } from './context.ts'
 
-/** How often the host's own public addresses are checked. Many homes get a new one every day, and peers report it. */
+/**
+ * How often the host's own public addresses are checked. They are learned from peers, and change daily on many home
+ * networks.
+ */
 const CHECK_MS = 30_000
 
 const NO_CONNECTION_LIMIT = 'this kernel has no nft_connlimit: new connections are limited, and open ones are not'
 
-/** What `LeaseEgress` needs. */
 export interface LeaseEgressOptions extends Pick<LeaseContext, 'name' | 'emit'> {
   privileged: Privileged
   /** Whether the job asked for the internet. If not, nothing is done. */
@@ -24,7 +23,6 @@ export interface LeaseEgressOptions extends Pick<LeaseContext, 'name' | 'emit'> 
   checkMs?: number
 }
 
-/** The internet access of one lease. */
 export class LeaseEgress {
   #options: LeaseEgressOptions
   #names: NameForwarder | undefined

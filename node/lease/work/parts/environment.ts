@@ -1,8 +1,8 @@
 /**
- * Brings the packages of a job's requirements into its sandbox. The requirements file comes from the requester. Its
- * lock is either the file itself, or the lead resolves the file and sends the lock to the other members. Each member
- * then finds or builds the environment of the lock and attaches it to its sandbox. This starts with the Commit, while
- * the mesh and Ray are being started.
+ * Installs a job's requirements in its sandbox. The requirements file comes from the requester. Its lock is either the
+ * file itself, or the lead resolves the file and sends the lock to the other members. Each member then finds or builds
+ * the environment of the lock and attaches it to its sandbox. This starts with the Commit, while the mesh and Ray are
+ * being started.
  */
 import { once } from 'node:events'
 import { readFile, stat } from 'node:fs/promises'
@@ -25,29 +25,27 @@ import type { LeaseContext } from './context.ts'
 import type { OtherPython } from './python.ts'
 import { whileSaying } from './reports.ts'
 
-/** What `LeaseEnvironment` needs. */
 export interface LeaseEnvironmentOptions
   extends Pick<LeaseContext, 'self' | 'name' | 'folder' | 'info' | 'sandbox' | 'signal' | 'emit' | 'timeStep'> {
   effect: Pick<LeaseContext['effect'], 'lease' | 'job' | 'attempt' | 'requester' | 'withoutRay'>
   /** Undefined if this host builds no environments. */
   layers: Layers | undefined
-  /** The job's Python, whose environments count in place of `layers`. Undefined if it is the provider's own. */
+  /** The job's Python, whose environments replace `layers`. Undefined if it is the provider's own. */
   python?: () => Promise<OtherPython | undefined>
   client: Pick<TransferClient, 'fetchBlob' | 'fetchLock' | 'wheelHolders'>
   privileged: Pick<Privileged, 'attachVenv'>
   sources?: Pick<LeaseSourceBuilds, 'builder' | 'lines' | 'doing'>
   buildCache?: ResolutionCache
   onPreparing?: LeaseContext['onPreparing']
-  /** Called with what the person should know of the packages, before the program starts. */
+  /** Receives notices about the packages for the user, before the program starts. */
   onNote?: (line: string) => void
 }
 
-/** The environment of one lease. */
 export class LeaseEnvironment {
   readonly #options: LeaseEnvironmentOptions
   #ready: Promise<void> | undefined
   #lock = Promise.withResolvers<string>()
-  /** The lock once it is known. It says what the other members may ask for. */
+  /** The resolved lock. Other members may download only the wheels that it lists. */
   #known = ''
   #used: UsedLayer | undefined
   #mayReplaceRayPackages = true
@@ -119,7 +117,7 @@ export class LeaseEnvironment {
     this.#used = undefined
   }
 
-  /** A build that stands still ends by itself. So it goes forward as long as it is under way. */
+  /** Reports progress for as long as the build runs. That is safe because a stalled build times out by itself. */
   async #makeAndSay(): Promise<void> {
     const { onPreparing = () => {}, info, python } = this.#options
     const { layers } = (python && (await python())) ?? this.#options
@@ -128,7 +126,7 @@ export class LeaseEnvironment {
     await whileSaying(say, async () => await this.#make(layers))
   }
 
-  /** Reports an event, and remembers what it says about the build. */
+  /** Emits an event, and updates the progress line from it. */
   readonly #emit: LeaseEnvironmentOptions['emit'] = (event, fields) => {
     const { line, reason } = fields ?? {}
     if (event === 'environment:progress') this.#doing = String(line)
@@ -155,7 +153,7 @@ export class LeaseEnvironment {
     const want = { lock, requirements: packages, text, lease: name, isForeign, indexes, packageSketch, ...members }
     const used = await this.#options.timeStep('environment', async () => {
       const found = await layers.use(want, this.#emit, signal).catch(async (error: unknown) => {
-        // A file that is its own lock was never resolved, so a missing wheel shows only now.
+        // A fully pinned file was never resolved, so a missing wheel shows only now.
         const builder = this.#builder
         const isMissing =
           error instanceof LayerError && (error.code === LayerErrorCode.missing || error.code === LayerErrorCode.hash)
@@ -240,7 +238,7 @@ export class LeaseEnvironment {
     const { architectures = [] } = this.#options.info() ?? {}
     const recent = lead === self ? await locks.recent(digest, architectures) : undefined
     const builder = this.#builder
-    // A lock without an environment may be a file's own, and lack a wheel.
+    // A lock that was never built may come from a fully pinned file, and name a package that has no wheel.
     const mayImprove =
       builder !== undefined &&
       ((await locks.changes(digest)).length > 0 || (recent !== '' && (await locks.built(digest)) === undefined))
@@ -261,14 +259,17 @@ export class LeaseEnvironment {
       const kept = await this.#options.buildCache?.resolution()
       if (kept !== undefined) return kept
       const resolved = await locks.findOrBuild(file, builder, this.#emit, signal)
-      // Bids then list the environment. Like a lock of another member, it is never taken for this host's own.
+      // Lets bids list the environment. Like another member's lock, it is never reused as this host's own resolution.
       if (await this.#keep(resolved, text)) await locks.remember(digest, splitLock(resolved.lock).lock, false)
       return resolved
     })
     return { ...found, text, isForeign: false }
   }
 
-  /** Packages that come with the job can change their dependencies, and a failed build may work the next time. */
+  /**
+   * Caches only repeatable resolutions: uploaded packages can change their dependencies, and a failed build may succeed
+   * next time.
+   */
   async #keep(resolution: Resolution, text: string): Promise<boolean> {
     const isRepeatable = !wishIn(text)?.supplied?.length && this.#builder?.failures.length === 0
     if (!isRepeatable || splitLock(resolution.lock).builds.length === 0) return false
@@ -316,7 +317,7 @@ function asOwnProblem(error: unknown): unknown {
   return new LayerError(error.code, `${error.message} (on ${process.arch})`, { isFinal: false, cause: error })
 }
 
-/** The cause that an error has for the attempt: either what the job asks for is wrong, or this host has a problem. */
+/** Maps an error to an end cause that blames either the job's requirements or this host. */
 export function preparingCause(error: Error & { isFinal?: boolean }): EndCause {
   return error.isFinal === true ? EndCause.environmentFailed : EndCause.preparing
 }

@@ -16,7 +16,6 @@ import type { LeaseContext } from './context.ts'
 /** Downloads below this size say little about the rate, because most of their time is round trips. */
 const MIN_MEASURED_BYTES = 1 << 20
 
-/** What `LeaseFiles` needs. */
 export interface LeaseFilesOptions
   extends Pick<LeaseContext, 'self' | 'folder' | 'effect' | 'clock' | 'info' | 'emit'> {
   client: TransferClient
@@ -24,7 +23,6 @@ export interface LeaseFilesOptions
   uploadCache?: UploadCache | undefined
 }
 
-/** The files of one lease. */
 export class LeaseFiles {
   readonly workDir: string
   readonly logDir: string
@@ -72,11 +70,11 @@ export class LeaseFiles {
     const unpacked = join(folder, 'unpacked')
     const upload = await this.#receiveChanges(file, signal)
     const startMono = clock.monoMs()
-    // This keeps what is right of a rebuilt archive, so a damaged cache costs only its damaged parts.
+    // The download keeps the valid parts of a rebuilt archive, so only what a corrupt cache got wrong is fetched.
     if (upload?.isComplete !== true)
       await client.fetchBlob({ kind: 'work', job, attempt, blob }, [requester], file, signal)
     const ms = Math.max(1, clock.monoMs() - startMono)
-    // What comes from another node has just been verified.
+    // A download from another node has been verified already.
     const unverified = requester === self ? { sha256: blob.sha256 } : {}
     // The size was agreed with the Award, and a provider may accept more than the default.
     await unpackArchive(file, unpacked, { ...unverified, ...limitsFor(blob.sizeBytes), signal })
@@ -132,8 +130,8 @@ export class LeaseFiles {
   }
 
   /**
-   * Keeps the program's log as a blob of the attempt, up to its largest size. A job can make the file longer than any
-   * disk without writing to it.
+   * Keeps the program's log as a blob of the attempt, truncated to the size limit. A job can make it a sparse file
+   * larger than any disk.
    */
   async keepLog(): Promise<Blob> {
     if ((await stat(this.programLog)).size > MAX_LOG_BYTES) await truncate(this.programLog, MAX_LOG_BYTES)

@@ -1,4 +1,4 @@
-/** Tells a job whose GPU broke that the fault is the provider's and not its own. */
+/** Attributes a job's failure to the provider if one of its GPUs has failed. */
 import type { UnitOffer } from '../../../../protocol/messages/messages.ts'
 import type { GpuFault, GpuFaults } from '../../gpus/faults.ts'
 import type { LeaseContext } from './context.ts'
@@ -21,7 +21,7 @@ export class LeaseGpus {
     if (end !== undefined) options.signal.addEventListener('abort', end, { once: true })
   }
 
-  /** Why a program that has just failed is not to blame. Undefined if no GPU of the lease broke. */
+  /** The GPU fault that explains a program's failure, if there is one. */
   async whyFailed(): Promise<string | undefined> {
     await this.#options.gpuFaults?.look()
     return this.#reason

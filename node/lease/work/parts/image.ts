@@ -1,6 +1,6 @@
 /**
- * Brings the container image of a job into its sandbox, or packages of Debian. They are unpacked while others still arrive, and
- * stay for later jobs. Like everything else that a lease needs, this begins with the Commit, while the mesh is being made.
+ * Mounts a job's container image or Debian packages in its sandbox. Layers are unpacked as they arrive, and cached for
+ * later jobs. This starts at the Commit, in parallel with the mesh.
  */
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -22,10 +22,9 @@ import type { LeaseContext } from './context.ts'
 import { arrivedText } from './data.ts'
 import { whileSaying } from './reports.ts'
 
-/** The name of the image's own settings among its files. All others are layers. */
+/** The image's config file. All its other files are layers. */
 const SETTINGS = 'config.json'
 
-/** What `LeaseImage` needs. */
 export interface LeaseImageOptions
   extends Pick<LeaseContext, 'lease' | 'name' | 'info' | 'sandbox' | 'work' | 'signal' | 'timeStep' | 'onPreparing'> {
   privileged: Pick<Privileged, 'attachImage' | 'attachPackages' | 'exec'>
@@ -33,11 +32,11 @@ export interface LeaseImageOptions
   layers: LayerStore | undefined
   /** Starts to fetch the files of an image, or of packages. */
   fetch: (wanted: Dataset) => ArrivingSet | undefined
-  /** Host folder with its files. */
+  /** The job's working directory on the host. */
   workDir: string
   /** How many GPUs the lease has. */
   gpuCount: number
-  /** Resolves once the folders of the job's data sets exist. */
+  /** Resolves once the folders of the job's datasets exist. */
   dataReady?: () => Promise<void>
   /** Called with a line for the program's log. */
   onNote?: (line: string) => void
@@ -50,7 +49,7 @@ export class LeaseImage {
   #packages: Promise<void> | undefined
   #workdir: string | undefined
   #arriving: ArrivingSet | undefined
-  /** How far the unpacking is, for people. */
+  /** The progress line shown to the user. */
   #unpacking = 'unpacking system packages'
 
   constructor(options: LeaseImageOptions) {
@@ -63,8 +62,8 @@ export class LeaseImage {
   }
 
   /**
-   * Makes the image ready, once the Commit is known. Resolves with what it says of its programs, or with undefined for a job
-   * without an image.
+   * Makes the image ready, once the Commit is known. Resolves with its config, or with undefined for a job without an
+   * image.
    */
   async settings(): Promise<ImageSettings | undefined> {
     this.#settings ??= this.#attachImage()
@@ -98,7 +97,7 @@ export class LeaseImage {
     const cudaCompat = compatFolder(folders, gpus, gpuVersions?.driver)
     await work()
     signal.throwIfAborted()
-    // As with Docker, a program without files of its own starts where its image says.
+    // As with Docker, a job that uploads no files starts in the image's WORKDIR.
     const names = await readdir(workDir)
     const hasFiles = names.length > 0
     const startsPython = names.includes(CALL_FOLDER) && !isWrapper(own, folders)
@@ -108,7 +107,7 @@ export class LeaseImage {
     const { settings: laidOut, workdir, hidden, ...places } = layOut({ ...own, ...given({ cudaCompat }) }, folders, job)
     hidden.push(...(await hiddenByUpload(folders, places.belowWork, workDir)))
     for (const line of hidden) this.#options.onNote?.(`swarm: ${line}`)
-    // Each data set is then mounted by itself.
+    // Each dataset is then mounted by itself.
     if (Inside.data in places.kept) await this.#options.dataReady?.()
     return await timeStep('image root', async () => {
       await privileged.attachImage?.(name, { store: layers.folder, layers: stored.layers, files, ...places })
@@ -130,7 +129,7 @@ export class LeaseImage {
     const at = files.findIndex(({ path }) => path === SETTINGS)
     await set.whenComplete(at)
     const config = await readFile(set.path(at) ?? '', 'utf8')
-    // Another provider may have the right processor, and nothing more has to arrive to know it.
+    // Check the CPU architecture before waiting for layers, so that the job can move to another provider early.
     readSettings(config, [])
     const keys: Array<Promise<string>> = []
     let done = 0
@@ -181,7 +180,7 @@ export class LeaseImage {
     return [key]
   }
 
-  /** The start waits while this is said. A download or an unpacking that stands still fails by itself. */
+  /** Progress reports extend the start deadline. A stalled download or unpack times out by itself. */
   readonly #say = (): void => {
     const set = this.#arriving
     const isFetching = set !== undefined && set.haveBytes() < set.sizeBytes
@@ -196,7 +195,7 @@ export class LeaseImage {
     return set
   }
 
-  /** A program that is not there should cost nothing. */
+  /** Fails before billing starts if the image lacks the program. */
   async #checkProgram(settings: ImageSettings, command: string[]): Promise<void> {
     const code = await this.#search(settings, command)
     if (code === 0) return

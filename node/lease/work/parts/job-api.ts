@@ -26,14 +26,13 @@ import type { Meter } from '../../../core/usage/web-meter.ts'
 const TRY_EVERY_MS = 250
 const ANSWER_MS = 5000
 
-/** What `LeaseJobApi` needs. */
 export interface LeaseJobApiOptions
   extends Pick<LeaseContext, 'lease' | 'job' | 'attempt' | 'epoch' | 'name' | 'self' | 'clock' | 'info' | 'emit'> {
   privileged: Privileged
   meter?: Meter | undefined
   report: (report: Extract<Report, { type: 'reported' | 'scalarsLogged' | 'stored' }>) => void
   storages?: StorageService
-  /** What is saved of the files that the program writes elsewhere. */
+  /** Stores checkpoints of the files that the program writes outside `$SWARM_STORAGE`. */
   saved?: StorageService
 }
 
@@ -59,7 +58,7 @@ export class LeaseJobApi {
       emit('door:failed', { path, reason: error instanceof Error ? error.message : String(error) })
     this.#scalars = new ScalarCollector((logged) => report({ type: 'scalarsLogged', lease, epoch, ...logged }))
     this.#reporter = new Reporter((progress) => {
-      // A program that reports has chosen what to show.
+      // Explicit reports replace the scalars that are collected automatically.
       this.#scalars.stop()
       report({ type: 'reported', lease, epoch, ...progress })
     })
@@ -129,7 +128,7 @@ export class LeaseJobApi {
       (response) => response.resume(),
       () => undefined
     )
-    // A request that has no connection yet does not end with its signal.
+    // A request ignores its abort signal while it is still connecting.
     const answered = unlessAborted(asked, signal).catch(() => undefined)
     const answer = await within(ANSWER_MS, answered)
     over.abort()

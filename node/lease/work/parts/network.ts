@@ -40,38 +40,37 @@ const MAX_PORT_TRIES = 5
 type JoinMesh = Extract<Effect, { type: 'joinMesh' }>
 type OpenTunnel = Extract<Effect, { type: 'openTunnel' }>
 
-/** Public nodes that help members of a job to find each other. `P2p` has them. */
+/** NAT traversal services for a job's members, provided by `P2p`. */
 export interface MeetingPoints {
-  /** Their UDP addresses, which tell a socket from where it is seen. */
+  /** UDP addresses of public nodes that report a socket's mapped address, like STUN servers. */
   mirrors: () => Endpoint[]
-  /** Those that relay tunnels. */
+  /** Public nodes that relay tunnels. */
   tunnelRelays: () => RelayPoint[]
-  /** What UDP can do here. Empty if that is not known. */
+  /** This host's UDP reachability. Empty if it is unknown. */
   udp?: () => UdpReach | ''
-  /** Joins these relays for the members of a Commit, of which it gets the envelope. */
+  /** Returns a function that joins relays, with the signed Commit as proof of membership. */
   relayJoiner?: (commit: Uint8Array) => JoinRelay
-  /** Has this host's router forward a UDP port until `returnPort`, if it does so on request. */
+  /** Asks the router for a UDP port mapping, which lasts until `returnPort`. */
   forwardPort?: (port: number) => Promise<Endpoint | undefined>
   returnPort?: (port: number) => void
   /** Carries streams over libp2p. */
   sessions?: Sessions
 }
 
-/** What `LeaseNetwork` needs. */
 export interface LeaseNetworkOptions extends Pick<LeaseContext, 'self' | 'job' | 'name' | 'signal'> {
   privileged: Privileged
   ports: MeshPorts
   meshAddresses: () => OwnAddresses
-  /** Absent in tests without any. */
+  /** Absent in tests without NAT traversal. */
   meetingPoints?: MeetingPoints
   /** Default: WireGuard alone. */
   meshMode?: MeshMode
   onUp: (peer: PeerId) => void
   /** WireGuard has found no path to a peer, and streams are tried now. */
   onReopened?: (peer: PeerId) => void
-  /** No path leads to a peer. */
+  /** A peer is unreachable on every path. */
   onApart: (peer: PeerId, reason: string) => void
-  /** What is known of the ways to the others has changed. */
+  /** The path to another member has changed. */
   onPairs?: () => void
   onFailed: (error: Error) => void
 }
@@ -86,16 +85,16 @@ export class LeaseNetwork {
   #meshOptions: MeshOptions & Pick<LeaseNetworkOptions, 'onUp'>
   #mode: MeshMode
   #streams: StreamMesh | undefined
-  /** What this member has told the others. */
+  /** The endpoints and transports that this member has announced. */
   #told: Side = { endpoints: [] }
   #port: number | undefined
   /** Without WireGuard, this keeps other nodes of the machine from choosing the same port. */
   #reservation: { close: () => void } | undefined
   #probes: ProbeSocket | undefined
-  /** The relays that this member has named to the others. */
+  /** The relays that this member has announced. */
   #relays: RelayPoint[] = []
   #joined: JoinMesh | undefined
-  /** The members that came after this one, each with the Commit that both show to a relay. */
+  /** Members that joined after this one, each with the Commit that authorizes the pair at a relay. */
   #added = new Map<PeerId, Uint8Array | undefined>()
   #up = new Set<PeerId>()
   #connected = Promise.withResolvers<void>()
@@ -172,7 +171,7 @@ export class LeaseNetwork {
     const listenPort = await this.#making
     const { meshAddresses, meetingPoints } = this.#options
     const own = meshAddresses()
-    // A forwarded port comes first: others reach it also where the router shows each of them another port.
+    // A mapped port comes first, because it is reachable even behind a symmetric NAT.
     const routed =
       this.#isHidden && this.#mode.hasWireguard
         ? [meetingPoints?.forwardPort?.(listenPort), this.#mesh.findOwnAddress()]
@@ -202,7 +201,10 @@ export class LeaseNetwork {
     }
   }
 
-  /** Lets pings use the tunnel's port. Without them, tunnels are opened as with members of older versions. */
+  /**
+   * Opens a socket for path probes on the tunnel's port. Without it, tunnels are opened without probing, as with older
+   * peers.
+   */
   async #openProbes(): Promise<void> {
     const { self, privileged, name, meshAddresses, meetingPoints, signal } = this.#options
     const { isPublic = false } = meshAddresses()
@@ -223,20 +225,19 @@ export class LeaseNetwork {
         join: async (...pair) => await this.#joinRelay(...pair)
       },
       askOwnAddress: async () => {
-        // A router that shows each peer another port leaves no address worth telling.
+        // A symmetric NAT maps each destination to another port, so the mapped address is useless to peers.
         const mirrors = this.#isHidden && !this.#isHard ? (meetingPoints?.mirrors() ?? []) : []
         return await askMappedAddress(port, mirrors, { signal })
       }
     })
   }
 
-  /** Whether a router may show this host at another address. */
   get #isHidden(): boolean {
     const { isPublic = false, onLoopback } = this.#options.meshAddresses()
     return !isPublic && !onLoopback
   }
 
-  /** Whether the router here shows each peer another port. */
+  /** Whether this host is behind a symmetric (hard) NAT. */
   get #isHard(): boolean {
     return this.#options.meetingPoints?.udp?.() === UdpReach.hard
   }
@@ -277,7 +278,7 @@ export class LeaseNetwork {
     this.#joined = { ...this.#joined, members }
   }
 
-  /** A tunnel to a replacement must not end this lease. The replacement gives up by itself. */
+  /** A failed tunnel to a replacement must not end this lease. The replacement gives up by itself. */
   failed(peer: PeerId, error: Error): void {
     if (this.#added.has(peer)) this.#options.onApart(peer, error.message)
     else this.#options.onFailed(error)

@@ -1,4 +1,4 @@
-/** What the work of leases is given: the parts of the node that it uses, and what it has to know of each lease. */
+/** The dependencies and per-lease state that the work runtime gets from its node. */
 import type { LeaseKey } from '../../../../protocol/effects.ts'
 import type { PeerId, UnitId, UnitOffer } from '../../../../protocol/messages/messages.ts'
 import type { GpuSamples } from '../../gpus/samples.ts'
@@ -29,7 +29,6 @@ import type { DiskWatchOptions } from '../disk-watch.ts'
 import type { PythonSource } from './python.ts'
 import type { HostPolicy } from '../../../files/web/host-policy.ts'
 
-/** What work on this host needs. */
 export interface WorkOptions {
   self: PeerId
   /** The folder for the files of leases. It is emptied at the start. */
@@ -37,18 +36,18 @@ export interface WorkOptions {
   /** See `watchDisks`. */
   otherDisks?: readonly string[]
   privileged: Privileged
-  /** Makes what runs the programs of a lease. @param python the minor version that its job asks for */
+  /** Creates the runtime for a lease's programs. @param python the minor version that the job asks for */
   ray: (lease: LeaseKey, onEvent: (event: RayEvent) => void, python?: string) => RayNode
   ports: MeshPorts
-  /** The addresses that other members are told for their tunnels, without ports, best first. */
+  /** The addresses to announce as tunnel endpoints, without ports, best first. */
   meshAddresses: () => OwnAddresses
-  /** Public nodes that help the members of a job to find each other. */
+  /** NAT traversal services. */
   meetingPoints?: MeetingPoints
   meshMode?: MeshMode
   devices: ReadonlyMap<UnitId, GpuDevice>
   /** The power limits that the owner wants for the GPUs of these units. Default: none. */
   powerLimits?: (units: readonly UnitOffer[]) => PowerLimit[]
-  /** How the GPUs are doing. Absent if there are none. */
+  /** GPU utilization samples. Absent without GPUs. */
   gpuSamples?: GpuSamples
   /** Absent on machines without GPUs. */
   gpuFaults?: GpuFaults
@@ -60,7 +59,7 @@ export interface WorkOptions {
   maxOutputBytes: () => number
   client: TransferClient
   blobs: BlobStore
-  /** Fetches data sets in chunks, and caches them. Absent in tests without data sets. */
+  /** Fetches datasets in chunks, and caches them. Absent in tests without datasets. */
   bulk?: NodeBlobs
   /** Absent only in tests. */
   uploadCache?: UploadCache | undefined
@@ -90,7 +89,7 @@ export interface WorkOptions {
   publicAddresses?: () => string[]
   /** The storage of runs. Absent only in tests. */
   storages?: StorageService
-  /** What is saved of the files that programs write elsewhere. Absent only in tests. */
+  /** Stores checkpoints of the files that programs write outside `$SWARM_STORAGE`. Absent only in tests. */
   saved?: StorageService
   clock: Clock
   leaseInfo: (lease: LeaseKey) => LeaseInfo | undefined

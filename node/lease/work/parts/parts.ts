@@ -1,4 +1,4 @@
-/** The parts that do the work of one lease, and what they share. `LeaseWork` says when each does what. */
+/** The components of a lease, and their shared context. `LeaseWork` sequences them. */
 import type { LeaseBandwidth, RecentBandwidths } from '../../bandwidth/bandwidth.ts'
 import type { RayNode } from '../../runtime/lease.ts'
 import type { LocalLease } from '../../../files/transfer/local.ts'
@@ -24,7 +24,6 @@ import type { LeaseSourceBuilds } from '../../runtime/source-builds.ts'
 import type { LeaseUsage } from './usage.ts'
 import type { WorkOptions } from './options.ts'
 
-/** What the work of one lease is given. */
 export interface LeaseWorkOptions
   extends Omit<WorkOptions, 'ray' | 'leaseInfo'>,
     Pick<LeaseContext, 'info' | 'effect' | 'name'> {
@@ -32,7 +31,7 @@ export interface LeaseWorkOptions
   recentBandwidths: RecentBandwidths
 }
 
-/** Others may ask for some of them. */
+/** The parts in `LocalLease` also serve requests from other nodes. */
 export interface LeaseParts extends LocalLease {
   reports: LeaseReports
   files: LeaseFiles
@@ -51,7 +50,7 @@ export interface LeaseParts extends LocalLease {
   sources: LeaseSourceBuilds
   image: LeaseImage
   jobApi: LeaseJobApi
-  /** Absent on a node that cannot fetch data sets. */
+  /** Absent on a node that cannot fetch datasets. */
   data?: LeaseData | undefined
   results: LeaseResults
   saving: LeaseSaving

@@ -5,12 +5,11 @@ import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { TransferError, TransferErrorCode } from '../../../files/transfer/errors.ts'
 import type { LeaseContext } from './context.ts'
 
-/** How long a program has to begin to listen. This is shorter than the silence after which a client gives up. */
+/** How long to wait for a program to listen. Shorter than the client's idle timeout. */
 const LISTEN_MS = 10_000
 const PAUSE_MS = 50
 const MAX_PAUSE_MS = 500
 
-/** What `LeasePorts` needs. */
 export interface LeasePortsOptions extends Pick<LeaseContext, 'name' | 'ended' | 'emit'> {
   privileged: Pick<Privileged, 'connect'>
   /** This member's address in the mesh, once there is one. */
@@ -50,7 +49,7 @@ export class LeasePorts {
     }
   }
 
-  /** Programs listen on `localhost`, which can be either of two addresses, or where the other members reach them. */
+  /** A program may listen on IPv4 loopback, the mesh address or IPv6 loopback. */
   async #try(port: number, signal: AbortSignal): Promise<Socket | undefined> {
     const { privileged, name, meshAddress } = this.#options
     for (const host of ['127.0.0.1', meshAddress(), '::1']) {

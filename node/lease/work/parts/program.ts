@@ -41,7 +41,6 @@ type StartProgram = Extract<Effect, { type: 'startProgram' }>
 /** The job's command, and with `--per-node` the rank of this member's process. */
 type Execution = Pick<StartProgram, 'command'> & { rank: number | undefined }
 
-/** What `LeaseProgram` needs. */
 export interface LeaseProgramOptions
   extends Pick<
     LeaseContext,
@@ -65,10 +64,7 @@ export class LeaseProgram {
   #env: Promise<Record<string, string>> | undefined
   #activated: Record<string, string> = {}
   #driver: Driver | undefined
-  /**
-   * The log that others may read. With `--per-node` it is the merged one at the lead, and that of the own process
-   * elsewhere.
-   */
+  /** The log served to peers. With `--per-node`, the lead serves the merged log, and other members their own. */
   #log: LiveLog | undefined
   #own: LiveLog | undefined
   #ranks: RankLogs | undefined
@@ -78,7 +74,7 @@ export class LeaseProgram {
   #rank: number | undefined
   /** Why this member killed its process, or ''. */
   #killReason = ''
-  /** The process, if it is started ahead. Undefined if that was not possible. */
+  /** The prestarted process, if any. */
   #held: Promise<Driver | undefined> | undefined
 
   constructor(options: LeaseProgramOptions) {
@@ -117,14 +113,14 @@ export class LeaseProgram {
   async variables(): Promise<Record<string, string>> {
     const env = await this.fetchEnv()
     const { network, effect } = this.#options
-    // No proxy knows the members.
+    // A proxy cannot reach the members.
     const hosts = hostNames(network.members, effect).flatMap(({ address, names }) => [address, ...names])
     return withDirectHosts(withHub(env, effect.egress === 'internet'), hosts)
   }
 
   /**
-   * A busy line, a relay that goes or a new address can cut any stream, so this asks again until the requester has
-   * answered. The attempt has a deadline of its own, which ends the lease and with it the signal.
+   * Retries until the requester answers, since congestion, a lost relay or an address change can reset any stream. The
+   * attempt's deadline bounds the loop: it ends the lease, which aborts the signal.
    */
   async #askEnv(): Promise<Record<string, string>> {
     const { self, client, effect, signal } = this.#options
@@ -139,10 +135,7 @@ export class LeaseProgram {
     }
   }
 
-  /**
-   * Starts a script from the job's requirements while Ray starts. It does its imports, and goes on when `run` is
-   * called.
-   */
+  /** Prestarts a script from the job's requirements while Ray starts. It runs its imports, then waits for `run`. */
   startAhead(command: string[], isRank: boolean): void {
     const { network, self } = this.#options
     const rank = isRank ? network.members.find(({ peer }) => peer === self)?.rank : undefined
@@ -160,7 +153,8 @@ export class LeaseProgram {
   async run(start: StartProgram, setUp?: (logFile: string) => Promise<Outcome | undefined>): Promise<Outcome> {
     const { self, emit, timeStep, network, info } = this.#options
     const { features, termMs = 0 } = info() ?? {}
-    // The time limit includes the setup script, which must not see a value that differs in each job.
+    // Computed before the setup script, which counts towards the time limit, but set after it, since a per-job value
+    // would defeat its cache.
     const endsAt = Math.floor((Date.now() + termMs) / 1000)
     const rank = start.rank === undefined ? {} : { rank: start.rank }
     await this.#openLog(start)
@@ -188,8 +182,8 @@ export class LeaseProgram {
     const logFile = this.#logFile(rank)
     await files.beginLog(logFile)
     this.#own = new LiveLog(logFile, false, MAX_LOG_BYTES)
-    // The requester asks again until there is a log. If the lead gave it the log of its own process first, the
-    // requester would later go on in the middle of the merged one.
+    // The requester polls until there is a log. The lead must not serve its own rank's log first, or the requester
+    // would resume the merged log at a wrong offset.
     if (rank !== undefined && info()?.driver === self) await (this.#merging ??= this.#mergeLogs(this.#own))
     else this.#log = this.#own
   }
@@ -232,7 +226,7 @@ export class LeaseProgram {
     this.#activated = { ...this.#activated, ...variables }
   }
 
-  /** What the program gets besides its command. Others that are started beside it get the same. */
+  /** The program's environment and image settings. Shells and preparation commands get the same. */
   async surroundings(
     rank = this.#rank
   ): Promise<Pick<DriverOptions, 'env' | 'own' | 'headAddress' | 'metadata' | 'image'>> {
@@ -256,7 +250,7 @@ export class LeaseProgram {
     return { ...rankVariables({ rank, addresses, gpus, isShared, env }), ...(sync && syncVariables(sync)) }
   }
 
-  /** At the lead, also a new one: merges the logs of the members that the attempt has now. */
+  /** Merges the logs of the current members, if this member is or has become the lead. */
   async followMembers(): Promise<void> {
     const { self, info, network } = this.#options
     if (this.#own === undefined || info()?.driver !== self) return
@@ -295,7 +289,7 @@ export class LeaseProgram {
     this.#log = this.#ranks.merged
   }
 
-  /** Adds a line of Swarm's own to the log of the program here. */
+  /** Appends a message from Swarm to the program's log on this member. */
   async say(line: string): Promise<void> {
     await appendFile(this.#logFile(this.#rank), `${line}\n`)
   }
@@ -305,10 +299,7 @@ export class LeaseProgram {
     await (this.#driver ?? (await this.#held))?.stop(graceMs, isSignaled)
   }
 
-  /**
-   * Completes the log, so that whoever follows it comes to its end. With `--per-node` waits for the last lines of all
-   * ranks.
-   */
+  /** Closes the log, so that its followers reach EOF. With `--per-node` waits for the last lines of all ranks. */
   async complete(): Promise<void> {
     this.#own?.complete()
     await this.#ranks?.drain()

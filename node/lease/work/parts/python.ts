@@ -17,7 +17,7 @@ export interface PythonSource {
   installed: (minor: string) => OtherPython | undefined
   /** Rejects with a sentence for the requester, or with the signal's reason. */
   install: (minor: string, signal: AbortSignal) => Promise<OtherPython>
-  /** What the installation is doing, for people. */
+  /** The installation's progress line. */
   progress: (minor: string) => string
 }
 

@@ -1,4 +1,4 @@
-/** Makes the sandbox of a lease, starts Ray in it, and opens Ray's dashboard when somebody asks for it. */
+/** Makes the sandbox of a lease, starts Ray in it, and opens Ray's dashboard on demand. */
 import type { Duplex } from 'node:stream'
 import { isGpu } from '../../../../protocol/fit/units.ts'
 import { MAX_PHASE_TIMEOUT_MS } from '../../../../protocol/limits.ts'
@@ -12,7 +12,6 @@ import type { LeaseContext } from './context.ts'
 import type { LeaseNetwork } from './network.ts'
 import { hostNames, memberAddresses } from '../names.ts'
 
-/** What `LeaseRay` needs. */
 export interface LeaseRayOptions extends Pick<LeaseContext, 'self' | 'name' | 'effect' | 'info'> {
   ray: RayNode
   privileged: Privileged
@@ -22,7 +21,6 @@ export interface LeaseRayOptions extends Pick<LeaseContext, 'self' | 'name' | 'e
   onEvicted: (error: Error) => void
 }
 
-/** How to start Ray on this member. */
 export interface LeaseRayStart extends Pick<StartOptions, 'token' | 'env' | 'image' | 'workerAhead' | 'programAhead'> {
   role: 'head' | 'worker'
 }
@@ -37,7 +35,7 @@ export class LeaseRay {
     this.#options = options
   }
 
-  /** Whether Ray is starting. If it fails meanwhile, the error of `start` says more than the end of the sandbox. */
+  /** Whether Ray is starting. If it fails meanwhile, the error of `start` is more specific than the sandbox's exit. */
   get isStarting(): boolean {
     return this.#starting
   }
@@ -82,8 +80,7 @@ export class LeaseRay {
     // A program can read the provider's name from the labels in `ray.nodes()`.
     const labels = { 'swarm/name': name }
     const { isElastic = false, isPerNode = false, startMs = 0, data = [], driver } = info() ?? {}
-    // On the lead, this would take the core on which the program does its own imports. The other members have one to
-    // spare.
+    // On the lead, preloading would compete for a core with the program's imports. Other members have one to spare.
     const importsDataAhead = data.length > 0 && (driver !== self || network.members.length === 1)
     // The head may still be installing the job's Python. The attempt's own deadline follows that.
     const headMs = role === 'worker' && effect.python !== undefined ? MAX_PHASE_TIMEOUT_MS : 0

@@ -6,7 +6,6 @@ import type { Clock } from '../../../core/clock.ts'
 import type { EmitTo, ReportTo } from '../../../network/interpreter/world.ts'
 import { RayError, RayErrorCode } from '../../runtime/errors.ts'
 
-/** What `LeaseReports` needs. */
 export interface LeaseReportsOptions {
   effect: Pick<Extract<Effect, { type: 'prepareWork' }>, 'lease' | 'epoch' | 'job' | 'attempt'>
   /** Aborted when the lease's work is to stop. */
@@ -14,7 +13,7 @@ export interface LeaseReportsOptions {
   clock: Clock
   report: ReportTo
   emit: EmitTo
-  /** How long the end of the work is held back, in case the lease stops for the same reason. */
+  /** How long to delay the report of an exit or failure; see `HOLD_END_MS`. */
   holdEndMs?: number
 }
 
@@ -23,8 +22,8 @@ type OfLease<R> = R extends { lease: LeaseKey; epoch: number } ? Omit<R, 'lease'
 export type LeaseReport = OfLease<Report>
 
 /**
- * The causes of Ray's own errors, whatever was under way. If Ray dies while it starts, it may start the next time, so
- * the provider can be asked again if there is no other.
+ * End causes for Ray's errors, in any step. A crash at startup may be transient, so the requester may retry this
+ * provider if there is no other.
  */
 const RAY_CAUSES: Partial<Record<RayErrorCode, EndCause>> = {
   [RayErrorCode.outOfMemory]: EndCause.outOfMemory,
@@ -37,10 +36,10 @@ const RAY_CAUSES: Partial<Record<RayErrorCode, EndCause>> = {
  */
 export const HOLD_END_MS = process.env['SLURM_JOB_ID'] === undefined ? 0 : 1000
 
-/** Well below the time for which the word counts that something is still being prepared. */
+/** Well below the time by which one progress report extends the attempt's deadline. */
 const SAY_EVERY_MS = 2000
 
-/** Calls `say` every few seconds until `work` is done, so that the attempt waits for it. */
+/** Calls `say` every few seconds until `work` is done, which extends the attempt's deadline. */
 export async function whileSaying<T>(say: () => void, work: () => Promise<T>): Promise<T> {
   using _ = setInterval(say, SAY_EVERY_MS).unref()
   return await work()
@@ -67,7 +66,7 @@ export class LeaseReports {
     if (!this.#isOver || report.type === 'scalarsLogged') this.#post(report)
   }
 
-  /** Says that the output is still being packed. Otherwise the result would not wait for it. */
+  /** Reports that the output is still being packed. Otherwise the result would not wait for it. */
   packing(line: string): void {
     this.#post({ type: 'preparing', line })
   }

@@ -10,13 +10,12 @@ import type { LeaseContext } from './context.ts'
 import type { LeaseFiles } from './files.ts'
 import type { LeaseReports } from './reports.ts'
 
-/** How long an output waits for room on a full disk: the files of another lease may be on their way out. */
+/** How long packing retries on a full disk, since another lease's files may be about to be deleted. */
 const ROOM_MS = 30_000
 const RETRY_MS = 500
-/** How often the requester is told how much of a large output is packed. */
+/** The interval of progress reports while a large output is packed. */
 const TELL_MS = 2000
 
-/** What `LeaseResults` needs. */
 export interface LeaseResultsOptions extends Pick<LeaseContext, 'name' | 'over'> {
   effect: Pick<LeaseContext['effect'], 'units'>
   files: LeaseFiles
@@ -31,10 +30,7 @@ export interface LeaseResultsOptions extends Pick<LeaseContext, 'name' | 'over'>
   roomMs?: number
 }
 
-/**
- * The results of one lease. If a stop fails after it kept them, the next stop finds neither sandbox nor files, so they are
- * remembered here.
- */
+/** The results of one lease. They are memoized, because a retried stop finds neither sandbox nor files. */
 export class LeaseResults {
   readonly #options: LeaseResultsOptions
   #output: Blob | undefined
@@ -62,7 +58,7 @@ export class LeaseResults {
 
   /**
    * A message if the kernel killed a process of the lease for lack of memory, or else ''. It relies on the kernel's own
-   * count, because an exit code only tells it of the process that was killed.
+   * count, because the program's exit code does not show that another process was killed.
    */
   async outOfMemory(): Promise<string> {
     const { privileged, name, effect } = this.#options
@@ -91,7 +87,7 @@ export class LeaseResults {
           continue
         }
         if (withoutWork === '') {
-          // Whatever the program has left in its working directory must not cost its output.
+          // Retry without the working directory, so that its contents cannot cause the loss of `$SWARM_OUTPUT`.
           withoutWork = reason
           continue
         }

@@ -1,6 +1,6 @@
 /**
- * Saves what the program of a lease writes, and brings it back at the start of a later attempt. That happens in jobs that may
- * start again (`--min-nodes`). The work itself is done by a program in the sandbox, since nothing of the job is read outside.
+ * Checkpoints the files that a program writes, and restores them in a later attempt of a job with `--min-nodes`. A
+ * saver process in the sandbox does the work, because the node never reads a job's files from outside.
  */
 import { addAbortListener } from 'node:events'
 import { createInterface } from 'node:readline'
@@ -12,15 +12,14 @@ import { whileSaying } from './reports.ts'
 import { fieldsIn } from '../../../core/text/json.ts'
 
 /**
- * In a first attempt there is nothing to bring back, so the saver starts this long after the program. Until then, both cores
- * belong to the program's imports.
+ * A first attempt has nothing to restore, so the saver starts this late and leaves the CPU to the program's imports.
  */
 const START_AFTER_MS = 2_000
 
 /** How long the stop of a program waits for the saver to take its latest files. */
 const FLUSH_MS = 6_000
 
-/** The program's log names so many problems. */
+/** The most problems that are written to the program's log. */
 const MAX_PROBLEMS = 20
 
 export interface LeaseSavingOptions
@@ -30,15 +29,15 @@ export interface LeaseSavingOptions
   maxBytes: number
   /** The WORKDIR of the job's image. */
   workdir: () => string | undefined
-  /** Called at the lead before the program starts, with what it goes on with. */
+  /** Called at the lead before the program starts, with a description of what was restored. */
   onRestored: (text: string) => void
-  /** Called with what could not be saved or brought back. */
+  /** Called with what could not be saved or restored. */
   onProblem: (text: string) => Promise<void>
 }
 
 export class LeaseSaving {
   readonly #options: LeaseSavingOptions
-  /** What was brought back, '' if nothing had been saved. Undefined if the saver failed before it could tell. */
+  /** What was restored, '' if nothing had been saved. Undefined if the saver failed before reporting it. */
   readonly #restored = Promise.withResolvers<string | undefined>()
   readonly #flushed = Promise.withResolvers<void>()
   #saver: Promise<SandboxProcess> | undefined
@@ -64,7 +63,7 @@ export class LeaseSaving {
     return this.#options.info()?.isElastic === true
   }
 
-  /** Brings back what earlier attempts have saved. The program starts after that. */
+  /** Restores what earlier attempts have saved. The program starts after that. */
   async restore(): Promise<void> {
     const { attempt, self, info, onPreparing, onRestored } = this.#options
     if (attempt === 1 || !this.#isWanted) return
@@ -73,7 +72,7 @@ export class LeaseSaving {
       await this.#start()
       return await this.#restored.promise
     })
-    // Waiting for providers counts attempts too, but only one that has started leaves holders.
+    // The attempt number also grows while a job is queued, but only an attempt that ran leaves holders.
     const isFirstStart = info()?.storage?.holders.length === 0 && !found
     if (info()?.driver === self && !isFirstStart) onRestored(openingFor(found))
   }
@@ -101,14 +100,14 @@ export class LeaseSaving {
     if (signal !== '') await this.end()
   }
 
-  /** Saves the latest files of a program that is about to be stopped, while it can still be seen which are whole. */
+  /** Saves the latest files before the program is stopped, while the saver can still tell which are complete. */
   async flush(graceMs: number, over: AbortSignal): Promise<void> {
     if (!this.#hasBegun || this.#isOver) return
     clearTimeout(this.#starting)
     const giveUp = (): void => this.#flushed.resolve()
     using waits = new DisposableStack()
     const late = 'the newest files may not be saved for another attempt: the program was stopped before saving finished'
-    // The log takes nothing more once the program has ended.
+    // Warn before giving up, since the log closes when the program ends.
     waits.use(setTimeout(() => void this.#report(late).then(giveUp), Math.min(FLUSH_MS, graceMs)))
     waits.use(addAbortListener(over, giveUp))
     await Promise.race([this.#watch(), this.#flushed.promise])
@@ -116,7 +115,7 @@ export class LeaseSaving {
     await this.#flushed.promise
   }
 
-  /** Ends the saver. It must not take files for complete that a killed program was writing. */
+  /** Kills the saver, so that it does not mistake a killed program's partial files for complete ones. */
   async end(): Promise<void> {
     clearTimeout(this.#starting)
     this.#flushed.resolve()
@@ -165,9 +164,9 @@ export class LeaseSaving {
   }
 
   /**
-   * `restored` says what was brought back, and is null if nothing of it could be fetched. `saved` is the number of files that
-   * are saved now, and `copies` that of members that have them. Another program of the job may write there too, so anything
-   * can come.
+   * Handles a line from the saver. `restored` describes the restored files, or is null if none could be fetched.
+   * `saved` counts files, and `copies` the members that hold them. The line is untrusted: the job can write to this
+   * pipe.
    */
   #onLine(line: string): void {
     const { restored, saved, copies, problem, flushed, signaled } = fieldsIn(line) ?? {}
@@ -182,12 +181,14 @@ export class LeaseSaving {
     if (typeof problem === 'string') void this.#report(problem)
   }
 
-  /** A saver that fails during a stop is no news. */
+  /** The saver is expected to fail during a stop, so that is not reported. */
   #fail(reason: string): void {
     if (!this.#options.signal.aborted) void this.#report(reason)
   }
 
-  /** Also during a stop: the last files are saved then, and the next attempt lacks those that are named. */
+  /**
+   * Reports even during a stop, when the last files are saved: the user must learn which the next attempt will lack.
+   */
   async #report(reason: string): Promise<void> {
     const { ended, emit, onProblem } = this.#options
     if (ended.aborted) return

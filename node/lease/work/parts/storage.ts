@@ -18,9 +18,9 @@ import type { StorageService } from '../../../files/storage/service.ts'
 import type { LeaseContext, StorageInfo } from './context.ts'
 import { JobApiRefusal, type JobApiRoute } from '../../../files/job-api/route.ts'
 
-/** If no other member can take the second copy, they are asked again after this time. */
+/** The retry interval when no other member accepts a replica. */
 const COPY_RETRY_MS = 10_000
-/** The requester hears of changes with the heartbeats, so more reports would tell it nothing. */
+/** Changes reach the requester in heartbeats, so more frequent reports would be wasted. */
 const REPORT_MS = 1_000
 
 interface JobApi {
@@ -29,7 +29,6 @@ interface JobApi {
   agent: MeshAgent
 }
 
-/** What `LeaseStorage` needs. */
 export interface LeaseStorageOptions extends Pick<LeaseContext, 'self' | 'job' | 'attempt' | 'clock' | 'emit'> {
   storages: Pick<StorageService, 'stores' | 'maxBytes' | 'source'> &
     Partial<Pick<StorageService, 'copied' | 'forgetCopied'>>
@@ -180,7 +179,7 @@ export class LeaseStorage {
     }
     const restored = restoreStorage(earlier)
     restored.then(
-      // What an earlier program stored in its last seconds was not reported any more, and shows that the job got further.
+      // The previous attempt's last writes may be unreported, and they count as progress.
       () => this.#onChange(store.version.seq),
       (error: unknown) => emit('storage:failed', { reason: (error as Error).message })
     )
@@ -208,7 +207,7 @@ export class LeaseStorage {
     }, REPORT_MS)
   }
 
-  /** Makes a second copy at once. The next change may be an hour away, and this member could be lost before. */
+  /** Replicates at once. The next change may be an hour away, and this member could be lost before. */
   async #replicate(storage: PrimaryStorage): Promise<void> {
     const { signal } = this.#stopping
     try {

@@ -15,15 +15,15 @@ import { CPU_METER } from '../../../core/usage/view.ts'
 import { within } from '../../../core/waiting.ts'
 
 const EVERY_MS = 5000
-/** The share of the cores is not exact over a shorter time. */
+/** CPU utilization is inaccurate over shorter intervals. */
 const LEAST_MS = 200
 /** Counting very many files takes long, and the lease must not wait for it. */
 const DISK_LIMIT_MS = 1000
 
-/** What a lease has taken of this machine. What this host does not count is absent. */
+/** The resources that a lease has used. A field is absent if this host does not measure it. */
 export interface Taken {
   cpuMs?: number
-  /** The most at one time. */
+  /** The peak. */
   memoryMib?: number
   diskMib?: number
   receivedBytes?: number
@@ -35,12 +35,12 @@ export interface LeaseUsageOptions extends Pick<LeaseContext, 'name' | 'clock'> 
   privileged: Pick<Privileged, 'usage' | 'diskUsageMib'>
   devices: ReadonlyMap<UnitId, GpuDevice>
   gpuSamples?: GpuSamples
-  /** How much of its data sets the lease has. */
+  /** The download progress of the lease's datasets. */
   data: () => readonly SetProgress[]
   stepTimes?: () => StepTimes | undefined
-  /** What streams have carried. The monthly traffic has it already, from the node's sockets. */
+  /** Traffic over streams. The node's sockets have already counted it towards the monthly limit. */
   streamed?: () => Traffic | undefined
-  /** Gets what the lease has taken in all, before it ends. */
+  /** Receives the lease's total usage before it ends. */
   onEnd: (taken: Taken) => void
 }
 
@@ -48,7 +48,7 @@ export class LeaseUsage {
   readonly feed: UsageFeed
   #options: LeaseUsageOptions
   #cpu = new Meter({ unit: CPU_METER, model: 'cpu' })
-  /** By the GPU's own name. */
+  /** By GPU UUID. */
   #gpus: Map<string, Meter>
   #timer: NodeJS.Timeout | undefined
   #unsubscribe = (): void => {}
@@ -110,7 +110,7 @@ export class LeaseUsage {
     }
   }
 
-  /** The share of the lease's cores since the last time, and its memory now. */
+  /** Samples CPU utilization since the last call, and current memory use. */
   async #measure(): Promise<void> {
     const { privileged, name, clock, effect } = this.#options
     const used = (await privileged.usage?.(name).catch(() => undefined)) ?? {}
@@ -122,7 +122,7 @@ export class LeaseUsage {
     if (before !== undefined && monoMs - before.monoMs < LEAST_MS) return
     this.#last = { monoMs, cpuMs }
     if (before === undefined) return
-    // A lease without cores has no share of them.
+    // Utilization is undefined for a lease without cores.
     const cpus = effect.units.reduce((sum, unit) => sum + unit.cpus, 0) || Number.NaN
     const share = (cpuMs - before.cpuMs) / (monoMs - before.monoMs) / cpus
     const levels = { utilisationPct: rounded(Math.min(100, share * 100)), memoryMib: Math.round(memoryMib) }

@@ -1,6 +1,6 @@
 /**
- * Keeps resolutions with source packages, and the wheels built for them. The job's code has made both, so they are stored
- * like the results of setup scripts: for one requester, and unpacked only in her sandbox.
+ * Caches resolutions with source packages, and the wheels built for them. The job's code has made both, so they are
+ * stored like the results of setup scripts: for one requester, and unpacked only in that requester's sandboxes.
  */
 import { addAbortListener } from 'node:events'
 import { PassThrough, Readable } from 'node:stream'
@@ -77,13 +77,13 @@ export class BuildCache implements ResolutionCache, WheelCache {
   /** Undefined if this job does without the cache, or the cache fails. The job then builds for itself. */
   async #withEntry<T>(what: unknown, work: (store: SetupResults, key: string) => Promise<T>): Promise<T | undefined> {
     const { info, layers, root, program, signal, emit } = this.#options
-    // Below a root, each job has other paths, which builds can contain.
+    // Without a mount namespace, paths differ between jobs, and builds can embed them.
     if (layers === undefined || root !== '' || info()?.forgets === true) return undefined
     try {
       const variables = Object.entries(await program.fetchEnv()).filter(([name]) => !IGNORED_VARIABLES.includes(name))
       if (variables.some(([, value]) => JOB_FILES.test(value))) return undefined
       const inputs = await buildInputs(this.#options, Object.fromEntries(variables))
-      // Other members can run code in this sandbox, which must not reach jobs that they have no part in.
+      // Other members can run code in this sandbox. Keying by members stops them from poisoning other jobs' builds.
       const members = info()?.members?.toSorted()
       return await work(layers.setups, setupKey(this.#options, { what, inputs, members }))
     } catch (error) {
@@ -116,7 +116,7 @@ export class BuildCache implements ResolutionCache, WheelCache {
   }
 }
 
-/** The store has made room for this size, and the job's code can change the file. */
+/** Enforces the size that the store has reserved, since the job can change the file while it is read. */
 async function* exactly(sizeBytes: number, parts: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   let leftBytes = sizeBytes
   for await (const part of parts) {

@@ -95,7 +95,7 @@ export class LeaseConda {
     const { self, info, jobApi } = this.#options
     const lead = info()?.driver === self ? undefined : await this.#askLead(phase)
     const result = await this.#run(phase, lead === undefined ? input : { ...input, lead }, channel)
-    // Any member may become the lead, which a replacement asks.
+    // Every member serves it, because any of them may be the lead by the time a replacement asks.
     jobApi.mesh.add({ prefix: `/conda/${phase}`, handle: (_, response) => reply(response, 200, lead ?? result) })
     return result
   }

@@ -1,6 +1,6 @@
 /**
- * Runs the requester's code that has to run before her program, on every member: in the job's sandbox, as the job's
- * user. The working directory, shared wheels, system packages, data sets and job API are there by then.
+ * Runs the requester's code that has to run before the program, on every member: in the job's sandbox, as the job's
+ * user. The working directory, shared wheels, system packages, datasets and job API are there by then.
  */
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -95,7 +95,9 @@ export class LeasePreparation {
     }
   }
 
-  /** Tells the requester what a step is doing. The line is repeated until the next one, so that the attempt waits. */
+  /**
+   * Reports progress to the requester. The line is repeated until the next one, which extends the attempt's deadline.
+   */
   progress(doing: string): void {
     this.#doing = doing
     this.#options.onPreparing(doing)
@@ -124,7 +126,7 @@ export class LeasePreparation {
     await writeFile(logFile, '', { mode: 0o600 })
     const surroundings = await program.surroundings()
     const env = { ...surroundings.env, ...command.env }
-    // The lease's stop ends it, as it ends every driver.
+    // Stopping the lease kills this process, like every driver.
     const running = await ray.startDriver({ ...surroundings, argv, env, logFile, ...(cwd && { cwd }) })
     let late: Pick<CommandResult, 'code' | 'summary'> | undefined
     using _ = new AwakeTimer(() => {

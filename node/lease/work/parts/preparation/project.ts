@@ -27,7 +27,7 @@ const TIMEOUT_MS = 10 * 60_000
 const ASK_TIMEOUT_MS = 15_000
 const MAX_ANSWER_BYTES = 256 * 1024
 
-/** How build backends learn a version for which they would ask git. */
+/** These override the version that build backends would read from git. */
 const VERSION_VARIABLES = [
   'SETUPTOOLS_SCM_PRETEND_VERSION',
   'PDM_BUILD_SCM_VERSION',

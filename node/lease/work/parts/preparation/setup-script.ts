@@ -1,4 +1,4 @@
-/** Runs a job's setup script on this member, or restores the result that it had before. */
+/** Runs a job's setup script on this member, or restores its cached result. */
 import { addAbortListener } from 'node:events'
 import { appendFile } from 'node:fs/promises'
 import { type SetupResults, setupKey } from '../../../environment/layers/setup-results.ts'
@@ -20,7 +20,7 @@ if command -v bash >/dev/null; then bash -e -o pipefail -c "$1" setup; else /bin
 for path in ${root}${SCRATCH}/* ${root}${SCRATCH}/.[!.]*; do
   [ ! -e "$path" ] || [ -e "${root}/tmp/\${path##*/}" ] || ln -s "$path" ${root}/tmp/
 done`
-/** The routes of the job API whose answers the key of a result covers. */
+/** The job API routes whose responses are covered by the cache key. */
 const COVERED_ROUTES = ['/pypi', '/data']
 
 export type SetupFailure = Pick<DriverExit, 'code' | 'summary' | 'lastLines' | 'oomKilled'>

@@ -23,7 +23,7 @@ import { type SetupFailure, SetupScript, type SetupScriptOptions } from './setup
 
 const POLL_MS = 250
 const PART_BYTES = 256 * 1024
-/** A longer unfinished line, such as a progress bar, does not wait for its end. */
+/** An unterminated line longer than this, such as a progress bar, is sent at once. */
 const MAX_HELD_BYTES = 4096
 const KILLED_EXIT_CODE = 137
 
@@ -49,7 +49,7 @@ export interface LeaseSetupOptions
 }
 
 export class LeaseSetup {
-  /** Set once the requester opens a shell, whose changes must not pass for those of the script. */
+  /** Set once the requester opens a shell, whose changes must not be cached as the script's. */
   wasEntered = false
   readonly #options: LeaseSetupOptions
   readonly #logFile: string
@@ -122,7 +122,7 @@ export class LeaseSetup {
       const failure = await new SetupScript(await program.setup(), options).run()
       if (failure === undefined) {
         await this.#options.volumes.mountDefault()
-        // What an earlier attempt saved is newer than what the script writes.
+        // Restore last: an earlier attempt's files are newer than those that the script writes.
         await unlessAborted(saving.restore(), signal)
         saving.begin()
       }
@@ -162,7 +162,7 @@ export class LeaseSetup {
     }
   }
 
-  /** Asks until the member answers. The protocol notices one that is gone. */
+  /** Retries until the member answers or the protocol declares it lost. */
   async #ask({ peer, address }: RankMember, from: number | undefined): Promise<Progress> {
     const { self, jobApi, signal } = this.#options
     signal.throwIfAborted()
@@ -179,7 +179,7 @@ export class LeaseSetup {
     return { output: '', isOver: true }
   }
 
-  /** Without news, it answers after a pause. @param from undefined if the output is not wanted */
+  /** Pauses before it returns if there is no new output. @param from the log offset, or undefined to skip the output */
   async #progress(from: number | undefined): Promise<Progress> {
     const end = this.#end
     const part = from === undefined ? '' : await this.#read(from)
@@ -191,7 +191,7 @@ export class LeaseSetup {
   }
 
   async #read(from: number): Promise<string> {
-    // A process that the script has left running can write on for ever.
+    // Stop at the script's end: a background process that it started could write forever.
     const length = Math.max(0, Math.min(PART_BYTES, (this.#end?.logBytes ?? Infinity) - from))
     await using file = await open(this.#logFile, 'a+', 0o600)
     const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(length), 0, length, from)

@@ -10,9 +10,9 @@ import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
 
 const MIB = 2 ** 20
-/** The end of a job waits no longer for the size of its volumes. */
+/** How long the end of a job waits for its volumes to be measured. */
 const MEASURE_MS = 10_000
-/** The job goes on writing meanwhile. */
+/** How long to wait for eviction. Short, because the job keeps writing meanwhile. */
 const EVICT_MS = 2000
 
 export interface LeaseVolumesOptions
@@ -85,13 +85,13 @@ export class LeaseVolumes {
     return Math.ceil(grown.reduce((sum, bytes) => sum + bytes, 0) / MIB)
   }
 
-  /** No job is to be ended for a disk that caches fill. */
+  /** Evicts cached volumes, so that no job is killed over space that could be freed. */
   async makeRoom(): Promise<void> {
     const { volumes } = this.#options
     if (volumes !== undefined) await settleWithin(EVICT_MS, volumes.trim())
   }
 
-  /** Says in the program's log which volumes later jobs will not find. */
+  /** Warns in the program's log about volumes that are not kept. */
   async reportEvicted(): Promise<void> {
     const { volumes, program } = this.#options
     if (volumes === undefined || this.#mounted.length === 0) return
