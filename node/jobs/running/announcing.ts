@@ -1,4 +1,4 @@
-/** Keeps what a running node says about its machine true: how it is reached, what it has free, and which GPUs it offers. */
+/** Keeps a provider's advert current: its addresses, free resources and offered GPUs. */
 import { countTraffic } from '../../core/usage/traffic.ts'
 import { probeAgain } from './host/host.ts'
 import type { NodeParts } from './parts.ts'
@@ -6,15 +6,12 @@ import type { RunningNode } from './running-node.ts'
 
 /** How often free disk and GPUs are probed again: half of an advert's lifetime. */
 const PROBE_INTERVAL_MS = 300_000
-/** How often this node looks whether it is reached in another way. After a start, bids have to say so soon. */
+/** How often reachability is checked. Short, so that bids carry the right addresses soon after startup. */
 const ADDRESS_INTERVAL_MS = 5000
-/** How long after one look at the firewall the next follows, on a machine that gives jobs the internet. */
+/** The interval between firewall checks on a provider that allows egress. */
 const EGRESS_INTERVAL_MS = 5000
 
-/**
- * @param canProbe whether the machine is a real one, which changes while the node runs
- * @returns a function that ends it
- */
+/** @param canProbe false for a fake host, which never changes @returns a function that stops the updates */
 export function keepAnnouncing(
   node: RunningNode,
   parts: Pick<NodeParts, 'hosting' | 'bulk' | 'p2p' | 'relays' | 'traffic' | 'config'>,
@@ -25,22 +22,22 @@ export function keepAnnouncing(
   const refreshHosting = async (): Promise<void> => provider.refreshHosting(await hosting.changing())
   const onChange = (): void => void refreshHosting().catch(() => {})
   hosting.subscribe(onChange)
-  // Something may have changed since the start looked.
+  // The host may have changed since the probe at startup.
   if (canProbe) onChange()
-  // Requesters find a provider behind a router only once its advert names its relays, so that cannot wait for the timer.
+  // A provider behind NAT is unreachable until its advert lists its relays, so do not wait for the timer.
   p2p.onReach(() => provider.refreshAddresses())
   const refresh = (): void => {
     provider.refresh()
     node.reportNetworkSize()
   }
   let relayedBytes = 0
-  /** What is relayed comes in and goes out, and most of it passes through the kernel alone. */
+  /** Relayed bytes count twice, in and out. The kernel forwards most of them, so the node's sockets miss them. */
   const countRelayed = async (): Promise<void> => {
     const { bytes = 0 } = (await relays?.usage()) ?? {}
     countTraffic(2 * (bytes - relayedBytes))
     relayedBytes = bytes
   }
-  /** Looks at free disk, the load of the GPUs, and whether jobs can run here by now. */
+  /** Probes free disk space, GPU load, and whether the host has become able to run jobs. */
   const probe = async (): Promise<void> => {
     await countRelayed()
     traffic.save()

@@ -1,4 +1,4 @@
-/** Asks some connected peers for their time: soon after it has met them, and then every ten minutes. */
+/** Samples the clocks of a few peers, soon after they connect and then every ten minutes. */
 import type { Interpreter } from '../../network/interpreter/interpreter.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -6,7 +6,7 @@ import type { PeerRecord, PeerState } from '../../../protocol/peer.ts'
 
 const LOOK_MS = 10_000
 const EVERY_MS = 600_000
-/** More are not needed to see who is off. */
+/** Enough peers to tell whose clock is skewed. */
 const ASKED = 8
 
 /** @returns a function that stops it */

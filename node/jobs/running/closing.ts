@@ -1,12 +1,14 @@
-/** Takes a node down in order: the work of others, unfetched results, last messages, then its parts. Each step has a limit. */
+/**
+ * Graceful shutdown: ends leases, hands over results, flushes messages and closes all parts. Each step has a timeout.
+ */
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import { handover, type HandoverParts } from './handover.ts'
 import type { NodeParts } from './parts.ts'
 import { within } from '../../core/waiting.ts'
 
-/** How long a stopping node waits for the work of its leases to end, besides the time that programs have for saving. */
+/** How long a stopping node waits for its leases to end, on top of the programs' grace period. */
 const END_LEASES_MS = 15_000
-/** The most of that time for which a node itself waits. What still runs then is killed. */
+/** The longest grace period during a shutdown. Programs that still run then are killed. */
 const MAX_SAVING_MS = 60_000
 /** How long a stopping node waits for its last messages to be sent. */
 const FLUSH_MS = 2000
@@ -16,11 +18,11 @@ const TEARDOWN_MS = 25_000
 type ClosingParts = HandoverParts & Pick<NodeParts, 'waiters' | 'teardown' | 'failed'>
 
 /**
- * Waits until the work of this node's leases has ended, lets others fetch what only this node has, and takes it down. If its journal cannot be
- * written, for example because the disk is full, the rest is skipped and it is taken down at once.
+ * Waits until the work of this node's leases has ended, lets peers fetch what only this node has, and closes all parts.
+ * If its journal cannot be written, for example because the disk is full, it closes at once.
  * @param ended resolves when no lease is left
  * @param deadlineMono see `handover`
- * @throws the first failure, after everything was taken down
+ * @throws the first failure, after everything has closed
  */
 export async function closeInOrder(
   parts: ClosingParts,
@@ -48,7 +50,7 @@ export async function closeInOrder(
   if (error !== undefined) throw error as Error
 }
 
-/** Takes all parts down, at the latest when their time is over. A failure that led to this goes to the event log first. */
+/** Closes all parts, with a timeout. If a failure caused the shutdown, it is logged first. */
 export async function takeDown({ events, teardown }: ClosingParts, failure?: unknown): Promise<void> {
   if (failure !== undefined) events.emit({ event: 'node:failed', reason: (failure as Error).message })
   const late = new NodeError(

@@ -16,7 +16,7 @@ import type { Receipts } from '../receipts/receipts.ts'
 import { jobView } from './views.ts'
 
 const MIB = 2 ** 20
-/** With fewer jobs less, the old snapshot is good enough. */
+/** Removing fewer jobs than this does not justify a new snapshot. */
 const WORTH_A_SNAPSHOT = 1000
 
 export interface EndedJobsOptions {
@@ -27,7 +27,7 @@ export interface EndedJobsOptions {
   config: Pick<Config, 'historyDays' | 'historyLogsMib'>
 }
 
-/** Everything is repeatable: a crash between two steps leaves a job in both places, and the state counts then. */
+/** All steps are idempotent. A crash can leave a job in both the state and the history; the state then wins. */
 export class EndedJobs {
   #options: EndedJobsOptions
 
@@ -36,9 +36,9 @@ export class EndedJobs {
   }
 
   /**
-   * Stores all ended jobs, and removes those from the state that need not be there. For the time before a node's first
-   * turn: release 0.1.0 had all jobs of a week in its state, which can be thousands. Their files are left for `release`,
-   * which takes longer than all the rest, so the node answers before.
+   * Stores all ended jobs, and drops those that the state no longer needs. Runs before the protocol starts, because
+   * release 0.1.0 kept a week of jobs in its state, which can be thousands. Deleting their files is slow, and is left
+   * to `release` so that it does not delay startup.
    */
   async settle(
     before: PeerState,
@@ -62,14 +62,14 @@ export class EndedJobs {
     return state
   }
 
-  /** Adds jobs to the history, or what has changed of them. */
+  /** Inserts or updates jobs in the history. */
   async store(state: PeerState, jobs: readonly Job[]): Promise<void> {
     const { history, files } = this.#options
     for (const slice of slicesOf(jobs)) {
       const entries = slice.map(async (job) => {
         const record = files.get(job.job)
         const seen = seenRun(job, state.requester.progress[job.job])
-        // A restart forgets what a program reported, and the history may have it.
+        // Progress reports do not survive a restart, so fall back to the history.
         const run = seen?.stepsPerSecond === undefined ? ((await history.get(job.job))?.run ?? seen) : seen
         return { view: jobView(state, job, record), record, diskBytes: await files.diskBytes(job.job), run }
       })
@@ -90,13 +90,16 @@ export class EndedJobs {
     await this.#release(ids.filter((job) => stateOf().requester.jobs[job] === undefined))
   }
 
-  /** The state has no such job. Its log stays if the history has the job, otherwise it was never submitted. */
+  /**
+   * Deletes the files of a job that is not in the state. Its log is kept if the job is in the history; otherwise the
+   * job was never submitted.
+   */
   async release(job: JobId): Promise<void> {
     const { history, files } = this.#options
     await ((await history.has(job)) ? this.#release([job]) : files.remove(job))
   }
 
-  /** Removes the oldest logs if all of them take too much disk, and jobs whose term is over. */
+  /** Enforces the size limit on logs, oldest first, and the retention period of jobs. */
   async trim(): Promise<void> {
     const { history, files, clock, config } = this.#options
     // A job that is still in the state needs its record, which `remove` deletes too.

@@ -8,8 +8,8 @@ import { GangPhase } from '../../../protocol/provider/gang-phases.ts'
 import type { NodeParts } from './parts.ts'
 
 /**
- * If nothing was sent for this long, nobody is fetching. It is this long because the other members pack their output first,
- * which takes a busy machine more than 10 s.
+ * The handover ends after this long without traffic. Other members first pack their output, which can take a busy
+ * machine more than 10 s.
  */
 const QUIET_MS = 20_000
 /** The same for a node with a deadline. Requesters of 0.3.0 ask for a job's storage only once a minute. */
@@ -23,16 +23,17 @@ const UNSERVED: readonly GangPhase[] = [GangPhase.finishing, GangPhase.keeping, 
 
 export type HandoverParts = Pick<NodeParts, 'interpreter' | 'p2p' | 'bulk' | 'clock' | 'events' | 'storages' | 'saved'>
 
-/** Files of a job that are only here, and who should fetch them. */
+/** A job whose files exist only on this node, and the peer that should fetch them. */
 interface Unfetched {
   job: JobId
   by: PeerId
 }
 
 /**
- * Resolves when everything was fetched, or when nobody who may fetch it is connected or does so. Rejects with the signal.
- * @param deadlineMono returns until when the node may stay, if it has a deadline. Its disk may then be gone afterward, so it
- * uses that time, and also waits for peers to reconnect
+ * Resolves when everything has been fetched, or the peers that should fetch it are disconnected or idle. Rejects if the
+ * signal aborts.
+ * @param deadlineMono returns the shutdown deadline, if any. Such a node may lose its disk afterward, so it also waits
+ * for peers to reconnect
  */
 export async function handover(
   parts: HandoverParts,
@@ -89,7 +90,7 @@ async function watchCheckpoints({ interpreter, storages, saved }: HandoverParts)
       mayGoOn(commit, end.cause) &&
       commit?.members.length === 1 &&
       requester !== commit.driver &&
-      // What was copied before a restart of this node is not known any more.
+      // A restart forgets what has been copied, so skip leases that ended before it.
       endedAt >= performance.timeOrigin
   )
   const stores = await Promise.all(

@@ -1,4 +1,7 @@
-/** Keeps files in step with the state: stores receipts, deletes variables and archives of ended jobs, removes orphans. */
+/**
+ * Reconciles the files on disk with the state: stores receipts, deletes variables and archives of ended jobs, removes
+ * orphans.
+ */
 import { join } from 'node:path'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
@@ -67,8 +70,8 @@ export class Housekeeping {
   }
 
   /**
-   * Removes files of jobs that are no longer in the state. There can be thousands, so the node answers meanwhile, and a job
-   * that ends does not wait for all of them. If the node stops, its next start finds the others.
+   * Removes files of jobs that are no longer in the state. There can be thousands, so it works in batches, which block
+   * neither requests nor the end of other jobs. If the node stops, its next start finds the rest.
    */
   #releaseLater(jobs: readonly JobId[]): void {
     if (jobs.length === 0 || this.#stopped) return
@@ -98,7 +101,7 @@ export class Housekeeping {
     this.#expireSetups()
   }
 
-  /** Also on a node that no longer offers anything or has lost its Python, so it looks wherever they can be. */
+  /** Checks every possible directory, since the node may have stopped offering or lost its Python. */
   #expireSetups(): void {
     const { dataDir, environmentsDir } = this.#parts.config
     const defaults = [defaultDataDir(), dataDir].map((dir) => join(dir, 'environments', 'layers'))
@@ -125,7 +128,7 @@ export class Housekeeping {
     await files.forgetEnv(job)
     await blobs.disown(archiveOwner(job))
     const ended = this.#state.requester.jobs[job]
-    // A dry run has taken no folder, so one with that name is another job's.
+    // A dry run reserves no result directory, so one with that name belongs to another job.
     if (ended?.spec.dryRun !== true) await releaseOwnFolder(files.get(job)?.output ?? '')
     if (ended !== undefined) await endedJobs.store(this.#state, [ended])
   }
@@ -139,7 +142,7 @@ export class Housekeeping {
     const { leases, gangs, copies } = provider.table
     const owners = new Set([...Object.keys(leases), ...Object.keys(gangs), ...Object.keys(copies)])
     for (const job of Object.keys(requester.jobs)) owners.add(archiveOwner(job)).add(resultOwner(job))
-    // So long the files that came back of a job are kept for `swarm job result --output`.
+    // Downloaded results are kept this long for `swarm job result --output`.
     const oldestAt = clock.wallMs() - config.retentionMs
     await blobs.sweep(
       clock.wallMs() - GRACE_MS,

@@ -1,6 +1,6 @@
 /**
- * Answers members that repeat their last message about a job which the state has forgotten already. They were away when
- * the first answer came, and would repeat it for days.
+ * Acknowledges retransmitted final messages for jobs that have left the state. Their senders missed the first
+ * acknowledgement, and would otherwise retransmit for days.
  */
 import type { LeaseEnd, Message, PeerId, ReceiptSignature, Signed } from '../../../protocol/messages/messages.ts'
 import { openEnvelope, type Verify } from '../../../protocol/messages/envelope.ts'
@@ -17,7 +17,7 @@ export interface LateMessagesOptions {
   network: string
   verify: Verify
   send: (to: PeerId, body: Message) => void
-  /** Gives a message to the protocol after all. */
+  /** Forwards a message that cannot be answered here to the protocol. */
   pass: (message: Signed<Message>) => void
 }
 
@@ -28,7 +28,9 @@ export class LateMessages {
     this.#options = options
   }
 
-  /** Whether this is the last message about a job that neither role of this node knows. It is answered soon, then. */
+  /**
+   * Returns true and handles the message asynchronously if it is a final message for a job that is not in the state.
+   */
   take(message: Signed<Message>): boolean {
     if (!isLate(message, this.#options.stateOf())) return false
     void this.#answer(message)
@@ -46,7 +48,7 @@ export class LateMessages {
     return body.type === 'leaseEnd' ? await this.#endAck(from, body) : { type: 'resultAck', job, attempt }
   }
 
-  /** The same answer as before: the signature under the receipt, or the reason against it. */
+  /** Repeats the original acknowledgement: the receipt's signature, or the reason for disputing it. */
   async #endAck(from: PeerId, { job, attempt, epoch, receipt }: LeaseEnd): Promise<Message | undefined> {
     const { receipts, network, verify } = this.#options
     const ack = { type: 'leaseEndAck', job, attempt, epoch } as const
@@ -56,7 +58,7 @@ export class LateMessages {
     )
     if (known === undefined) return undefined
     if (known.dispute !== '') return { ...ack, signature: undefined, dispute: known.dispute }
-    // A receipt is valid for ever, and a comparison with NaN never says that an envelope has expired.
+    // Receipts never expire. NaN disables the envelope's expiry check.
     const opened = openEnvelope(known.bytes, { network, wallMs: Number.NaN, verify })
     if (!opened.ok || opened.message.body.type !== 'receiptSignature') return undefined
     return { ...ack, signature: opened.message as Signed<ReceiptSignature>, dispute: '' }

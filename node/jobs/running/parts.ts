@@ -22,10 +22,9 @@ import type { PathFollower } from './path-follower.ts'
 import type { UsageFollower } from './usage-follower.ts'
 import type { PoolRole } from './pool-role.ts'
 
-/** What every part stands on, the node's place in the network, what it remembers, what it exchanges, the protocol, and more. */
 export interface NodeParts extends Foundation, Connection, Records, Exchange, RunningProtocol {
   version: string
-  /** What others may ask about the jobs on this node. */
+  /** Serves peers' requests about the jobs on this node. */
   server: Pick<TransferServer, 'closeAttachments'>
   /** How the members of this node's jobs reach each other. */
   paths: PathFollower
@@ -39,17 +38,17 @@ export interface NodeParts extends Foundation, Connection, Records, Exchange, Ru
   tokens: TokenNode
   ownerLink: OwnerLink
   poolRole: PoolRole | undefined
-  /** Compares what providers signed, with other nodes. */
+  /** Detects double leases by comparing providers' signed grants with other nodes. */
   promises: DoubleLeases
   proofs: Proofs
-  /** How fast the GPUs of providers are. */
+  /** Benchmarks of providers' GPUs. */
   measured: MeasuredProviders
   settings: ProviderSettings
   hosting: Hosting
-  /** What the owner should know. */
+  /** Warnings for the owner. */
   alerts: Pick<Alerts, 'views'>
   /** Aborted when the node begins to close. Its methods throw the reason from then on. */
   stopping: AbortController
-  /** Takes all parts down, in reverse order of their making. */
+  /** Closes all parts, in reverse order of creation. */
   teardown: () => Promise<void>
 }

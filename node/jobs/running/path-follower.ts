@@ -1,6 +1,6 @@
 /**
- * Writes into this node's event log how the members of its jobs reach each other, as each member says. The members forget
- * it when their leases end, and their owners may have gone home by then.
+ * Records in the requester's event log which network paths the members of its jobs report. Members discard this when
+ * their leases end, and may go offline.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { SwarmEvent } from '../../../protocol/effects.ts'
@@ -13,11 +13,11 @@ import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts
 
 const RETRY_MS = 500
 const MAX_RETRY_MS = 30_000
-/** Members that do not answer this often in a row are given up. */
+/** Consecutive failures after which a member is no longer asked. */
 const MAX_TRIES = 8
-/** How long after an attempt its members may still tell the end of it. */
+/** How long after an attempt's end to wait for its members' final reports. */
 const GRACE_MS = 10_000
-/** Most events for what one member says in an attempt. A path that changes more often is only kept in memory. */
+/** The most events per member and attempt. Further path changes are kept only in memory. */
 const MAX_EVENTS = 200
 
 export interface PathFollowerOptions {
@@ -26,7 +26,7 @@ export interface PathFollowerOptions {
   stateOf: () => PeerState
 }
 
-/** What one member of an attempt has said. */
+/** The paths that one member has reported. */
 interface Told {
   pairs: Map<PeerId, { pair: PairView; isWritten: boolean }>
   written: number
@@ -55,7 +55,7 @@ export class PathFollower {
     for (const { stop } of this.#attempts.values()) stop.abort()
   }
 
-  /** What the members of a running attempt say now. Its figures are newer than those in the event log. */
+  /** The current paths of a running attempt. Their metrics are newer than those in the event log. */
   latest(job: JobId, attempt: number): Array<{ peer: PeerId; pair: PairView }> {
     const told = this.#attempts.get(`${job}/${attempt}`)?.told ?? new Map<PeerId, Told>()
     return [...told].flatMap(([peer, { pairs }]) => [...pairs.values()].map(({ pair }) => ({ peer, pair })))
@@ -99,11 +99,11 @@ export class PathFollower {
       }
       await delay(Math.min(MAX_RETRY_MS, RETRY_MS * 2 ** tries), undefined, { signal: stop.signal }).catch(() => {})
     }
-    // The last figures, which were not worth an event of their own.
+    // Flush the final metrics that have not been logged yet.
     for (const { pair, isWritten } of told.pairs.values()) if (!isWritten) this.#write(followed, member, pair)
   }
 
-  /** Keeps what is new. Only another way or bandwidth is written at once: round trips change all the time. */
+  /** Updates a pair. Only a change of path or bandwidth is logged at once, since the RTT changes constantly. */
   #take(followed: Attempt, member: PeerId, told: Told, pair: PairView): void {
     if (!followed.members.includes(pair.peer) || pair.peer === member) return
     const before = told.pairs.get(pair.peer)?.pair

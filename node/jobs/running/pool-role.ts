@@ -1,4 +1,4 @@
-/** A node's part in a pool: it is the pool, or one of its providers. */
+/** A node's role in a pool: it is the pool, or one of its providers. */
 import type { Duplex } from 'node:stream'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -12,16 +12,16 @@ export interface RoleNode {
 }
 
 export interface PoolRole {
-  /** What it changes of the node's offer. */
+  /** Adjusts the settings that the node advertises. */
   settings: (own: ProviderSettings) => ProviderSettings
   /** Why the node must not accept jobs. */
   readonly notOffered?: string | undefined
-  /** That of a pool's providers. */
+  /** The isolation of the pool's providers. */
   readonly isolation?: Isolation
   /** For the check-in with the owner. */
   readonly about: { pool?: PoolView; poolOf?: PeerId }
   readonly warnings?: string[]
-  /** Takes a connection of the other side. Undefined if it comes for something else. */
+  /** Returns the handler for a connection between a pool and its provider, or undefined for any other connection. */
   admit: (key: string, from: PeerId) => ((connection: Duplex) => void) | undefined
   act?: (action: PoolAction) => void
   start: (node: RoleNode) => void

@@ -24,7 +24,7 @@ import { type WhyNot, whyNotOffered } from './why-not-offered.ts'
 import { isOwnerOnly } from '../../core/disk/recoveries.ts'
 import { narrowAudience } from '../../core/offering/sandbox.ts'
 
-/** Most relays that are announced. More make no difference, and their number changes with each connection. */
+/** Caps the advertised relay count. More make no difference, and the count would change with each connection. */
 const MAX_TOLD_RELAYS = 3
 
 /** The free disk is announced anew when it has changed by this share. */
@@ -41,7 +41,7 @@ export class ProviderSide implements Provider {
   #settings: ProviderSettings
   #times: OfferTimes
   #draining = false
-  /** The end of the current or the last hours, with the overtime. Undefined once it is past. */
+  /** The end of the current or latest `--hours` window, plus overtime. Undefined once it has passed. */
   #leasesEndAt: number | undefined
   #deadline: { at: number; timer: NodeJS.Timeout } | undefined
 
@@ -98,14 +98,14 @@ export class ProviderSide implements Provider {
     return usage?.some(({ series }) => series !== undefined && series.startAt > 0) === true ? { usage } : {}
   }
 
-  /** Changes settings. A machine that could run no jobs so far is examined again if it shall offer itself. */
+  /** Changes settings. Enabling offering probes the host again if it could not run jobs before. */
   async set(patch: ProviderPatch): Promise<ProviderView> {
     const { offering, hours, dataHosts: _, ...settings } = patch
     const { stopping, config, self } = this.#parts
     stopping.signal.throwIfAborted()
     if (offering !== undefined) this.#wanted = offering
     if (hours !== undefined) this.#times.setHours(hours)
-    // Whatever reads the settings from now on, such as GPUs that are opened later, finds what a start would have given it.
+    // Update the config too, so that parts that are opened later see the same values as after a restart.
     Object.assign(config, given(savedOffer(patch)), patch.name === '' ? { name: publicName(self) } : {})
     if (settings.name !== undefined) settings.name = config.name
     if (settings.allow !== undefined) settings.allow = withSelf(settings.allow, self)
@@ -128,19 +128,19 @@ export class ProviderSide implements Provider {
     this.refreshHosting(await hosting.changing())
   }
 
-  /** Whoever closes the jobs on a machine wants nobody in them, so those who are in have to leave. */
+  /** Disabling attach also disconnects the open sessions. */
   async #closeJobs(): Promise<void> {
     const { interpreter, server } = this.#parts
-    // From here on, nobody new gets in.
+    // Once the setting is written, no new session is accepted.
     await interpreter.written()
     server.closeAttachments()
   }
 
-  /** A drain has no end and does not outlive the node; apart from that it is the same. */
+  /** Like a drain, except that a pause can expire and survives a restart. */
   pause({ forMs, now = false }: { forMs?: number; now?: boolean } = {}): ProviderView {
     this.#parts.stopping.signal.throwIfAborted()
     const nowAt = this.#parts.clock.wallMs()
-    // Whoever ends the jobs during a pause does not mean to make it longer.
+    // Ending the jobs during a pause must not extend the pause.
     const goesOn = now && forMs === undefined && this.#times.closed(nowAt)?.by === 'pause'
     try {
       if (!goesOn) this.#times.pause(forMs === undefined ? undefined : nowAt + forMs)
@@ -159,7 +159,7 @@ export class ProviderSide implements Provider {
     return this.view()
   }
 
-  /** Examines a machine again that shall offer itself and could not, for example because a driver was missing at its start. */
+  /** Probes a host again that should be offered but cannot run jobs, for example because a driver was missing. */
   async retry(): Promise<void> {
     if (!this.#wanted || this.#settings.runtimeMissing === '') return
     await this.#examine()
@@ -243,7 +243,7 @@ export class ProviderSide implements Provider {
       )
   }
 
-  /** Whom the sandbox is fit for, of those that the owner allows. */
+  /** Narrows the owner's allowlist to the peers for whom this sandbox is safe enough. */
   #audience(): Pick<ProviderSettings, 'allow' | 'friends'> {
     const { self, people } = this.#parts
     const owners = [self, ...people.owners, ...people.marked]
@@ -258,7 +258,7 @@ export class ProviderSide implements Provider {
       : given({ offeredAgainAt: closed.untilAt })
   }
 
-  /** Announces where this node is reached and when it takes jobs, and what the machine has free if it was probed again. */
+  /** Updates the advertised addresses and hours, and the free resources if a new probe is given. */
   refresh(machine?: Pick<ProviderSettings, 'diskMib' | 'notes'>): void {
     this.refreshAddresses()
     this.#refreshTimes()
@@ -274,7 +274,7 @@ export class ProviderSide implements Provider {
       this.#apply(this.#settings)
   }
 
-  /** Ends the offer, and the jobs that run, when this month's traffic is used up. Begins it again with the next month. */
+  /** Withdraws the offer and ends running jobs at the monthly traffic limit. Offers again in the next month. */
   #refreshTraffic(): void {
     const { isUsedUp } = this.#parts.traffic
     if (isUsedUp === this.#isUsedUp) return
@@ -283,7 +283,7 @@ export class ProviderSide implements Provider {
     if (isUsedUp) this.#endLeases()
   }
 
-  /** Begins and ends the offer when a pause or the machine's hours say so. Jobs that are not over by then are ended. */
+  /** Starts and stops offering according to pauses and `--hours`. Ends jobs that outlast the hours. */
   #refreshTimes(): void {
     const nowAt = this.#parts.clock.wallMs()
     if (this.#leasesEndAt !== undefined && nowAt >= this.#leasesEndAt && !this.#times.isWithinHours(nowAt)) {
@@ -295,7 +295,7 @@ export class ProviderSide implements Provider {
     if (!isDeepStrictEqual(given({ leasesEndAt, offeredAgainAt }), this.#timeSettings())) this.#apply(this.#settings)
   }
 
-  /** Takes over whose jobs may run here, and what the node's part in a pool changes. */
+  /** Applies changes to friends, bans and the pool role. */
   refreshPeople(): void {
     this.#apply(this.#settings)
   }
@@ -332,20 +332,20 @@ export class ProviderSide implements Provider {
     return leases
   }
 
-  /** Takes over how this node is reached now. */
+  /** Applies changes to this node's addresses and reachability. */
   refreshAddresses(): void {
     const { addrs, udp, relays } = this.#settings
     if (!isDeepStrictEqual({ addrs, udp, relays }, addressesOf(this.#parts.p2p))) this.#apply(this.#settings)
   }
 
-  /** Takes over a new probe of the machine, if the difference is worth a new advert. */
+  /** Applies a new probe of the machine, if the difference is worth a new advert. */
   #refreshMachine({ diskMib, notes }: Pick<ProviderSettings, 'diskMib' | 'notes'>): void {
     const { diskMib: lastDiskMib, notes: lastNotes } = this.#settings
     const hasDiskChanged = Math.abs(diskMib - lastDiskMib) > lastDiskMib * DISK_CHANGE_SHARE
     if (hasDiskChanged || !isDeepStrictEqual(notes, lastNotes)) this.#apply({ ...this.#settings, diskMib, notes })
   }
 
-  /** Takes over which environments are built here, and which GPUs are offered. Bids say so from the next offer on. */
+  /** Applies changes to the built environments and offered GPUs. The next bid reflects them. */
   refreshHosting(found: HostingChange): void {
     const settings = { ...this.#settings, ...found }
     if (!isDeepStrictEqual(settings, this.#settings)) this.#apply(settings)
@@ -400,7 +400,7 @@ export class ProviderSide implements Provider {
   }
 }
 
-/** Where this node is reached, and what its tunnels can do. Requesters join only providers that can reach each other. */
+/** This node's addresses and NAT traversal abilities. Requesters group only providers that can reach each other. */
 function addressesOf(p2p: P2p): Required<Pick<ProviderSettings, 'addrs' | 'udp' | 'relays'>> {
   return { addrs: p2p.addrs(), udp: p2p.reach().udp, relays: Math.min(p2p.tunnelRelays().length, MAX_TOLD_RELAYS) }
 }

@@ -1,6 +1,6 @@
 /**
- * Follows how this node is reached. Behind a router it asks for forwarded ports, and people are told in one line what was
- * found once that is settled.
+ * Tracks this node's reachability. Behind NAT it requests port mappings. Once the status is stable, it reports it to
+ * the user in one line.
  */
 import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { Endpoint } from '../../../protocol/messages/messages.ts'
@@ -15,22 +15,22 @@ import { describeReach, type ReachView } from '../../network/reach.ts'
 import { ReachKind } from '../../network/reach-kind.ts'
 
 const LOOK_MS = 1000
-/** A finding counts as settled when this many looks in a row had it. */
+/** A status is stable after this many consecutive polls. */
 const SETTLED_LOOKS = 3
-/** The same for what often changes soon after a start, while mirrors and relays are being asked. */
+/** The same for statuses that are often transient after startup, while address and relay discovery still run. */
 const PATIENT_LOOKS = 15
-/** After that, a look comes so many times later than before. */
+/** The factor by which polling slows down once the status is stable. */
 const SETTLED_PAUSE = 10
 const PASSING: readonly ReachKind[] = [ReachKind.unknown, ReachKind.local, ReachKind.unreached]
 
 export interface ReachWatchOptions {
   config: Pick<Config, 'bootstrap' | 'listen' | 'mapPorts' | 'meshPorts' | 'network' | 'offer' | 'profile'>
-  /** Whether the network has a secret. An address alone lets nobody in then. */
+  /** Whether the network is private, so that an address alone is not enough to join. */
   isClosed?: boolean
   p2p: Pick<P2p, 'reach' | 'peers' | 'joinAddresses' | 'forwarded'>
-  /** Lists this node for newcomers while others can reach it. */
+  /** Announces this node as a bootstrap node while it is publicly reachable. */
   publicDht?: Pick<PublicDht, 'announce' | 'view'> | undefined
-  /** Names the ports that the router forwards. */
+  /** The file that records the port mappings. */
   file: string
   emit: (event: SwarmEvent) => void
   /** @default 1000 */
@@ -43,9 +43,9 @@ export class ReachWatch {
   #mapper: PortMapper | undefined
   #hasAskedForMeshPort = false
   #loading: Promise<PortMapper> | undefined
-  /** The line's address when the router was asked last. */
+  /** The public address at the last mapping request. */
   #askedAs: string | undefined
-  /** The forwarded address that others were told. */
+  /** The mapped address that was announced to peers. */
   #announced = ''
   #told: { kind: ReachKind | undefined; joinLine: string } = { kind: undefined, joinLine: '' }
   #last: { kind: ReachKind; looks: number } = { kind: ReachKind.unknown, looks: 0 }
@@ -55,7 +55,7 @@ export class ReachWatch {
   }
 
   start(): void {
-    // The start itself prints what is known by now.
+    // Startup prints the initial status itself.
     this.#told = { kind: this.view().kind, joinLine: this.joinLine() }
     this.#lookIn(this.#options.lookMs ?? LOOK_MS)
   }
@@ -75,7 +75,9 @@ export class ReachWatch {
     return { ...reach, ...describeReach(facts), ...given({ router: this.#router() }) }
   }
 
-  /** What the router says. If others see another address than the router has, there is one more router behind it. */
+  /**
+   * The port mapping status. If peers observe an address other than the router's external one, this is a double NAT.
+   */
   #router(): PortMappingView | undefined {
     const view = this.#mapper?.view
     const { seenAs } = this.#options.p2p.reach()
@@ -90,25 +92,22 @@ export class ReachWatch {
     return isUseless ? undefined : this.#mapper?.endpoint('tcp', port)
   }
 
-  /** The command with which others join the network. Empty if it is closed, or if nobody is known whom they could dial. */
+  /** The command with which others join the network. Empty if it is private, or no dialable address is known. */
   joinLine(): string {
     const { config, p2p, isClosed = false } = this.#options
     if (isClosed) return ''
-    // Before it has met the network, a node at home knows only an address that leads nowhere from outside.
+    // Until it has connected to a peer, a node behind NAT knows only its private address.
     if (config.bootstrap.length > 0 && this.view().kind === ReachKind.unknown) return ''
     const network = config.network === CONFIG_TABLE.network.default ? '' : `SWARM_NETWORK=${config.network} `
     const addresses = p2p.joinAddresses()
     return addresses.length === 0 ? '' : `${network}SWARM_BOOTSTRAP=${addresses.join(',')} ${TYPED.start}`
   }
 
-  /**
-   * Has the router forward a tunnel's UDP port until `closeUdp`. Resolves with the public address that leads to it, or
-   * with undefined within a second.
-   */
+  /** Maps a tunnel's UDP port until `closeUdp`. Resolves within a second, with the public endpoint or undefined. */
   async openUdp(port: number): Promise<Endpoint | undefined> {
     if (this.#mapper === undefined || this.#router()?.state !== 'works') return undefined
     const opened = this.#mapper.open('udp', port)
-    // Tunnels take the ports in order. The next one does not have to wait for the router, which may take a second.
+    // Ports are allocated in order, so map the next one now: the router can take a second to answer.
     const { first, last } = this.#options.config.meshPorts
     if (first !== last) void this.#mapper.open('udp', port === last ? first : port + 1)
     return await opened
@@ -140,10 +139,7 @@ export class ReachWatch {
     this.#options.emit({ event: 'node:reach', kind: view.kind, text: view.text, ...join })
   }
 
-  /**
-   * Tells others the forwarded port. If the line got another address, or the port was given up while this machine slept,
-   * the router is asked anew.
-   */
+  /** Announces the mapped port. Renews the mapping if the public address has changed, or it expired during sleep. */
   #announce(seenAs: string | undefined): void {
     if (this.#mapper === undefined) return
     const endpoint = this.#forwarded()
@@ -157,7 +153,7 @@ export class ReachWatch {
     this.#options.p2p.forwarded(endpoint)
   }
 
-  /** In a testnet every node can be reached, and the first one has met nobody who could say so. */
+  /** Testnet nodes always announce themselves: all are reachable, and the first has no peer to confirm that. */
   #list(isPublic: boolean): void {
     const { config, p2p, publicDht } = this.#options
     const isOpen = isPublic || config.profile === 'testnet'
@@ -167,7 +163,7 @@ export class ReachWatch {
     publicDht?.announce(port === undefined ? undefined : Number(port))
   }
 
-  /** Once: after that, the mapper renews by itself. */
+  /** Runs once. The mapper renews its mappings by itself. */
   #askRouter(): void {
     const port = this.#tcpPort()
     const { config, file, p2p } = this.#options
@@ -176,14 +172,14 @@ export class ReachWatch {
     this.#loading = import('../../network/p2p/port-mapping/port-mapper.ts').then(({ PortMapper }) => {
       this.#mapper = new PortMapper({ file })
       void this.#mapper.open('tcp', port)
-      // Others also ask this port from where their datagrams come (`node/network/paths/mirror.ts`).
+      // Peers use this UDP port to learn their mapped address (`node/network/paths/mirror.ts`).
       void this.#mapper.open('udp', port)
       this.#askForMeshPort()
       return this.#mapper
     })
   }
 
-  /** Once, as soon as the machine is offered, which its owner can decide while the node runs. */
+  /** Runs once, when the machine is first offered, which can be long after startup. */
   #askForMeshPort(): void {
     const { config } = this.#options
     if (this.#hasAskedForMeshPort || this.#mapper === undefined || !config.offer) return
@@ -191,7 +187,7 @@ export class ReachWatch {
     void this.#mapper.open('udp', config.meshPorts.first)
   }
 
-  /** The port that others shall dial. Undefined if the node takes any free one, since nobody is meant to find it then. */
+  /** The fixed TCP listen port. Undefined for an ephemeral port, since such a node is not meant to be dialed. */
   #tcpPort(): number | undefined {
     const ports = this.#options.config.listen.map((address) =>
       Number(/^\/ip4\/[^/]+\/tcp\/(\d+)(?:\/p2p\/|$)/.exec(address)?.[1])

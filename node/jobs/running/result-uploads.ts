@@ -31,7 +31,7 @@ export interface ResultUploadsOptions {
   emit: EmitTo
 }
 
-/** Until an upload has succeeded, the job's record says that it has not. */
+/** An upload is recorded as failed until it has succeeded. */
 export function pendingUpload(location: Location): ResultUpload {
   return { ...location, problem: 'the job did not succeed, or its result did not arrive' }
 }
@@ -88,7 +88,7 @@ export class ResultUploads {
     await this.#turns.take(job, async () => {})
   }
 
-  /** A failure is the `problem` of what it resolves with. */
+  /** Reports a failed upload in `problem` instead of rejecting. */
   async upload(job: JobId, { url, endpoint }: Location, rows: Rows): Promise<ResultUpload> {
     const { files } = this.#options
     return await this.#turns.take(job, async () => {

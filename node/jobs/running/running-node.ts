@@ -32,10 +32,9 @@ import { ownPools } from '../pool-listing.ts'
 
 const HOSTED_DAYS = 7
 const MOST_JOBS = 200
-/** Alerts are looked for twice a minute, and a look at all of Swarm's files takes longer than the rest. */
+/** Alerts are evaluated twice a minute, and scanning Swarm's installed files is the slowest part, so it is cached. */
 const INSTALLED_FRESH_MS = 600_000
 
-/** A node that runs in this process. */
 export class RunningNode extends RequesterSide implements Node.SwarmNode {
   readonly peer: PeerId
   readonly closed: Promise<void>
@@ -70,7 +69,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     this.provider = new ProviderSide(parts)
   }
 
-  /** @param installedFreshMs how long ago Swarm's files may have been looked at */
+  /** @param installedFreshMs the maximum age of the cached scan of Swarm's installed files */
   async status(installedFreshMs?: number): Promise<Node.NodeStatus> {
     this.parts.stopping.signal.throwIfAborted()
     const provider = this.provider.view()
@@ -127,7 +126,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     }
   }
 
-  /** What the rules for alerts look at. */
+  /** The input of the alert rules. */
   async facts(): Promise<Facts> {
     const nowAt = this.parts.clock.wallMs()
     const [status, { jobs }, hosted, missed] = await Promise.all([
@@ -209,8 +208,8 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   }
 
   /**
-   * The journal cannot be written, so the node may promise nothing more. It stops its work at once; the next start reports
-   * that work as ended.
+   * The journal cannot be written, so the node must make no further commitments. It stops its work at once; the next
+   * start reports that work as ended.
    */
   async #onFailure(error: unknown): Promise<void> {
     if (this.#closing !== undefined) return

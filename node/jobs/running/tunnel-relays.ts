@@ -1,10 +1,12 @@
-/** Makes the relay of this node, for the tunnels of other people's jobs. */
+/** Creates this node's relay for the tunnels of other peers' jobs. */
 import type { Config } from '../../core/config/index.ts'
 import { TunnelRelays, type TunnelRelaysOptions } from '../../network/relay/server.ts'
 import { MeshPorts } from '../../network/wireguard/ports.ts'
 import type { ReachWatch } from './reach-watch.ts'
 
-/** Its ports are among those that people forward for tunnels. A router that forwards ports on request is asked for them. */
+/**
+ * Uses the mesh port range, which owners forward manually, and requests a port mapping where the router supports it.
+ */
 export function createTunnelRelays(
   config: Pick<Config, 'meshPorts' | 'name' | 'network' | 'relayMbps'>,
   reach: Pick<ReachWatch, 'openUdp' | 'closeUdp'>,

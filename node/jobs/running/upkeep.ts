@@ -1,4 +1,4 @@
-/** What a node does beside its jobs: it removes what is old, and tells the user what has ended. */
+/** Starts the background tasks: housekeeping and notifications. */
 import { Notifier } from '../../core/notify/notifier.ts'
 import { Housekeeping } from './housekeeping.ts'
 import { isWhole } from './requester/results.ts'

@@ -1,6 +1,5 @@
 /**
- * Follows how busy the members of this node's jobs are, as each member says: for `swarm job show`, for the job's history,
- * and to tell the user if GPUs idle.
+ * Collects utilization from the members of this node's jobs, for `swarm job show`, the history and idle GPU warnings.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Report } from '../../../protocol/inputs.ts'
@@ -18,7 +17,7 @@ import type { IdleReason } from '../../core/usage/idle-reason.ts'
 
 const RETRY_MS = 1000
 const MAX_RETRY_MS = 60_000
-/** How long after an attempt its members may still tell the end of it. */
+/** How long after an attempt's end to wait for its members' final reports. */
 const GRACE_MS = 10_000
 
 export interface UsageFollowerOptions {
@@ -33,7 +32,7 @@ export interface UsageFollowerOptions {
 interface Attempt {
   attempt: number
   told: Map<PeerId, ToldUsage>
-  /** Reasons that the user has been told. */
+  /** The idle reasons that have been reported. */
   reasons: Set<IdleReason>
   stop: AbortController
   ended: Promise<void>
@@ -55,7 +54,7 @@ export class UsageFollower {
     for (const { stop } of this.#attempts.values()) stop.abort()
   }
 
-  /** What the members of an attempt say. Undefined if nobody has said anything. */
+  /** The latest usage of an attempt's members. Undefined if none has reported. */
   latest(job: JobId, attempt: number): MemberUsage[] | undefined {
     const followed = this.#attempts.get(job)
     const usage = followed?.attempt === attempt ? usageOf(followed) : []
@@ -102,7 +101,7 @@ export class UsageFollower {
     const { signal } = followed.stop
     for (let tries = 0; !signal.aborted; tries++) {
       try {
-        // Each answer begins with all that the member knows.
+        // Each new stream starts with the member's full history.
         const told = new ToldUsage()
         for await (const piece of client.followUsage(member, job, followed.attempt, signal)) {
           tries = 0
@@ -113,7 +112,7 @@ export class UsageFollower {
         }
         if (followed.told.has(member)) return
       } catch (error) {
-        // Its version of Swarm does not know the question.
+        // The member's version does not support this request.
         if (error instanceof TransferError && error.code === TransferErrorCode.badRequest) return
       }
       await delay(Math.min(MAX_RETRY_MS, RETRY_MS * 2 ** tries), undefined, { signal }).catch(() => {})
@@ -127,7 +126,7 @@ export class UsageFollower {
     this.#options.report({ type: 'stepsMeasured', job, attempt, peer, step: total.steps, computeMs })
   }
 
-  /** Tells each reason once, since some programs idle again and again. */
+  /** Reports each reason once, since some programs idle repeatedly. */
   #tellIdle(job: JobId, followed: Attempt): void {
     const { attempt, reasons } = followed
     const idle = this.idle(job, attempt)
@@ -136,7 +135,7 @@ export class UsageFollower {
     this.#options.events.emit({ event: 'job:gpus-idle', job, attempt, ...idle })
   }
 
-  /** Keeps a summary with the job. Its members tell the end within seconds, if they can be reached. */
+  /** Saves a summary in the job's record, after a short wait for the members' final reports. */
   async #end(job: JobId): Promise<void> {
     const { files } = this.#options
     const followed = this.#attempts.get(job)

@@ -1,4 +1,4 @@
-/** Shows jobs and leases of the peer's state as people see them, without IO. */
+/** Converts the protocol's jobs and leases into user-facing views, without IO. */
 import { formatGpuRequest } from '../../../protocol/fit/gpu-grammar.ts'
 import { wholeUnitOf } from '../../../protocol/fit/slots.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
@@ -25,7 +25,7 @@ import type { JobRecord, LogPart } from '../../files/transfer/job-files.ts'
 import { syncView } from './sync-view.ts'
 import { canReplaceInPlace } from '../../../protocol/requester/running/amendment.ts'
 
-/** States that make no difference to a person share a phase. */
+/** States that make no difference to users share a phase. */
 function phaseOf(state: Job['state']): JobPhase {
   if (state === JobState.withdrawing) return 'waiting'
   return state === JobState.fetching || state === JobState.salvaging ? 'finishing' : state
@@ -71,7 +71,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
   }
 }
 
-/** Replacements write to the last part too, and came after it began. */
+/** Adds replacements that joined after the log's last part began. */
 function logPartsOf(job: Job, record: JobRecord | undefined): LogPart[] | undefined {
   const members = logWriters(job, record?.logAttempt ?? 0)
   const last = record?.logParts?.at(-1)
@@ -127,7 +127,6 @@ function progressOf(last: JobProgress | undefined): Pick<JobView, 'progress'> {
   return { progress: { peer, step, at, metrics: Object.fromEntries(finite) as Record<string, number | null> } }
 }
 
-/** All jobs of this requester, newest first. */
 export function jobViews(state: PeerState, recordOf: (job: JobId) => JobRecord | undefined): JobView[] {
   return Object.values(state.requester.jobs)
     .map((job) => jobView(state, job, recordOf(job.job)))
@@ -177,7 +176,7 @@ function gangMembers(job: Job, gang: Gang, { leaving }: JobLive): JobMember[] {
   })
 }
 
-/** The providers whose lines are in the log of an attempt. Undefined once the job has others. */
+/** The providers whose lines are in the log of an attempt. Undefined once another attempt has begun. */
 export function logWriters(job: Job | undefined, attempt: number): LogPart['members'] | undefined {
   const gang = job === undefined ? undefined : gangOf(job)
   if (gang?.attempt !== attempt) return undefined
@@ -216,7 +215,7 @@ function funnelView(job: Job, live: JobLive): JobFunnel {
   }
 }
 
-/** The protocol counts each pool as a busy provider. To a person, only one that has reached its limit is busy. */
+/** The protocol counts each pool as a busy provider. Users see a pool as busy only at its limit. */
 function withoutPools(busy: number, { pools = [], bids }: Funnel): number {
   const full = pools.filter(({ room, problem }) => room === 0 && problem === undefined && bids === 0)
   return Math.max(full.length, busy - pools.length)

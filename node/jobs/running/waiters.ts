@@ -47,7 +47,7 @@ export class Waiters<S> {
     return promise
   }
 
-  /** Rejects everybody who waits, and everybody who waits later. */
+  /** Rejects all current and future waiters. */
   close(error: Error): void {
     this.#closed = error
     this.check()

@@ -1,4 +1,3 @@
-/** Says why a machine is not offered. */
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { Closed, OfferTimes } from '../../core/offering/times.ts'
 import { withheldText } from '../../lease/gpus/withheld.ts'
@@ -8,19 +7,19 @@ import { isUnconfirmedRestore } from '../../core/disk/restored.ts'
 import { diskProblem } from '../../core/disk/unwritable.ts'
 import { LEAST_DISK_MIB } from './host/disks.ts'
 
-/** Why this machine is not offered, in words. */
+/** Why this machine is not offered, for the user. */
 export interface WhyNot {
   /** Empty if it is offered. */
   reason: string
-  /** Present if its owner wants a break. */
+  /** Present during a pause, and outside the machine's hours. */
   closed?: Closed
-  /** Whether the owner expects it, so that it is no news. */
+  /** Whether the owner expects it, and so needs no notification. */
   isPlanned?: boolean
 }
 
-/** What the owner of a machine has said. */
+/** The owner's settings that decide whether the machine is offered. */
 export interface OwnersWord {
-  /** Whether it shall be offered. */
+  /** Whether offering is enabled. */
   wanted: boolean
   /** Whether it takes no new jobs until the owner offers it again. */
   isDraining: boolean

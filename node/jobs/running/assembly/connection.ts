@@ -1,4 +1,4 @@
-/** A node's place in the network: libp2p, how others reach this machine, and its relay for the tunnels of others. */
+/** Assembles a node's networking: libp2p, reachability detection and the tunnel relay. */
 import { join } from 'node:path'
 import { multiaddr } from '@multiformats/multiaddr'
 import { proves } from '../../../../protocol/reputation/proof.ts'
@@ -19,7 +19,7 @@ import type { MeetingPoints } from '../../../lease/work/parts/network.ts'
 import type { Foundation, InterpreterLink } from './foundation.ts'
 import { addOwnNetworks } from '../../../machine/egress/own-networks.ts'
 
-/** Makes these parts. They do not listen yet. */
+/** Nothing listens yet when this returns. */
 export async function connect(
   foundation: Foundation & { outside: Outside },
   link: Pick<InterpreterLink, 'report' | 'stateOf'>,
@@ -40,7 +40,7 @@ export async function connect(
   })
   const place = { name: config.network, secret: closedNetwork?.secret, isOpen: maintainers.isOpen }
   const key = config.publicDht ? meetingKeyOf(place) : undefined
-  /** Where strangers of this network meet. Undefined if it is switched off, or if nobody may find the network. */
+  /** Peer discovery through the public DHT. Undefined if it is disabled, or the network must not be discoverable. */
   const publicDht = key && createPublicDht({ key, outside: startingAt(outside, config.dhtNodes) })
   cleanup.defer(async () => await publicDht?.close())
   const seeds = maintainers.sources(publicDht, () => p2p.reach().isPublic)
@@ -95,7 +95,7 @@ export async function connect(
       ...config.localNetworks
     ])
   )
-  /** Relays tunnels of others. Undefined if that is switched off. */
+  /** Relays other peers' tunnels. Undefined if relaying is disabled. */
   const relays =
     config.relayMbps > 0
       ? createTunnelRelays(config, reach, {
@@ -107,7 +107,7 @@ export async function connect(
     cleanup.defer(async () => await relays.stop())
     p2p.handleRelayStream(async (stream, from) => await relays.serve(stream, from))
   }
-  /** Where the members of a job find each other. */
+  /** NAT traversal services for the members of a job. */
   const meetingPoints: MeetingPoints = {
     sessions: new Sessions(p2p),
     mirrors: () => p2p.mirrors(),
@@ -122,7 +122,7 @@ export async function connect(
 
 export type Connection = Awaited<ReturnType<typeof connect>>
 
-/** Where others could be reached when somebody wrote the invitation to this closed network. */
+/** The bootstrap addresses in the invitation to this private network. */
 function invitationSource({ addresses }: ClosedNetwork): PeerSource {
   return { name: 'the invitation', find: async (found) => addresses.forEach((address) => found(multiaddr(address))) }
 }

@@ -1,4 +1,4 @@
-/** What nodes fetch from each other for jobs: files, logs, results, checkpoints, and ways into a running program. */
+/** Assembles the transfers between nodes: files, logs, results, checkpoints, and connections into running jobs. */
 import { join } from 'node:path'
 import { relationOf } from '../../../../protocol/requester/audience.ts'
 import type { JobId, PeerId } from '../../../../protocol/messages/messages.ts'
@@ -35,13 +35,10 @@ import { TransferError, TransferErrorCode } from '../../../files/transfer/errors
 import type { HostPolicy } from '../../../files/web/host-policy.ts'
 import { dataHostsFor } from '../../../core/offering/data-hosts.ts'
 
-/**
- * How often this node asks a job's only provider for what it has saved. What the program does in the meantime is lost with
- * the provider.
- */
+/** How often the requester copies checkpoints from a job's only provider. Anything newer is lost with that provider. */
 const COPY_SAVED_EVERY_MS = 1_000
 
-/** @param work runs the leases of this node. It is made later, and can change */
+/** @param work returns the work runtime, which is created later and can be replaced */
 export function openExchange(
   parts: Foundation & Connection & Records & { isOwnOrFriend: (peer: PeerId) => boolean },
   link: InterpreterLink,
@@ -50,7 +47,7 @@ export function openExchange(
 ) {
   const { config, self, events, metrics, p2p, blobs, ownSets, ownImages } = parts
   const { stateOf, report, emit } = link
-  /** Stops a part when the node is taken down. */
+  /** Stops a part when the node shuts down. */
   const stoppedAtEnd = <T extends { stop: () => unknown }>(part: T): T =>
     cleanup.adopt(part, async (one) => void (await one.stop()))
   const ownVolumes: OwnVolumes = new OwnVolumes({
@@ -63,7 +60,7 @@ export function openExchange(
     ...localParts(parts, stateOf, work),
     env: async (job, member) => withVolumes(await parts.files.env(job), await ownVolumes.assign(job, member)),
     async keep(request) {
-      // Its GPUs would be held for days. The requester downloads the result instead.
+      // Keeping the result would tie up the cluster's GPUs for days. The requester downloads it instead.
       if (config.poolSlot !== undefined)
         throw new TransferError(TransferErrorCode.refused, "a pool's provider keeps no results")
       return await kept.keep(request)
@@ -71,7 +68,7 @@ export function openExchange(
     hub: new RequesterHub(parts)
   }
   const access = createAccess(stateOf)
-  /** Serves files to others in chunks, and caches data sets between jobs. */
+  /** Serves files to others in chunks, and caches datasets between jobs. */
   const bulk = stoppedAtEnd(
     new NodeBlobs({
       ...{ self, network: p2p, access, blobs, emit, metrics },
@@ -133,7 +130,7 @@ export function openExchange(
     })
   )
   const storages = stoppedAtEnd(new StorageService({ ...parts, network: p2p, room: PROGRAM_ROOM }))
-  /** What is saved of the files that programs write elsewhere. */
+  /** Stores checkpoints of the files that programs write outside `$SWARM_STORAGE`. */
   const saved = stoppedAtEnd(new StorageService({ ...parts, network: p2p, room: SAVED_ROOM }))
   const onlyProvider = (id: string): string | undefined => {
     const job = stateOf().requester.jobs[id]

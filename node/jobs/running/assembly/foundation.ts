@@ -1,4 +1,4 @@
-/** What every other part of a node stands on: its store, its key, its log, and what this machine can do. */
+/** Opens what all other parts of a node depend on: its store, identity key, event log and host capabilities. */
 import { join } from 'node:path'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import { systemClock } from '../../../core/clock.ts'
@@ -23,7 +23,7 @@ import { checkDisk } from '../../../core/disk/unwritable.ts'
 import { checkUnclaimed, claim, isOnNetwork } from '../../../core/disk/shared-folder.ts'
 import { takeOwnership } from '../../../core/store/ownership.ts'
 
-/** @param cleanup gets what takes these parts down again */
+/** @param cleanup collects the teardown of each part */
 export async function layFoundation(
   given: Config,
   overrides: Pick<NodeOverrides, 'clock' | 'host'>,
@@ -31,7 +31,7 @@ export async function layFoundation(
 ) {
   const clock = overrides.clock ?? systemClock
   const startedAt = clock.wallMs()
-  /** What could not be done at the start, for people. Parts add to it. */
+  /** Startup warnings for the user. Other parts append to it. */
   const warnings: string[] = []
   checkNotRestoring(given.dataDir)
   checkDisk(given.dataDir)
@@ -49,14 +49,14 @@ export async function layFoundation(
   const { peer: self, sign } = identity
   /** The key of the project for which this node works. */
   const projectKey = given.projectKey === undefined ? undefined : readProjectKey(given.projectKey)
-  /** Whose provider this node is by a join token. */
+  /** Set if this node is a provider that joined with a token. */
   const membership = membershipIn(given)
-  /** Of the network that the settings name. Undefined if everybody who knows an address can enter it. */
+  /** The secret and addresses of the configured network, if it is private. */
   const closedNetwork = knownNetwork(given.dataDir, given.network) ?? networkOf(projectKey ?? membership)
   if (closedNetwork === undefined) checkNotStray(given.dataDir, given.network)
   warnings.push(...takeMissingFileWarnings(given.dataDir))
   const config: Config = { ...given, name: given.name || publicName(self) }
-  /** To be called when something that is no record of a job cannot be written. */
+  /** Reports a failed write of anything other than a job's record. */
   const onUnwritten = (reason: string): void => {
     if (!warnings.includes(reason)) warnings.push(reason)
     events.emit({ event: 'disk:unwritten', reason })
@@ -71,7 +71,7 @@ export async function layFoundation(
   const hasMetrics = config.metrics || config.metricsPort !== undefined
   const metrics = hasMetrics ? (await import('../../../core/events/prometheus.ts')).createMetrics() : NO_METRICS
   leaveFree(config.leaveFreeGib * 1024)
-  /** What this machine has exchanged in this month, and may. */
+  /** This month's traffic and its limit. */
   const traffic = new MonthlyTraffic({
     file: join(config.dataDir, 'traffic.json'),
     limitBytes: config.monthlyTrafficGib * 2 ** 30,
@@ -81,7 +81,7 @@ export async function layFoundation(
   const machineUsage = new MachineUsage(clock, join(config.dataDir, 'usage.json'))
   cleanup.defer(() => machineUsage.close())
   const replaced = overrides.host
-  /** Examines the machine again. */
+  /** Probes the machine again. */
   const probe = async (settings: Config, before?: Host): Promise<Host> =>
     (typeof replaced === 'function' ? replaced() : replaced) ?? (await probeHost(settings, self, before))
   const host = await probe(config)
@@ -106,14 +106,14 @@ export async function layFoundation(
 
 export type Foundation = Awaited<ReturnType<typeof layFoundation>>
 
-/** The closed network of a project or a join token, whose nodes have no invitation to it. */
+/** The private network of a project or a join token, whose nodes have no invitation to it. */
 function networkOf(key: Pick<ProjectKey, 'secret'> | undefined): ClosedNetwork | undefined {
   return key?.secret === undefined ? undefined : { secret: Buffer.from(key.secret, 'base64url'), addresses: [] }
 }
 
 /**
- * What parts of a node ask of its interpreter. It needs most of them itself and is made after them, so they get this in its
- * place. Nothing of it may be called before the interpreter exists.
+ * A late-bound handle to the interpreter, which depends on most parts and so is created after them. Do not call it
+ * before the interpreter exists.
  */
 export interface InterpreterLink {
   stateOf: () => PeerState

@@ -1,4 +1,4 @@
-/** What a node needs to run jobs of others, as far as this machine can. */
+/** Assembles the parts that host other peers' jobs, as far as this machine supports them. */
 import { gpuLevels, measureGpus } from '../host/gpu-metrics.ts'
 import { Hosting, type HostingOptions } from '../host/hosting.ts'
 import { hostWork } from '../host/work.ts'

@@ -1,4 +1,4 @@
-/** Makes the interpreter, which runs the protocol on all other parts of a node. */
+/** Creates the interpreter, which connects the protocol's state machine to the other parts of the node. */
 import { isDeadlineForOthers } from '../../../../protocol/patience.ts'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { type PeerRecord, type PeerState, withoutVolatile } from '../../../../protocol/peer.ts'
@@ -17,7 +17,7 @@ import { Waiters } from '../waiters.ts'
 import { assertNever, type TransferEffect } from '../../../network/interpreter/world.ts'
 
 /**
- * @param state the state from which the protocol goes on
+ * @param state the state recovered from the journal
  * @param failure aborting it has the effect of a failed write to the journal
  */
 export function runProtocol(
@@ -34,7 +34,7 @@ export function runProtocol(
   const { machine, history, receipts, hosting } = parts
   /** Callers that wait for a state of a job. */
   const waiters = new Waiters(link.stateOf)
-  /** Rejects if the node cannot go on, for example because its journal cannot be written. */
+  /** Rejects on a fatal error, for example if the journal cannot be written. */
   const failed = Promise.withResolvers<never>()
   failed.promise.catch(() => {})
   const fail = (error: unknown): void => failed.reject(error as Error)
@@ -76,7 +76,7 @@ export function runProtocol(
 
 export type RunningProtocol = ReturnType<typeof runProtocol>
 
-/** Those with whom this node has worked come first, because they are likeliest to be providers. */
+/** Peers with earlier jobs in common come first, because they are the likeliest to be providers. */
 function connectedPeers({ p2p, people }: Pick<Connection, 'p2p'> & { people: PeopleNode }, state: PeerState): PeerId[] {
   const { banned } = people.contacts
   const isNew = (peer: PeerId): number => Number(state.standing.accounts[peer] === undefined)
@@ -84,7 +84,7 @@ function connectedPeers({ p2p, people }: Pick<Connection, 'p2p'> & { people: Peo
   return peers.toSorted((a, b) => isNew(a) - isNew(b))
 }
 
-/** Keeps results for others on a provider, and fetches them to the requester. */
+/** Dispatches transfer effects: a provider stores results, and a requester downloads them. */
 function transfer(effect: TransferEffect, { resultHolder, collector }: Exchange): void {
   switch (effect.type) {
     case 'keepOutputs':

@@ -10,12 +10,15 @@ export interface NodeOverrides {
   /** How often machines that joined with a token check in. */
   checkInMs?: number
   clock?: Clock
-  /** Taken as this machine's abilities, which are not probed then. With anything in its `missing` the node offers nothing. */
+  /** Replaces the probe of the host. If its `missing` is not empty, the node offers nothing. */
   host?: Host | (() => Host)
   /** Runs the work of leases, instead of namespaces, WireGuard and Ray. */
   work?: (context: WorkContext) => WorkRuntime
   settings?: Partial<ProviderSettings>
-  /** Aborting it stops the node as a failed write to its journal does: at once, without ending leases or telling anybody. */
+  /**
+   * Aborting it stops the node as a failed write to its journal does: at once, without ending leases or notifying
+   * peers.
+   */
   failure?: AbortSignal
   machine?: MachineChanges
 }

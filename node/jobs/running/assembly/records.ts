@@ -1,4 +1,4 @@
-/** What a node remembers: jobs and their files, receipts, data sets, and the state of the protocol as it was at its end. */
+/** Opens a node's persistent state: jobs and their files, receipts, datasets and the protocol's journal. */
 import { join } from 'node:path'
 import { Trail } from '../../audit/trail.ts'
 import { type PeerState, withoutVolatile } from '../../../../protocol/peer.ts'
@@ -29,7 +29,7 @@ import { ContactedHosts } from '../../hosted/contacted-hosts.ts'
 const LOOKUP_MS = 5000
 const LOOKUP_LIMIT = 32
 
-/** @returns also the state from which the interpreter goes on */
+/** @returns the stores, and the state recovered from the journal */
 export async function openRecords(
   foundation: Foundation & Pick<OwnSetsOptions, 'keptSource'> & { p2p: Pick<P2p, 'lookup'> },
   changes: MachineChanges | undefined,
@@ -55,7 +55,7 @@ export async function openRecords(
     onWait: (reason) => events.emit({ event: 'submission:waiting', reason })
   })
   cleanup.defer(() => buckets.close())
-  /** Data sets of this node's own jobs. */
+  /** Datasets of this node's own jobs. */
   const ownSets = new OwnSets({
     library,
     models,
@@ -92,7 +92,7 @@ export async function openRecords(
   cleanup.defer(async () => await receipts.close())
   const history = new History(store.history)
   const endedJobs = new EndedJobs({ history, files, receipts, clock, config })
-  // The snapshot of an older version lacks volatile parts that it did not know.
+  // An older version's snapshot lacks the volatile fields that were added since.
   const state = await endedJobs.settle(withoutVolatile(recovered.state), store, machine.applyAll)
   /** Jobs of others that have run here. */
   const hosted = new HostedJobs({

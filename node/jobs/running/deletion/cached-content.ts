@@ -18,7 +18,7 @@ interface Content {
   remove: () => Promise<boolean>
 }
 
-/** Removes the requester's claim, and the content with the last claim. Returns why the content stays, if it does. */
+/** Drops the requester's claim, and deletes the content if no claim is left. Otherwise returns why it is retained. */
 async function release(
   { claims }: DeletionParts,
   { requester }: RequestedJob,
@@ -31,7 +31,7 @@ async function release(
   return isShared ? 'other-requester' : undefined
 }
 
-/** Returns what stays. */
+/** Returns the content that is retained. */
 export async function deleteData(parts: DeletionParts, asked: RequestedJob, claim: JobClaim): Promise<Remaining[]> {
   const { bulk, claims, hosting, interpreter } = parts
   const own = [...new Set([...claim.data, ...claim.kept])]
@@ -39,7 +39,7 @@ export async function deleteData(parts: DeletionParts, asked: RequestedJob, clai
   await bulk.openCache()
   const { cache } = bulk
   const images = await hosting.storedImages()
-  // Versions of a dataset or image share files. The pairs are saved, since a repeat cannot find them any more.
+  // Versions of a dataset or image share files. The pairs are saved, since a retry could no longer find them.
   const found: string[] = []
   for (const digest of own)
     for (const other of [...(await cache.overlapping(digest)), ...(images?.overlapping(digest) ?? [])])
@@ -55,7 +55,7 @@ export async function deleteData(parts: DeletionParts, asked: RequestedJob, clai
       isHere: cache.has(digest) || images?.images.includes(digest) === true,
       isNeeded: isLeased,
       async remove() {
-        // A kept result may be the only copy, so it goes only with the job that made it.
+        // A kept result may be the only copy, so it is deleted only with the job that made it.
         if (cache.isKept(digest) && !claim.kept.includes(digest)) return false
         return (await cache.remove(digest)) && (await images?.removeImage(digest)) !== false
       }
@@ -67,7 +67,7 @@ export async function deleteData(parts: DeletionParts, asked: RequestedJob, clai
   return [...remaining.values()]
 }
 
-/** Returns what stays. */
+/** Returns the environments that are retained. */
 export async function deleteEnvironments(
   parts: DeletionParts,
   asked: RequestedJob,

@@ -1,4 +1,7 @@
-/** Writes claims as leases come and go, and reconstructs them for jobs that ran under a version without claims. */
+/**
+ * Records claims, which say which requester uses which cached content, and reconstructs them for jobs that ran under a
+ * version without claims.
+ */
 import { Feature } from '../../../../protocol/fit/features.ts'
 import type { Digest } from '../../../../protocol/messages/messages.ts'
 import { unerasedLeases } from '../../../../protocol/provider/erase.ts'
@@ -52,7 +55,7 @@ export class ClaimRecorder {
     await Promise.all([event['isCached'] === false && claims.releaseAll(digest), claims.add(row, { data: [digest] })])
   }
 
-  /** Claims on content that was evicted must not keep the copy that this lease is about to bring. */
+  /** Stale claims on evicted content must not block the deletion of the copy that this lease downloads. */
   async #dropStale(row: LeaseRow): Promise<void> {
     const { bulk, claims, interpreter } = this.#parts
     const { table, live } = interpreter.state.provider

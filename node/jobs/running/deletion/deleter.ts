@@ -1,4 +1,4 @@
-/** Deletes a job at its requester's request and signs that it did (protocol/README.md, section 10.4). */
+/** Deletes a job at its requester's request and signs a confirmation (protocol/README.md, section 10.4). */
 import type { Digest, PeerId } from '../../../../protocol/messages/messages.ts'
 import { unerasedLeases, whyNotErasable } from '../../../../protocol/provider/erase.ts'
 import type { RequestedJob } from '../../../../protocol/provider/redact.ts'
@@ -18,14 +18,14 @@ import { ClaimRecorder } from './claim-recorder.ts'
 import { confirmOnDisk, deleteFiles, deleteLogLines, purgeStore } from './job-content.ts'
 import { type DeletionParts, notYet } from './parts.ts'
 
-/** Shorter than the silence after which a client gives up. The deletion goes on, and a repeat finds it done. */
+/** Shorter than the client's idle timeout. The deletion continues, and a retry finds it done. */
 const ANSWER_WITHIN_MS = 10_000
 const SWEEP_EVERY_MS = 60_000
 const SWEPT_AT_ONCE = 16
 const MAX_WAITING_PER_PEER = 16
 const MAX_WAITING = 256
 
-/** Each step can be repeated, so a deletion that a crash interrupts is simply done again. */
+/** Each step is idempotent, so a deletion that a crash interrupts is simply done again. */
 export class Deleter {
   readonly #parts: DeletionParts
   readonly #recorder: ClaimRecorder

@@ -57,7 +57,7 @@ export async function deleteLogLines(parts: DeletionParts, { job, requester }: R
   for (const name of ['node.log', 'node.log.1']) redactFile(join(config.dataDir, name), job)
 }
 
-/** Large folders are deleted in the background, and a power cut could bring back what is not synced. */
+/** Large folders are deleted in the background, and a power cut could undo deletions that are not synced. */
 export async function confirmOnDisk(dataDir: string): Promise<void> {
   const withTrash = [
     workFolder(dataDir),

@@ -1,4 +1,3 @@
-/** What deletion needs of a node. */
 import { TransferError, TransferErrorCode } from '../../../files/transfer/errors.ts'
 import type { Exchange } from '../assembly/exchange.ts'
 import type { Foundation } from '../assembly/foundation.ts'

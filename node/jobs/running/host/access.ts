@@ -1,4 +1,4 @@
-/** Decides who may fetch which files of a job. Only the peer's current state counts, so a revoked lease revokes its files. */
+/** Authorizes access to a job's files from the current protocol state, so revoking a lease also revokes access. */
 import { Feature } from '../../../../protocol/fit/features.ts'
 import { isAtLeast } from '../../../../protocol/fit/nvidia.ts'
 import { isRunning } from '../../../../protocol/provider/lease-phases.ts'
@@ -19,7 +19,7 @@ const JOINS_TRAININGS_SINCE = '0.2'
 
 const WITH_MEMBERS: readonly JobState[] = [JobState.committing, JobState.forming, JobState.running]
 
-/** The rules. Each request is judged by the state that `stateOf` returns at that moment. */
+/** Each request is checked against the state at that moment. */
 export function createAccess(stateOf: () => PeerState): Access {
   const activeJob = (job: JobId, attempt: number) => {
     const found = stateOf().requester.jobs[job]
@@ -51,7 +51,7 @@ export function createAccess(stateOf: () => PeerState): Access {
     mayFollow: (peer, job, attempt) => requesterOf(stateOf(), `${job}/${attempt}`) === peer,
     mayAttach(peer, job, attempt) {
       const lease = stateOf().provider.table.leases[`${job}/${attempt}`]
-      // Before, the GPUs are held or prepared for free. A shell would let their requester use them all the same.
+      // A lease is not billed before it runs, so an earlier shell would give the requester free GPU time.
       return lease?.requester === peer && isRunning(lease.phase)
     }
   }

@@ -6,7 +6,7 @@ import { diskSpace } from '../../../core/disk/disk-space.ts'
 
 /** With less free disk, the machine is not offered: the node needs the rest for its own journal. */
 export const LEAST_DISK_MIB = 256
-/** With less free, the default reserve would end a job at half of the space. */
+/** On a disk with less free space, the default reserve would kill a job that has used only half of it. */
 const SMALL_DISK_MIB = 4096
 
 export interface Disk {
@@ -19,11 +19,11 @@ export interface Disk {
 type Settings = Pick<Config, 'dataDir' | 'leaveFreeGib'>
 
 export class JobDisks {
-  /** One directory for each disk on which the reserve holds. */
+  /** One directory for each disk on which the reserve is enforced. */
   readonly watched: string[] = []
-  /** The same for those that were too small for it at the start. */
+  /** One directory for each disk that was too small for the reserve at startup. */
   readonly unwatched: string[] = []
-  /** The watched one that `offeredMib` last found full. */
+  /** The watched directory that `offeredMib` last found full. */
   full: string | undefined
   readonly #config: Settings
   readonly #read: typeof readDisk
@@ -34,7 +34,7 @@ export class JobDisks {
   }
 
   /**
-   * @param scratch where all jobs have their files. A reserve that the owner has set always holds there
+   * @param scratch where all jobs have their files. A reserve that the owner has set is always enforced there
    * @param others where some jobs write. A small disk among them, like a /tmp in memory, must not stop all jobs
    */
   async find(scratch: string | undefined, others: readonly string[]): Promise<void> {
@@ -51,7 +51,7 @@ export class JobDisks {
     }
   }
 
-  /** The room in the data directory, which has the datasets and images, unless another disk is full. */
+  /** The free space in the data directory, which has the datasets and images, unless another disk is full. */
   async offeredMib(dataDirMib: number): Promise<number> {
     const disks = await Promise.all(this.watched.map((dir) => this.#read(dir)))
     const full = disks.find((disk) => this.#roomMib(disk) < LEAST_DISK_MIB)

@@ -11,7 +11,7 @@ import type { PipSettings } from '../../../lease/environment/packages/pip-settin
 import { type Host, whyNoBuilds } from './host.ts'
 
 const GIB = 2 ** 30
-/** A build changes several files. Its bids are updated once, when nothing has changed for this long. */
+/** Debounces updates to bids, since one build changes several files. */
 const SETTLE_MS = 100
 
 /** The provider's settings that depend on its environments. */
@@ -53,7 +53,7 @@ export async function openEnvironments(config: Config, host: Host, clock: Clock)
     onChange: () => notify()
   })
   await layers.open()
-  // Pip takes half a second to say it, for which no start should wait.
+  // Reading pip's settings takes half a second, so startup does not wait for it.
   if (config.packageIndexes.includes(PYTORCH))
     void isMirrored(settings).then((isIt) => {
       if (isIt) return
@@ -99,7 +99,8 @@ async function isMirrored(settings: () => Promise<PipSettings>): Promise<boolean
  * limits watchers, is left out: environments of other nodes are then noticed after this node's next build.
  */
 function watchFolders(folders: string[], onChange: () => void): { close: () => void } {
-  // A finished environment is renamed into place. Other events, and those of lock files, come from every use of one.
+  // A finished environment is renamed into place. Other events, and those of lock files, occur whenever an environment
+  // is used.
   const onEvent = (event: string, name: string | null): void => {
     if (event === 'rename' && name?.endsWith('.lock') !== true) onChange()
   }

@@ -1,4 +1,4 @@
-/** Passes on how the GPUs are doing: to the node's metrics, and to the history of this machine. */
+/** Feeds GPU samples into the node's metrics and its utilization history. */
 import type { GpuSample } from '../../../lease/gpus/samples.ts'
 import type { GpuLevel, Metrics } from '../../../core/events/metrics.ts'
 import type { GpuLevels } from '../../../core/usage/machine.ts'
@@ -7,7 +7,7 @@ import type { Resources } from '../../../machine/gpu/resources.ts'
 
 const MIB = 2 ** 20
 
-/** A GPU that is not heard of any more leaves the metrics. */
+/** A GPU without a sample is dropped from the metrics. */
 export function measureGpus(gauges: Metrics['gpus'], samples: readonly GpuSample[]): void {
   for (const gauge of Object.values(gauges)) gauge.reset()
   for (const { uuid, utilisationPct, memoryUsedMib, memoryTotalMib, temperatureC, powerW } of samples) {

@@ -1,4 +1,4 @@
-/** Finds out at the start what this machine can run. A node that only requests jobs loads none of the modules for it. */
+/** Probes at startup what this machine can run. A node that only requests jobs does not load the probing modules. */
 import { existsSync } from 'node:fs'
 import { readdir, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -38,17 +38,19 @@ export interface Host {
   streamsMissing?: string
   /** Why no environments can be built here. Absent if they can. */
   attachMissing?: string
-  /** Why programs cannot wait for a file when they open it, so that they start once their data is complete. */
+  /**
+   * Why programs cannot block on files that are still downloading. They then start once their datasets are complete.
+   */
   gateMissing?: string
   /** Why jobs cannot run in container images here. Absent if they can. */
   imagesMissing?: string
-  /** The version of the C library, if packages of Debian can be added to the system files of jobs. */
+  /** The version of the C library, if Debian packages can be added to the system files of jobs. */
   libc?: string
   /** Why jobs get no internet here although the settings allow it. */
   egressMissing?: string
   /** Names of jobs that an earlier run of this node left on the machine, and that were removed. */
   swept: string[]
-  /** Whether that is done. */
+  /** Whether the leftovers of earlier runs have been removed. */
   isSwept?: boolean
 }
 
@@ -139,7 +141,7 @@ export function workFolder(dataDir: string): string {
 export async function sweepLeftovers(levels: Levels, dataDir: string): Promise<string[]> {
   const swept = await levels.sweep()
   const isRoot = (await levels.full()) !== undefined
-  // A node that never had a sandbox has left nothing, whatever the names in `work` are.
+  // Without any sandbox state, the files in `work` are not Swarm's, whatever their names.
   if (!isRoot && !existsSync(join(dataDir, 'host'))) return swept
   const { emptyTrash, removeFolder } = await import('../../../machine/privileged/host/remove-folder.ts')
   const trash = join(dataDir, 'host', 'removed')

@@ -1,6 +1,6 @@
 /**
- * What a node has while it can run jobs of others: a cache of data sets, built environments, a network that is ready, a watch
- * over its GPUs, and the runtime of leases. A node that offers nothing has none of it, and gets it when its machine can and shall offer.
+ * The resources of a provider: dataset cache, built environments, a pre-created job network, GPU monitoring and the
+ * work runtime. They are opened only once the machine is both configured and able to run jobs.
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -30,7 +30,7 @@ import { type HostingChange, hostSettings, type HostSettings } from './settings.
 
 const MIB = 2 ** 20
 
-/** What the work of leases needs of this machine. Nothing is there before it can run any. */
+/** The host's resources that leases use. All are absent until it can run jobs. */
 export interface HostParts {
   /** The Python environments of jobs. */
   layers?: Layers | undefined
@@ -48,9 +48,9 @@ export interface HostingOptions {
   clock: Clock
   bulk: Pick<NodeBlobs, 'openCache'>
   makeWork: (host: Host, parts: HostParts) => WorkRuntime
-  /** Examines the machine once more, as if it had been told to offer itself at the start. */
+  /** Probes the host again, as if offering were enabled. */
   probe: (before: Host) => Promise<Host>
-  /** This node's id, and the units on which jobs run. The watch for the owner's programs needs both. */
+  /** This node's id, and the units on which jobs run. Both are needed to detect the owner's own GPU use. */
   self: PeerId
   leased: () => ReadonlySet<UnitId>
   stateOf: () => PeerState
@@ -58,7 +58,7 @@ export interface HostingOptions {
 }
 
 export class Hosting {
-  /** Also there if the machine no longer runs jobs, so that requesters can remove theirs. */
+  /** Open even if the machine no longer runs jobs, so that requesters can delete their volumes. */
   readonly volumes: VolumeStore
   #options: HostingOptions
   #host: Host
@@ -102,12 +102,12 @@ export class Hosting {
     return this.#host
   }
 
-  /** Runs the work of leases. It is another one after the machine has become able to run any. */
+  /** The work runtime. It is replaced when the machine becomes able to run jobs. */
   get work(): WorkRuntime {
     return this.#work
   }
 
-  /** The disk that unpacked images take, and may take. Undefined if none run here. */
+  /** The size and limit of the image cache. Undefined if this host runs no images. */
   get imageSpace(): { usedBytes: number; maxBytes: number } | undefined {
     const layers = this.#imageLayers
     return layers && { usedBytes: layers.usedBytes, maxBytes: layers.maxBytes }
@@ -138,11 +138,11 @@ export class Hosting {
     return { ...hostSettings(config, this.#host, version), ...(await this.changing()) }
   }
 
-  /** Those of them that can change while it is offered. */
+  /** The settings that can change while the machine is offered. */
   async changing(): Promise<HostingChange> {
     const environments = { ...(await this.#environments?.settings()), ...(await this.#pythonSettings()) }
     environments.reusable?.push(...((await this.#pythons?.reusable()) ?? []))
-    // The GPUs are looked at last, because one that fails while the environments are read must not be offered.
+    // The GPUs are read last, because one that fails while the environments are read must not be offered.
     const { units = this.#host.resources?.units ?? [], withheld = [], testing = [] } = this.#gpus?.settings() ?? {}
     const heldImages = this.#imageLayers?.images ?? []
     return {
@@ -162,7 +162,7 @@ export class Hosting {
     return { versions: { ...hostSettings(config, this.#host, version).versions, pythons }, installedPythons }
   }
 
-  /** Examines the machine again if it could not run jobs, and prepares it if now it can. */
+  /** Probes the machine again if it could not run jobs, and prepares it if now it can. */
   async retry(): Promise<void> {
     if (this.#host.missing.length === 0 && this.#retrying === undefined) return
     this.#retrying ??= this.#retry().finally(() => {
@@ -179,7 +179,7 @@ export class Hosting {
     } else this.#host = host
   }
 
-  /** The machine counts as able to run jobs only when all is there, so that a failure here is tried again. */
+  /** Sets `#host` last, so that `retry` repeats a preparation that has failed. */
   async #prepare(host: Host): Promise<void> {
     const { config, clock, bulk, makeWork } = this.#options
     await bulk.openCache()
@@ -216,7 +216,7 @@ export class Hosting {
     })
   }
 
-  /** Tests the GPUs that have failed their test, and resolves when that is done. */
+  /** Retests the GPUs that have failed their test. */
   async testGpus(): Promise<void> {
     await this.#gpus?.retry()
   }
@@ -226,7 +226,7 @@ export class Hosting {
     return this.#ownUnits.admit(from)
   }
 
-  /** Gives the GPUs another power limit, also those on which jobs run. */
+  /** Changes the power limit of all GPUs, including leased ones. */
   async limitPower(setting: string): Promise<void> {
     await this.#gpus?.limitPower(setting)
     await this.#work.limitPower()
@@ -247,7 +247,7 @@ export class Hosting {
   }
 }
 
-/** Before the first offer, since the other members of a job would not wait for a copy of Python. */
+/** Runs before the machine is offered, since a job's other members would time out while Python is copied. */
 async function prepareVenv({ privileged, environment }: Host): Promise<void> {
   if (privileged?.prepareVenv === undefined || environment === undefined) return
   const { addStartupFiles } = await import('../../../lease/environment/startup-files.ts')
@@ -312,12 +312,12 @@ async function openImageLayers(
   return store
 }
 
-/** What sandboxes for checks are made with, if this machine can make any. */
+/** The options for the sandboxes of GPU tests and benchmarks. Undefined if this machine has no sandbox. */
 function sandboxesOf({ dataDir }: Config, { privileged, environment }: Host): GpuSandboxes | undefined {
   return privileged && environment && { privileged, environment, dir: workFolder(dataDir) }
 }
 
-/** All units, if requesters can measure them: NVIDIA's GPUs, or the processor of a machine without any. */
+/** All units, if requesters can measure them: NVIDIA's GPUs, or the CPU of a machine without any. */
 function measurableUnits({ resources }: Host): MeasuredUnit[] {
   const { units = [], devices = new Map<UnitId, GpuDevice>() } = resources ?? {}
   const measured = units.map(({ unit }): MeasuredUnit => {

@@ -69,7 +69,7 @@ export class Levels {
     this.#isRoot = isRoot
   }
 
-  /** Root's verbs, with which a node relays tunnels even if it runs no jobs. */
+  /** The privileged operations of the full sandbox, with which a node relays tunnels even if it runs no jobs. */
   async full(): Promise<Privileged | undefined> {
     const level = this.#table.find(({ sandbox }) => sandbox === 'full')
     return this.#isRoot && level !== undefined ? await this.#open(level) : undefined
@@ -99,7 +99,7 @@ export class Levels {
     for (const level of this.#table) {
       const { sandbox, device } = level
       if (setting !== 'auto' && (setting !== sandbox || device !== undefined)) continue
-      // Root cannot use them, and gains more from the advice for the full sandbox.
+      // Root cannot use this level, and is better served by the advice for the full sandbox.
       if (setting === 'auto' && sandbox === 'userns' && this.#isRoot) continue
       if (sandbox === 'full' && !this.#isRoot) {
         if (device === undefined) rejected.push({ sandbox, missing: [NO_ROOT] })
@@ -134,7 +134,7 @@ export class Levels {
     this.#made.delete(level)
   }
 
-  /** Each level has records of its own, which only it can undo. */
+  /** Each level has its own state directory, since only it can clean up its resources. */
   #stateDir({ sandbox }: Level): string {
     return sandbox === 'full' ? this.#options.stateDir : join(this.#options.stateDir, sandbox)
   }

@@ -1,4 +1,4 @@
-/** Says which of the limits that an owner has set do not hold in this machine's sandbox. */
+/** Warns about the owner's limits that this machine's sandbox cannot enforce. */
 import type { Config } from '../../../core/config/index.ts'
 import type { Isolation } from '../../../machine/privileged/isolation.ts'
 

@@ -9,7 +9,7 @@ import type { Config } from '../../../core/config/index.ts'
 import type { Identity } from '../../../network/p2p/identity.ts'
 import { maxResultBytes } from '../../../files/result-limit.ts'
 
-/** What tests and the testnet set otherwise. */
+/** Overrides for tests and the testnet. */
 export type MachineChanges = Pick<PeerMachineOptions, 'ranker' | 'terms' | 'edition'>
 
 export function createMachine(
@@ -35,7 +35,7 @@ export function createMachine(
 
 type OwnTerms = Pick<Config, 'phaseTimeoutMs' | 'orphanMs' | 'retentionMs'>
 
-/** The terms that the settings ask for, as far as providers grant them. With more, each of them would refuse the Commit. */
+/** The configured terms, clamped to the protocol's bounds. Providers would refuse a Commit that exceeds them. */
 export function termsOf(config: OwnTerms): OwnTerms {
   const granted = (name: keyof OwnTerms): number => Math.min(config[name], TERMS_BOUNDS[name][1])
   return {

@@ -16,7 +16,7 @@ import type { Environments } from './environments.ts'
 
 /** Below the 30 minutes for which a job waits, so that its requester learns the reason. */
 const LIMIT_MS = 25 * 60_000
-/** A requester whose attempt failed comes back well within this time. */
+/** How long an installation continues without a waiting job. A requester retries well within this time. */
 const LINGER_MS = 60_000
 /** For this long a version is not offered after its installation has failed. */
 const RETRY_MS = 10 * 60_000
@@ -24,14 +24,14 @@ const RETRY_MS = 10 * 60_000
 const NEEDED_BYTES = 1.5e9
 
 export interface PythonsOptions {
-  /** The environment for jobs that ask for no version. The others lie beside it. */
+  /** The environment for jobs that ask for no version. The others are in sibling directories. */
   own: PythonEnvironment
   /** Whether versions that are not here may be installed. */
   installs: boolean
   condaMirror: string | undefined
   /** Opens the environments of jobs for a Python. Undefined if this host builds none. */
   openEnvironments: (environment: PythonEnvironment) => Promise<Environments | undefined>
-  /** Called when `settings` has another answer. */
+  /** Called when the result of `settings` changes. */
   onChange: () => void
   /** For tests. */
   ensure?: typeof ensureEnvironment
@@ -47,7 +47,7 @@ export class Pythons implements PythonSource {
   readonly #others: readonly string[]
   readonly #installed = new Map<string, Installed>()
   readonly #failed = new Map<string, { reason: string; retry: NodeJS.Timeout }>()
-  /** What each installation is doing. */
+  /** The progress line of each installation. */
   readonly #doing = new Map<string, string>()
   readonly #installing = new SharedWork<Installed>(LINGER_MS)
   readonly #closing = new AbortController()

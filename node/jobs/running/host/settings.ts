@@ -68,7 +68,7 @@ export function hostSettings(
       forgets: true,
       features: [
         Feature.dev,
-        // mpirun starts the same paths on every member.
+        // mpirun needs the same paths on every member, which the process sandbox does not give.
         ...(isolation.sandbox === 'process' ? [] : [Feature.mpi]),
         ...(packs ? [Feature.packing] : []),
         Feature.slurm,
@@ -84,7 +84,7 @@ export function hostSettings(
       dataFiles: host.gateMissing === undefined ? DataFiles.waits : DataFiles.whole,
       ...(config.modelHub === NO_HUB ? {} : { hub: true }),
       ...(host.imagesMissing === undefined ? { images: true } : {}),
-      // They lie where the layers of images do.
+      // Debian packages are stored and mounted like image layers.
       ...(canMount(host) && host.libc !== undefined ? { libc: host.libc } : {}),
       // pip alone cannot make a lock for other machines.
       ...(environment !== undefined && whyNoUv(environment) === undefined ? { mixedArch: true } : {})
@@ -107,7 +107,7 @@ function driverVersions(resources: Host['resources']): Pick<Versions, 'driver' |
   return given({ driver: driver || undefined, cuda: cudaVersion || undefined })
 }
 
-/** Room for the data sets or the image of a job. What their cache holds counts as free, because it can be dropped. */
+/** Space for the datasets or the image of a job. What their cache holds counts as free, because it can be evicted. */
 export function cacheRoomMib(
   diskMib: number,
   { usedBytes, maxBytes }: { usedBytes: number; maxBytes: number }

@@ -107,8 +107,8 @@ export function hostWork(context: WorkContext): WorkRuntime {
 }
 
 /**
- * For a host that offers nothing and so gets no work. The journal may still hold leases of an earlier run of this node. What
- * ran for them was removed at the start, so each request to stop one is confirmed at once.
+ * The runtime of a host that offers nothing. The journal may still have leases from an earlier run. Their processes
+ * were removed at startup, so each stop is confirmed at once.
  */
 function idleWork({ report }: WorkContext): WorkRuntime {
   return {

@@ -1,4 +1,4 @@
-/** The buckets of a job: checked when it is submitted, and written again on request. */
+/** Checks a job's buckets at submission, and uploads its result again on request. */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { refused } from '../../../files/buckets/errors.ts'
@@ -8,7 +8,7 @@ import type { ResultUpload } from '../../../files/transfer/job-files.ts'
 import type { JobResult, JobSubmission } from '../../job.ts'
 import type { NodeParts } from '../parts.ts'
 
-/** Fixes the servers of a job's URLs, and checks that its results can be written. @throws BucketError */
+/** Resolves the endpoints of a job's URLs, and checks that its results can be written. @throws BucketError */
 export async function withBuckets(
   asked: JobSubmission,
   { buckets }: Pick<NodeParts, 'buckets'>

@@ -1,4 +1,4 @@
-/** A job with a conda environment first asks for providers that install it, and then for its wheels. */
+/** A job with a conda environment first asks for providers that install it, and falls back to wheels. */
 import { Feature } from '../../../../protocol/fit/features.ts'
 import type { Demands } from '../../../../protocol/job-spec.ts'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'

@@ -87,7 +87,7 @@ export class DatasetGuard implements DatasetRules {
       await this.#add(job, [use])
       const { phase = JobPhase.ended, startedAt } = node.jobs().find((view) => view.job === job) ?? {}
       if (phase === JobPhase.ended || phase === JobPhase.finishing || this.#meets(job, use)) continue
-      // Only its user may discard the work of a program. Workers and replicas are replaced, and lose nothing.
+      // Only the user may stop a running program. Workers and replicas are restarted elsewhere without losing work.
       const isStopped = startedAt === undefined || record?.origin?.isReplica === true
       // Fails if the job ends by itself at this moment.
       if (isStopped) await node.stop(job).catch(() => {})
@@ -99,7 +99,7 @@ export class DatasetGuard implements DatasetRules {
     return wider
   }
 
-  /** Not only its current providers count: after a loss, a job moves on with its checkpoints. */
+  /** Checks the job's whole audience, since after a loss its checkpoints move to another provider. */
   #meets(job: JobId, { only = ANYONE }: DatasetUse): boolean {
     const { parts, node } = this.#options
     const { contacts } = parts.people

@@ -1,4 +1,4 @@
-/** What a job asks of its providers, with its packages. */
+/** Derives a job's requirements and their fallbacks, including its packages. */
 import { createHmac } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -42,7 +42,7 @@ interface PackedRequirements {
   blob: Blob
   /** The package indexes that the file chooses. */
   indexes: IndexNeeds
-  /** What the packages say about CUDA. */
+  /** The CUDA requirements that the packages imply. */
   cuda: CudaNeed | undefined
   /** The version of Ray that the file asks for, or ''. */
   ray: string
@@ -50,15 +50,15 @@ interface PackedRequirements {
   sketch?: string | undefined
 }
 
-/** Packages that a job may have, and the Python for which they are made. */
+/** One candidate environment: packages and their Python version. */
 export interface Wish {
   packed?: PackedRequirements | undefined
   python?: string
 }
 
 /**
- * What a job may have, the best first. The last is what it needs in any case.
- * @param secret of this node, with which nobody else can read or make the sketch of the packages
+ * The job's candidate environments, in order of preference. The last is its minimum requirement.
+ * @param secret keys the package sketch, so that other peers can neither read nor forge it
  * @throws LayerError requirements, with the file or the line
  */
 export async function packWishes(
@@ -96,7 +96,7 @@ async function packRequirements(
   const { text, indexes } = takeIndexes(given)
   const requirements = parseRequirements(text)
   const { ray, supplied, needsBuilds = false } = wishIn(text) ?? {}
-  // A provider reports if its Ray is not the project's, also if there is nothing to install.
+  // Keep the file even if it installs nothing, so that a provider can report a mismatch with the project's Ray.
   if (requirements.every(({ isConstraint }) => isConstraint === true) && (ray ?? supplied) === undefined)
     return undefined
   await writeFile(file, text, { mode: 0o600 })
@@ -117,7 +117,7 @@ export interface PackedParts {
   archiveSketch?: string | undefined
   data: readonly JobData[]
   image: PinnedImage | undefined
-  /** Packages of Debian that are added to the providers' systems. */
+  /** Debian packages that are added to the providers' systems. */
   packages?: PinnedPackages | undefined
   wishes: readonly [Wish, ...Wish[]]
 }
@@ -137,7 +137,7 @@ function withUrls(needs: JobSubmission['needs'], data: readonly JobData[]): JobS
   return data.some(({ root }) => isUrl(root)) ? withFeature(needs, Feature.urls) : needs
 }
 
-/** What the job asks for with each of its wishes. */
+/** The job's requirements for each candidate environment. */
 export function demandsOf(
   submission: JobSubmission,
   { archive, archiveSketch, data, image, packages, wishes }: PackedParts,

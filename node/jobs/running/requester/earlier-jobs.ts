@@ -1,4 +1,4 @@
-/** Jobs that another one waits for, or whose results it reads as a data set: `--data prep=job:prepare`. */
+/** Jobs that another one waits for, or whose results it reads as a dataset: `--data prep=job:prepare`. */
 import { readdir } from 'node:fs/promises'
 import { basename } from 'node:path'
 import { EndCause, type JobId } from '../../../../protocol/messages/messages.ts'
@@ -26,7 +26,7 @@ export interface EarlierJobsOptions {
   isDeletionPending?: (job: JobId) => boolean
 }
 
-/** One sentence for each thing that these data sets lack of the results that they are made of. */
+/** Warnings about what is missing from datasets that come from earlier results. */
 export async function leftOutOfResults(data: readonly RequestedData[] = []): Promise<string[]> {
   const notes: string[] = []
   for (const { name, path, from, isResult, kept } of data) {
@@ -53,7 +53,7 @@ export class EarlierJobs {
     return (await this.#options.listJobs({ ...query, plans: false, limit: 1 })).jobs[0]?.job
   }
 
-  /** Waits for the jobs that have to end well before this one, and finds their results. @throws NodeError, DataError */
+  /** Waits for the jobs that have to succeed before this one, and finds their results. @throws NodeError, DataError */
   async before(submission: JobSubmission, signal?: AbortSignal): Promise<JobSubmission> {
     if (submission.dryRun !== true) for (const word of submission.after ?? []) await this.#untilUploaded(word, signal)
     const data: RequestedData[] = []

@@ -1,4 +1,6 @@
-/** Everything that is known of a job: this node's events, and what each member answers about its steps and its data sets. */
+/**
+ * Builds a job's event history from this node's log, and from the spans and download progress that its members report.
+ */
 import type { JobId, PeerId } from '../../../../protocol/messages/messages.ts'
 import { given } from '../../../core/given.ts'
 import type { EventLog, LogEvent } from '../../../core/events/events.ts'
@@ -16,17 +18,14 @@ const MEMBERS_TIMEOUT_MS = 2_000
 
 type StoryParts = Pick<NodeParts, 'events' | 'client' | 'config' | 'receipts' | 'paths' | 'usage'>
 
-/** A job as people see it, and what is stored of its files. `isPast`: only the history knows it. */
+/** A job's view and stored record. `isPast` is set if it has left the state and exists only in the history. */
 export interface FoundJob {
   view: JobView
   record: JobRecord | undefined
   isPast: boolean
 }
 
-/**
- * Collects the story of a job. A member that does not answer in time has no part in it. Members of a job that ended long
- * ago have forgotten it, so they are not asked.
- */
+/** Members that time out are omitted. Those of a past job have forgotten it, and are not asked. */
 export async function jobEventHistory({ view, record, isPast }: FoundJob, parts: StoryParts): Promise<JobEventHistory> {
   const { events, receipts, paths } = parts
   const history = await events.history(view.job)
@@ -64,7 +63,7 @@ async function allSpans(
     .map(({ step, node, startAt, ms }) => ({ step, node, startMs: startAt - view.submittedAt, ms }))
 }
 
-/** What members answer. One that does not answer in time has told nothing. */
+/** Queries all members. One that fails or times out yields an empty list. */
 async function ask<T>(
   members: readonly JobMember[],
   fetch: (peer: PeerId, job: JobId, attempt: number, signal: AbortSignal) => Promise<T[]>,
@@ -89,7 +88,7 @@ function spansIn(events: LogEvent[], attempt?: number): StepSpan[] {
   })
 }
 
-/** How much of each data set each member has. Empty for a job without data sets. */
+/** How much of each dataset each member has. Empty for a job without datasets. */
 async function dataProgress(
   view: JobView,
   asked: readonly JobMember[],
@@ -116,7 +115,7 @@ function committedMembers({ members }: JobView): JobMember[] {
 
 /**
  * How the members of a job's attempts reached each other, from the events that recorded it.
- * @param latest what the members of the running attempt say now
+ * @param latest the current paths of the running attempt
  */
 export function jobNetwork(events: readonly LogEvent[], latest: JobNetwork['paths'] = []): JobNetwork {
   const paths = new Map<string, JobNetwork['paths'][number]>()

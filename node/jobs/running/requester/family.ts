@@ -1,8 +1,8 @@
-/** Names what a job runs, so that its speed can be compared with that of earlier runs. */
+/** Derives a job's family, an ID for its program, so that its speed can be compared with earlier runs. */
 import { hash } from 'node:crypto'
 import type { Digest, PeerId } from '../../../../protocol/messages/messages.ts'
 
-/** How much of a digest is enough. Offers have to be small. */
+/** The digest is truncated to keep offers small. */
 const DIGITS = 16
 
 /** Programs that run another one. */
@@ -15,8 +15,8 @@ export interface Program {
 }
 
 /**
- * The program's words up to its script or first option, together with the packages that it needs: other options are other runs of the
- * same program. Without packages, `python main.py` could be anybody's, so it is compared with this requester's runs alone.
+ * Hashes the command up to its script or first option, with its requirements, so that runs with other options share a
+ * family. Without requirements, `python main.py` could be any program, so the family is scoped to this requester.
  */
 export function familyOf({ command, requirements }: Program, self: PeerId): string {
   const words = command.map((word) => word.replace(/^.*\//, ''))

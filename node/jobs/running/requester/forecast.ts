@@ -1,4 +1,4 @@
-/** What this node expects of a run before anybody has bid for it. Earlier runs of the program tell. */
+/** Estimates a job's start and run time from earlier runs, before there are any bids. */
 import { transferMs } from '../../../../protocol/market/ranker.ts'
 import { expectedRun, type RunTime } from '../../../../protocol/market/run-time.ts'
 import { learnSpeeds, type SeenRun } from '../../../../protocol/market/speeds.ts'
@@ -8,10 +8,10 @@ import type { Forecast, IntendedRun, JobView } from '../../job.ts'
 import { familyOf } from './family.ts'
 import { given } from '../../../core/given.ts'
 
-/** So many of the newest starts count. */
+/** The number of recent starts that the estimate uses. */
 const STARTS = 15
 
-/** @param jobs the newest first @param runs what they have shown of their providers' speed */
+/** @param jobs the newest first @param runs the speeds measured in them */
 export function forecastOf(
   intended: IntendedRun,
   jobs: readonly Pick<JobView, 'job' | 'command' | 'submittedAt' | 'startedAt'>[],
@@ -20,12 +20,12 @@ export function forecastOf(
   const program = programOf(intended.command)
   const same = jobs.filter(({ command }) => programOf(command) === program)
   const run = runOf(intended, same.map(({ job }) => runs.get(job)?.family).find(Boolean), [...runs.values()])
-  // Earlier runs of the same program had to send about the same, and may have had packages built.
+  // Prefer runs of the same program: their uploads and package builds are similar.
   const startMs = usualStart(same) ?? addTo(usualStart(jobs), transferMs(intended.bytes, ASSUMED_BYTES_PER_SECOND))
   return given({ run, startMs })
 }
 
-/** Runs of one family do the same work. It also depends on packages, which nobody has looked for yet. */
+/** The family comes from an earlier run, because it depends on packages that have not been detected yet. */
 function runOf({ gpu, gpus, nodes }: IntendedRun, family: string | undefined, runs: SeenRun[]): RunTime | undefined {
   if (family === undefined) return undefined
   const each = { models: [], minMemoryGb: 0, maxMemoryGb: 0, count: gpus }
@@ -36,7 +36,7 @@ function programOf(command: readonly string[]): string {
   return familyOf({ command, requirements: '' }, '')
 }
 
-/** The middle one: some jobs had to wait for a free machine. */
+/** The median, since some jobs were queued. */
 function usualStart(jobs: readonly Pick<JobView, 'submittedAt' | 'startedAt'>[]): number | undefined {
   const starts = jobs.flatMap(({ submittedAt, startedAt }) => (startedAt === undefined ? [] : startedAt - submittedAt))
   const newest = starts.slice(0, STARTS).sort((a, b) => a - b)

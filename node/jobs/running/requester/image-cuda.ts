@@ -1,4 +1,4 @@
-/** Which NVIDIA drivers and GPUs can run a container image, by what the image says of itself. */
+/** Which NVIDIA drivers and GPUs can run a container image, according to its metadata. */
 import { isAmdClass } from '../../../../protocol/fit/gpu-models.ts'
 import { isAtLeast } from '../../../../protocol/fit/nvidia.ts'
 import type { GpuRequest } from '../../../../protocol/messages/messages.ts'
@@ -27,7 +27,8 @@ export function withImageCuda(gpus: GpuRequest, image: Image): { gpus: GpuReques
   const declared = /\bcuda>=(\d{1,3}\.\d{1,3})\b/.exec(required)?.[1] ?? ''
   const built = builtFor(image) ?? declared
   if (built === '' || isAmd || gpus.minCuda === '0') return { gpus }
-  // Programs also run with an earlier driver of the same major version, unless the image says otherwise. NGC's all say 9.0.
+  // Programs also run with an earlier driver of the same major version, unless the image requires more. NGC's images
+  // all declare 9.0.
   const major = `${Number.parseInt(built, 10)}.0`
   const minCuda = isAtLeast(declared, major) ? declared : major
   const added = {
@@ -57,7 +58,10 @@ function compatDrivers(image: Image, required: string, built: string): string | 
   return NGC_DRIVERS.find(([cuda]) => isAtLeast(built, cuda))?.[1] || undefined
 }
 
-/** For which GPUs the image has code. Images that are based on PyTorch's may have replaced its build of torch. */
+/**
+ * The compute capabilities that the image was compiled for. Images that are based on PyTorch's may have replaced its
+ * build of torch.
+ */
 function codeOf({ name }: Image, built: string): Pick<GpuRequest, 'codeFrom' | 'codeBelow'> {
   const torch = /^docker\.io\/pytorch\/pytorch:(\d+\.\d+\.\d+)-/.exec(name)?.[1]
   const known = torch === undefined ? { name: 'cuda-toolkit', version: built } : { name: 'torch', version: torch }

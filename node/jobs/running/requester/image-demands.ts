@@ -1,4 +1,4 @@
-/** What a job asks of its providers because of its container image, or of packages for their own systems. */
+/** The requirements that follow from a job's container image or Debian packages. */
 import { basename } from 'node:path'
 import type { ImageNeed } from '../../../../protocol/messages/messages.ts'
 import { ImageError, ImageErrorCode } from '../../../files/images/errors.ts'
@@ -17,7 +17,7 @@ export function packagesNeed({ list, diskBytes }: Pick<PinnedPackages, 'list' | 
   return { list: list.digest, sizeBytes: list.sizeBytes, diskBytes, host: '', arch, libc }
 }
 
-/** @throws ImageError for a job with packages beside an image */
+/** @throws ImageError if a job has both an image and Debian packages */
 export function refuseBoth({ image, apt }: { image?: string | undefined; apt?: string | undefined }): void {
   if (image !== undefined && apt !== undefined)
     throw new ImageError(
@@ -29,7 +29,7 @@ export function refuseBoth({ image, apt }: { image?: string | undefined; apt?: s
 /** Names by which images of Alpine are known: `alpine:3.20`, `python:3.12-alpine`. */
 const ALPINE = /(\/library\/alpine|:([\w.-]*-)?alpine[\d.]*)(?=[:@-]|$)/
 
-/** Alpine has another C library than NVIDIA's. @throws ImageError */
+/** Alpine uses musl, and NVIDIA's libraries need glibc. @throws ImageError */
 export function refuseWithGpus({ name }: Pick<PinnedImage, 'name'>): void {
   if (!ALPINE.test(name)) return
   throw new ImageError(

@@ -1,4 +1,4 @@
-/** Finds the named datasets that a job carries or derives from. Every job passes here, whoever submits it. */
+/** Finds the named datasets that a job uploads or derives from. Every submission is checked here. */
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { isAbsolute, join } from 'node:path'
@@ -17,10 +17,10 @@ import { dataFlows, derivedFrom, downloadsOf } from '../../audit/named-later.ts'
 import type { JobSubmission } from '../../job.ts'
 import type { NodeParts } from '../parts.ts'
 
-/** What a job takes to its providers. */
+/** The inputs that a job sends to its providers. */
 export interface Carried {
   origin?: JobOrigin | undefined
-  /** Those that are known already. */
+  /** Datasets that are known already. */
   datasets?: readonly DatasetUse[] | undefined
   data?: ReadonlyArray<{ root: string }> | undefined
   /** `name` ends with the image's digest. */
@@ -54,12 +54,12 @@ export class Lineage {
     })
   }
 
-  /** Looks at a submitted job again, because datasets have been named since. */
+  /** Rechecks a submitted job against datasets that have been named since. */
   async datasetsOfJob(record: JobRecord): Promise<DatasetUse[]> {
     return await this.datasetsOf(record, this.#archiveOf(record))
   }
 
-  /** Stores where the results of a job will lie. */
+  /** Records the paths of a job's results, so that jobs that read them inherit its datasets. */
   async track({ job, output, origin, image, datasets = [] }: JobRecord): Promise<void> {
     const names = datasets.map(({ name }) => name)
     for (const path of origin?.results ?? []) await this.#places.add(await realPathOf(path), { names, writer: job })
@@ -150,12 +150,12 @@ export class Lineage {
   }
 }
 
-/** The origin that its workload has given a job, with what the submission itself shows. */
+/** Merges the origin that a workload has set with the paths in the submission. */
 export async function originOf(
   { origin: known = {}, source, packages }: Pick<JobSubmission, 'origin' | 'source' | 'packages'>,
   data: NonNullable<Carried['data']>
 ): Promise<JobOrigin> {
-  // A link may lead elsewhere by the time that a dataset is named.
+  // Resolve symlinks now: their targets may change before a dataset is named.
   const roots = data.map(({ root }) => root).filter(isPlace)
   const targets = (await Promise.all(roots.map(realPathOf))).filter((path) => !roots.includes(path))
   targets.push(...takeSendLines(packages?.text).sent.flatMap(({ copyOf }) => copyOf ?? []))

@@ -1,4 +1,4 @@
-/** Reads the log of a job: one that still grows, or one of long ago. */
+/** Reads the log of a running or past job. */
 import { existsSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -19,7 +19,7 @@ export async function* readLog(
   options: LogOptions
 ): AsyncGenerator<LogChunk> {
   if (found.record?.hasLogMarks !== true || options.marks === true) return yield* readStored(found, files, options)
-  // Offsets do not count marks, so only reading from the beginning finds one.
+  // Offsets exclude the stream marks, so seeking has to scan from the start.
   const stored = async function* (): AsyncGenerator<Uint8Array> {
     for await (const { bytes } of readStored(found, files, { ...options, offset: 0 })) yield bytes
   }
@@ -48,7 +48,7 @@ async function* readStored(
   }
 }
 
-/** @throws NodeError logGone if its place was needed for newer logs */
+/** @throws NodeError logGone if it was deleted to make room for newer logs */
 function oldLog({ view: { job, output }, record }: FoundJob, files: Pick<JobFiles, 'logFile'>): string {
   const file = files.logFile(job)
   if (existsSync(file)) return file

@@ -6,7 +6,6 @@ import { type DashboardTunnel, JobPhase, type JobView } from '../../job.ts'
 import type { JobFiles } from '../../../files/transfer/job-files.ts'
 import { explainRefusal, type JobPorts } from './ports.ts'
 
-/** The port of JupyterLab inside its job. */
 export const NOTEBOOK_PORT = 8888
 /** The variable with the token that JupyterLab asks for. It is deleted when the job ends. */
 export const NOTEBOOK_TOKEN = 'SWARM_NOTEBOOK_TOKEN'
@@ -16,7 +15,7 @@ const START_MS = 180_000
 const WITH_SETUP_MS = 3_600_000
 
 /**
- * The token goes with each request from here, so no browser and no address has it.
+ * The node adds the token to each request, so it never appears in a browser or URL.
  * @throws NodeError jobNotRunning, noPort
  */
 export async function openNotebook(
@@ -47,7 +46,9 @@ async function retryWhileStarting(connect: () => Promise<Duplex>, withinMs: numb
   }
 }
 
-/** JupyterLab does not listen yet, or its provider is silent. If that one is lost, the job starts again elsewhere. */
+/**
+ * Whether to retry: JupyterLab is not listening yet, or its provider is unreachable and the job may restart elsewhere.
+ */
 function mayPass(error: unknown): boolean {
   if (!(error instanceof NodeError) || error.code !== NodeErrorCode.noPort || error.cause === undefined) return false
   return explainRefusal(error.cause, '') === undefined

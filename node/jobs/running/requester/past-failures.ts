@@ -5,7 +5,7 @@ import { lastFailure } from '../../../../protocol/requester/losses.ts'
 import type { SwarmNode } from '../../node.ts'
 import type { NodeParts } from '../parts.ts'
 
-/** The state forgets ended jobs, and the history has them. */
+/** Reads the history, since ended jobs leave the state. */
 export async function reportPastFailures(parts: NodeParts, node: Pick<SwarmNode, 'listJobs'>): Promise<void> {
   const { interpreter, clock } = parts
   const sinceAt = clock.wallMs() - REMEMBERED_MS

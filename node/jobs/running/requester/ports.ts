@@ -20,7 +20,7 @@ import { byRank } from '../../../../protocol/messages/roster.ts'
 /** How long a connection waits for a job that is starting again, or for a provider that cannot be reached. */
 const WAIT_MS = 20_000
 const RETRY_MS = 500
-/** So many ports are remembered as told. After that, some are told again. */
+/** Bounds the set of logged ports. When it is full it is cleared, so some ports are logged again. */
 const MAX_TOLD = 1000
 
 /** What `JobPorts` needs of the node. */
@@ -74,7 +74,9 @@ export class JobPorts {
   }
 }
 
-/** The member with this rank, or the lead. Ranks are places in the signed list, which this one has too. */
+/**
+ * The member with this rank, or the lead. The view lists members in the order of the Commit, which defines the ranks.
+ */
 export function memberAt({ job, phase, members }: JobView, rank: number | undefined): JobMember {
   if (phase !== JobPhase.running) {
     const next = phase === JobPhase.ended ? `: download its files with \`swarm job result ${job}\`` : ''
@@ -91,7 +93,7 @@ export function memberAt({ job, phase, members }: JobView, rank: number | undefi
   return member
 }
 
-/** What to tell the caller. Undefined if another try may help. */
+/** The error for the caller, or undefined if a retry may help. */
 function explain(error: unknown, port: number, { name }: JobMember): NodeError | undefined {
   const isSilent = error instanceof TransferError && error.code === TransferErrorCode.gone
   const reason = isSilent
@@ -105,7 +107,7 @@ function unreachable(error: unknown, { name }: JobMember): NodeError {
   return new NodeError(NodeErrorCode.noPort, message, { cause: error })
 }
 
-/** See `SwarmNode.attach`. Each attachment is two events of the job. */
+/** See `SwarmNode.attach`. Logs one event on open and one on close. */
 export async function attachTo(
   view: JobView,
   { program, rank, signal = new AbortController().signal }: AttachTarget,
@@ -134,7 +136,7 @@ function whyNotAttached(error: unknown, job: string, name: string): string {
     : `no connection to job ${job} on ${name}: ${message}`
 }
 
-/** A sentence for refusals that another try does not change. Undefined for everything else. */
+/** The message for a permanent refusal, or undefined for any other error. */
 export function explainRefusal(error: unknown, provider: string): string | undefined {
   if (!(error instanceof TransferError)) return undefined
   switch (error.code) {

@@ -54,7 +54,7 @@ export async function findProviders(
   }
 }
 
-/** What this node's own jobs have shown of providers. */
+/** Statistics on providers from this node's own jobs. */
 async function seenProviders(
   { receipts, interpreter }: NodeParts,
   pastRuns: PastRuns

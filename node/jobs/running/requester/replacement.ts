@@ -1,4 +1,4 @@
-/** `swarm job replace`: another provider takes the place of one of a running job. */
+/** `swarm job replace`: replaces one provider of a running job. */
 import { advertMismatch } from '../../../../protocol/fit/advert.ts'
 import type { Contacts } from '../../../../protocol/contacts.ts'
 import { NO_REQUIREMENTS, type PeerId } from '../../../../protocol/messages/messages.ts'
@@ -39,7 +39,7 @@ export async function memberToReplace(
     )
   // DHT servers see the query, and must not learn what a restricted job needs.
   const { providers } = await search(spec.only === undefined ? spec.needs : NO_REQUIREMENTS, SEARCH_LIMIT)
-  // A pool may be full, and starts no provider for a job that can go on without it.
+  // A pool may be full, and starts no provider for a job that can continue without it.
   const usable = providers.filter(
     ({ peer, advert, pool }) =>
       pool === undefined && isInAudience(contacts, spec.only, peer) && advertMismatch(spec.needs, advert) === undefined

@@ -31,15 +31,15 @@ import { Lineage } from './lineage.ts'
 import { rulesOf } from '../../../../protocol/requester/state.ts'
 import { uploadAgain, withBuckets } from './buckets.ts'
 
-/** How far a job is. `JobPhase` has the phases in their order, except for that of jobs without a provider. */
+/** Orders phases by progress. `JobPhase` lists them in order, except for `waiting`. */
 function placeOf(phase: Job.JobPhase): number {
   return phase === Job.JobPhase.waiting ? -1 : Object.values(Job.JobPhase).indexOf(phase)
 }
 
-/** A program that has not run among so many jobs counts as new. */
+/** The number of recent jobs that a forecast searches for earlier runs. */
 const JOBS_COMPARED = 500
 
-/** Carries out what `SwarmNode` promises about jobs. `RunningNode` adds the rest. */
+/** Implements the job methods of `SwarmNode`. `RunningNode` adds the rest. */
 export class RequesterSide {
   readonly datasetRules: DatasetRules
   protected readonly parts: NodeParts
@@ -72,10 +72,10 @@ export class RequesterSide {
     return this.parts.interpreter.state
   }
 
-  /** @param signal aborts when the caller has left. The job is stopped then, because nobody learned its id. */
+  /** @param signal aborts when the caller disconnects. The job is stopped then, because nobody learned its id. */
   async submit(asked: Job.JobSubmission, signal?: AbortSignal): Promise<Job.SubmittedJob> {
     this.parts.stopping.signal.throwIfAborted()
-    // A wrong rule fails before the wait for earlier jobs.
+    // Reject an invalid rule before waiting for earlier jobs.
     this.#rulesOf(asked)
     const submission = await this.#earlier.before(await withBuckets(asked, this.parts), signal)
     const { interpreter, files, clock, p2p } = this.parts
@@ -89,7 +89,7 @@ export class RequesterSide {
     const packing = { ...this.parts, self: p2p.self, secret, config: { maxArchiveMib }, rulesOf: this.#rulesOf }
     const { job, trace, spec, ...packed } = await packJob(submission, { ...packing, lineage: this.#lineage }, signal)
     Object.assign(spec, await this.parts.ownVolumes.additionsTo(spec))
-    // The search for providers to measure shows the job's requirements to DHT servers.
+    // Skipped for restricted jobs: the lookup would reveal their requirements to DHT servers.
     if (spec.only === undefined) await this.parts.measured.beforeJob(submission.needs, signal)
     await reportPastFailures(this.parts, this)
     if (spec.needs.nodes > 1) interpreter.report({ type: 'pastLinks', links: this.parts.links.all(clock.wallMs()) })
@@ -100,7 +100,7 @@ export class RequesterSide {
       await files.remove(job)
       signal.throwIfAborted()
     }
-    // A rule that was added in the meantime has not seen this job, and the job has not seen the rule.
+    // The dataset rules changed during packing and have not been applied to this job, so start over.
     if (files.get(job)?.origin?.checkedWith !== this.parts.library.version) {
       await files.remove(job)
       return await this.submit(asked, signal)
@@ -255,7 +255,7 @@ export class RequesterSide {
       const view = this.job(job)
       return placeOf(view.phase) >= placeOf(until) ? view : undefined
     }, signal)
-    // The caller learns only what is on disk, and finds the events that belong to it in the log.
+    // Return only once the state is durable and its events are in the log.
     await this.parts.interpreter.written()
     return reached
   }

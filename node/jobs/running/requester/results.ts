@@ -1,4 +1,4 @@
-/** The result of an ended job: which outputs came back, and where they are. */
+/** The result of an ended job: which outputs were downloaded, and where they are. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { EndCause, type JobId, type Outcome } from '../../../../protocol/messages/messages.ts'
@@ -40,7 +40,7 @@ export async function jobResult(
   return { job, outcome, output: elsewhere ?? output, log, providers: [...providers, ...lost] }
 }
 
-/** Whether a job that has succeeded brought back all that its program wrote. */
+/** Whether all outputs of a successful job were delivered. */
 export function isWhole(view: JobView, record: JobRecord | undefined): boolean {
   if (record?.upload?.problem !== undefined) return false
   const present = (record?.unpacked ?? []).map(rowOf)
@@ -67,7 +67,7 @@ async function unpackElsewhere(
   await makeResultFolder(parent)
   const outputs = unpacked.map(({ peer, name, sha256, sizeBytes }) => ({ peer, name, blob: { sha256, sizeBytes } }))
   const folders = outputs.map((each) => outputFolderName(each, outputs))
-  // The log is gone earlier than the outputs if a disk was cleaned by hand.
+  // The log can be missing if it was deleted by hand.
   const placed = await placeLog(files.logFile(job), parent, folders, hasLogMarks).catch(() => undefined)
   const providers = await Promise.all(
     unpacked.map(async (unpackedRow, index) => {

@@ -21,7 +21,7 @@ export async function withSentSources<T extends { file: string; blob: Blob }>(
   const { writeEntries } = await import('../../../files/archive/write-tar.ts')
   const { decompressZstd } = await import('../../../files/archive/zstd.ts')
   const { entriesIn } = await import('../../../lease/environment/project/fetch/source-store.ts')
-  // Its segments stay as they are, so that it is still uploaded incrementally.
+  // Keep the archive's segments intact, so that it is still uploaded incrementally.
   const hasSegments = isSegmented(await buffer(createReadStream(archive.file, { end: 1023 })))
   async function* entries(): AsyncGenerator<Buffer> {
     for (const [at, folder] of folders.entries()) {

@@ -1,4 +1,4 @@
-/** What becomes of a result that its provider stores: it is downloaded, deleted, lost, or it expires. */
+/** Tracks a result that is stored on its provider until it is downloaded, deleted, lost or expired. */
 import type { JobId, PeerId } from '../../../../protocol/messages/messages.ts'
 import { BlobError, BlobErrorCode } from '../../../files/blob/errors.ts'
 import type { TrailEntry } from '../../audit/entry.ts'
@@ -8,7 +8,7 @@ import type { NodeParts } from '../parts.ts'
 
 type Row = JobResult['providers'][number]
 
-/** Records a download in the trail, and adds to `result` what the trail knows. */
+/** Records a download in the audit trail, and adds the trail's expiry and download path to `result`. */
 export async function trackStoredResult(
   trail: Trail,
   { job, providers }: JobResult,

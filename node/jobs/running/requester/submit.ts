@@ -62,8 +62,8 @@ export interface SubmitOptions extends Pick<NodeParts, 'self' | 'blobs' | 'files
 }
 
 /**
- * Packs a submission, hashes its data sets where they are not known yet, and fixes its image. A failure leaves nothing behind.
- * @param signal ends the questions about the image
+ * Packs a submission, hashes new datasets, and pins its image. A failure leaves nothing behind.
+ * @param signal aborts the lookups
  * @throws NodeError (source, output, diskFull), ArchiveError, LayerError (requirements), DataError, ImageError
  */
 export async function packJob(
@@ -113,7 +113,7 @@ async function packAndKeep(
     const wishes = await packWishes(image === undefined ? submission : { needs: submission.needs }, into, secret)
     await blobs.adopt(file, blob, archiveOwner(job), clock.wallMs())
     const archiveSketch = submission.needs.forget === true ? undefined : await uploader.sketch(blob)
-    // Two wishes can have the same packages.
+    // Two candidate environments can share their packages.
     const packed = new Set(wishes.flatMap((wish) => wish.packed ?? []))
     for (const each of packed) await blobs.adopt(each.file, each.blob, archiveOwner(job), clock.wallMs())
     const { output, env, recipe, notify } = submission
@@ -156,7 +156,7 @@ async function packAndKeep(
   }
 }
 
-/** What is added to the providers' own systems, or replaces them. */
+/** The job's container image, or else its Debian packages. */
 function systemOf(image: PackedParts['image'], packages: PackedParts['packages']): JobRecord['image'] {
   return image === undefined ? packages && jobPackages(packages) : jobImage(image)
 }
@@ -167,7 +167,7 @@ function keepOf({ result = 'here', times }: JobSubmission): Pick<JobRecord, 'kee
   return { keep: { ms: times?.retentionMs ?? MAX_RETENTION_MS, comesToo: result === 'both' } }
 }
 
-/** The program's variables: those of its user, and what only the submission knows of it. */
+/** The user's environment variables, plus those that Swarm derives from the submission. */
 function variablesOf(submission: JobSubmission): Record<string, string> {
   const {
     env,
@@ -213,7 +213,7 @@ async function packSource(
   const { packDirectory } = await import('../../../files/archive/pack.ts')
   if ('dir' in source) {
     await checkSource(source.dir, 'directory')
-    // Data sets travel by themselves, also those that lie beside the program. Earlier results do not travel at all.
+    // Exclude datasets, which are transferred separately, and earlier results.
     const without = [
       ...(source.without ?? []),
       ...data.map(({ root }) => root).filter(isPlace),
@@ -281,7 +281,7 @@ function submittedImage(image: PinnedImage): SubmittedImage {
   return { name: fullName(image), sizeBytes: list.sizeBytes, ...given({ isPrivate: isPrivate || undefined }) }
 }
 
-/** What providers learn of it. */
+/** Keeps only the fields that providers may see. */
 function asDataset({ name, manifest, sizeBytes, keptBy }: Dataset): Dataset {
   return { name, manifest, sizeBytes, ...given({ keptBy }) }
 }
