@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import test from 'ava'
 import { execa } from 'execa'
 import { needs } from '../../node/jobs/running/_network.ts'
-import { packWishes } from '../../node/jobs/running/requester/demands.ts'
+import { packCandidates } from '../../node/jobs/running/requester/demands.ts'
 import { never } from '../../node/lease/environment/_layers.ts'
 import { findEnvironment } from '../../node/lease/environment/environment.ts'
 import { sitePackages } from '../../node/lease/environment/layer-names.ts'
@@ -48,7 +48,7 @@ export async function swarmInstall(
     ...sets,
     ...(own && { env: own })
   })
-  const [{ packed }] = await packWishes(
+  const [{ packed }] = await packCandidates(
     { needs: { ...needs, ray: '' }, packages: packages && { ...packages, raylessImports } },
     root
   )

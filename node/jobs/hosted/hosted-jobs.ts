@@ -8,7 +8,7 @@ import type { RequestedJob } from '../../../protocol/provider/redact.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import { type Section, timeKey } from '../../core/store/database.ts'
 import { entrySlices } from '../../core/store/slices.ts'
-import type { Taken } from '../../lease/work/parts/usage.ts'
+import type { UsedResources } from '../../lease/work/parts/usage.ts'
 import { Queue } from '../../core/turns.ts'
 import type { HostedJobSchema } from './schema.ts'
 
@@ -26,7 +26,7 @@ const JOBS_PER_SLICE = 500
 export class HostedJobs {
   readonly #options: HostedJobsOptions
   /** What leases have taken that are about to end. */
-  readonly #taken = new Map<string, Taken>()
+  readonly #taken = new Map<string, UsedResources>()
   readonly #writing = new Queue()
 
   constructor(options: HostedJobsOptions) {
@@ -88,7 +88,7 @@ export class HostedJobs {
   }
 }
 
-function takenIn(event: LogEvent): Taken {
+function takenIn(event: LogEvent): UsedResources {
   const fields = ['cpuMs', 'memoryMib', 'diskMib', 'receivedBytes', 'sentBytes'] as const
   return Object.fromEntries(fields.filter((field) => event[field] !== undefined).map((field) => [field, event[field]]))
 }

@@ -46,12 +46,12 @@ export async function closeInOrder(
     (thrown: unknown) => thrown
   )
   waiters.close(new NodeError(NodeErrorCode.stopping, 'this node is stopping'))
-  await takeDown(parts, error)
+  await closeParts(parts, error)
   if (error !== undefined) throw error as Error
 }
 
 /** Closes all parts, with a timeout. If a failure caused the shutdown, it is logged first. */
-export async function takeDown({ events, teardown }: ClosingParts, failure?: unknown): Promise<void> {
+export async function closeParts({ events, teardown }: ClosingParts, failure?: unknown): Promise<void> {
   if (failure !== undefined) events.emit({ event: 'node:failed', reason: (failure as Error).message })
   const late = new NodeError(
     NodeErrorCode.failed,

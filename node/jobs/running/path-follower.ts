@@ -27,7 +27,7 @@ export interface PathFollowerOptions {
 }
 
 /** The paths that one member has reported. */
-interface Told {
+interface MemberPaths {
   pairs: Map<PeerId, { pair: PairView; isWritten: boolean }>
   written: number
 }
@@ -36,7 +36,7 @@ interface Attempt {
   job: JobId
   attempt: number
   members: PeerId[]
-  told: Map<PeerId, Told>
+  reported: Map<PeerId, MemberPaths>
   stop: AbortController
 }
 
@@ -57,8 +57,8 @@ export class PathFollower {
 
   /** The current paths of a running attempt. Their metrics are newer than those in the event log. */
   latest(job: JobId, attempt: number): Array<{ peer: PeerId; pair: PairView }> {
-    const told = this.#attempts.get(`${job}/${attempt}`)?.told ?? new Map<PeerId, Told>()
-    return [...told].flatMap(([peer, { pairs }]) => [...pairs.values()].map(({ pair }) => ({ peer, pair })))
+    const reported = this.#attempts.get(`${job}/${attempt}`)?.reported ?? new Map<PeerId, MemberPaths>()
+    return [...reported].flatMap(([peer, { pairs }]) => [...pairs.values()].map(({ pair }) => ({ peer, pair })))
   }
 
   #onEvent({ event, job, attempt }: LogEvent): void {
@@ -73,7 +73,7 @@ export class PathFollower {
     const gang = this.#options.stateOf().requester.jobs[job]?.gangs[attempt]
     const members = gang?.members.map(({ peer }) => peer) ?? []
     if (members.length < 2 || this.#attempts.has(key)) return
-    const followed = { job, attempt, members, told: new Map<PeerId, Told>(), stop: new AbortController() }
+    const followed = { job, attempt, members, reported: new Map<PeerId, MemberPaths>(), stop: new AbortController() }
     this.#attempts.set(key, followed)
     void Promise.all(members.map(async (member) => await this.#follow(followed, member))).then(() => {
       this.#attempts.delete(key)
@@ -82,13 +82,13 @@ export class PathFollower {
 
   async #follow(followed: Attempt, member: PeerId): Promise<void> {
     const { job, attempt, stop } = followed
-    const told: Told = { pairs: new Map(), written: 0 }
-    followed.told.set(member, told)
+    const reported: MemberPaths = { pairs: new Map(), written: 0 }
+    followed.reported.set(member, reported)
     for (let tries = 0; !stop.signal.aborted && tries < MAX_TRIES; tries++) {
       try {
         for await (const pairs of this.#options.client.followPaths(member, job, attempt, stop.signal)) {
           tries = 0
-          for (const pair of pairs) this.#take(followed, member, told, pair)
+          for (const pair of pairs) this.#update(followed, member, reported, pair)
         }
         break
       } catch (error) {
@@ -100,18 +100,18 @@ export class PathFollower {
       await delay(Math.min(MAX_RETRY_MS, RETRY_MS * 2 ** tries), undefined, { signal: stop.signal }).catch(() => {})
     }
     // Flush the final metrics that have not been logged yet.
-    for (const { pair, isWritten } of told.pairs.values()) if (!isWritten) this.#write(followed, member, pair)
+    for (const { pair, isWritten } of reported.pairs.values()) if (!isWritten) this.#write(followed, member, pair)
   }
 
   /** Updates a pair. Only a change of path or bandwidth is logged at once, since the RTT changes constantly. */
-  #take(followed: Attempt, member: PeerId, told: Told, pair: PairView): void {
+  #update(followed: Attempt, member: PeerId, reported: MemberPaths, pair: PairView): void {
     if (!followed.members.includes(pair.peer) || pair.peer === member) return
-    const before = told.pairs.get(pair.peer)?.pair
+    const before = reported.pairs.get(pair.peer)?.pair
     const isFirstSearch = before === undefined && pair.state === 'searching'
-    const isNew = wayOf(before) !== wayOf(pair) && !isFirstSearch && told.written < MAX_EVENTS
-    told.pairs.set(pair.peer, { pair, isWritten: isNew })
+    const isNew = pathKey(before) !== pathKey(pair) && !isFirstSearch && reported.written < MAX_EVENTS
+    reported.pairs.set(pair.peer, { pair, isWritten: isNew })
     if (!isNew) return
-    told.written += 1
+    reported.written += 1
     this.#write(followed, member, pair)
   }
 
@@ -126,7 +126,7 @@ export class PathFollower {
   }
 }
 
-function wayOf(pair: PairView | undefined): string {
+function pathKey(pair: PairView | undefined): string {
   if (pair === undefined) return ''
   const { kind, address, port, relay } = usedCandidate(pair) ?? {}
   return JSON.stringify([pair.state, kind, address, port, relay, pair.receiveMbps])

@@ -25,7 +25,7 @@ import { isOwnerOnly } from '../../core/disk/recoveries.ts'
 import { narrowAudience } from '../../core/offering/sandbox.ts'
 
 /** Caps the advertised relay count. More make no difference, and the count would change with each connection. */
-const MAX_TOLD_RELAYS = 3
+const MAX_ADVERTISED_RELAYS = 3
 
 /** The free disk is announced anew when it has changed by this share. */
 const DISK_CHANGE_SHARE = 0.1
@@ -112,11 +112,11 @@ export class ProviderSide implements Provider {
     if (offering === true) {
       this.#stopDraining()
       this.#times.resume()
-      await this.#examine()
+      await this.#probeAgain()
     }
     this.#apply({ ...this.#settings, ...settings })
     if (settings.images !== undefined) this.#parts.images.allow(settings.images)
-    if (settings.attach === false) await this.#closeJobs()
+    if (settings.attach === false) await this.#closeAttachments()
     if (settings.powerLimit !== undefined) await this.#limitPower(settings.powerLimit)
     if (offering === true) await this.#testGpus()
     return this.view()
@@ -129,7 +129,7 @@ export class ProviderSide implements Provider {
   }
 
   /** Disabling attach also disconnects the open sessions. */
-  async #closeJobs(): Promise<void> {
+  async #closeAttachments(): Promise<void> {
     const { interpreter, server } = this.#parts
     // Once the setting is written, no new session is accepted.
     await interpreter.written()
@@ -141,9 +141,9 @@ export class ProviderSide implements Provider {
     this.#parts.stopping.signal.throwIfAborted()
     const nowAt = this.#parts.clock.wallMs()
     // Ending the jobs during a pause must not extend the pause.
-    const goesOn = now && forMs === undefined && this.#times.closed(nowAt)?.by === 'pause'
+    const keepsPause = now && forMs === undefined && this.#times.closed(nowAt)?.by === 'pause'
     try {
-      if (!goesOn) this.#times.pause(forMs === undefined ? undefined : nowAt + forMs)
+      if (!keepsPause) this.#times.pause(forMs === undefined ? undefined : nowAt + forMs)
     } finally {
       this.#apply(this.#settings)
       if (now) this.#endLeases()
@@ -162,7 +162,7 @@ export class ProviderSide implements Provider {
   /** Probes a host again that should be offered but cannot run jobs, for example because a driver was missing. */
   async retry(): Promise<void> {
     if (!this.#wanted || this.#settings.runtimeMissing === '') return
-    await this.#examine()
+    await this.#probeAgain()
     this.#apply(this.#settings)
   }
 
@@ -191,7 +191,7 @@ export class ProviderSide implements Provider {
     this.refreshHosting(await hosting.changing())
   }
 
-  async #examine(): Promise<void> {
+  async #probeAgain(): Promise<void> {
     if (this.#settings.runtimeMissing === '') return
     const { hosting } = this.#parts
     await hosting.retry()
@@ -200,8 +200,8 @@ export class ProviderSide implements Provider {
   }
 
   #whyNot(settings: ProviderSettings): WhyNot {
-    const word = { wanted: this.#wanted, isDraining: this.#draining, times: this.#times }
-    return whyNotOffered(settings, word, this.#parts)
+    const owner = { wanted: this.#wanted, isDraining: this.#draining, times: this.#times }
+    return whyNotOffered(settings, owner, this.#parts)
   }
 
   #apply(own: ProviderSettings, whyNot?: WhyNot): void {
@@ -402,7 +402,11 @@ export class ProviderSide implements Provider {
 
 /** This node's addresses and NAT traversal abilities. Requesters group only providers that can reach each other. */
 function addressesOf(p2p: P2p): Required<Pick<ProviderSettings, 'addrs' | 'udp' | 'relays'>> {
-  return { addrs: p2p.addrs(), udp: p2p.reach().udp, relays: Math.min(p2p.tunnelRelays().length, MAX_TOLD_RELAYS) }
+  return {
+    addrs: p2p.addrs(),
+    udp: p2p.reach().udp,
+    relays: Math.min(p2p.tunnelRelays().length, MAX_ADVERTISED_RELAYS)
+  }
 }
 
 function hasLease({ provider }: PeerState, is: (phase: LeasePhase) => boolean): boolean {

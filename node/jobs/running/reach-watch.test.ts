@@ -24,7 +24,7 @@ test('people are told how others reach a node once that is settled, and again on
     },
     file: '/nowhere',
     emit: (event) => void (told.push(event) === 2 && end()),
-    lookMs: 1
+    pollMs: 1
   })
   t.teardown(async () => await watch.stop())
   watch.start()

@@ -14,14 +14,14 @@ import type { PortMapper, PortMappingView } from '../../network/p2p/port-mapping
 import { describeReach, type ReachView } from '../../network/reach.ts'
 import { ReachKind } from '../../network/reach-kind.ts'
 
-const LOOK_MS = 1000
+const POLL_MS = 1000
 /** A status is stable after this many consecutive polls. */
-const SETTLED_LOOKS = 3
+const SETTLED_POLLS = 3
 /** The same for statuses that are often transient after startup, while address and relay discovery still run. */
-const PATIENT_LOOKS = 15
+const TRANSIENT_POLLS = 15
 /** The factor by which polling slows down once the status is stable. */
-const SETTLED_PAUSE = 10
-const PASSING: readonly ReachKind[] = [ReachKind.unknown, ReachKind.local, ReachKind.unreached]
+const SETTLED_SLOWDOWN = 10
+const TRANSIENT: readonly ReachKind[] = [ReachKind.unknown, ReachKind.local, ReachKind.unreached]
 
 export interface ReachWatchOptions {
   config: Pick<Config, 'bootstrap' | 'listen' | 'mapPorts' | 'meshPorts' | 'network' | 'offer' | 'profile'>
@@ -34,7 +34,7 @@ export interface ReachWatchOptions {
   file: string
   emit: (event: SwarmEvent) => void
   /** @default 1000 */
-  lookMs?: number
+  pollMs?: number
 }
 
 export class ReachWatch {
@@ -44,11 +44,11 @@ export class ReachWatch {
   #hasAskedForMeshPort = false
   #loading: Promise<PortMapper> | undefined
   /** The public address at the last mapping request. */
-  #askedAs: string | undefined
+  #mappedFor: string | undefined
   /** The mapped address that was announced to peers. */
   #announced = ''
-  #told: { kind: ReachKind | undefined; joinLine: string } = { kind: undefined, joinLine: '' }
-  #last: { kind: ReachKind; looks: number } = { kind: ReachKind.unknown, looks: 0 }
+  #reported: { kind: ReachKind | undefined; joinLine: string } = { kind: undefined, joinLine: '' }
+  #last: { kind: ReachKind; polls: number } = { kind: ReachKind.unknown, polls: 0 }
 
   constructor(options: ReachWatchOptions) {
     this.#options = options
@@ -56,8 +56,8 @@ export class ReachWatch {
 
   start(): void {
     // Startup prints the initial status itself.
-    this.#told = { kind: this.view().kind, joinLine: this.joinLine() }
-    this.#lookIn(this.#options.lookMs ?? LOOK_MS)
+    this.#reported = { kind: this.view().kind, joinLine: this.joinLine() }
+    this.#pollIn(this.#options.pollMs ?? POLL_MS)
   }
 
   async stop(): Promise<void> {
@@ -117,25 +117,25 @@ export class ReachWatch {
     void this.#mapper?.close('udp', port)
   }
 
-  #lookIn(ms: number): void {
-    this.#timer = setTimeout(() => this.#look(), ms).unref()
+  #pollIn(ms: number): void {
+    this.#timer = setTimeout(() => this.#poll(), ms).unref()
   }
 
-  #look(): void {
+  #poll(): void {
     const view = this.view()
-    if (view.seenAs !== undefined && !view.isPublic) this.#askRouter()
+    if (view.seenAs !== undefined && !view.isPublic) this.#startMapping()
     this.#askForMeshPort()
     this.#announce(view.seenAs)
-    this.#list(view.isPublic)
-    this.#last = { kind: view.kind, looks: this.#last.kind === view.kind ? this.#last.looks + 1 : 1 }
-    const needed = PASSING.includes(view.kind) ? PATIENT_LOOKS : SETTLED_LOOKS
+    this.#announceOnDht(view.isPublic)
+    this.#last = { kind: view.kind, polls: this.#last.kind === view.kind ? this.#last.polls + 1 : 1 }
+    const needed = TRANSIENT.includes(view.kind) ? TRANSIENT_POLLS : SETTLED_POLLS
     const isOpen = view.kind === ReachKind.unknown || view.router?.state === 'asking'
-    const isSettled = this.#last.looks >= needed && !isOpen
-    this.#lookIn((this.#options.lookMs ?? LOOK_MS) * (isSettled ? SETTLED_PAUSE : 1))
-    if (this.#last.looks !== needed || view.kind === this.#told.kind || view.kind === ReachKind.unknown) return
+    const isSettled = this.#last.polls >= needed && !isOpen
+    this.#pollIn((this.#options.pollMs ?? POLL_MS) * (isSettled ? SETTLED_SLOWDOWN : 1))
+    if (this.#last.polls !== needed || view.kind === this.#reported.kind || view.kind === ReachKind.unknown) return
     const joinLine = this.joinLine()
-    const join = joinLine === this.#told.joinLine ? {} : { joinLine }
-    this.#told = { kind: view.kind, joinLine }
+    const join = joinLine === this.#reported.joinLine ? {} : { joinLine }
+    this.#reported = { kind: view.kind, joinLine }
     this.#options.emit({ event: 'node:reach', kind: view.kind, text: view.text, ...join })
   }
 
@@ -144,17 +144,17 @@ export class ReachWatch {
     if (this.#mapper === undefined) return
     const endpoint = this.#forwarded()
     const address = endpoint === undefined ? '' : `${endpoint.address}:${endpoint.port}`
-    const isNewLine = seenAs !== undefined && seenAs !== this.#askedAs
+    const hasNewAddress = seenAs !== undefined && seenAs !== this.#mappedFor
     const hasSlept = address === '' && this.#announced !== ''
-    this.#askedAs = seenAs ?? this.#askedAs
-    if (isNewLine || hasSlept) void this.#mapper.renew()
+    this.#mappedFor = seenAs ?? this.#mappedFor
+    if (hasNewAddress || hasSlept) void this.#mapper.renew()
     if (address === this.#announced) return
     this.#announced = address
     this.#options.p2p.forwarded(endpoint)
   }
 
   /** Testnet nodes always announce themselves: all are reachable, and the first has no peer to confirm that. */
-  #list(isPublic: boolean): void {
+  #announceOnDht(isPublic: boolean): void {
     const { config, p2p, publicDht } = this.#options
     const isOpen = isPublic || config.profile === 'testnet'
     const port = isOpen
@@ -164,11 +164,11 @@ export class ReachWatch {
   }
 
   /** Runs once. The mapper renews its mappings by itself. */
-  #askRouter(): void {
+  #startMapping(): void {
     const port = this.#tcpPort()
     const { config, file, p2p } = this.#options
     if (this.#loading !== undefined || port === undefined || !config.mapPorts || config.profile !== 'public') return
-    this.#askedAs = p2p.reach().seenAs
+    this.#mappedFor = p2p.reach().seenAs
     this.#loading = import('../../network/p2p/port-mapping/port-mapper.ts').then(({ PortMapper }) => {
       this.#mapper = new PortMapper({ file })
       void this.#mapper.open('tcp', port)

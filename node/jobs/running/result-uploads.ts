@@ -63,7 +63,10 @@ export class ResultUploads {
     const { uploadFromProviders } = await import('../../files/transfer/direct-upload/requester.ts')
     const done = await buckets
       .writer(location)
-      .then(async (client) => await uploadFromProviders(p2p, client, result, { signal, onProgress: this.#teller(job) }))
+      .then(
+        async (client) =>
+          await uploadFromProviders(p2p, client, result, { signal, onProgress: this.#progressReporter(job) })
+      )
       .catch(({ message }: Error) => {
         emit({ event: 'result:not-direct', job, attempt, reason: message })
         return undefined
@@ -112,15 +115,15 @@ export class ResultUploads {
       throw new Error('the result is incomplete')
     const outputs = rows.map((row) => ({ ...row, blob: { sha256: '', sizeBytes: 0 } }))
     const folders = outputs.map((row) => ({ folder: row.folder, prefix: prefixOf(row, outputs) }))
-    const onProgress = this.#teller(job)
+    const onProgress = this.#progressReporter(job)
     return { ...location, ...(await buckets.upload(location, folders, { signal: this.#stopping.signal, onProgress })) }
   }
 
-  #teller(job: JobId): (sentBytes: number, sizeBytes: number) => void {
-    let toldMs = -Infinity
+  #progressReporter(job: JobId): (sentBytes: number, sizeBytes: number) => void {
+    let reportedMs = -Infinity
     return (sentBytes, sizeBytes) => {
-      if (performance.now() - toldMs < PROGRESS_MS) return
-      toldMs = performance.now()
+      if (performance.now() - reportedMs < PROGRESS_MS) return
+      reportedMs = performance.now()
       this.#options.emit({ event: 'result:uploading', job, sentBytes, sizeBytes })
     }
   }

@@ -22,7 +22,7 @@ import type { ProjectNode } from '../projects/project-node.ts'
 import type { Facts } from '../alerts/rules.ts'
 import type * as Job from '../job.ts'
 import type * as Node from '../node.ts'
-import { closeInOrder, takeDown } from './closing.ts'
+import { closeInOrder, closeParts } from './closing.ts'
 import type { NodeParts } from './parts.ts'
 import { reputationView } from '../receipts/reputation-view.ts'
 import { ProviderSide } from './provider-side.ts'
@@ -215,7 +215,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     if (this.#closing !== undefined) return
     this.#refuseCalls()
     this.parts.waiters.close(new NodeError(NodeErrorCode.failed, (error as Error).message, { cause: error }))
-    this.#closing = takeDown(this.parts, error)
+    this.#closing = closeParts(this.parts, error)
       .catch(() => {})
       .then(() => this.#closed.reject(error))
     await this.#closing

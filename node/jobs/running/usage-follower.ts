@@ -31,7 +31,7 @@ export interface UsageFollowerOptions {
 
 interface Attempt {
   attempt: number
-  told: Map<PeerId, ToldUsage>
+  reported: Map<PeerId, ToldUsage>
   /** The idle reasons that have been reported. */
   reasons: Set<IdleReason>
   stop: AbortController
@@ -68,9 +68,9 @@ export class UsageFollower {
     if (followed?.attempt !== attempt || followed.stop.signal.aborted || startedAt === undefined) return undefined
     const now = this.#options.clock.wallMs()
     return findIdle(
-      [...followed.told].flatMap(([peer, told]): GpuMember[] => {
-        const idleMs = told.idleMs(startedAt, now)
-        return idleMs === undefined ? [] : [{ peer, idleMs, meters: told.meters(), dataPct: told.dataPct }]
+      [...followed.reported].flatMap(([peer, reported]): GpuMember[] => {
+        const idleMs = reported.idleMs(startedAt, now)
+        return idleMs === undefined ? [] : [{ peer, idleMs, meters: reported.meters(), dataPct: reported.dataPct }]
       })
     )
   }
@@ -87,7 +87,7 @@ export class UsageFollower {
     before?.stop.abort()
     const members = this.#options.stateOf().requester.jobs[job]?.gangs[attempt]?.members ?? []
     const followed: Attempt = {
-      ...{ attempt, told: new Map(), reasons: new Set(), stop: new AbortController() },
+      ...{ attempt, reported: new Map(), reasons: new Set(), stop: new AbortController() },
       ended: Promise.resolve()
     }
     this.#attempts.set(job, followed)
@@ -102,15 +102,15 @@ export class UsageFollower {
     for (let tries = 0; !signal.aborted; tries++) {
       try {
         // Each new stream starts with the member's full history.
-        const told = new ToldUsage()
+        const reported = new ToldUsage()
         for await (const piece of client.followUsage(member, job, followed.attempt, signal)) {
           tries = 0
-          told.add(piece, clock.wallMs())
-          followed.told.set(member, told)
-          this.#tellIdle(job, followed)
-          this.#reportPace(job, followed.attempt, member, told)
+          reported.add(piece, clock.wallMs())
+          followed.reported.set(member, reported)
+          this.#warnIfIdle(job, followed)
+          this.#reportPace(job, followed.attempt, member, reported)
         }
-        if (followed.told.has(member)) return
+        if (followed.reported.has(member)) return
       } catch (error) {
         // The member's version does not support this request.
         if (error instanceof TransferError && error.code === TransferErrorCode.badRequest) return
@@ -127,7 +127,7 @@ export class UsageFollower {
   }
 
   /** Reports each reason once, since some programs idle repeatedly. */
-  #tellIdle(job: JobId, followed: Attempt): void {
+  #warnIfIdle(job: JobId, followed: Attempt): void {
     const { attempt, reasons } = followed
     const idle = this.idle(job, attempt)
     if (idle === undefined || reasons.has(idle.reason)) return
@@ -150,8 +150,8 @@ export class UsageFollower {
   }
 }
 
-function usageOf({ told }: Attempt): MemberUsage[] {
-  return [...told].map(([peer, usage]) => ({
+function usageOf({ reported }: Attempt): MemberUsage[] {
+  return [...reported].map(([peer, usage]) => ({
     peer,
     meters: usage.meters(),
     ...(usage.stepTimes && { stepTimes: usage.stepTimes })

@@ -18,7 +18,7 @@ export interface WhyNot {
 }
 
 /** The owner's settings that decide whether the machine is offered. */
-export interface OwnersWord {
+export interface OwnerSettings {
   /** Whether offering is enabled. */
   wanted: boolean
   /** Whether it takes no new jobs until the owner offers it again. */
@@ -28,7 +28,7 @@ export interface OwnersWord {
 
 export function whyNotOffered(
   { runtimeMissing, diskMib, units, withheld = [] }: ProviderSettings,
-  { wanted, isDraining, times }: OwnersWord,
+  { wanted, isDraining, times }: OwnerSettings,
   {
     clock,
     traffic,

@@ -79,7 +79,7 @@ const methods = {
       privileged: options.isOld === true ? (old as unknown as typeof privileged) : privileged,
       ports: new MeshPorts(),
       meshAddresses: () => ownAddresses(),
-      meetingPoints: {
+      natTraversal: {
         mirrors: () => options.mirrors,
         udp: () => options.udp ?? '',
         tunnelRelays: () => (options.relay === undefined ? [] : [{ peer: 'relay', rttUs: 0, ...options.relay }]),

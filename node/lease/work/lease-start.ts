@@ -4,7 +4,7 @@ import { canWaitForRay } from '../runtime/driver.ts'
 import { preparingCause } from './parts/environment.ts'
 import type { LeaseWorkOptions } from './parts/parts.ts'
 import type { ConnectedParts } from './wiring.ts'
-import { whileSaying } from './parts/reports.ts'
+import { withProgress } from './parts/reports.ts'
 
 export interface LeaseStartOptions {
   lease: Pick<LeaseWorkOptions, 'info' | 'effect' | 'ray' | 'self'>
@@ -98,7 +98,7 @@ export class LeaseStart {
     }
     await parts.reports.timeStep(
       'ray',
-      async () => await whileSaying(say, async () => await parts.ray.start(start, others))
+      async () => await withProgress(say, async () => await parts.ray.start(start, others))
     )
     this.#ready()
   }

@@ -61,13 +61,13 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   }
   const files = new LeaseFiles(context)
   const paths = new PairFeed()
-  const tellPaths = (): void => paths.tell(bandwidth.pairs())
+  const publishPaths = (): void => paths.tell(bandwidth.pairs())
   const network = new LeaseNetwork({
     ...context,
     onUp: (peer: PeerId) => reports.send({ type: 'tunnelUp', peer }),
     onApart: (peer: PeerId, reason: string) => reports.send({ type: 'tunnelFailed', peer, reason }),
     onReopened: (peer: PeerId) => reports.send({ type: 'tunnelOpen', peer }),
-    onPairs: tellPaths,
+    onPairs: publishPaths,
     onFailed: (error) => reports.fail(EndCause.preparing, error)
   })
   const saving = new LeaseSaving({
@@ -137,7 +137,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     network,
     agent: jobApi.agent,
     isRunning: () => options.info()?.isRunning === true,
-    onMeasured: tellPaths
+    onMeasured: publishPaths
   })
   const stepTimes = new StepTimesCollector(
     jobApi.agent,

@@ -15,7 +15,7 @@ import { Sessions } from '../../../network/streams/sessions.ts'
 import { ReachWatch } from '../reach-watch.ts'
 import { createTunnelRelays } from '../tunnel-relays.ts'
 import { TwinWatch } from '../../../network/twin.ts'
-import type { MeetingPoints } from '../../../lease/work/parts/network.ts'
+import type { NatTraversal } from '../../../lease/work/parts/network.ts'
 import type { Foundation, InterpreterLink } from './foundation.ts'
 import { addOwnNetworks } from '../../../machine/egress/own-networks.ts'
 
@@ -108,7 +108,7 @@ export async function connect(
     p2p.handleRelayStream(async (stream, from) => await relays.serve(stream, from))
   }
   /** NAT traversal services for the members of a job. */
-  const meetingPoints: MeetingPoints = {
+  const natTraversal: NatTraversal = {
     sessions: new Sessions(p2p),
     mirrors: () => p2p.mirrors(),
     tunnelRelays: () => p2p.tunnelRelays(),
@@ -117,7 +117,7 @@ export async function connect(
     forwardPort: async (port) => await reach.openUdp(port),
     returnPort: (port) => reach.closeUdp(port)
   }
-  return { p2p, maintainers, reach, relays, publicDht, twins, meetingPoints }
+  return { p2p, maintainers, reach, relays, publicDht, twins, natTraversal }
 }
 
 export type Connection = Awaited<ReturnType<typeof connect>>

@@ -48,7 +48,7 @@ export function openExchange(
   const { config, self, events, metrics, p2p, blobs, ownSets, ownImages } = parts
   const { stateOf, report, emit } = link
   /** Stops a part when the node shuts down. */
-  const stoppedAtEnd = <T extends { stop: () => unknown }>(part: T): T =>
+  const stopOnClose = <T extends { stop: () => unknown }>(part: T): T =>
     cleanup.adopt(part, async (one) => void (await one.stop()))
   const ownVolumes: OwnVolumes = new OwnVolumes({
     section: parts.store.audit,
@@ -69,7 +69,7 @@ export function openExchange(
   }
   const access = createAccess(stateOf)
   /** Serves files to others in chunks, and caches datasets between jobs. */
-  const bulk = stoppedAtEnd(
+  const bulk = stopOnClose(
     new NodeBlobs({
       ...{ self, network: p2p, access, blobs, emit, metrics },
       dataOf: async (job, digest) => (await ownSets.holding(job, digest)) ?? (await ownImages.holding(job, digest)),
@@ -93,7 +93,7 @@ export function openExchange(
   })
   const client = new TransferClient(p2p, local, metrics, emit)
   const mayKeep = (peer: string): boolean => relationOf(stateOf().requester.contacts, peer) !== 'stranger'
-  const uploader = stoppedAtEnd(new Uploader({ ...parts, access, mayKeep }))
+  const uploader = stopOnClose(new Uploader({ ...parts, access, mayKeep }))
   const uploadCache = new UploadCache({
     dir: join(config.dataDir, 'upload-cache'),
     maxBytes: config.uploadCacheMib * 2 ** 20,
@@ -102,7 +102,7 @@ export function openExchange(
     onChange: (archives) => report({ type: 'heldArchives', archives })
   })
   const shared = { ...parts, client, report, emit }
-  const resultHolder = stoppedAtEnd(new ResultHolder(shared))
+  const resultHolder = stopOnClose(new ResultHolder(shared))
   // `swarm provider set` can have changed it since the start.
   const maxBytes = (): number => maxResultBytes(config, stateOf().provider.live.settings?.maxArchiveBytes)
   const hasSucceeded = (id: JobId): boolean => {
@@ -111,7 +111,7 @@ export function openExchange(
   }
   const membersOf = (job: JobId, attempt: number): LogPart['members'] | undefined =>
     logWriters(stateOf().requester.jobs[job], attempt)
-  const resultUploads = stoppedAtEnd(
+  const resultUploads = stopOnClose(
     new ResultUploads({ ...shared, maxBytes, jobOf: (job) => stateOf().requester.jobs[job] })
   )
   const hostPolicy: HostPolicy = {
@@ -119,7 +119,7 @@ export function openExchange(
     meterFor: (user) => (traffic) => parts.contacted.add(user, traffic)
   }
   const directUploads = new DirectUploads(blobs, hostPolicy, parts.traffic)
-  const collector = stoppedAtEnd(
+  const collector = stopOnClose(
     new Collector({
       ...shared,
       maxBytes,
@@ -129,17 +129,17 @@ export function openExchange(
       hasNewLead: (job, attempt) => hasNewLead(stateOf().requester.jobs[job]?.gangs[attempt])
     })
   )
-  const storages = stoppedAtEnd(new StorageService({ ...parts, network: p2p, room: PROGRAM_ROOM }))
+  const storages = stopOnClose(new StorageService({ ...parts, network: p2p, room: PROGRAM_ROOM }))
   /** Stores checkpoints of the files that programs write outside `$SWARM_STORAGE`. */
-  const saved = stoppedAtEnd(new StorageService({ ...parts, network: p2p, room: SAVED_ROOM }))
+  const saved = stopOnClose(new StorageService({ ...parts, network: p2p, room: SAVED_ROOM }))
   const onlyProvider = (id: string): string | undefined => {
     const job = stateOf().requester.jobs[id]
     return job?.spec.needs.nodes === 1 && job.spec.needs.minNodes > 0 ? gangOf(job)?.driver : undefined
   }
   const copied = { self, events, onlyProvider }
   const copyEveryMs = COPY_SAVED_EVERY_MS
-  stoppedAtEnd(new RequesterCopies({ ...copied, storages }))
-  stoppedAtEnd(new RequesterCopies({ ...copied, storages: saved, room: SAVED_ROOM, copyEveryMs }))
+  stopOnClose(new RequesterCopies({ ...copied, storages }))
+  stopOnClose(new RequesterCopies({ ...copied, storages: saved, room: SAVED_ROOM, copyEveryMs }))
   return {
     local,
     access,

@@ -16,7 +16,7 @@ export async function openHosting(
   cleanup: AsyncDisposableStack
 ): Promise<Hosting> {
   const { config, version, self, clock, events, metrics, machineUsage, p2p, probe } = parts
-  const { blobs, models, images: registries, packages, bulk, client, storages, saved, meetingPoints } = parts
+  const { blobs, models, images: registries, packages, bulk, client, storages, saved, natTraversal } = parts
   const { uploadCache, hostPolicy } = parts
   const context = {
     self,
@@ -30,7 +30,7 @@ export async function openHosting(
     client,
     storages,
     saved,
-    meetingPoints,
+    natTraversal,
     ...link
   }
   const options: HostingOptions = {

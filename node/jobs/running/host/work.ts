@@ -28,7 +28,7 @@ export interface WorkContext
       | 'gpuFaults'
       | 'hostPolicy'
     >,
-    Pick<WorkOptions, 'storages' | 'saved' | 'publicAddresses' | 'meetingPoints' | 'clock' | 'report' | 'emit'> {
+    Pick<WorkOptions, 'storages' | 'saved' | 'publicAddresses' | 'natTraversal' | 'clock' | 'report' | 'emit'> {
   config: Config
   host: Host
   volumes?: WorkOptions['volumes']

@@ -6,7 +6,7 @@ import type { GpuRequest } from '../../../../protocol/messages/messages.ts'
 import type { PinnedImage } from '../../../files/images/images.ts'
 import type { JobSubmission } from '../../job.ts'
 import { needs } from '../_network.ts'
-import { demandsOf, packWishes } from './demands.ts'
+import { demandsOf, packCandidates } from './demands.ts'
 import { refuseWithGpus } from './image-demands.ts'
 
 const archive = { sha256: 'a'.repeat(64), sizeBytes: 9 }
@@ -15,9 +15,9 @@ async function demands(t: ExecutionContext, asked: Partial<JobSubmission>, image
   const into = mkdtempSync(join(tmpdir(), 'swarm-demands-'))
   t.teardown(() => rmSync(into, { recursive: true, force: true }))
   const submission = { name: 'x', needs, command: ['python'], env: {}, source: { dir: '' }, ...asked } as JobSubmission
-  const wishes = await packWishes(submission, into)
-  const texts = wishes.map(({ packed }) => (packed === undefined ? undefined : readFileSync(packed.file, 'utf8')))
-  return { all: demandsOf(submission, { archive, data: [], image, wishes }, 'me'), texts, into }
+  const candidates = await packCandidates(submission, into)
+  const texts = candidates.map(({ packed }) => (packed === undefined ? undefined : readFileSync(packed.file, 'utf8')))
+  return { all: demandsOf(submission, { archive, data: [], image, candidates }, 'me'), texts, into }
 }
 
 test('packages that were found are always asked for, first with the Python that they are made for', async (t) => {

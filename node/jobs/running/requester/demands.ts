@@ -51,7 +51,7 @@ interface PackedRequirements {
 }
 
 /** One candidate environment: packages and their Python version. */
-export interface Wish {
+export interface Candidate {
   packed?: PackedRequirements | undefined
   python?: string
 }
@@ -61,11 +61,11 @@ export interface Wish {
  * @param secret keys the package sketch, so that other peers can neither read nor forge it
  * @throws LayerError requirements, with the file or the line
  */
-export async function packWishes(
+export async function packCandidates(
   { needs, requirements, packages }: Pick<JobSubmission, 'needs' | 'requirements' | 'packages'>,
   into: string,
   secret?: Uint8Array
-): Promise<[Wish, ...Wish[]]> {
+): Promise<[Candidate, ...Candidate[]]> {
   if (requirements !== undefined && packages?.conda !== undefined)
     throw new LayerError(
       LayerErrorCode.requirements,
@@ -119,7 +119,7 @@ export interface PackedParts {
   image: PinnedImage | undefined
   /** Debian packages that are added to the providers' systems. */
   packages?: PinnedPackages | undefined
-  wishes: readonly [Wish, ...Wish[]]
+  candidates: readonly [Candidate, ...Candidate[]]
 }
 
 /** On an older provider, `mpirun` would use that provider alone and succeed. */
@@ -140,7 +140,7 @@ function withUrls(needs: JobSubmission['needs'], data: readonly JobData[]): JobS
 /** The job's requirements for each candidate environment. */
 export function demandsOf(
   submission: JobSubmission,
-  { archive, archiveSketch, data, image, packages, wishes }: PackedParts,
+  { archive, archiveSketch, data, image, packages, candidates }: PackedParts,
   self: PeerId
 ): [Demands, ...Demands[]] {
   const { command, family } = submission
@@ -159,7 +159,7 @@ export function demandsOf(
     const own = { ray: needs.ray || NO_RAY, python: '', gpus, image: imageNeed(image) }
     return [{ needs: { ...common(image.list.digest), ...own }, ...given({ driverReason }) }]
   }
-  const demands = ({ packed, python }: Wish): Demands => {
+  const demands = ({ packed, python }: Candidate): Demands => {
     const { blob: requirements, cuda, indexes, ray = '' } = packed ?? {}
     const usual = common(requirements?.sha256 ?? '')
     const gpus = needs.gpus && withCuda(needs.gpus, cuda)
@@ -176,11 +176,12 @@ export function demandsOf(
         : {})
     }
   }
-  const [first, ...others] = wishes
+  const [first, ...others] = candidates
   const { conda, isOptional } = submission.packages ?? {}
-  const bare = isOptional === true && first.packed !== undefined && submission.requirements === undefined ? wishes : []
+  const bare =
+    isOptional === true && first.packed !== undefined && submission.requirements === undefined ? candidates : []
   return [
     ...withConda([demands(first), ...others.map(demands)], conda),
-    ...bare.map((wish): Demands => ({ ...demands({ ...wish, packed: undefined }), withoutPackages: true }))
+    ...bare.map((candidate): Demands => ({ ...demands({ ...candidate, packed: undefined }), withoutPackages: true }))
   ]
 }

@@ -16,7 +16,7 @@ import type { JobDataView } from '../../../files/data/schema.ts'
 /** How long the members have to answer. */
 const MEMBERS_TIMEOUT_MS = 2_000
 
-type StoryParts = Pick<NodeParts, 'events' | 'client' | 'config' | 'receipts' | 'paths' | 'usage'>
+type HistoryParts = Pick<NodeParts, 'events' | 'client' | 'config' | 'receipts' | 'paths' | 'usage'>
 
 /** A job's view and stored record. `isPast` is set if it has left the state and exists only in the history. */
 export interface FoundJob {
@@ -26,7 +26,10 @@ export interface FoundJob {
 }
 
 /** Members that time out are omitted. Those of a past job have forgotten it, and are not asked. */
-export async function jobEventHistory({ view, record, isPast }: FoundJob, parts: StoryParts): Promise<JobEventHistory> {
+export async function jobEventHistory(
+  { view, record, isPast }: FoundJob,
+  parts: HistoryParts
+): Promise<JobEventHistory> {
   const { events, receipts, paths } = parts
   const history = await events.history(view.job)
   const asked = isPast ? [] : committedMembers(view)
@@ -54,10 +57,10 @@ async function allSpans(
   view: JobView,
   asked: readonly JobMember[],
   history: LogEvent[],
-  { client, config }: StoryParts
+  { client, config }: HistoryParts
 ): Promise<Span[]> {
   const answers = await ask(asked, async (...from) => await client.fetchSpans(...from), view)
-  const others = answers.flatMap(({ name, told }) => told.map((span) => ({ ...span, node: name })))
+  const others = answers.flatMap(({ name, reported }) => reported.map((span) => ({ ...span, node: name })))
   return [...spansIn(history).map((span) => ({ ...span, node: config.name })), ...others]
     .sort((a, b) => a.startAt - b.startAt)
     .map(({ step, node, startAt, ms }) => ({ step, node, startMs: startAt - view.submittedAt, ms }))
@@ -68,12 +71,12 @@ async function ask<T>(
   members: readonly JobMember[],
   fetch: (peer: PeerId, job: JobId, attempt: number, signal: AbortSignal) => Promise<T[]>,
   { job, attempt }: JobView
-): Promise<Array<{ peer: PeerId; name: string; told: T[] }>> {
+): Promise<Array<{ peer: PeerId; name: string; reported: T[] }>> {
   const signal = AbortSignal.timeout(MEMBERS_TIMEOUT_MS)
   return await Promise.all(
     members.map(async ({ peer, name }) => ({
       ...{ peer, name },
-      told: await fetch(peer, job, attempt, signal).catch(() => [])
+      reported: await fetch(peer, job, attempt, signal).catch(() => [])
     }))
   )
 }
@@ -93,7 +96,7 @@ async function dataProgress(
   view: JobView,
   asked: readonly JobMember[],
   data: readonly JobData[],
-  { client }: StoryParts
+  { client }: HistoryParts
 ): Promise<JobDataView[]> {
   if (data.length === 0) return []
   const answers = await ask(asked, async (...from) => await client.fetchData(...from), view)
@@ -101,8 +104,8 @@ async function dataProgress(
     name,
     path: root,
     sizeBytes,
-    members: answers.map(({ told, ...member }) => {
-      const progress = told.find((set) => set.name === name)
+    members: answers.map(({ reported, ...member }) => {
+      const progress = reported.find((set) => set.name === name)
       return { ...member, ...given({ progress }) }
     })
   }))

@@ -21,7 +21,7 @@ export function forecastOf(
   const same = jobs.filter(({ command }) => programOf(command) === program)
   const run = runOf(intended, same.map(({ job }) => runs.get(job)?.family).find(Boolean), [...runs.values()])
   // Prefer runs of the same program: their uploads and package builds are similar.
-  const startMs = usualStart(same) ?? addTo(usualStart(jobs), transferMs(intended.bytes, ASSUMED_BYTES_PER_SECOND))
+  const startMs = medianStart(same) ?? addTo(medianStart(jobs), transferMs(intended.bytes, ASSUMED_BYTES_PER_SECOND))
   return given({ run, startMs })
 }
 
@@ -37,7 +37,7 @@ function programOf(command: readonly string[]): string {
 }
 
 /** The median, since some jobs were queued. */
-function usualStart(jobs: readonly Pick<JobView, 'submittedAt' | 'startedAt'>[]): number | undefined {
+function medianStart(jobs: readonly Pick<JobView, 'submittedAt' | 'startedAt'>[]): number | undefined {
   const starts = jobs.flatMap(({ submittedAt, startedAt }) => (startedAt === undefined ? [] : startedAt - submittedAt))
   const newest = starts.slice(0, STARTS).sort((a, b) => a - b)
   return newest[newest.length >> 1]

@@ -41,7 +41,7 @@ async function retryWhileStarting(connect: () => Promise<Duplex>, withinMs: numb
     try {
       return await connect()
     } catch (error) {
-      if (!mayPass(error) || performance.now() > endAt) throw error
+      if (!isRetryable(error) || performance.now() > endAt) throw error
     }
   }
 }
@@ -49,7 +49,7 @@ async function retryWhileStarting(connect: () => Promise<Duplex>, withinMs: numb
 /**
  * Whether to retry: JupyterLab is not listening yet, or its provider is unreachable and the job may restart elsewhere.
  */
-function mayPass(error: unknown): boolean {
+function isRetryable(error: unknown): boolean {
   if (!(error instanceof NodeError) || error.code !== NodeErrorCode.noPort || error.cause === undefined) return false
   return explainRefusal(error.cause, '') === undefined
 }

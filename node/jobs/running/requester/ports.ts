@@ -21,7 +21,7 @@ import { byRank } from '../../../../protocol/messages/roster.ts'
 const WAIT_MS = 20_000
 const RETRY_MS = 500
 /** Bounds the set of logged ports. When it is full it is cleared, so some ports are logged again. */
-const MAX_TOLD = 1000
+const MAX_LOGGED = 1000
 
 /** What `JobPorts` needs of the node. */
 export interface PortsOptions {
@@ -33,7 +33,7 @@ export interface PortsOptions {
 
 export class JobPorts {
   #options: PortsOptions
-  #told = new Set<string>()
+  #logged = new Set<string>()
 
   constructor(options: PortsOptions) {
     this.#options = options
@@ -51,7 +51,7 @@ export class JobPorts {
       const member = memberAt(view, rank)
       try {
         const socket = await this.#options.client.port(member.peer, job, view.attempt, port, signal)
-        this.#tell(view, member, port)
+        this.#logOnce(view, member, port)
         return socket
       } catch (error) {
         given?.throwIfAborted()
@@ -65,11 +65,11 @@ export class JobPorts {
   }
 
   /** One event for each port: a page in a browser opens many connections. */
-  #tell({ job, attempt }: JobView, { peer }: JobMember, port: number): void {
+  #logOnce({ job, attempt }: JobView, { peer }: JobMember, port: number): void {
     const key = `${job}/${attempt} ${peer} ${port}`
-    if (this.#told.has(key)) return
-    if (this.#told.size >= MAX_TOLD) this.#told.clear()
-    this.#told.add(key)
+    if (this.#logged.has(key)) return
+    if (this.#logged.size >= MAX_LOGGED) this.#logged.clear()
+    this.#logged.add(key)
     this.#options.emit({ event: 'port:opened', job, attempt, peer, port })
   }
 }

@@ -32,7 +32,7 @@ import { rulesOf } from '../../../../protocol/requester/state.ts'
 import { uploadAgain, withBuckets } from './buckets.ts'
 
 /** Orders phases by progress. `JobPhase` lists them in order, except for `waiting`. */
-function placeOf(phase: Job.JobPhase): number {
+function phaseIndex(phase: Job.JobPhase): number {
   return phase === Job.JobPhase.waiting ? -1 : Object.values(Job.JobPhase).indexOf(phase)
 }
 
@@ -253,7 +253,7 @@ export class RequesterSide {
     if (found.isPast) return found.view
     const reached = await this.parts.waiters.until(() => {
       const view = this.job(job)
-      return placeOf(view.phase) >= placeOf(until) ? view : undefined
+      return phaseIndex(view.phase) >= phaseIndex(until) ? view : undefined
     }, signal)
     // Return only once the state is durable and its events are in the log.
     await this.parts.interpreter.written()

@@ -25,7 +25,7 @@ import { isDiskFull } from '../../../core/disk/disk-space.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { checkResultFolder } from '../../../core/disk/folder.ts'
 import { jobVolumes } from '../../volumes/job-volumes.ts'
-import { demandsOf, type PackedParts, packWishes } from './demands.ts'
+import { demandsOf, type PackedParts, packCandidates } from './demands.ts'
 import { withDev, withSlurm } from '../../../../protocol/fit/features.ts'
 import { commandIn, refuseBoth, refuseWithGpus } from './image-demands.ts'
 import type { JobSubmission, SubmittedImage, SubmittedJob, SubmittedPackages } from '../../job.ts'
@@ -110,11 +110,15 @@ async function packAndKeep(
     const datasets = found.length === 0 ? undefined : found
     const only = rulesOf({ only: submission.only, datasets, origin })
     const volumes = jobVolumes({ ...submission, datasets }, data)
-    const wishes = await packWishes(image === undefined ? submission : { needs: submission.needs }, into, secret)
+    const candidates = await packCandidates(
+      image === undefined ? submission : { needs: submission.needs },
+      into,
+      secret
+    )
     await blobs.adopt(file, blob, archiveOwner(job), clock.wallMs())
     const archiveSketch = submission.needs.forget === true ? undefined : await uploader.sketch(blob)
     // Two candidate environments can share their packages.
-    const packed = new Set(wishes.flatMap((wish) => wish.packed ?? []))
+    const packed = new Set(candidates.flatMap((candidate) => candidate.packed ?? []))
     for (const each of packed) await blobs.adopt(each.file, each.blob, archiveOwner(job), clock.wallMs())
     const { output, env, recipe, notify } = submission
     const upload = submission.uploadTo && pendingUpload(submission.uploadTo)
@@ -146,7 +150,10 @@ async function packAndKeep(
       ...{ job, trace, archive: { ...blob, files: count, ...notes } },
       ...(only.length === 0 ? {} : { restrictedBy: only.map(({ label }) => label) }),
       spec: restricted(
-        { ...specOf(submission, { archive: blob, archiveSketch, data, image, packages, wishes }, self), ...volumes },
+        {
+          ...specOf(submission, { archive: blob, archiveSketch, data, image, packages, candidates }, self),
+          ...volumes
+        },
         only
       ),
       ...given({ image: image && submittedImage(image), apt: packages && submittedPackages(packages) })

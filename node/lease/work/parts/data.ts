@@ -24,7 +24,7 @@ import type { Images } from '../../../files/images/images.ts'
 import type { Models } from '../../../files/models/models.ts'
 import type { NodeBlobs } from '../../../files/transfer/node-blobs.ts'
 import type { LeaseContext } from './context.ts'
-import { whileSaying } from './reports.ts'
+import { withProgress } from './reports.ts'
 import { directSource } from '../../../files/buckets/direct-source.ts'
 import type { HostPolicy } from '../../../files/web/host-policy.ts'
 import { metered } from '../../../core/usage/web-meter.ts'
@@ -216,7 +216,7 @@ export class LeaseData {
   async ready(say: (line: string) => void): Promise<void> {
     const sets = this.#sets.filter((set) => set !== this.#image)
     const tell = (): void => say(sets.map(arrivedText).join(', '))
-    await whileSaying(tell, async () => {
+    await withProgress(tell, async () => {
       await Promise.all(sets.map(async (set) => await set.whenReady()))
       await this.#refresh()
     })

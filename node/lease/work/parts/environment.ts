@@ -23,7 +23,7 @@ import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import type { TransferClient } from '../../../files/transfer/client.ts'
 import type { LeaseContext } from './context.ts'
 import type { OtherPython } from './python.ts'
-import { whileSaying } from './reports.ts'
+import { withProgress } from './reports.ts'
 
 export interface LeaseEnvironmentOptions
   extends Pick<LeaseContext, 'self' | 'name' | 'folder' | 'info' | 'sandbox' | 'signal' | 'emit' | 'timeStep'> {
@@ -58,7 +58,7 @@ export class LeaseEnvironment {
 
   /** Makes the environment. Call it once the Commit is known. `preparingCause` explains its errors. */
   begin(): Promise<void> {
-    this.#ready ??= this.#makeAndSay().catch((found: unknown) => {
+    this.#ready ??= this.#makeWithProgress().catch((found: unknown) => {
       const { architectures } = this.#options.info() ?? {}
       const error = new Set(architectures).size > 1 ? asOwnProblem(found) : found
       this.#lock.reject(error)
@@ -118,12 +118,12 @@ export class LeaseEnvironment {
   }
 
   /** Reports progress for as long as the build runs. That is safe because a stalled build times out by itself. */
-  async #makeAndSay(): Promise<void> {
+  async #makeWithProgress(): Promise<void> {
     const { onPreparing = () => {}, info, python } = this.#options
     const { layers } = (python && (await python())) ?? this.#options
     const say = (): void => onPreparing(this.#options.sources?.doing ?? this.#doing)
     if (info()?.requirements !== undefined) say()
-    await whileSaying(say, async () => await this.#make(layers))
+    await withProgress(say, async () => await this.#make(layers))
   }
 
   /** Emits an event, and updates the progress line from it. */

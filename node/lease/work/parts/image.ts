@@ -20,7 +20,7 @@ import { imageProgram } from '../../runtime/image-program.ts'
 import { Inside } from '../../sandbox/spec.ts'
 import type { LeaseContext } from './context.ts'
 import { arrivedText } from './data.ts'
-import { whileSaying } from './reports.ts'
+import { withProgress } from './reports.ts'
 
 /** The image's config file. All its other files are layers. */
 const SETTINGS = 'config.json'
@@ -90,7 +90,7 @@ export class LeaseImage {
       throw new ImageUseError(ImageUseErrorCode.failed, 'this host does not run container images')
     const stored =
       (await layers.find(asked.manifest.sha256, lease, requester)) ??
-      (await timeStep('image', () => whileSaying(this.#say, () => this.#fetchImage(layers, asked))))
+      (await timeStep('image', () => withProgress(this.#reportProgress, () => this.#fetchImage(layers, asked))))
     const folders = stored.layers.map((key) => join(layers.folder, key)).toReversed()
     const { settings: own, files } = readSettings(stored.config, folders)
     if (gpuCount > 0) checkCuda(folders)
@@ -133,16 +133,17 @@ export class LeaseImage {
     readSettings(config, [])
     const keys: Array<Promise<string>> = []
     let done = 0
-    const tell = (): void => void (this.#unpacking = `unpacking the image: ${done} of ${files.length - 1} layers`)
+    const updateProgress = (): void =>
+      void (this.#unpacking = `unpacking the image: ${done} of ${files.length - 1} layers`)
     const add = async (name: string, file: number, below: typeof keys): Promise<string> => {
       await set.whenComplete(file)
       const layer = { name, file: set.path(file) ?? '' }
       const key = await layers.addAbove(below, contentOf({ files, chunks }, file), layer, lease, signal)
       done++
-      tell()
+      updateProgress()
       return key
     }
-    tell()
+    updateProgress()
     for (const [file, { path }] of files.entries()) if (file !== at) keys.push(add(path, file, [...keys]))
     const stored = { layers: await Promise.all(keys), config }
     await layers.save(digest, stored, set.privateTo)
@@ -157,7 +158,9 @@ export class LeaseImage {
       throw new ImageUseError(ImageUseErrorCode.failed, 'this host cannot install system packages')
     const [layer = ''] =
       (await layers.find(packages.manifest.sha256, lease))?.layers ??
-      (await timeStep('packages', () => whileSaying(this.#say, () => this.#fetchPackages(layers, packages))))
+      (await timeStep('packages', () =>
+        withProgress(this.#reportProgress, () => this.#fetchPackages(layers, packages))
+      ))
     await sandbox()
     signal.throwIfAborted()
     await privileged.attachPackages(name, { store: layers.folder, layer })
@@ -181,7 +184,7 @@ export class LeaseImage {
   }
 
   /** Progress reports extend the start deadline. A stalled download or unpack times out by itself. */
-  readonly #say = (): void => {
+  readonly #reportProgress = (): void => {
     const set = this.#arriving
     const isFetching = set !== undefined && set.haveBytes() < set.sizeBytes
     this.#options.onPreparing(isFetching ? arrivedText(set) : this.#unpacking)

@@ -41,7 +41,7 @@ type JoinMesh = Extract<Effect, { type: 'joinMesh' }>
 type OpenTunnel = Extract<Effect, { type: 'openTunnel' }>
 
 /** NAT traversal services for a job's members, provided by `P2p`. */
-export interface MeetingPoints {
+export interface NatTraversal {
   /** UDP addresses of public nodes that report a socket's mapped address, like STUN servers. */
   mirrors: () => Endpoint[]
   /** Public nodes that relay tunnels. */
@@ -62,7 +62,7 @@ export interface LeaseNetworkOptions extends Pick<LeaseContext, 'self' | 'job' |
   ports: MeshPorts
   meshAddresses: () => OwnAddresses
   /** Absent in tests without NAT traversal. */
-  meetingPoints?: MeetingPoints
+  natTraversal?: NatTraversal
   /** Default: WireGuard alone. */
   meshMode?: MeshMode
   onUp: (peer: PeerId) => void
@@ -86,7 +86,7 @@ export class LeaseNetwork {
   #mode: MeshMode
   #streams: StreamMesh | undefined
   /** The endpoints and transports that this member has announced. */
-  #told: Side = { endpoints: [] }
+  #announced: Side = { endpoints: [] }
   #port: number | undefined
   /** Without WireGuard, this keeps other nodes of the machine from choosing the same port. */
   #reservation: { close: () => void } | undefined
@@ -115,7 +115,7 @@ export class LeaseNetwork {
         onUp(peer)
       },
       onApart,
-      explain: async (facts) => await this.#whyApart(facts),
+      explain: async (facts) => await this.#whyUnreachable(facts),
       onChange: () => options.onPairs?.(),
       onFailed: (peer, error) => this.failed(peer, new Error(`no tunnel to ${peer}: ${error.message}`))
     }
@@ -169,17 +169,17 @@ export class LeaseNetwork {
     this.#making = this.#create(privateKey)
     this.#making.then(() => this.#made.resolve(), this.#made.reject)
     const listenPort = await this.#making
-    const { meshAddresses, meetingPoints } = this.#options
+    const { meshAddresses, natTraversal } = this.#options
     const own = meshAddresses()
     // A mapped port comes first, because it is reachable even behind a symmetric NAT.
     const routed =
-      this.#isHidden && this.#mode.hasWireguard
-        ? [meetingPoints?.forwardPort?.(listenPort), this.#mesh.findOwnAddress()]
+      this.#mayBeBehindNat && this.#mode.hasWireguard
+        ? [natTraversal?.forwardPort?.(listenPort), this.#mesh.findOwnAddress()]
         : []
     const endpoints = await ownEndpoints({ listenPort, own, routed })
     const hints = this.#probes === undefined ? {} : { paths: PATHS_VERSION, relays: this.#relays }
-    this.#told = { endpoints, ...streamHint(this.#mode, meetingPoints?.udp?.()) }
-    return { publicKey, ...this.#told, ...hints }
+    this.#announced = { endpoints, ...streamHint(this.#mode, natTraversal?.udp?.()) }
+    return { publicKey, ...this.#announced, ...hints }
   }
 
   /** Makes the network with a free port. If another process takes the port first, tries another one. */
@@ -206,13 +206,13 @@ export class LeaseNetwork {
    * peers.
    */
   async #openProbes(): Promise<void> {
-    const { self, privileged, name, meshAddresses, meetingPoints, signal } = this.#options
+    const { self, privileged, name, meshAddresses, natTraversal, signal } = this.#options
     const { isPublic = false } = meshAddresses()
     const probes = await openProbeSocket(privileged, name)
     if (probes === undefined) return
     const { port, hasIpv6 } = probes
     this.#probes = probes
-    this.#relays = meetingPoints?.tunnelRelays() ?? []
+    this.#relays = natTraversal?.tunnelRelays() ?? []
     this.#mesh.usePaths({
       port,
       hasIpv6,
@@ -220,37 +220,37 @@ export class LeaseNetwork {
       relays: {
         self,
         own: this.#relays,
-        find: () => meetingPoints?.tunnelRelays() ?? [],
-        isHard: this.#isHard,
+        find: () => natTraversal?.tunnelRelays() ?? [],
+        isHard: this.#hasSymmetricNat,
         join: async (...pair) => await this.#joinRelay(...pair)
       },
       askOwnAddress: async () => {
         // A symmetric NAT maps each destination to another port, so the mapped address is useless to peers.
-        const mirrors = this.#isHidden && !this.#isHard ? (meetingPoints?.mirrors() ?? []) : []
+        const mirrors = this.#mayBeBehindNat && !this.#hasSymmetricNat ? (natTraversal?.mirrors() ?? []) : []
         return await askMappedAddress(port, mirrors, { signal })
       }
     })
   }
 
-  get #isHidden(): boolean {
+  get #mayBeBehindNat(): boolean {
     const { isPublic = false, onLoopback } = this.#options.meshAddresses()
     return !isPublic && !onLoopback
   }
 
   /** Whether this host is behind a symmetric (hard) NAT. */
-  get #isHard(): boolean {
-    return this.#options.meetingPoints?.udp?.() === UdpReach.hard
+  get #hasSymmetricNat(): boolean {
+    return this.#options.natTraversal?.udp?.() === UdpReach.hard
   }
 
   async #joinRelay(...pair: Parameters<JoinRelay>): ReturnType<JoinRelay> {
-    const { relayJoiner } = this.#options.meetingPoints ?? {}
+    const { relayJoiner } = this.#options.natTraversal ?? {}
     const commit = this.#added.get(pair[1]) ?? this.#joined?.commit
     if (relayJoiner === undefined || commit === undefined) throw new Error('there is no Commit to show')
     return await relayJoiner(commit)(...pair)
   }
 
-  async #whyApart(facts: Omit<ApartFacts, 'view'>): Promise<string> {
-    const mirrors = this.#options.meetingPoints?.mirrors() ?? []
+  async #whyUnreachable(facts: Omit<ApartFacts, 'view'>): Promise<string> {
+    const mirrors = this.#options.natTraversal?.mirrors() ?? []
     const port = this.#probes?.port
     const view =
       port === undefined || mirrors.length === 0 || facts.isFound ? undefined : await askMirrors(port, mirrors)
@@ -262,7 +262,7 @@ export class LeaseNetwork {
     this.#joined = effect
     this.#checkConnected()
     await this.#made.promise
-    const { self, job, meetingPoints: { sessions } = {}, signal } = this.#options
+    const { self, job, natTraversal: { sessions } = {}, signal } = this.#options
     if (this.own === undefined) return
     const own = { ...memberAddresses(job, self, this.own.index), isHead: effect.head === self }
     const assigned = this.#mesh.join(own, own.isHead)
@@ -289,7 +289,7 @@ export class LeaseNetwork {
     await this.#made.promise
     const other = { ...spec, ...memberAddresses(this.#options.job, spec.peer, spec.index) }
     const streams = spec.streams === undefined ? undefined : this.#streams
-    const why = streams && whyStreams(this.#told, spec)
+    const why = streams && whyStreams(this.#announced, spec)
     streams?.add(other, why ?? 'WireGuard found no path')
     if (why !== undefined) {
       await streams?.route(spec.peer)
@@ -325,7 +325,7 @@ export class LeaseNetwork {
   release(): void {
     if (this.#port !== undefined) {
       this.#options.ports.release(this.#port)
-      this.#options.meetingPoints?.returnPort?.(this.#port)
+      this.#options.natTraversal?.returnPort?.(this.#port)
     }
     this.#port = undefined
     this.#reservation?.close()

@@ -24,7 +24,7 @@ import type { OwnAddresses } from '../../../network/wireguard/endpoints.ts'
 import type { MeshMode } from '../../../network/streams/choice.ts'
 import type { MeshPorts } from '../../../network/wireguard/ports.ts'
 import type { LeaseInfo } from './context.ts'
-import type { MeetingPoints } from './network.ts'
+import type { NatTraversal } from './network.ts'
 import type { DiskWatchOptions } from '../disk-watch.ts'
 import type { PythonSource } from './python.ts'
 import type { HostPolicy } from '../../../files/web/host-policy.ts'
@@ -42,7 +42,7 @@ export interface WorkOptions {
   /** The addresses to announce as tunnel endpoints, without ports, best first. */
   meshAddresses: () => OwnAddresses
   /** NAT traversal services. */
-  meetingPoints?: MeetingPoints
+  natTraversal?: NatTraversal
   meshMode?: MeshMode
   devices: ReadonlyMap<UnitId, GpuDevice>
   /** The power limits that the owner wants for the GPUs of these units. Default: none. */

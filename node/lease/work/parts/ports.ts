@@ -21,7 +21,7 @@ export interface LeasePortsOptions extends Pick<LeaseContext, 'name' | 'ended' |
 /** The connections into one lease. They end with its network. */
 export class LeasePorts {
   #options: LeasePortsOptions
-  #told = new Set<number>()
+  #logged = new Set<number>()
 
   constructor(options: LeasePortsOptions) {
     this.#options = options
@@ -39,8 +39,8 @@ export class LeasePorts {
       const socket = await this.#try(port, signal)
       if (socket !== undefined) {
         // One event for each port: a page in a browser opens many connections.
-        if (!this.#told.has(port)) emit('port:opened', { port })
-        this.#told.add(port)
+        if (!this.#logged.has(port)) emit('port:opened', { port })
+        this.#logged.add(port)
         return socket
       }
       if (performance.now() + pauseMs > endAt)

@@ -2,7 +2,7 @@
 import type { Layers } from '../../environment/layers/layers.ts'
 import type { PythonEnvironment } from '../../environment/python.ts'
 import type { LeaseContext } from './context.ts'
-import { whileSaying } from './reports.ts'
+import { withProgress } from './reports.ts'
 
 /** A managed environment besides the provider's own. */
 export interface OtherPython {
@@ -35,5 +35,5 @@ export async function leasePython(options: LeasePythonOptions): Promise<OtherPyt
   if (installed !== undefined) return installed
   const say = (): void => onPreparing(pythons.progress(minor))
   say()
-  return await timeStep('python', async () => await whileSaying(say, async () => await pythons.install(minor, signal)))
+  return await timeStep('python', async () => await withProgress(say, async () => await pythons.install(minor, signal)))
 }

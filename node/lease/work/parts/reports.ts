@@ -37,11 +37,11 @@ const RAY_CAUSES: Partial<Record<RayErrorCode, EndCause>> = {
 export const HOLD_END_MS = process.env['SLURM_JOB_ID'] === undefined ? 0 : 1000
 
 /** Well below the time by which one progress report extends the attempt's deadline. */
-const SAY_EVERY_MS = 2000
+const PROGRESS_EVERY_MS = 2000
 
 /** Calls `say` every few seconds until `work` is done, which extends the attempt's deadline. */
-export async function whileSaying<T>(say: () => void, work: () => Promise<T>): Promise<T> {
-  using _ = setInterval(say, SAY_EVERY_MS).unref()
+export async function withProgress<T>(say: () => void, work: () => Promise<T>): Promise<T> {
+  using _ = setInterval(say, PROGRESS_EVERY_MS).unref()
   return await work()
 }
 

@@ -14,7 +14,7 @@ import type { LeaseReports } from './reports.ts'
 const ROOM_MS = 30_000
 const RETRY_MS = 500
 /** The interval of progress reports while a large output is packed. */
-const TELL_MS = 2000
+const PROGRESS_EVERY_MS = 2000
 
 export interface LeaseResultsOptions extends Pick<LeaseContext, 'name' | 'over'> {
   effect: Pick<LeaseContext['effect'], 'units'>
@@ -102,10 +102,10 @@ export class LeaseResults {
   async #pack(withoutWork: string): Promise<Blob> {
     const { ray, files, maxOutputBytes, reports, workdir } = this.#options
     return await reports.timeStep('pack', async () => {
-      let toldMs = performance.now()
+      let reportedMs = performance.now()
       const onBytes = (bytes: number): void => {
-        if (performance.now() - toldMs < TELL_MS) return
-        toldMs = performance.now()
+        if (performance.now() - reportedMs < PROGRESS_EVERY_MS) return
+        reportedMs = performance.now()
         reports.packing(`packing the result: ${(bytes / 1e9).toFixed(1)} GB so far`)
       }
       const limits = { file: files.outputFile, maxBytes: maxOutputBytes(), withoutWork, onBytes, workdir: workdir?.() }

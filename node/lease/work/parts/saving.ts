@@ -8,7 +8,7 @@ import type { Outcome } from '../../../../protocol/messages/messages.ts'
 import type { SandboxProcess } from '../../../machine/privileged/verbs.ts'
 import type { RayNode } from '../../runtime/lease.ts'
 import type { LeaseContext } from './context.ts'
-import { whileSaying } from './reports.ts'
+import { withProgress } from './reports.ts'
 import { fieldsIn } from '../../../core/text/json.ts'
 
 /**
@@ -68,7 +68,7 @@ export class LeaseSaving {
     const { attempt, self, info, onPreparing, onRestored } = this.#options
     if (attempt === 1 || !this.#isWanted) return
     const say = (): void => onPreparing('fetching what the program had saved')
-    const found = await whileSaying(say, async () => {
+    const found = await withProgress(say, async () => {
       await this.#start()
       return await this.#restored.promise
     })

@@ -21,7 +21,7 @@ const LEAST_MS = 200
 const DISK_LIMIT_MS = 1000
 
 /** The resources that a lease has used. A field is absent if this host does not measure it. */
-export interface Taken {
+export interface UsedResources {
   cpuMs?: number
   /** The peak. */
   memoryMib?: number
@@ -41,7 +41,7 @@ export interface LeaseUsageOptions extends Pick<LeaseContext, 'name' | 'clock'> 
   /** Traffic over streams. The node's sockets have already counted it towards the monthly limit. */
   streamed?: () => Traffic | undefined
   /** Receives the lease's total usage before it ends. */
-  onEnd: (taken: Taken) => void
+  onEnd: (totals: UsedResources) => void
 }
 
 export class LeaseUsage {
@@ -54,7 +54,7 @@ export class LeaseUsage {
   #unsubscribe = (): void => {}
   #isOver = false
   #last: { monoMs: number; cpuMs: number } | undefined
-  #taken: Taken = {}
+  #totals: UsedResources = {}
 
   constructor(options: LeaseUsageOptions) {
     this.#options = options
@@ -92,11 +92,11 @@ export class LeaseUsage {
       measured && within(DISK_LIMIT_MS, measured),
       this.#timer === undefined ? undefined : this.#measure()
     ])
-    const taken = { ...this.#taken }
+    const totals = { ...this.#totals }
     const streamed = this.#options.streamed?.()
     if (streamed !== undefined)
-      for (const key of ['receivedBytes', 'sentBytes'] as const) taken[key] = (taken[key] ?? 0) + streamed[key]
-    onEnd({ ...taken, ...(diskMib === undefined ? {} : { diskMib }) })
+      for (const key of ['receivedBytes', 'sentBytes'] as const) totals[key] = (totals[key] ?? 0) + streamed[key]
+    onEnd({ ...totals, ...(diskMib === undefined ? {} : { diskMib }) })
     this.#unsubscribe()
     this.feed.end()
   }
@@ -115,8 +115,8 @@ export class LeaseUsage {
     const { privileged, name, clock, effect } = this.#options
     const used = (await privileged.usage?.(name).catch(() => undefined)) ?? {}
     const { cpuMs = Number.NaN, memoryMib = Number.NaN } = used
-    countTraffic(bytesOf(used) - bytesOf(this.#taken))
-    this.#taken = { ...this.#taken, ...used, memoryMib: Math.max(this.#taken.memoryMib ?? 0, used.memoryMib ?? 0) }
+    countTraffic(bytesOf(used) - bytesOf(this.#totals))
+    this.#totals = { ...this.#totals, ...used, memoryMib: Math.max(this.#totals.memoryMib ?? 0, used.memoryMib ?? 0) }
     const monoMs = clock.monoMs()
     const before = this.#last
     if (before !== undefined && monoMs - before.monoMs < LEAST_MS) return
@@ -140,6 +140,6 @@ export class LeaseUsage {
   }
 }
 
-function bytesOf({ receivedBytes = 0, sentBytes = 0 }: Taken): number {
+function bytesOf({ receivedBytes = 0, sentBytes = 0 }: UsedResources): number {
   return receivedBytes + sentBytes
 }

@@ -19,7 +19,7 @@ import { Inside } from '../../../sandbox/spec.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
 import { decodeFields } from '../../private-fields.ts'
-import { whileSaying } from '../reports.ts'
+import { withProgress } from '../reports.ts'
 import type { LeasePreparation } from './preparation.ts'
 
 const PHASES = {
@@ -142,7 +142,7 @@ export class LeaseConda {
       if (channel !== undefined)
         preparation.progress(`${doing} (${Math.round(channel.downloadedBytes / 1e6)} MB downloaded)`)
     }
-    const { code, summary, lastLines } = await whileSaying(
+    const { code, summary, lastLines } = await withProgress(
       say,
       async () => await preparation.tryRun({ doing, argv, env })
     )

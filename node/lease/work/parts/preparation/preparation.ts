@@ -13,7 +13,7 @@ import { Inside, RUNTIME_PYTHON } from '../../../sandbox/spec.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseFiles } from '../files.ts'
 import type { LeaseProgram } from '../program.ts'
-import { whileSaying } from '../reports.ts'
+import { withProgress } from '../reports.ts'
 
 const STAGES = ['conda', 'sources', 'project'] as const
 export type PreparationStage = (typeof STAGES)[number]
@@ -90,7 +90,7 @@ export class LeasePreparation {
       const step = this.#steps.get(stage)
       if (step?.isWanted(env) !== true) continue
       signal.throwIfAborted()
-      await timeStep(stage, async () => await whileSaying(say, async () => await step.run(env)))
+      await timeStep(stage, async () => await withProgress(say, async () => await step.run(env)))
       if (stage === 'sources' || stage === 'project') await this.tryRun({ doing: this.#doing, argv: markBuilt(root) })
     }
   }
