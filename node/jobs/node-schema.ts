@@ -1,5 +1,6 @@
 /** API schemas of a node's status, of what it offers, and of the providers that it finds. */
 import * as z from 'zod'
+import { LEVEL_NAMES } from '../machine/privileged/isolation.ts'
 import { InstalledSchema } from '../core/code/schema.ts'
 import { all, Count } from '../core/schema.ts'
 import { MeterSchema } from '../core/usage/schema.ts'
@@ -28,7 +29,7 @@ export const LeaseSchema = z.object({
   usage: z.array(MeterSchema).optional().describe('utilization; absent until the work has started')
 })
 
-const Sandbox = z.enum(['full', 'userns', 'process'])
+const Sandbox = z.enum(LEVEL_NAMES)
 
 export const ProviderSchema = z.object({
   settings: Settings,

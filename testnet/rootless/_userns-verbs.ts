@@ -4,11 +4,12 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import type { ExecutionContext } from 'ava'
+import type { PrivilegedAt } from '../../node/machine/privileged/abilities.ts'
 import { createUserNamespaceSandboxes } from '../../node/machine/privileged/userns/userns.ts'
-import type { Privileged, SandboxProcess } from '../../node/machine/privileged/verbs.ts'
+import type { SandboxProcess } from '../../node/machine/privileged/verbs.ts'
 import type { Machine } from './machine.ts'
 
-type Verbs = Required<Privileged>
+type Verbs = Omit<PrivilegedAt<'userns'>, 'level'>
 type Value<Verb extends keyof Verbs> = Awaited<ReturnType<Verbs[Verb]>>
 /** `exec` and `build` wait for the program. */
 type Ended = Awaited<SandboxProcess['exited']> & { output: string }
@@ -30,7 +31,7 @@ export function verbsOn(t: ExecutionContext, machine: Machine, before: string[] 
   return { call, child }
 }
 
-async function answer(privileged: Privileged, line: string): Promise<unknown> {
+async function answer(privileged: Verbs, line: string): Promise<unknown> {
   const [verb, ...args] = JSON.parse(line) as [keyof Verbs, ...unknown[]]
   const value = await (privileged[verb] as (...all: unknown[]) => Promise<unknown>)(...args)
   if (verb === 'createSandbox') return undefined

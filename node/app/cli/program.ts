@@ -1,5 +1,6 @@
 /** Defines all commands with their flags. The modules that run a command are imported only when it is called. */
 import { Command, Option } from 'commander'
+import { ROOTLESS_LEVELS } from '../../machine/privileged/isolation.ts'
 import { ALL_FIELDS } from '../../jobs/fields/parts.ts'
 import { MACHINE_FIELDS } from '../../jobs/fields/table.ts'
 import { addBackupCommands } from './backup/commands.ts'
@@ -217,7 +218,7 @@ function addProviderCommands(program: Command): void {
     .option('--no-offer', 'stop offering this machine; running jobs continue')
     .option(
       '--sandbox <WHICH>',
-      'full, or without root: auto, userns or process, whose jobs may reach your local network; restarts the node'
+      `full, or without root: auto, ${ROOTLESS_LEVELS.join(' or ')}, whose jobs may reach your local network; restarts the node`
     )
     .option('--attach', 'allow requesters to connect to their running jobs (default)')
     .option('--no-attach', 'do not allow connections to running jobs')

@@ -1,6 +1,7 @@
 /** Finds the node that a command talks to, and connects to it. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { LEVELS, ROOTLESS_LEVELS } from '../../machine/privileged/isolation.ts'
 import type { Config, LoadedConfig } from '../../core/config/index.ts'
 import type { Command } from 'commander'
 import type { ClientResponse } from 'hono/client'
@@ -101,7 +102,7 @@ export async function noteRootsNode(command: Command): Promise<void> {
   const roots = place && rootsNodeBeside(place)
   if (place === undefined || roots === undefined) return
   // A flag may have made her own node a provider, now or at its start.
-  const hasHosted = ['userns', 'process'].some((sandbox) => existsSync(join(place.dataDir, 'host', sandbox)))
+  const hasHosted = ROOTLESS_LEVELS.some((level) => existsSync(join(place.dataDir, 'host', LEVELS[level].stateDir)))
   if (hasHosted || (command.getOptionValue('sandbox') ?? 'full') !== 'full') return
   if (ABOUT_THE_MACHINE.test(words) || !(await isAlive(place.socket)))
     warn(processOutput(false).err, rootsNodeNote(roots, process.argv.at(-1) === command.name() ? words : `${words} …`))

@@ -65,7 +65,7 @@ async function withChoice(
     try {
       if (privileged !== undefined) await work({ privileged, dir })
     } finally {
-      await privileged?.keepReady?.(0)
+      await privileged?.keepReady(0)
     }
     return choice
   } finally {

@@ -96,7 +96,7 @@ async function lockFor(text: string, python: string): Promise<{ versions: Map<st
       return { pid: 1, stdin: child.stdin, stdout: child.stdout, exited, kill: () => void child.kill() }
     }
     const host = {
-      privileged: { build, destroy: async () => {} },
+      privileged: { level: 'full' as const, build, destroy: async () => {} },
       environment: { ...environment!, path: dir, python: join(dir, 'bin', 'python') },
       readOnly: [],
       settings: async () => ({ env, readOnly: [] })

@@ -2,10 +2,16 @@
 import type { Guarantee } from '../../../protocol/fit/isolation.ts'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { Versions } from '../../../protocol/messages/messages.ts'
-import { FULL_ISOLATION, type Isolation } from '../../machine/privileged/isolation.ts'
+import {
+  FULL_ISOLATION,
+  type Isolation,
+  levelHas,
+  LEVELS,
+  ROOTLESS_LEVELS
+} from '../../machine/privileged/isolation.ts'
 import { EVERYBODY } from './allowed.ts'
 
-export const SANDBOX_SETTINGS = ['full', 'auto', 'userns', 'process'] as const
+export const SANDBOX_SETTINGS = ['full', 'auto', ...ROOTLESS_LEVELS] as const
 export type SandboxSetting = (typeof SANDBOX_SETTINGS)[number]
 
 /** What an owner agrees to with any setting but `full`. */
@@ -47,7 +53,7 @@ export function sandboxVersions(isolation: Isolation = FULL_ISOLATION): Pick<Ver
   const has: Record<Guarantee | 'wireguard', boolean> = {
     network: isolation.hasOwnNetwork,
     memory: isolation.limitsMemory,
-    paths: sandbox !== 'process',
+    paths: !levelHas(sandbox, 'copies'),
     user: isolation.hasOwnUser,
     files: isolation.hidesFiles,
     wireguard: network === 'wireguard'
@@ -63,6 +69,6 @@ export function sandboxVersions(isolation: Isolation = FULL_ISOLATION): Pick<Ver
 /** `process (separate user, Landlock); network: streams` */
 export function isolationText({ sandbox, network, hasOwnUser, hidesFiles }: Isolation): string {
   const means = `${hasOwnUser ? 'separate' : 'your'} user, ${hidesFiles ? '' : 'no '}Landlock`
-  const name = { full: 'full', userns: 'user namespaces', process: `process (${means})` }[sandbox]
+  const name = LEVELS[sandbox].title + (sandbox === 'process' ? ` (${means})` : '')
   return `${name}; network: ${network === 'wireguard' ? 'WireGuard' : 'streams'}`
 }

@@ -34,6 +34,7 @@ export async function openJobApi(
  * address in 127.0.0.0/8.
  */
 export const hostNetwork = {
+  level: 'full',
   connect: async (_: string, port: number, host = '127.0.0.1') => {
     const socket = connect(port, host)
     const { promise, resolve, reject } = Promise.withResolvers<void>()

@@ -1,5 +1,6 @@
 /** What a pool and its providers send each other. Both show their pass, which proves that they have the same join token. */
 import * as z from 'zod'
+import { LEVEL_NAMES } from '../../machine/privileged/isolation.ts'
 
 /** Keys of services, like those of check-ins. */
 export const REPORT = 'pool-report'
@@ -31,7 +32,7 @@ const OfferSchema = z.object({
     ...{ indexes: Flag, mixedArch: Flag, hub: Flag, images: Flag, forgets: Flag, relayCommit: Flag }
   }),
   isolation: z.object({
-    ...{ sandbox: z.enum(['full', 'userns', 'process']), network: z.enum(['wireguard', 'streams']) },
+    ...{ sandbox: z.enum(LEVEL_NAMES), network: z.enum(['wireguard', 'streams']) },
     ...{ hasOwnUser: z.boolean(), hidesFiles: z.boolean(), hasOwnNetwork: z.boolean(), limitsMemory: z.boolean() }
   }),
   maxSlots: z.int(),

@@ -4,7 +4,7 @@ import type { Config } from '../../core/config/index.ts'
 import { given } from '../../core/given.ts'
 import { LOCKED_PYTHONS } from '../../lease/environment/python-lock.ts'
 import { makeUnits } from '../../machine/gpu/units.ts'
-import { FULL_ISOLATION, type Isolation } from '../../machine/privileged/isolation.ts'
+import { type Isolation, LEVELS } from '../../machine/privileged/isolation.ts'
 import type { Host } from '../running/host/host.ts'
 import { installsPythons } from '../running/host/pythons.ts'
 import { hostSettings } from '../running/host/settings.ts'
@@ -12,27 +12,15 @@ import type { PoolFile } from './file.ts'
 import type { Offer } from './messages.ts'
 
 const IS_ROOT = process.getuid?.() === 0
-const ISOLATIONS: Record<Isolation['sandbox'], Isolation> = {
-  full: FULL_ISOLATION,
-  userns: { ...FULL_ISOLATION, sandbox: 'userns', network: 'streams', hasOwnUser: false },
-  process: {
-    ...FULL_ISOLATION,
-    sandbox: 'process',
-    network: 'streams',
-    hasOwnUser: IS_ROOT,
-    hasOwnNetwork: false,
-    limitsMemory: false
-  }
-}
 
 export function expectedOffer(config: Config, file: PoolFile, version: string): Offer {
   const best = IS_ROOT ? 'full' : 'userns'
   const sandbox = config.sandbox === 'auto' ? best : config.sandbox
-  const isolation = ISOLATIONS[sandbox]
+  const isolation: Isolation = { sandbox, ...LEVELS[sandbox].atBest }
+  // Only root can change a job's uid. Providers with the full sandbox are root even if their pool is not.
+  isolation.hasOwnUser &&= IS_ROOT || sandbox === 'full'
   const host: Host = {
     ...{ privileged: undefined, environment: undefined, resources: undefined, missing: [], swept: [], isolation },
-    ...(sandbox !== 'full' && { gateMissing: sandbox }),
-    ...(sandbox === 'process' && { imagesMissing: sandbox }),
     ...given({ libc: ownLibc() })
   }
   const { versions, egress = '', maxSlots = 1 } = hostSettings(config, host, version)

@@ -174,7 +174,11 @@ test('the program has the note of its job in a variable, unless its user gives t
 
 test('a provider stops offering the internet while its firewall blocks jobs, and resumes by itself', async (t) => {
   let problem: string | undefined
-  const privileged = { egressMissing: async () => problem } as unknown as Host['privileged']
+  const privileged = {
+    level: 'userns',
+    keepReady: async () => {},
+    egressMissing: async () => problem
+  } as unknown as Host['privileged']
   const host = { privileged, environment: undefined, resources: undefined, missing: [], swept: [] }
   const network = await TestNetwork.create(t, { program: async () => 0 })
   const node = (await network.start('one', 'provider', { host }, { egress: 'internet' })) as RunningNode

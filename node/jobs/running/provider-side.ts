@@ -1,6 +1,7 @@
 /** The provider of a running node: what it offers, and how it stops offering. */
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import { has } from '../../machine/privileged/abilities.ts'
 import { subscriptionTopics } from '../../../protocol/advert/keys.ts'
 import { isLive, LeasePhase, takesUnits } from '../../../protocol/provider/lease-phases.ts'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
@@ -170,12 +171,7 @@ export class ProviderSide implements Provider {
   async checkEgress(): Promise<void> {
     const { hosting, stopping } = this.#parts
     const { host } = hosting
-    if (
-      host.missing.length > 0 ||
-      host.isolation?.hasOwnNetwork === false ||
-      host.privileged?.egressMissing === undefined
-    )
-      return
+    if (host.missing.length > 0 || host.isolation?.hasOwnNetwork === false || !has(host.privileged, 'egress')) return
     const missing = await host.privileged.egressMissing()
     if (missing === undefined) delete host.egressMissing
     else host.egressMissing = missing

@@ -70,7 +70,7 @@ export async function testEnvironments(t: ExecutionContext, maxBytes = 100 * MIB
       dir,
       lingerMs,
       maxBytes,
-      privileged: { build, destroy: async () => {} },
+      privileged: { level: 'full', build, destroy: async () => {} },
       environment: { ...environment, python: python ?? (await fakePython(dir)) },
       readOnly: [],
       settings: async () => ({ env: { PIP_NO_INDEX: '1' }, readOnly: [] }),

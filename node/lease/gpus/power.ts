@@ -11,7 +11,7 @@ export async function powerProblems(
 ): Promise<Reasons> {
   const found = units.map(async ({ unit }) => {
     const [limit] = limitsFor([{ unit }], gpus, setting)
-    const problem = limit === undefined ? undefined : await privileged.powerProblem?.(limit)
+    const problem = limit === undefined ? undefined : await privileged.powerProblem(limit)
     return problem === undefined ? [] : [[unit, `${problem} (--power-limit)`] as const]
   })
   return new Map((await Promise.all(found)).flat())

@@ -11,6 +11,7 @@ function stuckSandboxes(t: ExecutionContext, printed: string): GpuSandboxes {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-gpu-'))
   t.teardown(() => rmSync(dir, { recursive: true }))
   const privileged = {
+    level: 'full',
     createNetwork: async () => {},
     createSandbox: async ({ logFile }: SandboxSpec) => {
       writeFileSync(logFile, printed)

@@ -114,7 +114,7 @@ real(`${NEEDS} find_library finds the libraries of packages, and the host's as b
   const listed = async (): Promise<string[]> =>
     (await sandboxes.sh(name, '/sbin/ldconfig -p | grep "=>"')).output.split('\n')
   const before = await listed()
-  await sandboxes.privileged.attachPackages?.(name, { store: dirname(layer), layer: basename(layer) })
+  await sandboxes.privileged.attachPackages(name, { store: dirname(layer), layer: basename(layer) })
   const program = `from ctypes import CDLL, util
 for name in 'JK': print(util.find_library(name), CDLL(util.find_library(name)).crc32(0, b'', 0))`
   t.is((await sandboxes.sh(name, `python3 -c "${program}"; ls -A /tmp`)).output, 'libJ.so.7 0\nlibK.so.2 0\n')

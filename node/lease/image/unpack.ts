@@ -74,8 +74,6 @@ export async function unpackLayer(
   { privileged, folder, target, maxBytes, claim, signal: wanted }: Unpacking
 ): Promise<number> {
   const { name } = layer
-  if (privileged.build === undefined || privileged.adopt === undefined)
-    throw new ImageUseError(ImageUseErrorCode.failed, 'this host cannot unpack images')
   const stalled = new AbortController()
   const signal = AbortSignal.any([wanted, stalled.signal])
   const stall = `${name} made no progress for ${STANDSTILL_MS / 60_000} min while it was unpacked`

@@ -8,9 +8,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { findEnvironment } from '../environment/environment.ts'
 import type { PythonEnvironment } from '../environment/python.ts'
+import type { PrivilegedAt } from '../../machine/privileged/abilities.ts'
 import { findParts } from '../../machine/privileged/capabilities.ts'
 import { createPrivileged } from '../../machine/privileged/privileged.ts'
-import type { Privileged, TunnelPeer } from '../../machine/privileged/verbs.ts'
+import type { TunnelPeer } from '../../machine/privileged/verbs.ts'
 import { leaseLimits } from '../sandbox/limits.ts'
 import { generateWireguardKeys } from '../../network/wireguard/keys.ts'
 import { MeshPorts } from '../../network/wireguard/ports.ts'
@@ -47,7 +48,7 @@ export class TestCluster {
   readonly token = randomBytes(32).toString('hex')
   readonly events: Array<RayEvent & { key: string }> = []
   readonly members: TestMember[] = []
-  readonly privileged: Privileged
+  readonly privileged: PrivilegedAt<'full'>
   readonly #host: RayHost
   readonly folder: string
   readonly environment: PythonEnvironment
@@ -76,7 +77,7 @@ export class TestCluster {
     const sandboxes = this.members.map(async ({ ray, name, workDir, folder: logDir }) => {
       const place = { name, limits: leaseLimits(memoryMib, cpus), gpus: [], gpuCount: 0, workDir, logDir }
       await ray.prepare(place)
-      await this.privileged.attachWork?.(name)
+      await this.privileged.attachWork(name)
     })
     await Promise.all([...sandboxes, this.#connectAll()])
   }

@@ -28,6 +28,7 @@ async function startMessage(start: Partial<StartOptions>, output = 'Ray runtime 
   const ended = Promise.withResolvers<{ code: number; signal: null; oomKilled: boolean }>()
   const sandbox: SandboxProcess = { pid: 1, stdin, exited: ended.promise, kill: () => {} }
   const privileged = {
+    level: 'full',
     createSandbox: async () => {
       await writeFile(join(logDir, 'ray.log'), '')
       return sandbox
@@ -96,6 +97,7 @@ test('if a program dies with its sandbox, the end of the sandbox is reported fir
   const killed = Promise.withResolvers<{ code: null; signal: NodeJS.Signals; oomKilled: boolean }>()
   const child = (): SandboxProcess => ({ pid: 1, stdin: new PassThrough(), exited: killed.promise, kill: () => {} })
   const privileged = {
+    level: 'full',
     createSandbox: async () => {
       await writeFile(join(logDir, 'ray.log'), 'x\n'.repeat(50_000))
       return child()
@@ -124,6 +126,7 @@ test('a host remembers whether Ray started the last time; a job without Ray and 
   t.teardown(() => rm(logDir, { recursive: true }))
   const exited = new Promise<never>(() => {})
   const privileged = {
+    level: 'full',
     createSandbox: async () => {
       await writeFile(join(logDir, 'ray.log'), '')
       return { pid: 1, stdin: new PassThrough(), exited, kill: () => {} }

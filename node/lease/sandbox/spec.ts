@@ -5,6 +5,7 @@ import type { PythonEnvironment } from '../environment/python.ts'
 import { sitePackages } from '../environment/layer-names.ts'
 import { hasSshPackage, sshPackageFolder } from '../environment/ssh-package.ts'
 import { MANAGED_ONLY } from '../environment/startup-files.ts'
+import { has } from '../../machine/privileged/abilities.ts'
 import { type JobName, TUNNEL_LINK } from '../../machine/privileged/names.ts'
 import type { GpuDevice, Limits, Privileged, SandboxSpec } from '../../machine/privileged/verbs.ts'
 
@@ -12,8 +13,8 @@ import type { GpuDevice, Limits, Privileged, SandboxSpec } from '../../machine/p
  * What comes before each path of `Inside` in this sandbox: nothing if it has a mount namespace, and otherwise a folder that
  * differs for each member. Programs have it as `$SWARM_ROOT`, and Swarm's Python modules in `_swarm_root.py`.
  */
-export function rootOf({ privileged, name }: { privileged: Pick<Privileged, 'sandboxRoot'>; name: JobName }): string {
-  return privileged.sandboxRoot?.(name) ?? ''
+export function rootOf({ privileged, name }: { privileged: Pick<Privileged, 'level'>; name: JobName }): string {
+  return has(privileged, 'copies') ? privileged.sandboxRoot(name) : ''
 }
 
 /** Where a job's files are, below the root of its sandbox. */

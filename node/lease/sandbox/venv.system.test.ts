@@ -70,7 +70,7 @@ for (const kind of ['an overlay', 'links'])
     )
     // No overlay can be mounted without this directory.
     if (kind === 'links') writeFileSync(join(names.folder, 'env-scratch'), '')
-    await sandboxes.privileged.attachVenv?.(name, { path: layer, replaced: await replacedPaths(managed, layer) })
+    await sandboxes.privileged.attachVenv(name, { path: layer, replaced: await replacedPaths(managed, layer) })
     const env = { PATH: `${managed.path}/bin:/usr/bin:/bin`, HOME: '/ray', OPENBLAS_NUM_THREADS: '1' }
     t.like(await sandboxes.sh(name, SCRIPT, { env }), {
       output: '3.0 False\ntable\n3.1 False\n3.2 False\nTrue\ntable',

@@ -76,12 +76,20 @@ export async function testWork(t: ExecutionContext, gates: Gates = {}) {
   const listener: { onEvent: (event: RayEvent) => void } = { onEvent: () => {} }
 
   const privileged = {
+    level: 'full',
     createNetwork: async () => {
       done.push('network')
       await gates.network
     },
     assignAddresses: async (_: string, cidrs: string[]) => void done.push(`addresses ${cidrs[0]}`),
     setPeers: async (_: string, peers: unknown[]) => void done.push(`peers ${peers.length}`),
+    attachWork: async () => {},
+    attachVenv: async () => {},
+    nameHosts: async () => {},
+    oomKills: async () => 0,
+    usage: async () => ({}),
+    guardMemory: () => {},
+    openPaths: () => Promise.reject(new Error('no probes in this test')),
     attachImage: async () => {},
     peerStats: async () => [],
     diskUsageMib: async () => 90_000,

@@ -64,19 +64,12 @@ const methods = {
   make: async (peer: string, options: MemberOptions) => {
     self = peer
     name = jobName(self, JOB, 1)
-    const { openPaths: _, ...old } = Object.fromEntries(
-      ['createNetwork', 'assignAddresses', 'setPeers', 'peerStats', 'destroy', 'openPaths', 'switchPath', 'setMtu'].map(
-        (verb) => [
-          verb,
-          (privileged as unknown as Record<string, (...args: unknown[]) => unknown>)[verb]?.bind(privileged)
-        ]
-      )
-    )
+    const old = { ...privileged, openPaths: () => Promise.reject(new Error('older versions send no probes')) }
     network = new LeaseNetwork({
       self,
       job: JOB,
       name,
-      privileged: options.isOld === true ? (old as unknown as typeof privileged) : privileged,
+      privileged: options.isOld === true ? old : privileged,
       ports: new MeshPorts(),
       meshAddresses: () => ownAddresses(),
       natTraversal: {
@@ -133,7 +126,7 @@ const methods = {
     await network?.stop()
     if (name !== '') await privileged.destroy(name)
     network?.release()
-    await privileged.keepReady?.(0)
+    await privileged.keepReady(0)
   }
 } as Record<string, (...args: unknown[]) => Promise<unknown>>
 

@@ -137,7 +137,13 @@ test('a lease is ended when it fills another disk than that of the data director
   const alive = setInterval(() => {}, 1000)
   t.teardown(() => clearInterval(alive))
   const { look } = await watchDisks({
-    ...{ dir: 'data', otherDisks: ['scratch'], logDir: '', name: '0123456789', privileged: {} },
+    ...{
+      dir: 'data',
+      otherDisks: ['scratch'],
+      logDir: '',
+      name: '0123456789',
+      privileged: { diskUsageMib: async () => 0 }
+    },
     ...{ checkMs: 2, watches: { clearingUntil: 0 }, ownersFreeMib: 30_000 },
     signal: new AbortController().signal,
     onFull: full.resolve,

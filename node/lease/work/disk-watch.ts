@@ -102,7 +102,7 @@ async function watchDisk(options: DiskWatchOptions): Promise<DiskWatch> {
       const error = new Error(`the disk of this host has inodes for only ${freeFiles} more files: create fewer files`)
       return { usedMib: 0, error }
     }
-    const ownMib = (await privileged.diskUsageMib?.(name).catch(() => undefined)) ?? 0
+    const ownMib = (await privileged.diskUsageMib(name).catch(() => undefined)) ?? 0
     const usedMib = ownMib + ((await options.volumesMib?.()) ?? 0)
     const left = `the disk of this host is full except for a reserve of ${Math.floor(reserveMib)} MiB`
     return { usedMib, error: new Error(`${left}, and this lease uses ${usedMib} MiB of it`) }

@@ -31,7 +31,12 @@ test('a lease that is stopped while its registry stalls ends at once, and so doe
     asked.resolve()
     return true
   }
-  const layers = new LayerStore({ dir: await scratch(t), maxBytes: 1e9, privileged: { destroy: async () => {} } })
+  const privileged = {
+    build: () => Promise.reject(new Error('no layer arrives')),
+    adopt: async () => {},
+    destroy: async () => {}
+  }
+  const layers = new LayerStore({ dir: await scratch(t), maxBytes: 1e9, privileged })
   await layers.open()
   const { prepare, join, stop, reported, reports } = await testWork(t, {
     image: {

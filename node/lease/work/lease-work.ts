@@ -1,4 +1,5 @@
 /** Does the work of one lease: network, sandbox, working directory, mesh, Ray, program and output. */
+import { has } from '../../machine/privileged/abilities.ts'
 import type { Effect, LeaseKey } from '../../../protocol/effects.ts'
 import { EndCause } from '../../../protocol/messages/messages.ts'
 import type { RayEvent } from '../runtime/runtime.ts'
@@ -162,13 +163,14 @@ export class LeaseWork {
   async #attachWork(): Promise<void> {
     this.#stopping.signal.throwIfAborted()
     const { privileged, name } = this.#options
-    await this.parts.reports.timeStep('folder', async () => await privileged.attachWork?.(name))
+    await this.parts.reports.timeStep('folder', async () => await privileged.attachWork(name))
   }
 
   /** Call it before a program can use the GPUs. The previous limits are restored when the lease ends. */
   async limitPower(): Promise<void> {
     const { powerLimits, effect, privileged, name } = this.#options
-    await privileged.limitPower?.(name, powerLimits?.(effect.units) ?? [])
+    // Other levels stop offering a GPU that is given a limit, and let the jobs that already have it finish.
+    if (has(privileged, 'power')) await privileged.limitPower(name, powerLimits?.(effect.units) ?? [])
   }
 
   async #makeSandbox(): Promise<void> {

@@ -45,7 +45,7 @@ export class Sandboxes {
     fill?.(work)
     const spec = sandboxSpec(name, work, { logFile: join(this.newFolder(), 'log'), ...overrides })
     const process = await this.privileged.createSandbox(spec)
-    if (hasWork) await this.privileged.attachWork?.(name)
+    if (hasWork) await this.privileged.attachWork(name)
     const destroy = async (): Promise<void> => await this.privileged.destroy(name)
     return { name, spec, process, destroy, names: namesOf(this.owner, name, this.state.path) }
   }

@@ -1,6 +1,7 @@
 import { chmodSync, existsSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
+import type { PrivilegedAt } from './abilities.ts'
 import { generateWireguardKeys } from '../../network/wireguard/keys.ts'
 import { MeshPorts } from '../../network/wireguard/ports.ts'
 import { jobName, probeTcp, Member, ownerName, sandboxSpec, tempFolder, whyNot } from './_lab.ts'
@@ -10,7 +11,7 @@ import { leftovers } from './_leftovers.ts'
 import { type Names, namesOf, TUNNEL_LINK } from './names.ts'
 import { createPrivileged } from './privileged.ts'
 import { allPids, commandLine, identify, isAlive } from './host/process-table.ts'
-import type { Privileged, TunnelPeer } from './verbs.ts'
+import type { TunnelPeer } from './verbs.ts'
 import { until } from './host/wait.ts'
 
 const reason = await whyNot()
@@ -99,7 +100,7 @@ real(`${NEEDS} a network that its job never used goes to the next job, without t
   // Only a network that nothing has replaced yet is kept for the next job.
   const privileged = createPrivileged({ owner, stateDir: state.path, refillMs: 3_600_000 })
   const all = () => leftovers({ owner, stateDir: state.path, ready: true })
-  await privileged.keepReady?.(1)
+  await privileged.keepReady(1)
   const fresh = await all()
 
   const spare = jobName()
@@ -122,7 +123,7 @@ real(`${NEEDS} a network that its job never used goes to the next job, without t
   await privileged.destroy(a.name)
   t.false((await all()).includes(`namespace ${namespace}`), 'a network that was used is removed')
   await privileged.destroy(b.name)
-  await privileged.keepReady?.(0)
+  await privileged.keepReady(0)
   t.deepEqual(await all(), [])
   state.remove()
 })
@@ -134,7 +135,7 @@ real(
     const owner = ownerName('r')
     const privileged = createPrivileged({ owner, stateDir: state.path })
     const all = () => leftovers({ owner, stateDir: state.path, ready: true })
-    await privileged.keepReady?.(1)
+    await privileged.keepReady(1)
     const [ready = ''] = (await all()).filter((line) => line.startsWith('namespace'))
     t.regex(ready, new RegExp(`^namespace swarm-${owner}-w[0-9a-f]{9}$`))
     t.deepEqual(await leftovers({ owner, stateDir: state.path }), [], 'the network belongs to no job')
@@ -144,7 +145,7 @@ real(
     await privileged.setPeers(a.name, [b.peer])
     await privileged.setPeers(b.name, [{ ...a.peer, endpoint: { address: '127.0.0.1', port: a.port } }])
     t.is(await probeTcp(namesOf(owner, b.name, state.path).namespacePath, '100.64.0.1'), 'refused')
-    await privileged.keepReady?.(1)
+    await privileged.keepReady(1)
     t.deepEqual(
       await createPrivileged({ owner, stateDir: state.path })
         .sweep([a.name, b.name])
@@ -157,7 +158,7 @@ real(
       'jobs that are kept keep the networks that they took'
     )
     await Promise.all([privileged.destroy(a.name), privileged.destroy(b.name)])
-    await privileged.keepReady?.(0)
+    await privileged.keepReady(0)
     t.deepEqual(await all(), [])
 
     const reached: Array<() => Promise<boolean>> = [
@@ -213,7 +214,7 @@ real(`${NEEDS} destroy waits for a network that is being made, and removes it`, 
 })
 
 /** Makes one side of a tunnel over loopback, with its address. */
-async function pairMember(privileged: Privileged, index: number) {
+async function pairMember(privileged: PrivilegedAt<'full'>, index: number) {
   const name = jobName()
   const keys = generateWireguardKeys()
   const port = await ports.take()

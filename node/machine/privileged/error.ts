@@ -1,6 +1,7 @@
 /** What a verb can fail with. Each code has one cause that a person can act on. */
 export type PrivilegedErrorCode =
   | 'bad-argument'
+  | 'missing-ability'
   | 'missing-tool'
   | 'tool-failed'
   | 'device-failed'

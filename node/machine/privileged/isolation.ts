@@ -1,6 +1,60 @@
+/** The sandbox levels. ARCHITECTURE.md says how to add one. */
+
+/** A group of verbs that a level has completely or not at all: see `abilities.ts`. */
+export type Ability = 'tunnels' | 'egress' | 'egressFilter' | 'mounts' | 'copies' | 'gate' | 'power' | 'eviction'
+
+interface LevelRow {
+  /** Its name in `swarm status`. */
+  title: string
+  /** Below `host` in the data directory. Each level has records of its own, which only it can undo. */
+  stateDir: string
+  abilities: readonly Ability[]
+  /** An upper bound, which a pool offers until a provider reports what its host allows. */
+  atBest: Protection
+}
+
+/** The best one first. The keys are values of the setting `sandbox`, and are sent to peers. */
+export const LEVELS = {
+  full: {
+    title: 'full',
+    stateDir: '',
+    abilities: ['tunnels', 'egress', 'egressFilter', 'mounts', 'gate', 'power', 'eviction'],
+    atBest: { network: 'wireguard', hasOwnUser: true, hidesFiles: true, hasOwnNetwork: true, limitsMemory: true }
+  },
+  userns: {
+    title: 'user namespaces',
+    stateDir: 'userns',
+    abilities: ['egress', 'mounts'],
+    atBest: { network: 'streams', hasOwnUser: false, hidesFiles: true, hasOwnNetwork: true, limitsMemory: true }
+  },
+  process: {
+    title: 'process',
+    stateDir: 'process',
+    abilities: ['copies', 'eviction'],
+    atBest: { network: 'streams', hasOwnUser: true, hidesFiles: true, hasOwnNetwork: false, limitsMemory: false }
+  }
+} as const satisfies Record<string, LevelRow>
+
+export type LevelName = keyof typeof LEVELS
+export const LEVEL_NAMES = Object.keys(LEVELS) as LevelName[]
+export const ROOTLESS_LEVELS = LEVEL_NAMES.filter((level) => level !== 'full')
+
+export function levelHas(level: LevelName, ability: Ability): boolean {
+  const { abilities }: LevelRow = LEVELS[level]
+  return abilities.includes(ability)
+}
+
+/** Whether a job that asks for the internet gets the host's whole network. */
+export function hasUnfilteredEgress(level: LevelName): boolean {
+  return levelHas(level, 'egress') && !levelHas(level, 'egressFilter')
+}
+
 /** What separates jobs from a host. It is found by trying, since hosts allow these in any combination. */
-export interface Isolation {
-  sandbox: 'full' | 'userns' | 'process'
+export interface Isolation extends Protection {
+  sandbox: LevelName
+}
+
+interface Protection {
   network: 'wireguard' | 'streams'
   /** Jobs run with another uid than the node. */
   hasOwnUser: boolean
@@ -15,11 +69,4 @@ export interface Isolation {
   limitsMemory: boolean
 }
 
-export const FULL_ISOLATION: Isolation = {
-  sandbox: 'full',
-  network: 'wireguard',
-  hasOwnUser: true,
-  hidesFiles: true,
-  hasOwnNetwork: true,
-  limitsMemory: true
-}
+export const FULL_ISOLATION: Isolation = { sandbox: 'full', ...LEVELS.full.atBest }

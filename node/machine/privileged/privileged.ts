@@ -1,4 +1,5 @@
 /** Implements the verbs of `verbs.ts`, as root on Linux. */
+import type { PrivilegedAt } from './abilities.ts'
 import { jobMemory, MemoryGuard } from './eviction.ts'
 import { probe } from './capabilities.ts'
 import { checkCidr, checkHost, checkMtu, checkNetwork, checkPath, checkPeers, checkPort, checkRelay } from './check.ts'
@@ -11,7 +12,6 @@ import { Jobs } from './jobs.ts'
 import { checkOwner } from './names.ts'
 import type { DeviceKind } from './network/device.ts'
 import { Relays } from './network/relay.ts'
-import type { Privileged } from './verbs.ts'
 
 /**
  * When a path of another family is set again, ms. The peer's packets that were under way lead WireGuard back to the old
@@ -34,7 +34,7 @@ export interface PrivilegedOptions {
 }
 
 /** Makes the verbs of one node. They touch nothing on the host before the first call. */
-export function createPrivileged(options: PrivilegedOptions): Privileged {
+export function createPrivileged(options: PrivilegedOptions): PrivilegedAt<'full'> {
   const { owner, stateDir, smi } = options
   checkOwner(owner)
   const jobs = new Jobs(options)
@@ -43,6 +43,7 @@ export function createPrivileged(options: PrivilegedOptions): Privileged {
   const power = new PowerLimits(stateDir, smi)
   const egress = new EgressCheck()
   return {
+    level: 'full',
     async capabilities() {
       const found = await probe(jobs.cgroups.layout, stateDir, options.device)
       if (options.device === undefined && found.wireguard !== 'none') jobs.useDevice(found.wireguard)

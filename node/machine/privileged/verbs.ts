@@ -8,10 +8,8 @@
  */
 import type { Duplex, Readable, Writable } from 'node:stream'
 import type { Server, Socket } from 'node:net'
-import type { EgressLink, EgressUsage } from './egress/egress.ts'
-import type { FileGate, GateEvents } from './mounts/gate.ts'
 import type { HostNames } from './hosts.ts'
-import type { Isolation } from './isolation.ts'
+import type { Isolation, LevelName } from './isolation.ts'
 import type { JobName } from './names.ts'
 import type { JobUsage } from './usage.ts'
 
@@ -26,7 +24,7 @@ export interface Capabilities {
   limitsCpu?: boolean
   /** Where jobs have their folders, if not in the node's data directory. */
   scratch?: string | undefined
-  /** By default `FULL_ISOLATION`. */
+  /** By default the level's `atBest`. */
   isolation?: Isolation
   /** Why no connections of a job can be carried by streams. Absent if they can. */
   streamsMissing?: string
@@ -276,8 +274,9 @@ export interface SandboxProcess {
   kill(signal: NodeJS.Signals): void
 }
 
-/** The closed set of verbs. All of them fail with a `PrivilegedError`. */
+/** The verbs of every level; `abilities.ts` has the others. All of them fail with a `PrivilegedError`. */
 export interface Privileged {
+  readonly level: LevelName
   capabilities(): Promise<Capabilities>
 
   createNetwork(spec: NetworkSpec): Promise<void>
@@ -286,77 +285,25 @@ export interface Privileged {
    * 50-100. They belong to the owner and to no job, and a sweep removes those of an earlier process. The program that
    * `attach` needs is kept ready with them. With 0, at the node's stop, all are removed.
    */
-  keepReady?(count: number): Promise<void>
+  keepReady(count: number): Promise<void>
   /**
    * Gives the device its addresses in the job as CIDRs, such as `100.64.0.1/16`. The member with Ray's head adds
    * `100.64.255.1/32`.
    */
   assignAddresses(name: JobName, cidrs: string[]): Promise<void>
   /**
-   * Makes these the peers of the device, and removes all others. Packets from an address that is not the peer's own are
-   * dropped.
-   */
-  setPeers(name: JobName, peers: TunnelPeer[]): Promise<void>
-  peerStats(name: JobName): Promise<PeerStats[]>
-  /**
-   * Gives the tunnel's port a second user, after `createNetwork`: datagrams that arrive there and are not WireGuard's go
-   * to `probePort` on this host, and what is sent from `probePort` leaves from the tunnel's port.
-   */
-  openPaths?(name: JobName, probePort: number): Promise<void>
-  /**
-   * Sends the datagrams to a peer over another path while the tunnel runs, or accepts them from further addresses. Only
-   * packets that are under way can be lost. Each side switches its own direction. Rejects with `path-blocked` if this host
-   * has no default route for IPv6 and the path needs one.
-   */
-  switchPath?(name: JobName, publicKey: Uint8Array, path: TunnelPath): Promise<void>
-  /** Sets the MTU of the tunnel, which is 1280 at first. */
-  setMtu?(name: JobName, mtu: number): Promise<void>
-  /**
    * Hands the job's TCP connections to these IPv4 mesh addresses to `open`, also those of `connect`. Replaces the earlier
    * list.
    */
-  routeStreams?(name: JobName, addresses: readonly string[], open: OpenStream): Promise<void>
-
-  /**
-   * Passes datagrams on between two addresses, in the kernel. Replaces the pair with the same id, which keeps its
-   * counter. Datagrams that begin with `RELAY_BIND` (`relay.ts`) stay on this host. Rejects with `path-blocked` if a side
-   * has no route or is this host itself.
-   * @param totalBytesPerSecond cap for all pairs of this node together; the last one given holds
-   */
-  relay?(pair: RelayPair, totalBytesPerSecond: number): Promise<void>
-  /** Bytes that all pairs have exchanged so far, IP headers included. */
-  relayedBytes?(): Promise<number>
-  /** Ends a pair. Idempotent. */
-  closeRelay?(id: string): Promise<void>
-
-  /** Why this host cannot connect jobs to the internet now, or undefined if it can. Cheap while nothing changes. */
-  egressMissing?(): Promise<string | undefined>
-  /**
-   * Connects a job to the internet through this host, and to nothing else (see `egress.ts`). It comes after
-   * `createNetwork` and before `createSandbox`. The sandbox then asks `host` at port 53 for names. The host redirects
-   * these questions to its `NAMES_PORT`, where the caller has to listen. Without root there is no link: the job moves into
-   * the host's network, and reaches all that the host does.
-   */
-  openEgress?(name: JobName): Promise<EgressLink | undefined>
-  /** Blocks further IPv4 addresses for a job that is connected to the internet. The host's own networks always are. */
-  forbidAddresses?(name: JobName, addresses: string[]): Promise<void>
-  /** Bytes that the job has exchanged with the internet so far. */
-  egressUsage?(name: JobName): Promise<EgressUsage>
+  routeStreams(name: JobName, addresses: readonly string[], open: OpenStream): Promise<void>
 
   /**
    * Makes the device nodes of a GPU that are missing, and loads the driver's module for unified memory. `createSandbox`
    * does the same. Returns why no sandbox can have this GPU, as the end of the sentence "GPU 0 is not offered: …".
    */
-  prepareGpu?(gpu: GpuDevice): Promise<string | undefined>
+  prepareGpu(gpu: GpuDevice): Promise<string | undefined>
   /** Why a GPU cannot have this power limit, as the end of the same sentence. Undefined if it can. Changes nothing. */
-  powerProblem?(limit: PowerLimit): Promise<string | undefined>
-  /** Limits the power of GPUs until the job is destroyed, which gives back the earlier limits. */
-  limitPower?(name: JobName, limits: readonly PowerLimit[]): Promise<void>
-  /**
-   * Without a mount namespace, the folders of a sandbox, such as `/work`, are below this folder. Paths in `argv`, `env` and
-   * `cwd` then have to begin with it. Known before anything is made.
-   */
-  sandboxRoot?(name: JobName): string
+  powerProblem(limit: PowerLimit): Promise<string | undefined>
   createSandbox(spec: SandboxSpec): Promise<SandboxProcess>
   exec(name: JobName, spec: ExecSpec): Promise<SandboxProcess>
   /**
@@ -376,67 +323,38 @@ export interface Privileged {
    * Mounts a host folder, read-only, at `inside` of a running sandbox. That is `/layer`, which is empty until then.
    * Programs that run already see the folder too. It disappears with the sandbox.
    */
-  attach?(name: JobName, hostDir: string, inside: string): Promise<void>
+  attach(name: JobName, hostDir: string, inside: string): Promise<void>
   /**
    * Makes the sandbox's `venv` the job's own, once, before any code of the job runs. The host's files stay as they are:
    * changes go to the job's folder, and `/env-changes` shows them if the host has overlays. Elsewhere it takes a link
    * for each file, about 0.3 s, or rejects if `onlyOverlay` is set.
    */
-  attachVenv?(name: JobName, layer?: VenvLayer, onlyOverlay?: boolean): Promise<void>
-  /**
-   * Makes programs of a sandbox wait when they open files that the caller names. Rejects with `gate-failed` where the
-   * kernel cannot do that.
-   * @param sandbox resolves once there is the sandbox, so that this can begin before
-   */
-  makeGate?(name: JobName, sandbox: Promise<void>, events: GateEvents): Promise<FileGate>
+  attachVenv(name: JobName, layer?: VenvLayer, onlyOverlay?: boolean): Promise<void>
   /**
    * Fills `/work`, which is empty until then and belongs to root. It begins with the files of `workDir`, and the job can
    * change and delete them all. Programs that were started with `exec` before this do not see them.
    */
-  attachWork?(name: JobName): Promise<void>
-  /**
-   * Gives a sandbox the root folder of an image, after `attachWork`. Programs that are started with `inImage` then run in it.
-   * Everything in it belongs to the job, which changes only a copy. Rejects with `attach-failed`.
-   */
-  attachImage?(name: JobName, image: ImageSpec): Promise<void>
-  /**
-   * Adds packages to the system files of a sandbox. Where both have a file, that of the host counts. Programs that run
-   * already see them too. Rejects with `attach-failed`.
-   */
-  attachPackages?(name: JobName, packages: PackagesSpec): Promise<void>
-  /**
-   * Mounts a host folder, writable, at a path of the sandbox or of its image. Several jobs can have it at once. Rejects with
-   * `attach-failed`, and `bad mount point: REASON` in the message if the path is to blame.
-   */
-  attachVolume?(name: JobName, hostDir: string, path: string): Promise<void>
+  attachWork(name: JobName): Promise<void>
   /** Gives a folder that a build has made to root, with everything in it. The build has to be destroyed before. */
-  adopt?(folder: string): Promise<void>
-  /** Where `readOnly` can be copies: makes that of a managed environment before a job waits for it, until `keepReady(0)`. */
-  prepareVenv?(path: string): Promise<void>
-  /** Where `binds` can be copies: adds the files that the host folder has gained since. */
-  refreshBind?(name: JobName, inside: string): Promise<void>
-  /** Where folders of running builds that belong below this one are. Until `destroy`, links take their places. */
-  movedFolders?(below: string): string[]
+  adopt(folder: string): Promise<void>
   /** Starts a build. Unlike `exec` it needs no network and no sandbox. */
-  build?(spec: BuildSpec): Promise<SandboxProcess>
+  build(spec: BuildSpec): Promise<SandboxProcess>
 
   /** Writes the names of the job's members, the sandbox's own included, to its /etc/hosts. */
-  nameHosts?(name: JobName, hosts: HostNames[]): Promise<void>
+  nameHosts(name: JobName, hosts: HostNames[]): Promise<void>
   /**
    * How often the kernel has killed any process of the job for lack of memory. Exit codes do not tell: a parent can
    * hide the death of its child.
    */
-  oomKills?(name: JobName): Promise<number>
-  /** Until the job is destroyed, evicts it if it exceeds its reservation while the unit has no memory left. */
-  guardMemory?(name: JobName, reservation: MemoryReservation): void
+  oomKills(name: JobName): Promise<number>
 
   /** How much time on the cores and how much memory the job takes. */
-  usage?(name: JobName): Promise<JobUsage>
+  usage(name: JobName): Promise<JobUsage>
 
   /**
    * MiB that the job's own folders (`/ray`) take on the host's disk. Deleted files that are still open do not count.
    */
-  diskUsageMib?(name: JobName): Promise<number>
+  diskUsageMib(name: JobName): Promise<number>
   /** Kills every process of the job, waits until none is left, and removes all that was made for it. Idempotent. */
   destroy(name: JobName): Promise<void>
   /**

@@ -1,4 +1,5 @@
 /** A socket of the node that shares the port of a job's tunnel. Whoever answers it can also reach the tunnel. */
+import { has } from '../../machine/privileged/abilities.ts'
 import { sourceTowards } from '../../machine/privileged/network/path.ts'
 import type { Privileged } from '../../machine/privileged/verbs.ts'
 import type { JobName } from '../../machine/privileged/names.ts'
@@ -19,7 +20,7 @@ export interface ProbeSocket {
 
 /** Opens the socket after `createNetwork`. Undefined if this host cannot share the port. */
 export async function openProbeSocket(privileged: Privileged, name: JobName): Promise<ProbeSocket | undefined> {
-  if (privileged.openPaths === undefined) return undefined
+  if (!has(privileged, 'tunnels')) return undefined
   const socket = await bindUdp(0)
   if (socket === undefined) return undefined
   try {

@@ -184,6 +184,7 @@ test.serial('the kernel relays no pair that has ended while it was told of it', 
       await isSlow.promise
       inKernel.add(id)
     },
+    relayedBytes: async () => 0,
     closeRelay: async (id: string) => void inKernel.delete(id)
   }
   const { relays, a, b, join } = await relayed(t, { privileged })

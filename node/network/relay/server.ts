@@ -12,7 +12,8 @@ import { maxBytesOf } from '../../../protocol/messages/codec.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { sendFrame, serveFrames } from '../p2p/frames.ts'
 import { settleWithin } from '../../core/waiting.ts'
-import type { Privileged, RelaySide } from '../../machine/privileged/verbs.ts'
+import type { Tunnels } from '../../machine/privileged/abilities.ts'
+import type { RelaySide } from '../../machine/privileged/verbs.ts'
 import { type Gang, Gangs, Refusal } from './gangs.ts'
 import { type PortSource, type RelayEnd, RelayPort } from './ports.ts'
 import { COOKIE_BYTES, decodeRequest, encodeAnswer, type RelayAnswer } from './wire.ts'
@@ -51,7 +52,7 @@ export interface TunnelRelaysOptions {
   /** Whether more pairs may come. Default: yes. */
   mayRelay?: () => boolean
   /** Without it, or where it refuses, datagrams pass through this process. */
-  privileged?: Pick<Privileged, 'relay' | 'closeRelay' | 'relayedBytes'> | undefined
+  privileged?: Pick<Tunnels, 'relay' | 'closeRelay' | 'relayedBytes'> | undefined
 }
 
 interface MemberEnd extends RelayEnd {
@@ -103,7 +104,7 @@ export class TunnelRelays {
   }
 
   async usage(): Promise<RelayUsage> {
-    const inKernel = (await this.#options.privileged?.relayedBytes?.().catch(() => 0)) ?? 0
+    const inKernel = (await this.#options.privileged?.relayedBytes().catch(() => 0)) ?? 0
     return { pairs: this.count, bytes: this.#bytes + inKernel }
   }
 
@@ -240,10 +241,10 @@ export class TunnelRelays {
     const [first, second] = sides
     const caps = { bytesPerSecond: this.#bytesPerSecond * PAIR_SHARE, ttlMs: KERNEL_TTL_MS }
     try {
-      if (first === undefined || second === undefined) await privileged?.closeRelay?.(id)
-      else await privileged?.relay?.({ id, sides: [first, second], ...caps }, this.#bytesPerSecond)
+      if (first === undefined || second === undefined) await privileged?.closeRelay(id)
+      else await privileged?.relay({ id, sides: [first, second], ...caps }, this.#bytesPerSecond)
     } catch {
-      await privileged?.closeRelay?.(id).catch(() => {})
+      await privileged?.closeRelay(id).catch(() => {})
     }
   }
 

@@ -181,7 +181,7 @@ export class StreamMesh {
         if (peer === this.#head) this.#routes.set(HEAD_ADDRESS, peer)
       }
       if (before.length === this.#routes.size && before.every((address) => this.#routes.has(address))) return
-      await privileged.routeStreams?.(name, [...this.#routes.keys()], (address, port) => this.#open(address, port))
+      await privileged.routeStreams(name, [...this.#routes.keys()], (address, port) => this.#open(address, port))
     })
   }
 

@@ -13,6 +13,7 @@ import { JobPaths, type JobPathsOptions } from '../paths/job-paths.ts'
 import { SAFE_TUNNEL_MTU } from '../paths/path-mtu.ts'
 import type { PairView } from '../paths/view.ts'
 import type { ApartFacts } from '../paths/why-apart.ts'
+import { need } from '../../machine/privileged/abilities.ts'
 import type { Privileged, TunnelPeer } from '../../machine/privileged/verbs.ts'
 import type { JobName } from '../../machine/privileged/names.ts'
 import { AddressWay, PathWay, type Way } from './ways.ts'
@@ -179,7 +180,7 @@ export class JobMesh {
   /** How much has arrived from a peer. Rejects if there is no tunnel to it. */
   async receivedBytes(peer: string): Promise<number> {
     const key = Buffer.from(this.#tunnels.get(peer)?.spec.publicKey ?? [])
-    const all = await this.#options.privileged.peerStats(this.#options.name)
+    const all = await need(this.#options.privileged, 'tunnels').peerStats(this.#options.name)
     const stats = all.find(({ publicKey }) => key.equals(publicKey))
     if (stats === undefined) throw new MeshError(`there is no tunnel to ${peer}`)
     return stats.rxBytes
@@ -197,7 +198,7 @@ export class JobMesh {
     this.#pending ??= this.#changes.run(async () => {
       this.#pending = undefined
       const { privileged, name } = this.#options
-      await privileged.setPeers(name, [...this.#tunnels.values()].flatMap(tunnelPeer))
+      await need(privileged, 'tunnels').setPeers(name, [...this.#tunnels.values()].flatMap(tunnelPeer))
     })
     return this.#pending
   }
@@ -209,7 +210,7 @@ export class JobMesh {
     if (state !== 'up' || spec === undefined) return this.#apply()
     return this.#changes.run(async () => {
       const path = this.#paths?.pathOf(peer)
-      if (path !== undefined) await privileged.switchPath?.(name, spec.publicKey, path)
+      if (path !== undefined) await need(privileged, 'tunnels').switchPath(name, spec.publicKey, path)
     })
   }
 
@@ -248,7 +249,7 @@ export class JobMesh {
     const mtu = Math.min(...mtus)
     if (mtu === this.#mtu || tunnels.length === 0) return
     this.#mtu = mtu
-    await this.#options.privileged.setMtu?.(this.#options.name, mtu)
+    await need(this.#options.privileged, 'tunnels').setMtu(this.#options.name, mtu)
     this.#options.onChange?.()
   }
 

@@ -1,4 +1,5 @@
 /** Tells whether tunnels are up. The device tells nobody by itself, so it is asked again and again. */
+import { need } from '../../machine/privileged/abilities.ts'
 import type { PeerStats, Privileged } from '../../machine/privileged/verbs.ts'
 import type { JobName } from '../../machine/privileged/names.ts'
 
@@ -33,9 +34,11 @@ export class Sessions {
   async has(publicKey: Uint8Array): Promise<boolean> {
     const key = Buffer.from(publicKey)
     // All tunnels that wait share one call, because a call for a device in the kernel starts a process.
-    this.#stats ??= this.#privileged.peerStats(this.#name).finally(() => {
-      this.#stats = undefined
-    })
+    this.#stats ??= need(this.#privileged, 'tunnels')
+      .peerStats(this.#name)
+      .finally(() => {
+        this.#stats = undefined
+      })
     const stats = (await this.#stats).find((peer) => key.equals(peer.publicKey))
     return stats !== undefined && stats.lastHandshakeUnixSeconds > 0 && stats.rxBytes > 0
   }

@@ -6,10 +6,10 @@
 import { randomBytes } from 'node:crypto'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import type { PrivilegedAt } from '../../../node/machine/privileged/abilities.ts'
 import { jobName, Member, ownerName, tempFolder, Underlay, whyNot } from '../../../node/machine/privileged/_lab.ts'
 import { hasKernelWireguard } from '../../../node/machine/privileged/network/device.ts'
 import { namesOf } from '../../../node/machine/privileged/names.ts'
-import type { Privileged } from '../../../node/machine/privileged/verbs.ts'
 import { generateWireguardKeys } from '../../../node/network/wireguard/keys.ts'
 import { allowedIps, JobMesh, type MeshPeer } from '../../../node/network/wireguard/mesh.ts'
 import { type Bench, type Cleanup, runCleanup } from '../bench.ts'
@@ -113,7 +113,7 @@ export async function jobWay(underlay: Hosts, options: JobWayOptions, cleanup: C
 }
 
 interface JobMember {
-  privileged: Privileged
+  privileged: PrivilegedAt<'full'>
   name: string
   mesh: JobMesh
   peer: MeshPeer
@@ -123,7 +123,7 @@ interface JobMember {
 
 async function usePathRules({ privileged, name }: JobMember, peer: MeshPeer, presharedKey: Uint8Array): Promise<void> {
   const [to = { address: '', port: 0 }] = peer.endpoints
-  await privileged.openPaths?.(name, PROBE_PORT)
+  await privileged.openPaths(name, PROBE_PORT)
   const { publicKey } = peer
   const path = { to, candidates: [to] }
   await privileged.setPeers(name, [{ publicKey, presharedKey, allowedIps: allowedIps(peer, peer.isHead), path }])
@@ -145,7 +145,7 @@ async function jobMember(
   const { publicKey, privateKey } = generateWireguardKeys()
   await privileged.createNetwork({ name, privateKey, listenPort })
   // Probes raise it to this on such a link, and here are none.
-  await privileged.setMtu?.(name, MTU)
+  await privileged.setMtu(name, MTU)
   const up = Promise.withResolvers<number>()
   const mesh = new JobMesh({
     privileged,
@@ -169,12 +169,12 @@ async function jobMember(
 }
 
 /** The privileged verbs, run by a process in the host's namespace. */
-function verbsOf(member: Member): Privileged {
+function verbsOf(member: Member): PrivilegedAt<'full'> {
   const call =
-    (_: unknown, verb: string) =>
+    (verb: string) =>
     (...args: unknown[]) =>
       member.call(verb, ...args)
-  return new Proxy({}, { get: call }) as Privileged
+  return new Proxy({}, { get: (_, key: string) => (key === 'level' ? 'full' : call(key)) }) as PrivilegedAt<'full'>
 }
 
 /** Starts a process at each end of a way. */

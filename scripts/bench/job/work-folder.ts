@@ -22,14 +22,14 @@ export const bench: Bench = {
     try {
       fill(sent.path)
       // As at a provider, the program that attaches folders runs already.
-      await privileged.keepReady?.(1)
+      await privileged.keepReady(1)
       for (let run = 0; run <= RUNS; run++) {
         const name = jobName()
         const { privateKey } = generateWireguardKeys()
         await privileged.createNetwork({ name, privateKey, listenPort: await ports.take() })
         await privileged.createSandbox(sandboxSpec(name, sent.path, { logFile: join(logs.path, name) }))
         const startMs = performance.now()
-        await privileged.attachWork?.(name)
+        await privileged.attachWork(name)
         const ms = performance.now() - startMs
         await privileged.destroy(name)
         // The first run does not count: it loads the kernel's module.
@@ -37,7 +37,7 @@ export const bench: Bench = {
         report(`${run === 0 ? 'warm-up' : `run ${run} of ${RUNS}`}: ${ms.toFixed(1)} ms`)
       }
     } finally {
-      await privileged.keepReady?.(0)
+      await privileged.keepReady(0)
       await privileged.sweep([])
       for (const folder of [state, sent, logs]) folder.remove()
     }

@@ -1,5 +1,6 @@
 /** `swarm slurm` and its subcommands. */
 import type { Command } from 'commander'
+import { ROOTLESS_LEVELS } from '../../../machine/privileged/isolation.ts'
 import { below } from '../../command/command.ts'
 import { COMMON_GROUP } from '../../command/help.ts'
 import { addRelayCommand } from '../login-relay/command.ts'
@@ -37,7 +38,7 @@ function addAllocationFlags(command: Command, example: string): void {
     .usage('[flags] [-- SBATCH-FLAGS…]')
     .argument('[sbatch-flags...]', 'passed to sbatch, like --partition, --account, --cpus-per-task or --mem')
     .option('--time <TIME>', 'time limit of an allocation, like 4h or 1-12:00:00 (default: 4h)')
-    .option('--sandbox <WHICH>', 'auto, userns or process: your consent to a sandbox without root')
+    .option('--sandbox <WHICH>', `auto, ${ROOTLESS_LEVELS.join(' or ')}: your consent to a sandbox without root`)
     .option('--allow <WHO>', 'accept jobs from: me or friends (default: friends)')
     .option('--name <NAME>', "display name, to which providers add Slurm's job ID (default: slurm)")
     .option('--scratch <DIR>', 'local disk of the compute nodes (default: $SLURM_TMPDIR, $TMPDIR or /tmp there)')

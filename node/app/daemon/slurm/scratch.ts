@@ -7,6 +7,7 @@ import { isAlive } from '../../../core/disk/file-lock.ts'
 import { makeFolder } from '../../../core/disk/folder.ts'
 import { holderOf } from '../../../core/store/holder.ts'
 import { SlurmError } from '../../../jobs/pool/slurm/client.ts'
+import { LEVELS } from '../../../machine/privileged/isolation.ts'
 import { deleteFolder } from '../../../machine/privileged/host/remove-folder.ts'
 import { until } from '../../../machine/privileged/host/wait.ts'
 import { Traces } from '../../../machine/privileged/process/traces.ts'
@@ -53,7 +54,7 @@ export async function removeAbandoned(disk: string): Promise<void> {
 
 export async function removeDataDir(dataDir: string): Promise<void> {
   // Process sandboxes are elsewhere, and only the data directory knows where.
-  const traces = (): Traces => new Traces(join(dataDir, 'host', 'process'))
+  const traces = (): Traces => new Traces(join(dataDir, 'host', LEVELS.process.stateDir))
   await Promise.allSettled(
     traces()
       .names()

@@ -1,6 +1,7 @@
 /** Assembles a node's networking: libp2p, reachability detection and the tunnel relay. */
 import { join } from 'node:path'
 import { multiaddr } from '@multiformats/multiaddr'
+import { has } from '../../../machine/privileged/abilities.ts'
 import { proves } from '../../../../protocol/reputation/proof.ts'
 import { type ClosedNetwork, peersFolder } from '../../../core/networks/networks.ts'
 import type { PeerSource } from '../../../network/p2p/peer-source.ts'
@@ -99,7 +100,7 @@ export async function connect(
   const relays =
     config.relayMbps > 0
       ? createTunnelRelays(config, reach, {
-          ...{ verify, privileged: host.privileged },
+          ...{ verify, privileged: has(host.privileged, 'tunnels') ? host.privileged : undefined },
           mayRelay: () => !traffic.isUsedUp
         })
       : undefined

@@ -7,6 +7,7 @@ import { isPresent, unlessMissing } from '../../../core/disk/missing.ts'
 import { syncAll } from '../../../core/disk/sync.ts'
 import { redactFile } from '../../../core/events/redact.ts'
 import { jobName } from '../../../lease/work/names.ts'
+import { LEVELS } from '../../../machine/privileged/isolation.ts'
 import { emptyTrash } from '../../../machine/privileged/host/remove-folder.ts'
 import { hasTrace } from '../../../machine/privileged/process/traces.ts'
 import type { JobClaim } from '../../hosted/claims.ts'
@@ -37,9 +38,12 @@ export async function deleteFiles(
 
 /** At any level, since the job may have run before the setting `sandbox` changed. */
 export function hasSandboxFiles(dataDir: string, name: string): boolean {
-  const host = join(dataDir, 'host')
-  const parents = [workFolder(dataDir), join(host, 'jobs'), join(host, 'userns', 'jobs')]
-  return parents.some((parent) => isPresent(join(parent, name))) || hasTrace(join(host, 'process'), name)
+  if (isPresent(join(workFolder(dataDir), name))) return true
+  return stateDirs(dataDir).some((dir) => isPresent(join(dir, 'jobs', name)) || hasTrace(dir, name))
+}
+
+function stateDirs(dataDir: string): string[] {
+  return Object.values(LEVELS).map(({ stateDir }) => join(dataDir, 'host', stateDir))
 }
 
 /** Takes several jobs, because it reads all hosted jobs and compacts the store. */
@@ -61,8 +65,7 @@ export async function deleteLogLines(parts: DeletionParts, { job, requester }: R
 export async function confirmOnDisk(dataDir: string): Promise<void> {
   const withTrash = [
     workFolder(dataDir),
-    join(dataDir, 'host'),
-    join(dataDir, 'host', 'userns'),
+    ...stateDirs(dataDir),
     join(dataDir, 'image-layers'),
     join(dataDir, 'volumes')
   ]

@@ -10,7 +10,8 @@ import { OWN_WORK } from '../../../core/store/node-files.ts'
 import type { PythonEnvironment } from '../../../lease/environment/python.ts'
 import type { Resources } from '../../../machine/gpu/resources.ts'
 import { TYPED } from '../../../core/installation.ts'
-import type { Isolation } from '../../../machine/privileged/isolation.ts'
+import { has } from '../../../machine/privileged/abilities.ts'
+import { type Isolation, levelHas } from '../../../machine/privileged/isolation.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { ownerName } from '../../../lease/work/names.ts'
 import { JobDisks } from './disks.ts'
@@ -104,11 +105,13 @@ export async function probeHost(config: Config, self: string, before?: Host): Pr
   }
   const { privileged, capabilities, isolation } = chosen
   const egressMissing =
-    config.egress === 'internet' && isolation.hasOwnNetwork ? await privileged.egressMissing?.() : undefined
+    config.egress === 'internet' && isolation.hasOwnNetwork && has(privileged, 'egress')
+      ? await privileged.egressMissing()
+      : undefined
   const disks = new JobDisks(config)
   await disks.find(capabilities.scratch, [
     ...(config.build && environment !== undefined ? [config.environmentsDir ?? layersFolder(environment)] : []),
-    ...(isolation.sandbox === 'process' && (isolation.hasOwnUser || !isolation.hidesFiles) ? ['/tmp'] : [])
+    ...(has(privileged, 'copies') && (isolation.hasOwnUser || !isolation.hidesFiles) ? ['/tmp'] : [])
   ])
   resources.diskMib = await disks.offeredMib(resources.diskMib)
   return { ...capabilities, ...found, privileged, isolation, disks, ...given({ egressMissing }) }
@@ -126,6 +129,7 @@ function noEnvironment({ python }: Config): string {
 
 /** Whether volumes and packages can be mounted. Root needs ID-mapped mounts for them, as for images. */
 export function canMount({ isolation, attachMissing, imagesMissing }: Host): boolean {
+  if (isolation !== undefined && !levelHas(isolation.sandbox, 'mounts')) return false
   return (isolation?.sandbox === 'userns' ? attachMissing : imagesMissing) === undefined
 }
 

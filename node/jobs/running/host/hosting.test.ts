@@ -66,7 +66,7 @@ test('on a machine with AMD GPUs alone, no job gets one before its test', async 
   const resources = { gpus: [], devices, units: [unit] } as unknown as Host['resources']
   const hosting = await Hosting.open(options, {
     ...HOST,
-    privileged: {},
+    privileged: { level: 'full', keepReady: async (_count: number) => {} },
     environment: { path: '/nowhere' },
     resources
   } as Host)

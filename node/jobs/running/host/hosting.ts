@@ -11,6 +11,7 @@ import type { Duplex } from 'node:stream'
 import type { Gpus } from '../../../lease/gpus/gpus.ts'
 import { type MeasuredUnit, runInSandbox } from '../../../lease/gpus/meter.ts'
 import type { GpuSandboxes } from '../../../lease/gpus/sandbox.ts'
+import { has } from '../../../machine/privileged/abilities.ts'
 import type { GpuDevice } from '../../../machine/privileged/verbs.ts'
 import { OwnUnits } from '../../measuring/own-units.ts'
 import type { Clock } from '../../../core/clock.ts'
@@ -209,7 +210,7 @@ export class Hosting {
   keepReady(): void {
     if (this.#host.missing.length > 0) return
     this.#gpus?.start()
-    void this.#host.privileged?.keepReady?.(1).catch((error: Error) => {
+    void this.#host.privileged?.keepReady(1).catch((error: Error) => {
       this.#warnings = [
         `jobs start 50 ms later here, because job networks cannot be created in advance: ${error.message}`
       ]
@@ -240,7 +241,7 @@ export class Hosting {
   async close(): Promise<void> {
     this.#onChange = () => {}
     await this.#retrying?.catch(() => {})
-    await this.#host.privileged?.keepReady?.(0)
+    await this.#host.privileged?.keepReady(0)
     await Promise.all([this.#work.close(), this.#gpus?.close()])
     await this.volumes.close()
     await Promise.all([this.#environments?.close(), this.#pythons?.close(), this.#imageLayers?.close()])
@@ -249,7 +250,7 @@ export class Hosting {
 
 /** Runs before the machine is offered, since a job's other members would time out while Python is copied. */
 async function prepareVenv({ privileged, environment }: Host): Promise<void> {
-  if (privileged?.prepareVenv === undefined || environment === undefined) return
+  if (!has(privileged, 'copies') || environment === undefined) return
   const { addStartupFiles } = await import('../../../lease/environment/startup-files.ts')
   const { Inside } = await import('../../../lease/sandbox/spec.ts')
   await addStartupFiles(environment, Inside.swarm).catch(() => {})

@@ -16,7 +16,7 @@ function machine(working: string[], isRoot: boolean, stateDir = '/nonexistent'):
       ({ device }) => {
         const name = device === 'none' ? 'streams' : sandbox
         const capabilities = async () => ({ missing: working.includes(name) ? [] : [`${name}: mend it`] })
-        return { capabilities, sweep: async () => [name] } as unknown as Privileged
+        return { capabilities, keepReady: async () => {}, sweep: async () => [name] } as unknown as Privileged
       }
   })
   return new Levels(

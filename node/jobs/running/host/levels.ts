@@ -3,40 +3,35 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Config } from '../../../core/config/index.ts'
 import type { SandboxSetting } from '../../../core/offering/sandbox.ts'
-import { FULL_ISOLATION, type Isolation } from '../../../machine/privileged/isolation.ts'
+import type { PrivilegedAt } from '../../../machine/privileged/abilities.ts'
+import { type Isolation, LEVEL_NAMES, levelHas, type LevelName, LEVELS } from '../../../machine/privileged/isolation.ts'
 import type { PrivilegedOptions } from '../../../machine/privileged/privileged.ts'
 import { coveredProblem } from '../../../machine/privileged/userns/covered.ts'
 import type { Capabilities, Privileged } from '../../../machine/privileged/verbs.ts'
 
 export interface Level {
-  sandbox: Isolation['sandbox']
+  sandbox: LevelName
   load: () => Promise<(options: PrivilegedOptions) => Privileged>
   /** Set for a variant that only `auto` allows. */
   device?: PrivilegedOptions['device']
 }
 
-const loadFull: Level['load'] = async () => (await import('../../../machine/privileged/privileged.ts')).createPrivileged
+/** Not in `LEVELS`, because the implementations import that table. */
+const LOADERS: { [L in LevelName]: () => Promise<(options: PrivilegedOptions) => PrivilegedAt<L>> } = {
+  full: async () => (await import('../../../machine/privileged/privileged.ts')).createPrivileged,
+  userns: async () => (await import('../../../machine/privileged/userns/userns.ts')).createUserNamespaceSandboxes,
+  process: async () => (await import('../../../machine/privileged/process/process.ts')).createProcessSandboxes
+}
 
-/** The best one first. */
-const LEVELS: readonly Level[] = [
-  // As root.
-  { sandbox: 'full', load: loadFull },
-  { sandbox: 'full', load: loadFull, device: 'none' },
-  // With user namespaces.
-  {
-    sandbox: 'userns',
-    load: async () => (await import('../../../machine/privileged/userns/userns.ts')).createUserNamespaceSandboxes
-  },
-  // Anywhere.
-  {
-    sandbox: 'process',
-    load: async () => (await import('../../../machine/privileged/process/process.ts')).createProcessSandboxes
-  }
-]
+/** The best one first. A level with tunnels is tried again without WireGuard. */
+const CANDIDATES = LEVEL_NAMES.flatMap((sandbox): Level[] => {
+  const level = { sandbox, load: LOADERS[sandbox] }
+  return levelHas(sandbox, 'tunnels') ? [level, { ...level, device: 'none' }] : [level]
+})
 
 /** A level that does not work here. Each line of `missing` names the administrator's fix. */
 export interface Rejected {
-  sandbox: Isolation['sandbox']
+  sandbox: LevelName
   missing: string[]
 }
 
@@ -63,7 +58,7 @@ export class Levels {
   readonly #isRoot: boolean
   readonly #made = new Map<Level, Privileged>()
 
-  constructor(options: PrivilegedOptions, table = LEVELS, isRoot = process.getuid?.() === 0) {
+  constructor(options: PrivilegedOptions, table = CANDIDATES, isRoot = process.getuid?.() === 0) {
     this.#options = options
     this.#table = table
     this.#isRoot = isRoot
@@ -112,7 +107,7 @@ export class Levels {
       }
       const privileged = await this.#open(level)
       const capabilities = await privileged.capabilities()
-      const { missing, isolation = FULL_ISOLATION } = capabilities
+      const { missing, isolation = { sandbox, ...LEVELS[sandbox].atBest } } = capabilities
       if (missing.length === 0) return { chosen: { privileged, capabilities, isolation }, rejected }
       rejected.push({ sandbox, missing })
       if (sandbox !== 'full') await this.#release(level)
@@ -130,12 +125,11 @@ export class Levels {
 
   /** Ends the helper processes of a level that is not used. */
   async #release(level: Level): Promise<void> {
-    await this.#made.get(level)?.keepReady?.(0)
+    await this.#made.get(level)?.keepReady(0)
     this.#made.delete(level)
   }
 
-  /** Each level has its own state directory, since only it can clean up its resources. */
   #stateDir({ sandbox }: Level): string {
-    return sandbox === 'full' ? this.#options.stateDir : join(this.#options.stateDir, sandbox)
+    return join(this.#options.stateDir, LEVELS[sandbox].stateDir)
   }
 }

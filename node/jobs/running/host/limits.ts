@@ -1,6 +1,6 @@
 /** Warns about the owner's limits that this machine's sandbox cannot enforce. */
 import type { Config } from '../../../core/config/index.ts'
-import type { Isolation } from '../../../machine/privileged/isolation.ts'
+import { hasUnfilteredEgress, type Isolation } from '../../../machine/privileged/isolation.ts'
 
 export type OwnerLimits = Pick<Config, 'monthlyTrafficGib' | 'leaveFreeGib' | 'egress'> &
   Partial<Pick<Config, 'cpus' | 'memoryMib' | 'gpuIds'>>
@@ -16,7 +16,10 @@ export function limitWarnings(config: OwnerLimits, { isolation, limitsCpu, disks
   if (isolation === undefined) return []
   const { sandbox, hasOwnNetwork, hidesFiles, limitsMemory } = isolation
   const warnings: string[] = []
-  if (config.monthlyTrafficGib > 0 && (!hasOwnNetwork || (sandbox === 'userns' && config.egress === 'internet')))
+  if (
+    config.monthlyTrafficGib > 0 &&
+    (!hasOwnNetwork || (hasUnfilteredEgress(sandbox) && config.egress === 'internet'))
+  )
     warnings.push(
       '--monthly-traffic-gib does not count what jobs exchange with the internet or the local network: that needs the full sandbox'
     )

@@ -11,7 +11,7 @@ import { NO_HUB } from '../../../files/models/models.ts'
 import type { MeshMode } from '../../../network/streams/choice.ts'
 import { canMount, type Host } from './host.ts'
 import { sandboxVersions } from '../../../core/offering/sandbox.ts'
-import { FULL_ISOLATION } from '../../../machine/privileged/isolation.ts'
+import { FULL_ISOLATION, levelHas } from '../../../machine/privileged/isolation.ts'
 
 const MIB = 1024 * 1024
 
@@ -51,7 +51,9 @@ export function hostSettings(
   const { environment, resources, isolation = FULL_ISOLATION } = host
   // Without a cgroup, one packed job could take the memory of its neighbours.
   const packs = isolation.limitsMemory
-  const hasInternet = !isolation.hasOwnNetwork || (config.egress === 'internet' && host.egressMissing === undefined)
+  const hasInternet =
+    !isolation.hasOwnNetwork ||
+    (config.egress === 'internet' && levelHas(isolation.sandbox, 'egress') && host.egressMissing === undefined)
   return {
     // Each job takes one of these ports.
     maxSlots: packs ? config.meshPorts.last - config.meshPorts.first + 1 - (resources?.gpus.length ?? 0) : 1,
@@ -69,7 +71,7 @@ export function hostSettings(
       features: [
         Feature.dev,
         // mpirun needs the same paths on every member, which the process sandbox does not give.
-        ...(isolation.sandbox === 'process' ? [] : [Feature.mpi]),
+        ...(levelHas(isolation.sandbox, 'copies') ? [] : [Feature.mpi]),
         ...(packs ? [Feature.packing] : []),
         Feature.slurm,
         Feature.slurmSignal,
@@ -81,9 +83,10 @@ export function hostSettings(
         ...(config.build ? [Feature.setup, Feature.sourceBuilds] : [])
       ],
       relayCommit: true,
-      dataFiles: host.gateMissing === undefined ? DataFiles.waits : DataFiles.whole,
+      dataFiles:
+        levelHas(isolation.sandbox, 'gate') && host.gateMissing === undefined ? DataFiles.waits : DataFiles.whole,
       ...(config.modelHub === NO_HUB ? {} : { hub: true }),
-      ...(host.imagesMissing === undefined ? { images: true } : {}),
+      ...(levelHas(isolation.sandbox, 'mounts') && host.imagesMissing === undefined ? { images: true } : {}),
       // Debian packages are stored and mounted like image layers.
       ...(canMount(host) && host.libc !== undefined ? { libc: host.libc } : {}),
       // pip alone cannot make a lock for other machines.

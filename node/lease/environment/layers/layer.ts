@@ -4,6 +4,7 @@ import { chmod, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { has } from '../../../machine/privileged/abilities.ts'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import { type Base, entriesForPython, isInBase } from '../packages/base.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
@@ -170,7 +171,8 @@ async function watchSize(host: PipHost, folder: string, maxBytes: number, build:
 async function buildBytes({ privileged }: PipHost, folder: string): Promise<number> {
   let bytes = await diskUsageBytes(folder)
   // Such a folder can move back while it is measured.
-  for (const moved of privileged.movedFolders?.(folder) ?? []) bytes += await diskUsageBytes(moved, 0).catch(() => 0)
+  if (has(privileged, 'copies'))
+    for (const moved of privileged.movedFolders(folder)) bytes += await diskUsageBytes(moved, 0).catch(() => 0)
   return bytes
 }
 

@@ -7,6 +7,7 @@ import { addAbortListener } from 'node:events'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { createInterface } from 'node:readline'
 import { join } from 'node:path'
+import { has } from '../../../machine/privileged/abilities.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import type { PythonEnvironment } from '../python.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
@@ -24,7 +25,7 @@ const MAX_OUTPUT_CHARS = 256 * 1024
 
 /** What every run of pip needs. */
 export interface PipHost {
-  privileged: Pick<Privileged, 'build' | 'destroy' | 'movedFolders' | 'sandboxRoot'>
+  privileged: Pick<Privileged, 'level' | 'build' | 'destroy'>
   environment: PythonEnvironment
   /** Host paths that pip has to see, such as the managed environment. */
   readOnly: string[]
@@ -60,18 +61,16 @@ export function quoted(text: string): string {
 /** Runs uv or pip to its end. @throws LayerError failed if it ran out of memory, or the signal's reason */
 export async function runPip(host: PipHost, { folder, script, files = {}, signal, onLine }: PipRun): Promise<PipEnd> {
   const { privileged, environment } = host
-  const { build } = privileged
-  if (build === undefined) throw new LayerError(LayerErrorCode.failed, 'this host cannot build environments')
   const settings = await host.settings()
   signal.throwIfAborted()
   for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text, { mode: 0o644 })
   const name = randomBytes(5).toString('hex')
-  const inside = `${privileged.sandboxRoot?.(name) ?? ''}/build`
+  const inside = `${has(privileged, 'copies') ? privileged.sandboxRoot(name) : ''}/build`
   const links = settings.env['PIP_FIND_LINKS']?.replaceAll('$BUILD', inside)
   const env = { ...settings.env, ...(links === undefined ? {} : { PIP_FIND_LINKS: links }) }
   try {
     // Each run has a user of its own, who cannot write to what an earlier one left in the folder.
-    const child = await build.call(privileged, {
+    const child = await privileged.build({
       name,
       limits: { memoryMib: MEMORY_MIB, cpus: readAllocation().cores, pids: MAX_PIDS, shmMib: SHM_MIB, tmpMib: 0 },
       readOnly: [...host.readOnly, ...settings.readOnly],

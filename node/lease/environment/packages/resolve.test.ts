@@ -29,7 +29,7 @@ test('a lock has files for other architectures, if there are any, and each needs
     return { pid: 1, stdin: new Writable(), stdout: Readable.from([]), exited, kill: () => {} }
   }
   const host = {
-    privileged: { build, destroy: async () => {} },
+    privileged: { level: 'full' as const, build, destroy: async () => {} },
     environment: { ...environment, path },
     readOnly: [],
     settings: async () => ({ env: {}, readOnly: [] })

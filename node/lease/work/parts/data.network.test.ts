@@ -12,6 +12,7 @@ import { systemClock } from '../../../core/clock.ts'
 import { cacheOf, library, GatedSource, noise, scratch, writeSet } from '../../../files/data/_sets.ts'
 import type { InPlaceSet } from '../../../files/data/in-place.ts'
 import { JobApiServer } from '../../../files/job-api/server.ts'
+import type { Gate } from '../../../machine/privileged/abilities.ts'
 import type { FileGate, GateEvents } from '../../../machine/privileged/mounts/gate.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { dataCause, LeaseData } from './data.ts'
@@ -69,13 +70,14 @@ async function lease(t: ExecutionContext, cache: BlobCache, attempt = 1, connect
     folder,
     name: '0123456789',
     privileged: {
+      level: 'full',
       connect,
       makeGate: async (_name, _sandbox, events) => {
         if (gate === undefined) throw new Error('this kernel cannot do it')
         gate.events = events
         return gate
       }
-    },
+    } as Pick<Privileged, 'level' | 'connect'> & Gate,
     sandbox: async () => {},
     bulk: { cache, dataSource: () => requester.source!, keptSource: () => requester.source! },
     clock: systemClock,

@@ -17,6 +17,7 @@ import { type SetProgress, SetState } from '../../../files/data/progress.ts'
 import { dataRoute } from '../../../files/data/route.ts'
 import { MESH_JOB_API_PORT } from '../../../files/job-api/mesh-agent.ts'
 import type { JobApiRoute } from '../../../files/job-api/route.ts'
+import { has } from '../../../machine/privileged/abilities.ts'
 import type { FileGate } from '../../../machine/privileged/mounts/gate.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import type { DebianPackages } from '../../../files/debian/debian-packages.ts'
@@ -42,7 +43,7 @@ export interface LeaseDataOptions
     LeaseContext,
     'lease' | 'job' | 'attempt' | 'requester' | 'folder' | 'name' | 'sandbox' | 'clock' | 'emit'
   > {
-  privileged: Pick<Privileged, 'connect' | 'makeGate' | 'refreshBind'>
+  privileged: Pick<Privileged, 'level' | 'connect'>
   bulk: Pick<NodeBlobs, 'cache' | 'dataSource' | 'keptSource'>
   /** The model hub that this node's owner chose. Absent in tests without one. */
   models?: Pick<Models, 'source' | 'isPublic'>
@@ -225,7 +226,7 @@ export class LeaseData {
   /** A sandbox without mounts may have only a copy of the folder. */
   async #refresh(): Promise<void> {
     const { privileged, name, sandbox } = this.#options
-    if (privileged.refreshBind === undefined || this.sets.length === 0) return
+    if (!has(privileged, 'copies') || this.sets.length === 0) return
     await Promise.all([sandbox(), ...this.sets.map(async (set) => await set.whenComplete())])
     await privileged.refreshBind(name, '/data')
   }
@@ -269,6 +270,7 @@ export class LeaseData {
 
   async #makeGate(): Promise<FileGate | undefined> {
     const { sandbox, privileged, name, emit, onFailed } = this.#options
+    if (!has(privileged, 'gate')) return undefined
     const onBroken = (): void => {
       const reason = 'the process that blocks reads until dataset files arrive was killed'
       if (!this.#stopping.signal.aborted) onFailed(new DataError(DataErrorCode.gate, reason))
@@ -277,7 +279,7 @@ export class LeaseData {
       for (const set of this.#sets) set.want(path)
     }
     try {
-      return await privileged.makeGate?.(name, sandbox(), { onWanted, onBroken })
+      return await privileged.makeGate(name, sandbox(), { onWanted, onBroken })
     } catch (error) {
       emit('data:no-gate', { reason: (error as Error).message })
       return undefined

@@ -12,6 +12,8 @@ function testEgress(line: string[], canCount = true) {
   const waiting = { next: Promise.withResolvers<void>() }
   const host = `127.53.${process.pid % 250}.${++count}`
   const privileged = {
+    level: 'full',
+    egressUsage: async () => ({}),
     openEgress: async () => ({ host, job: '127.54.0.1', own: [], canCount }),
     forbidAddresses: async (_: string, addresses: string[]) => {
       forbidden.push(addresses)

@@ -1,5 +1,6 @@
 /** Gives a lease internet access if its job asked for it: a network link, a DNS forwarder and an address blocklist. */
 import { NameForwarder } from '../../../machine/egress/name-forwarder.ts'
+import { has, need } from '../../../machine/privileged/abilities.ts'
 import { NAMES_PORT } from '../../../machine/privileged/egress/egress-rules.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import type { LeaseContext } from './context.ts'
@@ -41,7 +42,7 @@ export class LeaseEgress {
   async open(): Promise<void> {
     const { name, privileged, wanted, nameServers = [], checkMs = CHECK_MS, emit } = this.#options
     if (!wanted) return
-    if (privileged.openEgress === undefined) throw new Error('this host cannot connect jobs to the internet')
+    if (!has(privileged, 'egress')) throw new Error('this host cannot connect jobs to the internet')
     const link = await privileged.openEgress(name)
     if (link === undefined) return emit('egress:open', { reason: "the job runs in the host's network" })
     const { host, own, canCount } = link
@@ -61,7 +62,7 @@ export class LeaseEgress {
     const { name, privileged, publicAddresses } = this.#options
     const added = (publicAddresses?.() ?? []).filter((address) => !this.#blocked.has(address))
     if (added.length === 0) return
-    await privileged.forbidAddresses?.(name, added)
+    await need(privileged, 'egressFilter').forbidAddresses(name, added)
     this.#names?.forbid(added)
     for (const address of added) this.#blocked.add(address)
   }
@@ -78,7 +79,9 @@ export class LeaseEgress {
     const { refused } = this.#names
     this.#names.close()
     this.#names = undefined
-    const usage = await privileged.egressUsage?.(name).catch(() => undefined)
+    const usage = await need(privileged, 'egressFilter')
+      .egressUsage(name)
+      .catch(() => undefined)
     emit('egress:closed', { ...usage, refusedNames: refused })
   }
 }

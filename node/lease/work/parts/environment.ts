@@ -76,9 +76,7 @@ export class LeaseEnvironment {
   async makeWritable(): Promise<void> {
     const { privileged, name, info, emit } = this.#options
     if (info()?.wantsImage === true) return
-    await privileged
-      .attachVenv?.(name)
-      .catch((error: Error) => emit('environment:read-only', { reason: error.message }))
+    await privileged.attachVenv(name).catch((error: Error) => emit('environment:read-only', { reason: error.message }))
   }
 
   /** Whether the job's requirements contain a program of this name. Waits until the environment is attached. */
@@ -304,9 +302,7 @@ export class LeaseEnvironment {
     await sandbox()
     signal.throwIfAborted()
     // Without overlays, only jobs that install something wait for a venv: see `makeWritable`.
-    if (path === undefined) return await privileged.attachVenv?.(name, undefined, true).catch(() => {})
-    if (privileged.attachVenv === undefined)
-      throw new LayerError(LayerErrorCode.failed, 'this host cannot attach an environment to a sandbox')
+    if (path === undefined) return await privileged.attachVenv(name, undefined, true).catch(() => {})
     await privileged.attachVenv(name, { path, replaced })
   }
 }

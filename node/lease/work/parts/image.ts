@@ -8,6 +8,7 @@ import type { Dataset } from '../../../../protocol/messages/messages.ts'
 import { given } from '../../../core/given.ts'
 import { contentOf } from '../../../files/blob/cached-blob.ts'
 import type { ArrivingSet } from '../../../files/data/arriving-set.ts'
+import { has } from '../../../machine/privileged/abilities.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { CALL_FOLDER, inPlaceOfPython, isWrapper } from '../../image/calls.ts'
 import { compatFolder } from '../../image/cuda-compat.ts'
@@ -27,7 +28,7 @@ const SETTINGS = 'config.json'
 
 export interface LeaseImageOptions
   extends Pick<LeaseContext, 'lease' | 'name' | 'info' | 'sandbox' | 'work' | 'signal' | 'timeStep' | 'onPreparing'> {
-  privileged: Pick<Privileged, 'attachImage' | 'attachPackages' | 'exec'>
+  privileged: Pick<Privileged, 'level' | 'exec'>
   /** Absent on a host that keeps none. */
   layers: LayerStore | undefined
   /** Starts to fetch the files of an image, or of packages. */
@@ -86,7 +87,7 @@ export class LeaseImage {
     const { info, layers, lease, name, privileged, work, workDir, timeStep, signal, gpuCount } = this.#options
     const { image: asked, command = [], data = [], gpus, gpuVersions, requester } = info() ?? {}
     if (asked === undefined) return undefined
-    if (layers === undefined || privileged.attachImage === undefined)
+    if (layers === undefined || !has(privileged, 'mounts'))
       throw new ImageUseError(ImageUseErrorCode.failed, 'this host does not run container images')
     const stored =
       (await layers.find(asked.manifest.sha256, lease, requester)) ??
@@ -110,7 +111,7 @@ export class LeaseImage {
     // Each dataset is then mounted by itself.
     if (Inside.data in places.kept) await this.#options.dataReady?.()
     return await timeStep('image root', async () => {
-      await privileged.attachImage?.(name, { store: layers.folder, layers: stored.layers, files, ...places })
+      await privileged.attachImage(name, { store: layers.folder, layers: stored.layers, files, ...places })
       this.#workdir = workdir
       const settings = startsPython ? await this.#forCall(laidOut) : laidOut
       if (job.isMapWorker) return { ...settings, worker: { python: await this.#findPython(settings), workdir } }
@@ -154,7 +155,7 @@ export class LeaseImage {
     const { info, layers, lease, name, privileged, sandbox, timeStep, signal } = this.#options
     const { packages } = info() ?? {}
     if (packages === undefined) return
-    if (layers === undefined || privileged.attachPackages === undefined)
+    if (layers === undefined || !has(privileged, 'mounts'))
       throw new ImageUseError(ImageUseErrorCode.failed, 'this host cannot install system packages')
     const [layer = ''] =
       (await layers.find(packages.manifest.sha256, lease))?.layers ??

@@ -52,7 +52,10 @@ async function lease(
   const data = new LeaseData({
     ...{ lease: 'j-0123456789abcdef/1', epoch: 7, job: 'j-0123456789abcdef', attempt: 1, folder, name: '0123456789' },
     requester,
-    privileged: { connect: connect ?? (async () => await Promise.reject(new Error('nobody is there'))) },
+    privileged: {
+      level: 'userns',
+      connect: connect ?? (async () => await Promise.reject(new Error('nobody is there')))
+    },
     bulk: {
       cache,
       dataSource: () => new LocalSource(requester, async () => new ListedSet(hub.manifest, named), true),

@@ -2,6 +2,7 @@
 import type { Duplex } from 'node:stream'
 import { isGpu } from '../../../../protocol/fit/units.ts'
 import { MAX_PHASE_TIMEOUT_MS } from '../../../../protocol/limits.ts'
+import { need } from '../../../machine/privileged/abilities.ts'
 import type { GpuDevice, Privileged } from '../../../machine/privileged/verbs.ts'
 import { type RayNode, START_TIMEOUT_MS } from '../../runtime/lease.ts'
 import type { PrepareOptions, StartOptions } from '../../runtime/runtime.ts'
@@ -64,7 +65,7 @@ export class LeaseRay {
       const used = `it used ${Math.ceil(usedMib)} MiB with ${reservedMib} MiB reserved`
       this.#options.onEvicted(new Error(`out of memory: ${used}, and other jobs needed the rest`))
     }
-    privileged.guardMemory?.(name, { reservedMib, unitMib, onEvicted })
+    need(privileged, 'eviction').guardMemory(name, { reservedMib, unitMib, onEvicted })
   }
 
   /**
@@ -75,7 +76,7 @@ export class LeaseRay {
   async start({ role, ...given }: LeaseRayStart, others: () => Array<Promise<void>>): Promise<void> {
     const { ray, privileged, self, effect, network, name: jobName, info } = this.#options
     this.#token = given.token
-    await privileged.nameHosts?.(jobName, hostNames(network.members, effect))
+    await privileged.nameHosts(jobName, hostNames(network.members, effect))
     const { index = 0, name = self } = network.own ?? {}
     // A program can read the provider's name from the labels in `ray.nodes()`.
     const labels = { 'swarm/name': name }

@@ -62,7 +62,7 @@ export class LeaseResults {
    */
   async outOfMemory(): Promise<string> {
     const { privileged, name, effect } = this.#options
-    const kills = await privileged.oomKills?.(name).catch(() => 0)
+    const kills = await privileged.oomKills(name).catch(() => 0)
     const memoryMib = effect.units.reduce((sum, unit) => sum + unit.memoryMib, 0)
     return (kills ?? 0) > 0 ? outOfMemoryText(memoryMib) : ''
   }

@@ -87,7 +87,7 @@ export class LeaseUsage {
     this.#isOver = true
     clearInterval(this.#timer)
     const { privileged, name, onEnd } = this.#options
-    const measured = privileged.diskUsageMib?.(name).catch(() => undefined)
+    const measured = privileged.diskUsageMib(name).catch(() => undefined)
     const [diskMib] = await Promise.all([
       measured && within(DISK_LIMIT_MS, measured),
       this.#timer === undefined ? undefined : this.#measure()
@@ -113,7 +113,7 @@ export class LeaseUsage {
   /** Samples CPU utilization since the last call, and current memory use. */
   async #measure(): Promise<void> {
     const { privileged, name, clock, effect } = this.#options
-    const used = (await privileged.usage?.(name).catch(() => undefined)) ?? {}
+    const used = (await privileged.usage(name).catch(() => undefined)) ?? {}
     const { cpuMs = Number.NaN, memoryMib = Number.NaN } = used
     countTraffic(bytesOf(used) - bytesOf(this.#totals))
     this.#totals = { ...this.#totals, ...used, memoryMib: Math.max(this.#totals.memoryMib ?? 0, used.memoryMib ?? 0) }

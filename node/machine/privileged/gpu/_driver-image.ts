@@ -10,7 +10,7 @@ export async function outputInImage(gpus: GpuDevice[], programs: string[], scrip
     const store = sandboxes.newFolder()
     copyPrograms(`${store}/system`, '/bin/sh', ...programs)
     const { name } = await sandboxes.create({ gpus })
-    await sandboxes.privileged.attachImage?.(name, { store, layers: ['system'], files: {} })
+    await sandboxes.privileged.attachImage(name, { store, layers: ['system'], files: {} })
     const env = { PATH: '/usr/bin:/bin', LD_LIBRARY_PATH: DRIVER_FOLDER }
     return (await sandboxes.sh(name, script, { inImage: true, cwd: '/', env })).output
   } finally {

@@ -17,7 +17,6 @@ const NEEDS = `[needs root, bubblewrap, Linux 5.12${reason === '' ? '' : `: ${re
 
 const sandboxes = new Sandboxes('e')
 const { owner, privileged, state } = sandboxes
-const { attach, build } = privileged
 const limits = { memoryMib: 256, cpus: 1, pids: 64, shmMib: 8, tmpMib: 0 }
 
 test.after.always(() => sandboxes.close())
@@ -36,8 +35,8 @@ real(
       await until(() => readFileSync(spec.logFile, 'utf8') === 'empty\n', 30_000),
       'the folder is empty when the program starts'
     )
-    await attach?.call(privileged, name, layer, '/layer')
-    await attach?.call(privileged, name, layer, '/layer')
+    await privileged.attach(name, layer, '/layer')
+    await privileged.attach(name, layer, '/layer')
     t.regex((await sandboxes.sh(name, 'cat /layer/thing.py')).output, /^value = 7\n$/)
     const { output: harm } = await sandboxes.sh(
       name,
@@ -57,7 +56,7 @@ real(
 real(`${NEEDS} only existing host folders can be attached, and only to /layer`, async (t) => {
   const { name } = await sandboxes.create({ argv: ['/bin/sleep', '60'] })
   const wrong = async (...args: [string, string]) =>
-    await t.throwsAsync(async () => await attach?.call(privileged, name, ...args), { name: 'PrivilegedError' })
+    await t.throwsAsync(async () => await privileged.attach(name, ...args), { name: 'PrivilegedError' })
   t.like(await wrong(state.path, '/work'), { code: 'bad-argument' })
   t.like(await wrong(join(state.path, 'missing'), '/layer'), { code: 'bad-argument' })
   t.like(await wrong('layer', '/layer'), { code: 'bad-argument' })
@@ -74,14 +73,14 @@ real(`${NEEDS} if the program that attaches folders is killed, the next call sta
   mkdirSync(layer)
   chmodSync(layer, 0o755)
   writeFileSync(join(layer, 'thing'), 'here')
-  await attach?.call(privileged, one.name, layer, '/layer')
+  await privileged.attach(one.name, layer, '/layer')
   const [attaching = 0, ...others] = childrenOf(process.pid, allPids()).flatMap(({ pid }) =>
     readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes('attach.py') ? [pid] : []
   )
   t.deepEqual(others, [], 'one program serves all sandboxes')
   process.kill(attaching, 'SIGKILL')
   t.true(await until(() => !existsSync(`/proc/${attaching}`), 30_000))
-  await attach?.call(privileged, other.name, layer, '/layer')
+  await privileged.attach(other.name, layer, '/layer')
   for (const { name } of [one, other]) t.is((await sandboxes.sh(name, 'cat /layer/thing')).output, 'here')
 })
 
@@ -102,7 +101,7 @@ real(
       env: { GIVEN: 'a value', PATH: '/usr/bin:/bin' },
       logFile: join(state.path, 'build.log')
     }
-    const child = await build?.call(privileged, spec)
+    const child = await privileged.build(spec)
     let output = ''
     for await (const chunk of child?.stdout ?? []) output += String(chunk)
     t.like(await child?.exited, { code: 0, oomKilled: false })
@@ -136,7 +135,7 @@ real(
       env: { PATH: '/usr/bin:/bin' },
       logFile: join(state.path, 'build.log')
     }
-    const child = await build?.call(privileged, spec)
+    const child = await privileged.build(spec)
     child?.stdout?.resume()
     t.like(await child?.exited, { oomKilled: true })
     const heir = createPrivileged({ owner, stateDir: state.path })

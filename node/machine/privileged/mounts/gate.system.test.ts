@@ -14,7 +14,6 @@ const REFUSED = 'cat: /data/late: Input/output error\n'
 
 const sandboxes = new Sandboxes('g')
 const { privileged, state } = sandboxes
-const { makeGate } = privileged
 
 test.after.always(() => sandboxes.close())
 
@@ -29,7 +28,7 @@ async function held(folder: string) {
   const job = await sandboxes.create({ argv: ['/bin/sleep', '600'], binds: [{ hostDir: data, inside: '/data' }] })
   const wanted: string[] = []
   let breaks = 0
-  const gate = await makeGate!.call(privileged, job.name, Promise.resolve(), {
+  const gate = await privileged.makeGate(job.name, Promise.resolve(), {
     onWanted: (path) => void wanted.push(path),
     onBroken: () => void (breaks += 1)
   })

@@ -15,7 +15,7 @@ const NEEDS = `[needs root, bubblewrap, overlays with mapped users${reason === '
 test.after.always(() => sandboxes.close())
 
 const attachImage = async (name: string, store: string) =>
-  await privileged.attachImage?.(name, { store, layers: ['own', 'system', 'own'], files: {} })
+  await privileged.attachImage(name, { store, layers: ['own', 'system', 'own'], files: {} })
 
 /** A store with two layers, of which images here have one twice. The upper one has whatever `fill` puts there. */
 const newStore = (fill = (_layer: string): void => {}) => {

@@ -25,8 +25,8 @@ for (const device of ['none', undefined] as const)
       last = new PassThrough()
       return last
     }
-    await privileged.routeStreams?.(name, ['100.64.0.3'], open)
-    await privileged.routeStreams?.(name, [OTHER], open)
+    await privileged.routeStreams(name, ['100.64.0.3'], open)
+    await privileged.routeStreams(name, [OTHER], open)
 
     const sent = randomBytes(4 << 20)
     const echo = await privileged.connect(name, ECHO, OTHER)

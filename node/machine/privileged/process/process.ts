@@ -3,6 +3,7 @@
  * node can change it, under Landlock where the kernel has it, and always under seccomp.
  */
 import { setTimeout as delay } from 'node:timers/promises'
+import type { PrivilegedAt } from '../abilities.ts'
 import { checkCidr, checkHost, checkPort } from '../check.ts'
 import { PrivilegedError } from '../error.ts'
 import { MemoryGuard } from '../eviction.ts'
@@ -10,7 +11,6 @@ import { gpuProblem } from '../gpu/gpu.ts'
 import { checkOwner, type JobName } from '../names.ts'
 import { SharedNetwork } from '../shared-network/shared-network.ts'
 import { Turns } from '../turns.ts'
-import type { Privileged } from '../verbs.ts'
 import { processCapabilities } from './capabilities.ts'
 import { isBelow, type ProcessHost, type ProcessOptions, probeProcessHost } from './host.ts'
 import { adopt } from './layout.ts'
@@ -22,10 +22,11 @@ import { isSpare, Traces } from './traces.ts'
 const PREPARE_MS = 40_000
 
 /** Makes the verbs of one node. They change nothing on the host before the first call. */
-export function createProcessSandboxes(options: ProcessOptions): Privileged {
+export function createProcessSandboxes(options: ProcessOptions): PrivilegedAt<'process'> {
   checkOwner(options.owner)
   const all = new ProcessSandboxes(options)
-  const verbs: Privileged = {
+  const verbs: PrivilegedAt<'process'> = {
+    level: 'process',
     capabilities: () => processCapabilities(verbs, all.host(), all.traces.scratch, options.stateDir),
     keepReady: (count) => all.keepReady(count),
     prepareVenv: (path) => all.prepareVenv(path),
@@ -35,10 +36,6 @@ export function createProcessSandboxes(options: ProcessOptions): Privileged {
       cidrs.forEach(checkCidr)
       await all.network(name).assignAddresses(cidrs)
     },
-    async setPeers(_, peers) {
-      if (peers.length > 0) throw new PrivilegedError('bad-argument', 'a process sandbox has no WireGuard')
-    },
-    peerStats: async () => [],
     routeStreams: async (name, addresses, open) => await all.network(name).routeStreams(addresses, open),
     nameHosts: async (name, hosts) => await all.network(name).nameHosts(hosts),
     async connect(name, port, host = '127.0.0.1', from) {

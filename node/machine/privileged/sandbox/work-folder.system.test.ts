@@ -106,7 +106,7 @@ overlaid(
     ])
     const { output: deleted } = await sandboxes.sh(name, 'cd /changes && find . -type c | sort')
     t.deepEqual(deleted.trim().split('\n'), ['./code/old.py', './code/unused.py', './data', './models'])
-    t.true(((await sandboxes.privileged.diskUsageMib?.(name)) ?? 0) >= 5, 'what the job makes counts as its own')
+    t.true(((await sandboxes.privileged.diskUsageMib(name)) ?? 0) >= 5, 'what the job makes counts as its own')
   }
 )
 
@@ -139,8 +139,8 @@ real(`${NEEDS} until the files are there, /work is empty, and a job cannot write
   const { name } = await sandboxes.create({}, { fill: send, hasWork: false })
   const { output } = await sandboxes.sh(name, 'touch /work/early; ls -A /work; [ -k /work ] && echo waits')
   t.regex(output, /^touch: .*Permission denied\nwaits\n$/)
-  await sandboxes.privileged.attachWork?.(name)
-  await sandboxes.privileged.attachWork?.(name)
+  await sandboxes.privileged.attachWork(name)
+  await sandboxes.privileged.attachWork(name)
   t.regex((await sandboxes.sh(name, '[ -k /work ] || ls /work')).output, /^code\ndata\nmodels\nnotes.txt\ntrain.py\n$/)
 })
 
@@ -165,7 +165,7 @@ END
   const { output } = await sandboxes.sh(name, script)
   t.notRegex(output, /root:|^0$/m)
   t.is(readFileSync(victim, 'utf8'), 'safe')
-  await sandboxes.privileged.diskUsageMib?.(name)
+  await sandboxes.privileged.diskUsageMib(name)
   await destroy()
   t.deepEqual(await leftovers({ owner: sandboxes.owner, names: [name], stateDir: sandboxes.state.path }), [])
   t.is(readFileSync(victim, 'utf8'), 'safe')

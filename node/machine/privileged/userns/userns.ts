@@ -1,6 +1,7 @@
 /** Implements the verbs of `verbs.ts` without root. Root's sandbox runs in user namespaces, and streams are its network. */
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
+import type { PrivilegedAt } from '../abilities.ts'
 import { checkCidr, checkHost, checkPort } from '../check.ts'
 import { PrivilegedError } from '../error.ts'
 import { gpuProblem } from '../gpu/gpu.ts'
@@ -15,12 +16,12 @@ import { Records } from '../record.ts'
 import { sharedNetworkProblem } from '../shared-network/shared-network.ts'
 import { trashOf } from '../teardown.ts'
 import { Queue, Turns } from '../turns.ts'
-import type { Capabilities, Privileged } from '../verbs.ts'
+import type { Capabilities } from '../verbs.ts'
 import { probe } from './probe.ts'
 import { UserJob } from './user-job.ts'
 
 /** Makes the verbs of one node. They touch nothing on the host before the first call. */
-export function createUserNamespaceSandboxes({ owner, stateDir }: PrivilegedOptions): Privileged {
+export function createUserNamespaceSandboxes({ owner, stateDir }: PrivilegedOptions): PrivilegedAt<'userns'> {
   checkOwner(owner)
   const attacher = new Attacher()
   const host = {
@@ -75,6 +76,7 @@ export function createUserNamespaceSandboxes({ owner, stateDir }: PrivilegedOpti
     })
 
   return {
+    level: 'userns',
     capabilities,
     keepReady: (count) => attacher.keepReady(count > 0),
 
@@ -90,10 +92,6 @@ export function createUserNamespaceSandboxes({ owner, stateDir }: PrivilegedOpti
       cidrs.forEach(checkCidr)
       return inTurn(name, (job) => job.assignAddresses(cidrs))
     },
-    async setPeers(_name, peers) {
-      if (peers.length > 0) throw new PrivilegedError('device-failed', 'WireGuard tunnels need root')
-    },
-    peerStats: async () => [],
     routeStreams(name, addresses, open) {
       addresses.forEach(checkHost)
       return inTurn(name, (job) => job.routeStreams(addresses, open))

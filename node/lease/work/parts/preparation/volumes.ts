@@ -1,4 +1,5 @@
 /** Mounts a job's volumes on this member. */
+import { has } from '../../../../machine/privileged/abilities.ts'
 import type { JobVolume } from '../../../../../protocol/market/volumes.ts'
 import { settleWithin } from '../../../../core/waiting.ts'
 import { LayerError, LayerErrorCode } from '../../../environment/errors.ts'
@@ -116,7 +117,7 @@ export class LeaseVolumes {
   }
 
   async #default(): Promise<JobVolume | undefined> {
-    if (this.#options.privileged.attachVolume === undefined) return undefined
+    if (!has(this.#options.privileged, 'mounts')) return undefined
     return (await this.#options.program.volumes()).find(({ defaultFor }) => defaultFor !== undefined)
   }
 
@@ -132,7 +133,7 @@ export class LeaseVolumes {
 
   async #mount(volumeName: string, path: string): Promise<void> {
     const { volumes, privileged, name, lease, signal } = this.#options
-    if (volumes === undefined || volumes.maxBytes === 0 || privileged.attachVolume === undefined)
+    if (volumes === undefined || volumes.maxBytes === 0 || !has(privileged, 'mounts'))
       throw new Error('this provider keeps no volumes')
     signal.throwIfAborted()
     const acquiring = volumes.acquire(this.#options, volumeName, lease)
