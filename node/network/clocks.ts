@@ -49,12 +49,12 @@ export class PeerClocks {
     const atMonoMs = this.#clock.monoMs()
     const aheadMs = issuedAt - this.#clock.wallMs()
     const before = this.#readings.get(peer)
-    if (before !== undefined && this.#counts(before, BEST_OF_MS) && before.aheadMs >= aheadMs) return
+    if (before !== undefined && this.#isValid(before, BEST_OF_MS) && before.aheadMs >= aheadMs) return
     this.#readings.set(peer, { aheadMs, atMonoMs, offsetMs: this.#clock.wallMs() - atMonoMs })
   }
 
   /** A reading is invalid once it is older than `forMs`, or after the local clock was set or the host slept. */
-  #counts({ atMonoMs, offsetMs }: Reading, forMs: number): boolean {
+  #isValid({ atMonoMs, offsetMs }: Reading, forMs: number): boolean {
     const now = this.#clock.monoMs()
     return now - atMonoMs < forMs && Math.abs(this.#clock.wallMs() - now - offsetMs) <= TOLERANCE_MS
   }
@@ -77,7 +77,7 @@ export class PeerClocks {
   }
 
   view(): ClockView {
-    const fresh = [...this.#readings].filter(([, reading]) => this.#counts(reading, FRESH_MS))
+    const fresh = [...this.#readings].filter(([, reading]) => this.#isValid(reading, FRESH_MS))
     return judgeClocks(fresh.map(([peer, { aheadMs }]) => ({ peer, aheadMs })))
   }
 }
@@ -112,12 +112,12 @@ function differing(peers: ReadonlyArray<{ peer: PeerId; aheadMs: number }>, time
 
 /** One sentence for each clock that is off, with what to do. Empty if all is well or nothing is known. */
 export function clockWarnings({ verdict, aheadMs, compared, peers }: ClockView): string[] {
-  const ids = peers.map(({ peer, aheadMs: by }) => `${peer} (${offText(by)})`)
+  const ids = peers.map(({ peer, aheadMs: by }) => `${peer} (${skewText(by)})`)
   const others = someNames(ids, 3)
   const dropped = 'nodes drop messages that are off by more than 30 s'
   if (verdict === 'own')
     return [
-      `this machine's clock is ${offText(aheadMs)}, as ${compared - peers.length} of ${compared} peers agree, and ${dropped}; set it with: sudo timedatectl set-ntp true`
+      `this machine's clock is ${skewText(aheadMs)}, as ${compared - peers.length} of ${compared} peers agree, and ${dropped}; set it with: sudo timedatectl set-ntp true`
     ]
   if (verdict === 'unclear')
     return [
@@ -128,6 +128,6 @@ export function clockWarnings({ verdict, aheadMs, compared, peers }: ClockView):
 }
 
 /** `1 h 2 min ahead`, or `40.0 s behind`. */
-function offText(aheadMs: number): string {
+function skewText(aheadMs: number): string {
   return `${duration(Math.abs(aheadMs))} ${aheadMs < 0 ? 'behind' : 'ahead'}`
 }

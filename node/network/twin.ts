@@ -17,7 +17,7 @@ const GONE_MS = 20 * 60_000
 /** Answers that come this soon after the start may be meant for this node's earlier run. */
 const EARLIER_RUN_MS = 30_000
 /** So many peers have to send answers to somebody else's questions. One alone may be wrong. */
-const LEAST_WITNESSES = 2
+const MIN_WITNESSES = 2
 const MAX_WITNESSES = 16
 
 /** Remembers what shows that another machine uses this node's key: its adverts, and answers to its questions. */
@@ -58,7 +58,7 @@ export class TwinWatch {
     const isFresh = (seenAt: number): boolean => this.#clock.wallMs() - seenAt < GONE_MS
     if (this.#twin !== undefined && isFresh(this.#twin.seenAt)) return this.#twin
     for (const [peer, seenAt] of this.#witnesses) if (!isFresh(seenAt)) this.#witnesses.delete(peer)
-    if (this.#witnesses.size < LEAST_WITNESSES) return undefined
+    if (this.#witnesses.size < MIN_WITNESSES) return undefined
     return { name: 'another machine', addrs: [], seenAt: Math.max(...this.#witnesses.values()) }
   }
 }

@@ -36,7 +36,7 @@ export interface InboxOptions {
 /**
  * Message types that get a refusal when they are dropped for clock skew. The sender would otherwise see only silence.
  */
-const TOLD: ReadonlySet<string> = new Set(['jobOffer', 'statusAsk', 'refusal'])
+const REFUSED_ON_SKEW: ReadonlySet<string> = new Set(['jobOffer', 'statusAsk', 'refusal'])
 
 export class Inbox {
   #options: InboxOptions
@@ -53,8 +53,8 @@ export class Inbox {
     const opened = this.#open(bytes, from, via)
     if (!opened.ok) {
       this.#drop(from, opened.field, opened.reason)
-      if (isOffTime(opened)) this.#tellTime(bytes, from, via)
-      return isOffTime(opened) ? 'ignore' : 'reject'
+      if (isSkewed(opened)) this.#reportSkew(bytes, from, via)
+      return isSkewed(opened) ? 'ignore' : 'reject'
     }
     const { message } = opened
     const { type } = message.body
@@ -82,7 +82,7 @@ export class Inbox {
   #open(bytes: Uint8Array, from: PeerId, via: Via): Opened {
     const { networkName: network, verify, clock, isTimeless } = this.#options
     const opened = openEnvelope(bytes, { network, wallMs: clock.wallMs(), verify })
-    if (via !== 'direct' || !isOffTime(opened)) return opened
+    if (via !== 'direct' || !isSkewed(opened)) return opened
     // Decode without verifying first, so that only exempt messages cost a signature check.
     const claimed = openEnvelope(bytes, { network, wallMs: ANY_TIME, verify: () => true })
     if (!claimed.ok || claimed.message.from !== from || isTimeless?.(claimed.message) !== true) return opened
@@ -93,14 +93,14 @@ export class Inbox {
    * Handles an expired or future-dated message: records the sender's time and replies with a signed refusal, so that
    * both sides see the skew. Forwarded messages are ignored, because anyone can replay another peer's old messages.
    */
-  #tellTime(bytes: Uint8Array, from: PeerId, via: Via): void {
+  #reportSkew(bytes: Uint8Array, from: PeerId, via: Via): void {
     const { networkName, verify, clocks, clock, reply } = this.#options
     if (clocks?.mayCheck(from, via) !== true) return
     const opened = openEnvelope(bytes, { network: networkName, wallMs: ANY_TIME, verify })
     if (!opened.ok || opened.message.from !== from) return
     const { body, issuedAt } = opened.message
     if (via === 'direct') clocks.note(from, issuedAt)
-    if (!TOLD.has(body.type) || !('job' in body) || !clocks.mayAnswer(from)) return
+    if (!REFUSED_ON_SKEW.has(body.type) || !('job' in body) || !clocks.mayAnswer(from)) return
     const [asked, have] = [issuedAt, clock.wallMs()].map((at) => new Date(at).toISOString()) as [string, string]
     reply(from, refusal('jobOffer', body, { code: RefusalCode.badRequest, field: 'issuedAt', asked, have }))
   }
@@ -111,6 +111,6 @@ export class Inbox {
   }
 }
 
-function isOffTime(opened: Opened): boolean {
+function isSkewed(opened: Opened): boolean {
   return !opened.ok && (opened.field === 'expiresAt' || opened.field === 'issuedAt')
 }

@@ -83,7 +83,7 @@ export class Interpreter<S, R extends JournalRecord> {
   #stopped = false
   #appended: Promise<void> = Promise.resolve()
   /** Sent as `attempt` in clock probes and echoed in replies, which exposes replies to another process's probes. */
-  #question = 1 + systemRng.below(2 ** 31 - 1)
+  #probeNonce = 1 + systemRng.below(2 ** 31 - 1)
   #traces = new Traces()
   #timers: Timers
   #sleep: SleepWatch
@@ -94,7 +94,7 @@ export class Interpreter<S, R extends JournalRecord> {
     this.#options = options
     this.#sleep = new SleepWatch(options.clock, () => this.report({ type: 'woke' }))
     this.#timers = new Timers(options.clock, (key) => {
-      this.#sleep.look()
+      this.#sleep.check()
       this.input({ type: 'timer', key })
     })
     const { network, networkName, sign, verify, clock, events, metrics } = options
@@ -114,7 +114,7 @@ export class Interpreter<S, R extends JournalRecord> {
         const { body, from } = message
         // A refusal for clock skew may echo the peer's own nonce, so it is not treated as a probe reply.
         const isAnswer = body.type === 'refusal' && body.job === NO_JOB && body.field !== 'issuedAt'
-        if (isAnswer && body.attempt !== this.#question) options.onOthersAnswer?.(from)
+        if (isAnswer && body.attempt !== this.#probeNonce) options.onOthersAnswer?.(from)
         if (options.take?.(message) === true) return
         const origin = body.type === 'jobOffer' && via === 'direct' ? network.originOf?.(from) : undefined
         this.input({ type: 'message', message, via, ...(origin === undefined ? {} : { origin }) })
@@ -158,7 +158,7 @@ export class Interpreter<S, R extends JournalRecord> {
    * refusal.
    */
   askTime(peer: PeerId): void {
-    this.#outbox.send(peer, { type: 'statusAsk', job: NO_JOB, attempt: this.#question }, MESSAGE_TTL_MS)
+    this.#outbox.send(peer, { type: 'statusAsk', job: NO_JOB, attempt: this.#probeNonce }, MESSAGE_TTL_MS)
   }
 
   report(report: Report): void {

@@ -13,7 +13,7 @@ import { fieldsOf, logMessage } from './traces.ts'
 import type { Traces } from './traces.ts'
 import type { Network, ReportTo } from './world.ts'
 
-export interface Acquaintance {
+export interface NamedPeer {
   peer: PeerId
   name: string
 }
@@ -34,7 +34,7 @@ export interface OutboxOptions {
   traces: Traces
   report: ReportTo
   /** Friends are asked directly if a lookup finds too few providers, so that their refusals explain why. */
-  friends: () => Acquaintance[]
+  friends: () => NamedPeer[]
   /** Some connected peers are asked in that case too, because a paused provider has no advert. */
   connected: () => PeerId[]
   /** Delivers a message that this node sent to itself. */
@@ -112,7 +112,7 @@ export class Outbox {
     )
   }
 
-  #unlisted(known: readonly PeerId[]): Acquaintance[] {
+  #unlisted(known: readonly PeerId[]): NamedPeer[] {
     const peers = this.#options.connected().filter((peer) => !known.includes(peer))
     return peers.slice(0, MAX_UNLISTED).map((peer) => ({ peer, name: '' }))
   }

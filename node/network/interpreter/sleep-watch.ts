@@ -1,8 +1,8 @@
 import type { Clock } from '../../core/clock.ts'
 
-const LOOK_MS = 10_000
+const CHECK_INTERVAL_MS = 10_000
 /** A longer gap between two checks means that the host was suspended. */
-const SLEPT_MS = 30_000
+const SUSPEND_GAP_MS = 30_000
 
 /**
  * Detects that the host woke from suspend. It uses the wall clock, because Linux stops the monotonic clock during
@@ -11,20 +11,20 @@ const SLEPT_MS = 30_000
 export class SleepWatch {
   readonly #clock: Clock
   readonly #onWake: () => void
-  readonly #timer = setInterval(() => this.look(), LOOK_MS).unref()
-  #lookedAt: number
+  readonly #timer = setInterval(() => this.check(), CHECK_INTERVAL_MS).unref()
+  #checkedAt: number
 
   constructor(clock: Clock, onWake: () => void) {
     this.#clock = clock
     this.#onWake = onWake
-    this.#lookedAt = clock.wallMs()
+    this.#checkedAt = clock.wallMs()
   }
 
   /** Call this before acting on a timeout, which may have expired during suspend. */
-  look(): void {
-    const before = this.#lookedAt
-    this.#lookedAt = this.#clock.wallMs()
-    if (this.#lookedAt - before > SLEPT_MS) this.#onWake()
+  check(): void {
+    const before = this.#checkedAt
+    this.#checkedAt = this.#clock.wallMs()
+    if (this.#checkedAt - before > SUSPEND_GAP_MS) this.#onWake()
   }
 
   stop(): void {

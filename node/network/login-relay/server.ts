@@ -15,7 +15,7 @@ const OPEN_MS = 20_000
 /** Detects compute nodes that lost power without closing their connections. */
 const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 60_000 }
 /** Limit on unauthenticated connections per host. */
-const MAX_UNPROVEN = 256
+const MAX_UNAUTHENTICATED = 256
 
 export interface RelayServerOptions {
   /** @default all */
@@ -37,10 +37,10 @@ export async function serveRelay({
   const password = randomBytes(24).toString('hex')
   const login = hash('sha256', `Basic ${btoa(`${RELAY_USER}:${password}`)}`, 'buffer')
   const sockets = new Set<Socket>()
-  const unproven = new Map<Socket, NodeJS.Timeout>()
+  const unauthenticated = new Map<Socket, NodeJS.Timeout>()
   const settle = (socket: Socket): void => {
-    clearTimeout(unproven.get(socket))
-    unproven.delete(socket)
+    clearTimeout(unauthenticated.get(socket))
+    unauthenticated.delete(socket)
   }
   const own = (socket: Socket): Socket => {
     sockets.add(socket)
@@ -53,9 +53,9 @@ export async function serveRelay({
   })
   server.on('connection', (socket) => {
     own(socket).once('close', () => settle(socket))
-    const others = [...unproven.keys()].filter(({ remoteAddress }) => remoteAddress === socket.remoteAddress)
-    if (others.length >= MAX_UNPROVEN) others[0]?.destroy()
-    unproven.set(
+    const others = [...unauthenticated.keys()].filter(({ remoteAddress }) => remoteAddress === socket.remoteAddress)
+    if (others.length >= MAX_UNAUTHENTICATED) others[0]?.destroy()
+    unauthenticated.set(
       socket,
       setTimeout(() => socket.destroy(), OPEN_MS)
     )

@@ -26,18 +26,18 @@ const ANSWER_MS = 20_000
 const MAX_ASK_BYTES = 64
 const MAX_ANSWER_BYTES = MAX_LIST_BYTES + 64 * 1024
 /** Most peers that are told of a new version. They tell others. */
-const MAX_TOLD = 64
+const MAX_NOTIFIED = 64
 /** Most questions at a time. */
-const MAX_ASKING = 64
+const MAX_IN_FLIGHT = 64
 /** Some peers are asked this often, in case that a version has passed this node by. */
 const ROUND_MS = 3_600_000
-const PEERS_A_ROUND = 3
+const PEERS_PER_ROUND = 3
 /** A peer gets the list of exclusions this often at most, since it can be long. */
 const LIST_EVERY_MS = 60_000
 /** Most peers whose versions are remembered. */
-const MAX_SHOWN = 256
+const MAX_TRACKED_PEERS = 256
 /** So many peers have to show a newer version before people are told. One alone may make it up. */
-const LEAST_WITNESSES = 3
+const MIN_WITNESSES = 3
 
 /** A version that others have, and that nobody gives to this node. */
 export type Withheld = z.infer<typeof WithheldSchema>
@@ -47,10 +47,10 @@ export type FileExchange = ReturnType<typeof exchangeFiles>
 export function exchangeFiles(node: SwarmLibp2p, files: NetworkFiles) {
   const stopped = new AbortController()
   /** Versions that peers have shown. */
-  const shown = new RecentMap<PeerId, number>(MAX_SHOWN)
-  const listSentAt = new RecentMap<PeerId, number>(MAX_SHOWN)
+  const peerVersions = new RecentMap<PeerId, number>(MAX_TRACKED_PEERS)
+  const listSentAt = new RecentMap<PeerId, number>(MAX_TRACKED_PEERS)
   /** Questions that are on their way. */
-  const asking = new Map<PeerId, Promise<void>>()
+  const inFlight = new Map<PeerId, Promise<void>>()
   let round: NodeJS.Timeout | undefined
 
   /** Asks until the other one has nothing more that this node can use. */
@@ -68,7 +68,7 @@ export function exchangeFiles(node: SwarmLibp2p, files: NetworkFiles) {
         const answer = decoded(() => wire.NetworkFileAnswer.decode(bytes))
         await stream.close({ signal })
         theirs = answer.version
-        shown.set(peer.toString(), theirs)
+        peerVersions.set(peer.toString(), theirs)
         files.take(answer.files.map(unpackFile).filter((parcel) => 'file' in parcel))
         if (answer.exclusions.length > 0) files.takeList(new Uint8Array(answer.exclusions))
       } catch (error) {
@@ -82,30 +82,30 @@ export function exchangeFiles(node: SwarmLibp2p, files: NetworkFiles) {
   }
   const ask = async (peer: PeerId): Promise<void> => {
     const id = peerIdFromString(peer)
-    const known = asking.get(peer)
+    const known = inFlight.get(peer)
     if (known !== undefined) return await known
-    if (stopped.signal.aborted || asking.size >= MAX_ASKING || node.getConnections(id).length === 0) return
+    if (stopped.signal.aborted || inFlight.size >= MAX_IN_FLIGHT || node.getConnections(id).length === 0) return
     // A peer that leaves or breaks the protocol is no fault of this node. Others have the same file.
     const asked = fetchFrom(id).catch(() => undefined)
-    asking.set(peer, asked)
-    await asked.finally(() => asking.delete(peer))
+    inFlight.set(peer, asked)
+    await asked.finally(() => inFlight.delete(peer))
   }
   /** Connected peers that know this protocol, in random order. */
-  const some = async (most: number): Promise<PeerId[]> => {
+  const samplePeers = async (limit: number): Promise<PeerId[]> => {
     const chosen: PeerId[] = []
     for (const peer of shuffled(node.getPeers())) {
-      if (chosen.length === most) break
+      if (chosen.length === limit) break
       const known = await node.peerStore.get(peer).catch(node.services.storeErrors.log)
       if (known?.protocols.includes(NETWORK_FILE_PROTOCOL) === true) chosen.push(peer.toString())
     }
     return chosen
   }
-  const askSome = async (most: number): Promise<void> => void (await Promise.all((await some(most)).map(ask)))
+  const askSome = async (limit: number): Promise<void> => void (await Promise.all((await samplePeers(limit)).map(ask)))
 
   const serve = async (stream: Stream, from: PeerId): Promise<void> =>
     await serveFrames(stream, { maxBytes: MAX_ASK_BYTES, withinMs: ANSWER_MS }, async (frame) => {
       const asked = decoded(() => wire.NetworkFileAsk.decode(frame))
-      shown.set(from, asked.version)
+      peerVersions.set(from, asked.version)
       const { version } = files.newest
       const list = asked.exclusions && asked.version === version && mayHaveList(from) ? files.list : undefined
       const answer = wire.NetworkFileAnswer.encode({
@@ -123,7 +123,7 @@ export function exchangeFiles(node: SwarmLibp2p, files: NetworkFiles) {
     return true
   }
 
-  files.onChange((isNewer) => isNewer && void askSome(MAX_TOLD))
+  files.onChange((isNewer) => isNewer && void askSome(MAX_NOTIFIED))
   node.addEventListener('peer:identify', ({ detail: { peerId, protocols, connection } }) => {
     // Whoever has dialled asks. Else a public node would ask each newcomer.
     if (connection.direction === 'outbound' && protocols.includes(NETWORK_FILE_PROTOCOL)) void ask(peerId.toString())
@@ -136,21 +136,21 @@ export function exchangeFiles(node: SwarmLibp2p, files: NetworkFiles) {
         maxInboundStreams: 2,
         maxOutboundStreams: 2
       })
-      round = setInterval(() => void askSome(PEERS_A_ROUND), ROUND_MS)
+      round = setInterval(() => void askSome(PEERS_PER_ROUND), ROUND_MS)
       round.unref()
       // Those that were connected before are asked too, and the start does not wait for them.
-      void askSome(PEERS_A_ROUND)
+      void askSome(PEERS_PER_ROUND)
     },
     /** Asks some peers now. */
-    ask: async () => await askSome(PEERS_A_ROUND),
+    ask: async () => await askSome(PEERS_PER_ROUND),
     stop: async (): Promise<void> => {
       clearInterval(round)
       stopped.abort(new Error('this node is stopping'))
-      await settleWithin(1000, Promise.all(asking.values()))
+      await settleWithin(1000, Promise.all(inFlight.values()))
     },
     withheld: (): Withheld | undefined => {
-      const newer = [...shown.values()].filter((version) => version > files.newest.version)
-      if (newer.length < LEAST_WITNESSES || newer.length * 2 <= shown.size) return undefined
+      const newer = [...peerVersions.values()].filter((version) => version > files.newest.version)
+      if (newer.length < MIN_WITNESSES || newer.length * 2 <= peerVersions.size) return undefined
       return { version: Math.min(...newer), peers: newer.length }
     }
   }

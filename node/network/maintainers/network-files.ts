@@ -41,14 +41,14 @@ const MAX_VERSIONS = 8
 export class NetworkFiles {
   readonly #options: NetworkFilesOptions
   /** From the trusted version to the newest one. */
-  #way: FileParcel[]
+  #chain: FileParcel[]
   #exclusions: Exclusion[] = []
   #firstSeen: FirstSeen
   readonly #listeners = new Set<(isNewer: boolean) => void>()
 
   constructor(options: NetworkFilesOptions) {
     this.#options = options
-    this.#way = newestOf(options.trusted, [...(options.more ?? []), ...this.#stored()], options.verify)
+    this.#chain = newestOf(options.trusted, [...(options.more ?? []), ...this.#stored()], options.verify)
     this.#firstSeen = this.#readSeen()
     this.#readList()
   }
@@ -59,7 +59,7 @@ export class NetworkFiles {
 
   /** The newest version with its signatures. */
   get parcel(): FileParcel {
-    return this.#way.at(-1) as FileParcel
+    return this.#chain.at(-1) as FileParcel
   }
 
   /** The list of exclusions of the newest version, in bytes. Undefined if it is empty, or has not come yet. */
@@ -73,16 +73,16 @@ export class NetworkFiles {
 
   /** The versions that come after this one, without their lists. Empty if the way from there is not known. */
   after(version: number): FileParcel[] {
-    const first = this.#way.findIndex(({ file }) => file.version === version + 1)
+    const first = this.#chain.findIndex(({ file }) => file.version === version + 1)
     if (first === -1) return []
-    return this.#way
+    return this.#chain
       .slice(first, first + MAX_VERSIONS)
       .map(({ file, bytes, signatures }) => ({ file, bytes, signatures }))
   }
 
   /** The last versions, each with the maintainers of the one before it. */
   last(count: number): Array<{ signed: FileParcel; before: PeerId[] }> {
-    const all = this.#way.map((signed, at) => ({ signed, before: this.#way[at - 1]?.file.keepers ?? [] }))
+    const all = this.#chain.map((signed, at) => ({ signed, before: this.#chain[at - 1]?.file.keepers ?? [] }))
     return all.slice(-count)
   }
 
@@ -97,41 +97,41 @@ export class NetworkFiles {
     }
     for (const parcel of more) {
       const { list, ...signed } = parcel as FileParcel
-      this.#way.push(signed)
-      if (list === undefined || !this.#isList(list)) this.#keep(signed)
+      this.#chain.push(signed)
+      if (list === undefined || !this.#matchesListHash(list)) this.#persist(signed)
       else this.takeList(list)
     }
     this.#readList()
-    this.#tell(true)
+    this.#notify(true)
     return undefined
   }
 
   /** Takes the list of exclusions of the newest version. Returns whether it is the right one. */
   takeList(list: Uint8Array): boolean {
-    if (!this.#isList(list)) return false
+    if (!this.#matchesListHash(list)) return false
     const parcel = { ...this.parcel, list }
-    this.#way = [...this.#way.slice(0, -1), parcel]
-    this.#keep(parcel)
+    this.#chain = [...this.#chain.slice(0, -1), parcel]
+    this.#persist(parcel)
     this.#readList()
-    this.#tell(false)
+    this.#notify(false)
     return true
   }
 
-  #isList(list: Uint8Array): boolean {
+  #matchesListHash(list: Uint8Array): boolean {
     const { exclusions } = this.newest
     return exclusions !== undefined && hash('sha256', list, 'buffer').equals(exclusions)
   }
 
   /** Who may not take part now, as the maintainers have signed it. */
   get exclusions(): Exclusion[] {
-    return this.#nowOf(this.#exclusions)
+    return this.#inEffect(this.#exclusions)
   }
 
   isExcluded(peer: PeerId): boolean {
-    return this.#nowOf(this.#exclusions.filter((exclusion) => exclusion.peer === peer)).length > 0
+    return this.#inEffect(this.#exclusions.filter((exclusion) => exclusion.peer === peer)).length > 0
   }
 
-  #nowOf(exclusions: Exclusion[]): Exclusion[] {
+  #inEffect(exclusions: Exclusion[]): Exclusion[] {
     const { wallMs, verifyProof } = this.#options
     return exclusionsNow(exclusions, { firstSeen: this.#firstSeen, nowMs: wallMs(), verify: verifyProof })
   }
@@ -141,20 +141,20 @@ export class NetworkFiles {
     this.#listeners.add(listener)
   }
 
-  #tell(isNewer: boolean): void {
+  #notify(isNewer: boolean): void {
     for (const listener of this.#listeners) listener(isNewer)
   }
 
   #readList(): void {
     const { list, file } = this.parcel
-    const read = list === undefined || !this.#isList(list) ? [] : readExclusions(list, file)
+    const read = list === undefined || !this.#matchesListHash(list) ? [] : readExclusions(list, file)
     // Maintainers may have signed a list that breaks the rules. Then nobody is excluded.
     this.#exclusions = Array.isArray(read) ? read : []
     this.#firstSeen = noteSeen(this.#firstSeen, this.#exclusions, this.#options.wallMs())
     if (Object.keys(this.#firstSeen).length > 0) this.#write(this.#seenFile, JSON.stringify(this.#firstSeen))
   }
 
-  #keep(parcel: FileParcel): void {
+  #persist(parcel: FileParcel): void {
     this.#write(`${parcel.file.network}-${parcel.file.version}.network`, packFile(parcel))
   }
 

@@ -12,9 +12,9 @@ import type { NetworkFiles } from './network-files.ts'
 import { seedAddress } from './seeds.ts'
 
 /** Holders forget a value after 2 h. */
-const REPEAT_MS = 3_600_000
+const REPUBLISH_MS = 3_600_000
 /** Most versions that are repeated. Whoever has missed more needs peers for them, or a newer Swarm. */
-const MAX_REPEATED = 8
+const MAX_REPUBLISHED = 8
 /** Seeds that work are found sooner, and this asks machines of strangers. */
 const DELAY_MS = 3000
 
@@ -59,7 +59,7 @@ export function createPublicCopies({ dht, files, verify, isPublic }: PublicCopie
     }
   }
   const store = async (): Promise<void> => {
-    for (const { signed, before } of files.last(MAX_REPEATED)) {
+    for (const { signed, before } of files.last(MAX_REPUBLISHED)) {
       const maintainers = [...new Set([...signed.file.keepers, ...before])]
       const salt = new TextDecoder().decode(publicNameOf(signed.file.network, signed.file.version))
       const copies = [...signaturesOf(signed, maintainers, verify)].map(async ([maintainer, signature]) => {
@@ -69,11 +69,11 @@ export function createPublicCopies({ dht, files, verify, isPublic }: PublicCopie
       await Promise.all(copies)
     }
   }
-  const repeat = (): void => {
+  const republish = (): void => {
     // A DHT that does not answer is no fault of this node, and it is asked again.
     if (isPublic()) void store().catch(() => undefined)
   }
-  files.onChange((isNewer) => isNewer && timer !== undefined && repeat())
+  files.onChange((isNewer) => isNewer && timer !== undefined && republish())
   /** Finds seeds of versions that this node does not have yet. */
   const source: PeerSource = {
     // The status reports this name as `joining.through.source`.
@@ -93,7 +93,7 @@ export function createPublicCopies({ dht, files, verify, isPublic }: PublicCopie
     /** Stores the last versions once. */
     store,
     start: (): void => {
-      timer = setInterval(repeat, REPEAT_MS)
+      timer = setInterval(republish, REPUBLISH_MS)
       timer.unref()
     },
     stop: () => clearInterval(timer)

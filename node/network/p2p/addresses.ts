@@ -135,7 +135,7 @@ export function createAddressRules(
     if (profile === 'testnet' || trusted.has(withoutPeer(firstHop(address)))) return true
     return kind === 'private' && near(hostOf(address)?.host ?? '')
   }
-  const place = (address: Multiaddr): number => (first.has(withoutPeer(address)) ? -1 : dialRank(address))
+  const rank = (address: Multiaddr): number => (first.has(withoutPeer(address)) ? -1 : dialRank(address))
   return {
     mayDial: allowed,
     /** Trusts the addresses that a configured DNS name resolved to. */
@@ -148,7 +148,7 @@ export function createAddressRules(
       withWebSocketSecond(
         [...new Map(addresses.map((address) => [address.toString(), address])).values()]
           .filter((address) => first.has(withoutPeer(address)) || allowed(address))
-          .sort((a, b) => place(a) - place(b))
+          .sort((a, b) => rank(a) - rank(b))
       ).slice(0, MAX_ANNOUNCED)
   }
 }

@@ -12,7 +12,7 @@ import { reasonOf } from './errors.ts'
 export interface RoutedDht extends KadDHT {
   routingTable: {
     size: number
-    closestPeers: (place: Uint8Array, options: { count: number }) => Libp2pPeerId[]
+    closestPeers: (kadId: Uint8Array, options: { count: number }) => Libp2pPeerId[]
     remove: (peer: Libp2pPeerId) => Promise<void>
   }
 }
@@ -41,7 +41,7 @@ const SMALL_NETWORK = 32
 const sha256 = (data: Uint8Array | string): Buffer => createHash('sha256').update(data).digest()
 
 /** A peer's Kademlia ID: the SHA-256 of its multihash, as in kad-dht. */
-function placeOf(peer: PeerId): Buffer {
+function kadIdOf(peer: PeerId): Buffer {
   return sha256(peerIdFromString(peer).toMultihash().bytes)
 }
 
@@ -49,7 +49,7 @@ function placeOf(peer: PeerId): Buffer {
 export function sortByDistance(key: string, peers: Iterable<PeerId>): PeerId[] {
   const target = sha256(key)
   return [...new Set(peers)]
-    .map((peer) => ({ peer, distance: placeOf(peer).map((byte, i) => byte ^ (target[i] as number)) }))
+    .map((peer) => ({ peer, distance: kadIdOf(peer).map((byte, i) => byte ^ (target[i] as number)) }))
     .sort((a, b) => Buffer.compare(a.distance, b.distance))
     .map(({ peer }) => peer)
 }
@@ -58,14 +58,14 @@ export function sortByDistance(key: string, peers: Iterable<PeerId>): PeerId[] {
 const NEIGHBOURS = 20
 
 /** The XOR distance of two Kademlia IDs, as a fraction of the keyspace. */
-function partBetween(a: Buffer, b: Buffer): number {
+function relativeDistance(a: Buffer, b: Buffer): number {
   return (((a.readUInt32BE() ^ b.readUInt32BE()) >>> 0) + 1) / 2 ** 32
 }
 
 /** Every DHT query gets its own timeout, because kad-dht would otherwise wait 180 s and then throw. */
 export function createClosestFinder(self: PeerId, dht: RoutedDht) {
   const cache = new RecentMap<string, { at: number; found: Closest }>(MAX_CACHED)
-  let wholeUntil = -Infinity
+  let tableCompleteUntil = -Infinity
   const table = (key: string, count: number): PeerId[] =>
     sortByDistance(key, [self, ...dht.routingTable.closestPeers(sha256(key), { count }).map(String)])
   const local = (key: string): PeerId[] => table(key, MAX_CLOSEST).slice(0, MAX_CLOSEST)
@@ -84,7 +84,7 @@ export function createClosestFinder(self: PeerId, dht: RoutedDht) {
     }
     const complete = reason === undefined
     if (complete && known.size <= SMALL_NETWORK && found.length > 0 && found.every((peer) => known.has(peer))) {
-      wholeUntil = performance.now() + FRESH_MS
+      tableCompleteUntil = performance.now() + FRESH_MS
     }
     const peers = sortByDistance(key, [self, ...found, ...(complete ? [] : local(key))]).slice(0, MAX_CLOSEST)
     return reason === undefined ? { peers, complete } : { peers, complete, reason }
@@ -98,11 +98,11 @@ export function createClosestFinder(self: PeerId, dht: RoutedDht) {
      * table make it too low, never too high.
      */
     networkNodes: (): number => {
-      const place = placeOf(self)
-      const near = dht.routingTable.closestPeers(place, { count: NEIGHBOURS })
+      const kadId = kadIdOf(self)
+      const near = dht.routingTable.closestPeers(kadId, { count: NEIGHBOURS })
       const farthest = near[NEIGHBOURS - 1]
       if (farthest === undefined) return near.length + 1
-      return estimateNodes(NEIGHBOURS, partBetween(place, placeOf(String(farthest))))
+      return estimateNodes(NEIGHBOURS, relativeDistance(kadId, kadIdOf(String(farthest))))
     },
     /**
      * In a small network, one walk shows whether the routing table is complete. If so, the next lookups skip their
@@ -110,12 +110,12 @@ export function createClosestFinder(self: PeerId, dht: RoutedDht) {
      */
     survey: async (signal: AbortSignal): Promise<void> => {
       const { size } = dht.routingTable
-      if (size > 0 && size < SMALL_NETWORK && performance.now() >= wholeUntil) await walk(self, signal)
+      if (size > 0 && size < SMALL_NETWORK && performance.now() >= tableCompleteUntil) await walk(self, signal)
     },
     /** Forgets earlier walks, because a peer has connected, disconnected or not answered. */
     reset: (): void => {
       cache.clear()
-      wholeUntil = -Infinity
+      tableCompleteUntil = -Infinity
     },
     /**
      * Walks through the DHT. After `WALK_MS`, or if it fails, the answer comes from the routing table. Answers are reused
@@ -124,7 +124,7 @@ export function createClosestFinder(self: PeerId, dht: RoutedDht) {
     find: async (key: string, signal: AbortSignal, fresh = false): Promise<Closest> => {
       const cached = cache.get(key)
       if (!fresh && cached !== undefined && performance.now() - cached.at < FRESH_MS) return cached.found
-      if (performance.now() < wholeUntil) return { peers: local(key), complete: true }
+      if (performance.now() < tableCompleteUntil) return { peers: local(key), complete: true }
       // There is nobody to ask. kad-dht would wait for its first peer until the signal aborts.
       if (dht.routingTable.size === 0) return { peers: [self], complete: true }
       const found = await walk(key, signal)

@@ -113,7 +113,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     envelope: (_envelope: Uint8Array, _from: PeerId, _via: 'gossip' | 'direct'): Verdict => 'ignore',
     peerDown: (_peer: PeerId): void => undefined,
     peerSlow: (_peer: PeerId): void => undefined,
-    looked: (): void => undefined,
+    reachChanged: (): void => undefined,
     stream: async (stream: Stream, _from: PeerId): Promise<void> => stream.abort(new Error('this node serves no jobs')),
     blobStream: async (stream: Stream, _from: PeerId): Promise<void> =>
       stream.abort(new Error('this node serves no blobs')),
@@ -121,10 +121,10 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     relayStream: undefined as StreamHandler | undefined
   }
   /** @param maxStreams per connection and direction */
-  const serve = async (protocol: string, handler: StreamHandler, most: number): Promise<void> =>
+  const serve = async (protocol: string, handler: StreamHandler, maxStreams: number): Promise<void> =>
     await node.handle(protocol, (stream, connection) => handler(stream, connection.remotePeer.toString()), {
-      maxInboundStreams: most,
-      maxOutboundStreams: most
+      maxInboundStreams: maxStreams,
+      maxOutboundStreams: maxStreams
     })
   /** Only nodes that relay tunnels register this protocol, because peers discover relays through identify. */
   const serveRelayStreams = async (): Promise<void> => {
@@ -132,7 +132,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     await serve(TUNNEL_RELAY_PROTOCOL, handlers.relayStream, 32)
   }
   /** Triggers an identify push with this node's current addresses. */
-  const tellAddresses = (): void =>
+  const pushAddresses = (): void =>
     void node.peerStore.patch(node.peerId, { multiaddrs: node.getMultiaddrs() }).catch(node.services.storeErrors.log)
   const memory = createPeerMemory(node, rules)
   const publicPeers = createPublicPeers(node, profileName)
@@ -151,11 +151,11 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     mayRelay: options.mayRelay ?? (() => true),
     udp: options.udp,
     isTunneled: () => loginRelayIn(options.webSockets?.env ?? {}) !== undefined,
-    onTried: (open, all) => {
+    onDialBack: (open, all) => {
       ownAddresses.tried(open, all)
-      tellAddresses()
+      pushAddresses()
     },
-    onLooked: () => handlers.looked()
+    onEvaluated: () => handlers.reachChanged()
   })
   const publicAddresses = createPublicAddresses()
   const gossip: Gossip = createGossip(node.services.pubsub, {
@@ -298,7 +298,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     originOf: (peer) => originOf(node.getConnections().filter(({ remotePeer }) => remotePeer.toString() === peer)),
     reachability: () => reach.report(),
     onReach: (handler) => {
-      handlers.looked = handler
+      handlers.reachChanged = handler
     },
     reach: () => {
       const view = reach.view()
@@ -307,7 +307,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     forwarded: (endpoint) => {
       ownAddresses.forward(endpoint)
       reach.wake()
-      tellAddresses()
+      pushAddresses()
     },
     joinAddresses: () => reach.joinAddresses(),
     mirrors: () => publicPeers.mirrors(),

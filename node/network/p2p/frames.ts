@@ -89,7 +89,7 @@ type OnFrame = (frame: Uint8Array) => Promise<void>
 export const WINDOW_BYTES: number = 2 << 20
 
 /** Yield to the event loop after this many frames, because a peer can send thousands of empty ones at once. */
-const FRAMES_A_TURN = 256
+const FRAMES_PER_TICK = 256
 
 /**
  * Calls `handle` for each frame, one after the other. Returns when the stream ends, and throws if a frame breaks the
@@ -111,7 +111,7 @@ export async function readFrames(stream: Stream, limits: FrameLimits, handle: On
         for await (const frame of source) {
           clearTimeout(late)
           await handle(frame.subarray())
-          if (++frames % FRAMES_A_TURN === 0) await new Promise((resolve) => setImmediate(resolve))
+          if (++frames % FRAMES_PER_TICK === 0) await new Promise((resolve) => setImmediate(resolve))
         }
       }
     )

@@ -71,15 +71,15 @@ export async function composeLibp2p(options: CompositionOptions): Promise<SwarmL
     node.getConnections().filter(({ remoteAddr }) => isRelayed(remoteAddr) && remoteAddr.toString().includes(relay))
       .length
   /** The dial order. Circuits through connected relays come before those through other relays, which may be gone. */
-  const dialPlace = (address: Multiaddr): number => {
+  const dialOrder = (address: Multiaddr): number => {
     const relay = isRelayed(address) ? address.getComponents().find(({ name }) => name === 'p2p')?.value : undefined
-    const isAtHand = relay !== undefined && node.getConnections(peerIdFromString(relay)).length > 0
-    const rank = dialRank(address) - (isAtHand ? 0.5 : 0)
-    if (!usesWebSocket(address) && !isAtHand) return rank
+    const isRelayConnected = relay !== undefined && node.getConnections(peerIdFromString(relay)).length > 0
+    const rank = dialRank(address) - (isRelayConnected ? 0.5 : 0)
+    if (!usesWebSocket(address) && !isRelayConnected) return rank
     // If a firewall drops plain TCP, each TCP address would use up most of the dial timeout.
     const connections = node.getConnections()
-    const isConfined = connections.length === 0 ? options.isProxied === true : isWebSocketOnly(connections)
-    if (isConfined) return rank - AHEAD_OF_ALL
+    const isTcpBlocked = connections.length === 0 ? options.isProxied === true : isWebSocketOnly(connections)
+    if (isTcpBlocked) return rank - AHEAD_OF_ALL
     return usesWebSocket(address) ? rank + 0.25 : rank
   }
   const node: Libp2p = await createLibp2p({
@@ -111,7 +111,7 @@ export async function composeLibp2p(options: CompositionOptions): Promise<SwarmL
       maxConnections: profile.maxConnections,
       inboundConnectionThreshold: profile.inboundConnectionThreshold,
       maxIncomingPendingConnections: profile.maxIncomingPendingConnections,
-      addressSorter: (a, b) => Math.sign(dialPlace(a.multiaddr) - dialPlace(b.multiaddr)) as -1 | 0 | 1,
+      addressSorter: (a, b) => Math.sign(dialOrder(a.multiaddr) - dialOrder(b.multiaddr)) as -1 | 0 | 1,
       dialTimeout: 10_000,
       addressDialTimeout: 6000,
       inboundUpgradeTimeout: 10_000

@@ -5,13 +5,13 @@ import { dirname, join, relative, resolve } from 'node:path'
 import { commandLine, parentOf } from '../../machine/privileged/host/process-table.ts'
 
 /** The user-facing entry points, relative to a clone or the npm package. Any other script in there counts as a tool. */
-const FOR_PEOPLE = /^((dist\/)?node\/app\/cli\/main\.[jt]s|scripts\/bootstrap\.mjs)$/
+const USER_ENTRY_POINTS = /^((dist\/)?node\/app\/cli\/main\.[jt]s|scripts\/bootstrap\.mjs)$/
 const SCRIPT = /\.[cm]?[jt]s$/
 /** Identifies the root of a Swarm clone or package. */
-const SIGN_OF_SWARM = 'scripts/setup/launch'
+const ROOT_MARKER = 'scripts/setup/launch'
 /** How many ancestor processes are searched, and how many arguments of each. */
-const MAX_GENERATIONS = 64
-const MAX_WORDS = 16
+const MAX_ANCESTORS = 64
+const MAX_ARGS = 16
 
 /** A process's command line and working directory. */
 export interface Ancestor {
@@ -27,7 +27,7 @@ export function toolAmong(ancestors: Iterable<Ancestor>): string | undefined {
   for (const { words, folder } of ancestors) {
     const program = programOf(words, folder)
     const root = program === undefined ? undefined : rootOf(program)
-    if (program !== undefined && root !== undefined && !FOR_PEOPLE.test(relative(root, program))) return program
+    if (program !== undefined && root !== undefined && !USER_ENTRY_POINTS.test(relative(root, program))) return program
   }
   return undefined
 }
@@ -43,7 +43,7 @@ export function mayBeTest(): boolean {
 
 /** The script that a command line runs. Symlinks are resolved first, since `node_modules/.bin/ava` has no extension. */
 function programOf(words: readonly string[], folder: string): string | undefined {
-  for (const word of words.slice(0, MAX_WORDS)) {
+  for (const word of words.slice(0, MAX_ARGS)) {
     if (word === '' || word.startsWith('-')) continue
     try {
       const path = realpathSync(resolve(folder, word.replace(/^file:\/\//, '')))
@@ -58,14 +58,14 @@ function programOf(words: readonly string[], folder: string): string | undefined
 /** The root of the Swarm clone or package that contains a file. */
 function rootOf(file: string): string | undefined {
   for (let folder = dirname(file); folder !== dirname(folder); folder = dirname(folder))
-    if (existsSync(join(folder, SIGN_OF_SWARM))) return folder
+    if (existsSync(join(folder, ROOT_MARKER))) return folder
   return undefined
 }
 
 /** This process, its parent, and so on. */
 export function* ownAncestors(): Generator<Ancestor> {
   const table = process.platform === 'linux' ? undefined : processesByPs()
-  for (let [pid, count] = [process.pid, 0]; pid > 0 && count < MAX_GENERATIONS; count++) {
+  for (let [pid, count] = [process.pid, 0]; pid > 0 && count < MAX_ANCESTORS; count++) {
     const known = table?.get(pid)
     yield { words: known?.words ?? commandLine(pid), folder: folderOf(pid) }
     pid = known?.parent ?? parentOf(pid) ?? 0

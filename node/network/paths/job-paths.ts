@@ -15,10 +15,10 @@ import { probeKeys } from './probe-wire.ts'
 import type { CandidateKind } from './view.ts'
 
 /** With more members than this, each pair is pinged less often, so that a member sends as many pings as before. */
-const USUAL_MEMBERS = 16
+const FULL_RATE_MEMBERS = 16
 
 /** How often something is done about a silent path, ms. */
-const DOUBT_EVERY_MS = 2_000
+const RECOVERY_INTERVAL_MS = 2_000
 
 /** Stands for the port that a relay will choose when its address is checked. */
 const RELAY_PORT = 51_820
@@ -72,7 +72,7 @@ export interface JobPathsOptions {
 }
 
 /** One peer, and what the tunnel knows of it. */
-interface Partner {
+interface PeerPaths {
   pair: Pair
   /** The address from which it was heard first. */
   heard?: Candidate
@@ -83,16 +83,16 @@ interface Partner {
   accepted: Set<string>
   relays: PairRelays | undefined
   /** When the next thing is done about a silent path. */
-  doubtAt: number
+  recoverAt: number
 }
 
 /** The ways from this member to the others. */
 export class JobPaths {
   readonly #options: JobPathsOptions
   readonly #prober: Prober
-  readonly #partners = new Map<PeerId, Partner>()
+  readonly #remotes = new Map<PeerId, PeerPaths>()
   /** Whose an address is. */
-  readonly #owners = new Map<string, Partner>()
+  readonly #owners = new Map<string, PeerPaths>()
   #askAgainAt = 0
 
   constructor(options: JobPathsOptions) {
@@ -108,44 +108,45 @@ export class JobPaths {
       peer,
       ping: (to, onPong, bytes) => this.#prober.ping(peer, to, onPong, bytes),
       onAnswer: ({ key }) => {
-        this.#claim(partner, key, true)
-        this.#apply(partner).catch(() => {})
+        this.#claim(remote, key, true)
+        this.#apply(remote).catch(() => {})
       },
       onChoice: () => {
-        this.#apply(partner).catch(() => {})
+        this.#apply(remote).catch(() => {})
         this.#options.onChoice?.(peer)
       },
       onDropped: ({ key }) => {
-        if (this.#owners.get(key) === partner) this.#owners.delete(key)
+        if (this.#owners.get(key) === remote) this.#owners.delete(key)
       },
       onMtu: () => this.#options.onMtu?.(),
-      onDoubt: () => void this.#onDoubt(partner),
-      slowness: () => Math.max(1, this.#partners.size / USUAL_MEMBERS)
+      onUnresponsive: () => void this.#onUnresponsive(remote),
+      intervalFactor: () => Math.max(1, this.#remotes.size / FULL_RATE_MEMBERS)
     })
-    const partner: Partner = {
+    const remote: PeerPaths = {
       pair,
       path: '',
       applied: Promise.resolve(),
       accepted: new Set(),
       relays: this.#relaysTo(pair, spec),
-      doubtAt: performance.now() + DOUBT_EVERY_MS
+      recoverAt: performance.now() + RECOVERY_INTERVAL_MS
     }
-    this.#partners.set(peer, partner)
+    this.#remotes.set(peer, remote)
     this.#prober.add(
       peer,
       probeKeys(presharedKey, initiate),
-      (from, own) => this.#onPing(partner, from, own),
-      (named) => partner.relays?.onTold(this.#usable(named))
+      (from, own) => this.#onPing(remote, from, own),
+      (named) => remote.relays?.onTold(this.#usable(named))
     )
     const { isPublic, relays, kindOf, mayUse } = this.#options
     const usable = endpoints.filter(mayUse)
     for (const endpoint of usable) {
       pair.add(endpoint, kindOf(endpoint))
-      this.#claim(partner, endpointKey(endpoint), false)
+      this.#claim(remote, endpointKey(endpoint), false)
     }
-    const isUnlikely = !isPublic && (relays?.isHard === true || usable.every((endpoint) => kindOf(endpoint) === 'lan'))
-    partner.relays?.begin(!isUnlikely)
-    await this.#apply(partner)
+    const isDirectUnlikely =
+      !isPublic && (relays?.isHard === true || usable.every((endpoint) => kindOf(endpoint) === 'lan'))
+    remote.relays?.begin(!isDirectUnlikely)
+    await this.#apply(remote)
   }
 
   /** Asks at which address others see this member's tunnel. From then on the pings tell it. */
@@ -156,27 +157,27 @@ export class JobPaths {
   }
 
   close(peer: PeerId): void {
-    const partner = this.#partners.get(peer)
-    if (partner === undefined) return
-    partner.pair.stop()
-    partner.relays?.close()
+    const remote = this.#remotes.get(peer)
+    if (remote === undefined) return
+    remote.pair.stop()
+    remote.relays?.close()
     this.#prober.remove(peer)
-    this.#partners.delete(peer)
-    for (const [key, owner] of this.#owners) if (owner === partner) this.#owners.delete(key)
+    this.#remotes.delete(peer)
+    for (const [key, owner] of this.#owners) if (owner === remote) this.#owners.delete(key)
   }
 
   stop(): void {
-    for (const peer of [...this.#partners.keys()]) this.close(peer)
+    for (const peer of [...this.#remotes.keys()]) this.close(peer)
     this.#prober.close()
   }
 
   pair(peer: PeerId): Pair | undefined {
-    return this.#partners.get(peer)?.pair
+    return this.#remotes.get(peer)?.pair
   }
 
   /** The relays between this member and a peer. */
   relays(peer: PeerId): PairRelays | undefined {
-    return this.#partners.get(peer)?.relays
+    return this.#remotes.get(peer)?.relays
   }
 
   /**
@@ -184,28 +185,28 @@ export class JobPaths {
    * the address from which it was heard, or to the first that it names. Undefined if other peers have all its addresses.
    */
   pathOf(peer: PeerId): TunnelPath | undefined {
-    const partner = this.#partners.get(peer)
-    if (partner === undefined) return undefined
-    const { pair, heard } = partner
-    const own = pair.candidates.filter(({ key }) => this.#owners.get(key) === partner)
+    const remote = this.#remotes.get(peer)
+    if (remote === undefined) return undefined
+    const { pair, heard } = remote
+    const own = pair.candidates.filter(({ key }) => this.#owners.get(key) === remote)
     const to = [pair.used, heard, own[0]].find((one) => one !== undefined && own.includes(one)) ?? pair.used
     return to && { to: plain(to), candidates: own.map(plain) }
   }
 
   /** The pong tells the peer that the tunnel works from this address and back, so it waits until that is true. */
-  #onPing(partner: Partner, from: Endpoint, own: Endpoint | undefined): Promise<void> | undefined {
-    const { pair, accepted } = partner
+  #onPing(remote: PeerPaths, from: Endpoint, own: Endpoint | undefined): Promise<void> | undefined {
+    const { pair, accepted } = remote
     // Two routers that let only answers in never hear each other's new address, but over a relay they can be told.
     if (own !== undefined && !pair.has(own) && this.#options.mayUse(own)) pair.learn(own, this.#options.kindOf(own))
     const key = endpointKey(from)
-    if (accepted.has(key) && (pair.used ?? partner.heard) !== undefined) return undefined
+    if (accepted.has(key) && (pair.used ?? remote.heard) !== undefined) return undefined
     if (!this.#options.mayUse(from)) throw new Error(`no tunnel may go to ${key}`)
     const candidate = pair.learn(from, this.#options.kindOf(from))
     // An address of another peer changes hands if this one also answers there. Then its next ping gets a pong.
-    if (candidate === undefined || !this.#claim(partner, key, false)) throw new Error(`${key} is not used`)
-    if (partner.heard === undefined) pair.onHeard()
-    partner.heard ??= candidate
-    return this.#apply(partner)
+    if (candidate === undefined || !this.#claim(remote, key, false)) throw new Error(`${key} is not used`)
+    if (remote.heard === undefined) pair.onHeard()
+    remote.heard ??= candidate
+    return this.#apply(remote)
   }
 
   #relaysTo(pair: Pair, { peer, relays: named = [] }: PathPeer): PairRelays | undefined {
@@ -217,7 +218,7 @@ export class JobPaths {
       pair,
       port,
       isPublic,
-      onJoined: (way, label) => void pair.add(way, 'relay', label),
+      onJoined: (allocation, label) => void pair.add(allocation, 'relay', label),
       onReview: (own) => {
         if (pair.used !== undefined) this.#prober.tellRelays(peer, pair.used, own)
         onMeasured?.()
@@ -234,44 +235,44 @@ export class JobPaths {
    * The path in use is silent, or none was found. Besides a cut line, that can be a relay that has died, or a router that
    * has got another address. Then relays and peers have to know this member's new one.
    */
-  async #onDoubt(partner: Partner): Promise<void> {
-    const { relays } = partner
+  async #onUnresponsive(remote: PeerPaths): Promise<void> {
+    const { relays } = remote
     const now = performance.now()
-    if (now < partner.doubtAt) return
-    partner.doubtAt = now + DOUBT_EVERY_MS
+    if (now < remote.recoverAt) return
+    remote.recoverAt = now + RECOVERY_INTERVAL_MS
     relays?.onSilence()
     if (now < this.#askAgainAt) return
-    this.#askAgainAt = now + DOUBT_EVERY_MS
+    this.#askAgainAt = now + RECOVERY_INTERVAL_MS
     await this.findOwnAddress()
   }
 
   /** Gives an address to a peer, unless another one has more right to it. */
-  #claim(partner: Partner, key: string, hasAnswered: boolean): boolean {
+  #claim(remote: PeerPaths, key: string, hasAnswered: boolean): boolean {
     const owner = this.#owners.get(key)
-    if (owner !== undefined && owner !== partner) {
+    if (owner !== undefined && owner !== remote) {
       if (!hasAnswered) return false
       owner.accepted.delete(key)
     }
-    this.#owners.set(key, partner)
+    this.#owners.set(key, remote)
     return true
   }
 
   /** Resolves once the tunnel has the peer's present path. */
-  #apply(partner: Partner): Promise<void> {
-    const path = this.pathOf(partner.pair.peer)
+  #apply(remote: PeerPaths): Promise<void> {
+    const path = this.pathOf(remote.pair.peer)
     const text = JSON.stringify(path)
-    if (path === undefined || text === partner.path) return partner.applied
-    partner.path = text
-    partner.applied = this.#options.apply(partner.pair.peer).then(
+    if (path === undefined || text === remote.path) return remote.applied
+    remote.path = text
+    remote.applied = this.#options.apply(remote.pair.peer).then(
       () => {
-        partner.accepted = new Set(path.candidates.map(endpointKey))
+        remote.accepted = new Set(path.candidates.map(endpointKey))
       },
       (error: unknown) => {
-        partner.path = ''
+        remote.path = ''
         throw error
       }
     )
-    return partner.applied
+    return remote.applied
   }
 }
 

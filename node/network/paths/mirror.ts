@@ -28,7 +28,7 @@ export interface AskOptions {
 /** Most mirrors that are asked. Two tell whether a router shows everybody the same port; the third is in reserve. */
 const MAX_MIRRORS = 3
 /** A request is repeated after these times, since datagrams get lost. */
-const REPEAT_AFTER_MS = [100, 300, 700]
+const RETRANSMIT_AT_MS = [100, 300, 700]
 /** How long an answer from a port that was not asked may take longer than one from the port that was, ms. */
 const OPEN_GRACE_MS = 60
 
@@ -38,12 +38,12 @@ export async function askMappedAddress(
   mirrors: readonly Endpoint[],
   options: AskOptions = {}
 ): Promise<Endpoint | undefined> {
-  const questions = new Questions(port, options)
+  const transactions = new Transactions(port, options)
   try {
-    const replies = choose(mirrors).map((mirror) => questions.ask(mirror))
+    const replies = choose(mirrors).map((mirror) => transactions.ask(mirror))
     return (await firstOf(replies))?.mapped
   } finally {
-    questions.end()
+    transactions.end()
   }
 }
 
@@ -53,11 +53,11 @@ export async function askMirrors(
   mirrors: readonly Endpoint[],
   options: AskOptions = {}
 ): Promise<UdpView> {
-  const questions = new Questions(port, options)
+  const transactions = new Transactions(port, options)
   try {
     const chosen = choose(mirrors)
-    const fromOtherPorts = chosen.map((mirror) => questions.ask(mirror, true))
-    const answers = chosen.map(async (mirror) => ({ mirror, reply: await questions.ask(mirror) }))
+    const fromOtherPorts = chosen.map((mirror) => transactions.ask(mirror, true))
+    const answers = chosen.map(async (mirror) => ({ mirror, reply: await transactions.ask(mirror) }))
     const first = await firstOf(
       answers.map(async (answer) => ((await answer).reply === undefined ? undefined : answer))
     )
@@ -66,9 +66,9 @@ export async function askMirrors(
     const { mapped } = reply
     const isOpen = await Promise.race([
       firstOf(fromOtherPorts).then((opened) => opened !== undefined),
-      pause(OPEN_GRACE_MS + questions.elapsedMs, questions.ended).catch(() => undefined)
+      pause(OPEN_GRACE_MS + transactions.elapsedMs, transactions.ended).catch(() => undefined)
     ])
-    const again = await questions.ask(mirror)
+    const again = await transactions.ask(mirror)
     if (again !== undefined && again.mapped.port !== mapped.port) {
       return { udp: UdpReach.none, mapped, problem: 'the NAT changes the port for each datagram' }
     }
@@ -76,10 +76,10 @@ export async function askMirrors(
     const others = answers.filter((_, i) => chosen[i] !== mirror).map(async (answer) => (await answer).reply)
     const second =
       (await firstOf(others)) ??
-      (reply.otherPort === undefined ? undefined : await questions.ask({ ...mirror, port: reply.otherPort }))
+      (reply.otherPort === undefined ? undefined : await transactions.ask({ ...mirror, port: reply.otherPort }))
     return { udp: second !== undefined && second.mapped.port !== mapped.port ? UdpReach.hard : UdpReach.easy, mapped }
   } finally {
-    questions.end()
+    transactions.end()
   }
 }
 
@@ -97,7 +97,7 @@ async function firstOf<T>(values: Array<Promise<T | undefined>>): Promise<T | un
 }
 
 /** The questions that one socket has asked. All end with the time limit. */
-class Questions {
+class Transactions {
   readonly #port: DatagramPort
   readonly #open = new Map<string, (reply: MirrorReply) => void>()
   readonly ended: AbortSignal
@@ -125,7 +125,7 @@ class Questions {
     const send = (): void => {
       if (!this.ended.aborted) this.#port.send(encodeRequest({ id, fromOtherPort }), mirror)
     }
-    const repeats = REPEAT_AFTER_MS.map((ms) => setTimeout(send, ms))
+    const repeats = RETRANSMIT_AT_MS.map((ms) => setTimeout(send, ms))
     this.#open.set(idKey(id), answer.resolve)
     using _ = addAbortListener(this.ended, () => answer.resolve(undefined))
     send()

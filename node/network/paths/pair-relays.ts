@@ -13,7 +13,7 @@ import type { RelayLabel } from './view.ts'
 const MAX_PAIR_RELAYS = 5
 const MAX_JOINED = 8
 /** Relays that a pair tries. Each time that all paths are silent, it tries one more. */
-const USUAL_RELAYS = 2
+const INITIAL_RELAYS = 2
 
 /**
  * Relays are joined if no direct way has answered after this time, ms. The short one is for pairs that probably have none,
@@ -27,10 +27,10 @@ const UNLIKELY_DIRECT_FIRST_MS = 50
  * get to know a good relay only through the job: another member.
  */
 const REVIEW_AFTER_MS = [3_000, 5_000, 10_000, 30_000, 60_000]
-const PERHAPS_FASTER = 0.95
+const FASTER_RTT_RATIO = 0.95
 
 /** A port at a relay. What this member sends there arrives at the other one, if both have joined. */
-export interface RelayedWay extends Endpoint {
+export interface RelayAllocation extends Endpoint {
   /** What the relay calls itself. */
   relayName?: string | undefined
   /** Tells the relay from where this member's datagrams come now. */
@@ -48,7 +48,7 @@ export type JoinRelay = (
   peer: PeerId,
   port: DatagramPort,
   onMoved: (to: Endpoint) => void
-) => Promise<RelayedWay>
+) => Promise<RelayAllocation>
 
 /** Relays as this member and the peer name them. */
 export interface NamedRelays {
@@ -65,7 +65,7 @@ export interface PairRelaysOptions extends NamedRelays {
   find: () => RelayPoint[]
   join: JoinRelay
   port: DatagramPort
-  onJoined: (way: Endpoint, relay: RelayLabel) => void
+  onJoined: (allocation: Endpoint, relay: RelayLabel) => void
   /** The relays were reviewed. `own` are those that this member can use by now. */
   onReview: (own: readonly RelayPoint[]) => void
 }
@@ -74,7 +74,7 @@ export class PairRelays {
   /** What relays said that refused. */
   readonly refusals: string[] = []
   readonly #options: PairRelaysOptions
-  readonly #ways: RelayedWay[] = []
+  readonly #allocations: RelayAllocation[] = []
   readonly #joined = new Set<PeerId>()
   #named: NamedRelays
   #isClosed = false
@@ -97,7 +97,7 @@ export class PairRelays {
     const { pair } = this.#options
     const firstMs = isDirectLikely ? DIRECT_FIRST_MS : UNLIKELY_DIRECT_FIRST_MS
     this.#firstTimer = setTimeout(() => {
-      if (pair.used === undefined) this.#want(USUAL_RELAYS)
+      if (pair.used === undefined) this.#want(INITIAL_RELAYS)
     }, firstMs)
     this.#reviewLater(0)
   }
@@ -110,15 +110,15 @@ export class PairRelays {
 
   /** All paths are silent. Besides a cut line, that can be a relay that has died. */
   onSilence(): void {
-    this.#want(Math.max(USUAL_RELAYS, this.#joined.size + 1))
-    for (const way of this.#ways) way.bind()
+    this.#want(Math.max(INITIAL_RELAYS, this.#joined.size + 1))
+    for (const allocation of this.#allocations) allocation.bind()
   }
 
   close(): void {
     this.#isClosed = true
     clearTimeout(this.#firstTimer)
     clearTimeout(this.#reviewTimer)
-    for (const way of this.#ways) way.close()
+    for (const allocation of this.#allocations) allocation.close()
   }
 
   #reviewLater(reviews: number): void {
@@ -134,13 +134,13 @@ export class PairRelays {
   }
 
   /** @param ways how many relays to try as a way out, if none answers yet. The first ones may have refused */
-  #joinSpare(ways: number): void {
+  #joinSpare(fallbacks: number): void {
     const { pair, isPublic } = this.#options
     if (pair.used === undefined) return
-    const isFaster = this.#bestMs < PERHAPS_FASTER * (pair.rttMs ?? 0)
+    const isFaster = this.#bestMs < FASTER_RTT_RATIO * (pair.rttMs ?? 0)
     // The order of the list changes all the time. Without a look at what answers, more and more relays would be joined.
-    const canBeLost = !isPublic && !pair.isPeerPublic && pair.used.kind !== 'lan' && !this.#hasAnsweringRelay
-    this.#want(Math.max(isFaster ? USUAL_RELAYS : 0, canBeLost ? ways : 0))
+    const needsFallback = !isPublic && !pair.isPeerPublic && pair.used.kind !== 'lan' && !this.#hasAnsweringRelay
+    this.#want(Math.max(isFaster ? INITIAL_RELAYS : 0, needsFallback ? fallbacks : 0))
   }
 
   get #hasAnsweringRelay(): boolean {
@@ -177,12 +177,12 @@ export class PairRelays {
       if (!this.#isClosed) onJoined(to, label)
     }
     try {
-      const way = await this.#options.join(relay, pair.peer, port, onMoved)
-      if (this.#isClosed) return way.close()
-      if (way.relayName !== undefined) label.relayName = way.relayName
-      this.#ways.push(way)
-      way.bind()
-      onJoined(way, label)
+      const allocation = await this.#options.join(relay, pair.peer, port, onMoved)
+      if (this.#isClosed) return allocation.close()
+      if (allocation.relayName !== undefined) label.relayName = allocation.relayName
+      this.#allocations.push(allocation)
+      allocation.bind()
+      onJoined(allocation, label)
     } catch (error) {
       this.refusals.push((error as Error).message)
     }

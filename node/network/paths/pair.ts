@@ -16,24 +16,24 @@ const MAX_CANDIDATES = 16
  * Most further addresses of a peer that are learnt at once, and the time until there is room for one more, ms. Each gets
  * some pings, and a member must not be able to have them sent to strangers in any number.
  */
-const LEARNT_AT_ONCE = 6
+const LEARN_BURST = 6
 const LEARN_EVERY_MS = 2_000
 
 /**
  * Pauses after the first pings of an address, ms. Routers let a datagram in once their own side has sent one, so both
  * sides have to try within a short time. An address that never answers gets few datagrams: it may be a stranger's.
  */
-const FIRST_PAUSES_MS = [20, 60, 160, 500, 1500]
+const BURST_INTERVALS_MS = [20, 60, 160, 500, 1500]
 
 /** Pause between further pings of an address that has never answered. */
-const SILENT_PAUSE_MS = 15_000
+const SILENT_INTERVAL_MS = 15_000
 
 /**
  * If the path in use is in doubt, all are asked in quick succession again. While nothing answers, the pause until the next
  * time doubles: the peer may be gone.
  */
-const HURRY_EVERY_MS = 4_000
-const HURRY_SELDOM_MS = 60_000
+const MIN_BURST_BACKOFF_MS = 4_000
+const MAX_BURST_BACKOFF_MS = 60_000
 
 /** A timer that is so late was held up by a busy process, and so were the pongs. They are read before they are missed. */
 const LATE_MS = 50
@@ -71,9 +71,9 @@ export interface PairOptions {
   /** `mtu` may have changed. */
   onMtu: () => void
   /** No path answers, or the one in use no longer does. Called again and again meanwhile. */
-  onDoubt: () => void
+  onUnresponsive: () => void
   /** Pauses between pings are longer by this factor, in jobs with many members. */
-  slowness: () => number
+  intervalFactor: () => number
 }
 
 /** The ways to one other member. */
@@ -84,9 +84,9 @@ export class Pair {
   #startedAt = performance.now()
   #choice: PathChoice | undefined
   #foundMs: number | undefined
-  #hurryAt = 0
+  #burstAt = 0
   #learnBusyUntil = 0
-  #hurryPauseMs = HURRY_EVERY_MS
+  #burstBackoffMs = MIN_BURST_BACKOFF_MS
   #timer: NodeJS.Timeout | undefined
   #timerAt = Infinity
   #isStopped = false
@@ -104,7 +104,7 @@ export class Pair {
   }
 
   /** Whether the path in use has stopped to answer, or none has answered yet. */
-  get isInDoubt(): boolean {
+  get isUnresponsive(): boolean {
     const { used } = this
     return used === undefined || used.meter.stats(performance.now()).missed > 1
   }
@@ -179,7 +179,7 @@ export class Pair {
     if (this.has(endpoint)) return this.add(endpoint, kind)
     const now = performance.now()
     const busyUntil = Math.max(this.#learnBusyUntil, now) + LEARN_EVERY_MS
-    if (busyUntil - now > LEARNT_AT_ONCE * LEARN_EVERY_MS) return undefined
+    if (busyUntil - now > LEARN_BURST * LEARN_EVERY_MS) return undefined
     this.#learnBusyUntil = busyUntil
     return this.add(endpoint, kind)
   }
@@ -189,11 +189,11 @@ export class Pair {
   }
 
   /** Asks all addresses in quick succession, as at the beginning. */
-  hurry(): void {
+  burst(): void {
     const now = performance.now()
-    if (now < this.#hurryAt) return
-    this.#hurryAt = now + this.#hurryPauseMs
-    this.#hurryPauseMs = Math.min(2 * this.#hurryPauseMs, HURRY_SELDOM_MS)
+    if (now < this.#burstAt) return
+    this.#burstAt = now + this.#burstBackoffMs
+    this.#burstBackoffMs = Math.min(2 * this.#burstBackoffMs, MAX_BURST_BACKOFF_MS)
     for (const candidate of this.candidates) {
       candidate.rounds = 0
       candidate.nextPingAt = now
@@ -240,9 +240,9 @@ export class Pair {
     if (this.#isStopped) return
     this.#timerAt = Infinity
     this.#choose()
-    if (this.isInDoubt) {
-      if (this.#choice !== undefined) this.hurry()
-      this.#options.onDoubt()
+    if (this.isUnresponsive) {
+      if (this.#choice !== undefined) this.burst()
+      this.#options.onUnresponsive()
     }
     const now = performance.now()
     for (const candidate of this.candidates) if (candidate.nextPingAt <= now) this.#ping(candidate, now)
@@ -252,12 +252,14 @@ export class Pair {
   #ping(candidate: Candidate, now: number): void {
     const { meter } = candidate
     const number = meter.send(now)
-    const first = FIRST_PAUSES_MS[candidate.rounds]
+    const first = BURST_INTERVALS_MS[candidate.rounds]
     candidate.rounds++
     const { rttMs, missed } = meter.stats(now)
-    const slowness = missed === 0 ? this.#options.slowness() : 1
+    const intervalFactor = missed === 0 ? this.#options.intervalFactor() : 1
     const usual =
-      rttMs === undefined ? SILENT_PAUSE_MS : meter.nextProbeMs(candidate.key === this.#choice?.id, now) * slowness
+      rttMs === undefined
+        ? SILENT_INTERVAL_MS
+        : meter.nextProbeMs(candidate.key === this.#choice?.id, now) * intervalFactor
     candidate.nextPingAt = now + Math.min(first ?? usual, usual)
     this.#options.ping(candidate, ({ heldMs, isPublic }) => {
       this.isPeerPublic = isPublic
@@ -270,8 +272,8 @@ export class Pair {
   #onAnswer(candidate: Candidate): void {
     this.#foundMs ??= performance.now() - this.#startedAt
     // It answers, so it needs no further pings in quick succession.
-    candidate.rounds = FIRST_PAUSES_MS.length
-    this.#hurryPauseMs = HURRY_EVERY_MS
+    candidate.rounds = BURST_INTERVALS_MS.length
+    this.#burstBackoffMs = MIN_BURST_BACKOFF_MS
     this.#options.onAnswer(candidate)
     this.#choose()
     candidate.mtu.onAnswer()

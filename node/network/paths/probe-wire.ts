@@ -42,13 +42,13 @@ const ID_AT = 14
 const HELD_AT = 22
 const ADDRESS_AT = 26
 const LIST_AT = 46
-const CODE_BYTES = 16
+const MAC_BYTES = 16
 /** STUN's number of the family, and the length of such an address. */
 const IPV4 = 1
 const IPV4_BYTES = 8
 
 /** So many relays fit into a datagram that passes everywhere. */
-const MOST_RELAYS = 12
+const MAX_RELAYS = 12
 
 /** Length of a pong and of the shortest ping, so that nobody gets more than he has sent. */
 export const PROBE_BYTES = 62
@@ -125,7 +125,7 @@ export function encodePong(key: ProbeKey, pong: Omit<Pong, 'type'>): Buffer {
 
 /** Encodes the first relays of a list, as many as fit. */
 export function encodeRelays(key: ProbeKey, relays: readonly RelayPoint[]): Buffer {
-  const list = wire.RelayList.encode({ relays: relays.slice(0, MOST_RELAYS) }).finish()
+  const list = wire.RelayList.encode({ relays: relays.slice(0, MAX_RELAYS) }).finish()
   const data = Buffer.alloc(PROBE_BYTES + list.length)
   data.set(list, LIST_AT)
   return sealed(key, RELAYS, { id: Buffer.alloc(HELD_AT - ID_AT), isPublic: false }, data)
@@ -139,11 +139,11 @@ export function tagOf(data: Buffer): string | undefined {
 
 /** Decodes a probe. Undefined if it was not made with this key. */
 export function decodeProbe(key: ProbeKey, data: Buffer): Ping | Pong | RelayUpdate | undefined {
-  const codeAt = data.length - CODE_BYTES
-  if (!timingSafeEqual(codeOf(key, data.subarray(0, codeAt)), data.subarray(codeAt))) return undefined
-  if (data[TYPE_AT] === RELAYS) return { type: 'relays', relays: relaysIn(data.subarray(LIST_AT, codeAt)) }
+  const macAt = data.length - MAC_BYTES
+  if (!timingSafeEqual(macOf(key, data.subarray(0, macAt)), data.subarray(macAt))) return undefined
+  if (data[TYPE_AT] === RELAYS) return { type: 'relays', relays: relaysIn(data.subarray(LIST_AT, macAt)) }
   const probe = { id: Buffer.from(data.subarray(ID_AT, HELD_AT)), isPublic: data[PUBLIC_AT] === 1 }
-  const address = inverted(data.subarray(ADDRESS_AT, PROBE_BYTES - CODE_BYTES))
+  const address = inverted(data.subarray(ADDRESS_AT, PROBE_BYTES - MAC_BYTES))
   const endpoint = readAddress(address[1] === IPV4 ? address.subarray(0, IPV4_BYTES) : address)
   if (data[TYPE_AT] === PING) {
     return { type: 'ping', ...probe, bytes: data.length, ...(endpoint === undefined ? {} : { own: endpoint }) }
@@ -156,7 +156,7 @@ export function decodeProbe(key: ProbeKey, data: Buffer): Ping | Pong | RelayUpd
 function relaysIn(list: Uint8Array): RelayPoint[] {
   try {
     const { relays } = wire.RelayList.toObject(wire.RelayList.decode(list), { defaults: true }) as RelayUpdate
-    return relays.slice(0, MOST_RELAYS).filter(({ address, port }) => isIP(address) !== 0 && port > 0 && port <= 0xffff)
+    return relays.slice(0, MAX_RELAYS).filter(({ address, port }) => isIP(address) !== 0 && port > 0 && port <= 0xffff)
   } catch {
     return []
   }
@@ -168,13 +168,13 @@ function sealed(key: ProbeKey, type: number, { id, isPublic }: Probe, data: Buff
   data[PUBLIC_AT] = isPublic ? 1 : 0
   data.set(key.tag, TAG_AT)
   data.set(id, ID_AT)
-  const codeAt = data.length - CODE_BYTES
-  data.set(codeOf(key, data.subarray(0, codeAt)), codeAt)
+  const macAt = data.length - MAC_BYTES
+  data.set(macOf(key, data.subarray(0, macAt)), macAt)
   return data
 }
 
-function codeOf({ secret }: ProbeKey, data: Uint8Array): Buffer {
-  return createHmac('sha256', secret).update(data).digest().subarray(0, CODE_BYTES)
+function macOf({ secret }: ProbeKey, data: Uint8Array): Buffer {
+  return createHmac('sha256', secret).update(data).digest().subarray(0, MAC_BYTES)
 }
 
 function inverted(data: Buffer): Buffer {

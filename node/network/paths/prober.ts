@@ -34,7 +34,7 @@ export interface Answer {
  */
 export type OnPing = (from: Endpoint, own?: Endpoint) => Promise<void> | undefined
 
-interface Partner {
+interface Remote {
   keys: ProbeKeys
   onPing: OnPing
   onRelays: (relays: RelayPoint[]) => void
@@ -45,8 +45,8 @@ interface Partner {
 export class Prober {
   readonly #port: DatagramPort
   readonly #isPublic: boolean
-  readonly #partners = new Map<PeerId, Partner>()
-  readonly #byTag = new Map<string, Partner>()
+  readonly #remotes = new Map<PeerId, Remote>()
+  readonly #byTag = new Map<string, Remote>()
   readonly #unlisten: () => void
   /** The address at which others see this member, if it is known. The pings tell it. */
   own: Endpoint | undefined
@@ -59,18 +59,18 @@ export class Prober {
   }
 
   /** @param onRelays called with the relays that the peer can use by now */
-  add(peer: PeerId, keys: ProbeKeys, onPing: OnPing, onRelays: Partner['onRelays'] = () => {}): void {
+  add(peer: PeerId, keys: ProbeKeys, onPing: OnPing, onRelays: Remote['onRelays'] = () => {}): void {
     this.remove(peer)
-    const partner: Partner = { keys, onPing, onRelays, waiting: new RecentMap(MAX_WAITING) }
-    this.#partners.set(peer, partner)
-    this.#byTag.set(keys.receive.tag.toString('latin1'), partner)
+    const remote: Remote = { keys, onPing, onRelays, waiting: new RecentMap(MAX_WAITING) }
+    this.#remotes.set(peer, remote)
+    this.#byTag.set(keys.receive.tag.toString('latin1'), remote)
   }
 
   remove(peer: PeerId): void {
-    const partner = this.#partners.get(peer)
-    if (partner === undefined) return
-    this.#partners.delete(peer)
-    this.#byTag.delete(partner.keys.receive.tag.toString('latin1'))
+    const remote = this.#remotes.get(peer)
+    if (remote === undefined) return
+    this.#remotes.delete(peer)
+    this.#byTag.delete(remote.keys.receive.tag.toString('latin1'))
   }
 
   /**
@@ -78,38 +78,38 @@ export class Prober {
    * @param bytes length of the datagram, to try what fits through a path
    */
   ping(peer: PeerId, to: Endpoint, onPong: (answer: Answer) => void, bytes?: number): void {
-    const partner = this.#partners.get(peer)
-    if (partner === undefined) return
+    const remote = this.#remotes.get(peer)
+    if (remote === undefined) return
     const { own } = this
     const id = randomBytes(8)
-    partner.waiting.set(id.toString('latin1'), { to: endpointKey(to), onPong })
+    remote.waiting.set(id.toString('latin1'), { to: endpointKey(to), onPong })
     this.#port.send(
-      encodePing(partner.keys.send, { id, isPublic: this.#isPublic, ...(own === undefined ? {} : { own }) }, bytes),
+      encodePing(remote.keys.send, { id, isPublic: this.#isPublic, ...(own === undefined ? {} : { own }) }, bytes),
       to
     )
   }
 
   /** Tells a peer which relays this member can use by now. */
   tellRelays(peer: PeerId, to: Endpoint, relays: readonly RelayPoint[]): void {
-    const partner = this.#partners.get(peer)
-    if (partner !== undefined) this.#port.send(encodeRelays(partner.keys.send, relays), to)
+    const remote = this.#remotes.get(peer)
+    if (remote !== undefined) this.#port.send(encodeRelays(remote.keys.send, relays), to)
   }
 
   close(): void {
     this.#unlisten()
-    this.#partners.clear()
+    this.#remotes.clear()
     this.#byTag.clear()
   }
 
   #onDatagram(data: Buffer, from: Endpoint): void {
-    const partner = this.#byTag.get(tagOf(data) ?? '')
-    const probe = partner && decodeProbe(partner.keys.receive, data)
-    if (probe?.type === 'ping') void this.#onPing(partner as Partner, probe, from)
-    if (probe?.type === 'pong') onPong(partner as Partner, probe, from)
-    if (probe?.type === 'relays') partner?.onRelays(probe.relays)
+    const remote = this.#byTag.get(tagOf(data) ?? '')
+    const probe = remote && decodeProbe(remote.keys.receive, data)
+    if (probe?.type === 'ping') void this.#onPing(remote as Remote, probe, from)
+    if (probe?.type === 'pong') onPong(remote as Remote, probe, from)
+    if (probe?.type === 'relays') remote?.onRelays(probe.relays)
   }
 
-  async #onPing({ keys, onPing }: Partner, { id, own }: Ping, from: Endpoint): Promise<void> {
+  async #onPing({ keys, onPing }: Remote, { id, own }: Ping, from: Endpoint): Promise<void> {
     const arrivedAt = performance.now()
     try {
       const isHeld = onPing(from, own)
@@ -123,7 +123,7 @@ export class Prober {
   }
 }
 
-function onPong({ waiting }: Partner, { id, heldUs, mapped, isPublic }: Pong, from: Endpoint): void {
+function onPong({ waiting }: Remote, { id, heldUs, mapped, isPublic }: Pong, from: Endpoint): void {
   const key = id.toString('latin1')
   const ping = waiting.get(key)
   // A pong from elsewhere says nothing about the address that was pinged.

@@ -41,31 +41,31 @@ export function relayJoiner(network: RelayNetwork, commit: Uint8Array): JoinRela
   return async (relay, peer, port, onMoved) => {
     const { address } = relay
     network.learn(relay.peer, [`/${isIPv4(address) ? 'ip4' : 'ip6'}/${address}/tcp/${relay.port}`])
-    const seat = await takeSeat(network, relay.peer, { peer, commit })
-    const first = new Binding(port, { address, port: seat.port }, seat.cookie)
+    const allocation = await allocate(network, relay.peer, { peer, commit })
+    const first = new Binding(port, { address, port: allocation.port }, allocation.cookie)
     let binding = first
     const closed = new AbortController()
     const close = (): void => {
       binding.stop()
       closed.abort()
     }
-    const onNewSeat = (next: Seat): void => {
+    const onReallocated = (next: Allocation): void => {
       binding.stop()
       const to = { address, port: next.port }
       binding = new Binding(port, to, next.cookie)
       void binding.answered.then((isBound) => isBound && onMoved(to))
     }
-    void keepSeat(network, relay.peer, { peer, commit }, seat, onNewSeat, closed.signal)
+    void maintainAllocation(network, relay.peer, { peer, commit }, allocation, onReallocated, closed.signal)
     if (!(await first.answered)) {
       close()
-      throw new Error(`no UDP response from port ${seat.port} of relay ${relay.peer}`)
+      throw new Error(`no UDP response from port ${allocation.port} of relay ${relay.peer}`)
     }
-    return { address, port: seat.port, relayName: seat.relayName, bind: () => binding.send(), close }
+    return { address, port: allocation.port, relayName: allocation.relayName, bind: () => binding.send(), close }
   }
 }
 
 /** A port at a relay. It is this member's as long as the stream is open. */
-interface Seat {
+interface Allocation {
   port: number
   cookie: Buffer
   relayName?: string
@@ -74,7 +74,7 @@ interface Seat {
   ended: Promise<void>
 }
 
-async function takeSeat(network: RelayNetwork, relay: PeerId, request: RelayRequest): Promise<Seat> {
+async function allocate(network: RelayNetwork, relay: PeerId, request: RelayRequest): Promise<Allocation> {
   const limit = AbortSignal.timeout(ANSWER_MS)
   const stream = await network.openRelayStream(relay, limit)
   const answer = Promise.withResolvers<RelayAnswer>()
@@ -86,9 +86,9 @@ async function takeSeat(network: RelayNetwork, relay: PeerId, request: RelayRequ
   ).then(onLate, answer.reject)
   try {
     await sendFrame(stream, encodeRequest(request), limit)
-    const seat = await answer.promise
-    if ('refused' in seat) throw new Error(`relay ${relay} refuses: ${seat.refused}`)
-    return { ...seat, stream, ended }
+    const allocation = await answer.promise
+    if ('refused' in allocation) throw new Error(`relay ${relay} refuses: ${allocation.refused}`)
+    return { ...allocation, stream, ended }
   } catch (error) {
     stream.abort(error as Error)
     throw error
@@ -99,42 +99,42 @@ async function takeSeat(network: RelayNetwork, relay: PeerId, request: RelayRequ
  * Opens the stream again whenever it ends, until `closed` aborts. If the relay has started anew, or had given the port
  * away, the member gets another one.
  */
-async function keepSeat(
+async function maintainAllocation(
   network: RelayNetwork,
   relay: PeerId,
   request: RelayRequest,
-  first: Seat,
-  onNewSeat: (seat: Seat) => void,
+  first: Allocation,
+  onReallocated: (allocation: Allocation) => void,
   closed: AbortSignal
 ): Promise<void> {
-  let seat: Seat | undefined = first
-  closed.addEventListener('abort', () => void leave(seat))
+  let allocation: Allocation | undefined = first
+  closed.addEventListener('abort', () => void leave(allocation))
   let { cookie } = first
   let tries = 0
   while (!closed.aborted) {
     const openedAt = performance.now()
-    await seat?.ended
-    seat = undefined
+    await allocation?.ended
+    allocation = undefined
     if (performance.now() - openedAt >= STEADY_MS) tries = 0
-    while (seat === undefined && !closed.aborted) {
+    while (allocation === undefined && !closed.aborted) {
       const pauseMs = REJOIN_AFTER_MS[tries++] ?? REJOIN_AFTER_MS.at(-1)
       await delay(pauseMs, undefined, { signal: closed, ref: false }).catch(() => {})
-      seat = closed.aborted ? undefined : await takeSeat(network, relay, request).catch(() => undefined)
+      allocation = closed.aborted ? undefined : await allocate(network, relay, request).catch(() => undefined)
     }
-    if (seat === undefined || closed.aborted) return await leave(seat)
-    if (!seat.cookie.equals(cookie)) onNewSeat(seat)
-    cookie = seat.cookie
+    if (allocation === undefined || closed.aborted) return await leave(allocation)
+    if (!allocation.cookie.equals(cookie)) onReallocated(allocation)
+    cookie = allocation.cookie
   }
 }
 
 /** Tells the relay that its port is no longer needed. */
-async function leave(seat: Seat | undefined): Promise<void> {
-  if (seat === undefined) return
+async function leave(allocation: Allocation | undefined): Promise<void> {
+  if (allocation === undefined) return
   try {
-    await sendFrame(seat.stream, new Uint8Array(), AbortSignal.timeout(LEAVE_MS))
-    await seat.stream.close({ signal: AbortSignal.timeout(LEAVE_MS) })
+    await sendFrame(allocation.stream, new Uint8Array(), AbortSignal.timeout(LEAVE_MS))
+    await allocation.stream.close({ signal: AbortSignal.timeout(LEAVE_MS) })
   } catch (error) {
-    seat.stream.abort(error as Error)
+    allocation.stream.abort(error as Error)
   }
 }
 

@@ -45,7 +45,7 @@ export class RelayPort {
     this.#socket = socket
     this.#datagrams = datagramPort(socket)
     this.number = socket.address().port
-    this.#datagrams.listen((bytes, from) => (isBind(bytes) ? this.#onBind(bytes, from) : this.#pass(bytes, from)))
+    this.#datagrams.listen((bytes, from) => (isBind(bytes) ? this.#onBind(bytes, from) : this.#forward(bytes, from)))
     socket.on('error', () => {})
     socket.unref()
   }
@@ -85,9 +85,9 @@ export class RelayPort {
       .update(endpointKey(from))
       .digest()
       .subarray(0, COOKIE_BYTES)
-    const isHere = timingSafeEqual(challenge, bind.challenge)
-    if (isHere) this.#setAddress(end, from)
-    this.#datagrams.send(encodeBind({ type: isHere ? 'bound' : 'challenge', cookie: bind.cookie, challenge }), from)
+    const isVerified = timingSafeEqual(challenge, bind.challenge)
+    if (isVerified) this.#setAddress(end, from)
+    this.#datagrams.send(encodeBind({ type: isVerified ? 'bound' : 'challenge', cookie: bind.cookie, challenge }), from)
   }
 
   #setAddress(end: RelayEnd, address: Endpoint): void {
@@ -110,7 +110,7 @@ export class RelayPort {
     end.address = undefined
   }
 
-  #pass(bytes: Uint8Array, from: Endpoint): void {
+  #forward(bytes: Uint8Array, from: Endpoint): void {
     const end = this.#byAddress.get(endpointKey(from))
     const { address, port } = end?.other ?? {}
     if (end !== undefined && address !== undefined && end.mayPass(bytes.length)) port?.send(bytes, address)

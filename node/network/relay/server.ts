@@ -82,19 +82,19 @@ export class TunnelRelays {
   readonly #gangs: Gangs
   readonly #ports: RelayPort[] = []
   readonly #stopping = new AbortController()
-  readonly #mayPassAtAll: (bytes: number) => boolean
+  readonly #totalLimiter: (bytes: number) => boolean
   readonly #timer: NodeJS.Timeout
   #entering = new Queue()
   /** Pairs of which the kernel has to be told. */
   readonly #changed = new Set<string>()
-  #telling: Promise<void> | undefined
+  #syncing: Promise<void> | undefined
   /** What has passed through this process, and not only through the kernel. */
   #bytes = 0
 
   constructor(options: TunnelRelaysOptions) {
     this.#options = options
     this.#gangs = new Gangs(options.network, options.verify)
-    this.#mayPassAtAll = allowance(this.#bytesPerSecond)
+    this.#totalLimiter = rateLimiter(this.#bytesPerSecond)
     this.#timer = setInterval(() => this.#refresh(), REFRESH_MS).unref()
   }
 
@@ -132,7 +132,7 @@ export class TunnelRelays {
     const end = async (): Promise<void> => {
       await this.#entering.idle()
       await Promise.all([...this.#pairs.values()].map((pair) => this.#end(pair)))
-      await this.#telling
+      await this.#syncing
     }
     await settleWithin(STOP_MS, end())
   }
@@ -168,10 +168,10 @@ export class TunnelRelays {
     const known = this.#pairs.get(id)
     const own = known?.ends.get(from)
     if (known !== undefined && own !== undefined) return { pair: known, end: own }
-    if (known === undefined) this.#checkRoom(gang, from)
+    if (known === undefined) this.#checkCapacity(gang, from)
     const port = this.#freePort(gang, from) ?? (await this.#openPort())
     // The pair may have ended while the port was opened.
-    const pair = this.#pairs.get(id) ?? { id, gang, mayPass: this.#allowance(), ends: new Map() }
+    const pair = this.#pairs.get(id) ?? { id, gang, mayPass: this.#rateLimiter(), ends: new Map() }
     const other = pair.ends.get(peer)
     const end: MemberEnd = {
       cookie: randomBytes(COOKIE_BYTES),
@@ -179,7 +179,7 @@ export class TunnelRelays {
       address: undefined,
       other,
       mayPass: pair.mayPass,
-      onAddress: () => void this.#tellKernel(pair),
+      onAddress: () => void this.#syncKernel(pair),
       streams: new Set()
     }
     port.add(end)
@@ -189,7 +189,7 @@ export class TunnelRelays {
     return { pair, end }
   }
 
-  #checkRoom({ requester }: Gang, member: PeerId): void {
+  #checkCapacity({ requester }: Gang, member: PeerId): void {
     const pairs = [...this.#pairs.values()]
     const isFull =
       pairs.length >= MAX_PAIRS ||
@@ -216,10 +216,10 @@ export class TunnelRelays {
    * Lets the kernel pass a pair on, or no longer, as is right by the time that its turn comes. Otherwise an older address,
    * or a pair that has ended, could stay in the kernel.
    */
-  #tellKernel({ id }: Pair): Promise<void> {
+  #syncKernel({ id }: Pair): Promise<void> {
     this.#changed.add(id)
-    this.#telling ??= this.#applyChanges()
-    return this.#telling
+    this.#syncing ??= this.#applyChanges()
+    return this.#syncing
   }
 
   async #applyChanges(): Promise<void> {
@@ -229,7 +229,7 @@ export class TunnelRelays {
       await Promise.all(ids.map((id) => this.#apply(id)))
       await delay(KERNEL_PAUSE_MS, undefined, { signal: this.#stopping.signal, ref: false }).catch(() => {})
     }
-    this.#telling = undefined
+    this.#syncing = undefined
   }
 
   /** Where the kernel cannot pass a pair on, its datagrams pass through this process. */
@@ -260,18 +260,18 @@ export class TunnelRelays {
       end.port.close()
       this.#options.ports.release(end.port.number)
     }
-    await this.#tellKernel(pair)
+    await this.#syncKernel(pair)
   }
 
   #refresh(): void {
     for (const pair of this.#pairs.values())
-      void (pair.gang.endsAtMonoMs < performance.now() ? this.#end(pair) : this.#tellKernel(pair))
+      void (pair.gang.endsAtMonoMs < performance.now() ? this.#end(pair) : this.#syncKernel(pair))
   }
 
-  #allowance(): (bytes: number) => boolean {
-    const mayPass = allowance(this.#bytesPerSecond * PAIR_SHARE)
+  #rateLimiter(): (bytes: number) => boolean {
+    const mayPass = rateLimiter(this.#bytesPerSecond * PAIR_SHARE)
     return (bytes) => {
-      const passes = mayPass(bytes) && this.#mayPassAtAll(bytes)
+      const passes = mayPass(bytes) && this.#totalLimiter(bytes)
       if (passes) this.#bytes += bytes
       return passes
     }
@@ -287,7 +287,7 @@ function isBound({ ends }: Pair): boolean {
 }
 
 /** Lets so many bytes a second pass, and those of one second at once. What comes too early is lost, as on any line. */
-function allowance(bytesPerSecond: number): (bytes: number) => boolean {
+function rateLimiter(bytesPerSecond: number): (bytes: number) => boolean {
   let left = bytesPerSecond
   let at = performance.now()
   return (bytes) => {

@@ -66,7 +66,7 @@ export class Link implements Acceptor {
   }
 
   /** The way that new streams take. */
-  get way(): { streams: 'tls' | 'libp2p'; candidate: CandidateView | undefined } {
+  get currentPath(): { streams: 'tls' | 'libp2p'; candidate: CandidateView | undefined } {
     return { streams: this.#direct === undefined ? 'libp2p' : 'tls', candidate: this.#direct ?? this.#overLibp2p }
   }
 
@@ -194,7 +194,7 @@ function deadline(stream: Duplex): Disposable {
 
 function candidateOf({ address }: Session): CandidateView {
   const parts = address?.getComponents() ?? []
-  const place = { address: parts[0]?.value ?? '', port: Number(parts[1]?.value) || 0 }
-  if (address === undefined || !isRelayed(address)) return { ...place, kind: kindOf(place.address) }
-  return { ...place, kind: 'relay', relay: parts.find(({ name }) => name === 'p2p')?.value }
+  const endpoint = { address: parts[0]?.value ?? '', port: Number(parts[1]?.value) || 0 }
+  if (address === undefined || !isRelayed(address)) return { ...endpoint, kind: kindOf(endpoint.address) }
+  return { ...endpoint, kind: 'relay', relay: parts.find(({ name }) => name === 'p2p')?.value }
 }

@@ -107,7 +107,7 @@ export class StreamMesh {
 
   pairs(): PairView[] {
     return this.#inUse().map(({ peer, state, why, link }) => {
-      const { streams, candidate } = link.way
+      const { streams, candidate } = link.currentPath
       return {
         peer,
         state,

@@ -16,7 +16,7 @@ import type { ApartFacts } from '../paths/why-apart.ts'
 import { need } from '../../machine/privileged/abilities.ts'
 import type { Privileged, TunnelPeer } from '../../machine/privileged/verbs.ts'
 import type { JobName } from '../../machine/privileged/names.ts'
-import { AddressWay, PathWay, type Way } from './ways.ts'
+import { LegacyConnector, ProbingConnector, type Connector } from './connectors.ts'
 import { type Endpoint, kindOf, vetEndpoints, type Vetting } from './endpoints.ts'
 import { pollMs, Sessions } from './sessions.ts'
 import { Queue } from '../../core/turns.ts'
@@ -25,10 +25,10 @@ import { Queue } from '../../core/turns.ts'
 export const HEAD_ADDRESS = '100.64.255.1'
 
 /** A peer that answers pings, and with which there is no session after this time, is reported as out of reach, ms. */
-const APART_MS = 7_000
+const UNREACHABLE_MS = 7_000
 
 /** If a look at the device comes later than this, ms, the process itself stood still, and the rest of the pause does not count. */
-const LATE_LOOK_MS = 1_000
+const MAX_POLL_GAP_MS = 1_000
 
 /** A member's addresses in the job's mesh. */
 export interface MemberAddresses {
@@ -79,7 +79,7 @@ export class MeshError extends errorsWith('MeshError', 'ERR_MESH_NO_PATH') {}
 
 interface Tunnel {
   spec: MeshPeer
-  way: Way
+  connector: Connector
   state: PairView['state']
   /** Why the peer is out of reach. */
   problem?: string
@@ -147,8 +147,9 @@ export class JobMesh {
     if (spec.isHead) this.#takeHeadAddress()
     // The device is only told after this turn, when it can read the way from the table.
     const applied = paths?.open({ ...spec, presharedKey, endpoints: candidates }) ?? this.#apply()
-    const way = paths === undefined ? new AddressWay(candidates, initiate) : new PathWay(paths, peer, initiate)
-    const tunnel: Tunnel = { spec, way, state: 'searching', stop: new AbortController() }
+    const connector =
+      paths === undefined ? new LegacyConnector(candidates, initiate) : new ProbingConnector(paths, peer, initiate)
+    const tunnel: Tunnel = { spec, connector, state: 'searching', stop: new AbortController() }
     this.#tunnels.set(peer, tunnel)
     const openedAt = performance.now()
     await applied
@@ -172,8 +173,8 @@ export class JobMesh {
 
   /** How this member reaches the others. */
   pairs(): PairView[] {
-    return [...this.#tunnels.values()].map(({ spec: { peer }, way, state, problem }) => {
-      return { peer, state, ...way.view(state === 'up'), ...(problem === undefined ? {} : { why: problem }) }
+    return [...this.#tunnels.values()].map(({ spec: { peer }, connector, state, problem }) => {
+      return { peer, state, ...connector.view(state === 'up'), ...(problem === undefined ? {} : { why: problem }) }
     })
   }
 
@@ -217,25 +218,25 @@ export class JobMesh {
   /** Waits for a peer's first packet. As long as there is none, other ways are tried. */
   async #watch(tunnel: Tunnel, openedAt: number): Promise<void> {
     const { signal } = tunnel.stop
-    const { way, spec } = tunnel
-    let [lookedAt, silentMs, isOverdue] = [openedAt, 0, false]
+    const { connector, spec } = tunnel
+    let [polledAt, silentMs, isOverdue] = [openedAt, 0, false]
     try {
       while (!signal.aborted) {
         const isUp = await this.#sessions.has(spec.publicKey)
         const now = performance.now()
-        silentMs += Math.min(now - lookedAt, LATE_LOOK_MS)
-        lookedAt = now
+        silentMs += Math.min(now - polledAt, MAX_POLL_GAP_MS)
+        polledAt = now
         if (signal.aborted) return
         if (isUp) {
           this.#setState(tunnel, 'up')
           return this.#options.onUp(spec.peer, now - openedAt)
         }
-        if (way instanceof PathWay && silentMs > APART_MS && !isOverdue) {
+        if (connector instanceof ProbingConnector && silentMs > UNREACHABLE_MS && !isOverdue) {
           isOverdue = true
           if (await this.#givesUp(tunnel)) return
         }
-        if (way.retry(now)) await this.#apply()
-        await delay(pollMs(now - way.triedAt))
+        if (connector.retry(now)) await this.#apply()
+        await delay(pollMs(now - connector.triedAt))
       }
     } catch (error) {
       if (!signal.aborted) this.#options.onFailed(spec.peer, error as Error)
@@ -261,11 +262,11 @@ export class JobMesh {
   /** Another path is in use. If it is the first one, the handshake on it begins at once. */
   #onChoice(peer: string): void {
     const tunnel = this.#tunnels.get(peer)
-    if (!(tunnel?.way instanceof PathWay)) return
+    if (!(tunnel?.connector instanceof ProbingConnector)) return
     void this.#setMtu().catch(() => {})
     if (tunnel.state !== 'searching') return this.#options.onChange?.()
-    tunnel.way.onChoice()
-    if (!tunnel.way.retry(performance.now())) return
+    tunnel.connector.onChoice()
+    if (!tunnel.connector.retry(performance.now())) return
     this.#apply().catch((error: unknown) => this.#options.onFailed(peer, error as Error))
   }
 
@@ -295,9 +296,9 @@ export function allowedIps(peer: MemberAddresses, isHead: boolean): string[] {
 }
 
 /** What the device has to know of a peer. Nothing as long as there is no address for it. */
-function tunnelPeer({ spec, way }: Tunnel): TunnelPeer[] {
+function tunnelPeer({ spec, connector }: Tunnel): TunnelPeer[] {
   const { publicKey, presharedKey, isHead } = spec
-  const device = way.device()
+  const device = connector.device()
   if (device === undefined) return []
   return [
     {

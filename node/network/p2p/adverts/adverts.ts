@@ -27,7 +27,7 @@ export interface AdvertsOptions extends LookupOptions {
 }
 
 /** Replication progress for one key of an advert. */
-interface Place {
+interface Replication {
   key: string
   missing: number
   candidates: PeerId[]
@@ -41,7 +41,7 @@ export function createAdverts(options: AdvertsOptions) {
   let current: Signed<ResourceAdvert> | undefined
   let timer: NodeJS.Timeout | undefined
   let dueAt = Infinity
-  let lastTakers = 0
+  let lastHolderCount = 0
   /** Keys under which every holder was full. The next advert tries them again; repairs do not. */
   let fullKeys = new Set<string>()
   let running: Promise<unknown> = Promise.resolve()
@@ -58,27 +58,28 @@ export function createAdverts(options: AdvertsOptions) {
    * One round: sends each key to its next candidates, with one request for each holder. Returns whether some key needs
    * more rounds.
    */
-  const putRound = async (bytes: Uint8Array, places: Place[], takers: Set<PeerId>): Promise<boolean> => {
-    const batch = new Map<PeerId, Place[]>()
-    for (const place of places) {
-      for (const peer of place.candidates.splice(0, place.missing)) batch.set(peer, [...(batch.get(peer) ?? []), place])
+  const putRound = async (bytes: Uint8Array, replications: Replication[], holders: Set<PeerId>): Promise<boolean> => {
+    const batch = new Map<PeerId, Replication[]>()
+    for (const replication of replications) {
+      for (const peer of replication.candidates.splice(0, replication.missing))
+        batch.set(peer, [...(batch.get(peer) ?? []), replication])
     }
     await Promise.all(
       [...batch].map(async ([holder, of]) => {
         const request = { put: { keys: of.map(({ key }) => key), advert: bytes } }
         const reply = await ask(holder, request, AbortSignal.timeout(REQUEST_MS)).catch(() => undefined)
         if (reply?.adverts?.[0] !== undefined) noteNewer(reply.adverts[0])
-        for (const place of of) {
-          const stored = reply?.stored.includes(place.key) === true
-          if (stored) takers.add(holder)
-          const refused = reply?.refused.find(({ key }) => key === place.key)?.reason
-          if (refused !== PutRefusal.full) place.full = false
+        for (const replication of of) {
+          const stored = reply?.stored.includes(replication.key) === true
+          if (stored) holders.add(holder)
+          const refused = reply?.refused.find(({ key }) => key === replication.key)?.reason
+          if (refused !== PutRefusal.full) replication.full = false
           // A holder that has a newer advert counts as a replica.
-          if (stored || refused === PutRefusal.old) place.missing -= 1
+          if (stored || refused === PutRefusal.old) replication.missing -= 1
         }
       })
     )
-    return places.some((place) => place.missing > 0 && place.candidates.length > 0)
+    return replications.some((replication) => replication.missing > 0 && replication.candidates.length > 0)
   }
 
   /**
@@ -86,14 +87,14 @@ export function createAdverts(options: AdvertsOptions) {
    * next closest is asked. Adds to `full` the keys under which all holders were full.
    */
   const putAll = async (signed: Signed<ResourceAdvert>, full: Set<string>): Promise<number> => {
-    const takers = new Set<PeerId>()
+    const holders = new Set<PeerId>()
     const keys = advertKeys(signed.body)
     const bytes = signed.bytes as Uint8Array
     // This node always holds its own advert, since nodes that remember this provider ask it directly.
     await ask(self, { put: { keys, advert: bytes } }, stopped.signal)
     // A tombstone goes to all nodes that a lookup would ask, since others may hold the advert by now.
     const wanted = signed.body.ttlMs === 0 ? ASKED_PER_KEY : HOLDERS_PER_KEY
-    const places = await Promise.all(
+    const replications = await Promise.all(
       keys
         .filter((key) => !full.has(key))
         .map(async (key) => {
@@ -101,13 +102,13 @@ export function createAdverts(options: AdvertsOptions) {
           return { key, missing: wanted, full: peers.length > 0, candidates: peers }
         })
     )
-    while ((await putRound(bytes, places, takers)) && !stopped.signal.aborted);
-    for (const place of places) if (place.full) full.add(place.key)
-    lastTakers = takers.size
-    return takers.size
+    while ((await putRound(bytes, replications, holders)) && !stopped.signal.aborted);
+    for (const replication of replications) if (replication.full) full.add(replication.key)
+    lastHolderCount = holders.size
+    return holders.size
   }
 
-  const putAgain = async (advert: Signed<ResourceAdvert>): Promise<void> => {
+  const republish = async (advert: Signed<ResourceAdvert>): Promise<void> => {
     await closest.survey(stopped.signal)
     if (advert === current) await putAll(advert, fullKeys)
   }
@@ -120,7 +121,7 @@ export function createAdverts(options: AdvertsOptions) {
     timer = setTimeout(() => {
       dueAt = Infinity
       if (current === undefined || advertEndsAt(current) <= wallMs()) return
-      running = putAgain(current).catch(() => 0)
+      running = republish(current).catch(() => 0)
       schedule(REPAIR_MS)
     }, afterMs)
     timer.unref()
@@ -157,7 +158,7 @@ export function createAdverts(options: AdvertsOptions) {
     /** Stores the current advert again soon. Called when peers connect. */
     repair: (): void => {
       closest.reset()
-      if (current !== undefined && current.body.ttlMs > 0) schedule(lastTakers < HOLDERS_PER_KEY ? 1000 : 10_000)
+      if (current !== undefined && current.body.ttlMs > 0) schedule(lastHolderCount < HOLDERS_PER_KEY ? 1000 : 10_000)
     },
     stop: async (): Promise<void> => {
       clearTimeout(timer)

@@ -51,7 +51,7 @@ function watching(t: ExecutionContext, ...connections: Array<ReturnType<typeof f
     for (let second = 0; second < seconds; second++) {
       now += 1000
       each()
-      pulse.look()
+      pulse.tick()
     }
   }
   return { pulse, pass, kernel, slowAt }

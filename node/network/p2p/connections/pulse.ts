@@ -17,11 +17,11 @@ import { isRelayed } from '../addresses.ts'
 import { PING_PROTOCOL, type SwarmLibp2p } from '../swarm-libp2p.ts'
 import { isAcknowledging, retransmissionsTo } from './retransmissions.ts'
 
-const LOOK_EVERY_MS = 1000
+const CHECK_INTERVAL_MS = 1000
 /** The minimum ping timeout. A watched connection is pinged after `CHECK_INTERVAL_MS` of silence. */
 const ANSWER_MS = 3000
 /** The timeout grows to this multiple of the last response time, to allow for a congested link or a busy peer. */
-const SLOWER = 4
+const TIMEOUT_FACTOR = 4
 /**
  * The ping timeout of a recently busy connection. On a slow link, a ping queues behind a megabyte or more in the socket
  * buffers. The timeout restarts whenever the send buffer drains.
@@ -46,7 +46,7 @@ const LATE_MS = 2000
 export type Pulse = ReturnType<typeof createPulse>
 
 /** The recent activity of one connection. Times are monotonic, in ms. */
-interface Signs {
+interface Activity {
   heardAt: number
   askedAt: number
   /** When the oldest unanswered ping was sent. Unlike `askedAt`, it is not reset after a local stall. */
@@ -84,23 +84,23 @@ export function createPulse(
   monoMs = (): number => performance.now(),
   kernel = { retransmissionsTo, isAcknowledging }
 ) {
-  const signs = new WeakMap<Connection, Signs>()
+  const activities = new WeakMap<Connection, Activity>()
   /** When each peer last sent a message, and when it last sent one or was probed. */
   const peers = new Map<PeerId, { messageAt: number; checkedAt: number }>()
   /** Closed circuits are kept until the peer sends again or times out. */
   const circuits = new Map<Connection, Circuit>()
   let timer: NodeJS.Timeout | undefined
-  let lookedAt = 0
+  let tickedAt = 0
 
-  const signsOf = (connection: Connection): Signs => {
-    const known = signs.get(connection)
+  const activityOf = (connection: Connection): Activity => {
+    const known = activities.get(connection)
     if (known !== undefined) return known
     const never = -Infinity
-    const fresh: Signs = {
+    const fresh: Activity = {
       ...{ heardAt: monoMs(), askedAt: never, unansweredSince: undefined, answerMs: 0, watchedUntil: never },
       ...{ drainedAt: never, acknowledgedAt: never, busyAt: never, countedFrom: never, bytes: 0 }
     }
-    signs.set(connection, fresh)
+    activities.set(connection, fresh)
     // `maConn` is private, so libp2p's version is pinned. Any received byte proves liveness, because a ping reply can
     // queue for seconds behind a transfer.
     const { maConn } = connection as unknown as { maConn: MultiaddrConnection }
@@ -117,41 +117,43 @@ export function createPulse(
     return fresh
   }
   const watchAll = (connections: readonly Connection[]): void => {
-    for (const connection of connections) signsOf(connection).watchedUntil = monoMs() + WATCH_MS
+    for (const connection of connections) activityOf(connection).watchedUntil = monoMs() + WATCH_MS
   }
   /** Any response proves liveness, even a rejected stream. */
-  const ask = async (connection: Connection): Promise<void> => {
+  const ping = async (connection: Connection): Promise<void> => {
     const signal = AbortSignal.timeout(BUSY_ANSWER_MS)
     const stream = await connection.newStream(PING_PROTOCOL, { signal, runOnLimitedConnection: true })
     await stream.close({ signal }).catch((error: Error) => stream.abort(error))
   }
   /** On a relayed connection, TCP ACKs come from the relay and prove nothing about the peer. */
-  const isHostThere = ({ remoteAddr }: Connection): boolean =>
+  const isHostAlive = ({ remoteAddr }: Connection): boolean =>
     !isRelayed(remoteAddr) && kernel.isAcknowledging(remoteAddr)
   const check = (connection: Connection): void => {
     const now = monoMs()
-    const sign = signsOf(connection)
-    const { heardAt, askedAt, answerMs, drainedAt, busyAt } = sign
+    const activity = activityOf(connection)
+    const { heardAt, askedAt, answerMs, drainedAt, busyAt } = activity
     const peer = connection.remotePeer.toString()
     const silentMs = now - (peers.get(peer)?.messageAt ?? -Infinity)
-    const isMissed = silentMs >= SILENT_MS && silentMs < LOST_ALL_MS
-    if (isMissed && askedAt > heardAt && now - askedAt >= ANSWER_MS && isHostThere(connection))
-      sign.acknowledgedAt = now
-    const answeredMs = now - Math.max(heardAt, sign.acknowledgedAt)
-    if (isMissed && answeredMs < SILENT_MS) onSlow(peer)
+    const isOverdue = silentMs >= SILENT_MS && silentMs < LOST_ALL_MS
+    if (isOverdue && askedAt > heardAt && now - askedAt >= ANSWER_MS && isHostAlive(connection))
+      activity.acknowledgedAt = now
+    const answeredMs = now - Math.max(heardAt, activity.acknowledgedAt)
+    if (isOverdue && answeredMs < SILENT_MS) onSlow(peer)
     if (askedAt <= heardAt) {
-      if (now - heardAt < LOOK_EVERY_MS) return
-      sign.askedAt = now
-      sign.unansweredSince ??= now
-      void ask(connection).catch(() => undefined)
+      if (now - heardAt < CHECK_INTERVAL_MS) return
+      activity.askedAt = now
+      activity.unansweredSince ??= now
+      void ping(connection).catch(() => undefined)
       return
     }
     const wasBusy = Math.max(drainedAt, busyAt) > askedAt - BUSY_ANSWER_MS
-    const waitedMs = now - Math.max(askedAt, drainedAt, sign.acknowledgedAt)
-    const patienceMs = wasBusy ? BUSY_ANSWER_MS : Math.min(Math.max(ANSWER_MS, SLOWER * answerMs), BUSY_ANSWER_MS)
+    const waitedMs = now - Math.max(askedAt, drainedAt, activity.acknowledgedAt)
+    const timeoutMs = wasBusy
+      ? BUSY_ANSWER_MS
+      : Math.min(Math.max(ANSWER_MS, TIMEOUT_FACTOR * answerMs), BUSY_ANSWER_MS)
     const isDead = (): boolean =>
       now - askedAt >= ANSWER_MS && kernel.retransmissionsTo(connection.remoteAddr) >= DEAD_RETRANSMISSIONS
-    if (waitedMs >= patienceMs || isDead())
+    if (waitedMs >= timeoutMs || isDead())
       connection.abort(new Error(`no data received for ${Math.round((now - heardAt) / 1000)} s`))
   }
   /** The relay connections that carry these circuits. They are watched too, because a circuit dies with them. */
@@ -171,33 +173,33 @@ export function createPulse(
   }
   const reportLostRelays = (now: number): void => {
     const isSilent = (carrier: Connection): boolean =>
-      carrier.status !== 'open' || now - (signsOf(carrier).unansweredSince ?? now) >= LOOK_EVERY_MS
+      carrier.status !== 'open' || now - (activityOf(carrier).unansweredSince ?? now) >= CHECK_INTERVAL_MS
     for (const [connection, { peer, messageAt, carriers }] of circuits) {
       const isBack = (peers.get(peer)?.messageAt ?? -Infinity) - messageAt >= SILENT_MS
       if (isBack || now - messageAt >= LOST_ALL_MS) circuits.delete(connection)
       else if (now - messageAt >= SILENT_MS && carriers.every(isSilent)) onSlow(peer)
     }
   }
-  const look = (): void => {
+  const tick = (): void => {
     const now = monoMs()
     const open = node.getConnections().filter(({ status }) => status === 'open')
-    if (now - lookedAt > LOOK_EVERY_MS + LATE_MS) {
-      for (const connection of open) Object.assign(signsOf(connection), { heardAt: now, askedAt: -Infinity })
+    if (now - tickedAt > CHECK_INTERVAL_MS + LATE_MS) {
+      for (const connection of open) Object.assign(activityOf(connection), { heardAt: now, askedAt: -Infinity })
       watchAll(open)
     }
-    lookedAt = now
+    tickedAt = now
     rememberCircuits(open, now)
     reportLostRelays(now)
     const watched = open.filter((connection) => {
-      const { watchedUntil, askedAt, heardAt } = signsOf(connection)
-      const isInDoubt = watchedUntil > now || askedAt > heardAt || now - heardAt > IDLE_MS
-      return isInDoubt || connection.streams.some(({ protocol }) => protocols.includes(protocol))
+      const { watchedUntil, askedAt, heardAt } = activityOf(connection)
+      const isSuspect = watchedUntil > now || askedAt > heardAt || now - heardAt > IDLE_MS
+      return isSuspect || connection.streams.some(({ protocol }) => protocols.includes(protocol))
     })
     for (const connection of new Set([...watched, ...carriersOf(watched)])) check(connection)
   }
 
   node.addEventListener('connection:open', ({ detail: connection }) => {
-    signsOf(connection)
+    activityOf(connection)
     // A reconnect suggests that the peer's older connections are dead.
     const others = node.getConnections(connection.remotePeer).filter((other) => other !== connection)
     if (timer !== undefined) watchAll(others)
@@ -219,10 +221,10 @@ export function createPulse(
     },
     forget: (peer: PeerId) => void peers.delete(peer),
     /** Checks the connections that are watched. `start` does it every second. */
-    look,
+    tick,
     start: (): void => {
-      lookedAt = monoMs()
-      timer ??= setInterval(look, LOOK_EVERY_MS).unref()
+      tickedAt = monoMs()
+      timer ??= setInterval(tick, CHECK_INTERVAL_MS).unref()
     },
     stop: (): void => {
       clearInterval(timer)

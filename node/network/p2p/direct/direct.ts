@@ -28,8 +28,8 @@ const SERVE_EVERY_MS = 10_000
 /** How many peers' attempt histories are kept. */
 const MAX_REMEMBERED = 512
 /** A connection is closed after `IDLE_CHECKS` consecutive checks without a stream. */
-const LOOK_EVERY_MS = 30_000
-const IDLE_LOOKS = 6
+const IDLE_CHECK_MS = 30_000
+const IDLE_CHECKS = 6
 
 /** Relayed streams to peers that now have a direct connection. */
 const outdated = new WeakSet<Stream>()
@@ -166,10 +166,10 @@ export function createDirect(node: Libp2p, options: Omit<TransportOptions, 'log'
 }
 
 function closeWhenIdle(connection: Connection): void {
-  let looks = 0
+  let idleChecks = 0
   const timer = setInterval(() => {
-    looks = connection.streams.length === 0 ? looks + 1 : 0
-    if (looks >= IDLE_LOOKS) void connection.close().catch((error: Error) => connection.abort(error))
-  }, LOOK_EVERY_MS).unref()
+    idleChecks = connection.streams.length === 0 ? idleChecks + 1 : 0
+    if (idleChecks >= IDLE_CHECKS) void connection.close().catch((error: Error) => connection.abort(error))
+  }, IDLE_CHECK_MS).unref()
   connection.addEventListener('close', () => clearInterval(timer))
 }

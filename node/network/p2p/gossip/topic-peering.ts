@@ -15,7 +15,7 @@ const FIRST_PAUSE_MS = 3000
 const MAX_PAUSE_MS = 600_000
 const ROUND_MS = 10_000
 /** The topics that a requester-only node publishes to. Gossip delivers its offers only if it has subscribed peers. */
-const ASKED_TOPICS = offerTopics(NO_REQUIREMENTS)
+const REQUESTER_TOPICS = offerTopics(NO_REQUIREMENTS)
 
 /**
  * GossipSub does no peer discovery, and in a large network a topic's few subscribers rarely connect by chance. So they
@@ -34,14 +34,14 @@ export function createTopicPeering(
   /** Returns the number of new connections. */
   const round = async (): Promise<number> => {
     const own = gossip.topics()
-    const thin = (own.length > 0 ? own : ASKED_TOPICS).filter(
+    const underConnected = (own.length > 0 ? own : REQUESTER_TOPICS).filter(
       (topic) => gossip.subscribers(topic).length < MIN_SUBSCRIBERS
     )
     const signal = AbortSignal.any([stopped.signal, AbortSignal.timeout(ROUND_MS)])
-    const keys = thin.slice(0, TOPICS_PER_ROUND).map(keyOfTopic)
+    const keys = underConnected.slice(0, TOPICS_PER_ROUND).map(keyOfTopic)
     const found = await Promise.all(keys.map((key) => providersUnder(key, signal)))
-    const here = new Set([node.peerId.toString(), ...node.getPeers().map(String)])
-    const targets = [...new Set(found.flat())].filter((peer) => !here.has(peer)).slice(0, DIALS_PER_ROUND)
+    const connected = new Set([node.peerId.toString(), ...node.getPeers().map(String)])
+    const targets = [...new Set(found.flat())].filter((peer) => !connected.has(peer)).slice(0, DIALS_PER_ROUND)
     const dials = await Promise.allSettled(targets.map((peer) => node.dial(peerIdFromString(peer), { signal })))
     return dials.filter(({ status }) => status === 'fulfilled').length
   }

@@ -10,7 +10,7 @@ import { isRelayed } from '../addresses.ts'
 import { readAddress } from '../names.ts'
 import { readFrames, sendFrame, serveFrames } from '../frames.ts'
 import type { Joiner } from './joiner.ts'
-import { candidateOf } from './places.ts'
+import { candidateOf } from './address-groups.ts'
 import { addressOf, type PublicPeers } from '../relay/public-peers.ts'
 import { RELAYED_TAG } from '../relay/relay-server.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
@@ -20,14 +20,14 @@ export const ADMISSION_PROTOCOL = '/swarm/door/1.0.0'
 const MAX_BYTES = 4096
 const SEND_MS = 5000
 /** How often a referred peer checks whether it has another connection. */
-const LOOK_MS = 50
+const POLL_MS = 50
 /** A connection with a job or relay stream is never closed to free a slot. */
 const IN_USE = /^\/(swarm\/(mesh|job|blob|relay|direct)|libp2p\/circuit)\//
 
 export interface AdmissionOptions {
   maxConnections: number
   publicPeers: Pick<PublicPeers, 'list'>
-  joiner: Pick<Joiner, 'sentOn' | 'isBootstrap'>
+  joiner: Pick<Joiner, 'onReferral' | 'isBootstrap'>
   /** Whether this node depends on that peer as its relay, or still needs a relay. */
   needsRelay: (peer: PeerId) => boolean
 }
@@ -40,14 +40,14 @@ export function createAdmission(node: SwarmLibp2p, options: AdmissionOptions) {
   const stopped = new AbortController()
   const isInUse = ({ streams }: Connection): boolean => streams.some(({ protocol }) => IN_USE.test(protocol))
 
-  const named = (newcomer: PeerId): string[] => {
+  const referralsFor = (newcomer: PeerId): string[] => {
     const others = publicPeers.list().filter(({ peer }) => peer !== newcomer)
-    const places = others.map(addressOf).map((address) => ({ address, network: candidateOf(address).network }))
-    return drawPeers(places, rng).map(({ address }) => address.toString())
+    const candidates = others.map(addressOf).map((address) => ({ address, network: candidateOf(address).network }))
+    return drawPeers(candidates, rng).map(({ address }) => address.toString())
   }
-  const sendOn = async (connection: Connection): Promise<void> => {
+  const refer = async (connection: Connection): Promise<void> => {
     const { remotePeer } = connection
-    const others = named(remotePeer.toString())
+    const others = referralsFor(remotePeer.toString())
     if (others.length === 0) return
     const signal = AbortSignal.any([stopped.signal, AbortSignal.timeout(MOVE_MS)])
     let wantsToStay = false
@@ -81,19 +81,19 @@ export function createAdmission(node: SwarmLibp2p, options: AdmissionOptions) {
     return hasOther && !needsRelay(peer) && !isInUse(connection)
   }
   /** Only one referral is accepted per connection, so that a peer cannot make this node dial endlessly. */
-  const heard = new WeakSet<Connection>()
+  const referred = new WeakSet<Connection>()
   const serve = async (stream: Stream, connection: Connection): Promise<void> => {
     const peer = connection.remotePeer.toString()
     const untilMs = performance.now() + MOVE_MS - SEND_MS
     let isLeaving = false
     await serveFrames(stream, { maxBytes: MAX_BYTES, withinMs: SEND_MS }, async (frame) => {
-      if (heard.has(connection)) throw new Error('others were named already')
-      heard.add(connection)
+      if (referred.has(connection)) throw new Error('others were named already')
+      referred.add(connection)
       const lines = Buffer.from(frame).toString().split('\n').slice(0, MAX_NAMED)
-      joiner.sentOn(peer, lines.flatMap(readAddress))
+      joiner.onReferral(peer, lines.flatMap(readAddress))
       while (!joiner.isBootstrap(peer) && !isLeaving && performance.now() < untilMs && !stopped.signal.aborted) {
         isLeaving = mayLeave(connection)
-        if (!isLeaving) await new Promise((resolve) => setTimeout(resolve, LOOK_MS).unref())
+        if (!isLeaving) await new Promise((resolve) => setTimeout(resolve, POLL_MS).unref())
       }
       await sendFrame(stream, Uint8Array.of(isLeaving ? 1 : 0), AbortSignal.timeout(SEND_MS))
     })
@@ -101,7 +101,7 @@ export function createAdmission(node: SwarmLibp2p, options: AdmissionOptions) {
   const onIdentify = ({ detail: { connection, protocols } }: CustomEvent<IdentifyResult>): void => {
     // This applies to outbound connections too, because DHT queries leave theirs open.
     if (isRelayed(connection.remoteAddr) || !protocols.includes(ADMISSION_PROTOCOL)) return
-    if (isBusy(node.getConnections().length, maxConnections)) void sendOn(connection).catch(() => undefined)
+    if (isBusy(node.getConnections().length, maxConnections)) void refer(connection).catch(() => undefined)
   }
 
   return {

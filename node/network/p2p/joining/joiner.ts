@@ -12,7 +12,7 @@ import { shuffled } from '../../../core/shuffled.ts'
 import { createRng } from '../../../../protocol/rng.ts'
 import { reasonOf, WebSocketError } from '../errors.ts'
 import type { JoinerMemory } from './memory.ts'
-import { candidateOf, peerIn } from './places.ts'
+import { candidateOf, peerIn } from './address-groups.ts'
 import { listName, resolveList, type ResolveTxt } from '../names.ts'
 import type { JoiningView } from '../p2p.ts'
 import type { Profile } from '../profile.ts'
@@ -126,9 +126,9 @@ export function createJoiner(node: SwarmLibp2p, options: JoinerOptions) {
   node.addEventListener('peer:disconnect', ({ detail: peer }) => step({ type: 'unlinked', peer: peer.toString() }))
   // From mDNS, and from the DHT once there is a connection.
   node.addEventListener('peer:discovery', ({ detail: { id, multiaddrs } }) => {
-    const whole = (address: Multiaddr): Multiaddr =>
+    const withPeerId = (address: Multiaddr): Multiaddr =>
       peerIn(address) === undefined ? address.encapsulate(`/p2p/${id.toString()}`) : address
-    found(LOCAL, ...multiaddrs.map(whole))
+    found(LOCAL, ...multiaddrs.map(withPeerId))
   })
 
   return {
@@ -153,7 +153,7 @@ export function createJoiner(node: SwarmLibp2p, options: JoinerOptions) {
       return { alone: { forMs: Math.round(performance.now() - aloneSinceMs), unanswered: failed } }
     },
     /** Handles a busy peer's referral: adds its addresses as candidates, and backs off from that peer. */
-    sentOn: (by: PeerId, addresses: readonly Multiaddr[]): void => {
+    onReferral: (by: PeerId, addresses: readonly Multiaddr[]): void => {
       found('a full node', ...addresses)
       step({ type: 'sentOn', peer: by })
       // Remove the tags that make libp2p reconnect. kad-dht tags the closest peers, and on a new node that is all of

@@ -8,7 +8,7 @@ import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { shuffled } from '../../../core/shuffled.ts'
 import { dialRank, isRelayed } from '../addresses.ts'
 import type { Bans } from '../peers/bans.ts'
-import { candidateOf } from './places.ts'
+import { candidateOf } from './address-groups.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 
 /** Tags a reliable peer with its score, so that libp2p prunes its connections last. */
@@ -20,7 +20,7 @@ const MAX_STORED = 500
 /** libp2p refuses to dial a peer with more addresses. Only forged addresses push a record over this limit. */
 const MAX_ADDRESSES = 25
 /** Size of the candidate sample for a node that is already connected. */
-const FEW = 32
+const SAMPLE_SIZE = 32
 
 export type JoinerMemory = ReturnType<typeof createJoinerMemory>
 
@@ -43,7 +43,7 @@ export function createJoinerMemory(node: SwarmLibp2p, { bans, preferred }: Joine
     }
   }
   /** Evicts the least recently updated peers beyond `MAX_STORED`, and those with too many addresses. */
-  const tidy = async (stored: readonly Peer[]): Promise<void> => {
+  const evict = async (stored: readonly Peer[]): Promise<void> => {
     const connected = new Set(node.getPeers().map(String))
     const others = stored
       .filter(({ id, tags }) => !connected.has(id.toString()) && ![...tags.keys()].some(isOwnTag))
@@ -60,7 +60,7 @@ export function createJoinerMemory(node: SwarmLibp2p, { bans, preferred }: Joine
     met.clear()
     for (const { direction, remoteAddr, remotePeer } of node.getConnections())
       if (direction === 'outbound' && !isRelayed(remoteAddr)) meet(remotePeer.toString())
-    await tidy(await node.peerStore.all())
+    await evict(await node.peerStore.all())
   }
 
   return {
@@ -71,7 +71,7 @@ export function createJoinerMemory(node: SwarmLibp2p, { bans, preferred }: Joine
         if (worth !== undefined) good.load(id.toString(), worth)
       }
       // Runs in the background, so that it does not delay bootstrapping.
-      void tidy(stored).catch(node.services.storeErrors.log)
+      void evict(stored).catch(node.services.storeErrors.log)
       timer = setInterval(() => void everyHour().catch(node.services.storeErrors.log), HOUR_MS).unref()
     },
     stop: () => clearInterval(timer),
@@ -88,14 +88,16 @@ export function createJoinerMemory(node: SwarmLibp2p, { bans, preferred }: Joine
       const best = isAlone ? good.list() : []
       const order = [...best.slice(0, ANCHORS), ...preferred(), ...best, ...shuffled(peers.keys())]
       const known = [...new Set(order)].flatMap((id) => (connected.has(id) ? [] : (peers.get(id) ?? [])))
-      const fair = known.filter(({ id }) => !bans.isBanned(id.toString()))
+      const unbanned = known.filter(({ id }) => !bans.isBanned(id.toString()))
       // If every known peer is banned, the fault is probably local.
-      if (isAlone && fair.length === 0 && known.length > 0) bans.lift()
-      return (fair.length > 0 ? fair : known).slice(0, isAlone ? MAX_STORED : FEW).flatMap(({ id, addresses }) => {
-        const [first] = addresses.map(({ multiaddr }) => multiaddr).sort((a, b) => dialRank(a) - dialRank(b))
-        const peer = id.toString()
-        return first === undefined ? [] : [{ ...candidateOf(first), key: peer, peer }]
-      })
+      if (isAlone && unbanned.length === 0 && known.length > 0) bans.lift()
+      return (unbanned.length > 0 ? unbanned : known)
+        .slice(0, isAlone ? MAX_STORED : SAMPLE_SIZE)
+        .flatMap(({ id, addresses }) => {
+          const [first] = addresses.map(({ multiaddr }) => multiaddr).sort((a, b) => dialRank(a) - dialRank(b))
+          const peer = id.toString()
+          return first === undefined ? [] : [{ ...candidateOf(first), key: peer, peer }]
+        })
     }
   }
 }

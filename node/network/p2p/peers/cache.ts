@@ -6,36 +6,36 @@ import type { Peer, PeerData, PeerId, PeerStore, Tag } from '@libp2p/interface'
 import { RecentMap } from '../../../core/recent-map.ts'
 
 /** Larger than a node's connection limit. */
-const MAX_KEPT = 500
+const MAX_ENTRIES = 500
 /** Entries expire so that records get rewritten, because `joining/memory.ts` evicts by last write time. */
-const KEEP_MS = 3_600_000
+const TTL_MS = 3_600_000
 
 /** `peer` is absent during a write, and after a failed one. */
-interface Kept {
+interface CacheEntry {
   peer?: Peer
   untilMs: number
 }
 
 /** Patches the store in place, because libp2p's components already hold references to it. */
 export function cachePeers(store: PeerStore, monoMs = (): number => performance.now()): void {
-  const kept = new RecentMap<string, Kept>(MAX_KEPT)
+  const cache = new RecentMap<string, CacheEntry>(MAX_ENTRIES)
   const { get, merge, patch, save, delete: remove } = store
 
   const known = (id: PeerId): Peer | undefined => {
-    const entry = kept.get(id.toString())
+    const entry = cache.get(id.toString())
     if (entry?.peer === undefined || monoMs() >= entry.untilMs) return undefined
-    kept.set(id.toString(), entry)
+    cache.set(id.toString(), entry)
     return entry.peer
   }
   /**
    * The store applies writes in order. Each write gets a new entry, so an earlier result cannot replace a later one.
    */
   const change = async (id: PeerId, write: () => Promise<Peer>): Promise<Peer> => {
-    const entry: Kept = { untilMs: 0 }
-    kept.set(id.toString(), entry)
+    const entry: CacheEntry = { untilMs: 0 }
+    cache.set(id.toString(), entry)
     const peer = await write()
     entry.peer = copyOf(peer)
-    entry.untilMs = monoMs() + Math.min(KEEP_MS, ...Array.from(peer.tags.values(), msLeftOf))
+    entry.untilMs = monoMs() + Math.min(TTL_MS, ...Array.from(peer.tags.values(), msLeftOf))
     return peer
   }
 
@@ -51,7 +51,7 @@ export function cachePeers(store: PeerStore, monoMs = (): number => performance.
   store.patch = async (id, ...how) => await change(id, async () => await patch.call(store, id, ...how))
   store.save = async (id, ...how) => await change(id, async () => await save.call(store, id, ...how))
   store.delete = async (id, options) => {
-    kept.delete(id.toString())
+    cache.delete(id.toString())
     await remove.call(store, id, options)
   }
 }

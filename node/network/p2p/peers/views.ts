@@ -6,7 +6,7 @@ import type { PeerView } from '../p2p.ts'
 import { roundTripOf } from '../connections/round-trip.ts'
 
 /** Most disconnected peers that are listed. */
-const MAX_GONE = 256
+const MAX_DISCONNECTED = 256
 
 interface Known {
   addrs: string[]
@@ -20,7 +20,7 @@ export function createPeerViews(node: SwarmLibp2p, wallMs: () => number) {
     const before = known.get(peer) ?? { addrs: [], lastSeenAt: wallMs() }
     known.delete(peer)
     known.set(peer, { ...before, ...changes, lastSeenAt: wallMs() })
-    if (known.size > MAX_GONE + node.getPeers().length) known.delete(known.keys().next().value as PeerId)
+    if (known.size > MAX_DISCONNECTED + node.getPeers().length) known.delete(known.keys().next().value as PeerId)
   }
   const connected = (peer: PeerId, connections: Connection[]): PeerView => {
     const agent = known.get(peer)?.agent

@@ -41,7 +41,7 @@ export interface PortMapperOptions {
   find?: (gateway: string, signal: AbortSignal) => Promise<Router>
 }
 
-interface Row extends Forwarding {
+interface Mapping extends Forwarding {
   /** By the wall clock, which also runs while a laptop sleeps. 0 if the router has not forwarded the port yet. */
   openUntilAt: number
 }
@@ -52,7 +52,7 @@ const keyOf = ({ protocol, port }: Key): string => `${protocol} ${port}`
 /** Asks for nothing before the first `open`. Nothing here rejects: a node works without its router's help. */
 export class PortMapper {
   #options: PortMapperOptions
-  #rows = new Map<string, Row>()
+  #mappings = new Map<string, Mapping>()
   #view: PortMappingView = { state: 'asking' }
   /** Found once between two renewals, so that a router that never answers is not waited for again. */
   #router: Promise<Router | undefined> | undefined
@@ -71,7 +71,7 @@ export class PortMapper {
 
   /** The public address that leads to a port of this host. Undefined if the router does not forward it. */
   endpoint(protocol: Protocol, port: number): Endpoint | undefined {
-    const { externalPort, openUntilAt } = this.#rows.get(keyOf({ protocol, port })) ?? { openUntilAt: 0 }
+    const { externalPort, openUntilAt } = this.#mappings.get(keyOf({ protocol, port })) ?? { openUntilAt: 0 }
     const { externalAddress } = this.#view
     if (externalPort === undefined || externalAddress === undefined || openUntilAt <= Date.now()) return undefined
     return { address: externalAddress, port: externalPort }
@@ -81,34 +81,34 @@ export class PortMapper {
   async open(protocol: Protocol, port: number): Promise<Endpoint | undefined> {
     const known = this.endpoint(protocol, port)
     if (known !== undefined || this.#stopping.signal.aborted) return known
-    const row = { protocol, port, externalPort: port, openUntilAt: 0 }
-    this.#rows.set(keyOf(row), row)
-    const opened = this.#inTurn(async () => void (await this.#forward(row)))
+    const mapping = { protocol, port, externalPort: port, openUntilAt: 0 }
+    this.#mappings.set(keyOf(mapping), mapping)
+    const opened = this.#enqueue(async () => void (await this.#forward(mapping)))
     this.#renewIn(RENEW_MS)
     await within(OPEN_MS, opened)
     return this.endpoint(protocol, port)
   }
 
   async close(protocol: Protocol, port: number): Promise<void> {
-    const row = this.#rows.get(keyOf({ protocol, port }))
-    if (row === undefined) return
-    this.#rows.delete(keyOf(row))
-    await this.#inTurn(async () => await this.#giveBack([row]))
+    const mapping = this.#mappings.get(keyOf({ protocol, port }))
+    if (mapping === undefined) return
+    this.#mappings.delete(keyOf(mapping))
+    await this.#enqueue(async () => await this.#unmap([mapping]))
   }
 
   /** Gives all ports back, as far as the router answers in time. */
   async stop(): Promise<void> {
     clearTimeout(this.#timer)
     this.#stopping.abort(new Error('this node is stopping'))
-    const rows = [...this.#rows.values()]
-    this.#rows.clear()
+    const mappings = [...this.#mappings.values()]
+    this.#mappings.clear()
     await within(
       STOP_MS,
-      this.#inTurn(async () => await this.#giveBack(rows))
+      this.#enqueue(async () => await this.#unmap(mappings))
     )
   }
 
-  async #inTurn(work: () => Promise<void>): Promise<void> {
+  async #enqueue(work: () => Promise<void>): Promise<void> {
     await this.#requests.run(work).catch(() => {})
   }
 
@@ -120,27 +120,27 @@ export class PortMapper {
 
   /** Asks for all ports again. Call it if the router's address may have changed. */
   async renew(): Promise<void> {
-    await this.#inTurn(async () => await this.#renew())
+    await this.#enqueue(async () => await this.#renew())
   }
 
   async #renew(): Promise<void> {
     this.#router = undefined
-    let isWell = true
-    for (const row of this.#rows.values()) isWell = (await this.#forward(row)) && isWell
+    let allRenewed = true
+    for (const mapping of this.#mappings.values()) allRenewed = (await this.#forward(mapping)) && allRenewed
     // Ports that are still open get more than one chance before they end.
-    const isAtRisk = !isWell && [...this.#rows.values()].some(({ openUntilAt }) => openUntilAt > Date.now())
+    const isAtRisk = !allRenewed && [...this.#mappings.values()].some(({ openUntilAt }) => openUntilAt > Date.now())
     this.#renewIn(isAtRisk ? RETRY_MS : RENEW_MS)
   }
 
   /** Returns whether the router forwards the port now. */
-  async #forward(row: Row): Promise<boolean> {
+  async #forward(mapping: Mapping): Promise<boolean> {
     const router = await (this.#router ??= this.#find())
-    if (router === undefined || this.#rows.get(keyOf(row)) !== row) return false
+    if (router === undefined || this.#mappings.get(keyOf(mapping)) !== mapping) return false
     try {
       // The router may forward a port and its answer be lost, so the file names the port before.
       await this.#record()
-      row.externalPort = await router.forward(row, LIFETIME_SECONDS, this.#within(REQUEST_MS))
-      row.openUntilAt = Date.now() + LIFETIME_SECONDS * 1000
+      mapping.externalPort = await router.forward(mapping, LIFETIME_SECONDS, this.#within(REQUEST_MS))
+      mapping.openUntilAt = Date.now() + LIFETIME_SECONDS * 1000
       await this.#record()
       return true
     } catch (error) {
@@ -158,7 +158,7 @@ export class PortMapper {
       const isPublic = ipKind(externalAddress) === 'public'
       this.#view = { state: isPublic ? 'works' : 'behind-another', method: router.method, externalAddress }
       if (!isPublic) return undefined
-      await this.#giveBackLeftovers(router)
+      await this.#unmapLeftovers(router)
       return router
     } catch (error) {
       // An address that was known may still lead here, until its forwarding ends.
@@ -171,29 +171,37 @@ export class PortMapper {
     return AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(ms)])
   }
 
-  async #giveBack(rows: readonly Forwarding[]): Promise<void> {
+  async #unmap(mappings: readonly Forwarding[]): Promise<void> {
     const router = await this.#router
-    if (router === undefined || rows.length === 0) return
+    if (router === undefined || mappings.length === 0) return
     const signal = AbortSignal.timeout(REQUEST_MS)
     const failures: unknown[] = []
     // A router refuses to give back what it has forgotten. The other ports are given back all the same.
-    for (const row of rows) await router.remove(row, signal).catch((error: unknown) => failures.push(error))
+    for (const mapping of mappings) await router.remove(mapping, signal).catch((error: unknown) => failures.push(error))
     // The file still names what the next start has to give back.
     if (failures.length === 0) await this.#record()
   }
 
   /** Gives back what this node had before it crashed. */
-  async #giveBackLeftovers(router: Router): Promise<void> {
+  async #unmapLeftovers(router: Router): Promise<void> {
     const left = await readJson<Forwarding[]>(this.#options.file)
-    for (const row of Array.isArray(left) ? left : [])
-      if (Number.isInteger(row.port) && Number.isInteger(row.externalPort) && !this.#rows.has(keyOf(row)))
-        await router.remove(row, this.#within(REQUEST_MS)).catch(() => {})
+    for (const mapping of Array.isArray(left) ? left : [])
+      if (
+        Number.isInteger(mapping.port) &&
+        Number.isInteger(mapping.externalPort) &&
+        !this.#mappings.has(keyOf(mapping))
+      )
+        await router.remove(mapping, this.#within(REQUEST_MS)).catch(() => {})
   }
 
   async #record(): Promise<void> {
-    const rows = [...this.#rows.values()].map(({ protocol, port, externalPort }) => ({ protocol, port, externalPort }))
-    if (rows.length === 0) await rm(this.#options.file, { force: true })
-    else await writeFile(this.#options.file, JSON.stringify(rows), { mode: 0o600 })
+    const mappings = [...this.#mappings.values()].map(({ protocol, port, externalPort }) => ({
+      protocol,
+      port,
+      externalPort
+    }))
+    if (mappings.length === 0) await rm(this.#options.file, { force: true })
+    else await writeFile(this.#options.file, JSON.stringify(mappings), { mode: 0o600 })
   }
 }
 

@@ -2,7 +2,7 @@
 
 const RENEW_MS = 20 * 60_000
 /** The pause after an announcement that no holder took. */
-const AGAIN_MS = 2 * 60_000
+const RETRY_MS = 2 * 60_000
 
 export class Announcer {
   #announce: (port: number) => Promise<number>
@@ -41,6 +41,6 @@ export class Announcer {
     if (port !== this.#port) return
     // The next time that the port is wanted, it is announced at once.
     if (holders === undefined) this.#port = undefined
-    else this.#timer = setTimeout(() => void this.#run(port), holders > 0 ? RENEW_MS : AGAIN_MS).unref()
+    else this.#timer = setTimeout(() => void this.#run(port), holders > 0 ? RENEW_MS : RETRY_MS).unref()
   }
 }

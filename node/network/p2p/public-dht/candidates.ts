@@ -6,7 +6,7 @@ export interface Entry {
 }
 
 /** Most new addresses that one holder can bring, so that a dishonest one cannot crowd out the others. */
-const MAX_OF_HOLDER = 32
+const MAX_PER_HOLDER = 32
 
 /**
  * One candidate for each IP address, in random order. Holders note the sender's address in each entry, so a person with few
@@ -27,11 +27,11 @@ export class Candidates {
    * @param ownPort the port that this node has announced. Of several nodes at one address, it should not find itself.
    */
   take(entries: readonly Entry[], ownPort?: number): Entry[] {
-    const placeOf = ({ port }: Entry): number => this.#random() + (port === ownPort ? 1 : 0)
-    const places = entries.map((entry) => ({ entry, place: placeOf(entry) })).sort((a, b) => a.place - b.place)
+    const rankOf = ({ port }: Entry): number => this.#random() + (port === ownPort ? 1 : 0)
+    const ranked = entries.map((entry) => ({ entry, rank: rankOf(entry) })).sort((a, b) => a.rank - b.rank)
     const taken: Entry[] = []
-    for (const { entry } of places) {
-      if (taken.length === MAX_OF_HOLDER) break
+    for (const { entry } of ranked) {
+      if (taken.length === MAX_PER_HOLDER) break
       if (this.#hosts.has(entry.host) || !this.#isUsable(entry.host)) continue
       this.#hosts.add(entry.host)
       taken.push(entry)

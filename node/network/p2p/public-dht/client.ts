@@ -8,7 +8,7 @@ import DHT, { type DhtOptions } from 'bittorrent-dht'
 import { settleWithin } from '../../../core/waiting.ts'
 import { publicKeyOf } from '../identity.ts'
 import type { Outside } from '../outside.ts'
-import { asVisitor, guarded, searchingUntil } from './socket.ts'
+import { asReadOnly, guarded, searchingUntil } from './socket.ts'
 
 /** How long the names of the routers may take to resolve, once one router is known. */
 const NAMES_MS = 1000
@@ -64,7 +64,7 @@ export async function withClient<T>(
   let bootstrap = (await Promise.race([resolveNames(outside, host), ended.promise])) ?? []
   let result: T | undefined
   for (let attempt = 0; attempt < MAX_ATTEMPTS && bootstrap.length > 0 && !signal.aborted; attempt++) {
-    const socket = searchingUntil(asVisitor(guarded(host.openSocket(), outside.mayReach)), isSearchOver)
+    const socket = searchingUntil(asReadOnly(guarded(host.openSocket(), outside.mayReach)), isSearchOver)
     const client = newClient({ bootstrap, socket, timeout: queryMs })
     client.on('error', end)
     try {

@@ -28,16 +28,16 @@ export function guarded(socket: Socket, mayReach: (ip: string) => boolean): Sock
  * dead node, which costs each later search 2 s. Only those that store something for it keep it anyway (libtorrent 2.0.11). The
  * keys of a message are sorted, and this one comes before the last two.
  */
-export function asVisitor(socket: Socket): Socket {
+export function asReadOnly(socket: Socket): Socket {
   const send = socket.send.bind(socket) as Send
-  const tell: Send = (bytes, at, length, port, host, done) => {
+  const sendReadOnly: Send = (bytes, at, length, port, host, done) => {
     const message = Buffer.from(bytes.subarray(at, at + length))
     const end = message.length - QUERY_END_BYTES
     const isQuery = end > 0 && QUERY_END.test(message.toString('latin1', end))
-    const told = isQuery ? Buffer.concat([message.subarray(0, end), READ_ONLY, message.subarray(end)]) : message
-    send(told, 0, told.length, port, host, done)
+    const flagged = isQuery ? Buffer.concat([message.subarray(0, end), READ_ONLY, message.subarray(end)]) : message
+    send(flagged, 0, flagged.length, port, host, done)
   }
-  return Object.assign(socket, { send: tell })
+  return Object.assign(socket, { send: sendReadOnly })
 }
 
 /**

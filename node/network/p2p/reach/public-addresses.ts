@@ -31,12 +31,12 @@ export function createPublicAddresses() {
      * @param own addresses that libp2p knows for this node
      */
     list: (own: readonly Multiaddr[]) => [
-      ...new Set([...own.flatMap((address) => publicIpv4(address) ?? []), ...believed(reports.values())])
+      ...new Set([...own.flatMap((address) => publicIpv4(address) ?? []), ...confirmed(reports.values())])
     ]
   }
 }
 
-function believed(reports: Iterable<{ network: string; address: string }>): string[] {
+function confirmed(reports: Iterable<{ network: string; address: string }>): string[] {
   const networks = new Map<string, Set<string>>()
   for (const { network, address } of reports) networks.set(address, (networks.get(address) ?? new Set()).add(network))
   const most = Math.max(0, ...[...networks.values()].map(({ size }) => size))

@@ -23,12 +23,12 @@ import { createRelayServer } from '../relay/relay-server.ts'
 import type { Reservations } from '../relay/relay-transport.ts'
 
 /** Events come in bunches. The node's place is judged this long after the first of them. */
-const SETTLE_MS = 100
+const DEBOUNCE_MS = 100
 /** How often mirrors and peers are asked, since a router may change its ways, and how soon again if none has answered. */
-const ASK_EVERY_MS = 300_000
-const ASK_AGAIN_MS = 20_000
+const PROBE_INTERVAL_MS = 300_000
+const PROBE_RETRY_MS = 20_000
 /** How many peers are asked to connect to this node. It is reachable if one of them can. */
-const MAX_TRIERS = 2
+const MAX_DIAL_BACKS = 2
 /** Part of a public node's connections that is for nodes with a reservation. */
 const RESERVED_SHARE = 2 / 3
 /** Most nodes that a join line names, so that it still works when one or two of them have gone. */
@@ -62,9 +62,9 @@ export interface ReachOptions {
    * Called when peers have tried this node's ports from outside. Open may be addresses that nobody has told the node, such
    * as that of a router which forwards the port. Others turn out to be closed by a firewall.
    */
-  onTried: (open: Endpoint[], tried: Endpoint[]) => void
+  onDialBack: (open: Endpoint[], tried: Endpoint[]) => void
   /** Called after each look at where this node is: relays, addresses or what UDP can do may have changed. */
-  onLooked: () => void
+  onEvaluated: () => void
 }
 
 export function createReach(node: SwarmLibp2p, options: ReachOptions) {
@@ -105,29 +105,29 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
   let trying: Promise<void> | undefined
   let tryAt = 0
   let triedAs: string | undefined
-  let isDoubted = false
+  let isFirstFailure = false
   let askedAs: string | undefined
   let askAt = 0
 
   const apply = async (): Promise<void> => {
     if (stopped.signal.aborted) return
-    const place = evidence.place()
-    relayManager?.want(place === 'private')
+    const natStatus = evidence.natStatus()
+    relayManager?.want(natStatus === 'private')
     relayManager?.wake()
-    await node.services.dht.setMode(place === 'private' ? 'client' : 'server')
-    await (place === 'public' && relayMbps > 0 && options.mayRelay() ? server.start() : server.stop())
+    await node.services.dht.setMode(natStatus === 'private' ? 'client' : 'server')
+    await (natStatus === 'public' && relayMbps > 0 && options.mayRelay() ? server.start() : server.stop())
   }
   const ask = async (): Promise<void> => {
     const known = publicPeers.mirrors()
     const seenAs = evidence.seenAs()
     if (udp === undefined || known.length === 0 || (performance.now() < askAt && seenAs === askedAs)) return
     askedAs = seenAs
-    askAt = performance.now() + ASK_EVERY_MS
+    askAt = performance.now() + PROBE_INTERVAL_MS
     const view = await udp.ask(known, stopped.signal)
     if (stopped.signal.aborted) return
     udpReach = view.udp
     // Nodes of older versions do not answer, and datagrams get lost.
-    if (udpReach === 'none') askAt = performance.now() + ASK_AGAIN_MS
+    if (udpReach === 'none') askAt = performance.now() + PROBE_RETRY_MS
   }
   /** Whether somebody from outside is connected to a port of this node. Then nobody has to try. */
   const isProven = (): boolean =>
@@ -136,36 +136,36 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
       return direction === 'inbound' && host !== undefined && evidence.isOutside(host)
     })
   /** Has peers outside try the ports of this node, as soon as one can, when its address changes, and now and then. */
-  const tryPorts = async (): Promise<void> => {
+  const requestDialBacks = async (): Promise<void> => {
     const seenAs = evidence.seenAs()
     // A closed TCP port says nothing about a node that is reached through its WebSocket address.
     if (announced().some(isWebSocket)) return
     if (listen.length === 0 || isProven() || (performance.now() < tryAt && seenAs === triedAs)) return
-    const triers = publicPeers
+    const dialers = publicPeers
       .list()
       .filter(({ address, protocols }) => protocols.includes(DIAL_BACK_PROTOCOL) && !isNear(address))
-      .slice(0, MAX_TRIERS)
-    if (triers.length === 0) return
+      .slice(0, MAX_DIAL_BACKS)
+    if (dialers.length === 0) return
     triedAs = seenAs
-    tryAt = performance.now() + ASK_AGAIN_MS
+    tryAt = performance.now() + PROBE_RETRY_MS
     // Each peer tries one port. Those that others are told come first.
-    const told = announced().map((address) => hostOf(address)?.port ?? 0)
-    const wanted = [...new Set([...told, ...ports()])].filter((port) => port !== 0)
+    const announcedPorts = announced().map((address) => hostOf(address)?.port ?? 0)
+    const wanted = [...new Set([...announcedPorts, ...ports()])].filter((port) => port !== 0)
     if (wanted.length === 0) return
-    const questions = triers.map(({ peer }, i) =>
+    const requests = dialers.map(({ peer }, i) =>
       dialBack.ask(peer, wanted[i % wanted.length] as number, stopped.signal)
     )
     const own = evidence.ownAddresses()
     // A peer may lie, so only addresses count that this node has or that most peers see.
-    const answers = (await Promise.all(questions)).filter((one) => one !== undefined)
+    const answers = (await Promise.all(requests)).filter((one) => one !== undefined)
     const tried = answers.filter(({ host }) => host === seenAs || own.has(host))
     if (stopped.signal.aborted || tried.length === 0) return
     const open = tried.filter(({ isOpen }) => isOpen)
-    isDoubted = open.length === 0 && evidence.place() === 'public' && !isDoubted
+    isFirstFailure = open.length === 0 && evidence.natStatus() === 'public' && !isFirstFailure
     // A node that was reached serves others, so it believes only a second failure. Any other needs its relays now.
-    if (isDoubted && evidence.wasReached()) return
-    if (!isDoubted) tryAt = performance.now() + ASK_EVERY_MS
-    options.onTried(
+    if (isFirstFailure && evidence.wasReached()) return
+    if (!isFirstFailure) tryAt = performance.now() + PROBE_INTERVAL_MS
+    options.onDialBack(
       open.map(({ host, port }) => ({ address: host, port })),
       tried.map(({ host, port }) => ({ address: host, port }))
     )
@@ -174,24 +174,24 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
   }
   const run = (): void => {
     settling = undefined
-    trying ??= tryPorts()
+    trying ??= requestDialBacks()
       .catch(() => undefined)
       .finally(() => (trying = undefined))
     applying
       .run(apply)
-      .then(options.onLooked)
+      .then(options.onEvaluated)
       .catch(() => undefined)
     asking ??= ask()
-      .then(options.onLooked)
+      .then(options.onEvaluated)
       .catch(() => undefined)
       .finally(() => (asking = undefined))
   }
   const wake = (): void => {
-    if (!stopped.signal.aborted && timer !== undefined) settling ??= setTimeout(run, SETTLE_MS).unref()
+    if (!stopped.signal.aborted && timer !== undefined) settling ??= setTimeout(run, DEBOUNCE_MS).unref()
   }
 
   if (reservations !== undefined) {
-    const lookNearby = createLanShortcut(node, isNear)
+    const tryLanShortcut = createLanShortcut(node, isNear)
     reservations.onChange(wake)
     node.addEventListener('connection:open', ({ detail: connection }) => {
       if (connection.direction !== 'inbound') return
@@ -204,7 +204,7 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
     })
     node.addEventListener('peer:identify', ({ detail }) => {
       if (detail.observedAddr !== undefined) evidence.observed(detail.connection, detail.observedAddr)
-      lookNearby(detail)
+      tryLanShortcut(detail)
       wake()
     })
   }
@@ -224,7 +224,7 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
     wake,
     view: (): Reach => {
       const seenAs = evidence.seenAs()
-      const isPublic = evidence.place() === 'public'
+      const isPublic = evidence.natStatus() === 'public'
       const relays = reservations?.relays() ?? []
       // Without a mirror, no hole can be punched.
       const hasNoUdp = udpReach === '' && isConfined() && publicPeers.mirrors().length === 0
@@ -233,7 +233,7 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
     report: () => evidence.report(reservations?.relays() ?? []),
     /** Whether others can only reach this node through that peer, or through nobody yet. */
     needsRelay: (peer: PeerId) =>
-      evidence.place() === 'private' && (reservations?.relays() ?? []).every((relay) => relay === peer),
+      evidence.natStatus() === 'private' && (reservations?.relays() ?? []).every((relay) => relay === peer),
     invitationAddresses: (): string[] => {
       const relayed = publicPeers
         .withWebSocket()
@@ -248,14 +248,14 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
         1
       )
       const own = [...all.filter((address) => !usesWebSocket(address)).slice(0, 1), ...web].map(String)
-      if (evidence.place() !== 'private') return own
+      if (evidence.natStatus() !== 'private') return own
       const relays = new Set(reservations?.relays())
       const others = publicPeers.list().sort((a, b) => Number(relays.has(b.peer)) - Number(relays.has(a.peer)))
       return others.length === 0 ? own : [...others.slice(0, MAX_JOIN_ADDRESSES).map(addressOf), ...web].map(String)
     },
     start: async (): Promise<void> => {
       if (reservations === undefined) return
-      timer = setInterval(run, ASK_AGAIN_MS).unref()
+      timer = setInterval(run, PROBE_RETRY_MS).unref()
       await dialBack.start()
       run()
       if (udp === undefined) return

@@ -14,7 +14,7 @@ import type { ProfileName } from '../profile.ts'
  * - `private`: nobody from outside can, so it needs relays
  * - `unknown`: too little has been seen, for example in a network that has no public node
  */
-export type Place = 'public' | 'private' | 'unknown'
+export type NatStatus = 'public' | 'private' | 'unknown'
 
 export interface ReachabilityOptions {
   profile: ProfileName
@@ -63,7 +63,7 @@ export function createReachability(options: ReachabilityOptions) {
   const ownAddresses = (): Set<string> =>
     new Set(Object.values(interfaces()).flatMap((rows) => (rows ?? []).map((row) => row.address)))
   /** The addresses that this host does not have, with the peers that see them. */
-  const foreign = (own = ownAddresses()): Map<string, Set<PeerId>> => {
+  const natAddresses = (own = ownAddresses()): Map<string, Set<PeerId>> => {
     const seen = new Map<string, Set<PeerId>>()
     for (const { peer, host } of observed.values())
       if (!own.has(host)) seen.set(host, (seen.get(host) ?? new Set()).add(peer))
@@ -71,13 +71,13 @@ export function createReachability(options: ReachabilityOptions) {
   }
   const seenAs = (): string | undefined => {
     const own = ownAddresses()
-    const [most] = [...foreign(own)].sort(([, a], [, b]) => b.size - a.size)
+    const [most] = [...natAddresses(own)].sort(([, a], [, b]) => b.size - a.size)
     const direct = new Set(
       [...observed.values()].filter(({ host, isNear }) => !isNear && own.has(host)).map((o) => o.peer)
     )
     return most !== undefined && most[1].size > direct.size ? most[0] : undefined
   }
-  const place = (): Place => {
+  const natStatus = (): NatStatus => {
     if (!isListening || options.isTunneled?.() === true) return 'private'
     if (proof !== undefined) return proof ? 'public' : 'private'
     if (options.isConfined?.() === true) return 'private'
@@ -87,7 +87,7 @@ export function createReachability(options: ReachabilityOptions) {
   }
 
   return {
-    place,
+    natStatus,
     isOutside,
     wasReached: (): boolean => proof === true,
     /** The address of the router that most peers see, if there is one. */
@@ -118,20 +118,21 @@ export function createReachability(options: ReachabilityOptions) {
     },
     /** @param relays peers through which others connect to this node */
     report: (relays: readonly PeerId[]): Reachability => {
-      const came = [...inbound.values()].map(
+      const inboundEvidence = [...inbound.values()].map(
         ({ peer, host }) => `peer ${short(peer)} connected to this node from ${networkName(host)} (${host})`
       )
-      const isPrivate = place() === 'private'
-      const foreigners = [...foreign()].map(
+      const isPrivate = natStatus() === 'private'
+      const natEvidence = [...natAddresses()].map(
         ([host, peers]) =>
           `${peers.size} peer(s) see this node as ${host}, which is not an address of this host: this node is behind NAT`
       )
       if (relays.length > 0) {
         const through = `others connect through ${relays.length} relay(s): ${relays.map(short).join(', ')}`
-        return { reachable: 'yes', evidence: [through, ...foreigners].slice(0, MAX_EVIDENCE) }
+        return { reachable: 'yes', evidence: [through, ...natEvidence].slice(0, MAX_EVIDENCE) }
       }
-      if (came.length > 0 && !isPrivate) return { reachable: 'yes', evidence: came.slice(0, MAX_EVIDENCE) }
-      if (foreigners.length === 0) {
+      if (inboundEvidence.length > 0 && !isPrivate)
+        return { reachable: 'yes', evidence: inboundEvidence.slice(0, MAX_EVIDENCE) }
+      if (natEvidence.length === 0) {
         const none =
           observed.size === 0
             ? 'this node has not connected to a peer yet'
@@ -142,7 +143,7 @@ export function createReachability(options: ReachabilityOptions) {
         announced().length > 0
           ? `no peer has connected through ${announced().join(', ')} yet`
           : 'no relay is known yet; or forward a port to this node and announce it: --announce /ip4/ADDR/tcp/PORT'
-      return { reachable: isPrivate ? 'no' : 'unknown', evidence: [...foreigners.slice(0, MAX_EVIDENCE), what] }
+      return { reachable: isPrivate ? 'no' : 'unknown', evidence: [...natEvidence.slice(0, MAX_EVIDENCE), what] }
     }
   }
 }

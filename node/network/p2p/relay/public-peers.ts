@@ -67,13 +67,15 @@ export function createPublicPeers(node: SwarmLibp2p, profile: ProfileName) {
   const list = (): PublicPeer[] => {
     const groups = Map.groupBy(node.getConnections(), ({ remotePeer }) => remotePeer.toString())
     const peers = [...groups].flatMap(([peer, connections]): PublicPeer[] => {
-      const said = identified.get(peer)
-      const endpoint = endpointOf(connections, said?.listenAddrs ?? [])
-      if (said === undefined || endpoint === undefined) return []
-      return [{ peer, ...endpoint, protocols: said.protocols, ...roundTripOf(connections) }]
+      const info = identified.get(peer)
+      const endpoint = endpointOf(connections, info?.listenAddrs ?? [])
+      if (info === undefined || endpoint === undefined) return []
+      return [{ peer, ...endpoint, protocols: info.protocols, ...roundTripOf(connections) }]
     })
-    const wide = peers.filter(({ address }) => ipKind(address) === 'public')
-    return (wide.length > 0 ? wide : peers).sort((a, b) => (a.rttMs ?? Infinity) - (b.rttMs ?? Infinity))
+    const withPublicIp = peers.filter(({ address }) => ipKind(address) === 'public')
+    return (withPublicIp.length > 0 ? withPublicIp : peers).sort(
+      (a, b) => (a.rttMs ?? Infinity) - (b.rttMs ?? Infinity)
+    )
   }
   const withWebSocket = (): WebSocketPeer[] =>
     [...Map.groupBy(node.getConnections(), ({ remotePeer }) => remotePeer.toString())].flatMap(
@@ -82,9 +84,9 @@ export function createPublicPeers(node: SwarmLibp2p, profile: ProfileName) {
         const dialed = connections
           .filter(({ direction }) => direction === 'outbound')
           .map(({ remoteAddr }) => remoteAddr)
-        const isWide = (address: Multiaddr): boolean =>
+        const isGlobal = (address: Multiaddr): boolean =>
           profile === 'testnet' || ['public', 'name'].includes(addressKind(address))
-        const found = dialed.find(isWebSocket) ?? listenAddrs.filter(isWebSocket).find(isWide)
+        const found = dialed.find(isWebSocket) ?? listenAddrs.filter(isWebSocket).find(isGlobal)
         if (found === undefined) return []
         return [
           {

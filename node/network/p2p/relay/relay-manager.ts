@@ -11,8 +11,8 @@ import type { ClosestFinder } from '../closest.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 
 /** Number of relays that a node wants. With fewer than two it looks for more, since each may go at any time. */
-const WANTED = 3
-const ENOUGH = 2
+const TARGET_RELAYS = 3
+const MIN_RELAYS = 2
 /** How often relays are checked, so that one that has gone silent is lost within seconds. */
 const CHECK_MS = 5000
 const PING_MS = 5000
@@ -57,7 +57,7 @@ export function createRelayManager(options: RelayManagerOptions) {
       .map(({ peer }) => peer)
   }
   const reserve = async (): Promise<void> => {
-    while (timer !== undefined && reservations.relays().length < WANTED) {
+    while (timer !== undefined && reservations.relays().length < TARGET_RELAYS) {
       const [relay] = candidates()
       if (relay === undefined) return
       try {
@@ -70,7 +70,7 @@ export function createRelayManager(options: RelayManagerOptions) {
     }
   }
   const search = (): void => {
-    const isLacking = timer !== undefined && reservations.relays().length < ENOUGH
+    const isLacking = timer !== undefined && reservations.relays().length < MIN_RELAYS
     if (!isLacking) searchPauseMs = PAUSE_MS
     if (!isLacking || searching !== undefined || performance.now() < searchAt) return
     searchAt = performance.now() + searchPauseMs
@@ -139,12 +139,14 @@ const DIAL_MS = 5000
  */
 export function createRelaySearch(node: SwarmLibp2p, closest: ClosestFinder): (signal: AbortSignal) => Promise<void> {
   return async (signal) => {
-    const here = new Set([node.peerId.toString(), ...node.getPeers().map(String)])
+    const connected = new Set([node.peerId.toString(), ...node.getPeers().map(String)])
     const stored = (await node.peerStore.all().catch(node.services.storeErrors.log)) ?? []
-    const relays = stored.filter(({ id, protocols }) => protocols.includes(HOP_PROTOCOL) && !here.has(id.toString()))
+    const relays = stored.filter(
+      ({ id, protocols }) => protocols.includes(HOP_PROTOCOL) && !connected.has(id.toString())
+    )
     const remembered = shuffled(relays).slice(0, MAX_REMEMBERED)
     const { peers } = await closest.find(randomBytes(16).toString('hex'), signal)
-    const found = peers.filter((peer) => !here.has(peer))
+    const found = peers.filter((peer) => !connected.has(peer))
     const targets = [...new Set([...remembered.map(({ id }) => id.toString()), ...found])].slice(0, MAX_DIALS)
     const limit = AbortSignal.any([signal, AbortSignal.timeout(DIAL_MS)])
     await Promise.allSettled(targets.map((peer) => node.dial(peerIdFromString(peer), { signal: limit })))

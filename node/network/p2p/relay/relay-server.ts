@@ -59,14 +59,14 @@ export function createRelayServer(node: SwarmLibp2p, options: RelayServerOptions
   let running: AbortController | undefined
   node.addEventListener('peer:disconnect', ({ detail: peer }) => reservations.delete(peer.toString()))
 
-  const hasRoom = (peer: PeerId, host: string): boolean => {
+  const hasCapacity = (peer: PeerId, host: string): boolean => {
     const others = [...reservations].filter(([other, { endsAt }]) => other !== peer && endsAt > performance.now())
     return others.length < maxReservations && others.filter(([, other]) => other.host === host).length < maxPerHost
   }
   const reserve = async (connection: Connection): Promise<Uint8Array> => {
     const peer = connection.remotePeer.toString()
     const host = hostOf(connection.remoteAddr)?.host ?? ''
-    if (!hasRoom(peer, host)) return encodeHopStatus(RelayStatus.reservationRefused)
+    if (!hasCapacity(peer, host)) return encodeHopStatus(RelayStatus.reservationRefused)
     reservations.set(peer, { host, endsAt: performance.now() + RESERVATION_MS })
     const tags = { [RELAYED_TAG]: { value: 10, ttl: RESERVATION_MS } }
     await node.peerStore.merge(connection.remotePeer, { tags }).catch(node.services.storeErrors.log)
@@ -84,7 +84,11 @@ export function createRelayServer(node: SwarmLibp2p, options: RelayServerOptions
   }
 
   /** Opens a stream to a peer with a reservation. Returns why that is not possible. */
-  const reach = async (from: Connection, peer: Libp2pPeerId, signal: AbortSignal): Promise<Stream | RelayStatus> => {
+  const openStopStream = async (
+    from: Connection,
+    peer: Libp2pPeerId,
+    signal: AbortSignal
+  ): Promise<Stream | RelayStatus> => {
     const endsAt = reservations.get(peer.toString())?.endsAt ?? 0
     // The newest one: after a change of the peer's address, older ones are dead.
     const connection = node
@@ -108,7 +112,7 @@ export function createRelayServer(node: SwarmLibp2p, options: RelayServerOptions
   }
 
   /** Passes bytes on in both directions until one side closes. */
-  const join = async (a: Stream, b: Stream, ends: PeerId[], stopped: AbortSignal): Promise<void> => {
+  const bridge = async (a: Stream, b: Stream, ends: PeerId[], stopped: AbortSignal): Promise<void> => {
     for (const end of ends) relayed.set(end, (relayed.get(end) ?? 0) + 1)
     const pace = newPace()
     const cut = (error: Error): void => {
@@ -118,7 +122,7 @@ export function createRelayServer(node: SwarmLibp2p, options: RelayServerOptions
     const onStopped = (): void => cut(stopped.reason as Error)
     stopped.addEventListener('abort', onStopped, { once: true })
     try {
-      await Promise.all([pass(a, b, pace, stopped), pass(b, a, pace, stopped)])
+      await Promise.all([forward(a, b, pace, stopped), forward(b, a, pace, stopped)])
     } catch (error) {
       cut(error as Error)
     } finally {
@@ -146,10 +150,10 @@ export function createRelayServer(node: SwarmLibp2p, options: RelayServerOptions
       if (request.type === 'unknown') return await answer(encodeHopStatus(RelayStatus.unexpectedMessage))
       if (request.type === 'reserve') return await answer(await reserve(connection))
       const peer = peerOf(request.peer)
-      const target = await reach(connection, peer, signal)
+      const target = await openStopStream(connection, peer, signal)
       if (typeof target === 'number') return await answer(encodeHopStatus(target))
       await frames.write(encodeHopStatus(RelayStatus.ok), { signal })
-      await join(frames.unwrap(), target, [connection.remotePeer.toString(), peer.toString()], stopped)
+      await bridge(frames.unwrap(), target, [connection.remotePeer.toString(), peer.toString()], stopped)
     } catch (error) {
       stream.abort(error as Error)
     }
@@ -189,7 +193,7 @@ function framesOf(stream: Stream): LengthPrefixedStream<Stream> {
   return lpStream(stream, { maxDataLength: MAX_RELAY_MESSAGE_BYTES })
 }
 
-async function pass(from: Stream, to: Stream, pace: Pace, signal: AbortSignal): Promise<void> {
+async function forward(from: Stream, to: Stream, pace: Pace, signal: AbortSignal): Promise<void> {
   for await (const chunk of chunks(from)) {
     await pace(chunk.byteLength, signal)
     await sendAll(to, chunk, signal)

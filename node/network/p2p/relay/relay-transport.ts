@@ -137,9 +137,9 @@ export function createRelayTransport(): { transport: TransportFactory; reservati
  */
 function addressThrough(relay: PeerId, addrs: readonly Uint8Array[] = []): Multiaddr | undefined {
   const known = addrs.map((bytes) => multiaddr(bytes))
-  const isWide = (address: Multiaddr): boolean => ['public', 'name'].includes(addressKind(address))
+  const isGlobal = (address: Multiaddr): boolean => ['public', 'name'].includes(addressKind(address))
   const isPublicTcp = (address: Multiaddr): boolean => addressKind(address) === 'public' && !isWebSocket(address)
-  const best = known.find(isPublicTcp) ?? (known.some(isWebSocket) ? known.find(isWide) : undefined) ?? known[0]
+  const best = known.find(isPublicTcp) ?? (known.some(isWebSocket) ? known.find(isGlobal) : undefined) ?? known[0]
   return best && multiaddr(`${withoutPeer(best)}/p2p/${relay}/p2p-circuit`)
 }
 

@@ -14,7 +14,7 @@ export function peerIn(address: Multiaddr): string | undefined {
  * An address's host, and the range that a single operator may control: an IPv4 /16, an IPv6 /32, or a DNS name. An IPv6
  * /64 counts as one host. Each non-public endpoint is its own group, because honest nodes often share a LAN or host.
  */
-function placeOf(address: Multiaddr): Pick<Candidate, 'host' | 'network'> {
+function groupOf(address: Multiaddr): Pick<Candidate, 'host' | 'network'> {
   const place = hostOf(address)
   const { host, port = 0, isName = true } = place ?? { host: address.toString() }
   if (isName) return { host, network: host }
@@ -24,7 +24,7 @@ function placeOf(address: Multiaddr): Pick<Candidate, 'host' | 'network'> {
 }
 
 export function candidateOf(address: Multiaddr): Candidate {
-  const place = placeOf(address)
+  const place = groupOf(address)
   const peer = peerIn(address)
   const candidate = { key: address.toString(), peer, ...place }
   return isRelayed(address) ? { ...candidate, host: `${place.host}/${peer}`, isRelayed: true } : candidate

@@ -10,7 +10,7 @@ import { endpointKey } from '../paths/prober.ts'
 import type { PairView } from '../paths/view.ts'
 import { kindOf } from './endpoints.ts'
 
-export interface Way {
+export interface Connector {
   /** What the device has to know, besides the peer's keys. Undefined if there is no address to send to. */
   device: () => Pick<TunnelPeer, 'endpoint' | 'path' | 'handshake'> | undefined
   /**
@@ -38,7 +38,7 @@ const RESPONDER_MS = 1_500
  * from the first authenticated packet. If none arrives, it initiates too: a router in front of it lets only its own
  * packets out.
  */
-export class AddressWay implements Way {
+export class LegacyConnector implements Connector {
   readonly #candidates: readonly Endpoint[]
   /** Whether this side initiates handshakes now. */
   #isInitiating: boolean
@@ -77,7 +77,7 @@ export class AddressWay implements Way {
 const PATH_HANDSHAKE_MS = 150
 
 /** Pings find the path, and this side's part is to start the handshake on it. */
-export class PathWay implements Way {
+export class ProbingConnector implements Connector {
   readonly #paths: JobPaths
   readonly #peer: string
   readonly #initiate: boolean
