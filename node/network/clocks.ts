@@ -22,7 +22,7 @@ const ANSWER_EVERY_MS = 60_000
 /** Minimum interval, per peer, between signature checks of messages that were dropped for clock skew. */
 const CHECK_EVERY_MS = 1000
 
-/** Clock skew, estimated from the timestamps that peers sign. */
+/** The result of comparing this machine's clock with its peers' clocks. */
 export type ClockView = z.infer<typeof ClockSchema>
 
 interface Reading {
@@ -82,10 +82,7 @@ export class PeerClocks {
   }
 }
 
-/**
- * Judges by majority. This machine has a vote too, with a difference of 0. A single peer never convinces it that its own
- * clock is off.
- */
+/** Decides by majority, counting the local clock as one vote. A single peer can never outvote it. */
 export function judgeClocks(peers: ReadonlyArray<{ peer: PeerId; aheadMs: number }>): ClockView {
   const compared = peers.length
   if (compared === 0) return { verdict: 'unknown', aheadMs: 0, compared, peers: [] }

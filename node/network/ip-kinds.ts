@@ -2,9 +2,8 @@
 import { BlockList, isIP } from 'node:net'
 
 /**
- * Kind of an IP address.
- * - `overlay`: addresses that jobs' meshes have, and VPNs and carriers too (100.64.0.0/10, unique local IPv6)
- * - `unusable`: unspecified, link-local, multicast and reserved addresses, and IPv4 in IPv6
+ * - `overlay`: used by job meshes, VPNs and carrier-grade NAT (100.64.0.0/10 and IPv6 ULAs)
+ * - `unusable`: unspecified, link-local, multicast, reserved, IPv4-mapped and NAT64 addresses
  */
 export type IpKind = 'overlay' | 'unusable' | 'loopback' | 'private' | 'public'
 

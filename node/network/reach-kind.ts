@@ -1,16 +1,16 @@
 /** How a node is reached. */
 export const ReachKind = {
-  /** It has met nobody who could tell. */
+  /** No peer is connected yet. */
   unknown: 'unknown',
-  /** It has met nodes of its local network alone. */
+  /** Only peers on the LAN have been seen. */
   local: 'local',
   public: 'public',
-  /** Through relays at first, then directly. */
+  /** Relayed at first, then direct after hole punching. */
   punched: 'punched',
   relayed: 'relayed',
-  /** No datagram arrives, so tunnels cannot be made. */
+  /** UDP is blocked, so WireGuard cannot be used. */
   noUdp: 'no-udp',
-  /** Not at all, because it has found no relay. */
+  /** Behind NAT or a firewall, without a relay. */
   unreached: 'unreached'
 } as const
 export type ReachKind = (typeof ReachKind)[keyof typeof ReachKind]

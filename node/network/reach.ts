@@ -1,4 +1,4 @@
-/** Says in one line how others reach this node, and what that means for jobs. */
+/** Summarizes this node's reachability in one line, with its consequences for jobs. */
 import type * as z from 'zod'
 import { UdpReach } from '../../protocol/messages/common.ts'
 import type { Reach } from './p2p/p2p.ts'
@@ -6,16 +6,15 @@ import type { PublicDhtView } from './p2p/public-dht/public-dht.ts'
 import { ReachKind } from './reach-kind.ts'
 import type { ReachViewSchema } from './schema.ts'
 
-/** What is known about the way to this node. */
 export interface ReachFacts extends Reach {
   connectedPeers: number
-  /** The router's port that leads to this node, if the router forwards one on request. */
+  /** The external port of a NAT-PMP or UPnP mapping. */
   forwardedPort?: number
-  /** What is known from the public DHT. Absent if this node does not use it. */
+  /** Absent if this node does not use the public DHT. */
   publicDht?: PublicDhtView
 }
 
-/** How this node is reached, for people and for `swarm status --json`. */
+/** Reachability as `swarm status` reports it. */
 export type ReachView = z.infer<typeof ReachViewSchema>
 
 const LISTED =
@@ -43,7 +42,7 @@ export function describeReach(facts: ReachFacts): { kind: ReachKind; text: strin
   return { kind, text: `behind a ${barrier}${where}: ${means}; relays: ${relays.length}` }
 }
 
-/** What is said of a node that others cannot connect to directly, by what UDP can do there. */
+/** The wording for a node that is not public, by NAT type. */
 const BEHIND: Readonly<Record<UdpReach | '', { kind: ReachKind; where: string; means: string }>> = {
   '': { kind: ReachKind.relayed, where: '', means: 'others reach this node through relays' },
   [UdpReach.open]: { kind: ReachKind.punched, where: ' that lets UDP in', means: 'multi-node jobs work' },

@@ -1,6 +1,6 @@
 /**
- * Notices that another machine uses this node's key, as when a data folder was copied and both were started. Others then
- * see only one of the two, now this one and now that.
+ * Detects a twin: another machine that uses this node's key, typically from a copied data directory. Peers then reach
+ * one or the other unpredictably.
  */
 import type * as z from 'zod'
 import type { PeerId, ResourceAdvert, Signed } from '../../protocol/messages/messages.ts'
@@ -11,21 +11,21 @@ import type { TwinSchema } from './schema.ts'
 /** The other machine, as its last advert describes it. */
 export type TwinView = z.infer<typeof TwinSchema>
 
-/** After this time without another advert of it, the other machine counts as gone. */
+/** A twin counts as gone after this long without new evidence. */
 const GONE_MS = 20 * 60_000
 
 /** Answers that come this soon after the start may be meant for this node's earlier run. */
 const EARLIER_RUN_MS = 30_000
-/** So many peers have to send answers to somebody else's questions. One alone may be wrong. */
+/** This many peers must send unsolicited replies, because one alone could be faulty. */
 const MIN_WITNESSES = 2
 const MAX_WITNESSES = 16
 
-/** Remembers what shows that another machine uses this node's key: its adverts, and answers to its questions. */
+/** Collects evidence of a twin: its adverts, and replies to its clock probes that arrive here. */
 export class TwinWatch {
   readonly #clock: Clock
   readonly #startMono: number
   #twin: TwinView | undefined
-  /** Peers that sent such an answer, and when the last one came. */
+  /** When each peer last sent an unsolicited reply. */
   readonly #witnesses = new Map<PeerId, number>()
 
   constructor(clock: Clock) {
@@ -33,7 +33,10 @@ export class TwinWatch {
     this.#startMono = clock.monoMs()
   }
 
-  /** A peer has answered a question that this process has not asked. Requesters have no adverts and notice it by this. */
+  /**
+   * Records a reply to a probe that this process did not send. Requesters have no adverts, so this is their only
+   * evidence.
+   */
   noteAnswer(from: PeerId): void {
     if (this.#clock.monoMs() - this.#startMono < EARLIER_RUN_MS) return
     if (this.#witnesses.size < MAX_WITNESSES || this.#witnesses.has(from))
@@ -41,9 +44,10 @@ export class TwinWatch {
   }
 
   /**
-   * Looks at an advert that this process has not written.
-   * @param own how this node describes itself. The same name with no other address is its own earlier life, from before its
-   * clock was set back. A cloned machine shares some of the addresses: those of Docker's bridge, and those through a relay
+   * Records an advert under this node's key that this process did not publish.
+   * @param own this node's name and addresses. An advert with the same name and no other direct address is from an
+   * earlier run, before the clock was set back. A partial match is not enough: a clone shares Docker's bridge address
+   * and relay addresses
    */
   note(
     { body: { name, addrs, ttlMs } }: Signed<ResourceAdvert>,

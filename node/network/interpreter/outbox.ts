@@ -64,10 +64,7 @@ export class Outbox {
     })
   }
 
-  /**
-   * A message to this node itself is encoded and decoded like any other. Only the network and the check of the own
-   * signature are left out.
-   */
+  /** Messages to this node itself are still encoded and decoded. They skip only the network and the signature check. */
   #toSelf(bytes: Uint8Array): void {
     const { networkName, clock, deliverToSelf } = this.#options
     const opened = openEnvelope(bytes, { network: networkName, wallMs: clock.wallMs(), verify: () => true })

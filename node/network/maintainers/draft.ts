@@ -1,4 +1,4 @@
-/** Makes network files, and joins the signatures of several maintainers. The command line and the testnet use it. */
+/** Creates and signs network files, and merges the signatures of several maintainers. */
 import { hash } from 'node:crypto'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import {
@@ -19,7 +19,7 @@ import { encodeFile, type FileParcel, readFile } from '../../../protocol/network
 import type { Identity } from '../p2p/identity.ts'
 import { NetworkFileError, problemText } from './errors.ts'
 
-/** What maintainers decide. The rest of a file follows from the version before it. */
+/** The editable fields of a network file. The others are derived from the previous version. */
 export interface Draft {
   keepers: PeerId[]
   threshold: number
@@ -30,7 +30,7 @@ export interface Draft {
 
 export const EMPTY_DRAFT: Draft = { keepers: [], threshold: 0, seeds: [], rules: USUAL_RULES, exclusions: [] }
 
-/** What a finished version says, to change it. Exclusions that are over are left out. @throws NetworkFileError */
+/** Starts a draft from a published version, without its expired exclusions. @throws NetworkFileError */
 export function draftOf({ file, list }: FileParcel, nowMs: number): Draft {
   if (file.exclusions !== undefined && list === undefined)
     throw new NetworkFileError(
@@ -42,7 +42,7 @@ export function draftOf({ file, list }: FileParcel, nowMs: number): Draft {
   return { keepers, threshold, seeds, rules, exclusions: exclusions.filter(({ untilMs }) => untilMs > nowMs) }
 }
 
-/** A file that nobody has signed yet. @throws NetworkFileError if maintainers may not decide that */
+/** Creates an unsigned file. @throws NetworkFileError if the draft is invalid */
 export function makeFile(
   { exclusions, ...decided }: Draft,
   when: Pick<NetworkFile, 'madeAt' | 'endsAt'>,
@@ -80,7 +80,7 @@ export function signFile(parcel: FileParcel, { peer, sign }: Pick<Identity, 'pee
   return joinSignatures([parcel, { ...parcel, signatures: [sign(signedBytes(parcel))] }])
 }
 
-/** Joins what several maintainers have signed in different places. @throws NetworkFileError if they are not copies of one file */
+/** Merges the signatures of separately signed copies. @throws NetworkFileError if their contents differ */
 export function joinSignatures(copies: readonly [FileParcel, ...FileParcel[]]): FileParcel {
   const [first] = copies
   const other = copies.find(({ bytes }) => !Buffer.from(bytes).equals(first.bytes))

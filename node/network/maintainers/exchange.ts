@@ -1,7 +1,7 @@
 /**
- * Passes network files on between nodes. Two nodes first show each other their version numbers. The one that is behind then asks
- * for what comes next. Whoever has got a new version shows its number to its peers, so it reaches everybody within seconds. The
- * numbers also tell a node that somebody keeps a newer version from it.
+ * Propagates network files between peers. Two nodes exchange version numbers, and the one that is behind fetches the
+ * missing versions and then notifies its own peers. An update thus reaches all nodes within seconds. The numbers also
+ * reveal when peers withhold a newer version.
  */
 import type * as z from 'zod'
 import type { PeerId as Libp2pPeerId, Stream } from '@libp2p/interface'
@@ -25,35 +25,31 @@ export const NETWORK_FILE_PROTOCOL = '/swarm/network-file/1.0.0'
 const ANSWER_MS = 20_000
 const MAX_ASK_BYTES = 64
 const MAX_ANSWER_BYTES = MAX_LIST_BYTES + 64 * 1024
-/** Most peers that are told of a new version. They tell others. */
+/** Fan-out for announcing a new version. */
 const MAX_NOTIFIED = 64
-/** Most questions at a time. */
 const MAX_IN_FLIGHT = 64
-/** Some peers are asked this often, in case that a version has passed this node by. */
+/** A few peers are polled at this interval, in case an announcement was missed. */
 const ROUND_MS = 3_600_000
 const PEERS_PER_ROUND = 3
-/** A peer gets the list of exclusions this often at most, since it can be long. */
+/** Minimum interval for sending the exclusion list to one peer, because the list can be large. */
 const LIST_EVERY_MS = 60_000
-/** Most peers whose versions are remembered. */
 const MAX_TRACKED_PEERS = 256
-/** So many peers have to show a newer version before people are told. One alone may make it up. */
+/** This many peers must claim a newer version before the user is warned, because one could be lying. */
 const MIN_WITNESSES = 3
 
-/** A version that others have, and that nobody gives to this node. */
+/** A newer version that peers claim to have, but do not deliver. */
 export type Withheld = z.infer<typeof WithheldSchema>
 
 export type FileExchange = ReturnType<typeof exchangeFiles>
 
 export function exchangeFiles(node: SwarmLibp2p, files: NetworkFiles) {
   const stopped = new AbortController()
-  /** Versions that peers have shown. */
   const peerVersions = new RecentMap<PeerId, number>(MAX_TRACKED_PEERS)
   const listSentAt = new RecentMap<PeerId, number>(MAX_TRACKED_PEERS)
-  /** Questions that are on their way. */
   const inFlight = new Map<PeerId, Promise<void>>()
   let round: NodeJS.Timeout | undefined
 
-  /** Asks until the other one has nothing more that this node can use. */
+  /** Fetches from a peer until this node is up to date or makes no progress. */
   const fetchFrom = async (peer: Libp2pPeerId): Promise<void> => {
     for (;;) {
       const { version } = files.newest
@@ -85,7 +81,7 @@ export function exchangeFiles(node: SwarmLibp2p, files: NetworkFiles) {
     const known = inFlight.get(peer)
     if (known !== undefined) return await known
     if (stopped.signal.aborted || inFlight.size >= MAX_IN_FLIGHT || node.getConnections(id).length === 0) return
-    // A peer that leaves or breaks the protocol is no fault of this node. Others have the same file.
+    // Failures are ignored, because other peers have the same file.
     const asked = fetchFrom(id).catch(() => undefined)
     inFlight.set(peer, asked)
     await asked.finally(() => inFlight.delete(peer))
@@ -125,7 +121,7 @@ export function exchangeFiles(node: SwarmLibp2p, files: NetworkFiles) {
 
   files.onChange((isNewer) => isNewer && void askSome(MAX_NOTIFIED))
   node.addEventListener('peer:identify', ({ detail: { peerId, protocols, connection } }) => {
-    // Whoever has dialled asks. Else a public node would ask each newcomer.
+    // Only the dialer asks, or a public node would query every peer that joins.
     if (connection.direction === 'outbound' && protocols.includes(NETWORK_FILE_PROTOCOL)) void ask(peerId.toString())
   })
 
@@ -138,7 +134,7 @@ export function exchangeFiles(node: SwarmLibp2p, files: NetworkFiles) {
       })
       round = setInterval(() => void askSome(PEERS_PER_ROUND), ROUND_MS)
       round.unref()
-      // Those that were connected before are asked too, and the start does not wait for them.
+      // Covers peers that connected earlier, without delaying startup.
       void askSome(PEERS_PER_ROUND)
     },
     /** Asks some peers now. */

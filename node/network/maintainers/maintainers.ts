@@ -1,4 +1,4 @@
-/** What the maintainers of this node's network have signed, as the other parts of the node see it. Usual networks have no maintainers. */
+/** The node's view of the network file that its network's maintainers sign. Most networks have no maintainers. */
 import type * as z from 'zod'
 import { join } from 'node:path'
 import type { Verify } from '../../../protocol/messages/envelope.ts'
@@ -21,29 +21,29 @@ import type { ExclusionSchema, NetworkFileSchema } from '../schema.ts'
 
 export interface MaintainersOptions {
   network: string
-  /** The setting. */
+  /** The path from `--network-file`. */
   networkFile?: string | undefined
   folder: string
-  /** Whether strangers' machines may be contacted that nobody has named (`outside.ts`). */
+  /** Whether third-party hosts may be contacted by default (`outside.ts`). */
   outside: Pick<Outside, 'closed'>
-  /** For tests: what comes with Swarm. */
+  /** For tests: replaces the network files that ship with Swarm. */
   shipped?: (network: string) => FileParcel[]
   verify: Verify
   verifyProof: VerifyProof
   clock: Clock
   onUnwritten: (reason: string) => void
-  /** Whether the owner of this machine has let this peer in by name. What she says counts more than what maintainers say. */
+  /** Whether this machine's owner has explicitly allowed the peer, which overrides the maintainers' exclusions. */
   isWelcome: (peer: PeerId) => boolean
 }
 
 export type ExclusionView = z.infer<typeof ExclusionSchema>
 
-/** An exclusion as people see it, in answers and with `--json`. */
+/** An exclusion in API responses and `--json` output. */
 export function viewExclusion({ peer, why, untilMs, proof }: Exclusion): ExclusionView {
   return { peer, why, untilAt: untilMs, isProven: proof !== undefined }
 }
 
-/** The network file as the API shows it. */
+/** The network file in status output. */
 export type NetworkFileView = z.infer<typeof NetworkFileSchema>
 
 export class Maintainers {
@@ -65,14 +65,14 @@ export class Maintainers {
     })
   }
 
-  /** Whether this network has maintainers, and so everybody may find it. */
+  /** Whether this network has maintainers, which makes it publicly discoverable. */
   get isOpen(): boolean {
     return this.#files !== undefined
   }
 
   /**
-   * Where newcomers find the network. Seeds that come with Swarm are machines of strangers, so a node that a test or a tool has
-   * started does not get them. Those of a file that somebody has named are as good as a bootstrap.
+   * Discovery through the network file's bootstrap nodes (`seeds`). Those that ship with Swarm are third-party hosts,
+   * so tests and tools do not get them. Those from an explicit `--network-file` are always used.
    */
   sources(dht: PublicDht | undefined, isPublic: () => boolean): PeerSource[] {
     const files = this.#files
@@ -98,18 +98,18 @@ export class Maintainers {
     await this.#exchange?.stop()
   }
 
-  /** Whether this node dials a peer, as far as the maintainers have a say in it. */
+  /** False if the maintainers have excluded the peer and the owner has not allowed it. */
   mayDial(peer: PeerId): boolean {
     return this.#files?.isExcluded(peer) !== true || this.#options.isWelcome(peer)
   }
 
-  /** Peers whose jobs do not run here because the maintainers have excluded them, but for those whom the owner has let in. */
+  /** The excluded peers, whose jobs are refused, minus those that the owner allows. */
   excludedBut(welcome: readonly PeerId[]): PeerId[] {
     const peers = this.#files?.exclusions.map(({ peer }) => peer) ?? []
     return peers.filter((peer) => !welcome.includes(peer))
   }
 
-  /** What holds for all nodes of this network. */
+  /** The network-wide rules. */
   get rules(): NetworkRules | undefined {
     return this.#files?.newest.rules
   }
@@ -126,7 +126,6 @@ export class Maintainers {
     return { version, madeAt, endsAt, keepers, threshold, seeds, exclusions, ...(withheld && { withheld }) }
   }
 
-  /** What the owner of this machine should know. */
   get warnings(): string[] {
     const { view } = this
     if (view === undefined) return []
@@ -146,7 +145,7 @@ export class Maintainers {
     ]
   }
 
-  /** The newest version as a file for people. @throws NetworkFileError if this network has none */
+  /** Serializes the newest version for export. @throws NetworkFileError if this network has none */
   pack(): Uint8Array {
     return packFile(this.#known().parcel)
   }
@@ -159,7 +158,7 @@ export class Maintainers {
     )
   }
 
-  /** Takes a file that the owner of this machine has got, and passes it on to others. @throws NetworkFileError */
+  /** Imports a network file from the owner, and propagates it to peers. @throws NetworkFileError */
   publish(packed: Uint8Array): NetworkFileView {
     const files = this.#known()
     const parcel = unpackFile(packed)
@@ -168,7 +167,7 @@ export class Maintainers {
     return this.view as NetworkFileView
   }
 
-  /** Publishing the newest version again is no mistake: its list may have been missing. */
+  /** Republishing the newest version is allowed, because it can supply a missing exclusion list. */
   #take(files: NetworkFiles, parcel: FileParcel): string | undefined {
     const isSame = Buffer.from(parcel.bytes).equals(files.parcel.bytes)
     if (!isSame) return files.take([parcel])

@@ -1,6 +1,6 @@
 /**
- * The versions of the network file that a node has, from the one that it trusts from the start to the newest one. They are kept
- * in its data folder and checked again at each start.
+ * The chain of network file versions, from the trust anchor to the newest. It is stored in the data directory and
+ * verified again at each start.
  */
 import { hash } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
@@ -22,20 +22,20 @@ import { replaceFileSync } from '../../core/disk/replace-file.ts'
 import { problemText } from './errors.ts'
 
 export interface NetworkFilesOptions {
-  /** Where versions are kept that came later. */
+  /** The directory for versions that were received later. */
   folder: string
-  /** Needs no other version before it. */
+  /** The trust anchor, which is accepted without a predecessor. */
   trusted: FileParcel
-  /** Versions after it that came with Swarm. */
+  /** Later versions that ship with Swarm. */
   more?: readonly FileParcel[]
   verify: Verify
   verifyProof: VerifyProof
   wallMs: () => number
-  /** Called if a version cannot be kept. It holds until the next start. */
+  /** Called if a version cannot be saved. It still applies until the node restarts. */
   onUnwritten: (reason: string) => void
 }
 
-/** Most versions in one answer. Whoever is further behind asks again. */
+/** Versions per response. A peer that is further behind asks again. */
 const MAX_VERSIONS = 8
 
 export class NetworkFiles {
@@ -62,7 +62,7 @@ export class NetworkFiles {
     return this.#chain.at(-1) as FileParcel
   }
 
-  /** The list of exclusions of the newest version, in bytes. Undefined if it is empty, or has not come yet. */
+  /** The newest version's encoded exclusion list. Undefined if it is empty or not yet downloaded. */
   get list(): Uint8Array | undefined {
     return this.parcel.list
   }
@@ -71,7 +71,7 @@ export class NetworkFiles {
     return this.newest.exclusions !== undefined && this.list === undefined
   }
 
-  /** The versions that come after this one, without their lists. Empty if the way from there is not known. */
+  /** The successors of a version, without their exclusion lists. Empty if its direct successor is unknown. */
   after(version: number): FileParcel[] {
     const first = this.#chain.findIndex(({ file }) => file.version === version + 1)
     if (first === -1) return []
@@ -86,7 +86,7 @@ export class NetworkFiles {
     return all.slice(-count)
   }
 
-  /** Takes all versions that lead on from the newest one. Returns why the first one was refused, or undefined. */
+  /** Appends the versions that validly extend the chain. If none does, returns why the first was rejected. */
   take(parcels: readonly FileParcel[]): string | undefined {
     const { verify } = this.#options
     const more = newestOf(this.parcel, parcels, verify).slice(1)
@@ -106,7 +106,7 @@ export class NetworkFiles {
     return undefined
   }
 
-  /** Takes the list of exclusions of the newest version. Returns whether it is the right one. */
+  /** Stores the newest version's exclusion list. Returns false if its hash does not match. */
   takeList(list: Uint8Array): boolean {
     if (!this.#matchesListHash(list)) return false
     const parcel = { ...this.parcel, list }
@@ -122,7 +122,7 @@ export class NetworkFiles {
     return exclusions !== undefined && hash('sha256', list, 'buffer').equals(exclusions)
   }
 
-  /** Who may not take part now, as the maintainers have signed it. */
+  /** The exclusions that are currently in effect. */
   get exclusions(): Exclusion[] {
     return this.#inEffect(this.#exclusions)
   }
@@ -148,7 +148,7 @@ export class NetworkFiles {
   #readList(): void {
     const { list, file } = this.parcel
     const read = list === undefined || !this.#matchesListHash(list) ? [] : readExclusions(list, file)
-    // Maintainers may have signed a list that breaks the rules. Then nobody is excluded.
+    // An invalid list excludes no one, even if it is signed.
     this.#exclusions = Array.isArray(read) ? read : []
     this.#firstSeen = noteSeen(this.#firstSeen, this.#exclusions, this.#options.wallMs())
     if (Object.keys(this.#firstSeen).length > 0) this.#write(this.#seenFile, JSON.stringify(this.#firstSeen))
@@ -172,7 +172,7 @@ export class NetworkFiles {
     return `${this.#options.trusted.file.network}-exclusions.json`
   }
 
-  /** Versions that were kept earlier. A damaged one is fetched again. */
+  /** The versions on disk. Corrupt ones are skipped, and fetched again later. */
   #stored(): FileParcel[] {
     const start = `${this.#options.trusted.file.network}-`
     const names = attempt(() => readdirSync(this.#options.folder)) ?? []

@@ -1,6 +1,7 @@
 /**
- * Copies of the network file in the public DHT, for nodes whose seeds have all gone while they were away. A maintainer's signature of
- * a file is also what the DHT wants for a value under that maintainer's key. So any node can store it, and no maintainer has to be there.
+ * Stores the network file in the public DHT, for nodes whose bootstrap nodes were all replaced while they were offline.
+ * A maintainer's signature of the file is also a valid BEP 44 signature, so any node can republish it while the
+ * maintainers are offline.
  */
 import type { Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -11,11 +12,11 @@ import type { PeerSource } from '../p2p/peer-source.ts'
 import type { NetworkFiles } from './network-files.ts'
 import { seedAddress } from './seeds.ts'
 
-/** Holders forget a value after 2 h. */
+/** DHT nodes expire a value after 2 h. */
 const REPUBLISH_MS = 3_600_000
-/** Most versions that are repeated. Whoever has missed more needs peers for them, or a newer Swarm. */
+/** A node that has missed more versions must get them from peers, or from a newer release. */
 const MAX_REPUBLISHED = 8
-/** Seeds that work are found sooner, and this asks machines of strangers. */
+/** Gives the known bootstrap nodes a head start, because this source queries third-party hosts. */
 const DELAY_MS = 3000
 
 export type PublicCopies = ReturnType<typeof createPublicCopies>
@@ -24,14 +25,14 @@ export interface PublicCopiesOptions {
   dht: Pick<PublicDht, 'put' | 'get'>
   files: NetworkFiles
   verify: Verify
-  /** Whether others can reach this node. Only such nodes repeat the file, since they stay. */
+  /** Only publicly reachable nodes republish, because they tend to be long-lived. */
   isPublic: () => boolean
 }
 
 export function createPublicCopies({ dht, files, verify, isPublic }: PublicCopiesOptions) {
   let timer: NodeJS.Timeout | undefined
 
-  /** What these maintainers have signed as this version. */
+  /** Fetches each maintainer's signed copy of a version. */
   const ask = async (maintainers: readonly PeerId[], version: number): Promise<SignedFile[]> => {
     const salt = new TextDecoder().decode(publicNameOf(files.newest.network, version))
     const found = await Promise.all(
@@ -47,7 +48,7 @@ export function createPublicCopies({ dht, files, verify, isPublic }: PublicCopie
     for (;;) {
       const { keepers: maintainers, version } = files.newest
       const signed = await ask(maintainers, version + 1)
-      // One maintainer may have stored something else, so each text is looked at with the signatures that it has.
+      // Maintainers may have signed different contents, so each variant is verified with its own signatures.
       const texts = Map.groupBy(signed, ({ bytes }) => Buffer.from(bytes).toString('base64'))
       for (const same of texts.values()) {
         const [first] = same as [SignedFile, ...SignedFile[]]
@@ -70,11 +71,11 @@ export function createPublicCopies({ dht, files, verify, isPublic }: PublicCopie
     }
   }
   const republish = (): void => {
-    // A DHT that does not answer is no fault of this node, and it is asked again.
+    // A failure is retried at the next interval.
     if (isPublic()) void store().catch(() => undefined)
   }
   files.onChange((isNewer) => isNewer && timer !== undefined && republish())
-  /** Finds seeds of versions that this node does not have yet. */
+  /** Discovers the bootstrap nodes of versions that this node does not have yet. */
   const source: PeerSource = {
     // The status reports this name as `joining.through.source`.
     name: 'newer seeds in the public DHT',
@@ -88,7 +89,7 @@ export function createPublicCopies({ dht, files, verify, isPublic }: PublicCopie
 
   return {
     source,
-    /** Takes all newer versions that the DHT has. */
+    /** Fetches all newer versions from the DHT. */
     fetch,
     /** Stores the last versions once. */
     store,

@@ -1,4 +1,4 @@
-/** Reads network files from the disk, and finds the one that a node begins with. */
+/** Reads network files from disk, and selects a node's trust anchor. */
 import { readFileSync } from 'node:fs'
 import type { Verify } from '../../../protocol/messages/envelope.ts'
 import { signersProblem } from '../../../protocol/network/file.ts'
@@ -6,7 +6,7 @@ import { type FileParcel, unpackFile } from '../../../protocol/network/file-wire
 import { NetworkFileError, notFinished, problemText } from './errors.ts'
 import { shippedFiles } from './shipped.ts'
 
-/** Reads a file that maintainers have sent, whoever has signed it. @throws NetworkFileError */
+/** Parses a network file without checking its signatures. @throws NetworkFileError */
 export function readNetworkFile(path: string): FileParcel {
   let bytes: Buffer
   try {
@@ -22,8 +22,8 @@ export function readNetworkFile(path: string): FileParcel {
 }
 
 /**
- * The versions that a node begins with: the one that its owner has named, or those of its package. It trusts the first one, and
- * that one leads to the others, which it can then give to nodes with an older package. Empty if the network has none.
+ * A node's initial versions: the file from `--network-file`, or those that ship with Swarm. The first is the trust
+ * anchor, and the later ones can be served to nodes of older releases. Empty if the network has none.
  * @throws NetworkFileError
  */
 export function firstFiles(

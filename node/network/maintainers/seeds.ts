@@ -1,4 +1,4 @@
-/** The seeds of the network file, as a place where a node finds others. */
+/** Peer discovery through the network file's bootstrap nodes (its `seeds` field). */
 import { isIPv4, isIPv6 } from 'node:net'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { Seed } from '../../../protocol/network/file.ts'
@@ -12,7 +12,7 @@ export function seedAddress({ peer, address }: Seed): Multiaddr {
   return multiaddr(`/${kind}/${host}/tcp/${port}/p2p/${peer}`)
 }
 
-/** In random order, so that newcomers spread over all seeds. */
+/** Shuffles the bootstrap nodes, to spread the load. */
 export function seedSource(seeds: () => readonly Seed[]): PeerSource {
   return {
     name: 'seeds',

@@ -1,8 +1,8 @@
 /**
- * The network files that come with this version of Swarm.
+ * The network files that ship with this release.
  *
- * There are none yet: whose keys and seeds the open network begins with is a decision of people. `docs/maintainers.md` says how they
- * make the first file. Its versions then stand here, in base64 (`base64 -w0 FILE`).
+ * There are none yet, because the open network has no maintainers or bootstrap nodes. `docs/maintainers.md` explains
+ * how to create the first file. Add its versions here, in base64 (`base64 -w0 FILE`).
  */
 import { type FileParcel, unpackFile } from '../../../protocol/network/file-wire.ts'
 

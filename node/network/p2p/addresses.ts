@@ -182,7 +182,7 @@ export function publicInterfaceAddresses(
     .flatMap((any) => own.map(({ address }) => multiaddr(withoutPeer(any).replace('0.0.0.0', address))))
 }
 
-/** Tells whether an IP lies in the network of one of this host's interfaces, which are read at most every 10 s. */
+/** Returns a test for whether an IP is on a local subnet. The interface list is cached for 10 s. */
 export function nearby(
   interfaces: typeof networkInterfaces = networkInterfaces,
   localNetworks: readonly string[] = []

@@ -94,8 +94,8 @@ export function createClosestFinder(self: PeerId, dht: RoutedDht) {
     /** The closest peers in the local routing table. */
     local,
     /**
-     * Estimated number of nodes in the DHT, from how close the nearest ones are. Peers that are missing in the routing
-     * table make it too low, never too high.
+     * Estimates the network's size from the distance to the nearest neighbors. An incomplete routing table makes the
+     * estimate too low, never too high.
      */
     networkNodes: (): number => {
       const kadId = kadIdOf(self)

@@ -1,13 +1,12 @@
 /**
- * The numbers that depend on where a node runs.
- * - `public`: among strangers on the internet, and in the node's own network
- * - `testnet`: many nodes of one owner on one machine or in private networks. libp2p's default limits for each IP would
- * empty every gossip mesh there (of 380 messages between 20 nodes on 127.0.0.1, none arrived) and lose half of the
- * simultaneous dials.
+ * Limits and intervals for each environment.
+ * - `public`: the internet and the node's LAN.
+ * - `testnet`: many nodes of one owner, on one machine or in private networks. libp2p's default per-IP limits would
+ *   empty every gossip mesh there (0 of 380 messages arrived among 20 nodes on 127.0.0.1), and fail half of all
+ *   simultaneous dials.
  */
 export type ProfileName = 'public' | 'testnet'
 
-/** Times are in ms. */
 const PUBLIC = {
   maxConnections: 300,
   /** New inbound connections per second from one host. */
@@ -19,19 +18,19 @@ const PUBLIC = {
    */
   colocationWeight: -5,
   colocationThreshold: 12,
-  /** Most nodes of one host that may use this one as their relay: a lab or a household, but not all places for one host. */
+  /** Relay reservations per IP: enough for a lab or household, without letting one host take every slot. */
   reservationsPerHost: 32,
   kBucketSize: 20,
   initialQuerySelfIntervalMs: 1000,
   /** How often the routing table is refreshed. kad-dht 16.4.5 never does that by itself. */
   refreshTableMs: 600_000,
-  /** First and longest pause between attempts to join. */
+  /** Initial and maximum backoff between bootstrap attempts. */
   joinBackoffMs: 1000,
   joinBackoffMaxMs: 60_000,
   /** How often the number of connections is checked, and how many there should be. */
   fillEveryMs: 15_000,
   wantedConnections: 12,
-  /** For libp2p's connection monitor, which runs only in networks in virtual time. */
+  /** For libp2p's connection monitor, which runs only in simulated networks. */
   pingIntervalMs: 30_000,
   pingTimeoutMs: 10_000,
   /** How long a connected peer may be without gossip before the connection is checked. */

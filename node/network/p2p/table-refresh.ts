@@ -2,15 +2,15 @@
 import type { PeerUpdate } from '@libp2p/interface'
 import { KAD_PROTOCOL, type SwarmLibp2p } from './swarm-libp2p.ts'
 
-/** The timer of kad-dht, which each refresh starts and its `stop` does not clear. */
+/** kad-dht's private timer. Every refresh starts it, and `stop` does not clear it. */
 interface RefreshInternals {
   routingTableRefresh?: { refreshTimeoutId?: NodeJS.Timeout }
 }
 
 /**
- * kad-dht 16.4.5 never starts its own refresh. A single manual call starts a timer there that outlives `stop()`. This
- * refreshes soon after the first peer has connected and then about every `everyMs`, and clears both timers. It also drops
- * peers that answer no queries any more, since they have found out that they are behind a router.
+ * Refreshes soon after the first peer connects, and then about every `everyMs`. kad-dht 16.4.5 never starts a refresh
+ * itself, and a manual one leaks a timer, which is cleared here. Peers that switched to DHT client mode are removed
+ * from the table.
  */
 export function createTableRefresh(node: SwarmLibp2p, everyMs: number): { start: () => void; stop: () => void } {
   const { dht } = node.services

@@ -1,19 +1,18 @@
-/** UDP sockets as everything that speaks to other nodes uses them. */
+/** A minimal UDP socket interface, and its implementation for `node:dgram`. */
 import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { isIPv4 } from 'node:net'
 import type { Endpoint } from '../../../protocol/messages/messages.ts'
 
-/** Any socket that sends datagrams, of `node:dgram` or another library. */
 export interface DatagramPort {
   send: (bytes: Uint8Array, to: Endpoint) => void
-  /** Calls `handler` with each datagram. Returns a function that ends this. */
+  /** Calls `handler` with each datagram. Returns a function that unsubscribes. */
   listen: (handler: (bytes: Uint8Array, from: Endpoint) => void) => () => void
 }
 
 /**
- * Wraps a socket of `node:dgram`. An IPv6 socket gets IPv4 addresses in their IPv6 form. `send` never throws: a datagram
- * that cannot be sent is lost like any other.
+ * Wraps a `node:dgram` socket, and converts IPv4-mapped addresses if it is dual-stack. `send` never throws: errors
+ * count as packet loss.
  */
 export function datagramPort(socket: Socket): DatagramPort {
   const isDual = socket.address().family === 'IPv6'
@@ -22,7 +21,7 @@ export function datagramPort(socket: Socket): DatagramPort {
       try {
         socket.send(bytes, port, isDual && isIPv4(address) ? `::ffff:${address}` : address, () => {})
       } catch {
-        // The socket was closed meanwhile, or this answers a datagram that came from port 0, which anybody can send.
+        // The socket is closed, or this is a reply to a datagram with source port 0.
       }
     },
     listen: (handler) => {

@@ -1,9 +1,9 @@
 /**
- * The ways from this member of a job to the others. Pings find and measure them, and `pathOf` says where the tunnel's
- * datagrams to a peer go and from where its datagrams may come.
+ * Path discovery between this member of a job and the others, similar to Tailscale's disco. Pings find and measure
+ * candidate endpoints. `pathOf` returns the endpoint to send a peer's tunnel traffic to, and those to accept it from.
  *
- * An address belongs to one peer at a time, because WireGuard tells peers apart by their addresses. A peer that answers
- * at an address takes it from one that only claims it.
+ * An endpoint belongs to one peer at a time, because tunnel traffic is attributed by source address. A peer that
+ * answers pings there wins over one that only claims it.
  */
 import type { Endpoint, PeerId, RelayPoint } from '../../../protocol/messages/messages.ts'
 import type { TunnelPath } from '../../machine/privileged/verbs.ts'
@@ -14,40 +14,37 @@ import { endpointKey, Prober } from './prober.ts'
 import { probeKeys } from './probe-wire.ts'
 import type { CandidateKind } from './view.ts'
 
-/** With more members than this, each pair is pinged less often, so that a member sends as many pings as before. */
+/** In larger jobs, each pair is pinged less often, so that a member's total ping rate stays constant. */
 const FULL_RATE_MEMBERS = 16
 
-/** How often something is done about a silent path, ms. */
+/** Minimum interval between recovery attempts for an unresponsive path. */
 const RECOVERY_INTERVAL_MS = 2_000
 
-/** Stands for the port that a relay will choose when its address is checked. */
+/** A placeholder for validating a relay's address before the relay has allocated a port. */
 const RELAY_PORT = 51_820
 
-/** Another member, and what it says of itself. */
+/** Another member, with the endpoints and relays that it advertised. */
 export interface PathPeer {
   peer: PeerId
   presharedKey: Uint8Array
   /** Whether this side initiates the tunnel. */
   initiate: boolean
-  /** Its addresses. */
   endpoints: Endpoint[]
-  /** Relays that it can use. */
   relays?: RelayPoint[]
 }
 
 /** The relays that this member can use. */
 export interface RelayOptions {
   self: PeerId
-  /** The relays that this member has named to the others. */
+  /** The relays that this member advertised to the others. */
   own: RelayPoint[]
-  /** Those that it can use by now. */
+  /** Returns the currently available relays. */
   find: () => RelayPoint[]
   join: JoinRelay
-  /** Whether the router here shows each peer another port. */
+  /** Whether this member is behind a hard (symmetric) NAT. */
   isHard: boolean
 }
 
-/** Options of `JobPaths`. */
 export interface JobPathsOptions {
   /** A socket that shares the tunnel's port. */
   port: DatagramPort
@@ -55,43 +52,40 @@ export interface JobPathsOptions {
   isPublic: boolean
   /** Whether a tunnel may go to an address. */
   mayUse: (endpoint: Endpoint) => boolean
-  /** What kind of address it is. */
   kindOf: (endpoint: Endpoint) => CandidateKind
-  /** Brings the tunnel to a peer up to date with `pathOf`. */
+  /** Reconfigures a peer's tunnel with the current result of `pathOf`. */
   apply: (peer: PeerId) => Promise<void>
-  /** Another path is in use, or the first one. */
+  /** Called when a peer's active path is first selected or changes. */
   onChoice?: (peer: PeerId) => void
-  /** There are new figures of the paths to a peer. */
+  /** Called when new path measurements are available. */
   onMeasured?: () => void
   /** Absent if no relays can be used. */
   relays?: RelayOptions
-  /** Asks at which address others see this member's tunnel. Undefined if nobody answers. */
+  /** Discovers the tunnel's NAT-mapped endpoint over STUN. Undefined if there is no reply. */
   askOwnAddress?: () => Promise<Endpoint | undefined>
-  /** The MTU of a pair may have changed. */
+  /** Called when a pair's MTU may have changed. */
   onMtu?: () => void
 }
 
-/** One peer, and what the tunnel knows of it. */
 interface PeerPaths {
   pair: Pair
-  /** The address from which it was heard first. */
+  /** The source of the peer's first ping. */
   heard?: Candidate
-  /** The path that the tunnel has or is getting, as text, and when it has it. */
+  /** The last path passed to the tunnel, as JSON. `applied` resolves once it is in effect. */
   path: string
   applied: Promise<void>
-  /** Addresses from which the tunnel accepts its datagrams by now. */
+  /** The source endpoints that the tunnel currently accepts for this peer. */
   accepted: Set<string>
   relays: PairRelays | undefined
-  /** When the next thing is done about a silent path. */
+  /** The earliest time of the next recovery attempt. */
   recoverAt: number
 }
 
-/** The ways from this member to the others. */
 export class JobPaths {
   readonly #options: JobPathsOptions
   readonly #prober: Prober
   readonly #remotes = new Map<PeerId, PeerPaths>()
-  /** Whose an address is. */
+  /** The peer that owns each endpoint. */
   readonly #owners = new Map<string, PeerPaths>()
   #askAgainAt = 0
 
@@ -100,7 +94,7 @@ export class JobPaths {
     this.#prober = new Prober(options.port, options.isPublic)
   }
 
-  /** Begins to ping a peer's addresses, and answers its pings. Resolves once the tunnel knows the peer. */
+  /** Starts pinging a peer's endpoints and answering its pings. Resolves once the tunnel is configured for the peer. */
   async open(spec: PathPeer): Promise<void> {
     const { peer, presharedKey, initiate, endpoints } = spec
     this.close(peer)
@@ -149,7 +143,7 @@ export class JobPaths {
     await this.#apply(remote)
   }
 
-  /** Asks at which address others see this member's tunnel. From then on the pings tell it. */
+  /** Discovers the tunnel's NAT-mapped endpoint, and includes it in future pings. */
   async findOwnAddress(): Promise<Endpoint | undefined> {
     const own = await this.#options.askOwnAddress?.()
     if (own !== undefined) this.#prober.own = own
@@ -181,8 +175,8 @@ export class JobPaths {
   }
 
   /**
-   * Where the datagrams to a peer go, and from where its datagrams may come. As long as nothing has answered, they go to
-   * the address from which it was heard, or to the first that it names. Undefined if other peers have all its addresses.
+   * A peer's destination endpoint and accepted source endpoints. Until a pong arrives, the destination is the source of
+   * its first ping, or else its first advertised endpoint. Undefined if other peers own all its endpoints.
    */
   pathOf(peer: PeerId): TunnelPath | undefined {
     const remote = this.#remotes.get(peer)
@@ -193,16 +187,16 @@ export class JobPaths {
     return to && { to: plain(to), candidates: own.map(plain) }
   }
 
-  /** The pong tells the peer that the tunnel works from this address and back, so it waits until that is true. */
+  /** A pong promises that the tunnel accepts this endpoint, so it is held back until the tunnel is reconfigured. */
   #onPing(remote: PeerPaths, from: Endpoint, own: Endpoint | undefined): Promise<void> | undefined {
     const { pair, accepted } = remote
-    // Two routers that let only answers in never hear each other's new address, but over a relay they can be told.
+    // With NAT on both sides, a ping from a new endpoint is filtered. A relayed ping can still report that endpoint.
     if (own !== undefined && !pair.has(own) && this.#options.mayUse(own)) pair.learn(own, this.#options.kindOf(own))
     const key = endpointKey(from)
     if (accepted.has(key) && (pair.used ?? remote.heard) !== undefined) return undefined
     if (!this.#options.mayUse(from)) throw new Error(`no tunnel may go to ${key}`)
     const candidate = pair.learn(from, this.#options.kindOf(from))
-    // An address of another peer changes hands if this one also answers there. Then its next ping gets a pong.
+    // If another peer owns the endpoint, this peer must first answer a ping there. Its next ping then gets a pong.
     if (candidate === undefined || !this.#claim(remote, key, false)) throw new Error(`${key} is not used`)
     if (remote.heard === undefined) pair.onHeard()
     remote.heard ??= candidate
@@ -226,14 +220,14 @@ export class JobPaths {
     })
   }
 
-  /** Datagrams go to relays too, to a port that they choose. So a peer cannot name just any address as a relay's. */
+  /** Relay addresses are validated like endpoints, or a peer could direct datagrams to any host. */
   #usable(named: readonly RelayPoint[]): RelayPoint[] {
     return named.filter(({ address }) => this.#options.mayUse({ address, port: RELAY_PORT }))
   }
 
   /**
-   * The path in use is silent, or none was found. Besides a cut line, that can be a relay that has died, or a router that
-   * has got another address. Then relays and peers have to know this member's new one.
+   * Tries to recover when no path responds. A relay may have died or the NAT's address may have changed, so this joins
+   * another relay, rebinds the others, and rediscovers the mapped endpoint.
    */
   async #onUnresponsive(remote: PeerPaths): Promise<void> {
     const { relays } = remote
@@ -246,7 +240,7 @@ export class JobPaths {
     await this.findOwnAddress()
   }
 
-  /** Gives an address to a peer, unless another one has more right to it. */
+  /** Assigns an endpoint to a peer. Taking it from another peer requires a pong from that endpoint. */
   #claim(remote: PeerPaths, key: string, hasAnswered: boolean): boolean {
     const owner = this.#owners.get(key)
     if (owner !== undefined && owner !== remote) {
@@ -257,7 +251,7 @@ export class JobPaths {
     return true
   }
 
-  /** Resolves once the tunnel has the peer's present path. */
+  /** Resolves once the tunnel uses the peer's current path. */
   #apply(remote: PeerPaths): Promise<void> {
     const path = this.pathOf(remote.pair.peer)
     const text = JSON.stringify(path)

@@ -1,10 +1,10 @@
-/** What UDP can do at a node, apart from any tunnel: for its advert, its bids and people. */
+/** Node-wide NAT detection, independent of any tunnel. The result appears in adverts, bids and status output. */
 import { type Endpoint, UdpReach } from '../../../protocol/messages/messages.ts'
 import { bindUdp, datagramPort } from './datagram-port.ts'
 import { askMirrors, type UdpView } from './mirror.ts'
 import { Mirror } from './mirror-server.ts'
 
-/** The mirror of a node, and its questions to others. */
+/** `serve` runs this node's mirror (STUN server), and `ask` queries those of other nodes. */
 export const UDP_PROBE = {
   serve: async (port: number): Promise<Mirror | undefined> => await Mirror.start(port),
   ask: async (mirrors: readonly Endpoint[], signal: AbortSignal): Promise<UdpView> => {

@@ -1,16 +1,16 @@
 /**
- * A mirror tells whoever asks from which address its datagram came. Every node is one, at the UDP port with the number
- * of its TCP port, so that whoever knows a node's address has a mirror too.
+ * A mirror is a minimal STUN server. Every node runs one on the UDP port with the same number as its TCP port, so
+ * mirrors need no discovery of their own.
  */
 import type { Socket } from 'node:dgram'
 import type { Endpoint } from '../../../protocol/messages/messages.ts'
 import { bindUdp, type DatagramPort, datagramPort } from './datagram-port.ts'
 import { decodeRequest, encodeReply } from './mirror-wire.ts'
 
-/** Most replies a second. Each costs about 20 µs, so a flood takes some percent of one core. */
+/** A reply costs about 20 µs, so this limits a flood to a few percent of one core. */
 const MAX_REPLIES_PER_SECOND = 2_000
 
-/** Mirrors of one node, one for each port that it listens on. */
+/** Listens on the main port, and on a random alternate port for NAT behavior tests. */
 export class Mirror {
   readonly #main: Socket
   readonly #other: Socket
@@ -30,7 +30,7 @@ export class Mirror {
     }
   }
 
-  /** Resolves with undefined if another program has the port. A node works without a mirror, too. */
+  /** Resolves with undefined if the port is in use. A node also works without a mirror. */
   static async start(port: number): Promise<Mirror | undefined> {
     const main = await bindUdp(port)
     const other = main && (await bindUdp(0))

@@ -1,6 +1,6 @@
 /**
- * Requests to mirrors and their replies: the part of STUN (RFC 8489) by which a socket learns from which address others
- * see it. STUN's first bytes differ from those of WireGuard, so a tunnel's port can send and get them too.
+ * The subset of STUN (RFC 8489) that mirrors use: binding requests and responses. STUN and WireGuard differ in their
+ * first bytes, so they can share a port.
  */
 import { isIP } from 'node:net'
 import type { Endpoint } from '../../../protocol/messages/messages.ts'
@@ -12,18 +12,15 @@ const HEADER_BYTES = 20
 const ID_BYTES = 12
 
 const Attribute = { changeRequest: 0x0003, xorMapped: 0x0020, padding: 0x0026, otherAddress: 0x802c } as const
-/** In a change request: answer from the mirror's other port. */
+/** The CHANGE-REQUEST flag that asks for a reply from the alternate port. */
 const CHANGE_PORT = 2
 
-/**
- * Length of a request. The longest reply, with two IPv6 addresses, is not longer: a mirror must not multiply the
- * datagrams of somebody who pretends to be another.
- */
+/** Requests are padded to the size of the largest reply (two IPv6 addresses), to prevent amplification attacks. */
 export const REQUEST_BYTES = 68
 
 export interface MirrorRequest {
   id: Uint8Array
-  /** Whether the answer shall come from the mirror's other port, to which the asker has never sent. */
+  /** Whether to reply from the alternate port, which tests the NAT's filtering. */
   fromOtherPort: boolean
 }
 
@@ -31,7 +28,7 @@ export interface MirrorReply {
   id: Uint8Array
   /** The address from which the request came. */
   mapped: Endpoint
-  /** The mirror's other port, where it answers too. */
+  /** The mirror's alternate port. */
   otherPort: number | undefined
 }
 
@@ -102,7 +99,7 @@ function decode(bytes: Uint8Array, type: number): { id: Buffer; attributes: Map<
   return { id: data.subarray(8, 8 + ID_BYTES), attributes }
 }
 
-/** An address as STUN has it: family, port, and the address in binary. The port can be another one. */
+/** Encodes an IP address and `port` in STUN's MAPPED-ADDRESS format. */
 export function plainAddress({ address }: Endpoint, port: number): Buffer {
   const isIpv6 = isIP(address) === 6
   const value = Buffer.alloc(isIpv6 ? 20 : 8)
@@ -112,7 +109,7 @@ export function plainAddress({ address }: Endpoint, port: number): Buffer {
   return value
 }
 
-/** Some routers rewrite addresses that they find in datagrams, so STUN hides this one. The same step reverses it. */
+/** Applies or removes the XOR-MAPPED-ADDRESS mask, which stops NATs from rewriting the address in the payload. */
 function xored(value: Buffer, id: Uint8Array): Buffer {
   const mask = Buffer.alloc(4 + ID_BYTES)
   mask.writeUInt32BE(COOKIE, 0)
@@ -130,7 +127,7 @@ export function readAddress(value: Buffer): Endpoint | undefined {
   return { address: new URL(`http://[${groups}]`).hostname.slice(1, -1), port }
 }
 
-/** A link-local address names one of this host's links after `%`, which is no part of it. */
+/** Strips the zone ID (`%eth0`) of a link-local address. */
 function ipv6Bytes(address: string): number[] {
   const [head = '', tail] = new URL(`http://[${address.replace(/%.*/, '')}]`).hostname.slice(1, -1).split('::')
   const groups = (text: string): number[] =>

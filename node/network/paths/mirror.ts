@@ -1,6 +1,6 @@
 /**
- * Asks mirrors from which address they see a socket, and concludes what UDP can do here. The socket must be the one that
- * will be used, or have its port: a router chooses a public port for each of them.
+ * The STUN client: asks mirrors (other nodes' STUN servers) for a socket's mapped address, and classifies the NAT.
+ * Query from the port that will carry the traffic, because each local port gets its own mapping.
  */
 import { randomBytes } from 'node:crypto'
 import { addAbortListener } from 'node:events'
@@ -10,12 +10,12 @@ import { pause } from '../../core/waiting.ts'
 import type { DatagramPort } from './datagram-port.ts'
 import { decodeReply, encodeRequest, type MirrorReply } from './mirror-wire.ts'
 
-/** What mirrors say of a socket. */
+/** The result of NAT detection for one socket. */
 export interface UdpView {
   udp: UdpReach
   /** The address at which others see the socket. Absent if no mirror has answered. */
   mapped?: Endpoint
-  /** What is unusual, for people. */
+  /** A user-facing description of unusual NAT behavior. */
   problem?: string
 }
 
@@ -25,11 +25,10 @@ export interface AskOptions {
   signal?: AbortSignal
 }
 
-/** Most mirrors that are asked. Two tell whether a router shows everybody the same port; the third is in reserve. */
+/** Two mirrors show whether the NAT's mapping depends on the destination. The third is a spare. */
 const MAX_MIRRORS = 3
-/** A request is repeated after these times, since datagrams get lost. */
 const RETRANSMIT_AT_MS = [100, 300, 700]
-/** How long an answer from a port that was not asked may take longer than one from the port that was, ms. */
+/** Extra time to wait for a reply from the alternate port before concluding that the NAT filters it. */
 const OPEN_GRACE_MS = 60
 
 /** The address at which others see the socket: the first answer of any mirror, or undefined. */
@@ -47,7 +46,7 @@ export async function askMappedAddress(
   }
 }
 
-/** What UDP can do here. With one mirror its second port stands in for another one. */
+/** Classifies the NAT. If only one mirror answers, its alternate port serves as the second destination. */
 export async function askMirrors(
   port: DatagramPort,
   mirrors: readonly Endpoint[],
@@ -83,20 +82,22 @@ export async function askMirrors(
   }
 }
 
-/** Mirrors of one family, IPv4 if there are any, and each host once: one host alone cannot tell a hard router. */
+/**
+ * Picks mirrors of one address family, preferably IPv4, on distinct hosts: one host cannot reliably reveal a hard NAT.
+ */
 function choose(mirrors: readonly Endpoint[]): Endpoint[] {
   const plain = mirrors.filter(({ address }) => isIPv4(address))
   const hosts = new Map((plain.length > 0 ? plain : mirrors).map((mirror) => [mirror.address, mirror]))
   return [...hosts.values()].slice(0, MAX_MIRRORS)
 }
 
-/** The first value that is there, or undefined once all have ended without one. */
+/** The first result that is not undefined, if any. */
 async function firstOf<T>(values: Array<Promise<T | undefined>>): Promise<T | undefined> {
   const found = values.map(async (value) => (await value) ?? Promise.reject(new Error('no answer')))
   return await Promise.any(found).catch(() => undefined)
 }
 
-/** The questions that one socket has asked. All end with the time limit. */
+/** The pending STUN transactions of one socket. They share one timeout. */
 class Transactions {
   readonly #port: DatagramPort
   readonly #open = new Map<string, (reply: MirrorReply) => void>()
@@ -118,7 +119,7 @@ class Transactions {
     return performance.now() - this.#startedAt
   }
 
-  /** Resolves with undefined when the time is over. */
+  /** Resolves with undefined on timeout. */
   async ask(mirror: Endpoint, fromOtherPort = false): Promise<MirrorReply | undefined> {
     const id = randomBytes(12)
     const answer = Promise.withResolvers<MirrorReply | undefined>()

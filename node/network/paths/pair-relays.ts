@@ -1,7 +1,7 @@
 /**
- * The relays between this member and another one. Both members join the same ones, because both choose from the same two
- * lists, which they tell each other again while the job runs. A relayed way is a candidate like the others: it is pinged,
- * and used as long as nothing better answers.
+ * Selects and joins UDP relays for one pair of members. Both pick the same relays, because they choose from the same
+ * two lists, which they exchange periodically. A relayed path is an ordinary candidate: it is pinged, and used until a
+ * better one answers.
  */
 import type { Endpoint, PeerId, RelayPoint } from '../../../protocol/messages/messages.ts'
 import { shortlistRelays } from '../../../protocol/path/relays.ts'
@@ -9,39 +9,39 @@ import type { DatagramPort } from './datagram-port.ts'
 import type { Pair } from './pair.ts'
 import type { RelayLabel } from './view.ts'
 
-/** Most relays of one pair that are considered at one time, and that it ever joins. */
+/** The size of a pair's relay shortlist, and the limit on the relays that it joins over its lifetime. */
 const MAX_PAIR_RELAYS = 5
 const MAX_JOINED = 8
-/** Relays that a pair tries. Each time that all paths are silent, it tries one more. */
+/** A pair starts with this many relays, and adds one whenever no path responds. */
 const INITIAL_RELAYS = 2
 
 /**
- * Relays are joined if no direct way has answered after this time, ms. The short one is for pairs that probably have none,
- * because the router of one member shows each peer another port.
+ * The head start of direct paths before relays are joined. It is shorter if a direct path is unlikely, as with a hard
+ * NAT.
  */
 const DIRECT_FIRST_MS = 300
 const UNLIKELY_DIRECT_FIRST_MS = 50
 /**
- * After these times a pair that is up reviews its relays, the last one over and over. It joins one as a way out if both
- * members are behind routers, which cannot find each other again by themselves, and where it may be faster. Members often
- * get to know a good relay only through the job: another member.
+ * Intervals between reviews of a connected pair's relays; the last one repeats. A review joins a relay if it may be
+ * faster, or as a fallback if both members are behind NAT and could not reconnect without one. Good relays often appear
+ * late, because they are other members of the job.
  */
 const REVIEW_AFTER_MS = [3_000, 5_000, 10_000, 30_000, 60_000]
 const FASTER_RTT_RATIO = 0.95
 
-/** A port at a relay. What this member sends there arrives at the other one, if both have joined. */
+/** A port allocated at a relay, as in TURN. Once both members have joined, it forwards to the other member. */
 export interface RelayAllocation extends Endpoint {
-  /** What the relay calls itself. */
+  /** The relay's self-reported name. */
   relayName?: string | undefined
-  /** Tells the relay from where this member's datagrams come now. */
+  /** Refreshes this member's source address at the relay. */
   bind: () => void
   close: () => void
 }
 
 /**
- * Joins a relay for the datagrams between this member and a peer. Rejects if the relay refuses.
+ * Allocates a relay port for traffic to a peer. Rejects if the relay refuses.
  * @param port the socket that shares the tunnel's port
- * @param onMoved the relay has given this member another port, as after a restart
+ * @param onMoved called when the relay allocates a different port, for example after its restart
  */
 export type JoinRelay = (
   relay: RelayPoint,
@@ -50,7 +50,7 @@ export type JoinRelay = (
   onMoved: (to: Endpoint) => void
 ) => Promise<RelayAllocation>
 
-/** Relays as this member and the peer name them. */
+/** The relay lists that this member and the peer advertise. */
 export interface NamedRelays {
   own: readonly RelayPoint[]
   theirs: readonly RelayPoint[]
@@ -61,17 +61,17 @@ export interface PairRelaysOptions extends NamedRelays {
   pair: Pair
   /** Whether this member has a public address of its own. */
   isPublic: boolean
-  /** The relays that this member can use by now. */
+  /** Returns the currently available relays. */
   find: () => RelayPoint[]
   join: JoinRelay
   port: DatagramPort
   onJoined: (allocation: Endpoint, relay: RelayLabel) => void
-  /** The relays were reviewed. `own` are those that this member can use by now. */
+  /** Called at each review, with this member's current relay list. */
   onReview: (own: readonly RelayPoint[]) => void
 }
 
 export class PairRelays {
-  /** What relays said that refused. */
+  /** The error messages of failed joins. */
   readonly refusals: string[] = []
   readonly #options: PairRelaysOptions
   readonly #allocations: RelayAllocation[] = []
@@ -92,7 +92,7 @@ export class PairRelays {
     return shortlistRelays(own, theirs, MAX_PAIR_RELAYS, [self, pair.peer])
   }
 
-  /** Joins relays when that is worth it, until `close`. */
+  /** Starts the timers that join relays as needed, until `close`. */
   begin(isDirectLikely: boolean): void {
     const { pair } = this.#options
     const firstMs = isDirectLikely ? DIRECT_FIRST_MS : UNLIKELY_DIRECT_FIRST_MS
@@ -102,13 +102,13 @@ export class PairRelays {
     this.#reviewLater(0)
   }
 
-  /** The peer has told which relays it can use by now. */
+  /** Handles an updated relay list from the peer. */
   onTold(theirs: readonly RelayPoint[]): void {
     this.#named = { ...this.#named, theirs }
     this.#joinSpare(1)
   }
 
-  /** All paths are silent. Besides a cut line, that can be a relay that has died. */
+  /** Called when no path responds. A relay may have died, so this joins one more and rebinds the others. */
   onSilence(): void {
     this.#want(Math.max(INITIAL_RELAYS, this.#joined.size + 1))
     for (const allocation of this.#allocations) allocation.bind()
@@ -133,12 +133,12 @@ export class PairRelays {
     this.#reviewTimer = setTimeout(review, REVIEW_AFTER_MS[Math.min(reviews, REVIEW_AFTER_MS.length - 1)])
   }
 
-  /** @param ways how many relays to try as a way out, if none answers yet. The first ones may have refused */
+  /** @param fallbacks how many relays to try if none responds yet, because the first ones may have refused */
   #joinSpare(fallbacks: number): void {
     const { pair, isPublic } = this.#options
     if (pair.used === undefined) return
     const isFaster = this.#bestMs < FASTER_RTT_RATIO * (pair.rttMs ?? 0)
-    // The order of the list changes all the time. Without a look at what answers, more and more relays would be joined.
+    // The shortlist's order keeps changing, so without the check for a working relay, ever more would be joined.
     const needsFallback = !isPublic && !pair.isPeerPublic && pair.used.kind !== 'lan' && !this.#hasAnsweringRelay
     this.#want(Math.max(isFaster ? INITIAL_RELAYS : 0, needsFallback ? fallbacks : 0))
   }
@@ -161,7 +161,7 @@ export class PairRelays {
     return Math.min(...sums)
   }
 
-  /** Joins the first relays of the list, if that has not been done. */
+  /** Joins the first `count` relays of the shortlist, skipping those already tried. */
   #want(count: number): void {
     for (const relay of this.shortlist.slice(0, count)) {
       if (this.#joined.has(relay.peer) || this.#joined.size >= MAX_JOINED) continue

@@ -1,6 +1,6 @@
 /**
- * The ways to one other member of a job. All of them are pinged at once, and again after growing pauses. The first that
- * answers is used; from then on `protocol/path/` chooses, by what the pings measure.
+ * Probes the candidate endpoints of one other member of a job. All are pinged at once, and then with backoff. The first
+ * to answer becomes the active path; after that, `protocol/path/` selects by RTT and loss.
  */
 import type { Endpoint, PeerId } from '../../../protocol/messages/messages.ts'
 import { choosePath, type PathChoice, PathReason } from '../../../protocol/path/choice.ts'
@@ -9,33 +9,33 @@ import { PathMtu, SAFE_TUNNEL_MTU, tunnelMtu } from './path-mtu.ts'
 import { type Answer, endpointKey } from './prober.ts'
 import type { CandidateKind, PairView, RelayLabel } from './view.ts'
 
-/** Most addresses of one peer that are pinged: ten that it names, and some from which it is heard. */
+/** Up to ten advertised endpoints, plus some that are discovered later. */
 const MAX_CANDIDATES = 16
 
 /**
- * Most further addresses of a peer that are learnt at once, and the time until there is room for one more, ms. Each gets
- * some pings, and a member must not be able to have them sent to strangers in any number.
+ * Rate limit on newly learned endpoints: burst size and refill interval. Each endpoint gets pinged, so without a limit
+ * a member could direct a flood at third parties.
  */
 const LEARN_BURST = 6
 const LEARN_EVERY_MS = 2_000
 
 /**
- * Pauses after the first pings of an address, ms. Routers let a datagram in once their own side has sent one, so both
- * sides have to try within a short time. An address that never answers gets few datagrams: it may be a stranger's.
+ * Intervals between an endpoint's first pings. Hole punching needs both sides to send at about the same time. The burst
+ * is short, because an endpoint that never answers may belong to a third party.
  */
 const BURST_INTERVALS_MS = [20, 60, 160, 500, 1500]
 
-/** Pause between further pings of an address that has never answered. */
+/** The ping interval for an endpoint that has never answered. */
 const SILENT_INTERVAL_MS = 15_000
 
 /**
- * If the path in use is in doubt, all are asked in quick succession again. While nothing answers, the pause until the next
- * time doubles: the peer may be gone.
+ * When the active path stops responding, all candidates get a new burst of pings. Bursts back off exponentially,
+ * because the peer may be gone.
  */
 const MIN_BURST_BACKOFF_MS = 4_000
 const MAX_BURST_BACKOFF_MS = 60_000
 
-/** A timer that is so late was held up by a busy process, and so were the pongs. They are read before they are missed. */
+/** A timer this late means that the event loop was blocked. Queued pongs are then read before any count as lost. */
 const LATE_MS = 50
 
 const WHY: Record<PathReason, string> = {
@@ -52,31 +52,28 @@ export interface Candidate extends Endpoint, RelayLabel {
   /** `ADDRESS PORT` */
   key: string
   meter: PathMeter
-  /** How many of the first pauses are over. */
+  /** The position in `BURST_INTERVALS_MS`. */
   rounds: number
   nextPingAt: number
   mtu: PathMtu
 }
 
-/** Options of `Pair`. */
 export interface PairOptions {
   peer: PeerId
   ping: (to: Endpoint, onPong: (answer: Answer) => void, bytes?: number) => void
-  /** A candidate has answered. */
   onAnswer: (candidate: Candidate) => void
-  /** Another path is in use. */
+  /** Called when the active path changes. */
   onChoice: () => void
-  /** A candidate was silent for too long and had to make room. */
+  /** Called when an unresponsive candidate is evicted for a new one. */
   onDropped: (candidate: Candidate) => void
   /** `mtu` may have changed. */
   onMtu: () => void
-  /** No path answers, or the one in use no longer does. Called again and again meanwhile. */
+  /** Called repeatedly while there is no active path, or it does not respond. */
   onUnresponsive: () => void
-  /** Pauses between pings are longer by this factor, in jobs with many members. */
+  /** Multiplies the ping interval in jobs with many members. */
   intervalFactor: () => number
 }
 
-/** The ways to one other member. */
 export class Pair {
   readonly peer: PeerId
   readonly candidates: Candidate[] = []
@@ -103,7 +100,7 @@ export class Pair {
     return this.candidates.find(({ key }) => key === this.#choice?.id)
   }
 
-  /** Whether the path in use has stopped to answer, or none has answered yet. */
+  /** Whether there is no active path, or it has missed more than one ping. */
   get isUnresponsive(): boolean {
     const { used } = this
     return used === undefined || used.meter.stats(performance.now()).missed > 1
@@ -114,7 +111,7 @@ export class Pair {
     return this.used?.meter.stats(performance.now()).rttMs
   }
 
-  /** MTU that the tunnel can have on the path in use and on those that could replace it. */
+  /** The largest tunnel MTU that fits both the active path and its fallbacks. */
   get mtu(): number {
     const now = performance.now()
     if (this.used?.mtu.packetBytes === undefined) return SAFE_TUNNEL_MTU
@@ -122,7 +119,7 @@ export class Pair {
     return tunnelMtu(Math.min(...usable.flatMap(({ mtu }) => mtu.packetBytes ?? [])))
   }
 
-  /** What people are told of this pair. */
+  /** This pair's status for display. */
   view(): Pick<PairView, 'foundMs' | 'used' | 'why' | 'mtu' | 'candidates'> {
     const now = performance.now()
     const candidates = this.candidates.map(({ address, port, kind, relay, relayName, mtu, meter }) => {
@@ -161,7 +158,7 @@ export class Pair {
       const mtu = new PathMtu(address, (bytes, onPong) => ping(endpoint, onPong, bytes), onMtu)
       candidate = { address, port, kind, key, meter, mtu, rounds: 0, nextPingAt: now, ...label }
       this.candidates.push(candidate)
-      // A peer that comes from a new address may no longer be at the one in use.
+      // A new endpoint suggests that the peer has moved, so recheck the active path.
       if (this.used !== undefined) this.used.nextPingAt = now
     }
     if (!isAnswering(candidate, now)) candidate.nextPingAt = now
@@ -169,12 +166,12 @@ export class Pair {
     return candidate
   }
 
-  /** The peer has sent its first ping. Before that it could not answer, so the time until then does not count. */
+  /** Restarts the `foundMs` clock at the peer's first ping, because the peer could not answer before then. */
   onHeard(): void {
     this.#startedAt = performance.now()
   }
 
-  /** Adds an address that the peer has not named at the beginning. Undefined if there were too many. */
+  /** Adds an endpoint that the peer did not advertise initially. Undefined if a limit is exceeded. */
   learn(endpoint: Endpoint, kind: CandidateKind): Candidate | undefined {
     if (this.has(endpoint)) return this.add(endpoint, kind)
     const now = performance.now()
@@ -188,7 +185,7 @@ export class Pair {
     return this.candidates.some(({ key }) => key === endpointKey(endpoint))
   }
 
-  /** Asks all addresses in quick succession, as at the beginning. */
+  /** Restarts the initial burst of pings on all candidates. */
   burst(): void {
     const now = performance.now()
     if (now < this.#burstAt) return
@@ -207,7 +204,7 @@ export class Pair {
     for (const { mtu } of this.candidates) mtu.stop()
   }
 
-  /** Makes room for an address by dropping the one that has been silent for longest. */
+  /** Evicts the candidate that has been unresponsive the longest. */
   #dropSilent(): boolean {
     const now = performance.now()
     const silence = ({ meter }: Candidate): number => now - (meter.stats(now).waitingSinceMono ?? now)
@@ -271,7 +268,7 @@ export class Pair {
 
   #onAnswer(candidate: Candidate): void {
     this.#foundMs ??= performance.now() - this.#startedAt
-    // It answers, so it needs no further pings in quick succession.
+    // End this candidate's burst.
     candidate.rounds = BURST_INTERVALS_MS.length
     this.#burstBackoffMs = MIN_BURST_BACKOFF_MS
     this.#options.onAnswer(candidate)

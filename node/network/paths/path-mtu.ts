@@ -1,35 +1,34 @@
 /**
- * Measures which packets fit through a path. Lines through tunnels and some home lines take less than 1500 bytes, and
- * often nobody tells the sender: a session comes up, and larger packets never arrive. So tunnels begin with an MTU that
- * every line takes, and get a larger one where pings of that size were answered.
+ * Path MTU discovery with padded pings. VPNs and some home uplinks carry less than 1500 bytes, often without sending an
+ * ICMP error: the handshake succeeds, but large packets vanish. So a tunnel starts with a safe MTU, and raises it once
+ * larger pings are answered.
  */
 import { isIPv6 } from 'node:net'
 
-/** MTU of a tunnel as long as nothing is known of its path, the smallest that IPv6 allows. */
+/** The initial tunnel MTU, which is IPv6's minimum. */
 export const SAFE_TUNNEL_MTU = 1280
 
-/** IP packets that are tried: jumbo frames of a data centre, ordinary lines, and lines with a tunnel in them. */
+/** The IP packet sizes to probe: jumbo frames, Ethernet, and tunneled links. */
 const SIZES = [9000, 1500, 1400]
 /** Pings of each size, until one is answered. */
 const TRIES = 3
 const PAUSE_MS = 300
 
-/** What WireGuard adds to a packet at most: headers of IPv6, UDP and its own. */
+/** WireGuard's maximum overhead: the IPv6, UDP and WireGuard headers. */
 const OVERHEAD_BYTES = 80
 
 /**
- * A path can change and take less than before, which nobody tells. So one ping in this many is as large as the largest
- * packets, and after some without an answer the path is measured again.
+ * A path's MTU can shrink silently. So every third ping is followed by a full-size one, and the path is measured again
+ * after two of those are lost.
  */
 const LARGE_PING_EVERY = 3
 const LARGE_PINGS_MISSED = 2
 
-/** The MTU of a tunnel over a path that takes IP packets of this size. */
 export function tunnelMtu(pathMtu: number): number {
   return Math.max(SAFE_TUNNEL_MTU, pathMtu - OVERHEAD_BYTES)
 }
 
-/** Knows which packets fit through one path, once that has answered. */
+/** Tracks the MTU of one path. */
 export class PathMtu {
   readonly #address: string
   readonly #ping: (bytes: number, onPong: () => void) => void
@@ -48,12 +47,12 @@ export class PathMtu {
     this.#onChange = onChange
   }
 
-  /** The path has answered. The first time, it is measured. */
+  /** Starts the measurement at the path's first pong. */
   onAnswer(): void {
     if (!this.#isMeasured) this.#measure()
   }
 
-  /** Ping number `number` has been sent over the path in use. Now and then a large one follows. */
+  /** Called after each ping on the active path, with its sequence number. */
   onPing(number: number): void {
     const { packetBytes = 0 } = this
     if (packetBytes === 0 || number % LARGE_PING_EVERY !== 0) return
@@ -75,7 +74,7 @@ export class PathMtu {
     let isOver = false
     const onPong = (size: number): void => {
       best = Math.max(best, size)
-      // A member that is starting Ray may answer only now. Without this, its tunnels would stay small as long as they live.
+      // Accept late pongs, such as from a member that is busy starting Ray. Otherwise the MTU would stay low forever.
       if (isOver) this.#set(best)
     }
     const tryAll = (triesLeft: number): void => {

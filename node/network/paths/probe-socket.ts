@@ -1,4 +1,7 @@
-/** A socket of the node that shares the port of a job's tunnel. Whoever answers it can also reach the tunnel. */
+/**
+ * The socket for path probes. It shares the WireGuard port of a job, so a path that works for probes reaches the
+ * tunnel.
+ */
 import { has } from '../../machine/privileged/abilities.ts'
 import { sourceTowards } from '../../machine/privileged/network/path.ts'
 import type { Privileged } from '../../machine/privileged/verbs.ts'
@@ -6,14 +9,14 @@ import type { JobName } from '../../machine/privileged/names.ts'
 import { bindUdp, type DatagramPort, datagramPort } from './datagram-port.ts'
 
 /**
- * An address to which this host has a route if it has one to the rest of the world. It is the range of the virtual
- * endpoints that peers get, without which there are no paths over IPv6 (`node/machine/privileged/network/path.ts`).
+ * Used to test for an IPv6 default route. It is in the range of the peers' virtual endpoints, which IPv6 paths need a
+ * route to (`node/machine/privileged/network/path.ts`).
  */
 const FAR_IPV6 = { address: '2001:2::1', port: 1 }
 
 export interface ProbeSocket {
   port: DatagramPort
-  /** Whether it can send to IPv6 addresses anywhere. */
+  /** Whether the host has an IPv6 default route. */
   hasIpv6: boolean
   close: () => void
 }
@@ -29,7 +32,7 @@ export async function openProbeSocket(privileged: Privileged, name: JobName): Pr
     socket.close()
     return undefined
   }
-  // Without a listener an error of a single datagram would end the node.
+  // Without a listener, an error on one datagram would crash the node.
   socket.on('error', () => {})
   const hasIpv6 = (await sourceTowards(FAR_IPV6)) !== undefined
   return { port: datagramPort(socket), hasIpv6, close: () => socket.close() }

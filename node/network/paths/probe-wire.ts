@@ -1,24 +1,24 @@
 /**
- * The datagrams by which two members of a job try the ways between them. A ping asks for a pong, and the pong says from
- * which address the ping came. Both carry a code that only the two members can make, from the preshared key of their
- * tunnel, and leave from the tunnel's own port: where a probe passes, WireGuard passes too.
+ * The wire format of path probes between two members of a job. A pong reports the ping's source address. Both carry a
+ * MAC whose key is derived from the tunnel's preshared key. They are sent from the tunnel's own port, so they use the
+ * same NAT mapping as WireGuard.
  *
  * | bytes | ping | pong |
  * |---|---|---|
  * | 4 | `SWP` and the version | the same |
  * | 1 | 1 | 2 |
- * | 1 | 1 if the sender has a public address of its own, 0 if a router shows it as another | the same |
+ * | 1 | 1 if the sender has a public address of its own, 0 if it is behind NAT | the same |
  * | 8 | tag of the pair and direction | the same |
  * | 8 | id, random | id of the ping |
  * | 4 | 0 | how long the pong was held back, µs |
- * | 20 | the sender's address as its router shows it, or zeros | the address from which the ping came |
- * | | zeros up to the length that is tried | |
- * | 16 | code | code |
+ * | 20 | the sender's NAT-mapped address, or zeros | the address from which the ping came |
+ * | | zero padding, for MTU probes | |
+ * | 16 | MAC | MAC |
  *
- * Addresses are as STUN has them, inverted: some routers rewrite those that they find in datagrams.
+ * Addresses use STUN's format with all bits inverted, because some NATs rewrite addresses in payloads.
  *
- * A third kind, 3, tells which relays the sender can use by now. It has zeros from the id to the address, then a `RelayList`
- * of `proto/swarm.proto`, then the code. Nobody answers it.
+ * Type 3 carries the sender's current relays, and gets no reply. Its fields from the id to the address are zero,
+ * followed by a `RelayList` of `proto/swarm.proto` and the MAC.
  */
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto'
 import { isIP } from 'node:net'
@@ -26,7 +26,7 @@ import { wire } from '../../../proto/wire.ts'
 import type { Endpoint, RelayPoint } from '../../../protocol/messages/messages.ts'
 import { plainAddress, readAddress } from './mirror-wire.ts'
 
-/** Version of the probes. TunnelOffer and TunnelAnswer tell it as `paths`. */
+/** The probe protocol's version, sent as `paths` in TunnelOffer and TunnelAnswer. */
 export const PATHS_VERSION = 1
 
 /** WireGuard's datagrams begin with 1 to 4 and three zeros, and STUN's with 0 or 1. */
@@ -43,17 +43,17 @@ const HELD_AT = 22
 const ADDRESS_AT = 26
 const LIST_AT = 46
 const MAC_BYTES = 16
-/** STUN's number of the family, and the length of such an address. */
+/** STUN's family code for IPv4, and the encoded length of such an address. */
 const IPV4 = 1
 const IPV4_BYTES = 8
 
-/** So many relays fit into a datagram that passes everywhere. */
+/** Keeps a relay list within the minimum MTU. */
 const MAX_RELAYS = 12
 
-/** Length of a pong and of the shortest ping, so that nobody gets more than he has sent. */
+/** The size of a pong and of the smallest ping. They are equal to prevent amplification. */
 export const PROBE_BYTES = 62
 
-/** The keys of one pair, one for each direction: a probe that is sent back to its sender has no meaning there. */
+/** A pair has one key per direction, so that a probe cannot be reflected back to its sender. */
 export interface ProbeKeys {
   send: ProbeKey
   receive: ProbeKey
@@ -86,7 +86,7 @@ export interface Pong extends Probe {
   mapped: Endpoint
 }
 
-/** The relays that the sender can use by now, the nearest first. */
+/** The sender's current relays, lowest RTT first. */
 export interface RelayUpdate {
   type: 'relays'
   relays: RelayPoint[]
@@ -108,7 +108,7 @@ export function probeKeys(presharedKey: Uint8Array, isInitiator: boolean): Probe
   return isInitiator ? { send: initiator, receive: responder } : { send: responder, receive: initiator }
 }
 
-/** Encodes a ping of this length, or of the shortest one. */
+/** Encodes a ping, padded to `bytes`. */
 export function encodePing(key: ProbeKey, ping: Omit<Ping, 'type' | 'bytes'>, bytes = PROBE_BYTES): Buffer {
   const data = Buffer.alloc(Math.max(bytes, PROBE_BYTES))
   if (ping.own !== undefined) data.set(inverted(plainAddress(ping.own, ping.own.port)), ADDRESS_AT)

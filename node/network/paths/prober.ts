@@ -1,4 +1,4 @@
-/** Sends pings to the other members of a job, and answers theirs. What is pinged, and when, is decided elsewhere. */
+/** Sends and answers authenticated pings between a job's members. `pair.ts` schedules them. */
 import { randomBytes } from 'node:crypto'
 import type { Endpoint, PeerId, RelayPoint } from '../../../protocol/messages/messages.ts'
 import { RecentMap } from '../../core/recent-map.ts'
@@ -14,23 +14,22 @@ import {
   tagOf
 } from './probe-wire.ts'
 
-/** Most pings of one peer that wait for an answer. The oldest one is forgotten first. */
+/** Limit on outstanding pings per peer. The oldest is dropped first. */
 const MAX_WAITING = 64
 
-/** What a pong tells. */
+/** The contents of a pong. */
 export interface Answer {
-  /** How long the peer held the pong back, ms. It is no part of the round trip. */
+  /** How long the peer delayed the pong. Subtract it from the RTT. */
   heldMs: number
-  /** The address of this member as the peer sees it on this way. */
+  /** This member's endpoint as the peer observes it on this path. */
   mapped: Endpoint
   /** Whether the peer has a public address of its own. */
   isPublic: boolean
 }
 
 /**
- * Called with the address from which an authenticated ping has come. The pong is sent once this resolves, because it
- * tells the peer that its tunnel may use the address. If it throws, no pong is sent. `own` is another address at which the
- * peer says that others see it.
+ * Called with the source of an authenticated ping. The pong waits for the result, because it promises that the tunnel
+ * accepts this endpoint. If this throws, no pong is sent. `own` is the peer's self-reported mapped endpoint.
  */
 export type OnPing = (from: Endpoint, own?: Endpoint) => Promise<void> | undefined
 
@@ -48,7 +47,7 @@ export class Prober {
   readonly #remotes = new Map<PeerId, Remote>()
   readonly #byTag = new Map<string, Remote>()
   readonly #unlisten: () => void
-  /** The address at which others see this member, if it is known. The pings tell it. */
+  /** This member's NAT-mapped endpoint, if known. It is included in pings. */
   own: Endpoint | undefined
 
   /** @param isPublic whether this member has a public address of its own */
@@ -58,7 +57,7 @@ export class Prober {
     this.#unlisten = port.listen((bytes, from) => this.#onDatagram(Buffer.from(bytes), from))
   }
 
-  /** @param onRelays called with the relays that the peer can use by now */
+  /** @param onRelays called with the peer's updated relay list */
   add(peer: PeerId, keys: ProbeKeys, onPing: OnPing, onRelays: Remote['onRelays'] = () => {}): void {
     this.remove(peer)
     const remote: Remote = { keys, onPing, onRelays, waiting: new RecentMap(MAX_WAITING) }
@@ -73,10 +72,7 @@ export class Prober {
     this.#byTag.delete(remote.keys.receive.tag.toString('latin1'))
   }
 
-  /**
-   * Sends a ping. `onPong` is called at most once.
-   * @param bytes length of the datagram, to try what fits through a path
-   */
+  /** Sends a ping. `onPong` is called at most once. @param bytes the padded size, for MTU probes */
   ping(peer: PeerId, to: Endpoint, onPong: (answer: Answer) => void, bytes?: number): void {
     const remote = this.#remotes.get(peer)
     if (remote === undefined) return
@@ -89,7 +85,7 @@ export class Prober {
     )
   }
 
-  /** Tells a peer which relays this member can use by now. */
+  /** Sends this member's current relay list to a peer. */
   tellRelays(peer: PeerId, to: Endpoint, relays: readonly RelayPoint[]): void {
     const remote = this.#remotes.get(peer)
     if (remote !== undefined) this.#port.send(encodeRelays(remote.keys.send, relays), to)
@@ -132,7 +128,7 @@ function onPong({ waiting }: Remote, { id, heldUs, mapped, isPublic }: Pong, fro
   ping.onPong({ heldMs: heldUs / 1000, mapped, isPublic })
 }
 
-/** One text for each address and port. */
+/** An endpoint as a map key. */
 export function endpointKey({ address, port }: Endpoint): string {
   return `${address} ${port}`
 }

@@ -1,9 +1,9 @@
-/** What a member of a job knows of its way to each other member, for people. */
+/** The status of the paths between a job's members, as shown to users. */
 import type * as z from 'zod'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { CandidateSchema, PairSchema } from './schema.ts'
 
-/** The path from one member to another. */
+/** The status of the connection to one other member. */
 export type PairView = z.infer<typeof PairSchema>
 
 export function usedCandidate({ used, candidates }: PairView): CandidateView | undefined {
@@ -15,18 +15,17 @@ export type CandidateView = z.infer<typeof CandidateSchema>
 
 export type CandidateKind = CandidateView['kind']
 
-/** Who a relay is. */
 export type RelayLabel = Pick<CandidateView, 'relay' | 'relayName'>
 
-/** What nodes can be called, as the setting `name` says. */
+/** The syntax of the `name` setting. */
 const NODE_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,31}$/
 
-/** The name that a relay gives itself. Nothing if no node could have it. */
+/** Validates a relay's self-reported name, and omits it if it is invalid. */
 export function relayNameOf(value: unknown): Pick<CandidateView, 'relayName'> {
   return typeof value === 'string' && NODE_NAME.test(value) ? { relayName: value } : {}
 }
 
-/** What people call a relay: its name, or what `nameOf` makes of its peer id. */
+/** A relay's display name. */
 export function relayWord(
   { relay, relayName, address }: RelayLabel & Pick<CandidateView, 'address'>,
   nameOf: (peer: PeerId) => string
@@ -34,7 +33,7 @@ export function relayWord(
   return relayName ?? (relay === undefined ? address : nameOf(relay))
 }
 
-/** How a pair reaches each other: `direct, punched in 21 ms`, `relayed by kelp-puffin`, or why it does not. */
+/** A path's summary, such as `direct, punched in 21 ms` or `relayed by kelp-puffin`. */
 export function pairWords(pair: PairView, nameOf: (peer: PeerId) => string): string {
   const used = usedCandidate(pair)
   if (pair.state === 'failed') return `no path: ${pair.why}`

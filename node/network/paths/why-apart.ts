@@ -1,23 +1,23 @@
-/** Says why no packet passes between two members of a job, to a person who could do something about it. */
+/** Explains to the user why two members of a job cannot connect, and what to do about it. */
 import { UdpReach } from '../../../protocol/messages/messages.ts'
 import type { UdpView } from './mirror.ts'
 
-/** What is known when a pair is given up. */
+/** The diagnostics of a tunnel that timed out. */
 export interface ApartFacts {
-  /** What mirrors say now. Absent if there is no mirror to ask. */
+  /** A fresh NAT detection result. Absent if no mirror (STUN server) is known. */
   view?: UdpView | undefined
-  /** Whether pings have found a way, on which WireGuard then got no answer. */
+  /** Whether pings succeeded, although the WireGuard handshake did not. */
   isFound: boolean
-  /** Only the initiator knows that both sides are open. The responder may be waiting for a slow machine. */
+  /** Only the initiator knows that both sides are configured. The responder may just be waiting for a slow machine. */
   isInitiator: boolean
-  /** How many relays both members could have used, and what those said that refused. */
+  /** How many relays the pair could have used. `refusals` has their error messages. */
   relays: number
   refusals: string[]
 }
 
 /**
- * The reason in a few words. Empty if nothing here is unusual: then the cause is at the other member. The requester reads it,
- * and replaces "here" with this provider's name.
+ * Returns a short reason, or an empty string if this side sees no cause. The requester replaces "here" with this
+ * provider's name.
  */
 export function whyApart({ view, isFound, isInitiator, relays, refusals }: ApartFacts): string {
   if (isFound) return isInitiator ? 'pings succeed but WireGuard gets no response: a firewall may block it' : ''

@@ -1,4 +1,4 @@
-/** Joins relays for the tunnels of one job, and keeps them told from where this member's datagrams come. */
+/** The client of the UDP tunnel relay: allocates relay ports for a job, and keeps their bindings alive. */
 import { addAbortListener } from 'node:events'
 import { isIPv4 } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -19,21 +19,23 @@ import {
   type RelayRequest
 } from './wire.ts'
 
-/** Time for the relay's answer, the connection to it included. */
+/** Timeout for an allocation request, including the dial. */
 const ANSWER_MS = 5_000
-/** Pause after each of the first binds, until one is answered. */
+/** Retransmission intervals until the first bind is confirmed. */
 const FIRST_BIND_PAUSES_MS = [100, 200, 400, 800, 1500]
-/** Routers forget a UDP mapping after 30 s, and the relay has to learn of a new one. */
+/** The keepalive interval. NATs can expire a UDP mapping after 30 s, and the relay must learn any new one. */
 const BIND_EVERY_MS = 15_000
-/** Pauses before a lost stream is opened again, the last one over and over. The relay keeps the port for 30 s. */
+/** Backoff for reopening a lost control stream; the last value repeats. The relay keeps the port for 30 s. */
 const REJOIN_AFTER_MS = [500, 2_000, 5_000, 10_000, 60_000]
-/** After a stream that lasted this long, the pauses begin anew. A relay that ends each stream at once is asked seldom. */
+/**
+ * The backoff resets only after a stream has lasted this long, so that a relay that drops every stream is rarely
+ * retried.
+ */
 const STEADY_MS = 60_000
 
-/** How long the last word to a relay may take. */
+/** Timeout for releasing an allocation. */
 const LEAVE_MS = 2_000
 
-/** What joining a relay needs of the network. */
 export type RelayNetwork = Pick<P2p, 'openRelayStream' | 'learn'>
 
 /** Makes the function that joins relays for a job. @param commit the envelope of its Commit */
@@ -64,7 +66,7 @@ export function relayJoiner(network: RelayNetwork, commit: Uint8Array): JoinRela
   }
 }
 
-/** A port at a relay. It is this member's as long as the stream is open. */
+/** A relay port, which stays allocated while its control stream is open. */
 interface Allocation {
   port: number
   cookie: Buffer
@@ -96,8 +98,8 @@ async function allocate(network: RelayNetwork, relay: PeerId, request: RelayRequ
 }
 
 /**
- * Opens the stream again whenever it ends, until `closed` aborts. If the relay has started anew, or had given the port
- * away, the member gets another one.
+ * Reopens the control stream whenever it ends, until `closed` aborts. If the relay restarted or the allocation expired,
+ * the member gets a new port.
  */
 async function maintainAllocation(
   network: RelayNetwork,
@@ -138,7 +140,7 @@ async function leave(allocation: Allocation | undefined): Promise<void> {
   }
 }
 
-/** Shows a relay from where this member's datagrams come. */
+/** Registers this member's source address with a relay, and keeps it fresh. */
 class Binding {
   readonly #port: DatagramPort
   readonly #to: Endpoint
@@ -167,7 +169,7 @@ class Binding {
     this.#repeat(0)
   }
 
-  /** Whether the relay has answered before this was stopped. */
+  /** Resolves with whether the relay confirmed the initial bind in time. */
   get answered(): Promise<boolean> {
     return this.#answered.promise
   }

@@ -1,4 +1,4 @@
-/** Checks who may use a relay: the members of a job, as its Commit names them. */
+/** Authorizes use of the tunnel relay. Only a job's members (its gang), as listed in the signed Commit, may use it. */
 import { createHash } from 'node:crypto'
 import { bodyDigest, openEnvelope, type Verify } from '../../../protocol/messages/envelope.ts'
 import { MAX_SKEW_MS } from '../../../protocol/limits.ts'
@@ -6,26 +6,26 @@ import type { Commit, PeerId, Signed } from '../../../protocol/messages/messages
 import { RecentMap } from '../../core/recent-map.ts'
 import { createLimiter } from '../p2p/limiter.ts'
 
-/** Signature checks per second: half of what a node spends on messages of jobs. */
+/** Half of the node's signature verification budget for job messages. */
 const CHECKS_PER_SECOND = 200
-/** Most Commits that are remembered, so that each is checked once and not for each pair. */
+/** Verified Commits are cached, so that each is checked once instead of once per pair. */
 const MAX_KNOWN_COMMITS = 64
 /** Switches the check of an envelope's lifetime off, because any comparison with NaN is false. */
 const ANY_TIME = Number.NaN
 
-/** What a Commit says, once it was checked. */
+/** The membership from a verified Commit. */
 export interface Gang {
   digest: string
   requester: PeerId
   members: ReadonlySet<PeerId>
-  /** On the monotonic clock, so that a wall clock that jumps ends no tunnel. */
+  /** Monotonic, so that a wall clock jump cannot end a tunnel. */
   endsAtMonoMs: number
 }
 
-/** Why a member gets no relay. The message is for people at the member. */
+/** A rejected relay request. Its message is sent to the member and shown to the user. */
 export class Refusal extends Error {}
 
-/** The Commits that members have shown. */
+/** A cache of verified Commits. */
 export class Gangs {
   readonly #network: string
   readonly #verify: Verify
@@ -37,7 +37,7 @@ export class Gangs {
     this.#verify = verify
   }
 
-  /** Checks a Commit, or finds it among those that were checked. Throws a `Refusal`. */
+  /** Verifies a Commit, or returns the cached result. Throws `Refusal`. */
   of(envelope: Uint8Array, from: PeerId): Gang {
     const key = createHash('sha256').update(envelope).digest('hex')
     const gang = this.#gangs.get(key) ?? this.#check(envelope, from)
@@ -63,7 +63,7 @@ export class Gangs {
   }
 }
 
-/** Whether all members have granted a lease for this job. A requester cannot name others. */
+/** Whether every listed member signed a grant for this attempt, so that a requester cannot list arbitrary peers. */
 function isGranted({ from, body: { members, job, attempt } }: Signed<Commit>): boolean {
   return members.every(
     ({ peer, grant }) =>

@@ -1,8 +1,8 @@
 /**
- * The UDP ports of a relay. They learn the addresses of members from their binds. What else arrives is passed on here, if
- * the kernel has not done so before: that needs root, and works for IPv4 alone.
+ * The tunnel relay's UDP ports. They learn members' addresses from bind messages, and forward other datagrams in user
+ * space. That is the fallback for kernel forwarding, which needs root and IPv4.
  *
- * A port serves many members, because their addresses tell them apart. A member needs a port for each of its peers.
+ * Members share a port and are distinguished by source address, so one member needs a different port for each peer.
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import type { Socket } from 'node:dgram'
@@ -21,24 +21,23 @@ export interface PortSource {
 export interface RelayEnd {
   readonly cookie: Buffer
   readonly port: RelayPort
-  /** From where its datagrams come. Undefined until it has bound its port. */
+  /** The member's verified source address. Undefined until it has bound. */
   address: Endpoint | undefined
-  /** The end to which its datagrams go. Undefined until the other member has come. */
+  /** The end to forward to. Undefined until the other member has joined. */
   other: RelayEnd | undefined
-  /** Whether so many bytes may pass now. */
+  /** The rate limiter: false means that the datagram is dropped. */
   mayPass: (bytes: number) => boolean
   /** `address` has changed. */
   onAddress: () => void
 }
 
-/** An open port. */
 export class RelayPort {
   readonly number: number
   readonly #socket: Socket
   readonly #datagrams: DatagramPort
   readonly #ends = new Map<string, RelayEnd>()
   readonly #byAddress = new Map<string, RelayEnd>()
-  /** Makes the challenges, so that none has to be remembered. */
+  /** Challenges are HMACs under this key, so that they need no state. */
   readonly #secret = randomBytes(32)
 
   private constructor(socket: Socket) {
@@ -94,7 +93,7 @@ export class RelayPort {
     const key = endpointKey(address)
     const before = this.#byAddress.get(key)
     if (before === end) return
-    // A router has given a port that was another member's to this one.
+    // A NAT has reassigned another member's external port to this one.
     if (before !== undefined) {
       this.#forget(before)
       before.onAddress()

@@ -1,6 +1,6 @@
 /**
- * Relays the tunnels of jobs whose members cannot reach each other. A public node does this for any two members of a
- * signed Commit, and for nobody else. Each of them asks by itself; the relay joins them by the Commit and their names.
+ * A TURN-like UDP relay for the WireGuard tunnels of members that have no direct path. A public node serves only
+ * members of a signed Commit. Each member requests its own allocation, and the relay pairs them by Commit and peer IDs.
  */
 import type * as z from 'zod'
 import { createHash, randomBytes } from 'node:crypto'
@@ -20,51 +20,48 @@ import { COOKIE_BYTES, decodeRequest, encodeAnswer, type RelayAnswer } from './w
 import { Queue } from '../../core/turns.ts'
 import type { RelayUsageSchema } from '../schema.ts'
 
-/** Most pairs at the same time: in all, for one requester's jobs, and for one member. */
 const MAX_PAIRS = 256
 const MAX_PAIRS_PER_REQUESTER = 64
 const MAX_PAIRS_PER_MEMBER = 32
-/** A single pair gets at most this part of the whole. */
+/** One pair's maximum share of the total bandwidth. */
 const PAIR_SHARE = 0.5
-/** How long a member may be without a stream before its pairs end, ms. It may just have lost its connection. */
+/** How long a pair survives without a member's control stream, so that the member can reconnect. */
 const GRACE_MS = 30_000
 /** Time from the first to the last byte of a request. */
 const REQUEST_MS = 10_000
-/** How often the kernel is told that a pair goes on, and for how long it believes that. */
+/** The refresh interval and TTL of kernel forwarding rules. */
 const REFRESH_MS = 240_000
 const KERNEL_TTL_MS = 600_000
-/** Pause between two changes in the kernel, which start tools of the host: a member can change its address all the time. */
+/** Minimum interval between kernel updates. Each spawns processes, and a member could change its address constantly. */
 const KERNEL_PAUSE_MS = 250
-/** Limit for removing all pairs from the kernel when the node stops. Those that are left end by themselves. */
+/** Timeout for removing the kernel rules at shutdown. Any leftovers expire. */
 const STOP_MS = 3_000
 const REQUEST_LIMIT_BYTES = maxBytesOf('commit') + 256
 
 export interface TunnelRelaysOptions {
   network: string
-  /** What this node is called. Members tell it to the people whose job it is. */
+  /** This node's name, which appears in the status of relayed jobs. */
   name: string
   verify: Verify
-  /** Most Mbit/s for all pairs together. */
+  /** The bandwidth limit for all pairs together. */
   mbps: number
   ports: PortSource
-  /** Most ports that are open at the same time. */
   maxPorts: number
-  /** Whether more pairs may come. Default: yes. */
+  /** Whether new requests are accepted. Default: yes. */
   mayRelay?: () => boolean
-  /** Without it, or where it refuses, datagrams pass through this process. */
+  /** Enables kernel forwarding. If it is absent or fails, datagrams are forwarded in user space. */
   privileged?: Pick<Tunnels, 'relay' | 'closeRelay' | 'relayedBytes'> | undefined
 }
 
 interface MemberEnd extends RelayEnd {
-  /** As long as there is one, the member needs the relay. */
+  /** The member's open control streams, which keep the allocation alive. */
   streams: Set<Stream>
   grace?: NodeJS.Timeout
 }
 
-/** What a node has done as a relay. */
 export type RelayUsage = z.infer<typeof RelayUsageSchema>
 
-/** Two members and their ends. An end is there once its member has asked. */
+/** Two members that are relayed to each other. Each has an entry in `ends` once it has requested a port. */
 interface Pair {
   id: string
   gang: Gang
@@ -72,7 +69,7 @@ interface Pair {
   ends: Map<PeerId, MemberEnd>
 }
 
-/** The member no longer needs the pair (`isDone`), or may just have lost its connection. */
+/** Ends the pair at once if `isDone`. Otherwise the stream was lost, and the grace period starts. */
 type Leave = (isDone?: boolean) => void
 
 /** The relay of one node. `serve` never rejects, whatever a peer sends. */
@@ -85,10 +82,10 @@ export class TunnelRelays {
   readonly #totalLimiter: (bytes: number) => boolean
   readonly #timer: NodeJS.Timeout
   #entering = new Queue()
-  /** Pairs of which the kernel has to be told. */
+  /** Pairs whose kernel rules are out of date. */
   readonly #changed = new Set<string>()
   #syncing: Promise<void> | undefined
-  /** What has passed through this process, and not only through the kernel. */
+  /** Bytes forwarded in user space. */
   #bytes = 0
 
   constructor(options: TunnelRelaysOptions) {
@@ -110,7 +107,7 @@ export class TunnelRelays {
 
   async serve(stream: Stream, from: PeerId): Promise<void> {
     using _ = addAbortListener(this.#stopping.signal, () => stream.abort(new Error('this node is stopping')))
-    // A stream stays open for members that got a port, and for nobody else.
+    // Abort streams that do not obtain an allocation in time.
     using late = setTimeout(() => stream.abort(new Error('this stream is not used')), REQUEST_MS)
     let leave: Leave | undefined
     await serveFrames(stream, { maxBytes: REQUEST_LIMIT_BYTES, withinMs: REQUEST_MS }, async (frame) => {
@@ -144,7 +141,7 @@ export class TunnelRelays {
       const gang = this.#gangs.of(commit, from)
       if (from === peer || !gang.members.has(from) || !gang.members.has(peer))
         throw new Refusal('the job does not have both members')
-      // One at a time, so that two members that come together find the same pair and the same ports.
+      // Serialized, so that concurrent requests from both members end up in the same pair.
       const { pair, end } = await this.#entering.run(() => this.#enter(gang, from, peer))
       end.streams.add(stream)
       clearTimeout(end.grace)
@@ -198,7 +195,10 @@ export class TunnelRelays {
     if (isFull) throw new Refusal('it is at capacity')
   }
 
-  /** The first port at which no other end of the member is. All its datagrams in one job come from the same address. */
+  /**
+   * A port that the member does not use in this job yet. It has one source address, so only the port identifies its
+   * peer.
+   */
   #freePort(gang: Gang, member: PeerId): RelayPort | undefined {
     const pairs = [...this.#pairs.values()].filter((pair) => pair.gang.digest === gang.digest)
     const used = new Set(pairs.map(({ ends }) => ends.get(member)?.port))
@@ -213,8 +213,8 @@ export class TunnelRelays {
   }
 
   /**
-   * Lets the kernel pass a pair on, or no longer, as is right by the time that its turn comes. Otherwise an older address,
-   * or a pair that has ended, could stay in the kernel.
+   * Queues an update of a pair's kernel rules. The pair's state is read when the update runs, so that no stale address
+   * or ended pair stays in the kernel.
    */
   #syncKernel({ id }: Pair): Promise<void> {
     this.#changed.add(id)
@@ -232,7 +232,7 @@ export class TunnelRelays {
     this.#syncing = undefined
   }
 
-  /** Where the kernel cannot pass a pair on, its datagrams pass through this process. */
+  /** If kernel forwarding fails, the pair falls back to user space. */
   async #apply(id: string): Promise<void> {
     const { privileged } = this.#options
     const sides = [...(this.#pairs.get(id)?.ends.values() ?? [])].flatMap(({ port, address }): RelaySide[] =>
@@ -286,7 +286,7 @@ function isBound({ ends }: Pair): boolean {
   return ends.size === 2 && [...ends.values()].every(({ address }) => address !== undefined)
 }
 
-/** Lets so many bytes a second pass, and those of one second at once. What comes too early is lost, as on any line. */
+/** A token bucket with a burst of one second. Excess datagrams are dropped, not queued. */
 function rateLimiter(bytesPerSecond: number): (bytes: number) => boolean {
   let left = bytesPerSecond
   let at = performance.now()

@@ -1,19 +1,18 @@
 /**
- * How members of a job use a relay for their tunnel. Over a libp2p stream (`/swarm/relay/1.0.0`) a member shows the Commit
- * that names it and another member, and gets a UDP port of the relay with a cookie. What it sends to that port arrives at
- * the other member, once both have bound theirs. The stream stays open as long as the member needs the relay, and an
- * empty frame says that it no longer does.
+ * The wire format of the UDP tunnel relay. On a control stream (`/swarm/relay/1.0.0`), a member presents a Commit that
+ * lists it and its peer, and is allocated a UDP port and a cookie. Once both members have bound their ports, the relay
+ * forwards between them. The stream stays open while the allocation is needed, and an empty frame releases it.
  *
- * A member binds with datagrams from its tunnel's port, so that the relay learns the address that its router shows. The
- * relay answers the first one with a challenge, and believes in the address when that comes back: nobody can have
- * datagrams sent to somebody else. All of them have the same length.
+ * A member binds from its tunnel's port, so that the relay learns its NAT-mapped address. The relay accepts the address
+ * only after the member echoes a challenge, so a spoofed bind cannot redirect traffic to a third party. All control
+ * datagrams have the same length.
  *
  * | bytes | |
  * |---|---|
  * | 4 | `SWR` and the version |
  * | 1 | 1 bind, 2 challenge, 3 bound |
  * | 16 | cookie |
- * | 16 | the challenge that answers the member's present address, or zeros |
+ * | 16 | the challenge for the member's current address, or zeros |
  */
 import { relayNameOf } from '../paths/view.ts'
 import { RELAY_BIND } from '../../machine/privileged/network/relay.ts'
@@ -26,14 +25,12 @@ const CHALLENGE_AT = 21
 export const COOKIE_BYTES = 16
 const BIND_BYTES = CHALLENGE_AT + COOKIE_BYTES
 
-/** Longest refusal that a relay's answer may contain. */
 const MAX_REFUSAL_LENGTH = 200
-/** Longest answer on a stream. */
 export const MAX_ANSWER_BYTES = 1024
 
 const BIND_TYPES = ['bind', 'challenge', 'bound'] as const
 
-/** A datagram between a member and its relay. */
+/** A control datagram between a member and its relay. */
 export interface Bind {
   type: (typeof BIND_TYPES)[number]
   cookie: Buffer
@@ -49,7 +46,7 @@ export function encodeBind({ type, cookie, challenge }: Bind): Buffer {
   return data
 }
 
-/** Whether a datagram is for the relay itself. All others are passed on. */
+/** Whether a datagram is a control message. All others are forwarded. */
 export function isBind(bytes: Uint8Array): boolean {
   return bytes.length >= TYPE_AT && Buffer.from(bytes.buffer, bytes.byteOffset, TYPE_AT).readUInt32BE() === RELAY_BIND
 }
@@ -62,7 +59,7 @@ export function decodeBind(bytes: Uint8Array): Bind | undefined {
   return { type, cookie: data.subarray(COOKIE_AT, CHALLENGE_AT), challenge: data.subarray(CHALLENGE_AT) }
 }
 
-/** What a member asks for. */
+/** An allocation request. */
 export interface RelayRequest {
   /** The other member. */
   peer: string
@@ -80,7 +77,7 @@ export function decodeRequest(frame: Uint8Array): RelayRequest {
   return { peer: Buffer.from(frame.subarray(1, end)).toString(), commit: frame.subarray(end) }
 }
 
-/** A port of the relay, with what the relay is called, or why the member gets none. */
+/** An allocation, or the reason for refusing one. */
 export type RelayAnswer = { port: number; cookie: Buffer; relayName?: string } | { refused: string }
 
 export function encodeAnswer(answer: RelayAnswer): Uint8Array {
@@ -89,7 +86,7 @@ export function encodeAnswer(answer: RelayAnswer): Uint8Array {
   return Buffer.from(JSON.stringify({ port, cookie: cookie.toString('hex'), name }))
 }
 
-/** Decodes an answer. One that makes no sense counts as a refusal. */
+/** A malformed answer counts as a refusal. */
 export function decodeAnswer(frame: Uint8Array): RelayAnswer {
   const { port, cookie, name, refused } = fieldsIn(frame) ?? {}
   if (typeof refused === 'string') return { refused: refused.slice(0, MAX_REFUSAL_LENGTH) }

@@ -1,8 +1,11 @@
-/** Whether a pair of members begins with streams. Both sides come to the same answer. */
+/**
+ * Decides whether two members skip WireGuard and proxy their TCP connections over streams. Both reach the same
+ * decision.
+ */
 import { localAddresses, mayShareNetwork } from '../../../protocol/fit/udp.ts'
 import { type Endpoint, type PathHints, StreamUse, UdpReach } from '../../../protocol/messages/messages.ts'
 
-/** What a provider has, and what its owner wants. */
+/** Whether a provider supports WireGuard, and when its owner allows streams. */
 export interface MeshMode {
   hasWireguard: boolean
   streams: 'never' | 'auto' | 'always'
@@ -16,7 +19,7 @@ export function streamHint({ streams }: MeshMode, udp: UdpReach | '' | undefined
 
 export type Side = Pick<PathHints, 'streams'> & { endpoints: Endpoint[] }
 
-/** Why two members that both have streams do not try WireGuard. Undefined if they do. */
+/** The reason for two members that support streams to skip WireGuard. Undefined if they should try it. */
 export function whyStreams(a: Side, b: Side): string | undefined {
   const uses = [a.streams, b.streams]
   if (uses.includes(StreamUse.always)) return 'one of the two does not use WireGuard'

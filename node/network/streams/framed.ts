@@ -1,6 +1,6 @@
 /**
- * One TCP connection of a job, on its carrier. TLS sockets and libp2p streams both report a lost connection like a close.
- * So data goes in frames with their length, and only an empty frame ends a direction.
+ * Frames one proxied TCP connection over a carrier: a TLS socket or a libp2p stream. Both report a lost connection as a
+ * normal close, so data is length-prefixed, and only an empty frame means EOF.
  */
 import { Duplex, finished } from 'node:stream'
 import { errorsWith } from '../../../protocol/errors.ts'
@@ -9,7 +9,7 @@ export class StreamError extends errorsWith('StreamError', 'ERR_MESH_STREAM') {}
 
 const HEADER_BYTES = 4
 export const BUFFER_BYTES: number = 256 << 10
-/** How long the data before a reset may take to arrive. */
+/** How long buffered data may take to flush after a reset. */
 const RESET_MS = 60_000
 
 type Done = (error?: Error | null) => void
@@ -28,12 +28,12 @@ export class FramedStream extends Duplex {
   #hasReceivedEnd = false
   #hasSentEnd = false
 
-  /** @param traffic gets this stream's bytes added */
+  /** @param traffic counters that this stream adds its bytes to */
   constructor(carrier: Duplex, traffic: Traffic) {
     super({ highWaterMark: BUFFER_BYTES })
     this.#carrier = carrier
     this.#traffic = traffic
-    // It can break before it has a user, who then finds it destroyed.
+    // An error can occur before the caller adds a listener. The caller then finds the stream destroyed.
     this.on('error', () => {})
     carrier.on('data', (chunk: Buffer) => this.#receive(chunk))
     finished(carrier, { writable: false }, (cause) => {
@@ -50,7 +50,7 @@ export class FramedStream extends Duplex {
       this.on('readable', resolve).on('close', resolve)
       await promise
       this.off('readable', resolve).off('close', resolve)
-      // Until the next tick, Node would not let a new reader start the flow.
+      // After a `readable` listener is removed, Node.js allows flowing mode only from the next tick.
       await new Promise((next) => process.nextTick(next))
     }
   }
@@ -103,7 +103,7 @@ export class FramedStream extends Duplex {
       this.#hasReceivedEnd = this.#missingBytes === 0
       if (this.#hasReceivedEnd) this.push(null)
     }
-    // Only a carrier that is read shows its end.
+    // Keep draining the carrier, or it would never emit `end`.
     if (this.#hasReceivedEnd || this.destroyed) this.#carrier.resume()
   }
 }

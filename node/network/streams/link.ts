@@ -1,4 +1,6 @@
-/** The streams between this member and another one: finds a way, opens them, and serves those that the other opens. */
+/**
+ * Opens and accepts proxied TCP streams to and from one other member, over direct TLS if possible, or else over libp2p.
+ */
 import { setMaxListeners } from 'node:events'
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
@@ -12,30 +14,30 @@ import { FramedStream, StreamError, type Traffic } from './framed.ts'
 import { MAX_STREAMS, type Session, type Sessions } from './sessions.ts'
 import { type Acceptor, dialTls, type StreamKey, streamKey } from './tls.ts'
 
-/** What a stream is for. It names no address, so a member reaches nothing but the other's addresses in the mesh. */
+/** A stream's destination. It is not an IP address, so a member can reach only the peer's own mesh addresses. */
 export const Target = { ping: 0, member: 1, head: 2 } as const
 export type Target = (typeof Target)[keyof typeof Target]
 const [REFUSED, ACCEPTED] = [0, 1]
 
 /** How long a direct connection may take before libp2p is tried too. */
 const HEAD_START_MS = 300
-/** A request can wait behind the job's data at a slow relay. */
+/** Long, because a request can queue behind the job's data at a slow relay. */
 const REQUEST_MS = 60_000
-/** When direct connections are tried again after one has failed. */
+/** The retry interval after a direct connection has failed. */
 const RETRY_MS = 30_000
 
 export interface LinkOptions {
   self: PeerId
   peer: PeerId
   secret: Uint8Array
-  /** Vetted addresses of the other's mesh port. */
+  /** The peer's validated endpoints. */
   endpoints: Endpoint[]
   sessions: Sessions
   /** Shared by all links of the member. */
   traffic: Traffic
-  /** Called for each stream of the other. Resolves once this side is ready for it. */
+  /** Called for each inbound stream. Resolves once this side is ready for it. */
   onStream: () => Promise<void>
-  /** Connects inside the job. */
+  /** Connects to a port inside the job's network. */
   connect: (target: number, port: number) => Promise<Socket>
   onChange: () => void
 }
@@ -65,12 +67,12 @@ export class Link implements Acceptor {
     return this.#closed.signal
   }
 
-  /** The way that new streams take. */
+  /** The path that new streams use. */
   get currentPath(): { streams: 'tls' | 'libp2p'; candidate: CandidateView | undefined } {
     return { streams: this.#direct === undefined ? 'libp2p' : 'tls', candidate: this.#direct ?? this.#overLibp2p }
   }
 
-  /** Resolves once the other has answered on some way. */
+  /** Resolves once the peer has answered over TLS or libp2p. */
   async find(): Promise<void> {
     const direct = this.#findDirect()
     await settleWithin(HEAD_START_MS, direct)
@@ -78,7 +80,8 @@ export class Link implements Acceptor {
     await Promise.any([direct, this.#currentSession()]).catch(({ errors }: AggregateError) => {
       throw errors.at(-1)
     })
-    // The other may have begun to listen only now, and a job's first connections often last to its end.
+    // Try TLS once more: the peer may have just started listening, and a job often keeps its first connections to the
+    // end.
     if (this.#direct === undefined) await settleWithin(HEAD_START_MS, this.#findDirect())
   }
 
@@ -142,7 +145,7 @@ export class Link implements Acceptor {
     return session
   }
 
-  /** Returns the round-trip time. It asks twice, because the first answer waits until the other is ready. */
+  /** Measures the RTT on a second exchange, because the first one also waits for the peer to get ready. */
   async #ping(dial: () => Promise<Duplex>): Promise<number> {
     const stream = await this.#request(await dial(), Target.ping, 0)
     using _ = deadline(stream)

@@ -1,6 +1,7 @@
 /**
- * The members of a job that this one can reach by streams. A pair stands by, without a port or a route, until either
- * side starts it. The other side follows when the first stream arrives, so the two never disagree.
+ * Connects a job's members by proxied TCP streams, where WireGuard cannot be used. A pair stays on standby, without a
+ * listener or route, until one side starts it. The other side switches when the first stream arrives, so both always
+ * agree.
  */
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
@@ -25,9 +26,9 @@ export interface StreamMeshOptions extends Pick<MeshOptions, 'name' | 'vetting' 
   sessions: Sessions
   /** The lease's mesh port. */
   port: number
-  /** This member in the mesh. */
+  /** This member's mesh address and role. */
   own: { ipv4: string; isHead: boolean }
-  /** A pair begins to use streams. Resolves once the job's network is ready for its routes. */
+  /** Called when a pair switches to streams. Resolves once routes can be added to the job's network. */
   onStart: (peer: PeerId) => Promise<void>
   onUp: (peer: PeerId) => void
 }
@@ -37,7 +38,7 @@ export type StreamPeer = Pick<MeshPeer, 'peer' | 'ipv4' | 'isHead' | 'endpoints'
 interface Pair extends Pick<PairView, 'peer' | 'state' | 'why'> {
   ipv4: string
   link: Link
-  /** Resolves once the job's connections lead here. Absent while the pair stands by. */
+  /** Resolves once the route to this peer is installed. Absent on standby. */
   routed?: Promise<void>
   isStarted?: boolean
 }
@@ -57,7 +58,7 @@ export class StreamMesh {
     this.#options = options
   }
 
-  /** Lets a member in. @param why the reason that people are shown if the pair uses streams */
+  /** Adds a member on standby. @param why the reason to show the user if the pair switches to streams */
   add({ peer, ipv4, isHead, endpoints, presharedKey: secret }: StreamPeer, why: string): void {
     const { self, sessions, vetting, onChange } = this.#options
     this.#stopped.signal.throwIfAborted()
@@ -89,7 +90,7 @@ export class StreamMesh {
     await pair.routed
   }
 
-  /** Routes, and looks for a way to the member. `onUp` or `onApart` follows. */
+  /** Installs the route and starts connecting. Calls `onUp` on success, or `onApart` if the member is unreachable. */
   start(peer: PeerId): void {
     const pair = this.#pairs.get(peer)
     if (pair === undefined || pair.isStarted === true) return
@@ -101,7 +102,7 @@ export class StreamMesh {
   async close(peer: PeerId): Promise<void> {
     this.#pairs.get(peer)?.link.close()
     this.#pairs.delete(peer)
-    // The next head may have a tunnel.
+    // Remove the head's route, because the next head may be reached over WireGuard.
     if (this.#routes.get(HEAD_ADDRESS) === peer) await this.#applyRoutes()
   }
 
@@ -125,7 +126,7 @@ export class StreamMesh {
     return this.#inUse().find((pair) => pair.peer === peer)?.link.receivedBytes
   }
 
-  /** With all members, including those that have left. Undefined until a pair uses streams. */
+  /** Total traffic, including that of members that have left. Undefined until a pair uses streams. */
   get traffic(): Traffic | undefined {
     return this.#routes.size === 0 ? undefined : { ...this.#traffic }
   }
@@ -166,7 +167,7 @@ export class StreamMesh {
     const where = { host: vetting.allowLoopback ? '127.0.0.1' : undefined, port, signal: this.#stopped.signal }
     const find = (identity: string): Link | undefined =>
       [...this.#pairs.values()].find(({ link }) => link.key.identity === identity)?.link
-    // If the port is in use, the others come through libp2p.
+    // If the port is in use, peers fall back to libp2p.
     this.#listening ??= listenTls(where, find).catch(() => {})
     return this.#listening
   }

@@ -1,7 +1,7 @@
 /**
- * Streams over libp2p, for members that cannot be dialed. All that one member opens to another share one libp2p stream,
- * a session, with a yamux of its own. So a job's connections do not count against libp2p's limits, and they cannot put
- * more than one window of data in front of the nodes' heartbeats.
+ * Proxied streams over libp2p, for members that cannot be dialed directly. All streams from one member to another share
+ * a session: one libp2p stream with a nested yamux. They therefore do not count against libp2p's stream limits, and
+ * cannot queue more than one window of data ahead of heartbeats.
  */
 import { Duplex } from 'node:stream'
 import type { Stream, StreamMuxer } from '@libp2p/interface'
@@ -15,13 +15,13 @@ import type { P2p } from '../p2p/p2p.ts'
 import { BUFFER_BYTES, StreamError } from './framed.ts'
 import type { Acceptor, StreamKey } from './tls.ts'
 
-/** Most open connections between two members. */
+/** Limit on open connections between two members. */
 export const MAX_STREAMS = 8192
 const HELLO_MS = 15_000
 const HELLO = { maxDataLength: 64 }
 
 export interface Session {
-  /** Of the libp2p connection. */
+  /** The remote address of the libp2p connection. */
   address: Multiaddr | undefined
   /** False once it has ended, or a direct connection has replaced its relayed one. */
   isCurrent: () => boolean
@@ -30,7 +30,7 @@ export interface Session {
 
 type Network = Pick<P2p, 'openMemberStream' | 'handleMemberStream'>
 
-/** The sessions of all leases of a node. Each ends with its signal. */
+/** Manages the sessions of all leases on a node. A session ends when its signal aborts. */
 export class Sessions {
   readonly #network: Network
   readonly #admitted = new Map<string, Acceptor & { signal: AbortSignal }>()
@@ -40,7 +40,7 @@ export class Sessions {
     network.handleMemberStream((stream, from) => this.#serve(stream, from).catch((error: Error) => stream.abort(error)))
   }
 
-  /** Lets a member in. libp2p proves who it is, and the key's identity names the attempt. */
+  /** Accepts sessions from a member. libp2p authenticates the peer, and the key's identity selects the job attempt. */
   admit(peer: PeerId, acceptor: Acceptor, signal: AbortSignal): void {
     const name = `${peer} ${acceptor.key.identity}`
     this.#admitted.set(name, { ...acceptor, signal })
@@ -80,7 +80,7 @@ export class Sessions {
 
 function multiplex(stream: Stream, signal: AbortSignal): StreamMuxer {
   signal.throwIfAborted()
-  // Many inner streams can each add a piece before they are told to wait.
+  // Every inner stream can write one chunk before backpressure reaches it.
   stream.maxWriteBufferLength = 256 << 20
   const end = (): void => stream.abort(new StreamError('the session is over'))
   signal.addEventListener('abort', end)

@@ -1,4 +1,7 @@
-/** Direct streams: a TLS 1.3 connection for each, with a pre-shared key that only the two members of one attempt have. */
+/**
+ * Direct streams between members. Each is a TLS 1.3 connection with a pre-shared key that is unique to the pair and
+ * attempt.
+ */
 import { createHmac } from 'node:crypto'
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
@@ -9,13 +12,13 @@ import { StreamError } from './framed.ts'
 
 const OPTIONS = { minVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const
 const HANDSHAKE_MS = 10_000
-/** NATs forget idle connections, and a host that has vanished closes none. */
+/** TCP keepalives preserve NAT mappings and detect dead hosts. */
 const KEEPALIVE_MS = 25_000
-/** Most connections of one address that have not shown a key yet. */
+/** Limit on pending handshakes per source address. */
 const MAX_HANDSHAKES = 1024
 
 export interface StreamKey {
-  /** Names the key, and is no secret. */
+  /** The PSK identity, which is not secret. */
   identity: string
   psk: Buffer
 }
@@ -27,7 +30,7 @@ export function streamKey(secret: Uint8Array, from: PeerId, to: PeerId): StreamK
   return { identity: derive('identity').toString('hex'), psk: derive('key') }
 }
 
-/** Takes the streams that were opened with a key. */
+/** Handles the inbound streams that are authenticated with `key`. */
 export interface Acceptor {
   key: StreamKey
   accept: (carrier: Duplex) => void
@@ -41,7 +44,7 @@ export async function dialTls({ address, port }: Endpoint, key: StreamKey, signa
   const socket = connect({ secureContext, host: address, port, pskCallback: () => key })
   try {
     await once(tuned(socket), 'secureConnect', { signal: AbortSignal.any([signal, AbortSignal.timeout(HANDSHAKE_MS)]) })
-    // In TLS 1.3 a pre-shared key counts as a resumed session. A certificate must not stand in for it.
+    // TLS 1.3 reports a PSK handshake as a resumed session. Reject a server that used a certificate instead.
     if (!socket.isSessionReused()) throw new StreamError('the other side does not have the key')
     return socket
   } catch (error) {

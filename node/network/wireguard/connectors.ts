@@ -1,6 +1,6 @@
 /**
- * How the device of this member reaches another one. `JobMesh` has a way for each peer: `PathWay` if the peer answers
- * pings, `AddressWay` if it is of an older version, which does not.
+ * Chooses a peer's endpoint and times its WireGuard handshakes. `JobMesh` uses a `ProbingConnector` for each peer that
+ * supports path probes, and a `LegacyConnector` for older releases.
  */
 import type { Endpoint } from '../../../protocol/messages/messages.ts'
 import type { TunnelPeer } from '../../machine/privileged/verbs.ts'
@@ -11,32 +11,30 @@ import type { PairView } from '../paths/view.ts'
 import { kindOf } from './endpoints.ts'
 
 export interface Connector {
-  /** What the device has to know, besides the peer's keys. Undefined if there is no address to send to. */
+  /** The peer's WireGuard configuration, apart from its keys. Undefined if there is no endpoint to send to. */
   device: () => Pick<TunnelPeer, 'endpoint' | 'path' | 'handshake'> | undefined
   /**
-   * Called again and again while no packet has come from the peer. Tries something else if it is time.
-   * @returns whether the device has to be told
+   * Polled until the peer's first packet arrives. Starts another attempt if one is due.
+   * @returns whether the device must be reconfigured
    */
   retry: (now: number) => boolean
   /** When the last attempt began. Soon after it, an answer is likely. */
   readonly triedAt: number
-  /** What people are told. */
+  /** The status for display. */
   view: (isUp: boolean) => Omit<PairView, 'peer' | 'state'>
 }
 
-/** How long a handshake may take before something else is tried, ms. WireGuard itself repeats one only after 5 s. */
+/** The handshake timeout. WireGuard itself would retry only after 5 s. */
 const HANDSHAKE_MS = 1_000
 
 /**
- * How long the other side waits for the initiator before it initiates too, ms. By then a handshake to the first address
- * is over, and the next one to the second address has begun.
+ * How long the responder waits before it initiates too. This falls between the initiator's second and third attempts.
  */
 const RESPONDER_MS = 1_500
 
 /**
- * The peer's addresses are tried with one handshake after the other. The side that waits learns the initiator's endpoint
- * from the first authenticated packet. If none arrives, it initiates too: a router in front of it lets only its own
- * packets out.
+ * Tries the peer's endpoints in sequence, with one handshake each. The responder learns the initiator's endpoint from
+ * the first authenticated packet. If none arrives, it initiates too, because its NAT may block inbound packets.
  */
 export class LegacyConnector implements Connector {
   readonly #candidates: readonly Endpoint[]
@@ -73,10 +71,10 @@ export class LegacyConnector implements Connector {
   }
 }
 
-/** How long a handshake over a path that has answered may take, besides two round trips, ms. */
+/** The handshake timeout on a path that answers pings, in addition to two RTTs. */
 const PATH_HANDSHAKE_MS = 150
 
-/** Pings find the path, and this side's part is to start the handshake on it. */
+/** Starts handshakes on the path that `JobPaths` selects. */
 export class ProbingConnector implements Connector {
   readonly #paths: JobPaths
   readonly #peer: string
@@ -87,12 +85,12 @@ export class ProbingConnector implements Connector {
   #retryAt = Infinity
   triedAt = performance.now()
 
-  /** @param paths where the pings to the peer have begun */
+  /** @param paths must already have this peer open */
   constructor(paths: JobPaths, peer: string, initiate: boolean) {
     this.#paths = paths
     this.#peer = peer
     this.#initiate = initiate
-    // The first handshake does not wait for an answer to the pings, which mostly comes from the same address.
+    // Do not wait for a pong: the first candidate is usually the one that answers.
     if (initiate) this.#startHandshake(this.triedAt)
   }
 
@@ -101,11 +99,11 @@ export class ProbingConnector implements Connector {
     return path && { path, ...(this.#initiate ? { handshake: this.#handshakes } : {}) }
   }
 
-  /** Another path is in use. */
+  /** Called when the active path changes. */
   onChoice(): void {
     const now = performance.now()
     this.triedAt = now
-    // The handshake that went there may have been lost, because the other side's router was not open yet.
+    // An earlier handshake to this endpoint may have been dropped before the peer's NAT was open.
     const graceMs = PATH_HANDSHAKE_MS + 2 * (this.#paths.pair(this.#peer)?.rttMs ?? 0)
     this.#retryAt = this.#address === this.#handshakeTo ? now + graceMs : now
   }

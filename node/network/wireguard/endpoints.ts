@@ -1,6 +1,6 @@
 /**
- * Chooses the addresses of this node that peers are told for a tunnel, and checks the addresses that a peer sends.
- * Without the check, a stranger could make this node send datagrams to any address.
+ * Selects the tunnel endpoints that this node advertises, and validates those of peers. Without validation, a peer
+ * could make this node send datagrams to any address.
  */
 import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
@@ -18,12 +18,14 @@ export const MAX_CANDIDATES = 10
 /** The benchmarking range, which our virtual endpoints use. */
 const VIRTUAL = ipList(['198.18.0.0/15'])
 
-/** Whether no tunnel can end at an address. IPv4 addresses written as IPv6 are refused, so that each has only one spelling. */
+/**
+ * Whether an address is never a valid tunnel endpoint. IPv4-mapped IPv6 is refused, so that each address has one form.
+ */
 function isForbidden(address: string): boolean {
   return ipKind(address) === 'unusable' || JOB_ADDRESSES.has(address) || VIRTUAL.has(address)
 }
 
-/** How the addresses of a peer are checked. */
+/** The rules for validating a peer's endpoints. */
 export interface Vetting {
   /**
    * Whether loopback addresses are allowed. True only if this node itself is on loopback, as in a testnet on one
@@ -52,11 +54,11 @@ export function vetEndpoints(candidates: Endpoint[], vetting: Vetting): Endpoint
   })
 }
 
-/** The addresses of this node that peers are sent. */
+/** The addresses that this node advertises for tunnels. */
 export interface OwnAddresses {
-  /** Without ports, the best ones first. Those that the owner announces can be names. */
+  /** Best first, without ports. Configured entries can be DNS names. */
   addresses: string[]
-  /** Whether an interface of this host has a public IPv4 address, so that no router shows it as another. Default: false. */
+  /** Whether an interface has a public IPv4 address, meaning no NAT. Default: false. */
   isPublic?: boolean
   /** Whether peers may use loopback to reach this node. */
   onLoopback: boolean
@@ -64,9 +66,8 @@ export interface OwnAddresses {
 }
 
 /**
- * The addresses of this node: first those that its owner announces, then those of its network interfaces, public ones
- * before private ones. Loopback comes last, and only if `loopback` says that the peers are on this machine or if there
- * is no other address.
+ * Lists configured addresses first, then public and private interface addresses. Loopback is added last, if `loopback`
+ * is set or there is no other address.
  */
 export function ownAddresses(
   options: { announce?: string[]; loopback?: boolean; interfaces?: ReturnType<typeof networkInterfaces> } = {}
@@ -87,7 +88,7 @@ export function ownAddresses(
   }
 }
 
-/** What kind of address a peer has. One that is neither private nor a relay's is taken for public. */
+/** Every non-public address, including loopback and VPN addresses, counts as `lan`. */
 export function kindOf(address: string): 'lan' | 'public' {
   return ipKind(address) === 'public' ? 'public' : 'lan'
 }

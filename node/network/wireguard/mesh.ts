@@ -1,10 +1,10 @@
 /**
- * The tunnels of this member to the other members of a job. The allowed IPs of each peer are computed here from the
- * signed list of members, and never come from the wire. In each pair one side initiates, because handshakes get lost if
- * both do at once.
+ * Manages the WireGuard tunnels from this member to the other members of a job. Each peer's allowed IPs are derived
+ * from the signed member list, never from the peer's own claims. Only one side of a pair initiates, because
+ * simultaneous handshakes get lost.
  *
- * Pings find a path to the peer, and keep to the best one (`node/network/paths/`). Peers of older versions answer none, so their
- * addresses are tried one after the other.
+ * Pings discover and select the best path (`node/network/paths/`). Older releases do not answer pings, so their
+ * endpoints are tried in sequence.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { errorsWith } from '../../../protocol/errors.ts'
@@ -21,13 +21,13 @@ import { type Endpoint, kindOf, vetEndpoints, type Vetting } from './endpoints.t
 import { pollMs, Sessions } from './sessions.ts'
 import { Queue } from '../../core/turns.ts'
 
-/** The address of Ray's head in every job. It leads to the member that currently runs the head. */
+/** The virtual IP of the Ray head in every job. It is routed to whichever member runs the head. */
 export const HEAD_ADDRESS = '100.64.255.1'
 
-/** A peer that answers pings, and with which there is no session after this time, is reported as out of reach, ms. */
+/** A peer that supports pings is reported as unreachable if there is no WireGuard session after this time. */
 const UNREACHABLE_MS = 7_000
 
-/** If a look at the device comes later than this, ms, the process itself stood still, and the rest of the pause does not count. */
+/** A longer gap between polls means that this process stalled. The excess does not count toward the timeout. */
 const MAX_POLL_GAP_MS = 1_000
 
 /** A member's addresses in the job's mesh. */
@@ -49,7 +49,6 @@ export interface MeshPeer extends MemberAddresses, PathHints {
   isHead: boolean
 }
 
-/** Options of `JobMesh`. */
 export interface MeshOptions {
   privileged: Privileged
   name: JobName
@@ -60,17 +59,16 @@ export interface MeshOptions {
   onUp: (peer: string, ms: number) => void
   /** Called if the device fails before the first packet has arrived. */
   onFailed: (peer: string, error: Error) => void
-  /** Called if no path leads to a peer, with what is known of the cause. */
+  /** Called if a peer is unreachable, with the likely cause. */
   onApart?: (peer: string, reason: string) => void
-  /** Finds out why no packet comes from a peer. */
+  /** Diagnoses why a peer is unreachable. */
   explain?: (facts: Omit<ApartFacts, 'view'>) => Promise<string>
-  /** `pairs` has changed in substance: a tunnel is up or failed, or has another path. */
+  /** Called when the result of `pairs` changes, such as a tunnel's state or path. */
   onChange?: () => void
 }
 
-/** What pings need of the host. */
 export interface PathOptions extends Pick<JobPathsOptions, 'port' | 'isPublic' | 'relays' | 'askOwnAddress'> {
-  /** Whether paths can lead over IPv6. An address is not enough for that. */
+  /** Whether the host has an IPv6 route, not just an IPv6 address. */
   hasIpv6: boolean
 }
 
@@ -81,14 +79,13 @@ interface Tunnel {
   spec: MeshPeer
   connector: Connector
   state: PairView['state']
-  /** Why the peer is out of reach. */
+  /** Why the peer is unreachable. */
   problem?: string
   stop: AbortController
 }
 
 /**
- * The mesh of one job. Its methods can be called at any time. Changes of the device are combined and run one after the
- * other.
+ * The mesh of one job. Methods may be called concurrently: updates of the WireGuard device are batched and serialized.
  */
 export class JobMesh {
   readonly #options: MeshOptions
@@ -104,7 +101,7 @@ export class JobMesh {
     this.#sessions = new Sessions(options.privileged, options.name)
   }
 
-  /** Lets pings find the ways to peers that answer them. Call it before the first `open`. */
+  /** Enables path discovery for peers that support it. Call it before the first `open`. */
   usePaths(options: PathOptions): void {
     const vetting = { ...this.#options.vetting, hasIpv6: options.hasIpv6 }
     this.#paths = new JobPaths({
@@ -118,7 +115,7 @@ export class JobMesh {
     })
   }
 
-  /** Asks at which address others see this tunnel, and has the pings tell it. */
+  /** Discovers the tunnel's NAT-mapped endpoint, and includes it in future pings. */
   async findOwnAddress(): Promise<Endpoint | undefined> {
     return await this.#paths?.findOwnAddress()
   }
@@ -135,7 +132,7 @@ export class JobMesh {
   async open(spec: MeshPeer): Promise<void> {
     const candidates = vetEndpoints(spec.endpoints, this.#options.vetting)
     const { peer, presharedKey = new Uint8Array(0), initiate } = spec
-    // Pings need the key of the pair.
+    // Pings are authenticated with the preshared key.
     const paths = presharedKey.length > 0 && (spec.paths ?? 0) > 0 ? this.#paths : undefined
     if (initiate && candidates.length === 0 && paths === undefined) {
       const given = spec.endpoints.map(({ address, port }) => `${address} ${port}`).join(', ')
@@ -145,7 +142,7 @@ export class JobMesh {
     }
     this.#tunnels.get(peer)?.stop.abort()
     if (spec.isHead) this.#takeHeadAddress()
-    // The device is only told after this turn, when it can read the way from the table.
+    // The device update runs asynchronously, so it sees the tunnel that is added below.
     const applied = paths?.open({ ...spec, presharedKey, endpoints: candidates }) ?? this.#apply()
     const connector =
       paths === undefined ? new LegacyConnector(candidates, initiate) : new ProbingConnector(paths, peer, initiate)
@@ -166,12 +163,12 @@ export class JobMesh {
     await this.#apply()
   }
 
-  /** Takes the head's address from all peers, since only the one that was opened last as head may have it. */
+  /** Removes the head's address from all peers, because only the latest head may have it. */
   #takeHeadAddress(): void {
     for (const tunnel of this.#tunnels.values()) tunnel.spec = { ...tunnel.spec, isHead: false }
   }
 
-  /** How this member reaches the others. */
+  /** The status of each tunnel. */
   pairs(): PairView[] {
     return [...this.#tunnels.values()].map(({ spec: { peer }, connector, state, problem }) => {
       return { peer, state, ...connector.view(state === 'up'), ...(problem === undefined ? {} : { why: problem }) }
@@ -204,7 +201,7 @@ export class JobMesh {
     return this.#pending
   }
 
-  /** Tells the device a peer's path. A tunnel that is up goes on meanwhile. */
+  /** Applies a peer's current path, without interrupting an established tunnel. */
   #applyPath(peer: string): Promise<void> {
     const { privileged, name } = this.#options
     const { state, spec } = this.#tunnels.get(peer) ?? {}
@@ -215,7 +212,7 @@ export class JobMesh {
     })
   }
 
-  /** Waits for a peer's first packet. As long as there is none, other ways are tried. */
+  /** Polls for a peer's first packet, and retries the handshake until it arrives. */
   async #watch(tunnel: Tunnel, openedAt: number): Promise<void> {
     const { signal } = tunnel.stop
     const { connector, spec } = tunnel
@@ -243,7 +240,9 @@ export class JobMesh {
     }
   }
 
-  /** The device has one MTU for all peers. Those of older versions do not tell what fits. */
+  /**
+   * The device has one MTU, so use the minimum over all peers. Older releases cannot be probed, and get the safe MTU.
+   */
   async #setMtu(): Promise<void> {
     const tunnels = [...this.#tunnels.values()]
     const mtus = tunnels.map(({ spec }) => this.#paths?.pair(spec.peer)?.mtu ?? SAFE_TUNNEL_MTU)
@@ -259,7 +258,7 @@ export class JobMesh {
     this.#options.onChange?.()
   }
 
-  /** Another path is in use. If it is the first one, the handshake on it begins at once. */
+  /** Handles a change of the active path. If the tunnel is not up yet, the handshake moves to the new path. */
   #onChoice(peer: string): void {
     const tunnel = this.#tunnels.get(peer)
     if (!(tunnel?.connector instanceof ProbingConnector)) return
@@ -270,7 +269,10 @@ export class JobMesh {
     this.#apply().catch((error: unknown) => this.#options.onFailed(peer, error as Error))
   }
 
-  /** A responder that finds no cause at its end goes on waiting, until the initiator or the protocol's deadline decides. */
+  /**
+   * Marks a tunnel as failed. A responder that finds no local cause keeps waiting instead, and leaves the decision to
+   * the initiator or the protocol's deadline.
+   */
   async #givesUp(tunnel: Tunnel): Promise<boolean> {
     const { onApart, explain } = this.#options
     const { peer, initiate: isInitiator } = tunnel.spec
@@ -295,7 +297,7 @@ export function allowedIps(peer: MemberAddresses, isHead: boolean): string[] {
   return [`${peer.ipv4}/32`, `${peer.ipv6}/128`, ...(isHead ? [`${HEAD_ADDRESS}/32`] : [])]
 }
 
-/** What the device has to know of a peer. Nothing as long as there is no address for it. */
+/** A peer's WireGuard configuration. Empty while it has no usable endpoint. */
 function tunnelPeer({ spec, connector }: Tunnel): TunnelPeer[] {
   const { publicKey, presharedKey, isHead } = spec
   const device = connector.device()

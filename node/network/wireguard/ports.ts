@@ -10,9 +10,8 @@ import type { PortRange } from '../../core/config/index.ts'
 export class MeshPortError extends errorsWith('MeshPortError', 'ERR_MESH_PORTS_TAKEN') {}
 
 /**
- * Hands out ports on which nothing listens and that no other job of this node has. A port is tried by binding it, so
- * another process can still take it before the device does. The device then fails with `port-in-use`, and the caller
- * takes another port.
+ * Allocates free ports that no other job on this node holds. A port is tested by binding it briefly, so another process
+ * can still take it before WireGuard does. The caller then gets `port-in-use`, and retries with another port.
  */
 export class MeshPorts {
   readonly #range: PortRange | undefined

@@ -1,19 +1,16 @@
-/** Tells whether tunnels are up. The device tells nobody by itself, so it is asked again and again. */
+/** Polls the WireGuard device to see whether tunnels are up, because it emits no events. */
 import { need } from '../../machine/privileged/abilities.ts'
 import type { PeerStats, Privileged } from '../../machine/privileged/verbs.ts'
 import type { JobName } from '../../machine/privileged/names.ts'
 
-/**
- * How often the device is asked for a peer's first packet. It is asked often after each attempt, because a handshake takes
- * 2-15 ms.
- */
+/** Polling is fast right after a handshake attempt, which takes 2 to 15 ms, and then slows down. */
 const FAST_POLL_MS = 3
 const FAST_FOR_MS = 300
 const SLOW_POLL_MS = 50
 const SLOW_FOR_MS = 10_000
 const IDLE_POLL_MS = 500
 
-/** The pause until the device is asked again, if the last attempt to reach the peer began so long ago. */
+/** The polling interval, given the time since the last handshake attempt. */
 export function pollMs(waitedMs: number): number {
   if (waitedMs < FAST_FOR_MS) return FAST_POLL_MS
   return waitedMs < SLOW_FOR_MS ? SLOW_POLL_MS : IDLE_POLL_MS
@@ -33,7 +30,7 @@ export class Sessions {
   /** Whether the handshake with a peer is complete and a packet of it has arrived. */
   async has(publicKey: Uint8Array): Promise<boolean> {
     const key = Buffer.from(publicKey)
-    // All tunnels that wait share one call, because a call for a device in the kernel starts a process.
+    // Concurrent polls share one call, because querying a kernel device spawns a process.
     this.#stats ??= need(this.#privileged, 'tunnels')
       .peerStats(this.#name)
       .finally(() => {

@@ -55,8 +55,7 @@ export function createAdverts(options: AdvertsOptions) {
   }
 
   /**
-   * One round: sends each key to its next candidates, with one request for each holder. Returns whether some key needs
-   * more rounds.
+   * Sends one round of puts, batched per holder. Returns whether any key still needs replicas and has candidates left.
    */
   const putRound = async (bytes: Uint8Array, replications: Replication[], holders: Set<PeerId>): Promise<boolean> => {
     const batch = new Map<PeerId, Replication[]>()

@@ -141,8 +141,7 @@ export function createGossip(pubsub: GossipSub, options: GossipOptions) {
   const verdicts = new RecentMap<string, Verdict>(MAX_VERDICTS)
   const mine = new Set<string>()
 
-  // This happens before GossipSub remembers the message, so a copy that is dropped here can still arrive from another
-  // peer.
+  // Rate-limit before GossipSub marks the message as seen, so that a dropped copy can still arrive from another peer.
   internals.handleReceivedMessage = async (from, message) => {
     if (!mine.has(message.topic) || !limiter.admit(from.toString())) return
     await handleReceived(from, message)

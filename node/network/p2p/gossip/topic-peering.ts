@@ -11,7 +11,7 @@ const TOPICS_PER_ROUND = 4
 const DIALS_PER_ROUND = 6
 /** Short, because a provider behind NAT receives offers only from peers that it has dialed. */
 const FIRST_PAUSE_MS = 3000
-/** The pause doubles up to this after a round that finds nobody new. */
+/** The maximum backoff. The interval doubles after each round without a new connection. */
 const MAX_PAUSE_MS = 600_000
 const ROUND_MS = 10_000
 /** The topics that a requester-only node publishes to. Gossip delivers its offers only if it has subscribed peers. */

@@ -13,7 +13,7 @@ import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 
 /** Tags a reliable peer with its score, so that libp2p prunes its connections last. */
 const GOOD_TAG = 'swarm-good'
-/** Good peers that are dialled before all others. */
+/** How many of the best-scored peers are dialed first. */
 const ANCHORS = 2
 /** Limit on stored peers without a Swarm or keep-alive tag. libp2p can only evict by age, not by count. */
 const MAX_STORED = 500

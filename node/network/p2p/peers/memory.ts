@@ -1,4 +1,4 @@
-/** Remembers addresses of peers, and providers, in libp2p's peer store across restarts. */
+/** Persists peer addresses and recently seen providers in libp2p's peer store. */
 import { peerIdFromString } from '@libp2p/peer-id'
 import { Turns } from '../../../core/turns.ts'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
@@ -6,16 +6,15 @@ import type { AddressRules } from '../addresses.ts'
 import { readAddress } from '../names.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 
-/** Most remembered providers, which each lookup asks directly. The ones seen least recently are forgotten first. */
+/** Size of the LRU list of providers that every lookup queries directly. */
 const MAX_PROVIDERS = 16
-/** Tag for providers in the peer store. */
 const PROVIDER_TAG = 'swarm-provider'
 const PROVIDER_MS = 7 * 86_400_000
-/** Most addresses from one message. */
+/** Limit on the addresses taken from one message. */
 const MAX_ADDRESSES = 16
 /**
- * The same addresses of a peer are stored again only after this time. Nearly every message of a job names them, and
- * reading, merging and writing them each time took a seventh of a node's time between grant and tunnel.
+ * Unchanged addresses are not rewritten within this time. Nearly every job message carries them, and storing them each
+ * time took a seventh of the time from grant to tunnel.
  */
 const REMEMBER_ADDRESSES_MS = 60_000
 const MAX_REMEMBERED = 1024

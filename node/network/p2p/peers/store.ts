@@ -8,15 +8,15 @@ export type PeerStore = ReturnType<typeof createPeerStore>
 
 type Key = Parameters<LevelDatastore['get']>[0]
 
-/** Most records that are kept in memory while the disk takes none. */
+/** Limit on the records that are held in memory while disk writes fail. */
 const MAX_UNWRITTEN = 1000
 
 /**
- * Keeps what the disk does not take in memory, so that a full disk cuts a node off from nobody. If a write rejected, libp2p
- * would drop new connections, and could not stop in order.
+ * Falls back to memory when a write fails, so that a full disk does not disconnect the node. On a rejected write,
+ * libp2p would drop new connections and fail to shut down cleanly.
  *
- * libp2p reads a record before it changes it. It takes an aborted read for a peer without a record, and then writes the
- * change alone, without the peer's addresses. Reads therefore ignore the signal and always finish.
+ * Reads ignore their abort signal. libp2p mistakes an aborted read for a missing record, and its read-modify-write
+ * would then erase the peer's addresses.
  */
 class PeerDatastore extends LevelDatastore {
   #unwritten = new Map<string, Uint8Array>()
@@ -40,7 +40,7 @@ class PeerDatastore extends LevelDatastore {
       await super.put(key, value)
       this.#unwritten.delete(String(key))
     } catch (error) {
-      // libp2p may still write while the node ends.
+      // libp2p may still write during shutdown.
       if (this.db.status !== 'open') return key
       if (this.#unwritten.size === 0) this.#onFailure((error as Error).message)
       if (this.#unwritten.has(String(key)) || this.#unwritten.size < MAX_UNWRITTEN)
@@ -58,8 +58,8 @@ class PeerDatastore extends LevelDatastore {
 }
 
 /**
- * If the store is damaged, `open` moves it to `FOLDER.damaged` and begins an empty one. Its content comes back from
- * bootstraps and mDNS, so this must not keep a node from starting.
+ * `open` moves a corrupt store to `FOLDER.damaged` and creates an empty one. Peers can be rediscovered, so corruption
+ * must not prevent startup.
  */
 export function createPeerStore(
   folder: string,

@@ -1,11 +1,10 @@
-/** Lists the peers of this node for people: those that are connected, and those that were since the start. */
+/** Lists peers for status output: those connected now, and those seen since startup. */
 import type { Connection } from '@libp2p/interface'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 import type { PeerView } from '../p2p.ts'
 import { roundTripOf } from '../connections/round-trip.ts'
 
-/** Most disconnected peers that are listed. */
 const MAX_DISCONNECTED = 256
 
 interface Known {

@@ -1,15 +1,15 @@
-/** Asks a router to forward ports by NAT-PMP (RFC 6886). Apple's routers have it, and most that run miniupnpd. */
+/** A NAT-PMP client (RFC 6886). Apple's routers support the protocol, as do most that run miniupnpd. */
 import { createSocket } from 'node:dgram'
 import { addAbortListener } from 'node:events'
 import type { Protocol, Router } from './router.ts'
 
 const SERVER_PORT = 5351
-/** A request is repeated after this time, and then after twice the time before. */
+/** The initial retransmission timeout. It doubles with each retry. */
 const FIRST_WAIT_MS = 250
 
 const EXTERNAL_ADDRESS = 0
 const FORWARD: Readonly<Record<Protocol, number>> = { udp: 1, tcp: 2 }
-/** What is added to the number of a request in its answer. */
+/** A response's opcode is the request's plus this. */
 const ANSWER = 128
 
 const PROBLEMS: Readonly<Record<number, string>> = {
@@ -42,12 +42,12 @@ export function natPmp(gateway: string, port = SERVER_PORT): Router {
       return answer.subarray(8, 12).join('.')
     },
     forward,
-    // A lifetime of 0 ends it. The external port has to be 0 then.
+    // A mapping is deleted by requesting lifetime 0 and external port 0.
     remove: async (forwarding, signal) => void (await forward({ ...forwarding, externalPort: 0 }, 0, signal))
   }
 }
 
-/** Sends a request until its answer comes. The socket is connected, so datagrams of others never arrive. */
+/** Retransmits a request until it is answered. The socket is connected, so only the gateway can answer. */
 async function ask(
   gateway: string,
   port: number,
@@ -71,7 +71,7 @@ async function ask(
       if (problem !== 0) reject(new Error(`the router refused: ${PROBLEMS[problem] ?? `code ${problem}`}`))
       else if (answer.length >= answerBytes) resolve(answer)
     })
-    // Without a route to the gateway, as when the link has just gone, this gets an error.
+    // `connect` fails if there is no route to the gateway, for example when the link is down.
     socket.connect(port, gateway, (error?: Error) => (error instanceof Error ? reject(error) : send(FIRST_WAIT_MS)))
     return await promise
   } finally {

@@ -1,8 +1,8 @@
 /**
- * Has the home router forward ports of this node, if it does so on request (NAT-PMP or UPnP).
+ * Requests port mappings from the router, over NAT-PMP or UPnP.
  *
- * Forwardings last 20 minutes and are renewed every 10, so that those of a crashed node end by themselves. Some routers
- * only know permanent ones. Therefore a file names what was asked for, and the next start gives that back.
+ * Mappings last 20 minutes and are renewed every 10, so those of a crashed node expire. Some routers support only
+ * permanent mappings, so they are also recorded in a file, and the next start deletes any leftovers.
  */
 import type * as z from 'zod'
 import { rm, writeFile } from 'node:fs/promises'
@@ -20,7 +20,7 @@ import type { PortMappingSchema } from '../../schema.ts'
 const LIFETIME_SECONDS = 1200
 const RENEW_MS = 600_000
 const RETRY_MS = 60_000
-/** How long a router may take to be found, and to answer a request after that. */
+/** Timeouts for router discovery, the NAT-PMP probe, and each later request. */
 const FIND_MS = 4000
 const NAT_PMP_MS = 1000
 const REQUEST_MS = 3000
@@ -29,11 +29,11 @@ const OPEN_MS = 1000
 /** How long a stopping node waits for the router. */
 const STOP_MS = 1500
 
-/** The state of port mapping at the router. */
+/** The port mapping status that users see. */
 export type PortMappingView = z.infer<typeof PortMappingSchema>
 
 export interface PortMapperOptions {
-  /** Names the forwardings that were asked for, until they are given back. */
+  /** Records the requested mappings until they are deleted. */
   file: string
   /** For tests. */
   gateway?: () => Promise<string | undefined>
@@ -42,19 +42,19 @@ export interface PortMapperOptions {
 }
 
 interface Mapping extends Forwarding {
-  /** By the wall clock, which also runs while a laptop sleeps. 0 if the router has not forwarded the port yet. */
+  /** The expiry, on the wall clock because that keeps running during suspend. 0 until the port is mapped. */
   openUntilAt: number
 }
 
 type Key = Pick<Forwarding, 'protocol' | 'port'>
 const keyOf = ({ protocol, port }: Key): string => `${protocol} ${port}`
 
-/** Asks for nothing before the first `open`. Nothing here rejects: a node works without its router's help. */
+/** Sends nothing before the first `open`. No method rejects, because a node also works without port mappings. */
 export class PortMapper {
   #options: PortMapperOptions
   #mappings = new Map<string, Mapping>()
   #view: PortMappingView = { state: 'asking' }
-  /** Found once between two renewals, so that a router that never answers is not waited for again. */
+  /** Cached until the next renewal, so that an unresponsive router costs only one timeout. */
   #router: Promise<Router | undefined> | undefined
   /** One request at a time, because small routers drop the others. */
   #requests = new Queue()
@@ -69,7 +69,7 @@ export class PortMapper {
     return this.#view
   }
 
-  /** The public address that leads to a port of this host. Undefined if the router does not forward it. */
+  /** The public endpoint that is mapped to a local port, if any. */
   endpoint(protocol: Protocol, port: number): Endpoint | undefined {
     const { externalPort, openUntilAt } = this.#mappings.get(keyOf({ protocol, port })) ?? { openUntilAt: 0 }
     const { externalAddress } = this.#view
@@ -77,7 +77,7 @@ export class PortMapper {
     return { address: externalAddress, port: externalPort }
   }
 
-  /** Has a port forwarded until `close`. Resolves with its public address, or within a second with undefined. */
+  /** Maps a port until `close`. Resolves with its public endpoint, or with undefined after at most a second. */
   async open(protocol: Protocol, port: number): Promise<Endpoint | undefined> {
     const known = this.endpoint(protocol, port)
     if (known !== undefined || this.#stopping.signal.aborted) return known
@@ -96,7 +96,7 @@ export class PortMapper {
     await this.#enqueue(async () => await this.#unmap([mapping]))
   }
 
-  /** Gives all ports back, as far as the router answers in time. */
+  /** Deletes all mappings, waiting at most `STOP_MS` for the router. */
   async stop(): Promise<void> {
     clearTimeout(this.#timer)
     this.#stopping.abort(new Error('this node is stopping'))
@@ -118,7 +118,7 @@ export class PortMapper {
     this.#timer = setTimeout(() => void this.renew(), ms).unref()
   }
 
-  /** Asks for all ports again. Call it if the router's address may have changed. */
+  /** Renews all mappings. Call it if the router's address may have changed. */
   async renew(): Promise<void> {
     await this.#enqueue(async () => await this.#renew())
   }
@@ -127,7 +127,7 @@ export class PortMapper {
     this.#router = undefined
     let allRenewed = true
     for (const mapping of this.#mappings.values()) allRenewed = (await this.#forward(mapping)) && allRenewed
-    // Ports that are still open get more than one chance before they end.
+    // After a failed renewal, retry sooner, while the mappings are still valid.
     const isAtRisk = !allRenewed && [...this.#mappings.values()].some(({ openUntilAt }) => openUntilAt > Date.now())
     this.#renewIn(isAtRisk ? RETRY_MS : RENEW_MS)
   }
@@ -137,7 +137,7 @@ export class PortMapper {
     const router = await (this.#router ??= this.#find())
     if (router === undefined || this.#mappings.get(keyOf(mapping)) !== mapping) return false
     try {
-      // The router may forward a port and its answer be lost, so the file names the port before.
+      // Record the port first: the router may create the mapping even if its reply is lost.
       await this.#record()
       mapping.externalPort = await router.forward(mapping, LIFETIME_SECONDS, this.#within(REQUEST_MS))
       mapping.openUntilAt = Date.now() + LIFETIME_SECONDS * 1000
@@ -161,7 +161,7 @@ export class PortMapper {
       await this.#unmapLeftovers(router)
       return router
     } catch (error) {
-      // An address that was known may still lead here, until its forwarding ends.
+      // Keep the external address, because existing mappings may work until they expire.
       this.#view = { ...this.#view, state: 'none', why: reasonOf(error) }
       return undefined
     }
@@ -176,13 +176,13 @@ export class PortMapper {
     if (router === undefined || mappings.length === 0) return
     const signal = AbortSignal.timeout(REQUEST_MS)
     const failures: unknown[] = []
-    // A router refuses to give back what it has forgotten. The other ports are given back all the same.
+    // Deleting a mapping that the router has forgotten fails. Continue with the others.
     for (const mapping of mappings) await router.remove(mapping, signal).catch((error: unknown) => failures.push(error))
-    // The file still names what the next start has to give back.
+    // After a failure, leave the file as it is, so that the next start retries.
     if (failures.length === 0) await this.#record()
   }
 
-  /** Gives back what this node had before it crashed. */
+  /** Deletes the mappings that a crashed run left behind. */
   async #unmapLeftovers(router: Router): Promise<void> {
     const left = await readJson<Forwarding[]>(this.#options.file)
     for (const mapping of Array.isArray(left) ? left : [])

@@ -1,9 +1,9 @@
-/** What is asked of a home router that forwards ports on request, whichever protocol it speaks. */
+/** The interface that the NAT-PMP and UPnP clients share, and default gateway detection. */
 import { readFile } from 'node:fs/promises'
 
 export type Protocol = 'tcp' | 'udp'
 
-/** A port of this host, and the router's port that leads to it. */
+/** A port mapping. */
 export interface Forwarding {
   protocol: Protocol
   port: number
@@ -12,23 +12,23 @@ export interface Forwarding {
 
 export interface Router {
   method: 'NAT-PMP' | 'UPnP'
-  /** The router's own address on its far side. It is no public one if there is another router behind it. */
+  /** The router's WAN address. It is not public under double NAT. */
   externalAddress: (signal: AbortSignal) => Promise<string>
   /**
-   * Forwards a port for `lifetimeSeconds`, or renews that. Resolves with the router's port, which is another one than
-   * was asked for if somebody else has that.
+   * Creates or renews a mapping. Resolves with the external port, which differs from the requested one if that is
+   * taken.
    */
   forward: (wanted: Forwarding, lifetimeSeconds: number, signal: AbortSignal) => Promise<number>
   remove: (forwarding: Forwarding, signal: AbortSignal) => Promise<void>
 }
 
-/** The router of this host's default route. Undefined where Linux does not name one; only providers need their ports. */
+/** The IPv4 default gateway, if any. Linux only, which is enough because only providers need port mappings. */
 export async function defaultGateway(): Promise<string | undefined> {
   const table = await readFile('/proc/net/route', 'utf8').catch(() => '')
   return gatewayIn(table)
 }
 
-/** Reads the kernel's table of routes, which has addresses as hexadecimal numbers, their last byte first. */
+/** Parses /proc/net/route, whose addresses are little-endian hexadecimal. */
 export function gatewayIn(table: string): string | undefined {
   const routes = table
     .split('\n')

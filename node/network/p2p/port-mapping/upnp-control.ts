@@ -1,4 +1,4 @@
-/** Speaks with the service of a router that forwards ports, over HTTP and SOAP. */
+/** A SOAP client for the WAN connection services of a UPnP gateway. */
 import { once } from 'node:events'
 import { type IncomingMessage, request } from 'node:http'
 import { isIP } from 'node:net'
@@ -6,7 +6,7 @@ import { ipKind } from '../../ip-kinds.ts'
 
 const MAX_ANSWER_BYTES = 128 * 1024
 
-/** A service of a router that forwards ports. */
+/** The control endpoint of a WANIPConnection or WANPPPConnection service. */
 export interface Control {
   url: URL
   service: string
@@ -38,8 +38,8 @@ export async function call(
 }
 
 /**
- * The text of the first element with this name, in any namespace. Descriptions of routers are too varied for a strict parser.
- * The pattern reads each character only a few times, since a long run of spaces must not hold up the node.
+ * The text of the first element with this name, in any namespace. Routers' XML is too irregular for a strict parser.
+ * The regex avoids heavy backtracking, so that a long run of spaces cannot block the event loop.
  */
 export function valueOf(xml: string, name: string): string {
   const text = new RegExp(`<(?:[\\w-]{1,32}:)?${name}(?:\\s[^<>]*)?>([^<]*)</`, 'i').exec(xml)?.[1] ?? ''
@@ -59,7 +59,7 @@ export async function http(
     signal,
     headers
   }
-  // What fails later fails the answer.
+  // Errors surface through `once` or the response stream.
   const asked = request(url, options).on('error', () => {})
   const [answer] = (await once(asked.end(post?.body), 'response')) as [IncomingMessage]
   let text = ''
@@ -71,10 +71,10 @@ export async function http(
 }
 
 const SERVICE = /^urn:schemas-upnp-org:service:WAN(IP|PPP)Connection:\d+$/i
-/** No router has more lines. */
+/** More than any real router has. */
 const MAX_SERVICES = 16
 
-/** How good a service is. The first is as good as it gets. */
+/** The kinds of a service's WAN address, best first. */
 const RANKS = ['public', 'private', 'unknown'] as const
 export type Rank = (typeof RANKS)[number]
 
@@ -83,12 +83,12 @@ export function isBetter(rank: Rank, than: Rank | undefined): boolean {
 }
 
 /**
- * The services in the description at `location` that forward ports. Routers list one for each kind of line, and often only
- * the last one is in use. They have to be on the router itself.
+ * The port mapping services in the device description at `location`. Routers list one per uplink type, and often only
+ * the last is active. Control URLs on other hosts are ignored.
  */
 export async function servicesAt(location: URL, ownAddress: string, signal: AbortSignal): Promise<Control[]> {
   const { text } = await http(location, signal)
-  // Some routers mean another port than that of the description. Others have left an address there that leads nowhere.
+  // Try both bases: some routers need `URLBase` for a different port, while others have a stale address in it.
   const bases = [valueOf(text, 'URLBase'), location.href].filter((base) => URL.canParse(base))
   const found = new Map<string, Control>()
   for (const fields of text.split(/<\/?(?:[\w-]{1,32}:)?service>/i)) {
@@ -104,7 +104,7 @@ export async function servicesAt(location: URL, ownAddress: string, signal: Abor
   return [...found.values()].slice(0, MAX_SERVICES)
 }
 
-/** Whether the line of a service is up and has an address. Routers that do not say the one are judged by the other. */
+/** Ranks a service by its link status and WAN address. If it reports no status, the address alone decides. */
 export async function rankOf(control: Control, signal: AbortSignal): Promise<Rank> {
   const ask = async (action: string, field: string): Promise<string> =>
     await call(control, action, [], signal).then(

@@ -1,6 +1,6 @@
 /**
- * Searches for descriptions of the gateway. Any machine of a local network can answer a search, so only the gateway is believed.
- * It is also asked directly: a firewall on this host lets in the answer to that, and would drop those to a multicast.
+ * SSDP discovery of the gateway's device descriptions. Any host on the LAN can answer, so only the gateway's replies
+ * are accepted. The search is also sent by unicast, because a stateful host firewall drops replies to multicast.
  */
 import { createSocket } from 'node:dgram'
 import { on } from 'node:events'
@@ -8,14 +8,14 @@ import { on } from 'node:events'
 export const SEARCH_PORT = 1900
 const SEARCH_ADDRESS = '239.255.255.250'
 const SEARCH_AGAIN_MS = 500
-/** A router may describe several devices, and answer for each of them within a second. */
+/** How long to wait after the first reply. A router with several devices answers for each within a second. */
 const OTHERS_MS = 1200
 const DEVICES = [
   'urn:schemas-upnp-org:device:InternetGatewayDevice:1',
   'urn:schemas-upnp-org:device:InternetGatewayDevice:2'
 ]
 
-/** Yields where the gateway's descriptions are, each once, until a while after the first one or until the signal aborts. */
+/** Yields each description URL once. Ends `OTHERS_MS` after the first one, or when the signal aborts. */
 export async function* descriptions(
   gateway: string,
   ownAddress: string,

@@ -1,21 +1,24 @@
 /**
- * Asks a router to forward ports by UPnP (Internet Gateway Device, versions 1 and 2), which most home routers have.
+ * Port mapping over UPnP IGD (versions 1 and 2), which most home routers support.
  *
- * Any machine of a local network can answer a search. So only the default gateway is believed, and nothing is sent to
- * another host, wherever its description points.
+ * Any host on the LAN can answer a search, so only the default gateway is trusted. URLs that point to other hosts are
+ * never requested.
  */
 import { sourceTowards } from '../../../machine/privileged/network/path.ts'
 import type { Forwarding, Router } from './router.ts'
 import { call, type Control, UpnpError, valueOf, isBetter, type Rank, rankOf, servicesAt } from './upnp-control.ts'
 import { descriptions, SEARCH_PORT } from './upnp-search.ts'
 
-/** Codes of the router's errors. */
+/** UPnP error codes. */
 const CONFLICT = 718
 const ONLY_PERMANENT = 725
 /** How many other ports are tried if another machine has the wanted one. */
 const OTHER_PORTS = 3
 
-/** Finds the gateway's service. Rejects if it has none, or with the signal. @param searchPort for tests */
+/**
+ * Discovers the gateway's port mapping service. Rejects if none is found before the signal aborts.
+ * @param searchPort for tests
+ */
 export async function findUpnp(gateway: string, signal: AbortSignal, searchPort = SEARCH_PORT): Promise<Router> {
   const control = await findService(gateway, signal, searchPort)
   return {
@@ -29,7 +32,7 @@ export async function findUpnp(gateway: string, signal: AbortSignal, searchPort 
         ['NewExternalPort', externalPort],
         ['NewProtocol', protocol.toUpperCase()]
       ] as const
-      // By now the port may lead to another machine, and many routers would take it from that one.
+      // Check ownership first: the port may now be mapped to another host, and many routers would delete that mapping.
       const found = await call(control, 'GetSpecificPortMappingEntry', fields, signal)
       const isOwn = valueOf(found, 'NewInternalClient') === control.ownAddress
       if (isOwn && valueOf(found, 'NewInternalPort') === String(port))
@@ -38,7 +41,7 @@ export async function findUpnp(gateway: string, signal: AbortSignal, searchPort 
   }
 }
 
-/** The first service whose line is up with a public address, or else the best one. */
+/** The first connected service with a public address, or else the best-ranked one. */
 async function findService(gateway: string, signal: AbortSignal, searchPort: number): Promise<Control> {
   const ownAddress = await sourceTowards({ address: gateway, port: searchPort })
   if (ownAddress === undefined) throw new Error('there is no route to the router')

@@ -1,7 +1,7 @@
-/** Repeats an announcement, because its holders forget it after 30 to 45 min. A renewal is taken even if the key is full. */
+/** DHT nodes expire an announcement after 30 to 45 min. They accept a renewal even if the key's peer list is full. */
 
 const RENEW_MS = 20 * 60_000
-/** The pause after an announcement that no holder took. */
+/** The delay after an announcement that no DHT node stored. */
 const RETRY_MS = 2 * 60_000
 
 export class Announcer {
@@ -10,7 +10,7 @@ export class Announcer {
   #isWanted = false
   #timer: NodeJS.Timeout | undefined
 
-  /** @param announce resolves with the number of holders */
+  /** @param announce resolves with the number of DHT nodes that stored the announcement */
   constructor(announce: (port: number) => Promise<number>) {
     this.#announce = announce
   }
@@ -20,8 +20,8 @@ export class Announcer {
   }
 
   /**
-   * Announces this port from now on, or nothing. Whether others can reach a node may change every few minutes, so a port that is
-   * wanted again before its next renewal is not announced once more.
+   * Sets the port to announce, or undefined to stop. Reachability can flap, so setting the same port again before its
+   * renewal is due sends nothing.
    */
   set(port: number | undefined): void {
     this.#isWanted = port !== undefined
@@ -39,7 +39,7 @@ export class Announcer {
   async #run(port: number): Promise<void> {
     const holders = this.#isWanted ? await this.#announce(port).catch(() => 0) : undefined
     if (port !== this.#port) return
-    // The next time that the port is wanted, it is announced at once.
+    // No longer wanted. Forget the port, so that the next `set` announces it immediately.
     if (holders === undefined) this.#port = undefined
     else this.#timer = setTimeout(() => void this.#run(port), holders > 0 ? RENEW_MS : RETRY_MS).unref()
   }

@@ -12,13 +12,15 @@ declare module 'bittorrent-dht' {
   export type VerifySignature = (signature: Uint8Array, message: Uint8Array, publicKey: Uint8Array) => boolean
 
   export interface DhtOptions {
-    /** `HOST:PORT`. With false the node begins alone. Without it, the package has addresses of its own. */
+    /**
+     * `HOST:PORT` entries, or false for none. Required here, because the package would default to its own public hosts.
+     */
     bootstrap: readonly string[] | false
     socket?: Socket
     /** How long a node may take to answer, in ms. */
     timeout?: number
     verify?: VerifySignature
-    /** Most entries that it stores for others, under all keys together. */
+    /** Limit on the peer entries that it stores, across all keys. */
     maxPeers?: number
   }
 
@@ -31,12 +33,12 @@ declare module 'bittorrent-dht' {
     sig: Buffer
   }
 
-  /** `holders` are the nodes that took or gave something. */
+  /** `holders` counts the DHT nodes that stored or returned data. */
   type Done = (error: (Error & { code?: number }) | null, holders: number) => void
 
   export default class DHT extends EventEmitter<{
     peer: [entry: DhtEntry, key: Buffer, holder: { host?: string; address?: string; port: number } | null]
-    /** Another node has answered or asked for the first time. */
+    /** A node was added to the routing table. */
     node: []
     listening: []
     error: [error: Error]

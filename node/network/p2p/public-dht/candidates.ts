@@ -1,16 +1,16 @@
-/** Chooses among the entries under a key. Anybody can write there, and a key can be filled up with junk. */
+/** Filters the peer entries from the public DHT, where anyone can fill a key with junk. */
 
 export interface Entry {
   host: string
   port: number
 }
 
-/** Most new addresses that one holder can bring, so that a dishonest one cannot crowd out the others. */
+/** Limit on new addresses from one DHT node, so that a malicious one cannot crowd out the others. */
 const MAX_PER_HOLDER = 32
 
 /**
- * One candidate for each IP address, in random order. Holders note the sender's address in each entry, so a person with few
- * addresses has few candidates, however many entries they write: of 551 entries from 12 addresses, 16 were left.
+ * Keeps one candidate per IP address, in random order. DHT nodes record the announcer's source address, so a spammer
+ * gets only as many candidates as it has addresses. In one measurement, 551 entries were reduced to 16.
  */
 export class Candidates {
   #hosts = new Set<string>()
@@ -23,8 +23,8 @@ export class Candidates {
   }
 
   /**
-   * What is new among the entries of one holder.
-   * @param ownPort the port that this node has announced. Of several nodes at one address, it should not find itself.
+   * Returns the new candidates in one DHT node's response.
+   * @param ownPort this node's announced port. It ranks last, so that a node prefers others behind its NAT to itself
    */
   take(entries: readonly Entry[], ownPort?: number): Entry[] {
     const rankOf = ({ port }: Entry): number => this.#random() + (port === ownPort ? 1 : 0)

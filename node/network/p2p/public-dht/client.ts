@@ -1,4 +1,4 @@
-/** A client of BitTorrent's DHT that lives for one question. Only this file loads the library. */
+/** A BitTorrent DHT client that lives for one operation. Only this file loads the library. */
 import { verify } from 'node:crypto'
 import { createSocket, type Socket } from 'node:dgram'
 import { lookup } from 'node:dns/promises'
@@ -10,18 +10,18 @@ import { publicKeyOf } from '../identity.ts'
 import type { Outside } from '../outside.ts'
 import { asReadOnly, guarded, searchingUntil } from './socket.ts'
 
-/** How long the names of the routers may take to resolve, once one router is known. */
+/** How long to wait for further DNS results once one bootstrap node is resolved. */
 const NAMES_MS = 1000
-/** In timeouts of a query, since each silent node on the way costs one: how long a search may go on, and a client may live. */
+/** Limits on a search and on a client's lifetime, in query timeouts, because each dead node on the path costs one. */
 const SEARCH_TIMEOUTS = 15
 const LIFE_TIMEOUTS = 25
-/** A router names only three nodes to an address that has asked before, and all three may be gone. */
+/** A bootstrap node returns only three nodes to a repeat client, and all three may be dead. */
 const MAX_ATTEMPTS = 4
 
-/** What a client needs of this machine. */
+/** The socket and DNS functions, which tests replace. */
 export interface DhtHost {
   openSocket: () => Socket
-  /** The IPv4 addresses of a name. The library would take others too, which its socket cannot reach. */
+  /** Resolves to IPv4 only. The library would also use IPv6 results, which its socket cannot reach. */
   resolve: (name: string) => Promise<string[]>
   /** How long a node may take to answer. Default: 2 s. */
   queryMs?: number
@@ -32,7 +32,7 @@ const THIS_HOST: DhtHost = {
   resolve: async (name) => (await lookup(name, { family: 4, all: true })).map(({ address }) => address)
 }
 
-/** Checks the signature of a value that others store. */
+/** Verifies the signature of a BEP 44 item. */
 export function verifySignature(signature: Uint8Array, message: Uint8Array, publicKey: Uint8Array): boolean {
   try {
     return verify(null, message, publicKeyOf(publicKey), signature)
@@ -42,9 +42,9 @@ export function verifySignature(signature: Uint8Array, message: Uint8Array, publ
 }
 
 /**
- * Does `work` with a client. After 30 s no further nodes are searched, and the work ends with what it has found. Resolves with
- * undefined if `signal` ends it, or if it is not done after 50 s.
- * @param work is repeated with a new client if it has no result and only routers have answered
+ * Runs `work` with a new client. After 30 s the search stops, and `work` finishes with what it has found. Resolves with
+ * undefined on abort, or after 50 s.
+ * @param work is retried with a new client if it has no result and only bootstrap nodes answered
  */
 export async function withClient<T>(
   outside: Outside,
@@ -74,16 +74,13 @@ export async function withClient<T>(
     }
     const answered = client.nodes.toArray().map((node) => `${node.host}:${node.port}`)
     if (Boolean(result) || isSearchOver() || answered.some((node) => !bootstrap.includes(node))) break
-    // The library asks no further nodes while it knows fewer than it has routers, so silent routers are left out.
+    // Drop dead bootstrap nodes: the library stops searching while its table is smaller than the bootstrap list.
     bootstrap = [...new Set(answered)]
   }
   return result
 }
 
-/**
- * Makes a client that begins with its first question. By default it would first look for its own place among all nodes, which only
- * those need who stay.
- */
+/** Creates a client that skips the initial self-lookup, which only long-lived DHT nodes need. */
 export function newClient(options: DhtOptions): DHT {
   const settings = { verify: verifySignature, ...options }
   const client = new DHT(settings)
@@ -92,14 +89,14 @@ export function newClient(options: DhtOptions): DHT {
   return client
 }
 
-/** A socket without a port would call its own `send` again later, with other arguments. */
+/** Bind before sending: an unbound socket would later call the patched `send` again, with different arguments. */
 export async function listen(client: DHT, address?: string): Promise<void> {
   await new Promise<void>((resolve) => client.listen(0, address, resolve))
 }
 
 const hostOf = (node: string): string => node.slice(0, node.lastIndexOf(':'))
 
-/** While the outside is closed, names are left out: asking for them would reach a name server. */
+/** Without outside access, host names are skipped, because resolving them would contact a DNS server. */
 async function resolveNames({ dhtNodes, closed }: Outside, host: DhtHost): Promise<string[]> {
   const found = dhtNodes.filter((node) => isIPv4(hostOf(node)))
   const named = closed === undefined ? dhtNodes.filter((node) => !found.includes(node)) : []

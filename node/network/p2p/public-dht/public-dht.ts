@@ -1,9 +1,9 @@
 /**
- * Finds nodes of this network in BitTorrent's DHT, which millions of machines keep. Everybody can read and write there: what is
- * found is only dialled, and the handshake tells who belongs to the network.
+ * Peer discovery through the BitTorrent mainline DHT. Anyone can write to it, so results are only dial candidates; the
+ * handshake decides who belongs to the network.
  *
- * Each question has a client of its own that lives for seconds, and its code is only loaded then. So an idle node has neither a
- * socket nor the library.
+ * Each operation uses its own short-lived client, and the library is loaded on demand. An idle node therefore has no
+ * DHT socket.
  */
 import { createHash } from 'node:crypto'
 import { multiaddr } from '@multiformats/multiaddr'
@@ -14,34 +14,33 @@ import { Announcer } from './announcer.ts'
 import { Candidates, type Entry } from './candidates.ts'
 import type { DhtHost } from './client.ts'
 
-/** The other sources are faster, and this one asks machines of strangers. */
+/** Gives the faster sources a head start, because this one queries third-party hosts. */
 const DELAY_MS = 1000
 
-/** A value that only the owner of a key can change (BEP 44). Everybody can store it again, with the signature that it has. */
+/** A BEP 44 mutable item. Only the key's owner can change it, but anyone can republish it with its signature. */
 export interface SignedValue {
   /** Ed25519, 32 bytes. */
   publicKey: Uint8Array
   /** At most 64 bytes. One key can have several values. */
   salt: string
-  /** Holders replace a value only by one with a higher number. */
+  /** DHT nodes replace a value only with one that has a higher sequence number. */
   seq: number
   /** At most 996 bytes. */
   value: Uint8Array
-  /** Over `publicValueBytes` of these fields. */
+  /** Signs the `publicValueBytes` encoding of these fields. */
   signature: Uint8Array
 }
 
 export interface PublicDhtView {
-  /** Whether it is asked at all. */
   isUsed: boolean
-  /** Why nobody is found there, for people. It stands in the middle of a sentence. */
+  /** Why discovery fails, as a clause for a status message. */
   problem?: string
 }
 
 export type PublicDht = ReturnType<typeof createPublicDht>
 
 export interface PublicDhtOptions {
-  /** `meetingKeyOf` the network. */
+  /** The network's rendezvous key, from `meetingKeyOf`. */
   key: Uint8Array
   outside: Outside
   /** For tests. */
@@ -53,7 +52,7 @@ export function createPublicDht({ key, outside, host }: PublicDhtOptions) {
   const running = new Set<Promise<unknown>>()
   let isSilent = false
 
-  /** Asks with a client, until `work` calls `done`. */
+  /** Runs one operation on a new client, until `work` calls `done`. */
   const ask = async <T>(
     work: (client: DHT, done: (answer: T) => void) => void,
     signal = closed.signal
@@ -89,9 +88,9 @@ export function createPublicDht({ key, outside, host }: PublicDhtOptions) {
 
   return {
     source: { name: 'the public DHT', delayMs: DELAY_MS, find },
-    /** Announces the port of a node that others can reach, every 20 min. With undefined no longer. */
+    /** Announces this node's public port every 20 min. Undefined stops that. */
     announce: (port: number | undefined) => announcer.set(port),
-    /** Stores a value. Resolves with the number of holders, which is 0 if they have a newer one. They forget it after 2 h. */
+    /** Stores a value for 2 h. Resolves with the number of DHT nodes that accepted it: 0 if they have a newer one. */
     put: async ({ publicKey, salt, seq, value, signature }: SignedValue): Promise<number> => {
       const stored = {
         k: toBuffer(publicKey),
@@ -105,7 +104,7 @@ export function createPublicDht({ key, outside, host }: PublicDhtOptions) {
       )
       return holders ?? 0
     },
-    /** The value with the highest `seq` that any holder has. */
+    /** Fetches the value with the highest `seq`. */
     get: async (publicKey: Uint8Array, salt: string): Promise<SignedValue | undefined> => {
       const target = createHash('sha1').update(publicKey).update(salt).digest()
       const found = await ask<Parameters<Parameters<DHT['get']>[2]>[1]>((client, done) =>
@@ -127,7 +126,7 @@ export function createPublicDht({ key, outside, host }: PublicDhtOptions) {
   }
 }
 
-/** The library reports entries one by one. Those of one answer come in one go. */
+/** Groups `peer` events by response. The library emits those of one response synchronously. */
 function onAnswers(client: DHT, handle: (entries: Entry[]) => void): void {
   let entries: Entry[] = []
   client.on('peer', (entry) => {

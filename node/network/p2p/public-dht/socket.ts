@@ -1,20 +1,20 @@
-/** What the UDP socket of a search does beyond the DHT's library. These functions change how a socket sends. */
+/** Wrappers around a UDP socket's `send`, for what the DHT library has no options for. */
 import type { Socket } from 'node:dgram'
 import { isIPv4 } from 'node:net'
 
-/** How the library sends: always with these arguments. */
+/** The only overload of `send` that the library uses. */
 type Send = (bytes: Uint8Array, at: number, length: number, port: number, host: string, done: () => void) => void
 
-/** How a query ends: its number of two bytes, and that it is a query. */
+/** The end of a bencoded query: its two-byte transaction ID and the message type `q`. */
 const QUERY_END = /^1:t2:[^]{2}1:y1:qe$/
 const QUERY_END_BYTES = 14
-/** The name of a query that searches. It stands right before the end. */
+/** Matches `get_peers` and `get` queries. */
 const SEARCH = /1:q(?:9:get_peers|3:get)1:t2:[^]{2}1:y1:qe$/
 const READ_ONLY = Buffer.from('2:roi1e')
 
 /**
- * Sends only to addresses that `mayReach` allows, whatever the nodes of the DHT and its library say. It never sends to names, since
- * a lookup would already leave this machine. What is refused counts as lost, as any datagram may be.
+ * Silently drops datagrams to addresses that `mayReach` forbids. Host names are dropped too, because even the DNS
+ * lookup would leave this machine.
  */
 export function guarded(socket: Socket, mayReach: (ip: string) => boolean): Socket {
   const send = socket.send.bind(socket) as Send
@@ -24,9 +24,9 @@ export function guarded(socket: Socket, mayReach: (ip: string) => boolean): Sock
 }
 
 /**
- * Says in each query that this node serves nobody (BEP 43). It lives for seconds, and others would keep it in their tables as a
- * dead node, which costs each later search 2 s. Only those that store something for it keep it anyway (libtorrent 2.0.11). The
- * keys of a message are sorted, and this one comes before the last two.
+ * Marks each query as read-only (BEP 43). This client lives for seconds, and would otherwise linger in routing tables
+ * as a dead node that costs later searches 2 s. Nodes that store a value for it keep it anyway (libtorrent 2.0.11).
+ * Bencoded keys are sorted, so `ro` is inserted before `t` and `y`.
  */
 export function asReadOnly(socket: Socket): Socket {
   const send = socket.send.bind(socket) as Send
@@ -41,8 +41,8 @@ export function asReadOnly(socket: Socket): Socket {
 }
 
 /**
- * Drops the queries of a search once its time is over. The library then ends the search by itself, and still delivers the value
- * that it has found, or stores at the closest nodes that it knows. Closing the client would lose both.
+ * Drops search queries after the deadline. The library then finishes normally: it returns the value found so far, or
+ * stores at the closest known nodes. Destroying the client would do neither.
  */
 export function searchingUntil(socket: Socket, isOver: () => boolean): Socket {
   const send = socket.send.bind(socket) as Send

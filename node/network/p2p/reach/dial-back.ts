@@ -1,7 +1,7 @@
 /**
- * Asks peers whether they can connect to this node, and tries it for others. Only that tells whether a firewall or a
- * router lets somebody in. A peer tries the address from which the asking node is connected to it and no other, so nobody
- * can make it connect elsewhere.
+ * Tests reachability by asking peers to dial back, like libp2p's AutoNAT. Nothing else shows whether a firewall or NAT
+ * admits inbound connections. A peer dials only the requester's observed IP address, so it cannot be aimed at a third
+ * party.
  */
 import { once } from 'node:events'
 import { connect, isIP } from 'node:net'
@@ -13,21 +13,18 @@ import { hostOf, isRelayed, isWebSocket } from '../addresses.ts'
 import { readFrames, sendFrame, serveFrames } from '../frames.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 
-/**
- * A request has the port in 2 bytes. The reply begins with 1 if the port took the connection, else 0. The rest is the IP
- * address that was tried, as text.
- */
+/** The request is a 2-byte port. The reply is one byte (1 if the dial succeeded), followed by the dialed IP as text. */
 export const DIAL_BACK_PROTOCOL = '/swarm/dial-back/1.0.0'
 const REQUEST_BYTES = 2
 const MAX_REPLY_BYTES = 64
 const CONNECT_MS = 4000
 const ANSWER_MS = 8000
-/** Most tries for others at the same time, and the shortest time between two for one address. */
+/** Limits on serving dial-backs: how many run concurrently, and the minimum interval per IP address. */
 const MAX_TRIES = 16
 const EVERY_MS = 250
 const MAX_HOSTS = 1024
 
-/** An address of the asking node, and whether it took a connection. */
+/** The result of a dial-back. */
 export interface Tried {
   host: string
   port: number
@@ -46,7 +43,7 @@ export function createDialBack(node: SwarmLibp2p) {
   }
   const serve = async (stream: Stream, { remoteAddr }: Connection): Promise<void> =>
     await serveFrames(stream, { maxBytes: REQUEST_BYTES, withinMs: CONNECT_MS }, async (frame) => {
-      // A WebSocket comes from a proxy, or names its origin in a header. Neither is a host to probe.
+      // A WebSocket's remote address may be a proxy's or come from a header, so it must not be dialed.
       const host = isRelayed(remoteAddr) || isWebSocket(remoteAddr) ? undefined : hostOf(remoteAddr)?.host
       const port = frame.length === REQUEST_BYTES ? Buffer.from(frame).readUInt16BE() : 0
       if (host === undefined || port === 0 || !mayTry(host)) throw new Error('not now, or not there')
@@ -58,7 +55,7 @@ export function createDialBack(node: SwarmLibp2p) {
 
   return {
     start: async () => await node.handle(DIAL_BACK_PROTOCOL, serve, { maxInboundStreams: 1 }),
-    /** Has a peer connect to a port of this node. Undefined if the peer does not say what came of it. */
+    /** Asks a peer to dial one of this node's ports. Undefined if the peer reports no result. */
     ask: async (peer: PeerId, port: number, signal: AbortSignal): Promise<Tried | undefined> => {
       const limit = AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MS)])
       let answer: Tried | undefined

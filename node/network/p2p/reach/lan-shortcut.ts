@@ -1,4 +1,4 @@
-/** Finds out that a peer which was reached through a relay is in the same local network, and connects to it there. */
+/** Upgrades a relayed connection to a direct one if the peer is on the same LAN. */
 import type { IdentifyResult } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import { addressKind, hostOf, isRelayed, nearby, withoutPeer } from '../addresses.ts'
@@ -7,8 +7,8 @@ import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 const DIAL_MS = 3000
 
 /**
- * Private addresses of a peer are only tried after its relays, since at another home they lead to nobody. Here they are
- * tried in the background. libp2p opens new streams on the direct connection then.
+ * A normal dial tries relays before private addresses, which are useless from another LAN. So they are dialed here, in
+ * the background. On success, libp2p opens new streams on the direct connection.
  */
 export function createLanShortcut(
   node: Pick<SwarmLibp2p, 'dial'>,

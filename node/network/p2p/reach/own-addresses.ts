@@ -1,7 +1,4 @@
-/**
- * The addresses that a node tells others: those of the settings and of its interfaces, the port that a router forwards, and
- * what peers found out when they tried its ports from outside.
- */
+/** Collects the addresses that a node announces: from its settings, interfaces, port mappings and dial-back results. */
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { Endpoint } from '../../../../protocol/messages/common.ts'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
@@ -11,8 +8,8 @@ import { addressOf } from '../relay/public-peers.ts'
 export type OwnAddresses = ReturnType<typeof createOwnAddresses>
 
 /**
- * An address that peers found closed is not told, because others would wait there for seconds before they try a relay. One
- * from the settings is told all the same.
+ * An address that failed a dial-back is not announced unless it is configured, because peers would wait seconds on it
+ * before trying a relay.
  * @param onInterfaces public addresses of this host's interfaces
  */
 export function createOwnAddresses(
@@ -31,7 +28,7 @@ export function createOwnAddresses(
   ]
 
   return {
-    /** The addresses to tell, best first, of those that libp2p knows and the others. */
+    /** Merges libp2p's addresses with mapped and confirmed ones, best first. */
     announce: (known: Multiaddr[]) =>
       rules.announce(
         [...forwarded, ...open, ...known].filter((address) => {
@@ -39,14 +36,14 @@ export function createOwnAddresses(
           return kept.has(bare) || !closed.has(bare)
         })
       ),
-    /** Addresses that should lead to this node from anywhere. */
+    /** Addresses that are expected to be publicly reachable. */
     promised: () => [...configured, ...forwarded, ...onInterfaces],
     /** Sets or clears the public address that a router forwards to this node. */
     forward: (endpoint: Endpoint | undefined): void => {
       forwarded = endpoint === undefined ? [] : [toAddress(endpoint)]
     },
     isForwarded: () => forwarded.length > 0,
-    /** Takes over which addresses peers have tried, and which of them are open. */
+    /** Records dial-back results: the endpoints that were open, and all that were tried. */
     tried: (openNow: readonly Endpoint[], all: readonly Endpoint[]): void => {
       open = unique(openNow).map((address) => multiaddr(address))
       closed = new Set(all.map(toAddress).map(withoutPeer))

@@ -1,12 +1,9 @@
 /**
- * The public addresses of this host's internet connection. Behind a router they belong to the router and to no
- * interface of this host. libp2p knows those that are announced or listened on. Others are only known from peers that
- * report how they see this node.
+ * Tracks this host's public IP addresses. Behind NAT, they are known only from the addresses that peers observe.
  *
- * The addresses are closed to the jobs on this node, so a false report would take an address from them. Therefore only
- * peers that this node has dialled count, and each /16 network counts once. An address is believed if it has at least
- * half as many reports as the most frequent one, since a host may have two connections, but never with one report
- * against two.
+ * Jobs on this node are blocked from reaching these addresses, so a false report could cut them off from an unrelated
+ * host. Therefore only peers that this node dialed may vote, with one vote per /16. A host can have two uplinks, so an
+ * address needs only half as many votes as the leader. A single vote never counts against two.
  */
 import { isIPv4 } from 'node:net'
 import type { Connection } from '@libp2p/interface'
@@ -17,11 +14,11 @@ import { hostOf, isRelayed } from '../addresses.ts'
 export function createPublicAddresses() {
   const reports = new Map<string, { network: string; address: string }>()
   return {
-    /** A peer has reported from which address it sees this node (identify). */
+    /** Records the observed address from a peer's identify message. */
     observed: ({ id, direction, status, remoteAddr }: Connection, observed: Multiaddr): void => {
       const [from, address] = [publicIpv4(remoteAddr), publicIpv4(observed)]
       if (direction !== 'outbound' || status !== 'open' || from === undefined || address === undefined) return
-      // The first report of a connection stays. A dishonest peer could otherwise close one address after another.
+      // Only a connection's first report counts, or a malicious peer could block one address after another.
       if (reports.has(id)) return
       reports.set(id, { network: from.split('.', 2).join('.'), address })
     },

@@ -1,6 +1,6 @@
 /**
- * Decides what a node does for others, or needs from them, by where it is. A public one relays connections and answers
- * DHT queries. One behind a router keeps relays, and only asks the DHT. It also learns from mirrors what UDP can do.
+ * Sets a node's role from its NAT status. A public node is a circuit relay and a DHT server. A node behind NAT holds
+ * relay reservations and is a DHT client. This module also probes the NAT's behavior for UDP.
  */
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -22,23 +22,23 @@ import { createRelayRate } from '../relay/relay-rate.ts'
 import { createRelayServer } from '../relay/relay-server.ts'
 import type { Reservations } from '../relay/relay-transport.ts'
 
-/** Events come in bunches. The node's place is judged this long after the first of them. */
+/** Connection events come in bursts, so reachability is evaluated this long after the first one. */
 const DEBOUNCE_MS = 100
-/** How often mirrors and peers are asked, since a router may change its ways, and how soon again if none has answered. */
+/** UDP probes and dial-backs are repeated because NAT behavior can change, and sooner if they got no answer. */
 const PROBE_INTERVAL_MS = 300_000
 const PROBE_RETRY_MS = 20_000
 /** How many peers are asked to connect to this node. It is reachable if one of them can. */
 const MAX_DIAL_BACKS = 2
-/** Part of a public node's connections that is for nodes with a reservation. */
+/** The share of a public node's connection limit that relay reservations may take. */
 const RESERVED_SHARE = 2 / 3
-/** Most nodes that a join line names, so that it still works when one or two of them have gone. */
+/** How many addresses a join command lists, so that it still works when one or two nodes are gone. */
 const MAX_JOIN_ADDRESSES = 3
 
-/** What a node does with UDP besides libp2p (`node/network/paths/mirror-probe.ts`). */
+/** NAT detection with mirrors, which are Swarm's STUN servers (`node/network/paths/mirror-probe.ts`). */
 export interface UdpProbe {
-  /** Answers others at a port. Undefined if another program has it. */
+  /** Runs a mirror on a port. Undefined if the port is in use. */
   serve: (port: number) => Promise<{ stop: () => void } | undefined>
-  /** Asks mirrors what UDP can do here. */
+  /** Queries mirrors to classify this host's NAT. */
   ask: (mirrors: readonly Endpoint[], signal: AbortSignal) => Promise<{ udp: UdpReach }>
 }
 
@@ -52,18 +52,18 @@ export interface ReachOptions {
   announced: () => readonly Multiaddr[]
   listen: readonly Multiaddr[]
   localNetworks?: readonly string[] | undefined
-  /** Absent in networks in virtual time. Then nothing here is done. */
+  /** Undefined in simulated networks, which disables this module. */
   reservations: Reservations | undefined
   relayMbps: number
   mayRelay: () => boolean
   udp: UdpProbe | undefined
   isTunneled: () => boolean
   /**
-   * Called when peers have tried this node's ports from outside. Open may be addresses that nobody has told the node, such
-   * as that of a router which forwards the port. Others turn out to be closed by a firewall.
+   * Called with dial-back results. They can reveal a new address, such as a manually forwarded port, or show that a
+   * firewall blocks a known one.
    */
   onDialBack: (open: Endpoint[], tried: Endpoint[]) => void
-  /** Called after each look at where this node is: relays, addresses or what UDP can do may have changed. */
+  /** Called after each evaluation, when the relays, addresses or NAT type may have changed. */
   onEvaluated: () => void
 }
 
@@ -126,16 +126,16 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
     const view = await udp.ask(known, stopped.signal)
     if (stopped.signal.aborted) return
     udpReach = view.udp
-    // Nodes of older versions do not answer, and datagrams get lost.
+    // Retry soon: the silence may be packet loss, or mirrors of an older release.
     if (udpReach === 'none') askAt = performance.now() + PROBE_RETRY_MS
   }
-  /** Whether somebody from outside is connected to a port of this node. Then nobody has to try. */
+  /** An open inbound connection from outside proves reachability, so no dial-back is needed. */
   const isProven = (): boolean =>
     node.getConnections().some(({ direction, remoteAddr }) => {
       const host = isRelayed(remoteAddr) ? undefined : hostOf(remoteAddr)?.host
       return direction === 'inbound' && host !== undefined && evidence.isOutside(host)
     })
-  /** Has peers outside try the ports of this node, as soon as one can, when its address changes, and now and then. */
+  /** Runs when the first suitable peer connects, when the observed address changes, and periodically. */
   const requestDialBacks = async (): Promise<void> => {
     const seenAs = evidence.seenAs()
     // A closed TCP port says nothing about a node that is reached through its WebSocket address.
@@ -148,7 +148,7 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
     if (dialers.length === 0) return
     triedAs = seenAs
     tryAt = performance.now() + PROBE_RETRY_MS
-    // Each peer tries one port. Those that others are told come first.
+    // Each peer dials one port, starting with the announced ones.
     const announcedPorts = announced().map((address) => hostOf(address)?.port ?? 0)
     const wanted = [...new Set([...announcedPorts, ...ports()])].filter((port) => port !== 0)
     if (wanted.length === 0) return
@@ -156,13 +156,13 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
       dialBack.ask(peer, wanted[i % wanted.length] as number, stopped.signal)
     )
     const own = evidence.ownAddresses()
-    // A peer may lie, so only addresses count that this node has or that most peers see.
+    // A peer may lie, so accept only this host's own addresses and the one that most peers observe.
     const answers = (await Promise.all(requests)).filter((one) => one !== undefined)
     const tried = answers.filter(({ host }) => host === seenAs || own.has(host))
     if (stopped.signal.aborted || tried.length === 0) return
     const open = tried.filter(({ isOpen }) => isOpen)
     isFirstFailure = open.length === 0 && evidence.natStatus() === 'public' && !isFirstFailure
-    // A node that was reached serves others, so it believes only a second failure. Any other needs its relays now.
+    // Others may rely on a node that was reachable, so it takes two failures to demote it. Any other needs relays now.
     if (isFirstFailure && evidence.wasReached()) return
     if (!isFirstFailure) tryAt = performance.now() + PROBE_INTERVAL_MS
     options.onDialBack(
@@ -209,7 +209,7 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
     })
   }
 
-  /** Ports at which this node listens for connections. */
+  /** The plain TCP listen ports. */
   const ports = (): number[] => {
     const own = node.getMultiaddrs().filter((address) => !isRelayed(address) && addressKind(address) !== 'public')
     return [
@@ -220,18 +220,18 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
   }
 
   return {
-    /** Judges soon where this node is, because something was learnt. */
+    /** Schedules a new evaluation. */
     wake,
     view: (): Reach => {
       const seenAs = evidence.seenAs()
       const isPublic = evidence.natStatus() === 'public'
       const relays = reservations?.relays() ?? []
-      // Without a mirror, no hole can be punched.
+      // Hole punching is impossible without a mirror.
       const hasNoUdp = udpReach === '' && isConfined() && publicPeers.mirrors().length === 0
       return { udp: hasNoUdp ? 'none' : udpReach, ...(seenAs === undefined ? {} : { seenAs }), isPublic, relays }
     },
     report: () => evidence.report(reservations?.relays() ?? []),
-    /** Whether others can only reach this node through that peer, or through nobody yet. */
+    /** Whether this node is private and has no relay other than that peer. */
     needsRelay: (peer: PeerId) =>
       evidence.natStatus() === 'private' && (reservations?.relays() ?? []).every((relay) => relay === peer),
     invitationAddresses: (): string[] => {

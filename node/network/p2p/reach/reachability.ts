@@ -1,4 +1,4 @@
-/** Finds out whether other nodes can connect to this one, from what peers do and say. */
+/** Infers this node's NAT status from inbound connections, observed addresses and dial-backs. */
 import { networkInterfaces } from 'node:os'
 import type { Connection } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -9,10 +9,9 @@ import type { Reachability } from '../p2p.ts'
 import type { ProfileName } from '../profile.ts'
 
 /**
- * Where a node is.
- * - `public`: others can connect to it
- * - `private`: nobody from outside can, so it needs relays
- * - `unknown`: too little has been seen, for example in a network that has no public node
+ * - `public`: peers can dial this node
+ * - `private`: it cannot be dialed from outside, so it needs relays
+ * - `unknown`: there is too little evidence, for example in a network without a public node
  */
 export type NatStatus = 'public' | 'private' | 'unknown'
 
@@ -20,17 +19,19 @@ export interface ReachabilityOptions {
   profile: ProfileName
   /** Configured addresses, forwarded ports, and public addresses of this host's own interfaces. */
   announced: () => readonly Multiaddr[]
-  /** Whether the node listens on any address. */
   isListening: boolean
-  /** Whether it gets out only over WebSockets. What peers see is then a proxy's address. */
+  /** Whether only WebSockets work outbound. The observed address is then a proxy's. */
   isConfined?: () => boolean
-  /** Whether it gets out through a login node. Connections from other subnets of the cluster then prove nothing. */
+  /**
+   * Whether outbound traffic goes through a login node. Connections from the cluster's other subnets then prove
+   * nothing.
+   */
   isTunneled?: () => boolean
   localNetworks?: readonly string[] | undefined
   interfaces?: typeof networkInterfaces
 }
 
-/** Most sentences in a report. */
+/** Limit on the lines of evidence in a report. */
 const MAX_EVIDENCE = 4
 
 const short = (peer: PeerId): string => `…${peer.slice(-6)}`
@@ -41,18 +42,17 @@ function networkName(ip: string): string {
 }
 
 /**
- * Judges by what peers did. An inbound connection proves that the node can be reached
- * from the network that it came from. If peers outside of this host's own networks see an address that this host does
- * not have, there is a router in between. Relayed connections prove nothing.
+ * An inbound connection proves reachability from its source network. If outside peers observe an address that is on
+ * none of this host's interfaces, the node is behind NAT. Relayed connections prove nothing.
  */
 export function createReachability(options: ReachabilityOptions) {
   const { announced, isListening, profile, interfaces = networkInterfaces } = options
   const isNear = nearby(interfaces, options.localNetworks)
-  /** The first peer from each network, and whether that lies outside of this host's own networks. */
+  /** The first inbound peer from each kind of network. `isNear` means that it is on one of this host's own subnets. */
   const inbound = new Map<string, { peer: PeerId; host: string; isNear: boolean }>()
-  /** What each open connection's peer has reported. */
+  /** The observed address that was reported on each open connection. */
   const observed = new Map<string, { peer: PeerId; host: string; isNear: boolean }>()
-  /** The last proof that somebody from outside can connect to this node, or cannot. */
+  /** Whether this node was reachable from outside, according to the latest dial-back or inbound connection. */
   let proof: boolean | undefined
   const isAnnounced = (): boolean =>
     announced().some((address) => ['public', 'name', 'overlay'].includes(addressKind(address)))
@@ -62,7 +62,7 @@ export function createReachability(options: ReachabilityOptions) {
 
   const ownAddresses = (): Set<string> =>
     new Set(Object.values(interfaces()).flatMap((rows) => (rows ?? []).map((row) => row.address)))
-  /** The addresses that this host does not have, with the peers that see them. */
+  /** Observed addresses that are on no local interface, with the peers that reported them. */
   const natAddresses = (own = ownAddresses()): Map<string, Set<PeerId>> => {
     const seen = new Map<string, Set<PeerId>>()
     for (const { peer, host } of observed.values())
@@ -90,11 +90,11 @@ export function createReachability(options: ReachabilityOptions) {
     natStatus,
     isOutside,
     wasReached: (): boolean => proof === true,
-    /** The address of the router that most peers see, if there is one. */
+    /** The NAT's public address as most peers observe it. Undefined without NAT. */
     seenAs,
     /** IP addresses of this host's interfaces. */
     ownAddresses,
-    /** A peer has connected to this node. */
+    /** Records an inbound connection. */
     inbound: ({ remotePeer, remoteAddr }: Connection): void => {
       const host = hostOf(remoteAddr)?.host
       if (host === undefined || isRelayed(remoteAddr)) return
@@ -104,7 +104,7 @@ export function createReachability(options: ReachabilityOptions) {
       const key = `${networkName(host)} ${from.isNear}`
       if (!inbound.has(key)) inbound.set(key, from)
     },
-    /** A peer has reported from which address it sees this node (identify). */
+    /** Records the observed address from a peer's identify message. */
     observed: ({ id, remotePeer, remoteAddr, direction }: Connection, address: Multiaddr): void => {
       const host = hostOf(address)?.host
       const from = hostOf(remoteAddr)?.host
@@ -112,7 +112,7 @@ export function createReachability(options: ReachabilityOptions) {
       observed.set(id, { peer: remotePeer.toString(), host, isNear: isNear(from) })
     },
     closed: ({ id }: Connection) => void observed.delete(id),
-    /** Peers from outside have tried to connect to this node (`dial-back.ts`). */
+    /** Records a dial-back result (`dial-back.ts`). */
     tried: (isReachable: boolean): void => {
       proof = isReachable
     },

@@ -1,4 +1,6 @@
-/** The connected nodes that others can reach, with their addresses and with what they do for nodes behind routers. */
+/**
+ * Lists the connected peers that are publicly reachable, and which of them serve as relays or mirrors (STUN servers).
+ */
 import { isIPv6 } from 'node:net'
 import type { Connection, IdentifyResult } from '@libp2p/interface'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
@@ -10,12 +12,11 @@ import type { ProfileName } from '../profile.ts'
 import { measureRoundTrip, roundTripOf } from '../connections/round-trip.ts'
 import { HOP_PROTOCOL, STOP_PROTOCOL } from './relay-wire.ts'
 
-/** Streams with which members of a job ask for a relay of their tunnel. */
+/** The protocol with which a job's members request a UDP relay for their WireGuard tunnel. */
 export const TUNNEL_RELAY_PROTOCOL = '/swarm/relay/1.0.0'
-/** Most relays that a node names to others. */
+/** Limit on the relays that a node proposes to other members. */
 const MAX_TUNNEL_RELAYS = 16
 
-/** A connected node that others can reach. */
 export interface PublicPeer extends Endpoint {
   peer: PeerId
   protocols: readonly string[]
@@ -23,25 +24,23 @@ export interface PublicPeer extends Endpoint {
   rttMs?: number
 }
 
-/** A connected node that accepts WebSockets. Its host may be a reverse proxy, so it is no mirror or relay for UDP. */
+/** A connected peer that accepts WebSockets. Its address may be a reverse proxy's, so it is not used for UDP. */
 export interface WebSocketPeer extends Pick<PublicPeer, 'peer' | 'address' | 'protocols'> {
   multiaddr: Multiaddr
 }
 
 export type PublicPeers = ReturnType<typeof createPublicPeers>
 
-/** The address at which others connect to a public node. */
+/** A public peer's TCP multiaddr. */
 export function addressOf({ address, port, peer }: Endpoint & { peer: PeerId }): Multiaddr {
   return multiaddr(`/${isIPv6(address) ? 'ip6' : 'ip4'}/${address}/tcp/${port}/p2p/${peer}`)
 }
 
-/** What a peer said of itself when it was identified. */
 type Identified = Pick<IdentifyResult, 'protocols' | 'listenAddrs'>
 
 /**
- * A peer's address is the one at which this node has connected to it. Those that have connected to this node count if
- * they announce a public address. Testnets have no public addresses, so there private ones count if nobody has a public
- * one.
+ * A peer is public if this node dialed it at a public address, or if it announces one. In a testnet, private addresses
+ * count too, as long as no peer has a public one.
  */
 export function createPublicPeers(node: SwarmLibp2p, profile: ProfileName) {
   const identified = new Map<PeerId, Identified>()
@@ -51,7 +50,7 @@ export function createPublicPeers(node: SwarmLibp2p, profile: ProfileName) {
     if (protocols.includes(HOP_PROTOCOL) || protocols.includes(TUNNEL_RELAY_PROTOCOL)) measureRoundTrip(connection)
   })
   node.addEventListener('peer:update', ({ detail: { peer } }) => {
-    // Identify push: the peer does more or less for others than before, or has other addresses.
+    // After an identify push, the peer's protocols or addresses may have changed.
     const id = peer.id.toString()
     if (!identified.has(id)) return
     identified.set(id, { protocols: peer.protocols, listenAddrs: peer.addresses.map(({ multiaddr }) => multiaddr) })
@@ -105,18 +104,19 @@ export function createPublicPeers(node: SwarmLibp2p, profile: ProfileName) {
 
   return {
     withWebSocket,
-    /** `list`, and then those that accept only WebSockets. */
+    /** The peers of `list`, followed by those that accept only WebSockets. */
     all,
-    /** The nearest first. Those whose round trip is not known come last. */
+    /** Public TCP peers, sorted by RTT. Unmeasured ones come last. */
     list,
-    /** Addresses of those that relay connections. */
+    /** The addresses of circuit relays. */
     relays: () =>
       all()
         .filter(({ protocols }) => protocols.includes(HOP_PROTOCOL))
         .map((peer) => ('multiaddr' in peer ? peer.multiaddr : addressOf(peer))),
-    // Nodes of version 0.1.0 are no mirrors. Their silence would look as if UDP were blocked here. They are known by
-    // taking no relayed connections.
-    /** Addresses of those that tell a UDP socket how they see it (`node/network/paths/mirror.ts`). */
+    /**
+     * The endpoints of mirrors (`node/network/paths/mirror.ts`). Release 0.1.0 has no mirror, and its silence would
+     * look like blocked UDP. Its nodes are recognized by their lack of the circuit relay's stop protocol.
+     */
     mirrors: () =>
       list()
         .filter(({ protocols }) => protocols.includes(STOP_PROTOCOL))

@@ -1,4 +1,4 @@
-/** Keeps reservations at relays for a node that others cannot connect to: chooses relays and replaces lost ones. */
+/** Maintains circuit relay reservations for a node behind NAT, like libp2p's AutoRelay. */
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { RecentMap } from '../../../core/recent-map.ts'
 import type { PublicPeer } from './public-peers.ts'
@@ -10,13 +10,13 @@ import { shuffled } from '../../../core/shuffled.ts'
 import type { ClosestFinder } from '../closest.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 
-/** Number of relays that a node wants. With fewer than two it looks for more, since each may go at any time. */
+/** A relay can disappear at any time, so a node keeps several, and searches for more below `MIN_RELAYS`. */
 const TARGET_RELAYS = 3
 const MIN_RELAYS = 2
-/** How often relays are checked, so that one that has gone silent is lost within seconds. */
+/** How often relays are pinged, so that a dead one is dropped within seconds. */
 const CHECK_MS = 5000
 const PING_MS = 5000
-/** First and longest pause before a relay that refused is asked again, and between two searches for more relays. */
+/** Initial and maximum backoff, both for a relay that refused and between searches. */
 const PAUSE_MS = 5000
 const MAX_PAUSE_MS = 600_000
 
@@ -27,7 +27,7 @@ export interface RelayManagerOptions {
   /** Rejects if a peer does not answer before the signal aborts. */
   ping: (peer: PeerId, signal: AbortSignal) => Promise<unknown>
   hangUp: (peer: PeerId) => void
-  /** Connects to more nodes that others can reach. */
+  /** Connects to more public nodes. */
   search: (signal: AbortSignal) => Promise<void>
 }
 
@@ -45,7 +45,7 @@ export function createRelayManager(options: RelayManagerOptions) {
   let searchPauseMs = PAUSE_MS
   let searchAt = 0
 
-  /** Relays on hosts that are not used yet come first: several nodes of one host go together. */
+  /** Prefers relays on hosts that are not used yet, because relays on one host fail together. */
   const candidates = (): PeerId[] => {
     const used = reservations.relays()
     const peers = options.peers()
@@ -90,7 +90,7 @@ export function createRelayManager(options: RelayManagerOptions) {
         if (again) wake()
       })
   }
-  /** A host that has vanished closes no connection. Its reservation ends when this node closes it. */
+  /** A dead host never closes its connection, so hang up to end the reservation. */
   const check = async (relay: PeerId): Promise<void> => {
     const signal = AbortSignal.any([stopped.signal, AbortSignal.timeout(PING_MS)])
     await options.ping(relay, signal).catch(() => {
@@ -103,7 +103,7 @@ export function createRelayManager(options: RelayManagerOptions) {
   }
 
   return {
-    /** Whether this node needs relays. */
+    /** Sets whether this node needs relays. */
     want: (isWanted: boolean): void => {
       if (isWanted === (timer !== undefined) || stopped.signal.aborted) return
       if (!isWanted) {
@@ -128,14 +128,14 @@ export function createRelayManager(options: RelayManagerOptions) {
   }
 }
 
-/** Most dials of one search, and how many of them go to remembered relays. */
+/** Dials per search, and how many of them go to relays from the peer store. */
 const MAX_DIALS = 6
 const MAX_REMEMBERED = 3
 const DIAL_MS = 5000
 
 /**
- * Tries remembered relays first, and then peers at a random place of the DHT. Only nodes that others can reach answer its
- * queries, so each of them may be a relay.
+ * Dials relays from the peer store, and peers near a random DHT key. Only public nodes are DHT servers, so each of
+ * those may be a relay.
  */
 export function createRelaySearch(node: SwarmLibp2p, closest: ClosestFinder): (signal: AbortSignal) => Promise<void> {
   return async (signal) => {

@@ -1,15 +1,15 @@
-/** The share of its line that a node gives to others whose traffic it passes on. */
+/** Bandwidth limits for the circuit relay. */
 import { pause } from '../../../core/waiting.ts'
 
-/** This much may pass at once before a limit holds, in ms of its rate. */
+/** The burst size, in milliseconds at the full rate. */
 const BURST_MS = 250
-/** A single pair gets at most this part of the whole, so that one transfer does not slow down everybody. */
+/** One circuit gets at most this share of the total, so that one transfer cannot starve the others. */
 const PAIR_SHARE = 0.5
 
-/** Waits until bytes may be passed on. Rejects if the signal aborts. */
+/** Waits until `bytes` may be forwarded. Rejects if the signal aborts. */
 export type Pace = (bytes: number, signal: AbortSignal) => Promise<void>
 
-/** A token bucket that may go into debt: whoever passes bytes on waits until its debt is paid. */
+/** A token bucket whose balance can go negative. The sender then waits until it is back at zero. */
 class Bucket {
   readonly #bytesPerMs: number
   readonly #monoMs: () => number
@@ -32,7 +32,7 @@ class Bucket {
   }
 }
 
-/** Makes the pace of one more pair, with `mbps` Mbit/s for all of them together. */
+/** Returns a factory of per-circuit rate limiters, which share a total of `mbps` Mbit/s. */
 export function createRelayRate(mbps: number, monoMs = () => performance.now()): () => Pace {
   const bytesPerMs = (mbps * 1e6) / 8 / 1000
   const all = new Bucket(bytesPerMs, monoMs)

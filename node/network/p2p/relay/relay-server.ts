@@ -1,7 +1,6 @@
 /**
- * Passes connections on to nodes behind routers, which nobody can dial (circuit relay v2). The server of
- * `@libp2p/circuit-relay-v2` 4.2.13 keeps in memory whatever a slow receiver has not taken yet, without a limit, and
- * cannot limit rates. This one reads from a stream only what it can pass on.
+ * A circuit relay v2 server with backpressure and rate limits. The one in `@libp2p/circuit-relay-v2` 4.2.13 buffers
+ * without limit for a slow receiver, and cannot limit rates.
  */
 import type { Connection, PeerId as Libp2pPeerId, Stream } from '@libp2p/interface'
 import { peerIdFromMultihash } from '@libp2p/peer-id'
@@ -24,22 +23,21 @@ import {
   STOP_PROTOCOL
 } from './relay-wire.ts'
 
-/** A reservation lasts this long and is renewed before. It also ends with its connection. */
+/** The reservation TTL. A reservation also ends when its connection closes. */
 const RESERVATION_MS = 3_600_000
-/** Time for a request, and for the peer that is connected to. */
+/** Timeout for a hop request, including the stop handshake with the target. */
 const REQUEST_MS = 10_000
-/** Most connections that one peer asks for in this time. Each costs the other side a handshake. */
+/** Limit on one peer's connect requests per `REQUESTS_MS`. Each costs the target a handshake. */
 const MAX_REQUESTS = 256
 const REQUESTS_MS = 10_000
-/** Keeps peers with a reservation connected when there are too many connections. */
+/** Protects peers with a reservation from connection pruning. */
 export const RELAYED_TAG = 'swarm-relayed'
 
 export interface RelayServerOptions {
-  /** Most peers that have a reservation. */
   maxReservations: number
   maxPerHost: number
   bans: Pick<Bans, 'isBanned'>
-  /** Makes the pace of one more connection. */
+  /** Creates the rate limiter for a new circuit. */
   newPace: () => Pace
 }
 
@@ -83,14 +81,14 @@ export function createRelayServer(node: SwarmLibp2p, options: RelayServerOptions
     return count > MAX_REQUESTS
   }
 
-  /** Opens a stream to a peer with a reservation. Returns why that is not possible. */
+  /** Opens a stream to a peer with a reservation, or returns an error status. */
   const openStopStream = async (
     from: Connection,
     peer: Libp2pPeerId,
     signal: AbortSignal
   ): Promise<Stream | RelayStatus> => {
     const endsAt = reservations.get(peer.toString())?.endsAt ?? 0
-    // The newest one: after a change of the peer's address, older ones are dead.
+    // Use the newest connection: if the peer's address changed, the older ones are dead.
     const connection = node
       .getConnections(peer)
       .findLast(({ remoteAddr, status }) => !isRelayed(remoteAddr) && status === 'open')
@@ -111,7 +109,7 @@ export function createRelayServer(node: SwarmLibp2p, options: RelayServerOptions
     return RelayStatus.connectionFailed
   }
 
-  /** Passes bytes on in both directions until one side closes. */
+  /** Forwards bytes in both directions until the streams close. */
   const bridge = async (a: Stream, b: Stream, ends: PeerId[], stopped: AbortSignal): Promise<void> => {
     for (const end of ends) relayed.set(end, (relayed.get(end) ?? 0) + 1)
     const pace = newPace()
@@ -144,7 +142,7 @@ export function createRelayServer(node: SwarmLibp2p, options: RelayServerOptions
     }
     try {
       const request = decodeHopRequest((await frames.read({ signal })).subarray())
-      // A relay behind a relay would hide who uses it.
+      // Chained relays would hide the real client.
       if (isRelayed(connection.remoteAddr) || bans.isBanned(connection.remotePeer.toString()))
         return await answer(encodeHopStatus(RelayStatus.permissionDenied))
       if (request.type === 'unknown') return await answer(encodeHopStatus(RelayStatus.unexpectedMessage))
@@ -160,7 +158,7 @@ export function createRelayServer(node: SwarmLibp2p, options: RelayServerOptions
   }
 
   return {
-    /** Starts to relay, and tells peers so. */
+    /** Registers the hop protocol, which identify then advertises. */
     start: async (): Promise<void> => {
       if (running !== undefined) return
       running = new AbortController()
@@ -181,7 +179,7 @@ export function createRelayServer(node: SwarmLibp2p, options: RelayServerOptions
   }
 }
 
-/** Peer of a multihash that a stranger sent. Nodes have Ed25519 keys, whose ids contain the key itself. Throws for others. */
+/** Parses an untrusted peer ID. Swarm's Ed25519 IDs are identity multihashes, so any other kind throws. */
 function peerOf(id: Uint8Array): Libp2pPeerId {
   const multihash = Uint8Array.from(id)
   const [code, size] = multihash

@@ -1,7 +1,6 @@
 /**
- * Connects to nodes behind routers through relays, and lets others connect to this node in that way. It is the transport
- * of `@libp2p/circuit-relay-v2`, but `relay-manager.ts` chooses the relays: the library's own search takes whichever
- * answers first, and gives up a relay for good after one failure.
+ * The circuit relay client. It wraps the transport of `@libp2p/circuit-relay-v2`, but `relay-manager.ts` chooses the
+ * relays: the library's discovery takes whichever answers first, and never retries a relay after one failure.
  */
 import { circuitRelayTransport } from '@libp2p/circuit-relay-v2'
 import {
@@ -18,7 +17,7 @@ import { addressKind, isWebSocket, withoutPeer } from '../addresses.ts'
 import type { TransportFactory } from '../swarm-libp2p.ts'
 import { HOP_PROTOCOL, MAX_RELAYED, STOP_PROTOCOL } from './relay-wire.ts'
 
-/** On this address nodes listen for relayed connections. It leads nowhere until there are reservations. */
+/** The listen address for relayed connections. It yields no dialable address until there is a reservation. */
 export const RELAYED_LISTEN_ADDRESS = '/p2p-circuit'
 
 /** This node's reservations at relays. They end with the connection to the relay, and are renewed until then. */
@@ -44,8 +43,8 @@ interface ReservationStore {
 }
 
 /**
- * A relayed connection writes into a stream of another one. The library's does so also after that stream has closed, which
- * throws where nobody catches it and would end the node. What is written then is dropped, as TCP does.
+ * The library keeps writing to a circuit's stream after it has closed, and the uncaught error would crash the node.
+ * This drops such writes.
  */
 const dropLateWrites: StreamMiddleware = (stream, connection, next) => {
   const isClient = stream.direction === (stream.protocol === HOP_PROTOCOL ? 'outbound' : 'inbound')
@@ -56,13 +55,13 @@ const dropLateWrites: StreamMiddleware = (stream, connection, next) => {
   next(stream, connection)
 }
 
-/** libp2p asks a topology's filter before it reports a peer. This one says of each that it was reported already. */
+/** Disables the library's relay discovery, with a topology filter that claims to have seen every peer already. */
 const NO_DISCOVERY = { has: () => true, add: () => undefined, remove: () => undefined }
 
 /** The transport, and the reservations that are made through it. */
 export function createRelayTransport(): { transport: TransportFactory; reservations: Reservations } {
   const relays = new Map<PeerId, Multiaddr>()
-  /** Relays that were asked and have not answered yet. */
+  /** Relays with a pending reservation request. */
   const asked = new Set<PeerId>()
   let store: ReservationStore | undefined
   let update = (): void => undefined
@@ -72,7 +71,7 @@ export function createRelayTransport(): { transport: TransportFactory; reservati
     const made = circuitRelayTransport({ discoveryFilter: NO_DISCOVERY })(components) as Transport & {
       reservationStore?: ReservationStore
     }
-    // libp2p 3.3.11 adds the handler of each inbound stream to the list that it gets here, so it gets a copy.
+    // libp2p 3.3.11 appends each inbound stream's handler to the returned array, so return a copy.
     const { registrar } = components
     const middleware = registrar.getMiddleware.bind(registrar)
     registrar.getMiddleware = (protocol) => [...middleware(protocol)]
@@ -81,7 +80,7 @@ export function createRelayTransport(): { transport: TransportFactory; reservati
     if (store === undefined) throw new Error('this version of circuit-relay-v2 has other internals')
     const listener = new RelayedAddresses(() => [...relays.values()])
     const dial = made.dial.bind(made)
-    // The transport opens its streams to relays with the options of the dial.
+    // The transport passes the dial options on to its hop streams, so the stream limit is set there.
     const limits = { maxOutboundStreams: MAX_RELAYED }
     made.dial = async (address, options) => await dial(address, { ...options, ...limits })
     made.createListener = () => listener
@@ -91,7 +90,7 @@ export function createRelayTransport(): { transport: TransportFactory; reservati
       onChange()
     }
     store.addEventListener('relay:created-reservation', ({ detail: { relay } }) => {
-      // By now this node may need no relays any more.
+      // `clear` may have been called while the request was pending.
       if (!asked.has(relay.toString()) && !relays.has(relay.toString())) {
         if (relays.size === 0) store?.cancelReservations()
         return
@@ -99,7 +98,7 @@ export function createRelayTransport(): { transport: TransportFactory; reservati
       const address = addressThrough(relay.toString(), store?.getReservation(peerIdFromString(relay.toString()))?.addrs)
       if (address === undefined || relays.get(relay.toString())?.equals(address) === true) return
       relays.set(relay.toString(), address)
-      // libp2p announces a public address only once somebody has confirmed it. The relay has.
+      // libp2p announces only confirmed public addresses, and the reservation confirms this one.
       components.addressManager.confirmObservedAddr(address, { type: 'transport' })
       update()
     })
@@ -132,8 +131,8 @@ export function createRelayTransport(): { transport: TransportFactory; reservati
 }
 
 /**
- * The address of this node through a relay. One for each relay suffices, since adverts and offers have little room: a
- * public one if the relay has any, else the one that this node uses itself, which comes first.
+ * This node's circuit address at a relay. Adverts and offers have little space, so only one is kept: a public one if
+ * possible, or else the first, which is the one that this node is connected to.
  */
 function addressThrough(relay: PeerId, addrs: readonly Uint8Array[] = []): Multiaddr | undefined {
   const known = addrs.map((bytes) => multiaddr(bytes))
@@ -143,7 +142,7 @@ function addressThrough(relay: PeerId, addrs: readonly Uint8Array[] = []): Multi
   return best && multiaddr(`${withoutPeer(best)}/p2p/${relay}/p2p-circuit`)
 }
 
-/** One listener for all relays. The library has one for each, which stays when its relay has gone. */
+/** One listener for all relays. The library creates one per relay, and leaks it when the relay is gone. */
 class RelayedAddresses extends TypedEventEmitter<ListenerEvents> implements Listener {
   readonly #addresses: () => Multiaddr[]
 

@@ -1,17 +1,17 @@
 /**
- * The messages of circuit relay v2 that a relay reads and writes (libp2p/specs, relay/circuit-v2.md). The client's side is
- * that of `@libp2p/circuit-relay-v2`, which does not export its codec.
+ * The server-side codec for circuit relay v2 (libp2p/specs, relay/circuit-v2.md). `@libp2p/circuit-relay-v2` provides
+ * the client, but does not export its codec.
  */
 import protobuf from 'protobufjs/minimal.js'
 import { decoded } from '../errors.ts'
 
-/** Protocol between a relay and whoever wants a reservation, or a connection to somebody who has one. */
+/** Clients use this protocol to request a reservation or a circuit from a relay. */
 export const HOP_PROTOCOL = '/libp2p/circuit/relay/0.2.0/hop'
-/** Protocol between a relay and the peer that somebody connects to. */
+/** A relay uses this protocol to open a circuit to its target. */
 export const STOP_PROTOCOL = '/libp2p/circuit/relay/0.2.0/stop'
 /**
- * Most connections that one peer has through a relay, in both directions. Each is a stream, and a connection carries 256 of
- * them. libp2p's own limit of 64 would keep a requester from asking a hundred homes.
+ * Circuits per peer and relay, inbound and outbound. Each takes one of a connection's 256 streams. libp2p's default of
+ * 64 would stop a requester from contacting a hundred providers behind NAT.
  */
 export const MAX_RELAYED = 200
 /** A request has two peer ids and some addresses. */
@@ -29,12 +29,11 @@ export const RelayStatus = {
 } as const
 export type RelayStatus = (typeof RelayStatus)[keyof typeof RelayStatus]
 
-/** What somebody asks of a relay. */
 export type HopRequest = { type: 'reserve' } | { type: 'connect'; peer: Uint8Array } | { type: 'unknown' }
 
 const HOP = { reserve: 0, connect: 1, status: 2 } as const
 const STOP = { connect: 0, status: 1 } as const
-/** Numbers of the fields, with the wire type in the low three bits. */
+/** Protobuf wire types, which form the low three bits of a tag. */
 const TAG = { varint: 0, bytes: 2 } as const
 const tag = (field: number, type: number): number => (field << 3) | type
 
@@ -49,7 +48,7 @@ export function decodeHopRequest(bytes: Uint8Array): HopRequest {
   return id instanceof Uint8Array ? { type: 'connect', peer: id } : { type: 'unknown' }
 }
 
-/** Encodes the answer to a request. One to a reservation has its end in Unix seconds and the relay's addresses. */
+/** Encodes a hop status reply. `reservation.expire` is in Unix seconds. */
 export function encodeHopStatus(
   status: RelayStatus,
   reservation?: { expire: number; addrs: Uint8Array[] }
@@ -64,7 +63,7 @@ export function encodeHopStatus(
   return writer.uint32(tag(5, TAG.varint)).int32(status).finish()
 }
 
-/** Tells a peer that somebody connects to it. `from` is the multihash of a peer id. */
+/** Encodes the stop request for an incoming circuit. `from` is the source peer's multihash. */
 export function encodeStopConnect(from: Uint8Array): Uint8Array {
   const writer = protobuf.Writer.create().uint32(tag(1, TAG.varint)).int32(STOP.connect)
   writer.uint32(tag(2, TAG.bytes)).fork().uint32(tag(1, TAG.bytes)).bytes(from).ldelim()

@@ -4,7 +4,7 @@ import type { AbortOptions } from '@libp2p/interface'
 import { AbstractMultiaddrConnection, type AbstractMultiaddrConnectionInit, type SendResult } from '@libp2p/utils'
 import type { WebSocket } from 'ws'
 
-/** A message is buffered whole, even before its sender has proved anything. */
+/** Bounds memory use: a message is buffered whole, even before its sender is authenticated. */
 const MAX_MESSAGE_BYTES = 1024 * 1024
 const MAX_BUFFERED_BYTES = 256 * 1024
 

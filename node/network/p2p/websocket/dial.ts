@@ -19,7 +19,7 @@ function trustOf(env: NodeJS.ProcessEnv): SecureContext {
   return context
 }
 
-/** The signal limits only the opening. @throws WebSocketError */
+/** The signal aborts only the handshake, not the open socket. @throws WebSocketError */
 export async function openWebSocket(
   address: Multiaddr,
   env: NodeJS.ProcessEnv,
@@ -28,7 +28,7 @@ export async function openWebSocket(
   const { host = '', port = 0 } = hostOf(address) ?? {}
   const authority = authorityOf({ host, port })
   const url = URL.parse(`${hasTls(address) ? 'wss' : 'ws'}://${authority}`)
-  // A peer chose this name, and it goes into HTTP requests.
+  // The host name is untrusted, and ends up in HTTP requests.
   if (url === null || !/^[\w.:-]+$/.test(host)) throw new WebSocketError('its host name is not valid')
   const secureContext = hasTls(address) ? trustOf(env) : undefined
   const proxy = proxyFor({ host, port }, env)

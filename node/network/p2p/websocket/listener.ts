@@ -15,7 +15,7 @@ import { hasTls, hostOf } from '../addresses.ts'
 import { AddressError, reasonOf } from '../errors.ts'
 import { SOCKET_OPTIONS, WebSocketConnection } from './connection.ts'
 
-/** For the TLS handshake, and for the HTTP request. */
+/** Timeout for the TLS handshake, and for the HTTP request. */
 const OPEN_MS = 10_000
 const TIMEOUTS = { headersTimeout: OPEN_MS, requestTimeout: OPEN_MS, connectionsCheckingInterval: OPEN_MS }
 /** Certificates are renewed while the node runs. */
@@ -105,13 +105,15 @@ export class WebSocketListener extends TypedEventEmitter<ListenerEvents> impleme
       try {
         server.setSecureContext(readCertificate(this.#options))
       } catch {
-        // Only one of the two files may be renewed yet.
+        // A renewal may have replaced only one of the two files so far. Keep the old certificate.
       }
     }, RELOAD_MS).unref()
     return server
   }
 
-  /** Limits per host would count all peers behind a reverse proxy as one. It appends the real address to a header. */
+  /**
+   * Behind a reverse proxy, the address comes from X-Forwarded-For, or per-host limits would count all peers as one.
+   */
   async #accept(socket: WebSocket, request: IncomingMessage, isProxied: boolean): Promise<void> {
     const { upgrader, log } = this.#options
     const { remoteAddress = '', remotePort = 0 } = request.socket
@@ -122,7 +124,7 @@ export class WebSocketListener extends TypedEventEmitter<ListenerEvents> impleme
     await upgrader.upgradeInbound(connection, { signal: AbortSignal.timeout(OPEN_MS) })
   }
 
-  /** A certificate is not valid for the addresses of interfaces, so only what is announced leads to a TLS listener. */
+  /** A TLS listener reports no addresses, because its certificate is valid only for the announced name. */
   getAddrs(): Multiaddr[] {
     if (this.#server?.listening !== true || this.#address === undefined || hasTls(this.#address)) return []
     const { port } = this.#server.address() as AddressInfo

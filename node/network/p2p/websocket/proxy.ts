@@ -1,6 +1,6 @@
 /**
- * Tunnels through the proxy in HTTPS_PROXY. Node's own support tunnels only TLS and knows no CIDR ranges in NO_PROXY. No
- * message here contains the variable, since it may have a password.
+ * HTTP CONNECT tunnels through HTTPS_PROXY. Node's built-in proxy support tunnels only TLS, and ignores CIDR ranges in
+ * NO_PROXY. Error messages never include the variable's value, which may contain a password.
  */
 import { once } from 'node:events'
 import { type IncomingMessage, request as httpRequest } from 'node:http'
@@ -29,7 +29,7 @@ export function proxyFor(target: Target, env: NodeJS.ProcessEnv): URL | undefine
   const isLocal = isIP(target.host) === 0 ? target.host === 'localhost' : ipKind(target.host) === 'loopback'
   if (text === '' || isLocal || exceptions.some((entry) => matches(entry, target))) return undefined
   const url = URL.parse(text.includes('://') ? text : `http://${text}`)
-  // A password with a / or # makes its beginning look like the host.
+  // With an unescaped / or # in the password, the credentials would be parsed as the host.
   if (url === null || !/^https?:$/.test(url.protocol) || url.pathname + url.search + url.hash !== '/')
     throw new WebSocketError(`HTTPS_PROXY is not the URL of an HTTP proxy; use ${EXAMPLE}`)
   return url

@@ -1,6 +1,7 @@
 /**
- * libp2p over WebSockets, for networks that allow only port 443 or a proxy. It is wire-compatible with `@libp2p/websockets`,
- * which takes no proxy or CA for a dial and does not handle a socket's errors. `ws` is loaded at its first use.
+ * libp2p over WebSockets, for networks that allow only port 443 or a proxy. It is wire-compatible with
+ * `@libp2p/websockets`, which cannot dial with a proxy or custom CA, and does not handle socket errors. `ws` is loaded
+ * on first use.
  */
 import { type Transport, transportSymbol } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -13,14 +14,14 @@ import type { CertificateFiles } from './listener.ts'
 const MAX_FAILURES = 4
 
 export interface WebSocketOptions extends CertificateFiles {
-  /** Has the variables for proxies and certificate authorities. By default none is used. */
+  /** The environment that proxy and CA variables are read from. Default: empty. */
   env?: NodeJS.ProcessEnv
 }
 
 export interface WebSockets {
   transport: TransportFactory
   isProxied: boolean
-  /** The latest addresses at which no WebSocket could be opened. */
+  /** The most recent failed dials. */
   failures: () => Array<{ address: string; reason: string }>
 }
 
