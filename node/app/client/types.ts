@@ -452,20 +452,25 @@ export interface ProjectKey {
 
 /** An API key or an invitation to a service, with its usage. */
 export interface ApiKey {
+  /** whose key it is */
   name: string
-  kind: 'key' | 'invitation'
+  /** the services that it is for; empty for all */
   services: Array<string>
   requestsPerMinute?: number | undefined
   tokensPerDay?: number | undefined
-  maxRequests?: number | undefined
   expiresAt?: number | undefined
-  usedAt?: number | undefined
+  /** limit of concurrent requests */
+  maxRequests?: number | undefined
+  /** a key is for a client, and an invitation for another node */
+  kind: 'key' | 'invitation'
   createdAt: number
+  usedAt?: number | undefined
   requests: number
   tokens: {
     prompt: number
     completion: number
   }
+  /** the first node that used the invitation; no other can use it */
   node?: string | undefined
 }
 
@@ -495,6 +500,7 @@ export interface Volumes {
     peer: string
     provider: string
   }>
+  /** providers that may have more, except those of pools */
   unreachable: Array<{
     peer: string
     provider: string
@@ -1578,6 +1584,7 @@ export interface Operations {
         /** GPU models; empty for a CPU-only job */
         gpus: Array<string>
         cpuMs?: number | undefined
+        /** peak usage */
         memoryMib?: number | undefined
         diskMib?: number | undefined
         receivedBytes?: number | undefined

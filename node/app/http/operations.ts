@@ -5,7 +5,7 @@
 import * as z from 'zod'
 import * as jobs from './schema/jobs.ts'
 import * as people from './schema/people.ts'
-import { VolumesSchema } from './schema/volumes.ts'
+import { VolumesSchema } from '../../jobs/volumes/schema.ts'
 import { RunningSchema } from './schema/run.ts'
 import * as sharing from './schema/sharing.ts'
 import * as node from './schema/status.ts'
@@ -26,7 +26,7 @@ import { SubmittedSchema } from '../../jobs/submitted-schema.ts'
 import { ProjectRemovedSchema, ProjectSchema } from '../../jobs/projects/schema.ts'
 import { BannedSchema, BanViewSchema, FriendSchema, PeopleSchema } from '../../jobs/people/schema.ts'
 import { TokenRevokedSchema, TokenSchema } from '../../jobs/tokens/schema.ts'
-import { JoinedSchema, ServiceSchema } from '../../workloads/serving/schema.ts'
+import { JoinedSchema, KeySchema, ServiceSchema } from '../../workloads/serving/schema.ts'
 import { NetworkFileSchema, PeersSchema } from '../../network/schema.ts'
 import { MachineUsageSchema } from '../../core/usage/schema.ts'
 import { ProviderSchema, ProvidersSchema, StatusSchema } from '../../jobs/node-schema.ts'
@@ -371,17 +371,17 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
   'Service sharing and API keys': {
     'GET /v1/sharing/keys': [
       "List other people's API keys and invitations, with their usage",
-      z.object({ keys: z.array(sharing.KeySchema) })
+      z.object({ keys: z.array(KeySchema) })
     ],
     'POST /v1/sharing/keys': [
       'Create an API key for clients on other machines',
-      sharing.KeySchema.and(z.object({ key: z.string() })),
+      KeySchema.and(z.object({ key: z.string() })),
       201
     ],
     'DELETE /v1/sharing/keys/:name': ['Revoke an API key or an invitation', done('removed')],
     'POST /v1/sharing/invitations': [
       'Invite another node to a service',
-      sharing.KeySchema.and(z.object({ invitation: z.string() })),
+      KeySchema.and(z.object({ invitation: z.string() })),
       201
     ],
     'POST /v1/sharing/joined': ["Accept an invitation to another node's service", JoinedSchema, 201],

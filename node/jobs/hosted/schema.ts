@@ -14,7 +14,9 @@ export const HostedJobSchema = z.object({
   ranMs: Count.describe('duration of the lease, without the time that it was suspended'),
   amountMicro: Count.describe('in millionths of a credit'),
   gpus: z.array(z.string()).describe('GPU models; empty for a CPU-only job'),
-  ...all(z.number().optional(), 'cpuMs', 'memoryMib', 'diskMib'),
+  cpuMs: z.number().optional(),
+  memoryMib: z.number().optional().describe('peak usage'),
+  diskMib: z.number().optional(),
   receivedBytes: Count.optional(),
   sentBytes: Count.optional()
 })

@@ -1,4 +1,5 @@
 /** This node's volumes at providers. It remembers whom to ask; only the providers know what they still have. */
+import type * as z from 'zod'
 import type { JobVolume } from '../../../protocol/market/volumes.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
@@ -11,20 +12,13 @@ import type { Section } from '../../core/store/database.ts'
 import type { StoredVolume } from '../../files/stored-volume.ts'
 import { isVariantOf } from '../../lease/volumes/spec.ts'
 import { PoolProviders } from './pool-providers.ts'
+import type { VolumesSchema } from './schema.ts'
 
 const ANSWER_MS = 10_000
 const PREFIX = 'volume/'
 
-interface Provider {
-  peer: PeerId
-  provider: string
-}
-
-export interface VolumeList {
-  volumes: Array<StoredVolume & Provider>
-  /** Providers that may have more, except those of pools. */
-  unreachable: Provider[]
-}
+export type VolumeList = z.infer<typeof VolumesSchema>
+type Provider = VolumeList['unreachable'][number]
 
 export type VolumesNode = Pick<OwnVolumes, 'list' | 'remove'>
 

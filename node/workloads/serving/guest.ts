@@ -1,45 +1,26 @@
 /** Somebody with a key of their own: what they may use, and what they have used. */
+import type * as z from 'zod'
 import { DAY_MS, MINUTE_MS } from '../../core/text/duration.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { Semaphore } from '../../core/semaphore.ts'
 import { limitHeaders, type Refusal } from '../base/api-errors.ts'
+import type { KeyPlanSchema, KeySchema } from './schema.ts'
 
 /** When a client with too many requests at one time may try again. */
 const SOON_MS = 1000
 
 /** What a key allows. */
-export interface KeyPlan {
-  /** Whose key it is. */
-  name: string
-  /** The services that it is for. Empty: all. */
-  services: string[]
-  requestsPerMinute?: number | undefined
-  tokensPerDay?: number | undefined
-  /** The most requests at one time. */
-  maxRequests?: number | undefined
-  expiresAt?: number | undefined
-}
+export type KeyPlan = z.infer<typeof KeyPlanSchema>
 
 /** As the engines count them. */
-export interface Tokens {
-  prompt: number
-  completion: number
-}
+export type Tokens = KeyRecord['tokens']
 
 /** A key as it is stored. The key itself is not: who reads the file cannot use it. */
-export interface KeyRecord extends KeyPlan {
-  /** With an invitation another node comes in, and with a key a program. */
-  kind: 'key' | 'invitation'
+export interface KeyRecord extends z.infer<typeof KeySchema> {
   /** SHA-256 of the key. */
   digest: string
-  createdAt: number
-  requests: number
-  tokens: Tokens
-  usedAt?: number
   /** The tokens of the current day. */
   day?: Spent
-  /** The node that came with the invitation. It is for the first one alone. */
-  node?: PeerId
 }
 
 /** The bodies of one guest's requests under way: a quarter of the room that there is for all. */

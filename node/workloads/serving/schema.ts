@@ -1,4 +1,4 @@
-/** API schemas of a service's state. */
+/** API schemas of services and their API keys. */
 import * as z from 'zod'
 import { all, Count } from '../../core/schema.ts'
 import { ReplicaSchema } from '../base/replicas/schema.ts'
@@ -57,4 +57,20 @@ export const JoinedSchema = z.object({
   peer: z.string().describe('the node that serves it'),
   models: z.array(z.string()),
   expiresAt: Count.optional()
+})
+
+export const KeyPlanSchema = z.object({
+  name: z.string().describe('whose key it is'),
+  services: z.array(z.string()).describe('the services that it is for; empty for all'),
+  ...all(Count.optional(), 'requestsPerMinute', 'tokensPerDay', 'expiresAt'),
+  maxRequests: Count.optional().describe('limit of concurrent requests')
+})
+
+export const KeySchema = KeyPlanSchema.extend({
+  kind: z.enum(['key', 'invitation']).describe('a key is for a client, and an invitation for another node'),
+  createdAt: Count,
+  usedAt: Count.optional(),
+  requests: Count,
+  tokens: z.object({ prompt: Count, completion: Count }),
+  node: z.string().optional().describe('the first node that used the invitation; no other can use it')
 })

@@ -2,15 +2,14 @@
 import type * as z from 'zod'
 import { jobSchema } from '../../../jobs/fields/schema.ts'
 import * as jobs from './jobs.ts'
-import { VolumesSchema } from './volumes.ts'
-import * as sharing from './sharing.ts'
+import { VolumesSchema } from '../../../jobs/volumes/schema.ts'
 import { DatasetTrailSchema, JobHoldersSchema } from '../../../jobs/audit/schema.ts'
 import { EventSchema, JobSchema, ReceiptSchema, TimelineSchema } from '../../../jobs/job-schema.ts'
 import { SubmittedSchema } from '../../../jobs/submitted-schema.ts'
 import { ProjectSchema } from '../../../jobs/projects/schema.ts'
 import { FriendSchema } from '../../../jobs/people/schema.ts'
 import { TokenSchema } from '../../../jobs/tokens/schema.ts'
-import { ServiceSchema } from '../../../workloads/serving/schema.ts'
+import { KeySchema, ServiceSchema } from '../../../workloads/serving/schema.ts'
 import { NetworkFileSchema } from '../../../network/schema.ts'
 import { MeterSchema } from '../../../core/usage/schema.ts'
 import { ProviderSchema, StatusSchema } from '../../../jobs/node-schema.ts'
@@ -45,7 +44,7 @@ export const NAMED_SCHEMAS: ReadonlyArray<readonly [string, string, z.ZodType, '
   ['Friend', 'A friend and their machines.', FriendSchema, 'output'],
   ['JoinToken', 'A join token and its machines.', TokenSchema, 'output'],
   ['ProjectKey', "A project's key and its limits.", ProjectSchema, 'output'],
-  ['ApiKey', 'An API key or an invitation to a service, with its usage.', sharing.KeySchema, 'output'],
+  ['ApiKey', 'An API key or an invitation to a service, with its usage.', KeySchema, 'output'],
   ['Dataset', 'A named dataset.', DataListSchema.shape.sets.element, 'output'],
   ['Volumes', 'Volumes at providers.', VolumesSchema, 'output'],
   ['SubmittedJob', 'What a job was pinned to when it was submitted.', SubmittedSchema, 'output'],

@@ -1,8 +1,7 @@
 /** Schemas of keys and invitations for services. */
 import * as z from 'zod'
-import type { KeyView } from '../../../workloads/serving/keys.ts'
 import { ProgramName } from './jobs.ts'
-import { all, Count } from '../../../core/schema.ts'
+import { Count } from '../../../core/schema.ts'
 
 const Limits = z.object({
   name: ProgramName,
@@ -18,15 +17,4 @@ export const JoinSchema = z.object({ invitation: z.string().max(16_384), name: P
 export const ListenSchema = z.object({ host: z.string().min(1).max(255), port: z.number().int().min(0).max(65_535) })
 export const KeyParam = z.object({ name: ProgramName })
 
-const Tokens = z.object({ prompt: Count, completion: Count })
-export const KeySchema: z.ZodType<KeyView> = z.object({
-  name: z.string(),
-  kind: z.enum(['key', 'invitation']),
-  services: z.array(z.string()),
-  ...all(Count.optional(), 'requestsPerMinute', 'tokensPerDay', 'maxRequests', 'expiresAt', 'usedAt'),
-  createdAt: Count,
-  requests: Count,
-  tokens: Tokens,
-  node: z.string().optional()
-})
 export const NetworkSchema = z.object({ network: ListenSchema.optional() })
