@@ -1964,6 +1964,14 @@ export interface Operations {
       inputs: Array<string>
       chunk?: number | undefined
       header?: boolean | undefined
+      check?:
+        | {
+            share: number
+            tolerance?: number | undefined
+            program?: Array<string> | undefined
+          }
+        | undefined
+      maxCostMicro?: number | undefined
     }
     answer: MapState
   }
@@ -2140,6 +2148,8 @@ export interface Operations {
         | undefined
       notify?: Array<string> | undefined
       marksStderr?: boolean | undefined
+      /** if `output` exists, use `output-2` and so on */
+      reserveOutput?: boolean | undefined
     }
     answer: SubmittedJob
   }
