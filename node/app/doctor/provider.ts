@@ -18,7 +18,7 @@ export const system = checkOf('system', 'system', 'provider', async ({ config })
   }
   if (config.sandbox !== 'full') return await chosenSandbox(config)
   const { probe } = await import('../../machine/privileged/capabilities.ts')
-  const { detectLayout } = await import('../../machine/privileged/cgroup.ts')
+  const { detectLayout } = await import('../../machine/privileged/host/cgroup-layout.ts')
   const { missing, wireguard, cgroup } = await probe(detectLayout())
   if (missing.length === 0)
     return fine(

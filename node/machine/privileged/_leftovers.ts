@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { detectLayout } from './cgroup.ts'
+import { detectLayout } from './host/cgroup-layout.ts'
 import { findTool, runAny } from './host/command.ts'
 import { FIRST_UID, type JobName, NETNS_FOLDER, UAPI_FOLDER, UID_COUNT, uidOf } from './names.ts'
 import { allPids, commandLine, identify } from './host/process-table.ts'

@@ -1,7 +1,7 @@
 /** Finds out what this host can do, by trying it, and how to get what is missing. */
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs'
+import { type CgroupLayout, detectLayout, memoryVersion } from './host/cgroup-layout.ts'
 import { attachProblem, mountProblem } from './mounts/attach.ts'
-import { type CgroupLayout, detectLayout, memoryVersion } from './cgroup.ts'
 import { findTool, lastLines, missingTools, runAny } from './host/command.ts'
 import { FULL_ISOLATION } from './isolation.ts'
 import { gateProblem } from './mounts/gate.ts'

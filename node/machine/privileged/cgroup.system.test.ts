@@ -1,7 +1,8 @@
 import { mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { Cgroups, detectLayout } from './cgroup.ts'
+import { Cgroups } from './cgroup.ts'
+import { detectLayout } from './host/cgroup-layout.ts'
 import { isRoot } from './host/user.ts'
 
 const cpu = isRoot() && process.platform === 'linux' ? detectLayout().controllers.cpu : undefined

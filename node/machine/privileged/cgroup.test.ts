@@ -2,9 +2,10 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { type CgroupLayout, Cgroups, detectLayout, memoryVersion, ownCgroups } from './cgroup.ts'
+import { Cgroups, ownCgroups } from './cgroup.ts'
 import { DELEGATED } from './cgroup-delegation.ts'
 import { jobMemory } from './eviction.ts'
+import { type CgroupLayout, detectLayout, memoryVersion } from './host/cgroup-layout.ts'
 import { readUsage } from './usage.ts'
 
 const LIMITS = { memoryMib: 512, cpus: 1.5, pids: 100, shmMib: 1, tmpMib: 1 }

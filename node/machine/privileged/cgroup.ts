@@ -3,24 +3,18 @@
  * hierarchy. Each limit is set in the hierarchy that has its controller on this host: pure v2, v2 beside v1, or v1
  * alone.
  */
-import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, rmdirSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { delegatedFolder, moveIntoLeaf } from './cgroup-delegation.ts'
 import { type CgroupSetting, jobSettings, poolSettings } from './cgroup-limits.ts'
 import { PrivilegedError } from './error.ts'
+import { type CgroupLayout, type Controller, CONTROLLERS, detectLayout, readWords } from './host/cgroup-layout.ts'
 import { signalProcess, identify } from './host/process-table.ts'
 import { type JobUsage, readUsage } from './usage.ts'
 import type { Limits } from './verbs.ts'
 import type { JobName } from './names.ts'
 import { until } from './host/wait.ts'
 import { namesIn, readText } from './host/read.ts'
-
-/**
- * Controllers that the limits need, and `cpuacct`, by which programs read their use. `devices` and `cpuacct` exist as
- * controllers only in v1.
- */
-const CONTROLLERS = ['memory', 'pids', 'cpu', 'cpuacct', 'devices'] as const
-type Controller = (typeof CONTROLLERS)[number]
 
 /** Controllers of v1 whose files a job sees. `devices` would only tell it about the host. */
 const VISIBLE: readonly Controller[] = ['memory', 'pids', 'cpu', 'cpuacct']
@@ -30,44 +24,6 @@ const KILL_MS = 10_000
 
 /** How long `rmdir` may fail with EBUSY after the last process has ended, ms. */
 const REMOVE_MS = 5_000
-
-/** The cgroup hierarchies of this host. For a service, its own cgroup stands for the mount point of cgroup2. */
-export interface CgroupLayout {
-  /** Mount point of the cgroup2 hierarchy. */
-  unified?: string
-  controllers: Partial<Record<Controller, { version: 1 | 2; mount: string }>>
-  /**
-   * Mount point of v1's `cpuset`. It limits nothing here, but Java ignores all limits of a job that does not see it.
-   */
-  cpuset?: string
-}
-
-/** Reads the layout from the mount table. If both versions list a controller, only the one of v1 is enabled. */
-export function detectLayout(mounts: string = readFileSync('/proc/self/mounts', 'utf8')): CgroupLayout {
-  const layout: CgroupLayout = { controllers: {} }
-  const lines = mounts.split('\n').map((line) => line.split(' '))
-  for (const [, mount = '', type] of lines) {
-    if (type !== 'cgroup2' || layout.unified !== undefined) continue
-    layout.unified = mount
-    for (const name of readWords(join(mount, 'cgroup.controllers'))) {
-      if (isController(name)) layout.controllers[name] = { version: 2, mount }
-    }
-  }
-  for (const [, mount = '', type, options = ''] of lines) {
-    if (type !== 'cgroup') continue
-    for (const name of options.split(',')) {
-      if (isController(name)) layout.controllers[name] = { version: 1, mount }
-      if (name === 'cpuset') layout.cpuset = mount
-    }
-  }
-  return layout
-}
-
-/** The version that limits memory on this host, or 'none' if memory cannot be limited. */
-export function memoryVersion(layout: CgroupLayout): 'v2' | 'v1' | 'none' {
-  const memory = layout.controllers.memory
-  return memory === undefined ? 'none' : memory.version === 2 ? 'v2' : 'v1'
-}
 
 /** The cgroup between the owner's and those of packed jobs, which keeps them together within their unit. */
 const POOL = 'packed'
@@ -284,16 +240,6 @@ function writeSetting(file: string, value: string): void {
 
 function inPool(path: string): string {
   return join(dirname(path), POOL, basename(path))
-}
-
-function isController(name: string): name is Controller {
-  return (CONTROLLERS as readonly string[]).includes(name)
-}
-
-function readWords(file: string): string[] {
-  return readText(file)
-    .split(/\s+/)
-    .filter((word) => word !== '')
 }
 
 /** Does something to a cgroup that can disappear at any moment, or to a file that older kernels lack. */

@@ -1,4 +1,5 @@
 /** The jobs of one node on this host, from the making of their networks to the teardown. */
+import type { Smi } from './gpu/power.ts'
 import { Attacher } from './mounts/attach.ts'
 import { type Cgroups, ownCgroups } from './cgroup.ts'
 import { closeEgress } from './egress/egress.ts'
@@ -9,13 +10,26 @@ import { type DeviceKind, hasKernelWireguard } from './network/device.ts'
 import { HostShell } from './network/host-shell.ts'
 import { assignNetwork, buildNetwork, clearNetwork } from './network/network.ts'
 import { ReadyNetworks } from './network/ready.ts'
-import type { PrivilegedOptions } from './privileged.ts'
 import { type JobRecord, Records } from './record.ts'
 import { emptyTrash } from './host/remove-folder.ts'
 import { startBuild } from './sandbox/build.ts'
 import { findJobs, killOrphanedTools, removeFiles, teardown, trashOf } from './teardown.ts'
 import { Queue, Turns } from './turns.ts'
 import type { BuildSpec, NetworkSpec, SandboxProcess } from './verbs.ts'
+
+/** Options of `createPrivileged`. */
+export interface PrivilegedOptions {
+  /** A short hash of the node id, 1-16 lower-case letters or digits. Every name on the host contains it. */
+  owner: string
+  /** A folder of this node's own for records and the folders of jobs. Made with mode 0700 if it is missing. */
+  stateDir: string
+  /** What makes WireGuard devices. By default the kernel if it can, and wireguard-go otherwise. */
+  device?: DeviceKind
+  /** Runs `nvidia-smi` to change power limits; for tests. */
+  smi?: Smi
+  /** How long after a job took a network that was ready the next one is made, ms; for tests. */
+  refillMs?: number
+}
 
 export class Jobs implements JobHost {
   readonly attacher = new Attacher()

@@ -6,11 +6,10 @@ import { checkCidr, checkHost, checkMtu, checkNetwork, checkPath, checkPeers, ch
 import { run } from './host/command.ts'
 import { EgressCheck } from './egress/check.ts'
 import { gpuProblem } from './gpu/gpu.ts'
-import { PowerLimits, type Smi } from './gpu/power.ts'
+import { PowerLimits } from './gpu/power.ts'
 import { writeHosts } from './hosts.ts'
-import { Jobs } from './jobs.ts'
+import { Jobs, type PrivilegedOptions } from './jobs.ts'
 import { checkOwner } from './names.ts'
-import type { DeviceKind } from './network/device.ts'
 import { Relays } from './network/relay.ts'
 
 /**
@@ -18,20 +17,6 @@ import { Relays } from './network/relay.ts'
  * one, and if that happens on both sides, it stays there.
  */
 const REPEAT_ENDPOINT_MS = [500, 2_000, 8_000]
-
-/** Options of `createPrivileged`. */
-export interface PrivilegedOptions {
-  /** A short hash of the node id, 1-16 lower-case letters or digits. Every name on the host contains it. */
-  owner: string
-  /** A folder of this node's own for records and the folders of jobs. Made with mode 0700 if it is missing. */
-  stateDir: string
-  /** What makes WireGuard devices. By default the kernel if it can, and wireguard-go otherwise. */
-  device?: DeviceKind
-  /** Runs `nvidia-smi` to change power limits; for tests. */
-  smi?: Smi
-  /** How long after a job took a network that was ready the next one is made, ms; for tests. */
-  refillMs?: number
-}
 
 /** Makes the verbs of one node. They touch nothing on the host before the first call. */
 export function createPrivileged(options: PrivilegedOptions): PrivilegedAt<'full'> {

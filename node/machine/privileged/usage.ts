@@ -1,6 +1,6 @@
 /** What the processes of a job use, from the counters of its cgroup. */
 import { join } from 'node:path'
-import type { CgroupLayout } from './cgroup.ts'
+import type { CgroupLayout } from './host/cgroup-layout.ts'
 import { readText } from './host/read.ts'
 
 const MIB = 2 ** 20

@@ -5,7 +5,7 @@ import type { Config } from '../../../core/config/index.ts'
 import type { SandboxSetting } from '../../../core/offering/sandbox.ts'
 import type { PrivilegedAt } from '../../../machine/privileged/abilities.ts'
 import { type Isolation, LEVEL_NAMES, levelHas, type LevelName, LEVELS } from '../../../machine/privileged/isolation.ts'
-import type { PrivilegedOptions } from '../../../machine/privileged/privileged.ts'
+import type { PrivilegedOptions } from '../../../machine/privileged/jobs.ts'
 import { coveredProblem } from '../../../machine/privileged/userns/covered.ts'
 import type { Capabilities, Privileged } from '../../../machine/privileged/verbs.ts'
 

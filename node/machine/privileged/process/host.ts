@@ -7,7 +7,7 @@ import { promisify } from 'node:util'
 import { PrivilegedError } from '../error.ts'
 import { HELPER_MS } from '../host/awake.ts'
 import { readText } from '../host/read.ts'
-import type { PrivilegedOptions } from '../privileged.ts'
+import type { PrivilegedOptions } from '../jobs.ts'
 import { type UidRange, uidRange } from './users.ts'
 
 /** Arguments of Python that run the supervisor. */
