@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import test from 'ava'
-import { folderCycles } from './folder-cycles.ts'
+import { importCycles } from './import-cycles.ts'
 import { checkImports, importsOf, isTestFile, readDeclared, readSources, resolveImport } from './imports.ts'
 import { ROOT } from './root.ts'
 
@@ -60,7 +60,7 @@ test('every import of this repository is allowed', (t) => {
 })
 
 test('no folders of this repository import each other in a cycle', (t) => {
-  t.deepEqual(folderCycles(repository), [])
+  t.deepEqual(importCycles(repository), [])
 })
 
 test('no folder of the node, the protocol or the scripts has 40 files side by side', (t) => {
@@ -79,11 +79,11 @@ test('cycles between folders are found at any depth, also through other folders,
     'node/b/y.ts': "import type { Z } from '../c.ts'",
     'node/c.ts': "import './a/x.ts'"
   }
-  const told = folderCycles(new Map(Object.entries(circle)))
+  const told = importCycles(new Map(Object.entries(circle)))
   t.is(told.length, 1)
   t.regex(told[0] ?? '', /^node\/a → node\/b → node\/c\.ts → node\/a \(node\/a\/x\.ts imports node\/b\/y\.ts, /)
   const deep = { 'node/a/x/1.ts': "import '../y/2.ts'", 'node/a/y/2.ts': "import '../x/1.ts'" }
-  t.is(folderCycles(new Map(Object.entries(deep))).length, 1)
+  t.is(importCycles(new Map(Object.entries(deep))).length, 1)
 })
 
 test('cycles are allowed between files of one folder, and in tests', (t) => {
@@ -95,7 +95,7 @@ test('cycles are allowed between files of one folder, and in tests', (t) => {
     'node/b/w.ts': "import '../a/x.ts'",
     'node/a/x.test.ts': "import '../b/w.ts'"
   }
-  t.deepEqual(folderCycles(new Map(Object.entries(fine))), [])
+  t.deepEqual(importCycles(new Map(Object.entries(fine))), [])
 })
 
 test('imports from a higher layer are refused, from any depth', (t) => {

@@ -14,7 +14,7 @@ interface Step {
  * Returns all cycles that include a folder, as `a → b → a (file imports file, …)`. Tests and their helpers do not
  * count, since a test may use code that is built on top of what it tests.
  */
-export function folderCycles(sources: Sources): string[] {
+export function importCycles(sources: Sources): string[] {
   const graphs = new Map<string, Map<string, Step[]>>()
   for (const [file, source] of sources) {
     if (isTestFile(file)) continue
