@@ -1,6 +1,6 @@
 /**
- * Finds folders that import each other in a cycle. There must be an order in which the entries of a folder can be read,
- * each using only those before it. `imports.test.ts` checks the repository.
+ * Finds files and folders that import each other in a cycle. There must be an order in which the entries of a folder can
+ * be read, each using only those before it. `imports.test.ts` checks the repository.
  */
 import { importsOf, isTestFile, resolveImport, type Sources } from './imports.ts'
 
@@ -11,8 +11,8 @@ interface Step {
 }
 
 /**
- * Returns all cycles that include a folder, as `a → b → a (file imports file, …)`. Tests and their helpers do not
- * count, since a test may use code that is built on top of what it tests.
+ * Returns the cycles as `a → b → a (file imports file, …)`. Type imports and dynamic imports count. Tests and their
+ * helpers do not, since a test may use code that is built on top of what it tests.
  */
 export function importCycles(sources: Sources): string[] {
   const graphs = new Map<string, Map<string, Step[]>>()
@@ -49,7 +49,7 @@ function cyclesOf(graph: Map<string, Step[]>): string[] {
   for (const start of graph.keys()) {
     if (reported.has(start)) continue
     const cycle = shortestCycle(graph, start)
-    if (cycle === undefined || cycle.every(({ to }) => to.endsWith('.ts'))) continue
+    if (cycle === undefined) continue
     for (const { to } of cycle) reported.add(to)
     const names = [start, ...cycle.map(({ to }) => to)].join(' → ')
     cycles.push(`${names} (${cycle.map(({ via }) => via).join(', ')})`)

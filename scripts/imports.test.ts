@@ -59,7 +59,7 @@ test('every import of this repository is allowed', (t) => {
   )
 })
 
-test('no folders of this repository import each other in a cycle', (t) => {
+test('no files or folders of this repository import each other in a cycle', (t) => {
   t.deepEqual(importCycles(repository), [])
 })
 
@@ -86,10 +86,28 @@ test('cycles between folders are found at any depth, also through other folders,
   t.is(importCycles(new Map(Object.entries(deep))).length, 1)
 })
 
-test('cycles are allowed between files of one folder, and in tests', (t) => {
+test('cycles between files are found, also through type imports and dynamic imports', (t) => {
+  for (const back of ["IMPORT './x.ts'", "IMPORT type { X } from './x.ts'", "await IMPORT('./x.ts')"]) {
+    const files = { 'node/a/x.ts': "import './y.ts'", 'node/a/y.ts': back.replace('IMPORT', 'import') }
+    t.is(importCycles(new Map(Object.entries(files))).length, 1, back)
+  }
+})
+
+test('only the CLI, tests and the scripts that document it import the CLI', (t) => {
+  const refusals = (file: string, specifier: string): number =>
+    check({ [file]: `import type { X } from '${specifier}'`, 'node/app/cli/x.ts': '' }).length
+  t.is(refusals('node/app/http/a.ts', '../cli/x.ts'), 1)
+  t.is(refusals('node/app/client/a.ts', '../cli/x.ts'), 1)
+  t.is(refusals('scripts/bench/a.ts', '../../node/app/cli/x.ts'), 1)
+  t.is(refusals('node/app/cli/run/a.ts', '../x.ts'), 0)
+  t.is(refusals('node/app/http/a.test.ts', '../cli/x.ts'), 0)
+  t.is(refusals('scripts/docs/a.ts', '../../node/app/cli/x.ts'), 0)
+})
+
+test('cycles are allowed in tests', (t) => {
   const fine = {
     'node/a/x.ts': "import './y.ts'",
-    'node/a/y.ts': "import './x.ts'\nimport './parts/z.ts'",
+    'node/a/y.ts': "import './parts/z.ts'",
     'node/a/parts/z.ts': "import '../../errors.ts'",
     'node/core/errors.ts': '',
     'node/b/w.ts': "import '../a/x.ts'",

@@ -36,6 +36,10 @@ const RULES: Rule[] = [
   { folder: 'scripts', may: ['scripts', 'testnet', 'node', 'protocol', 'proto', 'npm:*', 'node:*'] }
 ]
 
+const CLI = 'node/app/cli/'
+/** Besides tests. The scripts for the docs check commands against the CLI's own program. */
+const CLI_IMPORTERS = [CLI, 'scripts/docs/']
+
 /**
  * Whether a file is a test or a helper of tests (`x.test.ts`, `_x.ts`). They may import any package, but no higher
  * layer.
@@ -99,13 +103,20 @@ export function checkImports(sources: Sources, declared: Declared, exists: (path
     const rule = RULES.find(({ folder }) => file.startsWith(`${folder}/`))
     if (rule === undefined) continue
     for (const specifier of importsOf(source)) {
-      const why = refuse(rule, file, resolveImport(file, specifier), declared, exists)
+      const target = resolveImport(file, specifier)
+      const why = refuse(rule, file, target, declared, exists) ?? refuseCli(file, target)
       if (why !== undefined) wrong.push(`${file} imports ${specifier}: ${why}`)
     }
     if (rule.unreachable !== undefined && !isTestFile(file))
       wrong.push(...checkClosure(sources, file, rule.unreachable))
   }
   return wrong
+}
+
+function refuseCli(file: string, target: string): string | undefined {
+  if (!target.startsWith(CLI) || isTestFile(file) || CLI_IMPORTERS.some((folder) => file.startsWith(folder)))
+    return undefined
+  return `${CLI} holds only commands; move what is shared to another folder of node/app/`
 }
 
 function refuse(
