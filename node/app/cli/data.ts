@@ -11,7 +11,7 @@ import { printJson } from '../terminal/output.ts'
 import { UsageError } from '../command/errors.ts'
 import { ANYONE, ONLY, ONLY_PATTERN } from '../../core/text/only.ts'
 import { isUrl, parseBucketUrl } from '../../files/buckets/address.ts'
-import { giveBucketLogin } from '../submit/job/bucket-login.ts'
+import { giveBucketLogin } from '../connection/bucket-login.ts'
 
 /** Names a file or folder, and reads it once to hash it. Like `swarm run`, this starts a node if none runs. */
 export async function addData(invocation: Invocation<{ only?: string }>): Promise<void> {

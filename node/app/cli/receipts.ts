@@ -2,7 +2,7 @@
 import { csvLine } from '../../core/text/csv.ts'
 import { decodeText } from '../../core/disk/text-file.ts'
 import { answer, type ApiClient, apiClient } from '../http/client.ts'
-import type { ReceiptJson } from '../http/schema/receipts.ts'
+import type { ReceiptJson } from '../schema/receipts.ts'
 import { isAlive } from '../http/socket.ts'
 import type { Invocation } from '../command/command.ts'
 import { connect, findNode } from '../connection/connect.ts'
@@ -140,7 +140,7 @@ async function createCheck({ flags, env }: Invocation<unknown>): Promise<(envelo
   }
   const { createVerify } = await import('../../network/p2p/identity.ts')
   const { verifyReceipt } = await import('../../jobs/receipts/verify.ts')
-  const { verdictJson } = await import('../http/schema/receipts.ts')
+  const { verdictJson } = await import('../schema/receipts.ts')
   const options = { network: config.network, verify: createVerify(), self: '' }
   return async (envelope) => verdictJson(verifyReceipt(new Uint8Array(Buffer.from(envelope, 'base64')), options))
 }

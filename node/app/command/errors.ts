@@ -1,6 +1,6 @@
 /** Errors of the command line: how each is printed, and with which exit code the command ends. */
 import { SwarmError } from '../../../protocol/errors.ts'
-import { describeError, type ErrorBody } from '../http/errors.ts'
+import { describeError, type ErrorBody } from '../schema/errors.ts'
 import { ExitCode, exitCodeName } from './exit-codes.ts'
 import type { Output } from '../terminal/output.ts'
 

@@ -10,7 +10,7 @@ import { createNodeDouble } from './_node-double.ts'
 import { attach } from './attach-client.ts'
 import { answer, apiClient } from './client.ts'
 import type { JobMaker } from './context.ts'
-import { ATTACH_PROTOCOL } from './schema/attach.ts'
+import { ATTACH_PROTOCOL } from '../schema/attach.ts'
 import { serveApi } from './server.ts'
 
 function setUp(t: ExecutionContext, path = 'swarm.sock') {

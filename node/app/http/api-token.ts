@@ -7,7 +7,7 @@ import { readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
 import { basename, dirname, join } from 'node:path'
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
-import { ApiError } from './errors.ts'
+import { ApiError } from '../schema/errors.ts'
 
 /** Returns why a request is refused, or undefined. */
 export type Guard = (request: IncomingMessage) => ApiError | undefined

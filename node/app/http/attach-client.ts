@@ -2,7 +2,7 @@
 import type { Duplex } from 'node:stream'
 import { tokenHeaders } from './api-token.ts'
 import { failure } from './client.ts'
-import { ATTACH_PROTOCOL, PROVIDER_HEADER } from './schema/attach.ts'
+import { ATTACH_PROTOCOL, PROVIDER_HEADER } from '../schema/attach.ts'
 import { request, unreachable } from './unix-fetch.ts'
 
 /** An open connection, and the name of the provider at its other end. */

@@ -5,8 +5,8 @@ import { withSingleSlashes } from '../../core/text/single-slashes.ts'
 import { join } from '../../files/transfer/bridge.ts'
 import type { Guard } from './api-token.ts'
 import type { ApiContext } from './context.ts'
-import { ApiError, describeError } from './errors.ts'
-import { ATTACH_PROTOCOL, PROVIDER_HEADER } from './schema/attach.ts'
+import { ApiError, describeError } from '../schema/errors.ts'
+import { ATTACH_PROTOCOL, PROVIDER_HEADER } from '../schema/attach.ts'
 import { check } from './validate.ts'
 
 const PATH = /^\/v1\/jobs\/([^/]+)\/attach$/
@@ -35,8 +35,8 @@ export function serveAttachments(
     socket.once('close', () => left.abort())
     // Like the rest of the API, its schemas are loaded by the first request.
     const [{ JobParam }, { AttachQuery }] = await Promise.all([
-      import('./schema/common.ts'),
-      import('./schema/jobs.ts')
+      import('../schema/common.ts'),
+      import('../schema/jobs.ts')
     ])
     const { job } = check(JobParam, { job: id })
     const query = check(AttachQuery, Object.fromEntries(searchParams))

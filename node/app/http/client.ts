@@ -2,7 +2,7 @@
 import { type ClientResponse, hc } from 'hono/client'
 import { SwarmError } from '../../../protocol/errors.ts'
 import type { Api } from './app.ts'
-import type { ErrorBody } from './errors.ts'
+import type { ErrorBody } from '../schema/errors.ts'
 import { unixFetch } from './unix-fetch.ts'
 import { VERSION_HEADER, versionHint } from './version.ts'
 

@@ -10,7 +10,7 @@ import type { ConfigRow } from '../../core/config/options.ts'
 import type { NodeDashboard } from '../dashboard/dashboard.ts'
 import type { Uploads } from '../../files/uploads.ts'
 import type { Dashboards } from './dashboards.ts'
-import type { RunJobSchema, RunMapSchema, RunServiceSchema, RunStudySchema } from './schema/run.ts'
+import type { RunJobSchema, RunMapSchema, RunServiceSchema, RunStudySchema } from '../schema/run.ts'
 import type { WorkloadHold } from './workload-hold.ts'
 
 /** A submission that is not yet checked, with what it leaves out of its project, and its warnings. */

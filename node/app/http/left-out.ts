@@ -6,7 +6,7 @@ import { resultPaths } from '../../workloads/maps/results/result-folder.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { withOwnFolder } from '../../core/disk/own-folder.ts'
 import type { Made } from './context.ts'
-import { SubmitSchema } from './schema/jobs.ts'
+import { SubmitSchema } from '../schema/jobs.ts'
 import { check } from './validate.ts'
 
 type Uploading = Pick<JobSubmission, 'data' | 'image'>

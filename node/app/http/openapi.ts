@@ -3,7 +3,7 @@ import type { Hono } from 'hono'
 import * as z from 'zod'
 import { exampleOf, EXAMPLES } from './examples.ts'
 import { OPERATIONS, type Operation } from './operations.ts'
-import { NAMED_SCHEMAS } from './schema/named.ts'
+import { NAMED_SCHEMAS } from '../schema/named.ts'
 import type { Taken } from './validate.ts'
 
 /** A part of the document: a JSON Schema, for example. */

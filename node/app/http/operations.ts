@@ -3,12 +3,12 @@
  * document and the tables in `docs/http-api.md` are generated from here, and a test compares this table with the routes.
  */
 import * as z from 'zod'
-import * as jobs from './schema/jobs.ts'
-import * as people from './schema/people.ts'
+import * as jobs from '../schema/jobs.ts'
+import * as people from '../schema/people.ts'
 import { VolumesSchema } from '../../jobs/volumes/schema.ts'
-import { RunningSchema } from './schema/run.ts'
-import * as sharing from './schema/sharing.ts'
-import * as node from './schema/status.ts'
+import { RunningSchema } from '../schema/run.ts'
+import * as sharing from '../schema/sharing.ts'
+import * as node from '../schema/status.ts'
 import { AuditNamesSchema, DatasetTrailSchema, JobHoldersSchema } from '../../jobs/audit/schema.ts'
 import {
   EventHistorySchema,
@@ -21,7 +21,7 @@ import {
   TimelineSchema,
   VerdictSchema
 } from '../../jobs/job-schema.ts'
-import { ForwardEventSchema } from './forward/schema.ts'
+import { ForwardEventSchema } from '../schema/forward.ts'
 import { SubmittedSchema } from '../../jobs/submitted-schema.ts'
 import { ProjectRemovedSchema, ProjectSchema } from '../../jobs/projects/schema.ts'
 import { BannedSchema, BanViewSchema, FriendSchema, PeopleSchema } from '../../jobs/people/schema.ts'
@@ -35,7 +35,7 @@ import { all } from '../../core/schema.ts'
 import { DataAddedSchema, DataListSchema } from '../../files/data/schema.ts'
 import { MapSchema, MapsSchema } from '../../workloads/maps/schema.ts'
 import { GivenTakenSchema } from '../../jobs/receipts/schema.ts'
-import { ServicesSchema } from './schema/service-list.ts'
+import { ServicesSchema } from '../schema/service-list.ts'
 import { StepsListSchema, StepsSchema } from '../../workloads/pipelines/schema.ts'
 import { StudiesSchema, StudySchema } from '../../workloads/studies/schema.ts'
 

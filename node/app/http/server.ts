@@ -18,7 +18,7 @@ import { asksToAttach, serveAttachments } from './attachments.ts'
 import type { ApiContext, JobMaker } from './context.ts'
 import { NOTEBOOK_PAGE } from './dashboard-listener.ts'
 import { createDashboards } from './dashboards.ts'
-import { describeError } from './errors.ts'
+import { describeError } from '../schema/errors.ts'
 import { listenOn } from './socket.ts'
 import { WorkloadHold } from './workload-hold.ts'
 

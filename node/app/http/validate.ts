@@ -5,7 +5,7 @@ import { decodeText, TextFileError } from '../../core/disk/text-file.ts'
 import { parseExactly, RoundedNumberError } from '../../core/text/exact-json.ts'
 import { nearestName } from '../../core/config/errors.ts'
 import { type FieldPath, innerIssues, keysAt } from '../../core/text/schema-fields.ts'
-import { ApiError } from './errors.ts'
+import { ApiError } from '../schema/errors.ts'
 
 type Target = 'json' | 'query' | 'param'
 

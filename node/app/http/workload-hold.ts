@@ -2,7 +2,7 @@
 import { CONFIRM_RESTORE } from '../../core/disk/recoveries.ts'
 import { isUnconfirmedRestore, restoredNote } from '../../core/disk/restored.ts'
 import { watchFile } from '../../core/disk/watch-file.ts'
-import { ApiError } from './errors.ts'
+import { ApiError } from '../schema/errors.ts'
 
 /** Closed workloads would look stopped or missing, and a new one could overwrite them. */
 const WORKLOAD_PATHS = /^\/v1\/(?:studies|maps|steps|services|sharing|run\/(?!job$)[^/]+)(?:\/|$)/

@@ -1,7 +1,7 @@
 /** The end of a run for people: results, receipts, why it failed, and what to do next. */
 import { basename, relative } from 'node:path'
 import { answer, type ApiClient } from '../http/client.ts'
-import type { ReceiptJson } from '../http/schema/receipts.ts'
+import type { ReceiptJson } from '../schema/receipts.ts'
 import type { JobResult, JobView } from '../../jobs/job.ts'
 import { UDP_ADVICE } from '../../../protocol/fit/udp.ts'
 import { EndCause } from '../../../protocol/messages/messages.ts'

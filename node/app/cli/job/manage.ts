@@ -7,14 +7,14 @@ import { printFailure } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { listenForInterrupt } from '../../terminal/interrupt.ts'
 import { type Output, printJson } from '../../terminal/output.ts'
-import { printed } from '../../terminal/page-address.ts'
+import { printed } from '../../connection/page-address.ts'
 import { exitCodeOf, outcomeText } from '../../job-text/outcome.ts'
 import { missingOutputs, printLeftBehind, printMissingOutputs, resultLines } from '../../job-text/summary.ts'
 import { watchJob } from '../run/progress/watch.ts'
 import { createSteps } from '../../format/steps.ts'
 import { connectToJob, resolveJob } from '../../connection/resolve-job.ts'
 import { isUrl, parseBucketUrl } from '../../../files/buckets/address.ts'
-import { giveBucketLogin } from '../../submit/job/bucket-login.ts'
+import { giveBucketLogin } from '../../connection/bucket-login.ts'
 
 /**
  * Resolves when the jobs have ended or, with `--no-wait`, at once. All are found before any is stopped, so that a mistyped

@@ -1,6 +1,6 @@
 /** `swarm job show JOB`: prints everything that is known about a job. */
 import { answer } from '../../http/client.ts'
-import type { ReceiptJson } from '../../http/schema/receipts.ts'
+import type { ReceiptJson } from '../../schema/receipts.ts'
 import type { LogEvent } from '../../../core/events/events.ts'
 import type { JobEventHistory, JobView, ProgressView } from '../../../jobs/job.ts'
 import type { Invocation } from '../../command/command.ts'

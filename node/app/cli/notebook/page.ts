@@ -1,7 +1,7 @@
 /** Prints the address of a notebook, and opens it. */
 import { answer, type ApiClient } from '../../http/client.ts'
 import { type Output, printJson } from '../../terminal/output.ts'
-import { forBrowser, printed } from '../../terminal/page-address.ts'
+import { forBrowser, printed } from '../../connection/page-address.ts'
 import { openBrowser } from './browser.ts'
 
 /** Prints a new address of a notebook, and opens it. Waits until JupyterLab has started. */

@@ -22,7 +22,7 @@ import {
   printModelsByName,
   warnOfAptModules,
   withHubNotices
-} from '../../submit/job/hub-notices.ts'
+} from '../../connection/hub-notices.ts'
 import { npmNote } from '../../submit/job/npm-packages.ts'
 import { printPackages } from '../../submit/job/packages.ts'
 import { quietly } from './quiet.ts'
@@ -32,7 +32,7 @@ import { createSteps } from '../../format/steps.ts'
 import type { RunFlags, Submission } from '../../submit/job/submission.ts'
 import { printJobGoesOn } from '../../job-text/summary.ts'
 import { watchJob, type WatchOptions } from './progress/watch.ts'
-import { chooseAudience, confirmSecrets, warnOfUpload } from '../../submit/job/strangers.ts'
+import { chooseAudience, confirmSecrets, warnOfUpload } from '../../connection/strangers.ts'
 import { describeJob, type JobOptions, workingDirOf } from '../../submit/describe.ts'
 import { postJob } from '../../connection/post-job.ts'
 

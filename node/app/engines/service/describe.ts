@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import type * as z from 'zod'
 import type { Config } from '../../../core/config/index.ts'
-import type { RunServiceSchema } from '../../http/schema/run.ts'
+import type { RunServiceSchema } from '../../schema/run.ts'
 import { jobParts } from '../../submit/job-file.ts'
 import { withEngineOrigin } from '../origin.ts'
 import type { ServeFlags } from '../flags.ts'

@@ -6,7 +6,7 @@ import { JobPhase, type JobView } from '../../../jobs/job.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
 import { memberAt } from '../../../jobs/running/requester/ports.ts'
 import { type Forward, PortListener } from './listener.ts'
-import type { ForwardEventSchema } from './schema.ts'
+import type { ForwardEventSchema } from '../../schema/forward.ts'
 
 /** What happens to forwarded ports. */
 export type ForwardEvent = z.infer<typeof ForwardEventSchema>

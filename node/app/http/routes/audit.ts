@@ -1,9 +1,9 @@
 /** Routes below `/v1/audit`: which providers have had a dataset or a job, and requests to delete it. */
 import { Hono } from 'hono'
 import type { ApiContext } from '../context.ts'
-import { JobParam } from '../schema/common.ts'
-import { DataParam } from '../schema/data.ts'
-import { receiptJson } from '../schema/receipts.ts'
+import { JobParam } from '../../schema/common.ts'
+import { DataParam } from '../../schema/data.ts'
+import { receiptJson } from '../../schema/receipts.ts'
 import { accept } from '../validate.ts'
 import type { DatasetTrailJson } from '../../../jobs/audit/schema.ts'
 

@@ -8,7 +8,7 @@ import {
   DataParam,
   HubTokenSchema,
   ImageLoginSchema
-} from '../schema/data.ts'
+} from '../../schema/data.ts'
 import { accept } from '../validate.ts'
 import { parseRule } from '../../../jobs/people/audience-rules.ts'
 import { memberAt } from '../../../jobs/running/requester/ports.ts'

@@ -4,8 +4,8 @@ import { Readable } from 'node:stream'
 import { Hono } from 'hono'
 import { listFiles, openFile } from '../../../files/result-files.ts'
 import type { ApiContext } from '../context.ts'
-import { JobParam } from '../schema/common.ts'
-import { FileQuery } from '../schema/jobs.ts'
+import { JobParam } from '../../schema/common.ts'
+import { FileQuery } from '../../schema/jobs.ts'
 import { accept } from '../validate.ts'
 
 /** What a browser shows as a picture. It takes everything else as a file to save, and runs nothing of it. */

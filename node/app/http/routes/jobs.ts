@@ -6,10 +6,10 @@ import type { LogEvent } from '../../../core/events/events.ts'
 import { type JobPage, JobPhase, type LogChunk } from '../../../jobs/job.ts'
 import { withPackageChanges } from '../../../jobs/package-changes.ts'
 import type { ApiContext } from '../context.ts'
-import { ApiError } from '../errors.ts'
+import { ApiError } from '../../schema/errors.ts'
 import { Forwarding } from '../forward/forwarding.ts'
-import { ATTACH_PROTOCOL } from '../schema/attach.ts'
-import { JobParam } from '../schema/common.ts'
+import { ATTACH_PROTOCOL } from '../../schema/attach.ts'
+import { JobParam } from '../../schema/common.ts'
 import { reportsIn } from '../../../jobs/history/reports.ts'
 import { scalarsIn } from '../../../jobs/history/scalars.ts'
 import {
@@ -24,8 +24,8 @@ import {
   ResultAskSchema,
   SubmitSchema,
   WaitQuery
-} from '../schema/jobs.ts'
-import { receiptJson } from '../schema/receipts.ts'
+} from '../../schema/jobs.ts'
+import { receiptJson } from '../../schema/receipts.ts'
 import { submitJob, submitDescribed } from '../left-out.ts'
 import { accept } from '../validate.ts'
 import { streamed, streamedEvents } from './streamed.ts'

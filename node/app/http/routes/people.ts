@@ -10,7 +10,7 @@ import {
   ProjectAddSchema,
   TokenCreateSchema,
   WhoParam
-} from '../schema/people.ts'
+} from '../../schema/people.ts'
 import { accept } from '../validate.ts'
 
 export function peopleRoutes({ node, services }: ApiContext) {

@@ -4,10 +4,10 @@ import { configFileOf, patchConfigFile } from '../../../core/config/index.ts'
 import type { ConfigRow } from '../../../core/config/options.ts'
 import { given } from '../../../core/given.ts'
 import { isWithin, stricterOf, ANYONE } from '../../../core/text/only.ts'
-import { ApiError } from '../errors.ts'
+import { ApiError } from '../../schema/errors.ts'
 import { exposureOf } from '../exposure.ts'
 import type { ApiContext } from '../context.ts'
-import { PrivacyChangeSchema, PrivacyCheckSchema } from '../schema/people.ts'
+import { PrivacyChangeSchema, PrivacyCheckSchema } from '../../schema/people.ts'
 import { accept } from '../validate.ts'
 
 export function privacyRoutes({ node, settings }: ApiContext) {

@@ -6,8 +6,8 @@ import { checkConfigPatch } from '../../../core/config/file.ts'
 import { shownValue } from '../../../core/config/options.ts'
 import { given } from '../../../core/given.ts'
 import type { ApiContext } from '../context.ts'
-import { ProviderQuerySchema } from '../schema/providers.ts'
-import { EndJobSchema, HostedQuery, MissedQuery, PauseSchema, ProviderPatchSchema } from '../schema/status.ts'
+import { ProviderQuerySchema } from '../../schema/providers.ts'
+import { EndJobSchema, HostedQuery, MissedQuery, PauseSchema, ProviderPatchSchema } from '../../schema/status.ts'
 import { accept } from '../validate.ts'
 
 export function providerRoutes({ node, settings }: ApiContext) {

@@ -2,10 +2,10 @@
 import { Hono } from 'hono'
 import type { ApiContext } from '../context.ts'
 import { beginWorkload, submitDescribed } from '../left-out.ts'
-import { MapSubmitSchema } from '../schema/maps.ts'
-import { RunJobSchema, RunMapSchema, RunServiceSchema, RunStudySchema } from '../schema/run.ts'
-import { ServiceSubmitSchema } from '../schema/services.ts'
-import { StudySubmitSchema } from '../schema/studies.ts'
+import { MapSubmitSchema } from '../../schema/maps.ts'
+import { RunJobSchema, RunMapSchema, RunServiceSchema, RunStudySchema } from '../../schema/run.ts'
+import { ServiceSubmitSchema } from '../../schema/services.ts'
+import { StudySubmitSchema } from '../../schema/studies.ts'
 import { accept, check } from '../validate.ts'
 
 export function runRoutes({ node, maker, maps, studies, services }: ApiContext) {

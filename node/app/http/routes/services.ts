@@ -3,9 +3,9 @@ import { Hono } from 'hono'
 import { fieldsIn } from '../../../core/text/json.ts'
 import type { ApiContext } from '../context.ts'
 import { beginWorkload } from '../left-out.ts'
-import { ApiError } from '../errors.ts'
-import { ChatSchema, ServiceParam, ServiceScaleSchema, ServiceSubmitSchema } from '../schema/services.ts'
-import { MAX_WAIT_MS, SinceQuery } from '../schema/common.ts'
+import { ApiError } from '../../schema/errors.ts'
+import { ChatSchema, ServiceParam, ServiceScaleSchema, ServiceSubmitSchema } from '../../schema/services.ts'
+import { MAX_WAIT_MS, SinceQuery } from '../../schema/common.ts'
 import { accept } from '../validate.ts'
 
 export function serviceRoutes({ node, services }: ApiContext) {

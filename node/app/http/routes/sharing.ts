@@ -1,7 +1,7 @@
 /** Routes below `/v1/sharing`: who else may use the services of this node, and those of others that it uses. */
 import { Hono } from 'hono'
 import type { ApiContext } from '../context.ts'
-import { InviteSchema, JoinSchema, KeyAddSchema, KeyParam, ListenSchema } from '../schema/sharing.ts'
+import { InviteSchema, JoinSchema, KeyAddSchema, KeyParam, ListenSchema } from '../../schema/sharing.ts'
 import { accept } from '../validate.ts'
 
 export function sharingRoutes({ services }: ApiContext) {

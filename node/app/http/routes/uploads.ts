@@ -5,7 +5,7 @@ import { given } from '../../../core/given.ts'
 import type { Uploads } from '../../../files/uploads.ts'
 import type { ApiContext, Made } from '../context.ts'
 import { submitDescribed } from '../left-out.ts'
-import { AgainSchema } from '../schema/jobs.ts'
+import { AgainSchema } from '../../schema/jobs.ts'
 import { accept, acceptBytes } from '../validate.ts'
 
 const UploadParam = z.object({ upload: z.string().regex(/^[0-9a-f]{32}$/, 'must be the id of an upload') })

@@ -1,7 +1,7 @@
 /** Routes below `/v1/volumes`: this node's volumes at providers. */
 import { Hono } from 'hono'
 import type { ApiContext } from '../context.ts'
-import { VolumeParam, VolumeQuery } from '../schema/volumes.ts'
+import { VolumeParam, VolumeQuery } from '../../schema/volumes.ts'
 import { accept } from '../validate.ts'
 
 export function volumeRoutes({ node }: ApiContext) {

@@ -1,7 +1,7 @@
 /** Reads what a job needs from providers. `swarm providers` has some of these flags too. */
 import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
 import { type FieldFlags, fieldsOf, type Part, type PartOf } from '../../../jobs/fields/parts.ts'
-import type { NeedsInput } from '../../http/schema/common.ts'
+import type { NeedsInput } from '../../schema/common.ts'
 import { gpus, readAs, whole } from './values.ts'
 import { withSync } from '../../../jobs/fields/sync.ts'
 import { UsageError } from '../../command/errors.ts'

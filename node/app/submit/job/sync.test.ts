@@ -1,6 +1,6 @@
 import test from 'ava'
 import { featureMismatch } from '../../../../protocol/fit/features.ts'
-import { ProgramJobSchema, SubmitSchema } from '../../http/schema/jobs.ts'
+import { ProgramJobSchema, SubmitSchema } from '../../schema/jobs.ts'
 import { readSubmission, type RunFlags, type Submission } from './submission.ts'
 import { readNeeds } from './needs.ts'
 

@@ -1,6 +1,6 @@
 /** Shows a job until it ends, for `swarm run` and `swarm job wait`. After Ctrl+C the job continues in the background. */
 import { answer, type ApiClient } from '../../../http/client.ts'
-import type { ReceiptJson } from '../../../http/schema/receipts.ts'
+import type { ReceiptJson } from '../../../schema/receipts.ts'
 import type { LogEvent } from '../../../../core/events/events.ts'
 import type { JobResult, JobView } from '../../../../jobs/job.ts'
 import { EndCause } from '../../../../../protocol/messages/messages.ts'

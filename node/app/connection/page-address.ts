@@ -1,6 +1,6 @@
 /** How the address of a job's page is shown: its Ray dashboard, or its notebook. */
 import type { PageAddress } from '../http/dashboards.ts'
-import type { Sink } from './output.ts'
+import type { Sink } from '../terminal/output.ts'
 
 /** The address of a job's page under a name of its own, so that it shares no cookies with other pages of this machine. */
 export function forBrowser({ url, page }: Pick<PageAddress, 'url'> & Partial<PageAddress>): string {

@@ -2,7 +2,7 @@
 import * as z from 'zod'
 import { AbsolutePath } from './common.ts'
 import { FolderSchema, ProgramName, StepJobSchema, SubmitSchema } from './jobs.ts'
-import { SYNC_ONLY_IN_JOBS } from '../../../jobs/fields/sync.ts'
+import { SYNC_ONLY_IN_JOBS } from '../../jobs/fields/sync.ts'
 
 export const StepsSubmitSchema = z.object({
   name: ProgramName,

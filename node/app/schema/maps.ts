@@ -2,7 +2,7 @@
 import * as z from 'zod'
 import { AbsolutePath } from './common.ts'
 import { FolderSchema, ProgramJobSchema, ProgramName, SubmitSchema } from './jobs.ts'
-import { Count } from '../../../core/schema.ts'
+import { Count } from '../../core/schema.ts'
 
 export const MapSubmitSchema = z.object({
   name: ProgramName,

@@ -1,7 +1,7 @@
 /** Receipts as JSON. `envelope` holds the signed bytes in base64, from which all other fields are read. */
 import * as z from 'zod'
-import type { ReceiptVerdict, ReceiptView } from '../../../jobs/job.ts'
-import type { ReceiptSchema, ReceiptsSchema, VerdictSchema } from '../../../jobs/job-schema.ts'
+import type { ReceiptVerdict, ReceiptView } from '../../jobs/job.ts'
+import type { ReceiptSchema, ReceiptsSchema, VerdictSchema } from '../../jobs/job-schema.ts'
 
 export type ReceiptJson = z.infer<typeof ReceiptSchema>
 

@@ -1,13 +1,13 @@
 /** Schemas of the request that starts a study. */
 import * as z from 'zod'
-import type { Distribution } from '../../../../protocol/tune/space.ts'
-import { SEARCHERS } from '../../../../protocol/tune/searcher.ts'
-import type { StudyPlan } from '../../../../protocol/tune/study.ts'
-import { valueIn } from '../../../core/text/json.ts'
+import type { Distribution } from '../../../protocol/tune/space.ts'
+import { SEARCHERS } from '../../../protocol/tune/searcher.ts'
+import type { StudyPlan } from '../../../protocol/tune/study.ts'
+import { valueIn } from '../../core/text/json.ts'
 import { AbsolutePath } from './common.ts'
 import { FolderSchema, PackedFolder, ProgramJobSchema, ProgramName, SubmitSchema } from './jobs.ts'
-import { Count } from '../../../core/schema.ts'
-import { AshaSchema, Steps, Value } from '../../../workloads/studies/schema.ts'
+import { Count } from '../../core/schema.ts'
+import { AshaSchema, Steps, Value } from '../../workloads/studies/schema.ts'
 
 const DistributionSchema: z.ZodType<Distribution> = z.union([
   z.object({

@@ -1,7 +1,7 @@
 /** Gives the node the AWS settings of this shell. It may have been started long ago, or by another user. */
-import { isBucketUrl } from '../../../files/buckets/address.ts'
-import { answer, type ApiClient } from '../../http/client.ts'
-import { UsageError } from '../../command/errors.ts'
+import { isBucketUrl } from '../../files/buckets/address.ts'
+import { answer, type ApiClient } from '../http/client.ts'
+import { UsageError } from '../command/errors.ts'
 
 /** @param places paths and URLs, of which those of buckets count */
 export async function giveBucketLogin(
@@ -11,7 +11,7 @@ export async function giveBucketLogin(
 ): Promise<void> {
   const urls = [...new Set(places.flatMap((place = '') => (isBucketUrl(place) ? [place] : [])))]
   if (urls.length === 0) return
-  const { readAwsSettings } = await import('../../../files/buckets/aws-settings.ts')
+  const { readAwsSettings } = await import('../../files/buckets/aws-settings.ts')
   const json = { urls, ...(await readAwsSettings(env)) }
   await answer(client.data.buckets.login.$put({ json })).catch((cause: unknown) => {
     if ((cause as { status?: number }).status !== 404) throw cause

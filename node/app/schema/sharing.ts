@@ -1,7 +1,7 @@
 /** Schemas of keys and invitations for services. */
 import * as z from 'zod'
 import { ProgramName } from './jobs.ts'
-import { Count } from '../../../core/schema.ts'
+import { Count } from '../../core/schema.ts'
 
 const Limits = z.object({
   name: ProgramName,

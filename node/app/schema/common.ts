@@ -1,8 +1,8 @@
 /** Zod schemas that several routes share. What the fields mean stands in `protocol/messages/messages.ts`. */
 import { isAbsolute } from 'node:path'
 import * as z from 'zod'
-import { Egress, type Requirements } from '../../../../protocol/messages/messages.ts'
-import { apiShape } from '../../../jobs/fields/schema.ts'
+import { Egress, type Requirements } from '../../../protocol/messages/messages.ts'
+import { apiShape } from '../../jobs/fields/schema.ts'
 
 /** A job's id in the path of a request. */
 export const JobParam = z.object({ job: z.string().regex(/^j-[0-9a-f]{16}$/, 'must be j- and 16 hex digits') })

@@ -1,10 +1,10 @@
 /** Schemas of requests about friends, bans, privacy, project keys and join tokens. */
 import * as z from 'zod'
-import { only } from '../../../jobs/fields/kinds.ts'
-import { apiSchema } from '../../../jobs/fields/schema.ts'
-import { FRIEND_NAME } from '../../../jobs/people/people.ts'
+import { only } from '../../jobs/fields/kinds.ts'
+import { apiSchema } from '../../jobs/fields/schema.ts'
+import { FRIEND_NAME } from '../../jobs/people/people.ts'
 import { AbsolutePath } from './common.ts'
-import { Count } from '../../../core/schema.ts'
+import { Count } from '../../core/schema.ts'
 
 const Name = z.string().regex(FRIEND_NAME, { error: '1 to 32 letters, digits, dots, dashes or underscores' })
 /** A friend's name, or a peer id. */

@@ -1,12 +1,12 @@
 /** Schemas of what people run, with the fields that job files have. */
 import * as z from 'zod'
-import { fileShape, jobSchema, ReplicasSchema } from '../../../jobs/fields/schema.ts'
-import { StudyFileSchema } from '../../../jobs/fields/study-file.ts'
-import { SERVICE_FIELDS } from '../../../jobs/fields/table.ts'
+import { fileShape, jobSchema, ReplicasSchema } from '../../jobs/fields/schema.ts'
+import { StudyFileSchema } from '../../jobs/fields/study-file.ts'
+import { SERVICE_FIELDS } from '../../jobs/fields/table.ts'
 import { AbsolutePath } from './common.ts'
 import { FolderSchema, PythonVersion } from './jobs.ts'
 import { MapSubmitSchema } from './maps.ts'
-import { SubmittedSchema } from '../../../jobs/submitted-schema.ts'
+import { SubmittedSchema } from '../../jobs/submitted-schema.ts'
 
 /**
  * Paths in `job` are relative to `folder`, which is also the default working directory. `alsoFrom` are folders whose files travel

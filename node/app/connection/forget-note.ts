@@ -1,5 +1,5 @@
 /** Unlike `swarm run`, the commands of workloads do not wait for deletions, so they say what `--forget` covers. */
-import type { Sink } from '../../terminal/output.ts'
+import type { Sink } from '../terminal/output.ts'
 import type { Outgoing } from './strangers.ts'
 
 export function noteForget(err: Sink, jobs: ReadonlyArray<Outgoing['job']>): void {

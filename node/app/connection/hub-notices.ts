@@ -1,19 +1,19 @@
 /** What users have to know of the hubs and registries that their models and images come from. */
-import { NO_RAY } from '../../../../protocol/fit/versions.ts'
+import { NO_RAY } from '../../../protocol/fit/versions.ts'
 import { isAbsolute } from 'node:path'
-import type { Config } from '../../../core/config/index.ts'
-import type { LogEvent } from '../../../core/events/events.ts'
-import { type ApiClient, serverEvents } from '../../http/client.ts'
-import { jobInAddress } from '../../../files/data/address.ts'
-import { isHubAddress, parseHubAddress } from '../../../files/models/address.ts'
-import { parseImageName } from '../../../files/images/name.ts'
-import { personalToken } from '../../../files/models/named-hub.ts'
-import type { SubmittedImage, SubmittedPackages } from '../../../jobs/job.ts'
-import { plain } from '../../format/text.ts'
-import { bytes, count } from '../../format/units.ts'
-import { printDetail, type Sink, warn } from '../../terminal/output.ts'
-import type { Submission } from './submission.ts'
-import { isUrl } from '../../../files/buckets/address.ts'
+import type { Config } from '../../core/config/index.ts'
+import type { LogEvent } from '../../core/events/events.ts'
+import { type ApiClient, serverEvents } from '../http/client.ts'
+import { jobInAddress } from '../../files/data/address.ts'
+import { isHubAddress, parseHubAddress } from '../../files/models/address.ts'
+import { parseImageName } from '../../files/images/name.ts'
+import { personalToken } from '../../files/models/named-hub.ts'
+import type { SubmittedImage, SubmittedPackages } from '../../jobs/job.ts'
+import { plain } from '../format/text.ts'
+import { bytes, count } from '../format/units.ts'
+import { printDetail, type Sink, warn } from '../terminal/output.ts'
+import type { Submission } from '../submit/job/submission.ts'
+import { isUrl } from '../../files/buckets/address.ts'
 import { giveBucketLogin } from './bucket-login.ts'
 
 /** What a job takes from elsewhere. */
@@ -73,7 +73,7 @@ async function giveToken(
 /** Resolves with the problem of a credential helper that does not work. */
 async function giveLogin(client: ApiClient, image: string, env: NodeJS.ProcessEnv): Promise<string | undefined> {
   if (isAbsolute(image)) return undefined
-  const { findLogin, loginText } = await import('../../../files/images/login.ts')
+  const { findLogin, loginText } = await import('../../files/images/login.ts')
   const problems: string[] = []
   const login = await findLogin(parseImageName(image), env, (problem) => problems.push(problem))
   if (login !== undefined)

@@ -1,8 +1,8 @@
 /** Schemas of requests about datasets and credentials. */
 import * as z from 'zod'
 import { AbsolutePath } from './common.ts'
-import { only } from '../../../jobs/fields/kinds.ts'
-import { apiSchema } from '../../../jobs/fields/schema.ts'
+import { only } from '../../jobs/fields/kinds.ts'
+import { apiSchema } from '../../jobs/fields/schema.ts'
 
 /** The node checks the name, because its error says which names are accepted. */
 export const DataAddSchema = z.object({

@@ -1,12 +1,12 @@
 /** Schemas of requests that control a node, its dashboard and its provider. */
 import * as z from 'zod'
-import { MAX_LIST_BYTES } from '../../../../protocol/network/file-exclusions.ts'
-import { IMAGES, parseImages } from '../../../core/offering/images.ts'
-import { parsePowerLimits, POWER_LIMITS } from '../../../core/offering/power-limit.ts'
-import { ALLOWED, allowedEntry } from '../../../core/offering/allowed.ts'
-import { HOURS, parseHours } from '../../../core/offering/hours.ts'
-import { DATA_HOSTS, parseDataHosts } from '../../../core/offering/data-hosts.ts'
-import { all, Count } from '../../../core/schema.ts'
+import { MAX_LIST_BYTES } from '../../../protocol/network/file-exclusions.ts'
+import { IMAGES, parseImages } from '../../core/offering/images.ts'
+import { parsePowerLimits, POWER_LIMITS } from '../../core/offering/power-limit.ts'
+import { ALLOWED, allowedEntry } from '../../core/offering/allowed.ts'
+import { HOURS, parseHours } from '../../core/offering/hours.ts'
+import { DATA_HOSTS, parseDataHosts } from '../../core/offering/data-hosts.ts'
+import { all, Count } from '../../core/schema.ts'
 
 /** The signed file in base64, as maintainers send it to each other. */
 export const PackedFileSchema = z.object({ file: z.base64().max(2 * MAX_LIST_BYTES) })

@@ -1,6 +1,6 @@
 /** The list of services. It is apart from the requests, so that routes do not load the schemas of responses. */
 import * as z from 'zod'
-import { BatchSchema, JoinedSchema, ServiceSchema } from '../../../workloads/serving/schema.ts'
+import { BatchSchema, JoinedSchema, ServiceSchema } from '../../workloads/serving/schema.ts'
 import { ListenSchema } from './sharing.ts'
 
 export const ServicesSchema = z.object({

@@ -1,8 +1,8 @@
 /** Schemas of requests about services. */
 import * as z from 'zod'
-import { MAX_REPLICAS } from '../../../jobs/fields/table.ts'
-import { TuningEngine } from '../../../workloads/serving/setup.ts'
-import { apiShape } from '../../../jobs/fields/schema.ts'
+import { MAX_REPLICAS } from '../../jobs/fields/table.ts'
+import { TuningEngine } from '../../workloads/serving/setup.ts'
+import { apiShape } from '../../jobs/fields/schema.ts'
 import { AbsolutePath } from './common.ts'
 import { FolderSchema, PackedFolder, ProgramJobSchema, ProgramName, SubmitSchema } from './jobs.ts'
 

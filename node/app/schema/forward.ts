@@ -1,7 +1,7 @@
 /** API schemas of port forwarding. */
 import * as z from 'zod'
-import { Count } from '../../../core/schema.ts'
-import { JobPhase } from '../../../jobs/phase.ts'
+import { Count } from '../../core/schema.ts'
+import { JobPhase } from '../../jobs/phase.ts'
 
 export const Port = z.number().int().min(1).max(65_535)
 

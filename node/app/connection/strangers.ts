@@ -1,16 +1,16 @@
 /** Asks or warns before variables and data can go to strangers. Everything that starts jobs calls it before it submits them. */
-import { TYPED } from '../../../core/installation.ts'
-import { ANYONE } from '../../../core/text/only.ts'
-import type { JobContents } from '../../http/exposure.ts'
-import { answer, type ApiClient, NodeAnswerError } from '../../http/client.ts'
-import type { Invocation } from '../../command/command.ts'
-import { CliError, internalError } from '../../command/errors.ts'
-import { ExitCode } from '../../command/exit-codes.ts'
-import { capitalised, plain } from '../../format/text.ts'
-import { askAudience } from '../../terminal/audience-question.ts'
-import { type Sink, warn } from '../../terminal/output.ts'
-import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
-import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
+import { TYPED } from '../../core/installation.ts'
+import { ANYONE } from '../../core/text/only.ts'
+import type { JobContents } from '../http/exposure.ts'
+import { answer, type ApiClient, NodeAnswerError } from '../http/client.ts'
+import type { Invocation } from '../command/command.ts'
+import { CliError, internalError } from '../command/errors.ts'
+import { ExitCode } from '../command/exit-codes.ts'
+import { capitalised, plain } from '../format/text.ts'
+import { askAudience } from '../terminal/audience-question.ts'
+import { type Sink, warn } from '../terminal/output.ts'
+import { askConsent, canAsk, YES_NO } from '../terminal/question.ts'
+import { ARCHIVE_LIMITS } from '../../files/archive/limits.ts'
 
 const ANSWER_MS = 10 * 60_000
 
@@ -100,8 +100,8 @@ export async function confirmSecrets(
   found: readonly string[] = []
 ): Promise<void> {
   if (!canAsk(output) || flags.yes === true || flags.dryRun === true) return warnOfUpload(output.err, found)
-  const { selectEntries } = await import('../../../files/archive/select.ts')
-  const { passwordWarnings } = await import('../../../files/archive/passwords.ts')
+  const { selectEntries } = await import('../../files/archive/select.ts')
+  const { passwordWarnings } = await import('../../files/archive/passwords.ts')
   const warnings = new Set(found)
   for (const { dir, without = [], job } of uploads.filter((upload) => upload.dir !== '')) {
     const apart = [...without, ...(job.data ?? []).flatMap(({ path }) => path ?? [])]
@@ -112,7 +112,7 @@ export async function confirmSecrets(
     for (const warning of await passwordWarnings(dir, selection?.entries ?? [])) warnings.add(warning)
   }
   for (const image of new Set(uploads.flatMap(({ job }) => job.image ?? []))) {
-    const { imageWarnings } = await import('../../../files/images/file/build.ts')
+    const { imageWarnings } = await import('../../files/images/file/build.ts')
     for (const warning of await imageWarnings(image).catch(() => [])) warnings.add(warning)
   }
   if (warnings.size === 0) return

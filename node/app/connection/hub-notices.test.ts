@@ -1,9 +1,9 @@
 import test from 'ava'
-import { scratch, writeSet } from '../../../files/data/_sets.ts'
-import { plainSink } from '../../terminal/output.ts'
-import { apiClient } from '../../http/client.ts'
-import { socketPath } from '../../http/socket.ts'
-import { makePlace, serveDouble } from '../../cli/_harness.ts'
+import { scratch, writeSet } from '../../files/data/_sets.ts'
+import { plainSink } from '../terminal/output.ts'
+import { apiClient } from '../http/client.ts'
+import { socketPath } from '../http/socket.ts'
+import { makePlace, serveDouble } from '../cli/_harness.ts'
 import { printModelsByName, withHubNotices, warnOfAptModules } from './hub-notices.ts'
 
 test('the node learns the token of a person before it lists a model, and of no other data set', async (t) => {
