@@ -9,7 +9,6 @@ import { needs, TestNetwork } from '../../jobs/running/_network.ts'
 import { forgotten, markers, partsOf, search } from '../../jobs/running/deletion/_markers.ts'
 import { createIdentity } from '../../network/p2p/identity.ts'
 import { answer, apiClient, callOperation } from '../http/client.ts'
-import type { ApiContext } from '../http/context.ts'
 import { serveApi } from '../http/server.ts'
 import { socketPath } from '../http/socket.ts'
 import { backUp, restore } from './_backups.ts'
@@ -19,7 +18,7 @@ async function serve(t: ExecutionContext, node: SwarmNode) {
   const { close } = await serveApi(node, {
     socket,
     version: '0.3.0',
-    maker: {} as ApiContext['maker'],
+    explain: async () => [],
     shutdown: async () => {},
     onFault: (error) => t.fail(String(error))
   })

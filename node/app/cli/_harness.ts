@@ -7,7 +7,6 @@ import { fileURLToPath } from 'node:url'
 import type { ExecutionContext } from 'ava'
 import { stateDir } from '../../core/config/paths.ts'
 import { createNodeDouble, type NodeDouble } from '../http/_node-double.ts'
-import type { JobMaker } from '../http/context.ts'
 import { serveApi } from '../http/server.ts'
 import { socketPath } from '../http/socket.ts'
 import { swarmVersion } from '../../core/installation.ts'
@@ -66,7 +65,7 @@ export async function serveDouble(
   const server = await serveApi(node, {
     socket: socketPath(dataDir),
     version: swarmVersion(),
-    maker: {} as JobMaker,
+    explain: async () => [],
     shutdown,
     onFault: (error) => t.log(error)
   })

@@ -10,7 +10,6 @@ import { until } from '../../machine/privileged/host/wait.ts'
 import { serveApi } from '../http/server.ts'
 import { socketPath } from '../http/socket.ts'
 import { makePlace } from './_harness.ts'
-import { jobMaker } from '../daemon/job-maker.ts'
 
 const WAIT_MS = 60_000
 
@@ -42,7 +41,7 @@ export async function besideStranger(t: ExecutionContext): Promise<BesideStrange
   const server = await serveApi(node, {
     socket: socketPath(dataDir),
     version: swarmVersion(),
-    maker: jobMaker({ modelHub: undefined }),
+    explain: async () => [],
     shutdown: async () => {},
     onFault: (error) => t.log(error)
   })

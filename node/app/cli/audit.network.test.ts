@@ -8,7 +8,6 @@ import type { DeletionState } from '../../jobs/audit/holder.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { needs, TestNetwork } from '../../jobs/running/_network.ts'
 import { partsOf } from '../../jobs/running/deletion/_markers.ts'
-import type { JobMaker } from '../http/context.ts'
 import { serveApi } from '../http/server.ts'
 import { socketPath } from '../http/socket.ts'
 import { type Ended, makePlace, start } from './_harness.ts'
@@ -19,7 +18,7 @@ async function cliOf(
   node: SwarmNode
 ): Promise<(line: string, files?: Record<string, string>) => Promise<Ended>> {
   const { dataDir, workDir, env } = makePlace(t)
-  const options = { version: swarmVersion(), maker: {} as JobMaker, shutdown: async () => {}, onFault: t.log }
+  const options = { version: swarmVersion(), explain: async () => [], shutdown: async () => {}, onFault: t.log }
   t.teardown((await serveApi(node, { ...options, socket: socketPath(dataDir) })).close)
   return async (line, files = {}) => {
     for (const [name, text] of Object.entries(files)) await writeFile(join(workDir, name), text)

@@ -4,7 +4,6 @@ import { swarmVersion } from '../../core/installation.ts'
 import { testPool } from '../../jobs/pool/_pool.ts'
 import { needs } from '../../jobs/running/_network.ts'
 import { Placement } from '../../workloads/studies/placement.ts'
-import type { JobMaker } from '../http/context.ts'
 import { serveApi } from '../http/server.ts'
 import { socketPath } from '../http/socket.ts'
 import { makePlace, swarm } from './_harness.ts'
@@ -15,7 +14,7 @@ test('dry runs and studies count what a pool can start, and lists show it as one
   const { workDir: cwd, env } = makePlace(t)
   const dataDir = join(network.dir, 'owner')
   const server = await serveApi(owner, {
-    ...{ socket: socketPath(dataDir), version: swarmVersion(), maker: {} as JobMaker },
+    ...{ socket: socketPath(dataDir), version: swarmVersion(), explain: async () => [] },
     ...{ shutdown: async () => {}, onFault: (error: unknown) => t.log(error) }
   })
   t.teardown(server.close)

@@ -12,7 +12,6 @@ import { plain } from '../format/text.ts'
 import type { ApiContext } from '../http/context.ts'
 import type { Sink } from '../terminal/output.ts'
 import { startAgain } from './again.ts'
-import { jobMaker } from './job-maker.ts'
 import { exitOnStopSignal, lifecycle } from './lifecycle.ts'
 import { nodeOutput } from './log-file.ts'
 import { createNodeLog } from './log.ts'
@@ -77,7 +76,8 @@ export async function runDaemon(loaded: LoadedConfig, { socket, stderr, onReady 
       version: swarmVersion(),
       shutdown,
       onFault,
-      maker: jobMaker(config),
+      explain: async (view, self) => (await import('../job-text/summary.ts')).explain(view, self),
+      modelHub: config.modelHub,
       python: config.python,
       needsToken: config.sandbox !== 'full',
       webOrigins: config.webOrigins,

@@ -149,7 +149,7 @@ export async function showPage(
       page,
       dashboards: absent,
       notebooks: absent,
-      maker: absent,
+      explain: absent,
       uploads: absent,
       maps: { list: async () => (isEmpty ? [] : [MAP]) } as unknown as ApiContext['maps'],
       steps: {} as unknown as ApiContext['steps'],

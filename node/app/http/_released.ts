@@ -5,7 +5,6 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { ExecutionContext } from 'ava'
 import { type Release, startOld } from '../../jobs/_released.ts'
 import { apiClient } from './client.ts'
-import type { ApiContext } from './context.ts'
 import { serveApi } from './server.ts'
 import { socketPath } from './socket.ts'
 
@@ -18,7 +17,7 @@ export async function openOld(t: ExecutionContext, release: Release, dataDir: st
   const server = await serveApi(node, {
     socket,
     version: release,
-    maker: {} as ApiContext['maker'],
+    explain: async () => [],
     shutdown: async () => {},
     onFault: (error) => t.fail(String(error))
   })

@@ -9,7 +9,6 @@ import test, { type ExecutionContext } from 'ava'
 import { createNodeDouble } from './_node-double.ts'
 import { attach } from './attach-client.ts'
 import { answer, apiClient } from './client.ts'
-import type { JobMaker } from './context.ts'
 import { ATTACH_PROTOCOL } from '../schema/attach.ts'
 import { serveApi } from './server.ts'
 
@@ -23,7 +22,7 @@ function setUp(t: ExecutionContext, path = 'swarm.sock') {
     socket,
     file: join(dataDir, 'swarm.sock.token'),
     async serve(needsToken: boolean) {
-      const options = { socket, needsToken, version: '0.0.0', maker: {} as JobMaker, shutdown: async () => {} }
+      const options = { socket, needsToken, version: '0.0.0', explain: async () => [], shutdown: async () => {} }
       const server = await serveApi(node, { ...options, onFault: t.log })
       t.teardown(server.close)
       return server

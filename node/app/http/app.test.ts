@@ -17,6 +17,7 @@ import { FilesSchema } from '../schema/jobs.ts'
 import { receiptJson } from '../schema/receipts.ts'
 import { EventHistorySchema, JobSchema, JobsSchema, ReceiptsSchema } from '../../jobs/job-schema.ts'
 import { StatusSchema } from '../../jobs/node-schema.ts'
+import { projectFolder } from '../../lease/environment/project/_project.ts'
 
 const NEEDS = {
   nodes: 2,
@@ -83,20 +84,7 @@ function setUp() {
         openNetwork: async (host) => ({ url: `https://${host}:1/?key=k`, fingerprint: 'AB' }),
         closeNetwork: async () => {}
       },
-      maker: {
-        again: async (_earlier, _view, flags) => ({
-          body: { ...SUBMISSION, note: String(flags['note']) },
-          notes: [],
-          warnings: []
-        }),
-        map: async () => await Promise.reject(new Error('not here')),
-        job: async () => ({ body: SUBMISSION, notes: [], warnings: [] }),
-        study: async () => await Promise.reject(new Error('not here')),
-        service: async () => await Promise.reject(new Error('not here')),
-        explain: async ({ job }) => [`${job} was unlucky`],
-        run: async () => ({ body: SUBMISSION, notes: [], warnings: [] }),
-        notebook: async () => ({ body: SUBMISSION, notes: [], warnings: [] })
-      },
+      explain: async ({ job }) => [`${job} was unlucky`],
       uploads: new Uploads('/nowhere'),
       maps,
       steps: new Steps({ node, maps, dataDir: '/nowhere', maxArchiveBytes: () => 1 }),
@@ -386,7 +374,14 @@ test('the routes and the operations of the OpenAPI document are the same', async
 test('a job runs again with other flags, but with no other files of this machine', async (t) => {
   const { node, send } = setUp()
   withJob(node)
-  node.state.earlier = { job: JOB, flags: {}, command: ['python', 'train.py'], variables: [], archive: 'a' }
+  const workingDir = projectFolder(t, { 'train.py': '' })
+  node.state.earlier = {
+    job: JOB,
+    flags: { workingDir, output: `${workingDir}/out` },
+    command: ['python', 'train.py'],
+    variables: [],
+    archive: 'a'
+  }
   const again = async (flags: object) => await send('POST', `/v1/jobs/${JOB}/again`, { flags })
   t.is((await again({ note: 'once more' })).status, 201)
   t.like(node.calls.at(-1), ['submit', { note: 'once more', command: SUBMISSION.command }])
@@ -396,10 +391,11 @@ test('a job runs again with other flags, but with no other files of this machine
 
 test('a program runs with the fields of a job file, and a mistake in them is named', async (t) => {
   const { node, send } = setUp()
-  const run = async (job: object) => await send('POST', '/v1/run/job', { folder: '/tmp', job })
+  const folder = projectFolder(t, { 'train.py': '' })
+  const run = async (job: object) => await send('POST', '/v1/run/job', { folder, job })
   const running = await run({ command: 'python train.py', maxTime: '2h', output: 'out' })
   t.is(running.status, 201)
-  t.like(await running.json(), { job: JOB, output: SUBMISSION.output })
+  t.like(await running.json(), { job: JOB, output: `${folder}/out`, warnings: [] })
   t.like(node.calls.at(-1), ['submit', { command: SUBMISSION.command }])
   t.deepEqual(await (await send('GET', `/v1/jobs/${JOB}/advice`)).json(), { lines: [`${JOB} was unlucky`] })
   for (const [job, problem] of [

@@ -8,7 +8,6 @@ import test, { type ExecutionContext } from 'ava'
 import { createNodeDouble } from './_node-double.ts'
 import { JOB } from './_samples.ts'
 import { attach } from './attach-client.ts'
-import type { JobMaker } from './context.ts'
 import { serveApi } from './server.ts'
 import { unixFetch } from './unix-fetch.ts'
 
@@ -22,7 +21,7 @@ async function setUp(t: ExecutionContext) {
   const server = await serveApi(node, {
     socket,
     version: '0.1.0',
-    maker: {} as JobMaker,
+    explain: async () => [],
     shutdown: async () => {},
     onFault: (error) => faults.push(error)
   })

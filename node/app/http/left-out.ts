@@ -5,9 +5,10 @@ import { leftOutOfInputs } from '../../workloads/maps/inputs/sources.ts'
 import { resultPaths } from '../../workloads/maps/results/result-folder.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { withOwnFolder } from '../../core/disk/own-folder.ts'
-import type { Made } from './context.ts'
 import { SubmitSchema } from '../schema/jobs.ts'
 import { check } from './validate.ts'
+import type { Described } from '../submit/describe.ts'
+import type { Submission } from '../submit/job/submission.ts'
 
 type Uploading = Pick<JobSubmission, 'data' | 'image'>
 
@@ -40,7 +41,11 @@ export async function submitJob(
 }
 
 /** Submits a job that the node has described itself. It is checked like any other. */
-export async function submitDescribed(node: SwarmNode, { body, notes, warnings }: Made, signal?: AbortSignal) {
+export async function submitDescribed(
+  node: SwarmNode,
+  { body, notes, warnings }: Described<Submission>,
+  signal?: AbortSignal
+) {
   return { ...(await submitJob(node, check(SubmitSchema, body), signal, notes)), warnings }
 }
 

@@ -6,7 +6,7 @@ import * as z from 'zod'
 import * as jobs from '../schema/jobs.ts'
 import * as people from '../schema/people.ts'
 import { VolumesSchema } from '../../jobs/volumes/schema.ts'
-import { RunningSchema } from '../schema/run.ts'
+import { RunningSchema, WARNINGS } from '../schema/run.ts'
 import * as sharing from '../schema/sharing.ts'
 import * as node from '../schema/status.ts'
 import { AuditNamesSchema, DatasetTrailSchema, JobHoldersSchema } from '../../jobs/audit/schema.ts'
@@ -22,7 +22,6 @@ import {
   VerdictSchema
 } from '../../jobs/job-schema.ts'
 import { ForwardEventSchema } from '../schema/forward.ts'
-import { SubmittedSchema } from '../../jobs/submitted-schema.ts'
 import { ProjectRemovedSchema, ProjectSchema } from '../../jobs/projects/schema.ts'
 import { BannedSchema, BanViewSchema, FriendSchema, PeopleSchema } from '../../jobs/people/schema.ts'
 import { TokenRevokedSchema, TokenSchema } from '../../jobs/tokens/schema.ts'
@@ -184,10 +183,14 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       MapSchema,
       201
     ],
-    'POST /v1/run/study': ['Start a study from the fields of a [study file](studies.md)', StudySchema, 201],
+    'POST /v1/run/study': [
+      'Start a study from the fields of a [study file](studies.md)',
+      StudySchema.extend(WARNINGS),
+      201
+    ],
     'POST /v1/run/service': [
       'Serve a `model` by name, or a program, from the fields of a [service file](service-reference.md#service-files)',
-      ServiceSchema,
+      ServiceSchema.extend(WARNINGS),
       201
     ]
   },
@@ -198,11 +201,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
         "next page, pass the response's `next` as `?before=`",
       JobsSchema
     ],
-    'POST /v1/jobs': [
-      'Submit a job: pack it, record it in the journal and offer it to providers',
-      SubmittedSchema,
-      201
-    ],
+    'POST /v1/jobs': ['Submit a job: pack it, record it in the journal and offer it to providers', RunningSchema, 201],
     'POST /v1/jobs/forecast': [
       'Estimate the run time and start delay of `command` on `nodes` machines with `gpus` GPUs of model `gpu`. Uses' +
         ' earlier runs and contacts no other node',
@@ -235,7 +234,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       200,
       'application/octet-stream'
     ],
-    'POST /v1/jobs/:job/again': ['Resubmit a `swarm run` job with different `flags`', SubmittedSchema, 201],
+    'POST /v1/jobs/:job/again': ['Resubmit a `swarm run` job with different `flags`', RunningSchema, 201],
     'GET /v1/jobs/:job/wait': ['Wait until the job reaches the requested state', JobSchema],
     'POST /v1/jobs/:job/stop': ['Stop a job', JobSchema],
     'POST /v1/jobs/:job/confirm': ['Accept or decline a plan', JobSchema],
@@ -282,11 +281,11 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     ],
     'POST /v1/uploads/:upload/run': [
       'Run `command` in the uploaded directory with `swarm run` `flags`, and discard the upload',
-      SubmittedSchema,
+      RunningSchema,
       201
     ],
     'DELETE /v1/uploads/:upload': ['Discard an upload', done('removed')],
-    'POST /v1/notebooks': ['Start JupyterLab on a provider, optionally with `gpus`', SubmittedSchema, 201],
+    'POST /v1/notebooks': ['Start JupyterLab on a provider, optionally with `gpus`', RunningSchema, 201],
     'GET /v1/data': ['List named datasets and the size of the cache', DataListSchema],
     'POST /v1/data': ['Register a named dataset and hash it; `only` gives it a rule', DataAddedSchema, 201],
     'POST /v1/data/admit': [

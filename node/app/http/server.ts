@@ -15,7 +15,7 @@ import { Studies } from '../../workloads/studies/studies.ts'
 import { NodeDashboard } from '../dashboard/dashboard.ts'
 import { createApiToken, type Guard, removeApiToken } from './api-token.ts'
 import { asksToAttach, serveAttachments } from './attachments.ts'
-import type { ApiContext, JobMaker } from './context.ts'
+import type { ApiContext } from './context.ts'
 import { NOTEBOOK_PAGE } from './dashboard-listener.ts'
 import { createDashboards } from './dashboards.ts'
 import { describeError } from '../schema/errors.ts'
@@ -32,7 +32,8 @@ export interface ServeOptions {
   /** Called when a request (`swarm stop`) wants to end this process. */
   shutdown: ApiContext['shutdown']
   onFault: (error: unknown) => void
-  maker: JobMaker
+  explain: ApiContext['explain']
+  modelHub?: ApiContext['modelHub']
   /** Python for the searchers of studies. Default: the first suitable one */
   python?: string | undefined
   /** Shown by `swarm config`. */

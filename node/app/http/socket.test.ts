@@ -7,7 +7,6 @@ import test, { type ExecutionContext } from 'ava'
 import { createNodeDouble } from './_node-double.ts'
 import { JOB } from './_samples.ts'
 import { answer, apiClient, bytes, NodeAnswerError, serverEvents } from './client.ts'
-import type { JobMaker } from './context.ts'
 import { serveApi } from './server.ts'
 import { isAlive, SocketTakenError, socketPath } from './socket.ts'
 import { NodeUnreachableError } from './unix-fetch.ts'
@@ -23,7 +22,7 @@ async function serve(t: ExecutionContext, socket: string) {
   const server = await serveApi(node, {
     socket,
     version: '0.1.0',
-    maker: {} as JobMaker,
+    explain: async () => [],
     shutdown: async () => {},
     onFault: (error) => t.log(error)
   })

@@ -25,7 +25,7 @@ test('a command notes once that the node has another version', async (t) => {
     dashboards: absent,
     notebooks: absent,
     page: absent,
-    maker: absent,
+    explain: absent,
     uploads: absent,
     studies: absent,
     maps: absent,

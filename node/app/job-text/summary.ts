@@ -19,6 +19,7 @@ import { nameOf } from './text.ts'
 import { funnelAdvice, funnelLine, poolProblemLines, refusalLines, restrictionLines } from './refusals.ts'
 import type { Submission } from '../submit/job/submission.ts'
 import { ReachKind } from '../../network/reach-kind.ts'
+import picocolors from 'picocolors'
 
 /** One line for each provider whose files did not all come back. @param result undefined if the node has none */
 export function missingOutputs(result: JobResult | undefined): string[] {
@@ -232,4 +233,9 @@ export function printJobGoesOn(err: Sink, job: string): void {
     'job logs -f': 'follow only its log',
     'job stop': 'stop it'
   })
+}
+
+/** `failureLines` without colors, for the API. */
+export function explain(view: JobView, self: string): string[] {
+  return failureLines({ colors: picocolors.createColors(false) }, view, self)
 }

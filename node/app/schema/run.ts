@@ -39,5 +39,9 @@ export const RunServiceSchema = z.strictObject({
   replicas: ReplicasSchema,
   ...fileShape(SERVICE_FIELDS)
 })
+/** Answers have it if the node has described the job itself. */
+export const WARNINGS = {
+  warnings: z.array(z.string()).optional().describe('where the command behaves differently than on this machine')
+}
 /** `output` is the folder for the results. */
-export const RunningSchema = SubmittedSchema.extend({ output: z.string() })
+export const RunningSchema = SubmittedSchema.extend({ output: z.string(), ...WARNINGS })

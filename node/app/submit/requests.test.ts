@@ -4,7 +4,9 @@ import { join } from 'node:path'
 import test from 'ava'
 import type { JobFile } from '../../jobs/fields/parts.ts'
 import { repeatedJob } from './again.ts'
-import { requestedJob, uploadedJob } from './requests.ts'
+import { requestedJob, requestedMap, uploadedJob } from './requests.ts'
+import { projectFolder } from '../../lease/environment/project/_project.ts'
+import { RunMapSchema } from '../schema/run.ts'
 
 const { env } = process
 const jobDescribed = async (job: JobFile, folder: string, imports?: string[]) =>
@@ -59,4 +61,14 @@ test('a rerun gets a folder of its own, which the next rerun does not inherit, u
   t.deepEqual([body.reserveOutput, body.recipe?.flags['output']], [true, undefined])
   const named = await repeatedJob(earlier, view, { output: view.output }, env)
   t.deepEqual([named.body.reserveOutput, named.body.output], [undefined, view.output])
+})
+
+test('a requested map keeps its checks and cost limit, and has the warnings of a job', async (t) => {
+  const folder = projectFolder(t, { 'train.py': '' })
+  const job = { command: 'python train.py --out /tmp/ck' }
+  const plan = { inputs: ['a'], check: { share: 0.5 }, maxCostMicro: 7, alsoFrom: ['/more'] }
+  const { body, warnings } = await requestedMap(RunMapSchema.parse({ folder, job, ...plan }), env)
+  t.like(body, { ...plan, dir: folder, from: folder, output: join(folder, 'swarm-results', 'train') })
+  t.regex(warnings.join(), /^\/tmp\/ck is neither uploaded nor downloaded/)
+  t.deepEqual((await jobDescribed(job, folder)).warnings, warnings)
 })

@@ -1,8 +1,8 @@
 /** Reads service files and the flags of `swarm serve` into a request for the node. */
 import { resolve } from 'node:path'
-import type { InferRequestType } from 'hono/client'
+import type * as z from 'zod'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'
-import type { ApiClient } from '../../http/client.ts'
+import type { ServiceSubmitSchema } from '../../schema/services.ts'
 import { isHubAddress, parseHubAddress } from '../../../files/models/address.ts'
 import type { KnownModel } from '../../../files/models/known-model.ts'
 import { plainName } from '../../../jobs/fields/kinds.ts'
@@ -25,7 +25,7 @@ import { readTuning, type TuningBody, withLeave } from './tuning.ts'
 const PLAIN_WORD = /^[\w-]+$/
 
 /** The body of the request that starts a service. */
-export type ServiceBody = InferRequestType<ApiClient['services']['$post']>['json']
+export type ServiceBody = z.input<typeof ServiceSubmitSchema>
 
 /** The program, its flags, and how messages call them. */
 interface Given {

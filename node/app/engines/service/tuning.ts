@@ -1,11 +1,10 @@
 /** Reads the section `fineTuning` of a service file. */
 import { accessSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import type { InferRequestType } from 'hono/client'
 import * as z from 'zod'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'
 import { PROGRAM_FOLDER } from '../../../workloads/fine-tuning/training.ts'
-import type { ApiClient } from '../../http/client.ts'
+import type { ServiceSubmitSchema } from '../../schema/services.ts'
 import { TuningEngine } from '../../../workloads/serving/setup.ts'
 import { UsageError } from '../../command/errors.ts'
 import { jobParts } from '../../submit/job-file.ts'
@@ -43,7 +42,7 @@ export const FineTuningSchema = z
   .partial()
 
 /** The part of the request that starts a service. */
-export type TuningBody = NonNullable<InferRequestType<ApiClient['services']['$post']>['json']['tuning']>
+export type TuningBody = NonNullable<z.input<typeof ServiceSubmitSchema>['tuning']>
 
 interface TuningFile {
   section: z.infer<typeof FineTuningSchema>

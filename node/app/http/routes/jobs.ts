@@ -34,7 +34,7 @@ import { streamed, streamedEvents } from './streamed.ts'
 const JOBS_PER_WRITE = 200
 
 export function jobRoutes(context: ApiContext) {
-  const { node, dashboards, notebooks, maker } = context
+  const { node, dashboards, notebooks, explain } = context
   const job = accept('param', JobParam)
   return new Hono()
     .get('/', accept('query', JobsQuery), async (c) => {
@@ -55,7 +55,7 @@ export function jobRoutes(context: ApiContext) {
     .get('/:job/submission', job, async (c) => c.json(await node.submission(c.req.valid('param').job)))
     .get('/:job/advice', job, async (c) => {
       const [view, { peer }] = await Promise.all([node.findJob(c.req.valid('param').job), node.status()])
-      return c.json({ lines: await maker.explain(view, peer) })
+      return c.json({ lines: await explain(view, peer) })
     })
     .get('/:job/road', job, async (c) => {
       const { receipts: _, events, ...story } = await node.story(c.req.valid('param').job)
@@ -92,7 +92,8 @@ export function jobRoutes(context: ApiContext) {
     .post('/:job/again', job, accept('json', AgainSchema), async (c) => {
       const { job } = c.req.valid('param')
       const [earlier, view] = await Promise.all([node.submission(job), node.findJob(job)])
-      const made = await maker.again(earlier, view, c.req.valid('json').flags)
+      const { repeatedJob } = await import('../../submit/again.ts')
+      const made = await repeatedJob(earlier, view, c.req.valid('json').flags, process.env)
       return c.json(await submitDescribed(node, made), 201)
     })
     .post('/:job/confirm', job, accept('json', ConfirmSchema), async (c) => {

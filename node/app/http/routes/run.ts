@@ -8,23 +8,28 @@ import { ServiceSubmitSchema } from '../../schema/services.ts'
 import { StudySubmitSchema } from '../../schema/studies.ts'
 import { accept, check } from '../validate.ts'
 
-export function runRoutes({ node, maker, maps, studies, services }: ApiContext) {
+/** Few nodes are ever asked to describe a job, so that code is loaded on demand. */
+export function runRoutes({ node, modelHub, maps, studies, services }: ApiContext) {
   return new Hono()
     .post('/job', accept('json', RunJobSchema), async (c) => {
-      const described = await maker.job(c.req.valid('json'))
+      const { requestedJob } = await import('../../submit/requests.ts')
+      const described = await requestedJob(c.req.valid('json'), process.env)
       return c.json(await submitDescribed(node, described, c.req.raw.signal), 201)
     })
     .post('/map', accept('json', RunMapSchema), async (c) => {
-      const { body, notes, warnings } = await maker.map(c.req.valid('json'))
+      const { requestedMap } = await import('../../submit/requests.ts')
+      const { body, notes, warnings } = await requestedMap(c.req.valid('json'), process.env)
       const view = await beginWorkload(node, maps, check(MapSubmitSchema, body), notes)
       return c.json({ ...view, warnings: [...warnings, ...(view.warnings ?? [])] }, 201)
     })
     .post('/study', accept('json', RunStudySchema), async (c) => {
-      const { body, notes, warnings } = await maker.study(c.req.valid('json'))
+      const { requestedStudy } = await import('../../submit/requests.ts')
+      const { body, notes, warnings } = await requestedStudy(c.req.valid('json'), process.env)
       return c.json({ ...(await beginWorkload(node, studies, check(StudySubmitSchema, body), notes)), warnings }, 201)
     })
     .post('/service', accept('json', RunServiceSchema), async (c) => {
-      const { body, notes, warnings } = await maker.service(c.req.valid('json'))
+      const { requestedService } = await import('../../engines/service/describe.ts')
+      const { body, notes, warnings } = await requestedService(c.req.valid('json'), { modelHub }, process.env)
       return c.json(
         { ...(await beginWorkload(node, services, check(ServiceSubmitSchema, body), notes)), warnings },
         201

@@ -3,10 +3,12 @@ import { Hono } from 'hono'
 import * as z from 'zod'
 import { given } from '../../../core/given.ts'
 import type { Uploads } from '../../../files/uploads.ts'
-import type { ApiContext, Made } from '../context.ts'
+import type { ApiContext } from '../context.ts'
 import { submitDescribed } from '../left-out.ts'
 import { AgainSchema } from '../../schema/jobs.ts'
 import { accept, acceptBytes } from '../validate.ts'
+import type { Described } from '../../submit/describe.ts'
+import type { Submission } from '../../submit/job/submission.ts'
 
 const UploadParam = z.object({ upload: z.string().regex(/^[0-9a-f]{32}$/, 'must be the id of an upload') })
 const UploadFileQuery = z.object({ path: z.string().min(1).max(4096) })
@@ -23,10 +25,10 @@ const UploadRunSchema = z.object({
 /** Files are written as they come, so they may be larger than other requests. */
 export const UPLOADED_FILE = /^\/v1\/uploads\/[0-9a-f]{32}\/file$/
 
-export function uploadRoutes({ node, maker, uploads }: ApiContext) {
+export function uploadRoutes({ node, uploads }: ApiContext) {
   const upload = accept('param', UploadParam)
   /** Packs the folder for a job that `make` describes, and removes it. */
-  const submit = async (id: string, make: (dir: string) => Promise<Made>, signal: AbortSignal) => {
+  const submit = async (id: string, make: (dir: string) => Promise<Described<Submission>>, signal: AbortSignal) => {
     const made = await make(uploads.folder(id))
     const submitted = await submitDescribed(node, made, signal)
     await uploads.remove(id)
@@ -41,7 +43,9 @@ export function uploadRoutes({ node, maker, uploads }: ApiContext) {
     })
     .post('/uploads/:upload/run', upload, accept('json', UploadRunSchema), async (c) => {
       const { command, flags, ...privacy } = c.req.valid('json')
-      const make = async (dir: string) => await maker.run(dir, command, { ...flags, ...given(privacy) })
+      const { uploadedJob } = await import('../../submit/requests.ts')
+      const make = async (dir: string) =>
+        await uploadedJob(dir, { ...flags, ...given(privacy) }, { command, env: process.env })
       return c.json(await submit(c.req.valid('param').upload, make, c.req.raw.signal), 201)
     })
     .delete('/uploads/:upload', upload, async (c) => {
@@ -50,7 +54,9 @@ export function uploadRoutes({ node, maker, uploads }: ApiContext) {
     })
     .post('/notebooks', accept('json', NotebookSchema), async (c) => {
       const { gpus, ...privacy } = c.req.valid('json')
-      const make = async (dir: string) => await maker.notebook(dir, given({ gpus: gpus || undefined, ...privacy }))
+      const { notebookIn } = await import('../../submit/notebook.ts')
+      const make = async (dir: string) =>
+        await notebookIn(dir, given({ gpus: gpus || undefined, ...privacy }), process.env)
       return c.json(await submit(await uploads.begin(), make, c.req.raw.signal), 201)
     })
 }

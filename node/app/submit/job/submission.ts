@@ -1,8 +1,8 @@
 /** Reads the flags of `swarm run` into a submission for the node. */
 import { accessSync, constants } from 'node:fs'
 import { resolve } from 'node:path'
-import type { InferRequestType } from 'hono/client'
-import type { ApiClient } from '../../http/client.ts'
+import type * as z from 'zod'
+import type { SubmitSchema } from '../../schema/jobs.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
 import { namedHub } from '../../../files/models/named-hub.ts'
 import { isNone } from '../../../jobs/fields/kinds.ts'
@@ -32,7 +32,7 @@ export interface RunFlags extends FieldFlags {
 }
 
 /** The body of the request that submits a job. */
-export type Submission = InferRequestType<ApiClient['jobs']['$post']>['json']
+export type Submission = z.input<typeof SubmitSchema>
 
 /** Where fields come from, if not from the command line. */
 export interface FieldOrigin {

@@ -1,14 +1,13 @@
 /** Reads files with steps into a request for the node. */
 import { statSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
-import type { InferRequestType } from 'hono/client'
 import { parse } from 'yaml'
 import type * as z from 'zod'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'
 import { inFolder, plainName } from '../../../jobs/fields/kinds.ts'
 import type { JobFile } from '../../../jobs/fields/parts.ts'
 import type { FieldPath } from '../../../core/text/schema-fields.ts'
-import type { ApiClient } from '../../http/client.ts'
+import type { StepsSubmitSchema } from '../../schema/steps.ts'
 import { UsageError } from '../../command/errors.ts'
 import { readGivenText } from '../../command/given-file.ts'
 import { commandWords } from '../command-words.ts'
@@ -21,7 +20,7 @@ import { StepsFileSchema } from './steps-schema.ts'
 import { withOwnRule } from '../job/own-rule.ts'
 
 /** The body of the request that starts steps. */
-export type StepsBody = InferRequestType<ApiClient['steps']['$post']>['json']
+export type StepsBody = z.input<typeof StepsSubmitSchema>
 
 /** Whether a file has steps, and not the fields of one job. A pipe can be read only once, and has a job. */
 export function hasSteps(file: string): boolean {

@@ -1,9 +1,9 @@
 /** Reads study files and the flags of `swarm tune` into a request for the node. */
 import { dirname, resolve } from 'node:path'
-import type { InferRequestType } from 'hono/client'
+import type * as z from 'zod'
 import type { Space } from '../../../../protocol/tune/space.ts'
 import type { StudyPlan } from '../../../../protocol/tune/study.ts'
-import type { ApiClient } from '../../http/client.ts'
+import type { StudySubmitSchema } from '../../schema/studies.ts'
 import { programJob } from '../../../jobs/job.ts'
 import { UsageError } from '../../command/errors.ts'
 import { AS_WRITTEN, jobParts, type Warn, warnOfIgnored } from '../job-file.ts'
@@ -29,7 +29,7 @@ export interface TuneFlags {
 }
 
 /** The body of the request that starts a study. */
-export type StudyBody = Omit<InferRequestType<ApiClient['studies']['$post']>['json'], 'plan'> & { plan: StudyPlan }
+export type StudyBody = Omit<z.input<typeof StudySubmitSchema>, 'plan'> & { plan: StudyPlan }
 
 /**
  * Reads and checks a study file. Paths in it are relative to its folder.
