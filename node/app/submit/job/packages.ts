@@ -67,7 +67,7 @@ export async function withProject<T extends ProjectFields>(
   const packages = { ...(spec.isRequired ? { text: '', python } : wheels), conda: spec }
   const { notInstalled } = found.project
   const project = { ...given({ notInstalled }), leftOut: [], condaLines: [condaLine(from, spec), ...notes] }
-  return { job: { ...found.job, requirements: undefined, packages }, project, notes }
+  return { job: { ...found.job, requirements: undefined, packages }, project, notes: [...notes, ...notesOf(project)] }
 }
 
 async function withWheels<T extends ProjectFields>(
@@ -110,8 +110,6 @@ async function withWheels<T extends ProjectFields>(
   const unread = unused?.why === UNREAD_WHY ? [`${unused.from} was not read`] : []
   const differences = (project.changes ?? []).map(plain)
   const changes = differences.length + unread.length === 0 ? undefined : [...differences, ...unread]
-  const notes = unused === undefined || unused.why === NOT_NEEDED ? [] : [`${unused.from}: ${unused.why}`]
-  notes.push(...(project.unfetched ?? []).map(plain), ...differences)
   const { projectPython, scriptPython } = await import('../../../lease/environment/project/python-version.ts')
   const ofProject = detects ? await projectPython(dir) : undefined
   const isOwnPython = prefersScript === true || ofProject?.python === undefined
@@ -122,7 +120,6 @@ async function withWheels<T extends ProjectFields>(
   const versions = given({ python, otherPythons: others.length === 0 ? undefined : others })
   const isNamed = job.needs !== undefined && 'python' in job.needs && Boolean(job.needs.python)
   const unmetPython = isNamed ? undefined : asked?.unmet
-  if (unmetPython !== undefined) notes.push(`the Python version in ${unmetPython.from}: ${plain(unmetPython.why)}`)
   const mayInstall =
     detects && !isScriptAlone && ['pyproject.toml', 'setup.py'].some((name) => existsSync(resolve(dir, name)))
   const own = mayInstall
@@ -131,7 +128,6 @@ async function withWheels<T extends ProjectFields>(
         job.requirements
       )
     : {}
-  if (own.why !== undefined) notes.push(`the project itself: ${plain(own.why)}`)
   const found = given({
     project: own.project,
     packages:
@@ -146,10 +142,11 @@ async function withWheels<T extends ProjectFields>(
     command
   })
   const cpuBuilds = packages && (await cpuBuildsFor(job, packages.text))
+  const described = { ...project, ...given({ notInstalled: own.why, unmetPython, cpuBuilds }) }
   return {
     job: { ...job, ...found, ...(named && { requirements: undefined }) },
-    project: { ...project, ...given({ notInstalled: own.why, unmetPython, cpuBuilds }) },
-    notes
+    project: described,
+    notes: notesOf(described, NOT_NEEDED)
   }
 }
 
@@ -187,22 +184,33 @@ async function cpuBuildsFor({ needs = {} }: ProjectFields, text: string): Promis
   return (await import('../../../lease/environment/project/fetch/download-size.ts')).cpuBuilds(text)
 }
 
-/** What a person should know of them, line by line. */
-export function packageLines({
-  packages,
-  notInstalled,
-  condaLines = [],
-  leftOut,
-  unfetched = [],
-  changes = [],
-  unused,
-  unmetPython,
-  cpuBuilds = []
-}: FoundProject): string[] {
+/** What a job does not get of its project. `line` stands alone, and `note` follows the words "left out". */
+function projectChanges(project: FoundProject): Array<{ line: string; note: string; why: string }> {
+  const { leftOut, unfetched = [], changes = [], notInstalled, unused, unmetPython } = project
   const names = listed([
     ...leftOut.slice(0, MAX_NAMES).map(plain),
     ...(leftOut.length > MAX_NAMES ? [`${leftOut.length - MAX_NAMES} more`] : [])
   ])
+  const lost = (what: string, verb: string, why?: string) =>
+    why === undefined ? [] : [{ line: `${what} is not ${verb}: ${plain(why)}`, note: `${what}: ${plain(why)}`, why }]
+  const why = 'providers cannot install them'
+  return [
+    ...[...unfetched, ...changes].map(plain).map((text) => ({ line: text, note: text, why: text })),
+    ...(leftOut.length === 0 ? [] : [{ line: `skipped, because ${why}: ${names}`, note: `${names}: ${why}`, why }]),
+    ...lost('the project itself', 'installed', notInstalled),
+    ...lost(`${unused?.from}`, 'used', unused?.why),
+    ...lost(`the Python version in ${unmetPython?.from}`, 'used', unmetPython?.why)
+  ]
+}
+
+/** @param harmless a reason that deserves no warning */
+function notesOf(project: FoundProject, harmless?: string): string[] {
+  return projectChanges(project).flatMap(({ note, why }) => (why === harmless ? [] : note))
+}
+
+/** What a job installs, and what it does not get, line by line. */
+export function packageLines(project: FoundProject): string[] {
+  const { packages, condaLines = [], cpuBuilds = [] } = project
   const sets = packages?.chosen === undefined ? '' : ` (with ${plain(listed(packages.chosen))})`
   const size = packages?.downloadBytes === undefined ? '' : `, a download of about ${bytes(packages.downloadBytes)}`
   const origins = [`${packages?.from}${sets}`, ...(packages?.alsoFrom ?? [])]
@@ -219,13 +227,7 @@ export function packageLines({
           `this job has no GPUs, but torch usually downloads about 3 GB of CUDA; for a CPU build, add --with ${cpuBuilds.join()}`
         ]),
     ...(packages?.sent === undefined ? [] : [`sending ${plain(listed(packages.sent))} from this machine with the job`]),
-    ...[...unfetched, ...changes].map(plain),
-    ...(leftOut.length === 0 ? [] : [`skipped, because providers cannot install them: ${names}`]),
-    ...(notInstalled === undefined ? [] : [`the project itself is not installed: ${plain(notInstalled)}`]),
-    ...(unused === undefined ? [] : [`${unused.from} is not used: ${plain(unused.why)}`]),
-    ...(unmetPython === undefined
-      ? []
-      : [`the Python version in ${unmetPython.from} is not used: ${plain(unmetPython.why)}`])
+    ...projectChanges(project).map(({ line }) => line)
   ]
 }
 
