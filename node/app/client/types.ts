@@ -1951,6 +1951,8 @@ export interface Operations {
     }
     answer: SubmittedJob & {
       output: string
+      /** where the command behaves differently than on this machine */
+      warnings?: Array<string> | undefined
     }
   }
   /** Run a map from the fields of a job file, over `inputs` written as you would type them in `folder` */
@@ -2053,7 +2055,63 @@ export interface Operations {
       maxLosses?: number | undefined
       folder: string
     }
-    answer: StudyState
+    answer: WorkloadState & {
+      state: 'running' | 'interrupted' | 'completed' | 'stopped' | 'failed'
+      /** why it was stopped or failed, or empty */
+      reason: string
+      /** what it waits for, or else since which trial its program has changed, or empty */
+      note: string
+      metric: string
+      searcher: string
+      output: string
+      mode: 'min' | 'max'
+      seed: number
+      /** total number of trials */
+      wanted: number
+      /** how many trials can run at once, as of the last search for providers */
+      slots: number
+      /** reported steps, including those repeated after a provider was lost */
+      steps: number
+      asha?:
+        | {
+            grace: number
+            max: number
+            eta: number
+          }
+        | undefined
+      endedAt?: number | undefined
+      trials: Array<{
+        number: number
+        losses: number
+        redone: number
+        params: Record<string, number | string | boolean>
+        phase: 'asked' | 'running' | 'stopping' | 'stopped' | 'completed' | 'failed'
+        /** absent until the job is submitted */
+        job?: string | undefined
+        /** names of the providers that ran the trial, in order */
+        providers: Array<string>
+        /** of the last report */
+        step: number
+        /** of the last report; absent if it was not finite */
+        value?: number | undefined
+        reports: Array<{
+          step: number
+          value: number | null
+        }>
+        rungs: Array<{
+          rung: number
+          value: number | null
+          verdict: 'continue' | 'stop'
+        }>
+        startedAt?: number | undefined
+        endedAt?: number | undefined
+        reason: string
+      }>
+      /** number of the best trial; absent until a trial has a value */
+      best?: number | undefined
+      /** where the command behaves differently than on this machine */
+      warnings?: Array<string> | undefined
+    }
   }
   /** Serve a `model` by name, or a program, from the fields of a service file */
   'POST /v1/run/service': {
@@ -2092,7 +2150,96 @@ export interface Operations {
       /** startup timeout: how long the program may take to become ready (default: 30m) */
       loadTime?: string | undefined
     }
-    answer: ServiceState
+    answer: WorkloadState & {
+      /** `idle`: scaled to zero until the next request; `resting`: scaled to zero by its user */
+      state: 'starting' | 'ready' | 'idle' | 'resting' | 'failed'
+      /** what is wrong or why it is not ready, or empty */
+      note: string
+      /** base URL for all paths of the program */
+      url: string
+      /** the models that it serves through the OpenAI API */
+      models: Array<string>
+      wanted: number
+      generation: number
+      /** set with autoscaling */
+      range?:
+        | {
+            min: number
+            max: number
+          }
+        | undefined
+      /** with autoscaling: why this many replicas are wanted */
+      reason?: string | undefined
+      /** why the last update was rolled back */
+      takenBack?: string | undefined
+      /** the job that failed last, if the service failed or was rolled back */
+      failedJob?: string | undefined
+      /** with a budget: the current and the maximum cost, in millionths of a credit */
+      budget?:
+        | {
+            spentMicroPerHour: number
+            mostMicroPerHour: number
+          }
+        | undefined
+      /** when it stops by itself */
+      endsAt?: number | undefined
+      /** an update waits for capacity for an extra replica; `mayPause` lets it start */
+      lacksRoom?: true | undefined
+      replicas: Array<{
+        job: string
+        state: 'placing' | 'waiting' | 'loading' | 'ready' | 'silent' | 'leaving'
+        generation: number
+        /** requests in flight */
+        outstanding: number
+        /** completed requests */
+        answered: number
+        /** names of its providers; empty until it is placed */
+        providers: Array<string>
+        /** its activity while it takes no requests, such as `fetching model: 26 % of 8.0 GB` */
+        doing?: string | undefined
+        /** when `doing` started */
+        sinceAt?: number | undefined
+        /** time to first byte; absent before the first request */
+        firstByteMs?: number | undefined
+      }>
+      /** batches in progress */
+      batches?:
+        | Array<{
+            batch: string
+            /** name of its API key; absent for local clients */
+            key?: string | undefined
+            /** number of requests */
+            total: number
+            /** how many of them have a result */
+            done: number
+            /** the limit of its key that pauses it; it needs no replica meanwhile */
+            waits?: string | undefined
+          }>
+        | undefined
+      /** request metrics since this node started, by model, key and replica; absent in lists and waits */
+      figures?:
+        | Array<{
+            model: string
+            /** name of the API key; absent for local clients */
+            key?: string | undefined
+            /** its job; absent while requests wait for a replica */
+            replica?: string | undefined
+            requests: number
+            running: number
+            waiting: number
+            promptTokens: number
+            completionTokens: number
+            /** mean time to the first token of a stream */
+            firstTokenMs?: number | undefined
+            /** mean rate of one response after its first token */
+            tokensPerSecond?: number | undefined
+            /** mean time to the end of a response */
+            durationMs?: number | undefined
+          }>
+        | undefined
+      /** where the command behaves differently than on this machine */
+      warnings?: Array<string> | undefined
+    }
   }
   /** List this requester's jobs, newest first: by default the last 1,000, plus all from the last week. Filter with `limit`, `state`, `sinceAt`, `name`, `text` (matches the name or command) and `id` (a prefix). For the next page, pass the response's `next` as `?before=` */
   'GET /v1/jobs': {
@@ -2151,7 +2298,11 @@ export interface Operations {
       /** if `output` exists, use `output-2` and so on */
       reserveOutput?: boolean | undefined
     }
-    answer: SubmittedJob
+    answer: SubmittedJob & {
+      output: string
+      /** where the command behaves differently than on this machine */
+      warnings?: Array<string> | undefined
+    }
   }
   /** Estimate the run time and start delay of `command` on `nodes` machines with `gpus` GPUs of model `gpu`. Uses earlier runs and contacts no other node */
   'POST /v1/jobs/forecast': {
@@ -2282,7 +2433,11 @@ export interface Operations {
           >
         | undefined
     }
-    answer: SubmittedJob
+    answer: SubmittedJob & {
+      output: string
+      /** where the command behaves differently than on this machine */
+      warnings?: Array<string> | undefined
+    }
   }
   /** Wait until the job reaches the requested state */
   'GET /v1/jobs/:job/wait': {
@@ -2485,7 +2640,11 @@ export interface Operations {
       only?: string | undefined
       forget?: boolean | undefined
     }
-    answer: SubmittedJob
+    answer: SubmittedJob & {
+      output: string
+      /** where the command behaves differently than on this machine */
+      warnings?: Array<string> | undefined
+    }
   }
   /** Discard an upload */
   'DELETE /v1/uploads/:upload': {
@@ -2501,7 +2660,11 @@ export interface Operations {
       only?: string | undefined
       forget?: boolean | undefined
     }
-    answer: SubmittedJob
+    answer: SubmittedJob & {
+      output: string
+      /** where the command behaves differently than on this machine */
+      warnings?: Array<string> | undefined
+    }
   }
   /** List named datasets and the size of the cache */
   'GET /v1/data': {
