@@ -13,7 +13,7 @@ export function coverageText({ sinceAt, gaps = [] }: { sinceAt: number; gaps?: T
   return `The trail began ${dateTime(sinceAt)}. Older jobs lack spares and earlier attempts. They, and jobs from before the dataset was named, are listed only if they got its files, or results derived from them, through --data.${lost.join('')}`
 }
 
-/** It can contain a provider's text. */
+/** The result may contain untrusted text from a provider. */
 export function deletionText({ deletion, reason, remaining = [] }: HolderView): string {
   const kinds = new Set(remaining.map(({ kind }) => (kind === 'data' ? 'data' : 'a Python environment')))
   const texts: Record<DeletionState, string> = {

@@ -1,9 +1,9 @@
-/** Text about a provider that holds up the others of its job. */
+/** Describes a straggler: a provider that slows down the rest of its job. */
 import type { LogEvent } from '../../core/events/events.ts'
 import { plain, shellWord } from './text.ts'
 import { roughly } from './units.ts'
 
-/** Names the provider for which the others wait, and says what is done about it. */
+/** Names the straggler, and says whether or how it can be replaced. */
 export function heldUpText({ job = '', ...event }: LogEvent): string {
   const { name, gainMs, replaces, restarts, onlyByRestart } = event as { [field: string]: unknown }
   const slow = plain(String(name))
@@ -11,7 +11,7 @@ export function heldUpText({ job = '', ...event }: LogEvent): string {
   if (onlyByRestart === true && restarts === true)
     return `${sooner}; it has rank 0 or is needed for --min-nodes, so replacing it restarts from the last checkpoint: \`swarm job replace ${job} ${shellWord(slow)} --now\``
   if (replaces === true) return `${sooner}; a faster provider will replace it as soon as one is free`
-  // Providers choose their names, and people copy this command.
+  // The name is quoted because the provider chose it, and users paste this command into a shell.
   if (restarts === true)
     return `${sooner}; \`swarm job replace ${job} ${shellWord(slow)}\` replaces it with another provider`
   return `${sooner}; with --min-nodes and --replace-slow, another provider could replace it`

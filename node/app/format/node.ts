@@ -10,13 +10,13 @@ export function ownerOf({ friend, requester }: Pick<LeaseView, 'friend' | 'reque
   return friend === undefined ? requester : plain(friend)
 }
 
-/** Lists the jobs of others that run on this machine. */
+/** Lists the jobs that this machine is hosting. */
 export function printLeases({ line }: Sink, leases: readonly LeaseView[]): void {
   line(`${count(leases.length, 'hosted job')} ${leases.length === 1 ? 'is' : 'are'} running here:`)
   for (const lease of leases) line(`  ${lease.job}  ${plain(lease.name)}  (${lease.phase}) for ${ownerOf(lease)}`)
 }
 
-/** Empty if the node runs what is installed. */
+/** An update notice. Empty if the node already runs the installed version. */
 export function newerVersion({ installed }: Pick<NodeStatus, 'installed'>): string {
   if (installed?.newer === undefined) return ''
   return `${plain(installed.newer)} is in ${installed.folder}; switch this node to it with: ${TYPED.swarm} update`

@@ -4,13 +4,13 @@ import type { ProviderListing } from '../../jobs/node.ts'
 import { plain } from './text.ts'
 import { count, roughly } from './units.ts'
 
-/** Leaves out the providers of the pools that are in the list. */
+/** Omits providers whose pool is itself in the list. */
 export function withoutPoolProviders<T extends { peer: string; poolOf?: string | undefined }>(all: readonly T[]): T[] {
   const peers = new Set(all.map(({ peer }) => peer))
   return all.filter(({ poolOf }) => poolOf === undefined || !peers.has(poolOf))
 }
 
-/** For a pool, those of all the providers that it may have. */
+/** A pool counts the units that it would have at its maximum size. */
 export function unitCounts({ advert, pool }: ProviderListing): { free: number; all: number } {
   return { free: (pool ?? advert).freeUnits, all: (pool?.max ?? 1) * advert.units.length }
 }

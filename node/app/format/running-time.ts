@@ -1,20 +1,20 @@
-/** Says how long a program will run and how soon it begins, for the plan of `swarm run` and for the page. */
+/** Formats a job's estimated run time and start delay, for `swarm run` and the dashboard. */
 import type { RunTime } from '../../../protocol/market/run-time.ts'
 import { roughly } from './units.ts'
 
 export interface ExpectedTimes {
-  /** Absent if no earlier run tells, and nobody said it. */
+  /** Absent if there is neither an earlier run nor an estimate from the user. */
   run?: RunTime | undefined
-  /** Until the program begins. Absent if that is not known either. */
+  /** Delay until the program starts. Absent if unknown. */
   startMs?: number | undefined
-  /** For its data sets to arrive, while the program runs already. They may be there from earlier runs. */
+  /** Transfer time of the datasets unless they are cached. The program runs during the transfer. */
   dataMs?: number | undefined
 }
 
-/** Less is not worth a word. */
+/** Shorter transfers are not mentioned. */
 const LONG_MS = 5000
 
-/** `expected time: 42 min (30 min to 60 min), begins in 4 s` */
+/** `expected time: 42 min (30 min to 60 min), starts in 4 s` */
 export function expectedTime({ run, startMs, dataMs = 0 }: ExpectedTimes): string {
   const start = startMs === undefined ? '' : `, starts ${startMs < 100 ? 'immediately' : `in ${roughly(startMs)}`}`
   const data = dataMs < LONG_MS ? '' : `, data transfer takes ${roughly(dataMs)} unless cached`

@@ -15,7 +15,7 @@ const GUARANTEE_NAMES: Record<Guarantee, string> = {
   files: 'file isolation'
 }
 
-/** What jobs can reach that the full sandbox keeps from them. Empty if nothing. */
+/** Lists what jobs can access here that the full sandbox would block. Empty if nothing. */
 function reachText({ sandbox, hasOwnNetwork, hasOwnUser, hidesFiles }: Isolation, hasEgress: boolean): string {
   const network = "the internet, the local network and this machine's ports"
   return [
@@ -30,7 +30,7 @@ function reachText({ sandbox, hasOwnNetwork, hasOwnUser, hidesFiles }: Isolation
   ].join('; ')
 }
 
-/** What a provider lacks of the full sandbox. Empty if it has that. */
+/** Lists the features of the full sandbox that a provider lacks. Empty if none. */
 function lacksText({ sandbox = FULL_SANDBOX, lacks = '', images, libc, features = [] }: Versions): string {
   if (sandbox === FULL_SANDBOX) return ''
   return [
@@ -41,7 +41,7 @@ function lacksText({ sandbox = FULL_SANDBOX, lacks = '', images, libc, features 
   ].join(', ')
 }
 
-/** What an owner sees of her sandbox, by title. Empty texts are not shown. */
+/** The sandbox details for the provider's owner, keyed by label. Empty values are not shown. */
 export function sandboxFields({ isolation, unavailable, settings }: ProviderView): Record<string, string> {
   if (isolation === undefined) return {}
   const better = unavailable?.at(-1)

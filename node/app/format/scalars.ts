@@ -3,7 +3,7 @@ import type { LatestScalar } from '../../../protocol/messages/scalars.ts'
 import { plain } from './text.ts'
 import { metricValue } from './units.ts'
 
-/** What tells a run from the others with the same tag: `train` of `logs/train`. Empty if there is no other. */
+/** The path suffix that distinguishes runs with the same tag: `train` for `logs/train`. Empty for a single run. */
 export function runLabel({ run, tag }: Named, all: readonly Named[]): string {
   const others = all.filter((each) => each.tag === tag && each.run !== run).map((each) => each.run.split('/'))
   if (others.length === 0) return ''
@@ -13,7 +13,7 @@ export function runLabel({ run, tag }: Named, all: readonly Named[]): string {
 
 type Named = Pick<LatestScalar, 'run' | 'tag'>
 
-/** `step 200  loss 0.25  lr 0.001 | step 2  accuracy 0.9`: each value stands behind its own step. */
+/** Groups values by step: `step 200  loss 0.25  lr 0.001 | step 2  accuracy 0.9`. */
 export function scalarsText(latest: readonly LatestScalar[], most = 8): string {
   const bySteps = new Map<number, string>()
   for (const scalar of latest.slice(0, most)) {

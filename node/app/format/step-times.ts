@@ -1,4 +1,4 @@
-/** Compute against communication for each member of a training run, for the CLI and the dashboard. */
+/** Compute time versus communication time for each member of a training run, for the CLI and the dashboard. */
 import { slowStepsWarning } from '../../core/usage/slow-network.ts'
 import type { StepPeriod } from '../../core/usage/step-times.ts'
 import type { MemberUsage } from '../../core/usage/view.ts'

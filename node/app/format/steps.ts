@@ -16,7 +16,7 @@ export interface Steps {
   note: (text: string) => void
   /** Removes the line of the current activity for a moment, so that others can print. */
   clear: () => void
-  /** Removes it for good and stops its timer. */
+  /** Removes the activity line permanently and stops its timer. */
   close: () => void
 }
 

@@ -1,24 +1,24 @@
 /**
- * Tables without frames, which also read well in a pipe or a pager. In a terminal they are no wider than it: long columns
- * are wrapped or cut, then less important ones are left out.
+ * Borderless tables, which also read well in a pipe or a pager. To fit a terminal, long columns are wrapped or
+ * truncated, and then less important ones are dropped.
  */
 import { stripVTControlCharacters } from 'node:util'
 import type { Sink } from '../terminal/output.ts'
 
-/** A column. The last three say what may happen to it in a narrow terminal. */
+/** `leaveOut`, `least` and `wraps` control how a column shrinks in a narrow terminal. */
 export interface Column {
   head: string
   /** Aligns it to the right, as for numbers. */
   right?: boolean
-  /** It may be left out. Those with the lowest number go first. */
+  /** Allows dropping the column. Lower numbers are dropped first. */
   leaveOut?: number
-  /** It may be cut down to this many characters. */
+  /** The minimum width to which the column may be truncated. */
   least?: number
-  /** It holds sentences, which may go on in further lines. */
+  /** Allows word wrapping. */
   wraps?: boolean
 }
 
-/** A column that says itself what it has of each row's item. */
+/** A column that computes its cell from each row's item. */
 export interface ColumnOf<Item> extends Column {
   cell: (item: Item, at: number) => string | number
 }
@@ -27,10 +27,9 @@ export interface ColumnOf<Item> extends Column {
 export type TableSink = Pick<Sink, 'colors'> & Partial<Pick<Sink, 'isTerminal' | 'width'>>
 
 const GAP = 2
-/** Sentences are wrapped to no less than this. */
+/** The minimum width of a wrapped column. */
 const LEAST_WRAPPED = 20
 
-/** A table with a row for each item. */
 export function tableOf<Item>(sink: TableSink, items: readonly Item[], columns: ReadonlyArray<ColumnOf<Item>>): string {
   const rows = items.map((item, at) => columns.map(({ cell }) => String(cell(item, at))))
   return table(sink, columns, rows)
@@ -40,10 +39,10 @@ export function printTable<Item>(sink: Sink, items: readonly Item[], columns: Re
   sink.line(tableOf(sink, items, columns))
 }
 
-/** A table with a bold head and two spaces between columns. */
+/** A table with a bold header and two spaces between columns. */
 export function table(sink: TableSink, columns: readonly Column[], rows: readonly (readonly string[])[]): string {
   const { isTerminal = false, width: room = Infinity } = sink
-  // Years of rows are more than a function can have arguments.
+  // `Math.max(...)` would exceed the argument limit on a long history.
   const widths = columns.map(({ head }, at) =>
     rows.reduce((most, row) => Math.max(most, textWidth(row[at])), head.length)
   )
@@ -61,7 +60,7 @@ export function table(sink: TableSink, columns: readonly Column[], rows: readonl
     .filter((column) => column.leaveOut !== undefined)
     .toSorted((a, b) => (a.leaveOut ?? 0) - (b.leaveOut ?? 0))
   for (const { at } of dispensable) if (excess(leastOf) > 0) shown = shown.filter((one) => one !== at)
-  // The last column is cut first: it is the longest, and its beginning says the most.
+  // Truncate the last column first: it is the longest, and its start is the most informative part.
   for (const at of shown.toReversed()) {
     const over = excess((one) => widths[one] ?? 0)
     if (over > 0) widths[at] = Math.max(leastOf(at), (widths[at] ?? 0) - over)
@@ -78,12 +77,12 @@ export function table(sink: TableSink, columns: readonly Column[], rows: readonl
   )
 }
 
-/** Whether a table with these columns and rows fits without any change. */
+/** Whether rendered text fits the terminal's width. */
 export function fits({ isTerminal = false, width = Infinity }: TableSink, text: string): boolean {
   return !isTerminal || text.split('\n').every((line) => textWidth(line) <= width)
 }
 
-/** Chinese, Japanese and Korean characters, which take two places. So do emoji, whose length is two anyway. */
+/** CJK characters are two columns wide. So are emoji, but their string length is already two. */
 const WIDE = /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6]/g
 
 function textWidth(text = ''): number {
@@ -91,7 +90,7 @@ function textWidth(text = ''): number {
   return Math.max(...lines.map((line) => line.length + (line.match(WIDE)?.length ?? 0)))
 }
 
-/** Breaks a text between its words. Longer words stay whole. */
+/** Wraps text at spaces. A word longer than `width` is not split. */
 export function wrapped(text: string, width: number): string {
   const lines = ['']
   for (const word of text.split(' ')) {
@@ -102,7 +101,7 @@ export function wrapped(text: string, width: number): string {
   return lines.join('\n')
 }
 
-/** Shortens a line that is too long, which loses its colours. */
+/** Truncates a line to `width`. A truncated line loses its colours. */
 export function cut(line: string, width: number): string {
   if (textWidth(line) <= width) return line
   let kept = ''
@@ -136,7 +135,7 @@ function drawn(
   return [line(columns.map(({ head }) => colors.bold(head))), ...lines].join('\n')
 }
 
-/** Names and their values, in their order. */
+/** Labels and values, in display order. */
 export type Fields = Readonly<Record<string, string>>
 
 export function printFields(sink: Sink, fields: Fields): void {

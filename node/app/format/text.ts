@@ -1,4 +1,4 @@
-/** Cleans text that comes from others, such as names, log lines and reasons, before it is printed to a terminal. */
+/** Sanitises untrusted text, such as names, log lines and reasons, before it is printed to a terminal. */
 import { stripVTControlCharacters } from 'node:util'
 
 /** Control characters except tabs. They could move the cursor, set a title or write to the clipboard. */
@@ -21,7 +21,6 @@ export function coloured(text: string): string {
   return `${parts.map((part, at) => part + (codes[at] ?? '')).join('')}\u001b[0m`
 }
 
-/** Begins like a sentence. */
 export function capitalised(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1)
 }
@@ -31,10 +30,7 @@ export function shellWord(word: string): string {
   return /^[\p{L}\p{M}\p{N}_./:=,@%+-]+$/u.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
 }
 
-/**
- * Puts a place into a reason. A provider that says why it cannot do something says "here" of itself. Without a name, the
- * place is left out.
- */
+/** Replaces "here" in a provider's error message with "at NAME", or removes it if the name is empty. */
 export function placed(reason: string, name: string): string {
   return reason.replace(/ here\b/, name === '' ? '' : ` at ${name}`)
 }

@@ -55,7 +55,7 @@ export function dateTime(at: number): string {
   return date.toISOString().slice(0, 19).replace('T', ' ')
 }
 
-/** Shortens a peer id to its end, since all peer ids begin alike. Names stay as they are. */
+/** Shortens a peer id to its suffix, since all peer ids share a prefix. Names are unchanged. */
 export function shortPeer(peer: string): string {
   return peer.length < 40 ? peer : `…${peer.slice(-8)}`
 }
@@ -77,7 +77,7 @@ export function metricValue(value: number | null): string {
   return String(Number.isInteger(value) ? value : Number(value.toPrecision(METRIC_DIGITS)))
 }
 
-/** `38 Mbit/s` or `2.4 Gbit/s`. Measurements are not good for more than two digits. */
+/** `38 Mbit/s` or `2.4 Gbit/s`. Measurements are accurate to two significant digits at best. */
 export function bandwidth(mbps: number): string {
   const rounded = Number(mbps.toPrecision(2))
   return rounded < 1000 ? `${rounded} Mbit/s` : `${rounded / 1000} Gbit/s`

@@ -1,4 +1,4 @@
-/** Shows how busy the GPUs, cores and memory of leases are, and why GPUs idle. */
+/** Formats the GPU, CPU and memory utilisation of leases, and the reason why GPUs are idle. */
 import type { Idle } from '../../core/usage/idle.ts'
 import { CPU_METER, type Levels, LEVELS, type UsageMeter } from '../../core/usage/view.ts'
 import type { Sink } from '../terminal/output.ts'
@@ -9,7 +9,7 @@ import { count, duration, listed } from './units.ts'
 import { IdleReason } from '../../core/usage/idle-reason.ts'
 
 const LINE_WIDTH = 16
-/** With more rows, the equal GPUs of a provider share one. */
+/** Above this many rows, a provider's GPUs of the same model are merged into one row. */
 const MAX_ROWS = 16
 /** More providers than this are counted and not named. */
 const MAX_NAMES = 3
@@ -20,7 +20,7 @@ export interface UsageRow {
   meters: readonly UsageMeter[]
 }
 
-/** Empty if nothing is known. `head` is that of the first column. */
+/** Empty if there are no measurements. `head` is the header of the first column. */
 export function usageTable(sink: Sink, head: string, all: readonly UsageRow[]): string {
   const meters = all.flatMap((row) => row.meters)
   if (meters.every(({ mean }) => Object.keys(mean).length === 0)) return ''
@@ -63,7 +63,7 @@ export function usageTable(sink: Sink, head: string, all: readonly UsageRow[]): 
 }
 
 const GB_PER_MIB = 1_048_576 / 1e9
-/** GPUs are sold by powers of two: one with 24 GB has 24,564 MiB. */
+/** GPU memory is marketed in binary units: a 24 GB GPU has 24,564 MiB. */
 const GPU_GB_PER_MIB = 1 / 1024
 
 /** With one decimal below 10. */
@@ -71,7 +71,7 @@ function short(value: number): string {
   return value < 10 ? String(Math.round(value * 10) / 10) : String(Math.round(value))
 }
 
-/** Makes one meter of the GPUs of a model: the mean of what they do, and the highest peak. */
+/** Merges the meters of GPUs of the same model: averages their readings, and keeps the highest peak. */
 function joinEqual(meters: readonly UsageMeter[]): UsageMeter[] {
   return [...Map.groupBy(meters, ({ model }) => model).values()].map((equal) => {
     const [first] = equal as [UsageMeter, ...UsageMeter[]]
@@ -100,7 +100,7 @@ function joinEqual(meters: readonly UsageMeter[]): UsageMeter[] {
   })
 }
 
-/** `GPUs idle for 3 min on amber-newt: data that has not come yet (34 % is there)` */
+/** `GPUs idle for 3 min on amber-newt: waiting for data (34 % transferred)` */
 export function idleText({ reason, peers, busy, idleMs, dataPct }: Idle, nameOf: (peer: string) => string): string {
   const names = (some: readonly string[]): string =>
     some.length > MAX_NAMES ? count(some.length, 'provider') : listed(some.map(nameOf))
