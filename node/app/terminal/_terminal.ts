@@ -1,4 +1,4 @@
-/** Runs a command in a terminal of its own, for `within` of `start` in the harness. Needs Python. */
+/** Runs a command in a pseudo-terminal, for the `within` option of the test harness's `start`. Needs Python. */
 
 /** The terminal has 33 rows and 99 columns. The exit code is the command's, or 256 less the number of the signal that ended it. */
 const TERMINAL = `
@@ -22,10 +22,7 @@ while True:
 sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
 `
 
-/**
- * @param replies what is typed once a text has appeared, one after the other
- * @param before what has been typed before the command begins
- */
+/** `replies` are `[prompt, input]` pairs, answered in order. `before` is typed before the command starts. */
 export function inTerminal(replies: ReadonlyArray<readonly [string, string]>, before = ''): string[] {
   return ['python3', '-c', TERMINAL, JSON.stringify([before, replies])]
 }

@@ -1,4 +1,4 @@
-/** The question of who may run the user's jobs. */
+/** Asks who may run the user's jobs. */
 import { ANYONE } from '../../core/text/only.ts'
 import type { Sink } from './output.ts'
 import { askConsent } from './question.ts'

@@ -1,9 +1,6 @@
-/** Handles Ctrl+C in commands whose job or study continues without them, so that they can say how to return to it. */
+/** Handles Ctrl+C in commands whose job or study keeps running, so that they can print how to reattach. */
 
-/**
- * The exit code after Ctrl+C: 128 plus the number of SIGINT, as shells have it. It is not 0, because a script must not take a
- * job that continues for a finished one.
- */
+/** 128 + SIGINT, by shell convention. It is not 0, so that scripts do not mistake a running job for a finished one. */
 export const INTERRUPT_EXIT_CODE = 130
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const

@@ -2,13 +2,13 @@
 import type { Sink } from './output.ts'
 
 export interface LiveLines {
-  /** @param lines makes the lines when they are drawn */
+  /** @param lines called lazily, at the next redraw */
   show: (lines: () => string[]) => void
-  /** Draws them for the last time. */
+  /** Draws the final state. */
   close: () => void
 }
 
-/** They are drawn at most this often. */
+/** The minimum time between redraws. */
 const DRAW_INTERVAL_MS = 120
 
 export function liveLines(sink: Sink): LiveLines {
@@ -37,7 +37,7 @@ export function liveLines(sink: Sink): LiveLines {
   }
 }
 
-/** Cuts a line to a width, without counting the sequences that colour it. */
+/** Truncates a line to `width`, not counting colour escape sequences. */
 function cut(line: string, width: number): string {
   let shown = 0
   let result = ''

@@ -8,7 +8,6 @@ export type Colors = ReturnType<typeof picocolors.createColors>
 export interface Sink {
   /** Writes text or bytes without a line break. */
   write: (text: string | Uint8Array) => void
-  /** Writes a line. */
   line: (text?: string) => void
   colors: Colors
   isTerminal: boolean
@@ -23,12 +22,11 @@ export interface Output {
   err: Sink
 }
 
-/** Prints a warning. Text that others have written must have passed `plain`. */
+/** The caller must sanitise untrusted text with `plain` first. */
 export function warn(err: Sink, text: string): void {
   err.line(`${err.colors.yellow('warning:')} ${text}`)
 }
 
-/** The outputs of this process. */
 export function processOutput(json: boolean, env: NodeJS.ProcessEnv = process.env): Output {
   return { json, out: sink(process.stdout, env), err: sink(process.stderr, env) }
 }
@@ -52,17 +50,17 @@ export function printDetail({ line, colors }: Sink, text: string): void {
   line(colors.dim(`          ${text}`))
 }
 
-/** For output that goes to no terminal. */
+/** A sink for output that is not a terminal. */
 export function plainSink(write: Sink['write'], colors = picocolors.createColors(false)): Sink {
   return { write, line: (text = '') => write(`${text}\n`), colors, isTerminal: false, width: 80 }
 }
 
-/** The exit code of a command whose reader has gone: 128 plus the number of SIGPIPE, as shells have it. */
+/** The exit code after a broken pipe: 128 + SIGPIPE, by shell convention. */
 const CLOSED_PIPE_EXIT_CODE = 141
 
 /**
- * Handles a reader that goes away, as in `swarm providers | head`: the process ends without an error.
- * @param staysUp for a node, which keeps running without readers, without its terminal, and if the disk of its log is full
+ * Exits quietly on a broken pipe, as in `swarm providers | head`. With `staysUp`, all write errors are ignored: a node
+ * must survive a closed pipe, a closed terminal and a full log disk.
  */
 export function exitOnClosedPipe(staysUp: boolean): void {
   for (const stream of [process.stdout, process.stderr]) {

@@ -4,12 +4,12 @@ import { createInterface } from 'node:readline/promises'
 import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises'
 import type { Output, Sink } from './output.ts'
 
-/** What was typed before a question stood there comes at once when the terminal is read. */
+/** Time to drain type-ahead, which arrives as soon as the terminal is read. */
 const TYPED_BEFORE_MS = 50
 
 export const YES_NO: Readonly<Record<string, boolean>> = { y: true, yes: true, n: false, no: false }
 
-/** Whether somebody is there who can answer. */
+/** Whether the session is interactive. */
 export function canAsk({ err, json }: Output): boolean {
   return !json && err.isTerminal && Boolean(process.stdin.isTTY)
 }
@@ -17,8 +17,8 @@ export function canAsk({ err, json }: Output): boolean {
 /**
  * Asks until one of the words is typed, and returns what it stands for. Undefined after Ctrl+C and Ctrl+D.
  * @param fallback the answer if the user only presses Enter
- * @param over withdraws the question; the answer is undefined then
- * @param isConsent only what is typed while the question stands there counts, and Ctrl+C ends the command
+ * @param over cancels the prompt, which then returns undefined
+ * @param isConsent discards type-ahead, and makes Ctrl+C end the command
  */
 export async function askWord<T>(
   sink: Sink,
@@ -39,7 +39,7 @@ export async function askWord<T>(
   try {
     if (isConsent) {
       await delay(TYPED_BEFORE_MS)
-      // On a busy machine, the time can be over before the terminal has been read.
+      // On a busy machine, the timer can fire before the terminal has been read.
       await nextTurn()
       terminal.write(null, { ctrl: true, name: 'u' })
     }
@@ -61,8 +61,8 @@ export async function askWord<T>(
 }
 
 /**
- * Asks for a consent. If whole lines have been typed already, such as commands that were pasted together, they stay there for the
- * shell, and there is no answer.
+ * Asks for consent. If whole lines are already buffered, such as pasted commands, leaves them for the shell and returns
+ * undefined.
  */
 export const askConsent: typeof askWord = async (sink, question, words, fallback, over) => {
   if (linesWait()) {
@@ -72,7 +72,7 @@ export const askConsent: typeof askWord = async (sink, question, words, fallback
   return await askWord(sink, question, words, fallback, over, true)
 }
 
-/** Node cannot look at a terminal's input without taking it. The bash of macOS cannot either, and says no. */
+/** Node.js cannot peek at terminal input, so bash does it. On macOS bash cannot either, and the result is false. */
 function linesWait(): boolean {
   return spawnSync('bash', ['-c', 'read -t 0'], { stdio: ['inherit', 'ignore', 'ignore'] }).status === 0
 }
