@@ -1,4 +1,4 @@
-/** Makes commands with what all of them share: common flags, printed errors, and modules that load only when they run. */
+/** The base of all commands: common flags, error printing and lazily loaded actions. */
 import { Command, CommanderError, Option, type ParseOptionsResult } from 'commander'
 import { takeDotEnv } from '../../core/config/dot-env.ts'
 import { printFailure, UsageError } from './errors.ts'
@@ -27,10 +27,10 @@ export interface Invocation<F> {
 /** Runs a command and resolves with its exit code. Without one the exit code is 0. */
 export type Action<F> = (invocation: Invocation<F>) => Promise<number | void>
 
-/** Name and description of the `help` below commands that have subcommands. */
+/** Name and description of the `help` subcommand. */
 export const HELP_COMMAND = ['help [command]', 'show help for a command'] as const
 
-/** A command whose action is imported when it runs, since most of Swarm is not needed for any one of them. */
+/** Imports its action only when it runs, since each command needs only a small part of Swarm. */
 class LazyCommand extends Command {
   #takesCommand = false
 
@@ -60,7 +60,7 @@ class LazyCommand extends Command {
     })
   }
 
-  /** `swarm map --only mine resume NAME` parses, but would go on with the stored rule. */
+  /** `swarm map --only mine resume NAME` parses, but would silently keep the stored restriction. */
   #refuseIgnoredPrivacy(): void {
     const flag = ['only', 'forget'].find((key) => this.parent?.getOptionValueSource(key) === 'cli')
     if (flag === undefined) return

@@ -1,4 +1,4 @@
-/** Errors of the command line: how each is printed, and with which exit code the command ends. */
+/** CLI errors, their output and their exit codes. */
 import { SwarmError } from '../../../protocol/errors.ts'
 import { describeError, type ErrorBody } from '../schema/errors.ts'
 import { ExitCode, exitCodeName } from './exit-codes.ts'
@@ -34,7 +34,7 @@ export function internalError(code: string, message: string, hint: string, optio
   return new CliError(ExitCode.internal, code, message, hint, options)
 }
 
-/** Errors of other parts that count as wrong usage. */
+/** Error codes from other modules that count as usage errors. */
 const USAGE_CODES = new Set(
   [
     'ERR_TEXT_FILE ERR_ENV_FILE ERR_CONFIG ERR_GPU_GRAMMAR ERR_BAD_REQUEST ERR_REQUIREMENTS ERR_SOURCE_MISSING',

@@ -1,11 +1,11 @@
-/** Reads the files that people name on the command line. */
+/** Reads files that are named on the command line. */
 import { readFileSync } from 'node:fs'
 import { decodeText } from '../../core/disk/text-file.ts'
 import { UsageError } from './errors.ts'
 
 /**
  * The bytes of a file.
- * @param name how messages call it, for example with the flag that named it
+ * @param name its label in error messages, for example with the flag that named it
  * @throws UsageError if the file cannot be read
  */
 export function readGivenBytes(file: string, name: string = file): Buffer {

@@ -4,7 +4,7 @@ import { type Command, Help, type HelpConfiguration, type Option } from 'command
 /** Heading of the flags that every command has. */
 export const GLOBAL_GROUP = 'Global options:'
 
-/** Heading of the most used flags of a command with many. The tables of settings and fields use the same words. */
+/** Heading of a command's most used flags. It must match the heading in the tables of settings and job fields. */
 export const COMMON_GROUP = 'Common options:'
 
 /** Earlier names of commands. They work as aliases, but help does not show them. */
@@ -26,7 +26,7 @@ const standard = new Help()
 export const HELP_LAYOUT: HelpConfiguration = {
   sortSubcommands: false,
   showGlobalOptions: false,
-  // Every command has options, so saying so in a list only takes room from the descriptions.
+  // Every command has options, so `[options]` would only take space from the descriptions.
   subcommandTerm: (command) => withoutFormerName(command, standard.subcommandTerm(command)).replace(' [options]', ''),
   commandUsage: (command) => withoutFormerName(command, standard.commandUsage(command)),
   groupItems<T extends Command | Option>(all: T[], visible: T[], groupOf: (item: T) => string): Map<string, T[]> {

@@ -1,10 +1,10 @@
-/** Cleans the ids, names and values on a command line of what a chat or a script with CRLF has added to them. */
+/** Strips the stray characters that chat apps and CRLF scripts add to ids, names and values on a command line. */
 import type { Command } from 'commander'
 import { pastedValue } from '../../core/text/pasted.ts'
 
-/** Arguments that name something of Swarm. Programs, paths and inputs are the user's own text, and stay as they are. */
+/** Arguments that are Swarm identifiers. Programs, paths and inputs are free text, and are not cleaned. */
 const NAMES = /^(?:job|name|who|provider|network|service|study|map|pipeline|replicas|port|address)$/
-/** The same for flags, by their placeholders. */
+/** Placeholders of the flags whose values are free text, and are not cleaned. */
 const OWN_TEXT = /PATH|FILE|DIR|FOLDER|TEXT|HOW|=/
 
 export function cleanArguments({ args, registeredArguments: known }: Command): string[] {

@@ -37,7 +37,7 @@ export interface YamlOptions {
   secret?: readonly string[]
   /** The first lines of a correct file, shown if the file is not a map. */
   example?: string
-  /** If a field has alternatives, report the mistake within the one that was probably meant. */
+  /** For a union field, report the error of the variant that was probably meant. */
   intoAlternatives?: boolean
 }
 
@@ -45,7 +45,7 @@ export interface YamlFile<T> {
   value: T
   /** Returns `FILE:LINE: FIELD` for a path, for messages. */
   at: (path: FieldPath) => string
-  /** The number at a path, with the digits that were typed. Undefined if there is none. */
+  /** The source text of the number at a path. Undefined if there is none. */
   digits: (path: FieldPath) => string | undefined
 }
 
@@ -91,7 +91,7 @@ function readText(file: string): string {
   throw new UsageError(`${file} is larger than 1 MiB, which is too much for such a file`)
 }
 
-/** The first alias without an anchor, which is a text like `*.py` that needs quotes. */
+/** The first alias without an anchor, usually an unquoted string like `*.py`. */
 function unknownAlias(document: Document): Alias | undefined {
   let found: Alias | undefined
   visit(document, {
@@ -105,8 +105,8 @@ function unknownAlias(document: Document): Alias | undefined {
 }
 
 /**
- * Whole numbers that JavaScript would round become the text of their digits, so that a schema accepts them where texts are
- * accepted, and else refuses them. Numbers that are keys are texts too. Returns all others with their digits.
+ * Converts integers that would lose precision to strings, so that a schema keeps them exact or rejects them. Numeric
+ * keys become strings too. Returns the source text of each numeric value.
  */
 function keepDigits(document: Document): Map<unknown, string> {
   const numbers = new Map<unknown, string>()
@@ -124,7 +124,7 @@ function keepDigits(document: Document): Map<unknown, string> {
   return numbers
 }
 
-/** The same field with its numbers and booleans as they are written in the file. Where an alias leads may be read otherwise. */
+/** Replaces numbers and booleans with their source text. Aliases are copied, so that their anchors keep their types. */
 function asWritten(node: Node, document: Document): Node {
   if (isAlias(node)) {
     const copy = node.resolve(document)?.clone() as Node | undefined
@@ -154,7 +154,7 @@ function offsetOf(document: Document, path: FieldPath): number {
   return 0
 }
 
-/** Whether a node is this key. In a path, keys like 8080 are texts, and in the file they are numbers. */
+/** Compares as strings, because a key like 8080 is a string in a path but a number in the file. */
 function isKey(node: unknown, key: string | number | undefined): boolean {
   return isScalar(node) && String(node.value) === String(key)
 }
