@@ -10,10 +10,10 @@ import { plain } from '../format/text.ts'
 import { count, listed } from '../format/units.ts'
 import type { Submission } from '../submit/job/submission.ts'
 
-/** More differences than this, and a name is another one and not a slip. */
+/** The largest edit distance that still counts as a typo. */
 const MOST_SLIPS = 2
 
-/** Advice for a job that named GPUs and found nobody. Empty if the names are not the reason. */
+/** Advice for a job that requested GPU models and found no provider. Empty if the models are not the reason. */
 export async function gpuAdvice(
   client: ApiClient,
   view: JobView,
@@ -27,7 +27,7 @@ export async function gpuAdvice(
   return found === undefined ? '' : otherGpus(models, found)
 }
 
-/** Names the GPUs that there are, and the one that was probably meant. Empty if there are none. */
+/** Lists the available GPU models, and suggests one after a likely typo. Empty if there are none. */
 export function otherGpus(
   models: readonly string[],
   {
@@ -54,7 +54,7 @@ function nearest(name: string, all: Iterable<string>): string | undefined {
   return best !== undefined && best.slips <= MOST_SLIPS && best.slips < name.length / 2 ? best.each : undefined
 }
 
-/** Advice for a job that asked for a region and found nobody there. Empty if the region is not the reason. */
+/** Advice for a job that found no provider in its region. Empty if the region is not the reason. */
 export async function regionAdvice(
   client: ApiClient,
   view: JobView,
@@ -81,7 +81,10 @@ export function otherRegions(
   return `${none}; there are some in ${regions.join(', ')}; pass one of these to --region, or remove the flag`
 }
 
-/** Whether nobody fits, and all for this reason. A provider that is paused or too dear may well have what was asked for. */
+/**
+ * Whether this is the only reason why no provider matched. One that is paused or too expensive may still have what was
+ * requested.
+ */
 function isOnlyReason({ outcome, funnel, restrictedBy }: JobView, reason: RefusalCode): boolean {
   // A search would show the job's requirements to DHT servers, and find providers that it may not use.
   if (restrictedBy !== undefined) return false

@@ -20,10 +20,10 @@ const MAX_LINE_CHARS = 64 * 1024
 /** A progress bar rewrites its line without ending it. If nothing else is printed, its state is shown at this interval. */
 const BAR_INTERVAL_MS = 10_000
 
-/** Lines with their provider in front or without it, the log's bytes as they are, or each `LabelledLine` as JSON. */
+/** Lines with or without a provider prefix, the raw bytes, or each `LabelledLine` as JSON. */
 export type LogForm = 'labelled' | 'unlabelled' | 'raw' | 'json'
 
-/** Takes the bytes of a log as they come, and prints them. */
+/** Prints a log as it streams in. */
 export interface LogPrinter {
   write: (bytes: Uint8Array) => void
   /** Prints the last line if it has no line break. */
@@ -122,7 +122,7 @@ export function jobLogPrinter(
   }
 }
 
-/** The colour of a provider, by its place in the list of members. */
+/** A provider's colour, by its index in the member list. */
 export function paint({ colors }: Pick<Sink, 'colors'>, at: number): (text: string) => string {
   const palette = [colors.cyan, colors.magenta, colors.yellow, colors.green, colors.blue]
   return at < 0 ? colors.dim : (palette[at % palette.length] ?? colors.dim)

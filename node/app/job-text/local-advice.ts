@@ -1,4 +1,4 @@
-/** Advice for a failed program that depends on what this machine has and the job had not: files, variables, packages. */
+/** Advice for a program that failed because the job lacked local files, environment variables or packages. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { EndCause } from '../../../protocol/messages/messages.ts'
@@ -47,7 +47,7 @@ export async function localAdviceFor(client: ApiClient, view: JobView): Promise<
   })
 }
 
-/** @param error the line with which the program ended */
+/** @param error the program's final error line */
 export async function localAdvice(error: string, local: LocalRun): Promise<string | undefined> {
   const module = /No module named '?(\w+)'?$/.exec(error)?.[1]
   if (module !== undefined) return await missingModuleAdvice(module, local)
@@ -87,7 +87,7 @@ async function missingModuleAdvice(module: string, local: LocalRun): Promise<str
     const line = `cd ${shellWord(relative(root, dir))} && ${command.map(shellWord).join(' ')}`
     return `\`${name}\` needs the upload of ${root}: use \`-C ${shellWord(root)} -- ${shellWord(line)}\``
   }
-  // The index may have a release of the user's own package, which is other code.
+  // Prefer a local package's path: a release of the same name on the package index would be different code.
   const packages = shellWord([...new Set(modules.map(({ name, root }) => root ?? packageOf(name)))].join())
   const why = hasAny(dir, PROJECT_FILES)
     ? `the project's files do not list \`${module}\``

@@ -15,7 +15,7 @@ const PATHS = /(?<!\w)'([^']+)'|"([^"]+)"|([^\s'":,()=]*[/.][^\s'":,()]*[\w/])/g
 const SYSTEM = /^\/(?:usr|bin|sbin|lib|lib64|etc|proc|sys|dev)(?:\/|$)/
 /** See `rootOf`. */
 const SANDBOX_ROOT = /^[\w./-]*\/swarm-[0-9a-f]{10}(?=\/(?:work|ray)\/)/
-/** What providers accept by default. */
+/** The default upload limit of providers. */
 const MAX_UPLOAD_BYTES = 512 * 2 ** 20
 
 export interface LocalFiles {
@@ -51,7 +51,7 @@ async function adviceFor(named: string, { dir, datasets, earlier }: LocalFiles):
   return existsSync(path) ? await whyLeftOut(dir, inside) : fromEarlierJob(inside, earlier)
 }
 
-/** Where a path of the job would be in a local run. */
+/** Maps a path in the job's sandbox to its local equivalent. */
 function localPath(named: string, dir: string): string {
   if (named.startsWith(`${dir}/`)) return resolve(named)
   if (named.startsWith(`${Inside.work}/`)) return join(dir, named.slice(Inside.work.length))

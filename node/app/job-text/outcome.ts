@@ -1,15 +1,15 @@
-/** Translates the end of a job into an exit code and into a sentence. */
+/** Maps a job's outcome to an exit code and a message. */
 import { EndCause, type Outcome } from '../../../protocol/messages/messages.ts'
 import { SETUP_FAILURE } from '../../files/transfer/log-notes.ts'
 import type { JobView } from '../../jobs/job.ts'
 import { placed, plain } from '../format/text.ts'
 import { ExitCode, exitCodeName } from '../command/exit-codes.ts'
 
-/** Causes for which the program's own exit code counts. */
+/** Causes for which Swarm passes on the program's own exit code. */
 const OF_PROGRAM: ReadonlySet<EndCause> = new Set([EndCause.succeeded, EndCause.failed, EndCause.outOfMemory])
 
 const SIGKILL = 9
-/** Numbers of signals. Like shells, Swarm ends with 128 plus this number. */
+/** Signal numbers. Like a shell, Swarm exits with 128 plus this number. */
 const SIGNALS: Record<string, number> = {
   SIGHUP: 1,
   SIGINT: 2,
@@ -45,7 +45,7 @@ export function exitNameOf(outcome: Outcome, started: boolean): string {
   return OF_PROGRAM.has(outcome.cause) && code !== ExitCode.ok ? 'program' : exitCodeName(code)
 }
 
-/** Whether an attempt ended because no packet passed between two of its providers. */
+/** Whether an attempt ended because two of its providers could not reach each other. */
 export function isApart({ apart = '' }: Outcome): boolean {
   return apart !== ''
 }
@@ -56,7 +56,7 @@ export function providerOf({ members }: Pick<JobView, 'members'>, { peer }: Outc
   return plain(member?.name ?? '')
 }
 
-/** What of a job could not be made, by what its provider says. */
+/** Names the setup stage that failed, based on the provider's error message. */
 function unmade(detail: string): string {
   if (detail.startsWith('volume')) return 'the job could not start'
   if (detail.startsWith('packages ')) return 'the --apt packages could not be installed'
@@ -65,10 +65,10 @@ function unmade(detail: string): string {
     : 'the Python environment could not be built'
 }
 
-/** One sentence: `the program ended with 3 on alice`. */
+/** One sentence: `the program exited with 3 on alice`. */
 export function outcomeText(view: Pick<JobView, 'members' | 'startedAt'>, outcome: Outcome): string {
   const { cause, exitCode, signal } = outcome
-  // The sentence already says these.
+  // Drop a detail that only repeats the exit code or signal.
   const detail = [`exit code ${exitCode}`, `ended by ${signal}`].includes(outcome.detail) ? '' : outcome.detail
   const where = providerOf(view, outcome)
   const on = where === '' ? '' : ` on ${where}`

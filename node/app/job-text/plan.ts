@@ -21,23 +21,20 @@ function driverLine(reason: string, brings?: Brought): string {
   return `${plain(reason)}; other providers are excluded (${flags} accepts any)`
 }
 
-/**
- * What a job brings that providers may still have to fetch or to build: packages of Python, a container image, or packages of
- * Debian.
- */
+/** What providers may have to download or build first: Python packages, a container image or Debian packages. */
 export type Brought = 'packages' | 'image' | 'apt'
 
-/** Reads it from a `job:planned` event. */
+/** @param event a `job:planned` event */
 export function broughtBy(event: Partial<LogEvent> = {}): Brought | undefined {
   if (event['image'] !== undefined) return 'image'
   if (event['apt'] !== undefined) return 'apt'
   return event['requirements'] === undefined ? undefined : 'packages'
 }
 
-/** What becomes of the files that the program saves, for a job that may start again. */
+/** Explains how the saved files of a restartable job are replicated. */
 export function savedLine(rows: readonly PlanRow[]): string {
   const chosen = rows.filter(({ role }) => role === 'member')
-  // Versions that do not say this save nothing either.
+  // Versions too old to advertise `dataFiles` do not replicate saved files either.
   const older = chosen.filter(({ versions }) => (versions.dataFiles ?? '') === '')
   if (older.length > 0)
     return `an older version of Swarm runs on ${listed(older.map(({ name }) => plain(name)))}: files saved there are lost if the provider is lost, unless the program uses swarm.storage`
@@ -45,7 +42,7 @@ export function savedLine(rows: readonly PlanRow[]): string {
   return `saved files are copied to ${where} and restored if a provider is lost: up to ${Number(CONFIG_TABLE.savedMib.default) / 1024} GiB, unless its --saved-mib is lower`
 }
 
-/** What the program will see of its data sets at the chosen providers, unless it sees all files and waits for them. */
+/** Notes on chosen providers that cannot stream datasets, that is, list all files and block reads until they arrive. */
 export function dataLines(rows: readonly PlanRow[]): string[] {
   const chosen = rows.filter(({ role }) => role === 'member')
   const those = (files: string): string =>
@@ -99,7 +96,7 @@ function linkText({ mbps, rttMs }: Link): string {
   return `${mbps === undefined ? '' : `${bandwidth(mbps)}, `}${Math.ceil(rttMs)} ms`
 }
 
-/** What a person should know of a plan, line by line. @param isElastic whether the job may start again after a loss */
+/** The notes printed with a plan. `isElastic` means that the job may restart after losing a provider. */
 export function planNotes(planned: Partial<LogEvent>, rows: readonly PlanRow[], isElastic: boolean): string[] {
   const { egress, data, driver, sync } = planned as Record<string, unknown>
   return [
@@ -178,7 +175,7 @@ export function timeLine(rows: readonly PlanRow[]): string {
   return expectedTime({ startMs, run, dataMs: Math.max(...chosen.map(({ dataMs = 0 }) => dataMs)) })
 }
 
-/** The time is that of the provider's earlier builds: nobody knows yet how large this one is. */
+/** The estimate comes from the provider's earlier builds, since the size of this one is not known yet. */
 function environmentOf({ startWaitMs }: PlanRow): string {
   return startWaitMs === 0 ? 'ready' : `needs a build, usually ${roughly(startWaitMs)}`
 }
@@ -187,12 +184,12 @@ function imageOf({ imageBytes = 0, startWaitMs }: PlanRow): string {
   return imageBytes === 0 ? 'ready' : `downloads ${bytes(imageBytes)}, about ${roughly(startWaitMs)}`
 }
 
-/** A job can have packages of Python too. */
+/** A job with Debian packages may also need a Python environment. */
 function packagesOf(row: PlanRow): string {
   return (row.imageBytes ?? 0) === 0 ? environmentOf(row) : imageOf(row)
 }
 
-/** What the plan calls it, and what it says of a provider. */
+/** The column title and per-provider status for each kind of dependency. */
 const READINESS: Readonly<Record<Brought, { title: string; stateOf: (row: PlanRow) => string }>> = {
   packages: { title: 'environment', stateOf: environmentOf },
   image: { title: 'image', stateOf: imageOf },
@@ -200,8 +197,8 @@ const READINESS: Readonly<Record<Brought, { title: string; stateOf: (row: PlanRo
 }
 
 /**
- * What the chosen providers have: `environment: ready at birch-otter; amber-crane builds first, usually 30 s`, or `image: ready at
- * birch-otter; amber-crane fetches 3.5 GB, about 5 min`.
+ * The readiness of the chosen providers: `environment: ready on birch-otter; amber-crane needs a build, usually 30 s`,
+ * or `image: ready on birch-otter; amber-crane downloads 3.5 GB, about 5 min`.
  */
 export function readinessLine(rows: readonly PlanRow[], brings: Brought): string {
   const { title, stateOf } = READINESS[brings]

@@ -70,15 +70,15 @@ const EXPLANATIONS: Record<RefusalCode, (who: string, example: string) => string
 }
 
 /**
- * The funnel as one line: `5 seen → 3 match → 3 asked → 2 answered → 1 bid`. If enough providers answered the offer by gossip
- * before the search found any, the line is `3 answered the gossip → 3 bids`.
+ * The funnel as one line: `5 seen → 3 match → 3 asked → 2 answered → 1 bid`. If enough providers answered the gossiped
+ * offer before the search found any, the line is `3 answered the broadcast → 3 bids`.
  */
 export function funnelLine({ seen, matched, asked, answered, bids }: JobFunnel): string {
   if (seen === 0 && asked === 0 && answered > 0) return `${answered} answered the broadcast → ${count(bids, 'bid')}`
   return `${seen} seen → ${matched} match → ${asked} asked → ${answered} answered → ${count(bids, 'bid')}`
 }
 
-/** What a search for providers saw. It finds only adverts, and a provider that takes no jobs has none. */
+/** Summarises a provider search. It finds only adverts, and a provider that accepts no jobs publishes none. */
 export function searchLine({ seen, matched }: Pick<JobFunnel, 'seen' | 'matched'>, connected: number): string {
   if (seen > 0 || connected === 0) return `${count(seen, 'provider')} seen, ${matched} match`
   return `connected to ${count(connected, 'node')}, but no provider is available; providers that are paused or outside their hours are not listed`
@@ -94,27 +94,27 @@ export function refusalLines({ refusals }: Pick<JobFunnel, 'refusals'>, who: str
     })
 }
 
-/** Why pools that fit have started no providers. */
+/** Why matching pools have started no providers. */
 export function poolProblemLines({ pools = [] }: Pick<JobFunnel, 'pools'>): string[] {
   return pools.flatMap(({ problem }) =>
     problem === undefined ? [] : `a pool cannot start providers: ${plain(problem)}`
   )
 }
 
-/** How many providers the pools that fit could start now. */
+/** How many providers the matching pools could start now. */
 export function poolRoom({ pools = [] }: Pick<JobFunnel, 'pools'>): number {
   return pools.reduce((sum, { room, problem }) => sum + (problem === undefined ? room : 0), 0)
 }
 
-/** Why some providers were not asked. The node says so at the end of the outcome. */
+/** Why some providers were not asked. The node appends this to the outcome's detail. */
 export function restrictionLines({ outcome }: Pick<JobView, 'outcome'>): string[] {
   const why = /; ((?:the job is restricted|providers that you have banned) .*)$/.exec(outcome?.detail ?? '')?.[1]
   return why === undefined ? [] : [`  ${plain(why)}`]
 }
 
 /**
- * What to try if the refusals do not tell, because no provider got that far or too few bid. Empty otherwise.
- * @param elsewhere advice about other regions or GPUs, which goes before the general one
+ * Advice for failures that refusals do not explain: no provider got that far, or too few bid. Empty otherwise.
+ * `elsewhere` is advice about other regions or GPUs, which takes precedence over the general advice.
  */
 export function funnelAdvice(
   { seen, matched, asked, answered, bids, couldShare, refusals, pools = [] }: JobFunnel,

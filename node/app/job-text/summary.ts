@@ -1,4 +1,4 @@
-/** The end of a run for people: results, receipts, why it failed, and what to do next. */
+/** The summary after a run: results, receipts, why it failed, and what to do next. */
 import { basename, relative } from 'node:path'
 import { answer, type ApiClient } from '../http/client.ts'
 import type { ReceiptJson } from '../schema/receipts.ts'
@@ -21,7 +21,7 @@ import type { Submission } from '../submit/job/submission.ts'
 import { ReachKind } from '../../network/reach-kind.ts'
 import picocolors from 'picocolors'
 
-/** One line for each provider whose files did not all come back. @param result undefined if the node has none */
+/** One line for each provider whose files were not all downloaded. `result` is undefined if the node has none. */
 export function missingOutputs(result: JobResult | undefined): string[] {
   if (result === undefined) return ['the node has no result for this job']
   const { job, upload } = result
@@ -37,7 +37,7 @@ export function printMissingOutputs({ colors, line }: Sink, missing: readonly st
   for (const one of missing) line(`${colors.red('incomplete result:')} ${one}`)
 }
 
-/** Names what had no room of the working directory, and how to get it. That does not make a result incomplete. */
+/** Lists working directory files that exceeded the size limit, and how to get them. The result is still complete. */
 export function printLeftBehind({ colors, line }: Sink, result: JobResult | undefined): void {
   for (const key of result?.upload?.skipped ?? [])
     line(`${colors.yellow('not uploaded:')} ${plain(key)} is a symbolic link to no file of the result`)
@@ -54,7 +54,7 @@ export function printPackageChanges(err: Sink, changes: readonly string[] = []):
   if (changes.length > 0) warn(err, `packages differ from those of the project: ${changes.map(plain).join('; ')}`)
 }
 
-/** How a successful run differs from a local one. `--quiet` holds back all else, but not this. */
+/** Warns how a successful run differed from a local one, even with `--quiet`. */
 export function printDifferences(err: Sink, { job, logParts, sync }: JobView, result: JobResult | undefined): void {
   printPackageChanges(err, result?.packageChanges)
   for (const note of sync?.notes ?? []) warn(err, plain(note))
@@ -81,7 +81,7 @@ export function resultLines({ job, providers, log, upload }: JobResult): string 
   return [...rows, shortPath(log)].join('\n')
 }
 
-/** Where a result lies. If the folder held an earlier result, the new files have other names, which are listed. */
+/** A result's location. If the directory held an earlier result, also lists the names that the new files got. */
 export function resultPlace({ output, providers, log }: JobResult): string {
   const present = providers.filter(({ folder }) => folder !== '')
   const isRenamed =
@@ -91,13 +91,13 @@ export function resultPlace({ output, providers, log }: JobResult): string {
   return `${output}, next to earlier results: ${names.join(', ')}`
 }
 
-/** A path relative to the current folder, if it lies in it. */
+/** Makes a path relative if it is inside the current directory. */
 export function shortPath(path: string): string {
   const from = relative(process.cwd(), path)
   return from.startsWith('..') ? path : from
 }
 
-/** One line for each receipt: the provider, the use, and who signed. */
+/** One line for each receipt: the provider, the usage, and who signed. */
 export function receiptLines(receipts: readonly ReceiptJson[], view: Pick<JobView, 'members'>): string {
   return receipts
     .map(({ provider, units, unitMs, amountMicro, signed, dispute }) => {
@@ -169,7 +169,7 @@ async function adviceFromHere(client: ApiClient, view: JobView): Promise<string 
   )
 }
 
-/** How a wrong clock can end a job. Older versions drop the messages of a running job for their time too. */
+/** Causes that clock skew can explain. Older versions also drop a running job's messages for their timestamps. */
 const BY_WRONG_CLOCK: readonly EndCause[] = [
   EndCause.noProvider,
   EndCause.notStarted,
@@ -179,13 +179,13 @@ const BY_WRONG_CLOCK: readonly EndCause[] = [
   EndCause.termOver
 ]
 
-/** For a search that has neither seen nor asked anybody although this node is in a network. Empty otherwise. */
+/** Advice for a search that found no provider although this node has peers. Empty otherwise. */
 function slowSearchAdvice({ funnel }: JobView, connectedPeers: number): string {
   if (connectedPeers === 0 || funnel.seen > 0 || funnel.asked > 0 || funnel.answered > 0) return ''
   return `no provider was found in time, and this node is now connected to ${count(connectedPeers, 'peer')} (\`swarm peers\`); try again, or search longer with --timeout bids=10s`
 }
 
-/** How a node is reached if nobody, or only its own network, can answer its offers. */
+/** Reachability states in which no peer outside the local network can answer this node's offers. */
 const LONELY: readonly ReachKind[] = [ReachKind.unknown, ReachKind.local, ReachKind.unreached]
 
 /**

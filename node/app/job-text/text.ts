@@ -1,4 +1,4 @@
-/** Parts of the sentences with which `swarm run` shows how its job goes on. */
+/** Fragments of the progress messages of `swarm run`. */
 import type { PlanRow } from '../../../protocol/requester/job.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import type { JobMember, JobView } from '../../jobs/job.ts'
@@ -13,7 +13,7 @@ export function relayOf(event: LogEvent, view: JobView): string {
   return relayName === undefined ? nameOf(view, relay) : plain(relayName)
 }
 
-/** How the providers are connected, as far as they have said it by now. */
+/** Whether the providers are connected directly or through relays, as reported so far. */
 export function connection(relayed: ReadonlyMap<string, string>): string {
   const relays = [...relayed.values()].filter((relay) => relay !== '')
   if (relayed.size === 0) return ''
@@ -68,7 +68,7 @@ export function roles({ members }: JobView): string {
 export function reason(event: LogEvent): string {
   const { cause, detail, failedName } = event as { cause?: string; detail?: string; failedName?: string }
   const why = plain(detail || cause || 'no reason given')
-  // A pair that could not be joined is named in the reason.
+  // If two providers could not connect, the reason already names them.
   if (!failedName) return why
   if (why.startsWith('udp between ')) return placed(why, plain(failedName))
   return event['restart'] === true ? `lost ${plain(failedName)}: ${why}` : `${plain(failedName)}: ${why}`
