@@ -1,7 +1,7 @@
-/** For tests: models as their files describe them. */
+/** Model fixtures for tests. */
 import type { KnownModel } from '../../files/models/known-model.ts'
 
-/** @param files their sizes in GB by path @param texts the content of those that describe the model */
+/** `files` maps paths to sizes in GB. `texts` maps the paths of metadata files to their content. */
 export function knownModel(files: Record<string, number>, texts: Record<string, object | string> = {}): KnownModel {
   const paths = [...new Set([...Object.keys(files), ...Object.keys(texts)])]
   return {

@@ -9,7 +9,7 @@ import { EMBEDDINGS, RERANKING } from './texts.ts'
 import { VLLM } from './vllm.ts'
 import { VLLM_CPU } from './vllm-cpu.ts'
 
-/** The first one that fits is taken, so those for special models come first. */
+/** The first match wins, so specialised engines come first. */
 const ENGINES: readonly [...Engine[], Engine] = [
   LLAMA_NODES,
   LLAMA,

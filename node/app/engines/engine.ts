@@ -1,4 +1,4 @@
-/** What an engine is: a program that answers requests with a model, and that `swarm serve hf:OWNER/MODEL` starts by itself. */
+/** The interface of inference engines: the servers that `swarm serve hf:OWNER/MODEL` starts automatically. */
 import { join } from 'node:path'
 import { type KnownModel, objectIn } from '../../files/models/known-model.ts'
 import { Inside } from '../../lease/sandbox/spec.ts'
@@ -7,7 +7,7 @@ import { flagLabel } from '../submit/job/needs.ts'
 import { memoryMib } from '../submit/job/values.ts'
 import type { ServeFlags } from './flags.ts'
 
-/** The data set with the model's files, and where programs find it. */
+/** The name of the dataset with the model's files, and its path in the sandbox. */
 export const MODEL_SET = 'model'
 export const MODEL_FOLDER = `${Inside.data}/${MODEL_SET}`
 
@@ -17,9 +17,9 @@ export const MODEL_FOLDER = `${Inside.data}/${MODEL_SET}`
  */
 export const PROGRAMS = join(import.meta.dirname, '../cli/serve/engine')
 
-/** What the programs of jobs get if nothing is asked for. */
+/** A job's default memory. */
 export const USUAL_MEMORY = '1GB'
-/** The part of the memory that is for prompts and answers. By itself, engines count that of the machine. */
+/** The share of a replica's memory for the KV cache. By default, engines would size it from the host's memory. */
 export const CACHE_SHARE = 0.2
 
 /** What a user wants to serve. */
@@ -28,10 +28,10 @@ export interface Wanted {
   address: string
   /** `OWNER/MODEL`, which is also the model's name in requests. */
   repository: string
-  /** What the model's files say. Undefined if no hub answered: then only its name tells something. */
+  /** The model's metadata. Undefined if the hub did not respond, in which case only the name is known. */
   model: KnownModel | undefined
   flags: ServeFlags
-  /** Flags for the engine, which count before its own. */
+  /** The user's engine flags, which override the defaults. */
   words: readonly string[]
 }
 
@@ -39,34 +39,34 @@ export interface Wanted {
 export interface Service {
   flags: ServeFlags
   command: string[]
-  /** The user's own ones replace them. */
+  /** Default environment variables, which the user can override. */
   variables?: Record<string, string>
 }
 
 export interface Engine {
-  /** Whether this engine runs the model as the user wants it. */
+  /** Whether this engine supports the model with these flags. */
   fits: (wanted: Wanted) => boolean
-  /** @throws UsageError if a flag makes no sense for it */
+  /** @throws UsageError if the engine does not support a flag */
   service: (wanted: Wanted) => Service
 }
 
-/** Whether a replica is one job on several providers, each of which has a part of the model. */
+/** Whether each replica shards the model across several providers. */
 export function isSpread({ flags }: Pick<Wanted, 'flags'>): boolean {
   return Number(flags.nodes ?? 1) > 1
 }
 
-/** The model's own `config.json`. Empty if no hub has answered. */
+/** The model's `config.json`. Empty if the hub did not respond. */
 export function configOf({ model }: Pick<Wanted, 'model'>): Record<string, unknown> {
   return model === undefined ? {} : objectIn(model, 'config.json')
 }
 
-/** @throws UsageError if there are GPUs for a model that does not use them. @param files what its files are */
+/** Throws a UsageError if GPUs were requested for a CPU-only model. `files` names its format in the message. */
 export function refuseGpus({ repository, flags }: Wanted, files: string, fix = 'remove --gpus'): void {
   if (flags.gpus !== undefined)
     throw new UsageError(`${repository} has ${files}, which run on CPUs and would leave the GPUs idle`, fix)
 }
 
-/** How much memory an engine may keep for prompts and answers. */
+/** The engine's budget for its KV cache. */
 export function cacheMib(memory: string): number {
   return Math.floor(memoryMib(flagLabel('memory'), memory) * CACHE_SHARE)
 }

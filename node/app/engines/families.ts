@@ -1,6 +1,6 @@
 /**
- * What vLLM has to be told of a family of models, so that calls of tools and thoughts come back parsed. The names are those
- * of vLLM 0.32 to 0.35. A family that is not here is served without them.
+ * vLLM's tool call and reasoning parsers for each model family, as named in vLLM 0.32 to 0.35. Other families are
+ * served without parsers.
  */
 import { type KnownModel, objectIn } from '../../files/models/known-model.ts'
 import { chatTemplateOf } from './chat-template.ts'
@@ -8,22 +8,22 @@ import { chatTemplateOf } from './chat-template.ts'
 interface Family {
   /** The `model_type` in config.json. */
   type?: RegExp
-  /** What its chat template has. */
+  /** A pattern that the chat template must match. */
   writes?: RegExp
   /** For `--tool-call-parser`. */
   tools?: string
   /** For `--reasoning-parser`. */
   thoughts?: string
-  /** Only models whose chat template has this think. Default: all of the family do. */
+  /** Enables the reasoning parser only if the chat template matches. Default: always. */
   thinksIf?: RegExp
 }
 
-/** The template begins each answer with a thought. */
+/** Matches a template that opens every response with a reasoning block. */
 const OPENS = /(?:assistant|Assistant｜>)(?:\\n|\n)?<think>(?!(?:\\n|\n)*<\/think>)/
-/** The template does that, or lets requests choose. */
+/** Also matches a template that lets each request enable reasoning. */
 const THINKS = new RegExp(`enable_thinking|${OPENS.source}`)
 
-/** The first one that fits counts. */
+/** The first match wins. */
 const FAMILIES: readonly Family[] = [
   { type: /^gpt_oss$/, tools: 'openai', thoughts: 'openai_gptoss' },
   { type: /^gemma4/, tools: 'gemma4', thoughts: 'gemma4' },
@@ -40,7 +40,7 @@ const FAMILIES: readonly Family[] = [
   { type: /^granite/, writes: /<\|tool_call\|>/, tools: 'granite' },
   { type: /^qwen3/, writes: /<function=/, tools: 'qwen3_coder', thoughts: 'qwen3', thinksIf: THINKS },
   { type: /^qwen3/, writes: /<tool_call>/, tools: 'hermes', thoughts: 'qwen3', thinksIf: THINKS },
-  // DeepSeek V3.1 leaves out the kind of a call and the fences around its arguments.
+  // DeepSeek V3.1 omits a tool call's type and the code fences around its arguments.
   { writes: /<｜tool▁sep｜>[^]*```json/, tools: 'deepseek_v3', thoughts: 'deepseek_r1', thinksIf: OPENS },
   { writes: /<｜tool▁sep｜>/, tools: 'deepseek_v31', thoughts: 'deepseek_v3', thinksIf: /<think>/ },
   { writes: /<\|tool_calls_section_begin\|>/, tools: 'kimi_k2', thoughts: 'kimi_k2', thinksIf: /<think>/ },
@@ -50,10 +50,10 @@ const FAMILIES: readonly Family[] = [
   { writes: /<tool_call>(?:\\n|\n)?\{\\?"name\\?"/, tools: 'hermes', thoughts: 'deepseek_r1', thinksIf: OPENS }
 ]
 
-/** The flags with which vLLM parses what a model writes. None if its family is not known. */
+/** The flags for vLLM's tool call and reasoning parsers. Empty for an unknown family. */
 export function parserFlags(model: KnownModel): string[] {
   const template = chatTemplateOf(model)
-  // Models in Mistral's own format have no template. vLLM knows how to write for them.
+  // Models in Mistral's native format have no template: vLLM has their prompt format built in.
   const isMistral = template === '' && model.paths.includes('params.json') && model.paths.includes('tekken.json')
   const { model_type: type } = objectIn(model, 'config.json')
   const family = isMistral

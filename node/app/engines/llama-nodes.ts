@@ -6,7 +6,7 @@ import { type Engine, isSpread, PROGRAMS, refuseGpus } from './engine.ts'
 import { hasGguf, LLAMA_TAKES } from './llama.ts'
 import { memoryFor } from './memory.ts'
 
-/** The most parts that llama.cpp has for a model. */
+/** llama.cpp splits a model across at most this many devices. */
 const MAX_NODES = 16
 
 export const LLAMA_NODES: Engine = {

@@ -1,7 +1,7 @@
 /**
- * llama.cpp on CPUs, for small models of the most common kinds in safetensors. It starts in seconds, where vLLM takes a minute,
- * and needs a quarter of the memory. Each provider first writes the model as a GGUF file, see
- * `engine/gguf_from_safetensors.py`, which has to know the same kinds.
+ * llama.cpp on CPUs, for small safetensors models of common architectures. It starts in seconds where vLLM takes a
+ * minute, and needs a quarter of the memory. Each provider first converts the model to GGUF with
+ * `engine/gguf_from_safetensors.py`, which must support the same architectures.
  */
 import { objectIn } from '../../files/models/known-model.ts'
 import { configOf, type Engine, isSpread, type Wanted } from './engine.ts'
@@ -9,17 +9,17 @@ import { llamaService } from './llama.ts'
 import { weightsGb } from './memory.ts'
 import { hasFile } from './model-server.ts'
 
-/** Larger models take long to write, and room for a copy on the provider's disk. */
+/** Larger models take too long to convert, and the copy takes too much of the provider's disk. */
 const MAX_GB = 8
-/** Other flags after the dashes are vLLM's. */
+/** llama.cpp's flags. Any other flag after `--` selects vLLM. */
 const OWN_FLAG = /^--(n_\w+|cache_\w+|use_jinja)=/
-/** What sets positions apart in a model's texts, by the names in its configuration. */
+/** The supported RoPE types, as named in config.json. */
 const ROPES: readonly unknown[] = [undefined, 'default', 'llama3']
-/** What the converter knows: kinds of models, with the classes of their tokenizers. */
+/** The architectures and tokenizer classes that the converter supports. */
 const KNOWN: ReadonlyArray<{ model: string; tokenizer: RegExp; words?: number }> = [
   { model: 'GPT2LMHeadModel', tokenizer: /^$|^GPT2Tokenizer/ },
   { model: 'LlamaForCausalLM', tokenizer: /^GPT2Tokenizer/ },
-  // Llama 3 has the only tokenizer of this size. Its class says nothing.
+  // Llama 3 has a generic tokenizer class, so it is identified by its unique vocabulary size.
   { model: 'LlamaForCausalLM', tokenizer: /^PreTrainedTokenizerFast$/, words: 128_256 },
   { model: 'Qwen2ForCausalLM', tokenizer: /^Qwen2Tokenizer/ },
   { model: 'Qwen3ForCausalLM', tokenizer: /^Qwen2Tokenizer/ }

@@ -14,28 +14,28 @@ import {
 } from './engine.ts'
 import { LLAMA_GB, llamaContextGb, memoryFor, type Taken } from './memory.ts'
 
-/** It reads weights again that its memory has no room for. That is slow, and yet it answers. */
+/** llama.cpp rereads weights from disk if they do not fit in memory, which is slow but works. */
 export const LLAMA_TAKES: Taken = { usual: USUAL_MEMORY, engineGb: LLAMA_GB, leastShare: 0.5 }
 
 export const LLAMA: Engine = {
   fits: (wanted) => hasGguf(wanted) && !isSpread(wanted),
   service: (wanted) => {
-    // The build that the Python index has uses no NVIDIA GPU.
+    // The build on PyPI does not support NVIDIA GPUs.
     if (wanted.flags.requirements === undefined)
       refuseGpus(wanted, 'GGUF files', 'remove --gpus, or list a GPU build of xllamacpp in a --requirements file')
     return llamaService(wanted, 'llama.txt')
   }
 }
 
-/** @param requirements the file with its packages */
+/** @param requirements the name of a requirements file in `PROGRAMS` */
 export function llamaService(wanted: Wanted, requirements: string): Service {
   const { repository, flags, words } = wanted
-  // On GPUs the weights lie elsewhere.
+  // With GPUs, the weights are in GPU memory.
   const memory =
     flags.gpus === undefined
       ? memoryFor(wanted, { ...LLAMA_TAKES, contextGb: llamaContextGb })
       : (flags.memory ?? USUAL_MEMORY)
-  // By itself, it keeps up to 8 GiB of earlier prompts.
+  // By default, llama.cpp's prompt cache grows to 8 GiB.
   const cache = `--cache_ram_mib=${cacheMib(memory)}`
   return {
     flags: {
@@ -53,12 +53,12 @@ export function llamaService(wanted: Wanted, requirements: string): Service {
   }
 }
 
-/** How many requests it answers at one time. */
+/** The number of requests that the server handles concurrently. */
 function parallelIn(words: readonly string[]): string {
   return /--n_parallel[= ](\d+)/.exec(words.join(' '))?.[1] ?? '1'
 }
 
-/** Without an answer of a hub, the address has to tell it. */
+/** Guesses from the address if the hub did not respond. */
 export function hasGguf({ model, address }: Wanted): boolean {
   return model === undefined ? /gguf/i.test(address) : model.files.some(({ path }) => /\.gguf$/i.test(path))
 }

@@ -1,4 +1,4 @@
-/** Whether a model fits into the memory that a replica asks for. It is known before anybody installs packages. */
+/** Checks that a model fits in a replica's memory, before any provider installs packages. */
 import { formatGpuRequest } from '../../../protocol/fit/gpu-grammar.ts'
 import { marketedSizes } from '../../../protocol/fit/gpu-models.ts'
 import { sizeOfModel } from '../../files/models/known-model.ts'
@@ -9,31 +9,31 @@ import { CACHE_SHARE, configOf, type Wanted } from './engine.ts'
 
 const GB = 1e9
 const MIB = 2 ** 20
-/** What vLLM takes on CPUs without a model, and llama.cpp. */
+/** The memory overhead of vLLM and llama.cpp on CPUs, without a model. */
 export const VLLM_GB = 2
 export const LLAMA_GB = 0.2
-/** The context of small models takes more than their weights, and that of others about a GB. */
+/** The context of a small model needs more memory than its weights. For other models it needs about 1 GB. */
 export const llamaContextGb = (gb: number): number => Math.min(1, 2 * gb) + gb / 10
-/** vLLM leaves a tenth of a GPU alone, and computes in some of it. */
+/** vLLM leaves 10% of GPU memory unused, and needs some of the rest as working memory. */
 const GPU_SHARE = 0.9
 const GPU_BESIDE_GB = 1
 /** Flags with which weights take less memory than their files do. */
 const SMALLER = /^--(quantization|cpu-offload|kv-offloading|offload|load-format|hf-overrides|config-format)\b|^-q\b/
 
-/** How many GB each provider has of the weights. Undefined if nobody knows. */
+/** The size of the weights per provider. Undefined if unknown. */
 export function weightsGb(wanted: Wanted): number | undefined {
   const { model, flags, words } = wanted
   const bytes = model && sizeOfModel(model)
   if (model === undefined || bytes === undefined || words.some((word) => SMALLER.test(word))) return undefined
   const config = configOf(wanted)
-  // Engines compute in halves of such numbers.
+  // Engines load float32 weights in half precision.
   const isWide = [config['dtype'], config['torch_dtype']].includes('float32')
   return bytes / (isWide ? 2 : 1) / GB / Number(flags.nodes ?? 1)
 }
 
 /**
- * The request for GPUs, with the memory that the weights need if the user has not said how much.
- * @throws UsageError if the user has, and it is too little
+ * The GPU request, with the memory that the weights need as its default. Throws a UsageError if the user requested too
+ * little.
  */
 export function gpusFor(wanted: Wanted): string {
   const { flags } = wanted
@@ -45,31 +45,28 @@ export function gpusFor(wanted: Wanted): string {
   const { minMemoryGb: min, maxMemoryGb: max } = asked
   if (min >= minMemoryGb) return typed
   const needed = formatGpuRequest({ ...asked, models: [], minMemoryGb, maxMemoryGb: 0 })
-  // Of most models of GPUs there is only one size.
+  // Most GPU models come in only one memory size.
   const sizes = asked.models.map((name) => Math.max(0, ...marketedSizes(name)) || Infinity)
   const most = Math.min(max || Infinity, sizes.length === 0 ? Infinity : Math.max(...sizes))
   if (min === 0 && most >= minMemoryGb) return formatGpuRequest({ ...asked, minMemoryGb })
   throw tooLittle(wanted, gb, `--gpus ${typed}`, `each GPU needs ${minMemoryGb} GB: --gpus ${needed}`)
 }
 
-/** What an engine needs on CPUs. */
+/** An engine's memory requirements on CPUs. */
 export interface Taken {
-  /** What it gets at least if the user has not said how much. */
+  /** The least memory to request if the user gave no `--memory`. */
   usual: string
-  /** What it takes besides the weights. */
+  /** The engine's overhead on top of the weights. */
   engineGb: number
-  /** What prompts and answers take besides the part of the memory that every engine has for them. */
+  /** Memory for the context, in addition to `CACHE_SHARE`. */
   contextGb?: (weightsGb: number) => number
-  /** What the weights take, if that is not their size. */
+  /** The size of the weights in memory, if it differs from their size on disk. */
   gb?: number | undefined
-  /** The part of all this with which it still runs. @default 1 */
+  /** The smallest fraction of weights plus overhead with which the engine still runs. @default 1 */
   leastShare?: number
 }
 
-/**
- * The memory of a replica on CPUs.
- * @throws UsageError if the user has said how much, and it is too little
- */
+/** The memory to request for a CPU replica. @throws UsageError if `--memory` is too low */
 export function memoryFor(wanted: Wanted, taken: Taken): string {
   const { usual, engineGb, contextGb = () => 0, gb = weightsGb(wanted), leastShare = 1 } = taken
   const { flags } = wanted

@@ -1,6 +1,6 @@
 /**
- * What the servers in `engine/model_servers` have in common. There is one for each kind of model that does not chat. They run on
- * one provider, since these models are small.
+ * Shared setup for the servers in `engine/model_servers`, one for each kind of non-chat model. These models are small,
+ * so each replica runs on one provider.
  */
 import { join } from 'node:path'
 import { hubAddressText, parseHubAddress } from '../../files/models/address.ts'
@@ -11,17 +11,17 @@ import { isSpread, MODEL_SET, PROGRAMS, type Service, type Wanted } from './engi
 import { memoryFor } from './memory.ts'
 
 const GB = 1e9
-/** For models that are small. */
+/** The default, which is enough for small models. */
 const USUAL_MEMORY = '2GB'
-/** Everything they need is in the model's files. */
+/** The servers run offline, since the model's files are all that they need. */
 const VARIABLES = { HF_HUB_OFFLINE: '1', HF_HUB_DISABLE_PROGRESS_BARS: '1' }
 
 export interface ModelServer {
   /** The module in `engine/model_servers`. */
   program: string
-  /** The file there with its packages. */
+  /** Its requirements file, in the same directory. */
   requirements: string
-  /** The memory that it takes without a model, and how many times the size of the model's files. */
+  /** The server needs `besideGb` of memory, plus `times` the size of the model's files. */
   besideGb: number
   times: number
 }
@@ -47,7 +47,7 @@ export function modelServer(wanted: Wanted, { program, requirements, besideGb, t
   }
 }
 
-/** The same with fewer files, if the user has not named any: many repositories have a model several times. */
+/** Selects only files that match `patterns`, unless the user chose files. Many repositories hold several formats. */
 export function withFiles(wanted: Wanted, patterns: string): Wanted {
   const { model, flags, repository } = wanted
   const address = parseHubAddress(wanted.address)

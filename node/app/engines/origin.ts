@@ -1,4 +1,4 @@
-/** Where an engine comes from. llama.cpp for several providers is its makers' release, and third-party builds are named. */
+/** Engine provenance: downloads the official llama.cpp release for sharded models, and reports third-party builds. */
 import { hash } from 'node:crypto'
 import { copyFile, mkdir, readFile } from 'node:fs/promises'
 import { join, relative } from 'node:path'
@@ -10,7 +10,7 @@ import { mayBeTest } from '../../network/p2p/outside-starter.ts'
 import { plain } from '../format/text.ts'
 import { PROGRAMS } from './engine.ts'
 
-/** conda-forge builds llama.cpp without RPC, through which the providers work together. */
+/** conda-forge's build of llama.cpp lacks RPC, which sharding across providers needs. */
 const RELEASE = {
   url: 'https://github.com/ggml-org/llama.cpp/releases/download/b10068/llama-b10068-bin-ubuntu-x64.tar.gz',
   sha256: '6bf3d20de562e4df230f1a7c54fb7a06a80c7ff40f5311c953e8255744be4eb2'
@@ -18,7 +18,7 @@ const RELEASE = {
 const MAX_BYTES = 32 * 1024 * 1024
 const TIMEOUT_MS = 300_000
 
-/** By the engine's requirements file. */
+/** Keyed by the engine's requirements file. */
 const THIRD_PARTY: Readonly<Record<string, string>> = {
   'llama.txt': 'xllamacpp, a third-party build of llama.cpp',
   'llama-safetensors.txt': 'xllamacpp, a third-party build of llama.cpp',
@@ -31,7 +31,7 @@ interface EngineService {
   job: { requirements?: string | undefined }
 }
 
-/** @param say gets what the user should know of the engine */
+/** @param say receives notices for the user about the engine's origin */
 export async function withEngineOrigin<T extends EngineService>(
   service: T,
   env: NodeJS.ProcessEnv,

@@ -1,4 +1,4 @@
-/** Pictures from texts, with the models of diffusers. */
+/** Text-to-image generation with diffusers models. */
 import { dirname } from 'node:path/posix'
 import type { Engine, Wanted } from './engine.ts'
 import { gpusFor } from './memory.ts'
@@ -12,7 +12,7 @@ export const PICTURES: Engine = {
   service: (wanted) => {
     const chosen = withoutCopies(wanted)
     const { flags } = chosen
-    // CPUs compute with numbers of twice the length.
+    // CPUs compute in float32, which doubles the size of half-precision weights.
     const server = { program: 'pictures', besideGb: 3, times: 2 }
     return flags.gpus === undefined
       ? modelServer(chosen, { ...server, requirements: 'pictures-cpu.txt' })
@@ -23,7 +23,7 @@ export const PICTURES: Engine = {
   }
 }
 
-/** Most repositories have the weights in folders and a second time in one file, and many also with fewer digits. */
+/** Skips duplicate weights: most repositories also have a single-file checkpoint, and many an fp16 variant. */
 function withoutCopies(wanted: Wanted): Wanted {
   const weights = (wanted.model?.paths ?? []).filter((path) => WEIGHTS.test(path))
   if (weights.length === 0) return wanted

@@ -5,7 +5,7 @@ import { hasFile, modelServer, withFiles } from './model-server.ts'
 
 /** Piper has a file like this for each voice. */
 const PIPER = /\.onnx\.json$/
-/** More are probably a whole collection, which has 10 GB. */
+/** More voices than this probably means the whole 10 GB collection. */
 const MAX_VOICES = 20
 
 /** faster-whisper on CPUs. vLLM does this on GPUs, except for models that were converted for faster-whisper. */
@@ -14,13 +14,13 @@ export const TRANSCRIPTION: Engine = {
     isConverted(wanted) || (wanted.flags.gpus === undefined && configOf(wanted)['model_type'] === 'whisper'),
   service: (wanted) => {
     if (isConverted(wanted)) refuseGpus(wanted, 'files for faster-whisper')
-    // Some repositories have the weights a second time with more digits.
+    // Some repositories also have a higher-precision copy of the weights.
     const single = hasFile(wanted, 'model.safetensors') ? withFiles(wanted, '*.json,model.safetensors') : wanted
     return modelServer(single, {
       program: 'transcription',
       requirements: 'transcription.txt',
       besideGb: 0.8,
-      // Its files are converted first.
+      // Converting the model first needs memory for a second copy.
       times: isConverted(wanted) ? 1 : 2
     })
   }

@@ -15,7 +15,7 @@ export const EMBEDDINGS: Engine = {
   service: (wanted) => modelServer(wanted, { program: 'embeddings', ...SHARED })
 }
 
-/** These read a question and a text together, and give one number. With more numbers a model sorts texts into classes. */
+/** A cross-encoder gives one score for a query and a document. A model with more labels is a classifier. */
 function isCrossEncoder(wanted: Wanted): boolean {
   const { model } = wanted
   if (model === undefined) return false

@@ -1,10 +1,10 @@
-/** vLLM on CPUs, for models that are no GGUF files. */
+/** vLLM on CPUs, for models that are not in GGUF format. */
 import { join } from 'node:path'
 import { cacheMib, type Engine, isSpread, PROGRAMS } from './engine.ts'
 import { memoryFor, VLLM_GB } from './memory.ts'
 import { VLLM_VARIABLES, vllmServe, vllmStart } from './vllm.ts'
 
-/** What it gets if nothing is asked for. Its processes take 2 GB without a model. */
+/** The default memory. vLLM's processes use 2 GB even without a model. */
 const USUAL_MEMORY = '8GB'
 
 export const VLLM_CPU: Engine = {

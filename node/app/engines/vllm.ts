@@ -8,9 +8,9 @@ import { configOf, type Engine, isSpread, MODEL_FOLDER, PROGRAMS, type Wanted } 
 import { parserFlags } from './families.ts'
 import { gpusFor } from './memory.ts'
 
-/** vLLM tells its makers of each start. Whoever starts a model by its name did not ask for that. */
+/** Disables vLLM's telemetry, which a user who only names a model has not opted into. */
 export const VLLM_VARIABLES = { VLLM_NO_USAGE_STATS: '1' }
-/** The first version that surely knows all flags that are set by themselves. */
+/** The oldest vLLM version known to support all flags that Swarm adds. */
 const OLDEST_KNOWN = '0.32'
 
 export const VLLM: Engine = {
@@ -31,28 +31,28 @@ export const VLLM: Engine = {
   }
 }
 
-/** Whether a model takes sound, for which vLLM needs more packages. */
+/** Whether a model takes audio input, for which vLLM needs extra packages. */
 function hears(wanted: Wanted): boolean {
   const config = configOf(wanted)
   return config['model_type'] === 'whisper' || 'audio_config' in config
 }
 
-/** What comes before the command of vLLM: on several providers, each runs a part of it. */
+/** The launcher that precedes the vLLM command if the model is sharded across providers. */
 export function vllmStart(wanted: Wanted): string[] {
   return isSpread(wanted) ? ['python', 'vllm_nodes.py'] : []
 }
 
-/** What vLLM is told on GPUs and on CPUs alike. */
+/** The `vllm serve` arguments common to GPUs and CPUs. */
 export function vllmServe({ repository, flags, model }: Wanted): string[] {
   const server = ['--served-model-name', repository, '--host', '127.0.0.1', '--port', String(flags.port ?? 8000)]
-  // Then answers say how much of a prompt was known already.
+  // The last flag makes responses report the number of cached prompt tokens.
   const serve = ['serve', MODEL_FOLDER, ...server, '--enable-prompt-tokens-details']
   if (isOld(flags.requirements)) return serve
-  // Otherwise vLLM ends where the longest context of the model does not fit into the memory.
+  // Without `auto`, vLLM exits if the model's maximum context does not fit in memory.
   return [...serve, '--max-model-len', 'auto', ...(model === undefined ? [] : parserFlags(model))]
 }
 
-/** Whether a requirements file of the user's own pins a version that may not know newer flags. */
+/** Whether the user's requirements file pins a vLLM version that may lack newer flags. */
 function isOld(file: string | undefined): boolean {
   if (file === undefined) return false
   const [, version = ''] = /^\s*vllm(?:-cpu)?\s*==\s*([\d.]+)/m.exec(peekText(file)) ?? []

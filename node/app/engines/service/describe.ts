@@ -10,7 +10,7 @@ import { knownModel } from './model.ts'
 import { readService, type ServiceBody } from './submission.ts'
 import { type Described, describeWorkload } from '../../submit/describe.ts'
 
-/** What `swarm serve` would make of it in `folder`. @throws UsageError */
+/** Describes the requested service as `swarm serve` would in `folder`. @throws UsageError */
 export async function requestedService(
   { folder, job = {}, model, ...more }: z.output<typeof RunServiceSchema>,
   config: Pick<Config, 'modelHub'>,

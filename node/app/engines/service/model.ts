@@ -1,6 +1,6 @@
 /**
- * `swarm serve hf:OWNER/MODEL`: a service for a model by its name alone. Its providers fetch the model, and install the
- * engine that runs it, see `engines/choose.ts`.
+ * `swarm serve hf:OWNER/MODEL`: builds a service from a model name. Providers download the model and install the engine
+ * that `engines/choose.ts` selects.
  */
 import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'
@@ -14,9 +14,8 @@ import { isSpread, MODEL_SET, PROGRAMS, type Service } from '../engine.ts'
 import type { ServeFlags } from '../flags.ts'
 
 /**
- * Asks the hub about the model for which a command needs an engine, as its user would reach it. Undefined if there is none,
- * or if the hub does not answer soon.
- * @param modelHub the setting of this machine
+ * Gets a model's metadata with the user's token and this machine's `modelHub` setting. Undefined if the command needs
+ * no engine, or the hub does not respond in time.
  */
 export async function knownModel(
   [address = '', ...words]: readonly string[],
@@ -35,7 +34,7 @@ export async function knownModel(
 
 /**
  * @param words a program of the user's own, or flags for the engine
- * @param model what its files say, if a hub has answered
+ * @param model its metadata, if the hub responded
  * @throws UsageError
  */
 export function modelService(address: string, typed: ServeFlags, words: string[], model?: KnownModel): Service {
@@ -53,11 +52,11 @@ export function modelService(address: string, typed: ServeFlags, words: string[]
   const wanted = { address, repository, model, flags, words }
   const { flags: made, ...program } = chooseEngine(wanted).service(wanted)
   if (!isSpread(wanted)) return { flags: made, ...program }
-  // Each provider runs a part of the engine. The parts find each other without Ray.
+  // Each provider runs one shard. The shards connect to each other without Ray.
   return { flags: { ...made, perNode: true, ray: flags.ray ?? NO_RAY, workingDir: PROGRAMS }, ...program }
 }
 
-/** Whether the words after a model are a program, and no flags for its engine. */
+/** Whether the arguments after the model are a command rather than engine flags. */
 function isProgram([first = '-']: readonly string[]): boolean {
   return !first.startsWith('-')
 }

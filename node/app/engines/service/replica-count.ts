@@ -1,4 +1,4 @@
-/** The number of replicas as people write it: `2`, or `1..8` if it shall follow demand. */
+/** Parses and formats replica counts: `2`, or `1..8` for autoscaling. */
 import { MAX_REPLICAS } from '../../../jobs/fields/table.ts'
 import type { ReplicaRange } from '../../../workloads/base/replicas/plan.ts'
 import type { ServicePlan } from '../../../workloads/serving/setup.ts'
@@ -7,11 +7,7 @@ import { count } from '../../format/units.ts'
 
 type Replicas = ServicePlan['replicas']
 
-/**
- * @param label how messages call the value
- * @param written the text of a flag, or what a file has
- * @param least 0 if the service may rest
- */
+/** Parses a flag or file value. `label` names it in errors, and a `least` of 0 allows scaling to zero. */
 export function readReplicas(label: string, written: string | Replicas, least: 0 | 1 = 1): Replicas {
   const replicas = typeof written === 'string' ? parse(written) : written
   const [min, max] = typeof replicas === 'number' ? [least, replicas] : [Math.max(1, replicas.min), replicas.max]

@@ -25,10 +25,9 @@ export const ServiceFileSchema = z.strictObject(
   { error: 'a map of fields' }
 )
 
-/** The content of a service file. */
 export type ServiceFileContent = z.infer<typeof ServiceFileSchema>
 
-/** For editors. */
+/** The JSON Schema for editors. */
 export function serviceJsonSchema(): unknown {
   return editorSchema(ServiceFileSchema, 'Service file of swarm serve')
 }

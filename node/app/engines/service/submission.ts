@@ -27,7 +27,7 @@ const PLAIN_WORD = /^[\w-]+$/
 /** The body of the request that starts a service. */
 export type ServiceBody = z.input<typeof ServiceSubmitSchema>
 
-/** The program, its flags, and how messages call them. */
+/** The command, its flags, and their labels in error messages. */
 interface Given {
   flags: ServeFlags
   command: string[]
@@ -54,7 +54,7 @@ export function refuseMistyped(args: readonly string[], isMarked: boolean): void
 
 /**
  * @param args the program; or a service file or the address of a model, which a program may follow
- * @param model what the files of that model say, if a hub has answered
+ * @param model the metadata of that model, if the hub responded
  * @throws UsageError with the flag, or with the file, the line and the field, and what is accepted
  */
 export function readService(
@@ -90,7 +90,7 @@ export function readService(
       `specify a range: --replicas 1..${Math.max(2, replicas)}`
     )
   return {
-    // Not every name of a program can stand in an address.
+    // A program's name may not be valid in a URL.
     name: flags.name === undefined ? (plainName.read?.(name) ?? 'job') : readAs(plainName, label('name'), name),
     ...(isHubAddress(first) && typed.name === undefined ? { namedAfter: parseHubAddress(first).repository } : {}),
     ...(tuning === undefined ? {} : { tuning }),

@@ -20,7 +20,7 @@ import { withOwnRule } from '../../submit/job/own-rule.ts'
 const MODEL = "the name of one of the job's datasets, or a model on the Hugging Face Hub such as ORG/NAME"
 const PROGRAM = "a path, relative to this file's directory"
 
-/** What training needs is what a replica needs, unless the section says otherwise. */
+/** Fields that the training job inherits from the replicas, unless `fineTuning.job` overrides them. */
 const SHARED = [...Object.keys(MACHINE_FIELDS), 'python', 'egress', 'isolation', 'timeouts', 'only', 'forget'] as Array<
   keyof JobFile
 >
@@ -41,7 +41,7 @@ export const FineTuningSchema = z
   )
   .partial()
 
-/** The part of the request that starts a service. */
+/** The fine-tuning part of the request that starts a service. */
 export type TuningBody = NonNullable<z.input<typeof ServiceSubmitSchema>['tuning']>
 
 interface TuningFile {
@@ -55,7 +55,7 @@ interface TuningFile {
   env: NodeJS.ProcessEnv
 }
 
-/** @param made what the service's job became @throws UsageError */
+/** `made` is the submission of the service's own job. @throws UsageError */
 export function readTuning({ section, job, typed, file, at, env }: TuningFile, made: Submission): TuningBody {
   const command = made.command.join(' ')
   const label = (...path: string[]): string => at(['fineTuning', ...path])
@@ -102,23 +102,23 @@ export function readTuning({ section, job, typed, file, at, env }: TuningFile, m
   return { model, engine, program, job: trains }
 }
 
-/** What the command lacks, so that the engine takes adapters while it runs. */
+/** The flags that the command still needs for the engine to load LoRA adapters at runtime. */
 function missingFlags(engine: TuningEngine, command: string): string[] {
   if (engine === TuningEngine.restart) return []
-  // Without an adapter at its start, SGLang has to be told how large they get. They have the rank of `finetune.py`.
+  // If SGLang starts without an adapter, it needs their size up front. The rank matches `finetune.py`.
   const ofSglang = ['--max-lora-rank 16', '--lora-target-modules all']
   const isSized = engine !== TuningEngine.sglang || command.includes('--lora-paths')
   return ['--enable-lora', ...(isSized ? [] : ofSglang)].filter((flag) => !command.includes(flag.split(' ')[0] ?? flag))
 }
 
-/** vLLM changes its adapters only with this variable. */
+/** vLLM loads adapters at runtime only if this variable is set. */
 export function withLeave(env: Record<string, string>, tuning: TuningBody | undefined): Record<string, string> {
   return tuning?.engine === TuningEngine.vllm ? { VLLM_ALLOW_RUNTIME_LORA_UPDATING: 'True', ...env } : env
 }
 
 function engineOf(command: string): TuningEngine {
   if (/sglang/.test(command)) return TuningEngine.sglang
-  // Others are tried as vLLM, and restarted if they have no such path.
+  // Unknown engines are treated as vLLM, and restarted if they lack its adapter endpoint.
   return /llama[-_.]?(?:server|cpp)/.test(command) ? TuningEngine.restart : TuningEngine.vllm
 }
 
