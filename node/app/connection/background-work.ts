@@ -1,29 +1,28 @@
-/** Work that goes on in the node without its command, such as maps and studies: how it is followed, and how one returns to it. */
+/** Follows workloads that outlive their command, such as maps and studies, and prints how to reattach. */
 import { ExitCode } from '../command/exit-codes.ts'
 import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../terminal/interrupt.ts'
 import { type Output, printJson, type Sink } from '../terminal/output.ts'
 
-/** What the words after `swarm` do with it, such as `map stop`. */
+/** Maps subcommands, such as `map stop`, to their descriptions. */
 export type Commands = Readonly<Record<string, string>>
 
 export interface Following<View> {
   isDetached: boolean
-  /** What `--json` prints if the command ends at once. Default: the first view */
+  /** What `--json` prints in detached mode. Default: the first view. */
   brief?: object
-  /** Says that it goes on, such as `the map continues in the background`. */
+  /** The message on detaching, such as `the map continues in the background`. */
   goesOn: string
   commands: Commands
-  /** Resolves with the next view. */
   next: (view: View, signal: AbortSignal) => Promise<View>
-  /** Shows each view, also the last one. */
+  /** Renders each view, including the last. */
   show: (view: View) => void
-  /** Ends what `show` has drawn. */
+  /** Finishes the live output of `show`. */
   close: () => void
-  /** Prints how it has ended, and returns the exit code. */
+  /** Prints the outcome and returns the exit code. */
   end: (view: View) => Promise<number>
 }
 
-/** Follows work to its end, or until the user leaves, and returns the exit code. */
+/** Follows a workload until it ends or the user interrupts, and returns the exit code. */
 export async function followWork<View extends { name: string; state: string }>(
   output: Output,
   first: View,

@@ -23,9 +23,9 @@ import { ReachKind } from '../../network/reach-kind.ts'
 
 /** How many of the log's last lines are shown if the start fails. */
 const SHOWN_LINES = 50
-/** How long a node may take that another command is starting or ending at the same moment, also on a busy machine. */
+/** How long to wait for a node that another command is starting or stopping. Allows for a busy machine. */
 const OTHER_START_MS = 60_000
-/** The same if nobody is seen to hold the data folder. */
+/** How long to wait instead if no process is known to hold the data directory's lock. */
 const UNSEEN_START_MS = 5000
 /**
  * A node that sees no provider within this time of its start will not see one soon: dialling takes 0.1 to 3 s, and providers
@@ -83,7 +83,7 @@ export async function startInBackground(
 /** @param earlierBytes the size of the log before this start */
 function startError(logFile: string, earlierBytes: number, end: string | number | null): CliError {
   const log = readFileSync(logFile)
-  // A start empties a log that has grown too large.
+  // The node rotates an oversized log at startup.
   const own = log.subarray(log.length < earlierBytes ? 0 : earlierBytes)
   const lines = own.toString().trimEnd().split('\n').slice(-SHOWN_LINES)
   if (lines.join('') === '') {
@@ -94,7 +94,7 @@ function startError(logFile: string, earlierBytes: number, end: string | number 
   return internalError('ERR_NODE_START', message, `full log: ${logFile}`)
 }
 
-/** Tells the process that started this one that the node is ready, if it waits for that. Any message means it. */
+/** Signals readiness to the parent process, if it has an IPC channel. The message's content is ignored. */
 export function notifyReady(): void {
   process.send?.('ready', () => {})
 }
@@ -120,7 +120,7 @@ export async function ensureNode(
   const start = async () => await startInBackground(place.dataDir, more, env, program)
   const started = await start()
     .catch(async (error: unknown) => {
-      // Another command may have started a node at the same moment, or one is just ending: it holds the data folder.
+      // A node that another command just started, or one that is shutting down, may hold the data directory's lock.
       const holder = holderOf(place.dataDir)
       if (holder !== undefined) steps.now(`waiting for the node with pid ${holder}, which is starting or stopping`)
       const isFree = (): boolean => holderOf(place.dataDir) === undefined
@@ -142,8 +142,8 @@ export async function ensureNode(
 }
 
 /**
- * Waits until a node that has just started sees a provider, because a job that is offered to nobody fails at once. Does not
- * wait if the node has nobody to join.
+ * Waits until a newly started node sees a provider, because a job without providers fails immediately. Does not wait if
+ * the node has no peers and no way to discover any.
  */
 export async function waitForProviders(client: ApiClient, { config }: NodePlace, err: Sink): Promise<void> {
   const { peers } = await answer(client.peers.$get())
@@ -161,8 +161,8 @@ export async function waitForProviders(client: ApiClient, { config }: NodePlace,
 }
 
 /**
- * Waits until a node that has just started knows how others reach it, because an invitation names its addresses. A node that
- * has nobody to join has only those of its own.
+ * Waits until a newly started node knows its reachability, because an invitation contains its addresses. A node without
+ * peers or bootstrap nodes has only its local addresses, so there is nothing to wait for.
  */
 export async function waitForAddresses(client: ApiClient, { config }: NodePlace, err: Sink): Promise<void> {
   const { peers } = await answer(client.peers.$get())
@@ -171,12 +171,12 @@ export async function waitForAddresses(client: ApiClient, { config }: NodePlace,
   await whileJoining(client, err, ({ reach }) => reach === undefined || !isOpen.includes(reach.kind))
 }
 
-/** Waits until a node that has just started has met another one. */
+/** Waits until a newly started node has connected to a peer. */
 export async function waitForMembers(client: ApiClient, err: Sink): Promise<void> {
   await whileJoining(client, err, ({ connectedPeers }) => connectedPeers > 0)
 }
 
-/** Looks at a node again and again until that is enough, or its start is too long ago. */
+/** Polls the node's status until `isEnough` holds or the node has been up for `JOIN_MS`. */
 async function whileJoining(
   client: ApiClient,
   err: Sink,

@@ -14,7 +14,7 @@ import { noteOtherVersion } from './other-version.ts'
 import { findRootsNode, type RootsNode, rootsNodeNote, withSudo } from './roots-node.ts'
 import { type Output, printJson, processOutput, warn } from '../terminal/output.ts'
 
-/** A node that works answers within a second, also on a busy machine. One that hangs never does. */
+/** Detects a hung node. A healthy one responds within a second, even on a busy machine. */
 export const ANSWER_MS = 20_000
 
 /** The node that a command talks to, which may not be running. */
@@ -26,7 +26,6 @@ export interface NodePlace {
   sources: LoadedConfig['sources']
 }
 
-/** The socket of a node with these settings. */
 export function configuredSocket({ dataDir, apiSocket }: Pick<Config, 'dataDir' | 'apiSocket'>): string {
   return apiSocket ?? socketPath(dataDir)
 }
@@ -44,7 +43,7 @@ export async function connect(invocation: Pick<Invocation<unknown>, 'flags' | 'e
   return (await connectTo(invocation)).client
 }
 
-/** The same, with the path of the node's socket. */
+/** Like `connect`, but also returns the socket path. */
 export async function connectTo({
   flags,
   env
@@ -55,8 +54,8 @@ export async function connectTo({
 }
 
 /**
- * A command that asks the running node for one thing, such as that with the name in its first argument. The answer is printed as it
- * is with `--json`, and otherwise by what `telling` gets.
+ * Builds a command that makes one API request, with its first argument as `name`. With `--json` it prints the response
+ * as is, and otherwise through the callback passed to `telling`.
  */
 export function asking<T>(ask: (client: ApiClient, name: string) => Promise<ClientResponse<T, number, 'json'>>) {
   return {
@@ -80,10 +79,10 @@ export function placeFlags({ dataDir, apiSocket }: CommonFlags): string {
   return flag('--data-dir', dataDir) + flag('--api-socket', apiSocket)
 }
 
-/** Root's running node, if the user may mean it: she has named its data directory, or none. */
+/** Root's running node, if the command may be meant for it: the user specified its data directory, or none. */
 export function rootsNodeBeside({ dataDir, config, sources }: NodePlace): RootsNode | undefined {
   const roots = findRootsNode()
-  // Who has chosen a sandbox without root has a provider of her own.
+  // A user who chose a rootless sandbox runs a provider of their own.
   const isUnnamed = config.sandbox === 'full' && sources.dataDir === 'default' && sources.apiSocket === 'default'
   return isUnnamed || roots?.dataDir === dataDir ? roots : undefined
 }
@@ -91,24 +90,23 @@ export function rootsNodeBeside({ dataDir, config, sources }: NodePlace): RootsN
 /** Commands about the machine and its offer. By default only root's node runs jobs, so they rarely mean the user's own. */
 const ABOUT_THE_MACHINE = /^(?:ban|doctor|drain|friends?|invite|provider|service|status|stop|unban|update)\b/
 
-/** Warns before a command that may be meant for root's node. Who runs a node of her own submits jobs there undisturbed. */
+/** Warns before a command that may be meant for root's node, but not when users submit jobs to their own node. */
 export async function noteRootsNode(command: Command): Promise<void> {
   const names = (one: Command): string[] => (one.parent === null ? [] : [...names(one.parent), one.name()])
   const words = names(command).join(' ')
-  // Shells run this one while the user types.
+  // Shells run completion while the user types, so it must not warn.
   if (words === 'completion') return
-  // The command itself reports settings that are wrong.
+  // The command itself reports invalid settings.
   const place = await findNode(command.optsWithGlobals<CommonFlags>(), process.env).catch(() => undefined)
   const roots = place && rootsNodeBeside(place)
   if (place === undefined || roots === undefined) return
-  // A flag may have made her own node a provider, now or at its start.
+  // `--sandbox`, on this command or an earlier start, may have made the user's own node a provider.
   const hasHosted = ROOTLESS_LEVELS.some((level) => existsSync(join(place.dataDir, 'host', LEVELS[level].stateDir)))
   if (hasHosted || (command.getOptionValue('sandbox') ?? 'full') !== 'full') return
   if (ABOUT_THE_MACHINE.test(words) || !(await isAlive(place.socket)))
     warn(processOutput(false).err, rootsNodeNote(roots, process.argv.at(-1) === command.name() ? words : `${words} …`))
 }
 
-/** The error for a node that does not run. */
 export function notRunning(place: NodePlace, flags: CommonFlags): CliError {
   const { dataDir } = place
   const roots = rootsNodeBeside(place)
@@ -126,7 +124,7 @@ export function notRunning(place: NodePlace, flags: CommonFlags): CliError {
   )
 }
 
-/** The log of a node that runs in the background. It lies in the data folder, so that each node has its own. */
+/** A background node's log. It is in the data directory, so that each node has its own. */
 export function backgroundLog(dataDir: string): string {
   return join(dataDir, 'node.log')
 }

@@ -19,10 +19,10 @@ import { UsageError } from '../command/errors.ts'
 import { plain, shellWord } from '../format/text.ts'
 import { type Sink, warn } from '../terminal/output.ts'
 
-/** Sandboxes show parts of these to jobs, which may run as the node's user. */
+/** Sandboxes expose parts of these directories to jobs, which may run as the node's user. */
 const SHARED_WITH_JOBS = /^\/(?:etc|usr|opt|dev\/shm)\//
 
-/** @returns whether the settings have changed by it @throws UsageError */
+/** Returns whether the token changed the settings. @throws UsageError */
 export async function takeJoinToken(loaded: LoadedConfig, env: NodeJS.ProcessEnv, err: Sink): Promise<boolean> {
   const { dataDir, offer } = loaded.config
   const text = givenText(loaded, env)
@@ -42,7 +42,7 @@ export async function takeJoinToken(loaded: LoadedConfig, env: NodeJS.ProcessEnv
   }
   checkNetwork(token, loaded)
   const saved = readMembership(dataDir)
-  // A machine that was refused after it joined has neither, and tries the token again.
+  // A machine that was rejected after joining has neither roster nor key, and retries the token.
   if (saved?.token === token.token && (saved.roster ?? saved.key) !== undefined) return false
   checkDisk(dataDir)
   makeFolderSync(dataDir, 0o700)
@@ -50,7 +50,7 @@ export async function takeJoinToken(loaded: LoadedConfig, env: NodeJS.ProcessEnv
   return true
 }
 
-/** Nobody is at such a machine to read that `swarm setup` is needed. @throws SetupError */
+/** Runs `swarm setup` if needed, since machines that join by token are unattended. @throws SetupError */
 export async function setUpIfFresh(config: Config, err: Sink): Promise<void> {
   if (!config.offer || config.pool !== undefined || (config.sandbox === 'full' && process.getuid?.() !== 0)) return
   const { environmentOfNode } = await import('../../lease/environment/environment.ts')
@@ -66,7 +66,7 @@ export function givenText({ config }: LoadedConfig, env: NodeJS.ProcessEnv): str
   if (named.startsWith(TOKEN_BEGINNING) && !existsSync(named))
     throw new UsageError(`${TOKEN_FILE_VARIABLE} takes the path of a file`, `put a token into ${TOKEN_VARIABLE}`)
   const file = expandPath(named, env)
-  // Careful people delete it after the first start.
+  // The user may have deleted the token file after the first start.
   if (!existsSync(file) && readMembership(config.dataDir) !== undefined) return undefined
   let content: string
   try {
@@ -86,7 +86,7 @@ export function givenText({ config }: LoadedConfig, env: NodeJS.ProcessEnv): str
   const exposed = `jobs could read the join token in ${plain(file)}`
   if (config.sandbox !== 'full' && SHARED_WITH_JOBS.test(real))
     throw new UsageError(exposed, 'move it to /run/secrets or to your home directory')
-  // A pod without root cannot change its secret's mode, and its jobs run as its own user, whom no mode keeps out.
+  // A rootless pod cannot chmod its secret. Nor would that help, since its jobs run as the same user.
   const isGivenByRoot = process.geteuid?.() !== 0 && statSync(real).uid === 0
   if (!isGivenByRoot && isOpenToOthers(real))
     throw new UsageError(
@@ -133,6 +133,6 @@ function eraseStartVariable(name: string): void {
       closeSync(memory)
     }
   } catch {
-    // Some kernels forbid it. Another uid, a PID namespace or Landlock still keeps jobs from that file.
+    // Some kernels forbid this. A separate uid, a PID namespace or Landlock still stops jobs from reading environ.
   }
 }

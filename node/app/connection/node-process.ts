@@ -1,4 +1,4 @@
-/** The process of a running node: whether it is there, and how it starts again. */
+/** Checks whether a node's process is alive, and waits for it to restart. */
 import { readFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { isAlive } from '../../core/disk/file-lock.ts'
@@ -6,13 +6,13 @@ import type { NodeStatus } from '../../jobs/node.ts'
 import { answer, type ApiClient } from '../http/client.ts'
 import { internalError } from '../command/errors.ts'
 
-/** A stopping node ends itself after this time at the latest (running/closing.ts), with some room for a busy machine. */
+/** The node's shutdown deadline (running/closing.ts), plus a margin for a busy machine. */
 export const END_MS = 210_000
-/** After it has closed. A node keeps its pid when it starts again. */
+/** The time allowed for startup after the shutdown. A node keeps its pid across a restart. */
 const START_MS = 60_000
 const POLL_MS = 100
 
-/** Waits until a node answers that was asked to start again. */
+/** Waits until a restarting node responds again. */
 export async function newStatus(client: ApiClient, before: NodeStatus, log: string): Promise<NodeStatus> {
   const deadline = performance.now() + END_MS + START_MS
   while (performance.now() < deadline && isRunning(before.pid)) {
@@ -27,7 +27,7 @@ export async function newStatus(client: ApiClient, before: NodeStatus, log: stri
   )
 }
 
-/** Whether a process runs. One that has ended, and that its parent has not yet waited for (state Z), does not. */
+/** A zombie process (state Z) does not count as running. */
 export function isRunning(pid: number): boolean {
   if (!isAlive(pid)) return false
   try {

@@ -1,10 +1,10 @@
-/** Says on stderr, once per command, that the running node has another version than this command. */
+/** Warns on stderr, once per command, if the running node's version differs from the CLI's. */
 import { VERSION_HEADER } from '../http/version.ts'
 import { swarmVersion, TYPED } from '../../core/installation.ts'
 
 let isDone = false
 
-/** @param response any answer of the node. Nodes of 0.1.0 do not name their version. */
+/** @param response any response from the node; 0.1.0 nodes send no version header */
 export function noteOtherVersion(response: Pick<Response, 'headers'>, write = writeToStderr): void {
   if (isDone) return
   isDone = true

@@ -1,10 +1,10 @@
-/** Finds the job that a user means by its id, the first characters of its id, or its name. */
+/** Resolves a job by its id, an id prefix or its name. */
 import { answer, type ApiClient } from '../http/client.ts'
 import type { Invocation } from '../command/command.ts'
 import { connectTo } from './connect.ts'
 import { UsageError } from '../command/errors.ts'
 
-/** The first characters of an id must be at least `j-` and two digits. */
+/** The shortest id prefix: `j-` and two digits. */
 const MIN_PREFIX = 4
 
 /** Connects to the running node, and finds a job there. Default: the one that the first argument names. */
@@ -25,11 +25,11 @@ export async function resolveJob(client: ApiClient, text: string | undefined): P
     )
   const latest = async (filter: { plans?: 'false' } = {}) => {
     const { jobs } = await answer(client.jobs.$get({ query: { name: word.slice(0, 64), limit: '1', ...filter } }))
-    // Nodes of version 0.1.0 answer with all jobs, whatever is asked for.
+    // 0.1.0 nodes ignore the filter and return all jobs.
     return jobs.find(({ name }) => name === word)
   }
   const named = await latest()
-  // A dry run does not hide the job of its name.
+  // Prefer a real job to a later dry run with the same name.
   if (named?.dryRun === true) return ((await latest({ plans: 'false' })) ?? named).job
   if (named !== undefined) return named.job
   throw new UsageError(

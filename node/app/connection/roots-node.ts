@@ -12,8 +12,8 @@ export interface RootsNode {
 const ROOTS_DATA_DIR = '/root/.local/share/swarm'
 
 /**
- * A running node of root, unless this process is root's too. Only root can enter its data directory, but Linux shows
- * everybody the name under which its socket was bound, which ends in the pid (see `listenOn`).
+ * Finds root's running node, unless this process is root too. Only root can read its data directory, but /proc/net/unix
+ * shows everyone the path at which its socket was bound, which ends in the pid (see `listenOn`).
  */
 export function findRootsNode(): RootsNode | undefined {
   if (process.getuid?.() === 0) return undefined
@@ -31,12 +31,12 @@ function isRoots({ pid, dataDir }: RootsNode): boolean {
   }
 }
 
-/** How to reach it. @param words the command without `swarm` */
+/** The command line that reaches root's node. @param words the command without `swarm` */
 export function withSudo({ dataDir }: RootsNode, words = '…'): string {
   return asRoot(dataDir === ROOTS_DATA_DIR ? words : `${words} --data-dir ${shellWord(plain(dataDir))}`)
 }
 
-/** Tells a user that what she does now does not concern root's node. */
+/** The warning that this command does not affect root's node. */
 export function rootsNodeNote(node: RootsNode, words?: string): string {
   return `root's node is running on this machine (pid ${node.pid}), but without sudo you use a separate node of your own; for root's: ${withSudo(node, words)}`
 }
