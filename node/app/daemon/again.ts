@@ -1,18 +1,18 @@
-/** Starts a node again in the same process, with the version that is installed by now. Pid, terminal and log stay the same. */
+/** Restarts a node with execve, using the currently installed version. Its pid, terminal and log stay the same. */
 import { join } from 'node:path'
 import { COMMANDS_FOLDER } from '../../core/installation.ts'
 import { FIRST_START, firstStartAt } from '../../core/offering/lifetime.ts'
 import type { NodeOutput } from './log-file.ts'
 
-/** Marks a process in which a node starts again. It is no setting, and so it does not begin with SWARM_. */
+/** Marks a restarted process. It is not a setting, so it has no SWARM_ prefix. */
 const MARK = 'STARTED_AGAIN_OF_SWARM'
 
-/** Whether somebody waits for this start elsewhere, and not at its terminal. */
+/** Whether this is a restart, in which case the user is not waiting at the node's terminal. */
 export function isStartedAgain(env: NodeJS.ProcessEnv): boolean {
   return env[MARK] !== undefined
 }
 
-/** @param logFile where the node continues if its terminal was closed */
+/** @param logFile receives the output if the node's terminal was closed */
 export function startAgain(err: NodeOutput, logFile: string): never {
   const command = [join(COMMANDS_FOLDER, 'swarm'), ...process.argv.slice(2)]
   const words = err.hasMoved

@@ -1,7 +1,7 @@
 /**
- * Ends a node on signals. The first Ctrl+C waits for the jobs of others, a second one ends them, and so do SIGTERM,
- * SIGUSR1 and the end of `--for`. If its terminal is closed, as by a dropped ssh session, a node with an offer or jobs goes
- * on, and so does one that logs to a file.
+ * Shuts a node down on signals. The first Ctrl+C drains hosted jobs. A second one stops them, as do SIGTERM, SIGUSR1
+ * and the expiry of `--for`. On SIGHUP, such as from a dropped ssh session, a node keeps running if it offers the
+ * machine, has jobs or logs to a file.
  */
 import { constants } from 'node:os'
 import type { Config } from '../../core/config/index.ts'
@@ -26,13 +26,13 @@ const SAME_INTERRUPT_MS = 250
 /** Slurm warns with SIGUSR1 before a time limit. */
 const STOP_SIGNALS = ['SIGTERM', 'SIGUSR1'] as const
 
-/** The end of `--for` is polled, because timers stand still while a machine sleeps. */
+/** The `--for` deadline is polled, because timers pause while the machine is suspended. */
 const POLL_MS = 1000
 
-/** A node that is late exits this long before its deadline, so that it can say why. */
+/** If shutdown overruns, the node exits this long before its deadline, so that it can still log why. */
 const LAST_WORDS_MS = 200
 
-/** A node whose time ran out while it slept still tells its requesters. */
+/** Time to notify requesters, even if the deadline passed while the machine was suspended. */
 const LEAST_SHUTDOWN_MS = 2000
 
 /** Exits on a stop signal until it is disposed. A container's first process ignores signals without a handler. */
@@ -47,7 +47,7 @@ export function exitOnStopSignal(): Disposable {
 }
 
 export interface Lifecycle {
-  /** Ends the node and its leases. Resolves when that is under way. */
+  /** Stops the node and its leases. Resolves once the shutdown is initiated. */
   shutdown: () => Promise<void>
   /** Ends the node, and makes `ended` reject. */
   giveUp: (error: Error) => void
@@ -89,7 +89,7 @@ export function lifecycle(
   let deadline: { mono: number; timer: NodeJS.Timeout | undefined } | undefined
   const leave = (why: string, withinMs = Infinity): void => {
     const mono = performance.now() + withinMs
-    // srun delivers SIGTERM twice, so a repeat must neither hurry nor delay the node.
+    // srun delivers SIGTERM twice, so a repeated signal must not move the deadline.
     if (deadline !== undefined && deadline.mono <= mono) return
     clearTimeout(deadline?.timer)
     const isLimited = withinMs < Infinity
@@ -115,12 +115,12 @@ export function lifecycle(
     else onTerminate()
   }
   const { promise, resolve, reject } = Promise.withResolvers<number>()
-  // Whatever waits on a node is refused as soon as the node begins to end. How that goes, `closed` tells.
+  // Pending calls reject as soon as shutdown begins. Ignore that: `node.closed` reports the outcome.
   const fail = (error: unknown): void => (isEnding(error) ? undefined : reject(error as Error))
   process.on('SIGINT', onInterrupt)
   for (const signal of STOP_SIGNALS) process.on(signal, onStopSignal)
   process.on('SIGHUP', onHangup)
-  // A machine whose join token was revoked has nobody left to work for.
+  // Shut down if the join token is revoked, since the machine has no requesters left.
   let refusal: Error | undefined
   const giveUp = (error: Error): void => {
     refusal = error
@@ -161,7 +161,7 @@ function isEnding(error: unknown): boolean {
   return error instanceof NodeError && (error.code === NodeErrorCode.stopping || error.code === NodeErrorCode.failed)
 }
 
-/** Accepts no new jobs, lists the running jobs of others, and waits until they have ended. False if the node offers again. */
+/** Stops accepting jobs, lists the hosted jobs and waits for them. Returns false if the provider is resumed. */
 async function drain(node: SwarmNode, sink: Sink): Promise<boolean> {
   const { leases } = node.provider.view()
   sink.line()

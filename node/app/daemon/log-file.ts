@@ -1,33 +1,33 @@
 /**
- * The log file of a node without a terminal: `node.log` in its data folder, and the one before it as `node.log.1`. Standard
- * error of a node in the background is this file. One whose terminal is closed continues there.
+ * The log file of a node without a terminal: `node.log` in its data directory, rotated to `node.log.1`. It is the
+ * stderr of a background node. A foreground node switches to it when its terminal closes.
  */
 import { copyFileSync, fstatSync, openSync, rmSync, statSync, truncateSync, writeSync } from 'node:fs'
 import { plainSink, type Sink } from '../terminal/output.ts'
 
-/** A new file is begun at this size. */
+/** The log is rotated at this size. */
 const MAX_BYTES = 8 * 2 ** 20
-/** The size is looked at whenever this much was written. */
+/** The number of bytes written between size checks. */
 const CHECK_BYTES = 64 * 1024
 
 /** Standard error of a running node. */
 export interface NodeOutput extends Sink {
-  /** Whether the node was started with a file as its output, as `nohup` does it. The end of a terminal does not concern it. */
+  /** Whether stderr was a file from the start, as under `nohup`. Such a node ignores SIGHUP. */
   readonly isFile: boolean
   /** Whether `moveToFile` was called. */
   readonly hasMoved: boolean
-  /** Continues in the log file, because the terminal was closed. */
+  /** Switches to the log file after the terminal has closed. */
   moveToFile: () => void
 }
 
-/** @param file the node's log file, which is kept small if the output goes there */
+/** @param file the node's log file, which is rotated if the output goes there */
 export function nodeOutput(
   err: Sink,
   file: string,
   { maxBytes = MAX_BYTES, checkBytes = CHECK_BYTES } = {}
 ): NodeOutput {
   let target = err
-  // Another file may have been chosen in a shell. That one is its user's.
+  // If the user redirected stderr to another file, that file is not ours to rotate.
   let isOwnFile = isSameFile(2, file)
   let hasMoved = false
   let unchecked = 0
@@ -63,7 +63,7 @@ export function nodeOutput(
   }
 }
 
-/** Appends to a file. What cannot be written is lost, for a full disk must not end the node. */
+/** Appends to a file. Failed writes are dropped, because a full disk must not stop the node. */
 function fileSink(file: string): Sink {
   let fd: number | undefined
   return plainSink((text) => {
@@ -71,12 +71,12 @@ function fileSink(file: string): Sink {
       fd ??= openSync(file, 'a', 0o600)
       writeSync(fd, typeof text === 'string' ? Buffer.from(text) : text)
     } catch {
-      // Tried again with the next line.
+      // The next write tries again.
     }
   })
 }
 
-/** The file is copied and emptied, because other processes and Node itself hold it open to append to it. */
+/** Copies and truncates instead of renaming, because this process and others hold the file open for appending. */
 function rotate(file: string, maxBytes: number): void {
   try {
     if (statSync(file).size <= maxBytes) return
@@ -89,7 +89,7 @@ function rotate(file: string, maxBytes: number): void {
       truncateSync(file)
     }
   } catch {
-    // Looked at again after the next lines.
+    // The next size check tries again.
   }
 }
 

@@ -1,7 +1,7 @@
 /**
- * Keeps an idle node small by collecting its memory. V8 itself does not collect while little is allocated, so that the 30-40
- * MiB that the start leaves behind would stay for hours. A collection takes 50-100 ms and drops compiled code, so it must not
- * happen during a job.
+ * Forces garbage collection while the node is idle. V8 does not collect while little is allocated, so 30-40 MiB of
+ * startup garbage would stay for hours. A collection takes 50-100 ms and drops compiled code, so it must not happen
+ * during a job.
  */
 import { flushCompileCache } from 'node:module'
 import { setFlagsFromString } from 'node:v8'
@@ -9,8 +9,8 @@ import { runInNewContext } from 'node:vm'
 import type { LogEvent } from '../../core/events/events.ts'
 
 /**
- * The first collection comes this long after the start. The wait doubles after each one, up to the maximum: every half minute, they
- * would take a third of an idle node's processor time.
+ * The delay before the first collection. It doubles after each one, up to the maximum: collecting every 30 s would
+ * account for a third of an idle node's CPU time.
  */
 const FIRST_MS = 10_000
 const MAX_WAIT_MS = 240_000
@@ -18,13 +18,13 @@ const MAX_WAIT_MS = 240_000
 const BUSY_MS = 60_000
 /** A node counts as idle after this time without work, because more work often follows soon. */
 const IDLE_AFTER_MS = 60_000
-/** Events at which work for others or a job of this node begins or ends. */
+/** Events that mark the start or end of a hosted or submitted job. */
 const WORK_EVENTS = new Set(['hold:granted', 'hold:released', 'work:stopped', 'job:submitted', 'job:ended'])
 
 /** V8's garbage collection, with the options that also return memory to the system. */
 type Collect = (options: { type: 'major'; execution: 'sync'; flavor: 'last-resort' }) => void
 
-/** Replacements for tests. */
+/** Overrides for tests. */
 export interface CollectOptions {
   /** @default V8's own */
   collect?: Collect
@@ -42,7 +42,7 @@ export function collectWhenIdle(isIdle: () => boolean, signal: AbortSignal, opti
     timer = setTimeout(() => {
       const idle = isIdle()
       if (idle) {
-        // Otherwise Node keeps a copy of all that it has read from its cache of compiled code: 3 MiB.
+        // Frees Node's in-memory copy of the compile cache: 3 MiB.
         flushCompileCache()
         collect({ type: 'major', execution: 'sync', flavor: 'last-resort' })
       }
@@ -71,7 +71,7 @@ export function trackIdle(
   return { isIdle: () => !atWork() && now() - lastMs >= IDLE_AFTER_MS, ended: follow() }
 }
 
-/** Returns V8's `gc`. Only contexts that are made after the flag was set have it, so this program's own does not. */
+/** Returns V8's `gc`. Only contexts created after the flag is set have it, so the main context does not. */
 function exposeGc(): Collect {
   setFlagsFromString('--expose-gc')
   return runInNewContext('gc') as Collect

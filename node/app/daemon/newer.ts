@@ -1,4 +1,4 @@
-/** Says in the node's log when its folder has another version. */
+/** Logs a notice when the installed version differs from the running one. */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { newerVersion } from '../format/node.ts'
@@ -6,7 +6,7 @@ import type { NodeLog } from './log.ts'
 
 const INTERVAL_MS = 10 * 60_000
 
-/** Looks every ten minutes until the signal aborts, and logs each version once. */
+/** Polls until the signal aborts, and logs each version once. */
 export async function logNewerVersions(
   node: Pick<SwarmNode, 'status'>,
   log: () => Pick<NodeLog, 'write'>,

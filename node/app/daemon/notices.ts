@@ -1,4 +1,4 @@
-/** Picks the events that a provider sees while its node runs: leases, their ends, and refused requesters. */
+/** Selects the events to log for a provider's owner: leases starting and ending, and refused requesters. */
 import type { LogEvent } from '../../core/events/events.ts'
 import { CONFIRM } from '../../core/disk/recoveries.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
@@ -9,7 +9,7 @@ import type { Isolation } from '../../machine/privileged/isolation.ts'
 
 /** A refused requester is reported at most once in this time, because it repeats its offers. */
 const REPEAT_MS = 10 * 60_000
-/** Older reports are forgotten, since a node runs for years. */
+/** Bounds the deduplication map, since a node may run for years. */
 const MAX_REPORTED = 1000
 
 export interface Notice {
@@ -23,7 +23,7 @@ export async function logNotices(node: SwarmNode, logOf: () => NodeLog, signal: 
   for await (const event of node.events({ signal })) {
     const log = logOf()
     log.event(event)
-    // Whoever is banned was put out on purpose, and needs no command that lets him in.
+    // A ban is deliberate, so do not suggest a command that allows the peer.
     const { settings, isOwnerOnly, isolation } = node.provider.view()
     const isBanned = settings.banned?.includes(String(event['to'])) === true
     const line = isBanned ? undefined : notice(event, reported, isOwnerOnly, isolation)
@@ -119,7 +119,7 @@ function count(units: unknown): string {
   return `${amount} ${amount === 1 ? 'unit' : 'units'}`
 }
 
-/** The command with which others join, on a line of its own below the text of a terminal's log. */
+/** The join command for other nodes, on its own line and aligned with the log's text. */
 function joinLine(value: unknown): string {
   return text(value) === '' ? '' : `\n          others join through: ${text(value)}`
 }

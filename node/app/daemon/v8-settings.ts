@@ -8,6 +8,6 @@ setFlagsFromString('--semi-space-growth-factor=1')
 // that, and `collectWhenIdle` (memory.ts) returns the memory instead of V8's own memory reducer.
 setFlagsFromString('--heap-growing-percent=60')
 setFlagsFromString('--memory-reducer-gc-count=0')
-// Bytes that pass through a node lie outside the heap, and V8 would run a full collection for every 32 to 64 MB of them. They took
-// more processor time than all else when a model was fetched.
+// Transfer buffers live outside the heap, and V8 would run a full collection for every 32 to 64 MB of them. Those
+// collections dominated CPU time during model downloads.
 setFlagsFromString('--external-memory-accounted-in-global-limit')

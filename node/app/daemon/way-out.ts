@@ -1,4 +1,4 @@
-/** Keeps a provider on a compute node linked to its login node's relay, and ends it if no job can reach it. */
+/** Keeps a provider on a compute node connected to its login node's relay, and stops it if no job can reach it. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { pause } from '../../core/waiting.ts'
 import type { NodeStatus, SwarmNode } from '../../jobs/node.ts'
@@ -26,7 +26,7 @@ export class WayOut {
     if (relay !== undefined) this.#err.line(`connecting through the relay on ${relay.host}, port ${relay.port}`)
   }
 
-  /** Resolves with the reason to give the allocation back. Rejects when the node stops. */
+  /** Resolves with the reason to release the allocation. Rejects when the node stops. */
   async watch(node: Pick<SwarmNode, 'status' | 'peers'>, signal: AbortSignal): Promise<CliError> {
     let usefulAt = performance.now()
     let hasWarned = false

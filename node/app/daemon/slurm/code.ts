@@ -1,4 +1,4 @@
-/** One copy of Swarm's files for all allocations. Otherwise each compute node would spend seconds and quota on its own. */
+/** One shared copy of Swarm's code for all allocations, so that compute nodes spend no time or quota on copying it. */
 import { randomUUID } from 'node:crypto'
 import { readdir, readFile, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -9,7 +9,7 @@ import { versionLine } from '../../../core/installation.ts'
 import { MINUTE_MS } from '../../../core/text/duration.ts'
 
 const CURRENT = 'current'
-/** A younger copy may be that of another command, which has not submitted yet. */
+/** A newer copy may belong to a concurrent command that has not submitted its allocation yet. */
 const KEEP_MS = 30 * MINUTE_MS
 
 /** @param isInUse whether allocations may run from earlier copies */
@@ -17,7 +17,7 @@ export async function shareCode(source: Source, folder: string, isInUse: () => P
   const home = join(folder, 'code')
   let copy = await sharedCode(folder).catch(() => undefined)
   if (copy === undefined || !isCopyOf(source, copy)) {
-    // In a known folder, `useCopy` would replace the outdated copy, since it sees no users on other hosts.
+    // Use a new directory: `useCopy` cannot see processes on other hosts, and would replace a copy that is in use.
     copy = await useCopy(source, join(home, randomUUID().slice(0, 8)), versionLine)
     await replaceFile(join(home, CURRENT), copy)
   }

@@ -21,7 +21,7 @@ const { values } = parseArgs({ options: { folder: text, minutes: text, gpus: tex
 const id = env['SLURM_JOB_ID'] ?? ''
 const gpus = Number(values.gpus)
 
-/** The site or --time-min may have shortened the limit. Slurm has the variable since 23.02. */
+/** The site or --time-min may have shortened the limit. SLURM_JOB_END_TIME exists since Slurm 23.02. */
 async function leftMs(): Promise<number> {
   const options = { variables: { SLURM_TIME_FORMAT: '%s' }, signal: AbortSignal.timeout(15 * SECOND_MS) }
   const end =
@@ -47,10 +47,10 @@ async function provide(stop: AbortSignal): Promise<number> {
     SWARM_FOR: formatDuration(times.for),
     [FIRST_START]: String(Date.now()),
     SWARM_SHUTDOWN_TIMEOUT: formatDuration(times.shutdownTimeout),
-    // Their locks work on one host only.
+    // Environments stay on the local disk, because their locks do not work across hosts.
     SWARM_ENVIRONMENTS_DIR: join(dataDir, 'environments', 'layers'),
     [GIVEN_COPY]: code,
-    // The script has those settings of a clone's .env that apply here.
+    // The batch script already has the relevant settings from the clone's .env.
     SWARM_DOT_ENV: undefined
   }
   try {
@@ -67,7 +67,7 @@ async function provide(stop: AbortSignal): Promise<number> {
 
 const stopping = new AbortController()
 for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => stopping.abort())
-// A full home must not end the provider.
+// A full home directory must not stop the provider.
 process.stderr.on('error', () => {}).write(`${STARTED}\n`)
 try {
   process.exitCode = await provide(stopping.signal)

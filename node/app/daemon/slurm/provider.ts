@@ -1,4 +1,4 @@
-/** Runs `swarm start` in an allocation, and ends it if it would hold the allocation without being of use. */
+/** Runs `swarm start` in an allocation, and stops it if it cannot run jobs, to release the allocation. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -17,7 +17,7 @@ export interface ProviderOptions {
   dataDir: string
   env: NodeJS.ProcessEnv
   gpus: number
-  /** After this time, a node that was told to stop is killed. */
+  /** The grace period between SIGTERM and SIGKILL. */
   stopMs: number
   stop: AbortSignal
   onReady: (status: NodeStatus) => Promise<void>
@@ -66,7 +66,7 @@ async function watchStart({ dataDir, gpus, onReady }: ProviderOptions, ended: Ab
       await onReady(status)
       return
     }
-    // A warning about a setting, such as --cpus, is no reason.
+    // A warning about a setting, such as --cpus, does not explain why the provider is not ready.
     reason = status.warnings.find((text) => !text.startsWith('--')) ?? notOffered ?? 'it has not joined'
   }
   if (!ended.aborted) throw new SlurmError(`the provider did not become ready: ${reason}`)

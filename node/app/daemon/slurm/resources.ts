@@ -21,10 +21,10 @@ export function resourceVariables(env: NodeJS.ProcessEnv, gpus: number, host: Co
 
 function gpuVariables(env: NodeJS.ProcessEnv, gpus: number, { hasOnlyAmdGpus }: ComputeNode): NodeJS.ProcessEnv {
   if (gpus === 0) return { CUDA_VISIBLE_DEVICES: '-1' }
-  // Slurm sets all three alike, but ROCm applies the other two to what the first has left.
+  // Slurm sets all three variables alike, but ROCm would apply these two to the already filtered device list.
   if (hasOnlyAmdGpus && env['ROCR_VISIBLE_DEVICES'])
     return { CUDA_VISIBLE_DEVICES: undefined, GPU_DEVICE_ORDINAL: undefined }
-  // Slurm counts GPUs in this order.
+  // Slurm numbers GPUs in this order.
   if (env['CUDA_VISIBLE_DEVICES']) return { CUDA_DEVICE_ORDER: 'PCI_BUS_ID' }
   throw new SlurmError(
     "Slurm did not set CUDA_VISIBLE_DEVICES, so this allocation's GPUs are unknown; ask the administrators about gres.conf"

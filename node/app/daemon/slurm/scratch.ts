@@ -15,7 +15,9 @@ import { socketPath } from '../../http/socket.ts'
 
 const DELETE_MS = 120_000
 
-/** Many sites make a directory for each job, so `--scratch` may have the compute node's variables. @throws SlurmError */
+/**
+ * Expands the compute node's variables in `--scratch`, since many sites have per-job directories. @throws SlurmError
+ */
 export function localDisk(given: string, env: NodeJS.ProcessEnv): string {
   const expanded = given.replaceAll(/\$(?:\w+|\{\w+\})/g, (word) => {
     const value = env[word.replaceAll(/\W/g, '')]
@@ -25,7 +27,7 @@ export function localDisk(given: string, env: NodeJS.ProcessEnv): string {
   return expanded || env['SLURM_TMPDIR'] || env['TMPDIR'] || '/tmp'
 }
 
-/** Its name has this process, so that others can tell when it is abandoned. @throws SlurmError */
+/** The name contains this pid, so that other providers can detect an abandoned directory. @throws SlurmError */
 export async function makeDataDir(disk: string): Promise<string> {
   try {
     await makeFolder(disk, 0o700)
@@ -53,21 +55,21 @@ export async function removeAbandoned(disk: string): Promise<void> {
 }
 
 export async function removeDataDir(dataDir: string): Promise<void> {
-  // Process sandboxes are elsewhere, and only the data directory knows where.
+  // Process sandboxes are outside the data directory, which holds the only record of their paths.
   const traces = (): Traces => new Traces(join(dataDir, 'host', LEVELS.process.stateDir))
   await Promise.allSettled(
     traces()
       .names()
       .map((name) => traces().remove(name))
   )
-  // They are deleted in the background, which Slurm would end with the allocation.
+  // Wait for the background deletion, which Slurm would kill when the allocation ends.
   await until(() => traces().names().length === 0, DELETE_MS, 100)
   await deleteFolder(dataDir)
-  // With a long path, these are outside of the directory.
+  // If the data directory's path is long, the socket and its token are outside it.
   for (const suffix of ['', '.token']) await rm(socketPath(dataDir) + suffix, { force: true })
 }
 
-/** The disk may be shared with hosts or containers whose processes cannot be seen from here. */
+/** Identifies this host and PID namespace. The disk may be shared with others, whose processes are invisible here. */
 async function pidSpace(): Promise<string> {
   return createHash('sha256')
     .update(hostname() + (await readlink('/proc/self/ns/pid')))

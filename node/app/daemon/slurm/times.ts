@@ -1,10 +1,10 @@
-/** Fits a provider's life into Slurm's time limit, and its shutdown into Slurm's KillWait. */
+/** Fits a provider's lifetime into Slurm's time limit, and its shutdown into Slurm's KillWait. */
 import { DEFAULT_TERM_MS } from '../../../../protocol/limits.ts'
 import { fitsIn } from '../../../../protocol/provider/hours.ts'
 import { lifetimeOf } from '../../../core/offering/lifetime.ts'
 import { MINUTE_MS, SECOND_MS } from '../../../core/text/duration.ts'
 
-/** The settings of these names. Both leave time to remove the local directory. */
+/** The values for `--for` and `--shutdown-timeout`. Both leave time to remove the local directory. */
 export function timesOf(leftMs: number, killWaitSeconds: number): { for: number; shutdownTimeout: number } {
   return {
     for: Math.max(10 * SECOND_MS, Math.floor(leftMs - Math.min(30 * SECOND_MS, leftMs / 10))),
@@ -17,7 +17,7 @@ export function longestJobMs(limitMs: number, killWaitSeconds: number): number {
   return (lifetimeOf(timesOf(limitMs, killWaitSeconds), 0)?.jobsEndAt ?? 0) - 2 * MINUTE_MS
 }
 
-/** Whether that is enough for jobs without --max-time. */
+/** Whether `longestMs` is enough for jobs without --max-time. */
 export function takesOrdinaryJobs(longestMs: number): boolean {
   return fitsIn({ termMs: DEFAULT_TERM_MS }, longestMs)
 }
