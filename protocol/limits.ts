@@ -36,7 +36,7 @@ export const MAX_BUSY_MS = 60_000
  */
 export const WAITING_MS = MAX_BUSY_MS + 10_000
 /** How long units stay reserved for a queued requester after the provider has sent it Free. */
-export const CALL_MS = 2_000
+export const RESERVATION_MS = 2_000
 /** Caps a remote requester's slots at a provider, because each job uses several streams of their connection. */
 export const MAX_SLOTS_PER_REQUESTER = 32
 
@@ -57,7 +57,7 @@ export const MAX_FAILED_ATTEMPTS = 10
 /** The default limit on consecutive restarts without progress after losing a provider. */
 export const MAX_RESTARTS = 10
 /** How long to keep searching for providers after a running attempt is lost, before the job fails. */
-export const COME_BACK_MS = 1_800_000
+export const RESTART_SEARCH_MS = 1_800_000
 /**
  * A tunnel fails if no packet arrives this long after both sides opened it. Relayed peers behind hard NATs need up to 2
  * s, and a busy host responds late.

@@ -48,7 +48,7 @@ export function createJournaledRule(report: Report): Rule {
 }
 
 /** Records of an expiry, which any input may trigger without being their cause. */
-const TIMELY: ReadonlySet<RecordType> = new Set<RecordType>(['provider/holdOver'])
+const EXPIRY_RECORDS: ReadonlySet<RecordType> = new Set<RecordType>(['provider/holdOver'])
 
 /**
  * I9: a message that caused a journal write causes no other one if it is received again. This needs `input` in
@@ -64,7 +64,7 @@ export function createReplayRule(report: Report): Rule {
       if (line.event !== 'journal:written' || typeof input !== 'string') return
       const types = recordsOf(line)
         .map((record) => record.type)
-        .filter((type) => !TIMELY.has(type))
+        .filter((type) => !EXPIRY_RECORDS.has(type))
       if (types.length === 0) return
       const written = valueAt(nodes, line.node, () => new Map())
       const first = written.get(input)

@@ -12,15 +12,15 @@ export const UDP_ADVICE =
   'allow inbound UDP on one of them (UPnP, or a forwarded port), or add a node with a public address to the network as a relay'
 
 /** A provider's self-reported UDP reachability. Older versions report none. */
-export type UdpWord = Pick<Bid, 'udp' | 'relays'>
+export type UdpReport = Pick<Bid, 'udp' | 'relays'>
 
 /** Omits unknown fields, so that the encoding of messages without them is unchanged. */
-export function udpWord({ udp = '', relays = 0 }: UdpWord): UdpWord {
+export function udpReport({ udp = '', relays = 0 }: UdpReport): UdpReport {
   return { ...(udp === '' ? {} : { udp }), ...(relays === 0 ? {} : { relays }) }
 }
 
 /** Encodes UDP reachability as advert notes. */
-export function udpNotes({ udp = '', relays = 0 }: UdpWord): Record<string, string> {
+export function udpNotes({ udp = '', relays = 0 }: UdpReport): Record<string, string> {
   return { ...(udp === '' ? {} : { [UDP_NOTE]: udp }), ...(relays === 0 ? {} : { [RELAYS_NOTE]: String(relays) }) }
 }
 
@@ -28,10 +28,10 @@ export function udpNotes({ udp = '', relays = 0 }: UdpWord): Record<string, stri
  * Whether two providers can connect. Easy NATs allow hole punching. If both are behind NAT and either NAT is hard, one
  * side needs a relay. Unknown reachability is assumed to work.
  */
-export function canMesh(a: UdpWord, b: UdpWord): boolean {
+export function canMesh(a: UdpReport, b: UdpReport): boolean {
   if (a.udp === UdpReach.none || b.udp === UdpReach.none) return false
   const isHard = a.udp === UdpReach.hard || b.udp === UdpReach.hard
-  if (!isHard || !isBehindRouter(a) || !isBehindRouter(b)) return true
+  if (!isHard || !isBehindNat(a) || !isBehindNat(b)) return true
   return (a.relays ?? 0) > 0 || (b.relays ?? 0) > 0
 }
 
@@ -45,7 +45,7 @@ export function shareCarrier(a: Pick<Bid, 'versions'>, b: Pick<Bid, 'versions'>)
   return (hasStreams(a) && hasStreams(b)) || !(lacks(a.versions, 'wireguard') || lacks(b.versions, 'wireguard'))
 }
 
-function isBehindRouter({ udp }: UdpWord): boolean {
+function isBehindNat({ udp }: UdpReport): boolean {
   return udp === UdpReach.easy || udp === UdpReach.hard
 }
 

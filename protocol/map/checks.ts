@@ -8,9 +8,9 @@ import { PiecePhase, type Pieces } from './pieces.ts'
 /** The most results per piece, counting the original and its checks. */
 export const MAX_OPINIONS = 4
 /** The multiplier on the check rate for a provider with no passed checks. */
-const NEW = 6
+const NEW_PROVIDER_FACTOR = 6
 /** After this many passed checks, a provider's check rate is halved. */
-const PROVEN = 24
+const CHECKS_UNTIL_TRUSTED = 24
 /** This many pieces without any agreement mean that the program is nondeterministic. */
 const MAX_UNDECIDED = 3
 
@@ -62,7 +62,7 @@ export class Checks {
   begin(piece: number, provider: string, chance: number, alike: readonly string[] = []): void {
     if (this.#share === 0 || this.isPointless) return
     const agreed = this.#agreed.get(provider) ?? 0
-    const factor = agreed >= PROVEN ? 0.5 : Math.max(1, NEW / (1 + agreed / 2))
+    const factor = agreed >= CHECKS_UNTIL_TRUSTED ? 0.5 : Math.max(1, NEW_PROVIDER_FACTOR / (1 + agreed / 2))
     if (chance >= this.#share * factor) return
     this.#opinions.set(piece, [provider])
     this.#dispatcher.check(piece + this.#pieces.count, [provider, ...alike])

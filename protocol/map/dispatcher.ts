@@ -9,9 +9,9 @@ const AHEAD_MS = 3_000
 /** The most pieces that a worker has at one time. */
 const MAX_AHEAD = 500
 /** The queue depth until a piece has been timed: one runs while the next is in transit. */
-const FIRST = 2
+const INITIAL_DEPTH = 2
 /** An idle worker duplicates a piece if its current worker is expected to take this many times longer. */
-const SLOW = 1.5
+const SPECULATION_FACTOR = 1.5
 /** The most workers that may have the same piece at once. */
 const MAX_COPIES = 2
 /** A piece is set aside after this many failures, at different providers if possible. */
@@ -228,9 +228,10 @@ export class Dispatcher {
 
   /** New pieces for a worker. Towards the end there are fewer for each, so that all are done at about the same time. */
   #nextFor({ has, meanMs, provider }: Worker): number[] {
-    const ahead = meanMs === undefined ? FIRST : Math.min(MAX_AHEAD, Math.max(FIRST, Math.ceil(AHEAD_MS / meanMs)))
+    const ahead =
+      meanMs === undefined ? INITIAL_DEPTH : Math.min(MAX_AHEAD, Math.max(INITIAL_DEPTH, Math.ceil(AHEAD_MS / meanMs)))
     // Few large batches cost less than many small ones.
-    if (has.length > ahead / 2 && has.length >= FIRST) return []
+    if (has.length > ahead / 2 && has.length >= INITIAL_DEPTH) return []
     const left = this.#pieces.count - this.#next + this.#again.length
     const share = Math.ceil(left / (2 * this.#workers.size))
     const room = Math.min(ahead - has.length, has.length === 0 ? Math.max(1, share) : share)
@@ -268,7 +269,7 @@ export class Dispatcher {
   /** Picks a piece to duplicate: the one expected to finish last elsewhere, if this worker would be faster. */
   #slowest(id: string, { meanMs = this.#meanMs, provider }: Worker, now: number): number[] {
     if (meanMs === undefined) return []
-    let [slowest, mostMs] = [-1, SLOW * meanMs]
+    let [slowest, mostMs] = [-1, SPECULATION_FACTOR * meanMs]
     for (const [other, { has, since, meanMs: eachMs = this.#meanMs ?? 0 }] of this.#workers) {
       if (other === id) continue
       const forMs = now - since

@@ -3,7 +3,7 @@
 /** A worker's startup time. No worker is started for less work than this. */
 const START_MS = 8_000
 /** How many workers search for a provider at first. */
-const FIRST = 2
+const INITIAL_WORKERS = 2
 
 export interface MapSize {
   /** Unfinished pieces. */
@@ -23,12 +23,12 @@ export interface MapSize {
 }
 
 /** With a deadline, the safety factor on the number of workers needed to meet it. */
-const SPARE = 1.25
+const DEADLINE_MARGIN = 1.25
 
 /** Up to one worker per piece. The count at most doubles at each step, so that a small network is not flooded. */
 export function wantedWorkers({ left, retries, meanMs, placed, isCrowded, most, untilMs }: MapSize): number {
   if (left === 0) return 0
-  const room = placed + (isCrowded ? 1 : Math.max(FIRST, placed))
+  const room = placed + (isCrowded ? 1 : Math.max(INITIAL_WORKERS, placed))
   // Do not add workers for work that the current ones will finish before a new one has started.
   const useful =
     meanMs === undefined || placed === 0
@@ -41,5 +41,5 @@ export function wantedWorkers({ left, retries, meanMs, placed, isCrowded, most, 
 function neededBy(left: number, meanMs: number | undefined, untilMs: number): number {
   if (untilMs <= 0) return Infinity
   // The number needed is unknown until a piece has been timed.
-  return meanMs === undefined ? FIRST : Math.ceil((SPARE * left * meanMs) / untilMs)
+  return meanMs === undefined ? INITIAL_WORKERS : Math.ceil((DEADLINE_MARGIN * left * meanMs) / untilMs)
 }

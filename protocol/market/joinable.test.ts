@@ -1,6 +1,6 @@
 import test from 'ava'
 import type { Bid } from '../messages/messages.ts'
-import { canMesh, type UdpWord } from '../fit/udp.ts'
+import { canMesh, type UdpReport } from '../fit/udp.ts'
 import { createRng } from '../rng.ts'
 import { bidOf, needsOf, sha256 } from '../requester/_script.ts'
 import { chooseGroup } from './gang.ts'
@@ -36,7 +36,7 @@ function choose(said: Array<Partial<Bid>>, nodes: number, apart: string[] = []) 
 }
 
 test('two providers can be joined if a packet of one gets in at the other, or a relay is known', (t) => {
-  const joins = (a: UdpWord, b: UdpWord): boolean => {
+  const joins = (a: UdpReport, b: UdpReport): boolean => {
     t.is(canMesh(a, b), canMesh(b, a))
     return canMesh(a, b)
   }

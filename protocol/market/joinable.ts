@@ -63,9 +63,9 @@ export function joinableGroups<T extends ReceivedBid>(
 ): T[][] {
   const ranked = bids.filter(mayFit)
   const all = candidatesOf(ranked, canJoin)
-  if (all.misfits.every((others) => others.length === 0)) return ranked.length < nodes ? [] : [ranked]
-  removeLonely(all, nodes)
-  return [withTheFirst(all), withMost(all)]
+  if (all.conflicts.every((others) => others.length === 0)) return ranked.length < nodes ? [] : [ranked]
+  removeUnderconnected(all, nodes)
+  return [bestRankedGroup(all), largestGroup(all)]
     .filter(({ size }) => size >= nodes)
     .map((chosen) => ranked.filter((_, at) => chosen.has(at)))
 }
@@ -74,29 +74,29 @@ export function joinableGroups<T extends ReceivedBid>(
 interface Candidates {
   left: Set<number>
   /** For each bid, the bids it cannot connect to. `counts` has how many of those are still in `left`. */
-  misfits: number[][]
+  conflicts: number[][]
   counts: number[]
 }
 
 function candidatesOf(ranked: readonly ReceivedBid[], canJoin: CanJoin): Candidates {
-  const misfits: number[][] = ranked.map(() => [])
+  const conflicts: number[][] = ranked.map(() => [])
   for (const [at, row] of ranked.entries()) {
     for (const [other, before] of ranked.slice(0, at).entries()) {
       if (canJoin(before, row)) continue
-      misfits[at]?.push(other)
-      misfits[other]?.push(at)
+      conflicts[at]?.push(other)
+      conflicts[other]?.push(at)
     }
   }
-  return { left: new Set(ranked.keys()), misfits, counts: misfits.map((others) => others.length) }
+  return { left: new Set(ranked.keys()), conflicts, counts: conflicts.map((others) => others.length) }
 }
 
-function remove({ left, misfits, counts }: Candidates, at: number): void {
+function remove({ left, conflicts, counts }: Candidates, at: number): void {
   left.delete(at)
-  for (const other of misfits[at] ?? []) counts[other] = (counts[other] ?? 0) - 1
+  for (const other of conflicts[at] ?? []) counts[other] = (counts[other] ?? 0) - 1
 }
 
 /** Repeatedly removes bids that can connect to too few others to form a gang. */
-function removeLonely(all: Candidates, nodes: number): void {
+function removeUnderconnected(all: Candidates, nodes: number): void {
   const { left, counts } = all
   for (let before = Infinity; before > left.size; ) {
     before = left.size
@@ -104,9 +104,9 @@ function removeLonely(all: Candidates, nodes: number): void {
   }
 }
 
-function withTheFirst({ left, misfits }: Candidates): Set<number> {
+function bestRankedGroup({ left, conflicts }: Candidates): Set<number> {
   const chosen = new Set<number>()
-  for (const at of left) if (misfits[at]?.some((other) => chosen.has(other)) === false) chosen.add(at)
+  for (const at of left) if (conflicts[at]?.some((other) => chosen.has(other)) === false) chosen.add(at)
   return chosen
 }
 
@@ -114,8 +114,8 @@ function withTheFirst({ left, misfits }: Candidates): Set<number> {
  * Greedily removes the bid with the most conflicts, the lowest-ranked on a tie, until none remain. The result is
  * optimal if all conflicts come from NAT types, and approximate if individual pairs have failed too.
  */
-function withMost({ left, misfits, counts }: Candidates): Set<number> {
-  const chosen = { left: new Set(left), misfits, counts: [...counts] }
+function largestGroup({ left, conflicts, counts }: Candidates): Set<number> {
+  const chosen = { left: new Set(left), conflicts, counts: [...counts] }
   for (;;) {
     let worst = -1
     let most = 1

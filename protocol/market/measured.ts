@@ -13,7 +13,7 @@ import { publishedTeraflops } from './gpu-speeds.ts'
 export type SpeedVerdict = 'fits' | 'slow' | 'busy' | 'unknown'
 
 /** The lowest fraction of the published speed that the benchmark reaches on an idle GPU at half power. */
-const LEAST_SHARE = 0.02
+const MIN_SHARE = 0.02
 /** On an idle GPU, the best and worst measurements differ by less than this factor. */
 const STEADY = 1.5
 
@@ -22,6 +22,6 @@ export function judgeSpeed(model: string, teraflops: readonly number[]): SpeedVe
   const published = publishedTeraflops(model)
   if (published === undefined || teraflops.length === 0) return 'unknown'
   const [best, worst] = [Math.max(...teraflops), Math.min(...teraflops)]
-  if (best >= published * LEAST_SHARE) return 'fits'
+  if (best >= published * MIN_SHARE) return 'fits'
   return best >= worst * STEADY ? 'busy' : 'slow'
 }

@@ -25,7 +25,7 @@ export interface RankedBid extends ReceivedBid {
   runMs: number
   expected?: RunTime
   /** An optimistic run time. Less than `runMs` if this provider has never been measured. */
-  hopedMs?: number
+  optimisticMs?: number
   completionMs: number
   priceMicroPerHour: number
   /** The smaller, the better. `second` decides between bids with the same `first`. */
@@ -109,22 +109,22 @@ export function createCompletionRanker(hash: Hash, speedIn = speedOf): Ranker {
  * gang's speed says little about each member.
  */
 function trialFirst(rows: RankedBid[], { dataBytes }: Requirements): RankedBid[] {
-  const isNew = ({ runMs, hopedMs = runMs }: RankedBid): boolean => hopedMs < runMs
+  const isNew = ({ runMs, optimisticMs = runMs }: RankedBid): boolean => optimisticMs < runMs
   const [best] = rows
   const known = rows.find((row) => !isNew(row))
   // If the best one is new, it is taken anyway.
   if (best === undefined || known === undefined || byOrder(best, known) < 0) return rows
-  const hopedSteps = (row: RankedBid): number => {
-    const { completionMs, runMs, hopedMs = runMs, bid } = row
+  const optimisticSteps = (row: RankedBid): number => {
+    const { completionMs, runMs, optimisticMs = runMs, bid } = row
     // The known ones probably have the job's data sets from earlier runs.
     const dataMs = isNew(row) ? transferMs(dataBytes, bid.transferBytesPerSecond) : 0
-    return completionSteps({ completionMs: completionMs - runMs + hopedMs + dataMs })
+    return completionSteps({ completionMs: completionMs - runMs + optimisticMs + dataMs })
   }
   const [trial = best] = rows
     .filter(({ priceMicroPerHour }) => priceMicroPerHour <= best.priceMicroPerHour)
     .filter(({ bid }) => neighboursOf(bid.units) <= neighboursOf(best.bid.units))
-    .sort((a, b) => hopedSteps(a) - hopedSteps(b))
-  if (!isNew(trial) || hopedSteps(trial) >= hopedSteps(known)) return rows
+    .sort((a, b) => optimisticSteps(a) - optimisticSteps(b))
+  if (!isNew(trial) || optimisticSteps(trial) >= optimisticSteps(known)) return rows
   // Copying the best bid's sort key makes the trial also win against groups with other versions.
   return [{ ...trial, order: best.order, isTrial: true }, ...rows.filter(({ peer }) => peer !== trial.peer)]
 }

@@ -13,12 +13,12 @@ export interface RunTime {
   spread?: number
 }
 
-/** The run time used for ranking. `expected` and `hopedMs` are absent without a declared or measured duration. */
+/** The run time used for ranking. `expected` and `optimisticMs` are absent without a declared or measured duration. */
 export interface RunEstimate {
   runMs: number
   expected?: RunTime
   /** An optimistic run time. Less than `runMs` if this provider has never been measured. */
-  hopedMs?: number
+  optimisticMs?: number
 }
 
 /** A program of unknown length is taken to run this long on a GPU of speed 1. */
@@ -55,7 +55,7 @@ export function estimateRuns(
       const runMs = rounded(log)
       if (work === undefined) return [peer, { runMs }]
       const expected = runTime(work, speed, speeds)
-      return [peer, { runMs, expected, hopedMs: rounded(log + speed.log - speed.hopedLog) }]
+      return [peer, { runMs, expected, optimisticMs: rounded(log + speed.log - speed.optimisticLog) }]
     })
   )
 }

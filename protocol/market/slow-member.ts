@@ -20,7 +20,7 @@ export interface SlowMember {
 }
 
 /** All of these times are estimates, so the gain has to be clearly larger than the cost. */
-const LEAST_GAIN_PER_COST = 2
+const MIN_GAIN_PER_COST = 2
 
 /**
  * Undefined if no member is worth replacing.
@@ -35,5 +35,5 @@ export function findSlowMember(
   const [peer, slowestMs] = slowest
   const savedMs = slowestMs - Math.max(next[1], newcomerMs)
   const gainMs = leftMs * Math.min(1, savedMs / stepMs)
-  return gainMs > LEAST_GAIN_PER_COST * restartMs ? { peer, gainMs } : undefined
+  return gainMs > MIN_GAIN_PER_COST * restartMs ? { peer, gainMs } : undefined
 }

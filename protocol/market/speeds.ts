@@ -60,7 +60,7 @@ const HEARD_AT_MOST = 3
  * Speeds are clipped to this factor around their series' median. A provider can report any speed, and must not be able
  * to skew the estimates of others.
  */
-const MOST_OFF = ln(12)
+const MAX_LOG_DEVIATION = ln(12)
 /** A peer whose report differs from own measurements by more than this factor is ignored entirely. */
 const MAX_LOG_ERROR = ln(2)
 /** Enough iterations to converge within 1 %. */
@@ -89,19 +89,19 @@ export function learnSpeeds(runs: readonly SeenRun[]): Speeds {
   )
   const observations = runs.flatMap((run) => observed(run, timed))
   // Clip the two sets separately, so that other peers' reports cannot alter own measurements.
-  const own = moderated(observations.filter(({ by }) => by === undefined))
-  const heard = moderated(observations.filter(({ by }) => by !== undefined))
+  const own = clipOutliers(observations.filter(({ by }) => by === undefined))
+  const heard = clipOutliers(observations.filter(({ by }) => by !== undefined))
   const fit = new Fit([...own, ...heard])
-  fit.solve([...own, ...heard.map(unheeded)])
+  fit.solve([...own, ...heard.map(withoutWeight)])
   if (heard.length > 0) {
     const liars = new Set(heard.filter((_, at) => fit.contradicts(own.length + at)).map(({ by }) => by))
-    fit.solve([...own, ...bounded(heard.map((one) => (liars.has(one.by) ? unheeded(one) : one)))])
+    fit.solve([...own, ...bounded(heard.map((one) => (liars.has(one.by) ? withoutWeight(one) : one)))])
   }
   const known = fit.found()
   return { ...known, work: workOf(runs, known), spread: spreadOf(runs) }
 }
 
-function moderated(observations: readonly Observation[]): Observation[] {
+function clipOutliers(observations: readonly Observation[]): Observation[] {
   const middles = new Map<string, number>()
   for (const [series, rows] of Map.groupBy(observations, (one) => one.series)) {
     const sorted = numbers(rows, ({ log }) => log).sort()
@@ -109,7 +109,7 @@ function moderated(observations: readonly Observation[]): Observation[] {
   }
   return observations.map((one) => {
     const middle = middles.get(one.series) ?? 0
-    const log = Math.min(middle + MOST_OFF, Math.max(middle - MOST_OFF, one.log))
+    const log = Math.min(middle + MAX_LOG_DEVIATION, Math.max(middle - MAX_LOG_DEVIATION, one.log))
     return log === one.log ? one : { ...one, log }
   })
 }
@@ -121,18 +121,18 @@ function numbers<T>(rows: readonly T[], valueOf: (row: T) => number): Float64Arr
   return values
 }
 
-function unheeded(one: Observation): Observation {
+function withoutWeight(one: Observation): Observation {
   return { ...one, weight: 0 }
 }
 
 /** The speed that is expected of a provider. */
 export interface ProviderSpeed extends Estimated {
   /** An optimistic log speed. Greater than `log` if this provider has never been measured. */
-  hopedLog: number
+  optimisticLog: number
 }
 
 /** The reference GPU's speed, with no uncertainty. */
-export const EQUAL_SPEED: ProviderSpeed = Object.freeze({ log: 0, variance: 0, hopedLog: 0 })
+export const EQUAL_SPEED: ProviderSpeed = Object.freeze({ log: 0, variance: 0, optimisticLog: 0 })
 
 /** How fast a provider runs programs of a family, compared with a V100 of an ordinary provider. */
 export function speedOf(
@@ -142,8 +142,8 @@ export function speedOf(
   const program = programs.get(`${family}/${gpu}`) ?? { log: 0, variance: PROGRAM_VARIANCE }
   const own = providers.get(provider) ?? { log: 0, variance: PROVIDER_VARIANCE }
   const log = publishedLogSpeed(gpu) + program.log + own.log
-  const hopedLog = providers.has(provider) ? log : log + PROVIDER_SPREAD
-  return { log, variance: program.variance + own.variance, hopedLog }
+  const optimisticLog = providers.has(provider) ? log : log + PROVIDER_SPREAD
+  return { log, variance: program.variance + own.variance, optimisticLog }
 }
 
 function seriesOf({ family, gpus }: SeenRun): string {

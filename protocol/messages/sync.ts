@@ -32,14 +32,14 @@ export interface SyncStatus extends OfLease {
 
 export const NO_SYNC: Readonly<SyncState> = Object.freeze({ started: false, notes: [], lost: [], left: 0, savedBy: '' })
 
-export function mergeSync(known: SyncState, news: SyncState): SyncState {
-  const notes = news.notes.map((note) => note.slice(0, MAX_SYNC_NOTE_CHARS).toWellFormed())
-  const { lost, left } = news.lost.length > known.lost.length ? news : known
+export function mergeSync(known: SyncState, update: SyncState): SyncState {
+  const notes = update.notes.map((note) => note.slice(0, MAX_SYNC_NOTE_CHARS).toWellFormed())
+  const { lost, left } = update.lost.length > known.lost.length ? update : known
   return {
-    started: known.started || news.started,
+    started: known.started || update.started,
     notes: [...new Set([...known.notes, ...notes])].slice(0, MAX_SYNC_NOTES),
     lost,
     left,
-    savedBy: known.savedBy || news.savedBy
+    savedBy: known.savedBy || update.savedBy
   }
 }

@@ -172,11 +172,11 @@ export function unfinished(signed: SignedFile & { before?: SignedFile }, verify:
  * files. Of two valid files with the same version, the first wins.
  */
 export function newestOf(trusted: SignedFile, others: readonly SignedFile[], verify: Verify): SignedFile[] {
-  const way = [trusted]
+  const chain = [trusted]
   for (;;) {
-    const { file } = way.at(-1) as SignedFile
+    const { file } = chain.at(-1) as SignedFile
     const next = others.find((other) => other.file.version === file.version + 1 && !nextProblem(file, other, verify))
-    if (next === undefined) return way
-    way.push(next)
+    if (next === undefined) return chain
+    chain.push(next)
   }
 }

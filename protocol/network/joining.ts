@@ -10,9 +10,9 @@ import type { Moment } from '../machine.ts'
 import type { PeerId } from '../messages/messages.ts'
 import { type Candidate, Candidates, type Target } from './joining-candidates.ts'
 
-/** The dial concurrency. A dial pending after `PATIENCE_MS` continues, but counts only toward `MAX_DIALS`. */
-const PLACES = 16
-const PATIENCE_MS = 1000
+/** The dial concurrency. A dial pending after `DIAL_SLOT_MS` continues, but counts only toward `MAX_DIALS`. */
+const DIAL_SLOTS = 16
+const DIAL_SLOT_MS = 1000
 const MAX_DIALS = 32
 /** Dial timeouts. A live node answers well within the first. Retries and configured peers get the second. */
 const FIRST_DIAL_MS = 3000
@@ -27,7 +27,7 @@ const MAX_FILL_PAUSES = 16
 const ASK_AGAIN_MS = 15_000
 const MAX_ASK_AGAIN_MS = 600_000
 /** How long a node avoids a full peer that referred it elsewhere. */
-const SENT_ON_MS = 600_000
+const AVOID_FULL_PEER_MS = 600_000
 
 export interface SourcePlan {
   name: string
@@ -38,7 +38,7 @@ export interface SourcePlan {
 }
 
 /** Tuning values from the node's profile. */
-export interface JoiningNumbers {
+export interface JoiningOptions {
   joinBackoffMs: number
   joinBackoffMaxMs: number
   fillEveryMs: number
@@ -84,7 +84,7 @@ export class Joining {
   entry: Entry | undefined
   /** When the node lost its last connection. Undefined while it has one. */
   aloneSinceMs: number | undefined
-  #numbers: JoiningNumbers
+  #numbers: JoiningOptions
   #sources: Source[]
   #candidates = new Candidates()
   /** The IP network of each connected peer. */
@@ -96,7 +96,7 @@ export class Joining {
   /** Peers that failed while this node had no connection. They are not penalized yet, as its own uplink may be down. */
   #silent = new Set<PeerId>()
 
-  constructor(sources: readonly SourcePlan[], numbers: JoiningNumbers) {
+  constructor(sources: readonly SourcePlan[], numbers: JoiningOptions) {
     this.#numbers = numbers
     this.#fillPauseMs = numbers.fillEveryMs
     this.#sources = sources.map((source) => ({ ...source, askAtMs: 0, pauseMs: 0 }))
@@ -121,7 +121,7 @@ export class Joining {
   handle(input: JoiningInput, moment: Pick<Moment, 'monoMs' | 'rng'>): JoiningEffect[] {
     const { monoMs: nowMs } = moment
     const effects: JoiningEffect[] = []
-    if (this.#links.size === 0 && this.aloneSinceMs === undefined) this.#beAlone(nowMs)
+    if (this.#links.size === 0 && this.aloneSinceMs === undefined) this.#onDisconnected(nowMs)
     if (input.type === 'found') for (const one of input.candidates) this.#candidates.add(input.source, one)
     else if (input.type === 'linked') effects.push(...this.#link(input))
     else if (input.type === 'unlinked') this.#unlink(input.peer, nowMs)
@@ -133,7 +133,7 @@ export class Joining {
     return effects
   }
 
-  get #isIn(): boolean {
+  get #hasJoined(): boolean {
     return this.#links.size >= ENOUGH_LINKS && new Set(this.#links.values()).size >= ENOUGH_LINKS
   }
 
@@ -149,11 +149,11 @@ export class Joining {
     if (!this.#links.delete(peer)) return
     this.#fillPauseMs = this.#numbers.fillEveryMs
     this.#fillAtMs = Math.min(this.#fillAtMs, nowMs + this.#numbers.joinBackoffMs)
-    if (this.#links.size === 0) this.#beAlone(nowMs)
+    if (this.#links.size === 0) this.#onDisconnected(nowMs)
   }
 
   /** Retries everything after losing all connections, because the host may have moved to another network. */
-  #beAlone(nowMs: number): void {
+  #onDisconnected(nowMs: number): void {
     this.aloneSinceMs = nowMs
     this.entry = undefined
     this.#fillAtMs = nowMs
@@ -196,7 +196,8 @@ export class Joining {
   }
 
   #avoid(peer: PeerId, nowMs: number): void {
-    for (const target of this.#candidates.all()) if (target.peer === peer) target.notBeforeMs = nowMs + SENT_ON_MS
+    for (const target of this.#candidates.all())
+      if (target.peer === peer) target.notBeforeMs = nowMs + AVOID_FULL_PEER_MS
   }
 
   #ask(nowMs: number): JoiningEffect[] {
@@ -230,12 +231,12 @@ export class Joining {
     const isReady = (target: Target): boolean =>
       target.dialledAtMs === undefined && target.notBeforeMs <= nowMs && !this.#isUp(target)
     for (const target of this.#candidates.pinned()) if (isReady(target)) begin(target)
-    while (!this.#isFull && this.#hasPlace(nowMs)) {
+    while (!this.#isFull && this.#hasDialSlot(nowMs)) {
       const isFilling = this.#fillDials > 0
       const isAlone = this.#links.size === 0
       const isWanted = (target: Target): boolean =>
         isReady(target) &&
-        (isAlone || (target.candidate.isRelayed !== true && (isFilling || (!this.#isIn && target.failures === 0))))
+        (isAlone || (target.candidate.isRelayed !== true && (isFilling || (!this.#hasJoined && target.failures === 0))))
       const target = this.#candidates.best(isWanted, this.#links.values())
       if (target === undefined) break
       if (isFilling) this.#fillDials -= 1
@@ -244,9 +245,9 @@ export class Joining {
     return effects
   }
 
-  #hasPlace(nowMs: number): boolean {
+  #hasDialSlot(nowMs: number): boolean {
     const begun = this.#candidates.dials()
-    return begun.length < MAX_DIALS && begun.filter((atMs) => nowMs - atMs < PATIENCE_MS).length < PLACES
+    return begun.length < MAX_DIALS && begun.filter((atMs) => nowMs - atMs < DIAL_SLOT_MS).length < DIAL_SLOTS
   }
 
   /** The next deadline. */
@@ -255,7 +256,7 @@ export class Joining {
     const times = [
       ...(this.#isFull ? [] : [this.#fillAtMs]),
       ...(isAlone ? this.#sources.map(({ askAtMs }) => askAtMs) : []),
-      ...(this.#isIn ? [] : this.#candidates.dials().map((atMs) => atMs + PATIENCE_MS)),
+      ...(this.#hasJoined ? [] : this.#candidates.dials().map((atMs) => atMs + DIAL_SLOT_MS)),
       ...this.#candidates
         .all()
         .filter((target) => (isAlone || target.isPinned) && target.dialledAtMs === undefined && !this.#isUp(target))

@@ -37,7 +37,7 @@ const DEAD_AFTER_MS = 1_500
 /** Another path has to be better by this factor, so that noise does not move a tunnel. */
 const CLEARLY_BETTER = 0.95
 /** The minimum absolute gain, because 5 % of a short round trip is only noise. */
-const LEAST_GAIN_MS = 2
+const MIN_GAIN_MS = 2
 /** The penalty for relayed paths: a factor on the round trip, plus a constant. */
 const RELAY_FACTOR = 1.02
 const RELAY_MS = 2
@@ -112,7 +112,7 @@ function cost({ rttMs, loss, isRelay }: PathStats, noiseMs: number): number {
 function isBetter(path: PathStats, than: PathStats, noiseMs: number): boolean {
   const [own, other] = [cost(path, noiseMs), cost(than, noiseMs)]
   if (than.isRelay && !path.isRelay) return own < other
-  return own < Math.min(other * CLEARLY_BETTER, other - LEAST_GAIN_MS)
+  return own < Math.min(other * CLEARLY_BETTER, other - MIN_GAIN_MS)
 }
 
 function whyBetter(path: PathStats, than: PathStats, noiseMs: number): PathReason {

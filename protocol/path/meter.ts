@@ -29,12 +29,12 @@ const JITTER_ANSWERS = 4
 const OUTAGE_PROBES = 3
 
 /** The bounds of the probe timeout, which is three times the RTT. */
-const LEAST_PATIENCE_MS = 250
-const MOST_PATIENCE_MS = 3_000
+const MIN_PROBE_TIMEOUT_MS = 250
+const MAX_PROBE_TIMEOUT_MS = 3_000
 /** The probe timeout of a path that has never answered. */
-const FIRST_PATIENCE_MS = 1_000
+const FIRST_PROBE_TIMEOUT_MS = 1_000
 /** Caps the outstanding probes that are tracked. */
-const MOST_OPEN_PROBES = 32
+const MAX_OPEN_PROBES = 32
 
 /** A path starts with a burst of probes, which also punches holes in the NATs on both sides. */
 const FIRST_PROBES = 10
@@ -72,7 +72,7 @@ export class PathMeter {
   send(monoMs: number): number {
     this.#number += 1
     // Keep the oldest probe, which marks the start of the silence.
-    if (this.#open.length === MOST_OPEN_PROBES) this.#open.splice(1, 1)
+    if (this.#open.length === MAX_OPEN_PROBES) this.#open.splice(1, 1)
     this.#open.push({ number: this.#number, sentMono: monoMs })
     return this.#number
   }
@@ -117,7 +117,7 @@ export class PathMeter {
     if (this.#number < FIRST_PROBES) return FIRST_PROBE_MS
     const missed = this.#missed(monoMs)
     if (!isInUse) return missed < OUTAGE_PROBES ? SPARE_PROBE_MS : missed * DOUBTFUL_PROBE_MS
-    return missed > 0 && missed < MOST_OPEN_PROBES / 2 ? DOUBTFUL_PROBE_MS : IN_USE_PROBE_MS
+    return missed > 0 && missed < MAX_OPEN_PROBES / 2 ? DOUBTFUL_PROBE_MS : IN_USE_PROBE_MS
   }
 
   #missed(monoMs: number): number {
@@ -127,7 +127,7 @@ export class PathMeter {
   }
 
   #isLate({ sentMono }: Probe, monoMs: number): boolean {
-    const usualMs = this.#rttMs === undefined ? FIRST_PATIENCE_MS : 3 * this.#rttMs
-    return monoMs - sentMono >= Math.min(MOST_PATIENCE_MS, Math.max(LEAST_PATIENCE_MS, usualMs))
+    const usualMs = this.#rttMs === undefined ? FIRST_PROBE_TIMEOUT_MS : 3 * this.#rttMs
+    return monoMs - sentMono >= Math.min(MAX_PROBE_TIMEOUT_MS, Math.max(MIN_PROBE_TIMEOUT_MS, usualMs))
   }
 }

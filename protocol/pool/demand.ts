@@ -7,7 +7,7 @@ import type { PoolTurn } from './turn.ts'
 /** How long idle providers wait for the job that asked for them. */
 const CLAIM_MS = 120_000
 /** Free can race with the job's next offer, so it is repeated for this long. */
-const CALL_MS = 3000
+const RESEND_FREE_MS = 3000
 const MAX_UNUSED_BACKOFF_MS = 3_600_000
 const MAX_UNUSED = 1024
 const MAX_REASON_CHARS = 1000
@@ -67,7 +67,7 @@ export function onDemand(turn: PoolTurn, asking: Asking, count: number, expiring
   if (count > roomFor(turn, asking) || (before === undefined && backoffLeftMs(turn, requester) > 0)) return
   const demand = { ...before, requester, job, attempt, providers: count * share, heardMono: turn.nowMono }
   turn.update({ demands: before === undefined ? [...demands, demand] : demands.with(demands.indexOf(before), demand) })
-  if (demand.readyMono !== undefined && turn.nowMono - demand.readyMono < CALL_MS) turn.calls.push(demand)
+  if (demand.readyMono !== undefined && turn.nowMono - demand.readyMono < RESEND_FREE_MS) turn.calls.push(demand)
   // Replace an expiring provider only if it has been used. Otherwise its replacement would have no more time.
   for (const slot of turn.slots('idle')) {
     const { peer = '', leases = [] } = slot.provider ?? {}

@@ -4,15 +4,19 @@ import { selectUnits } from '../fit/units.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
 import type { Requirements, UnitOffer } from '../messages/messages.ts'
 import { takesUnits } from './lease-phases.ts'
-import type { Call } from './queue-state.ts'
+import type { Reservation } from './queue-state.ts'
 import type { LeaseRow } from './state.ts'
 import type { Turn } from './turn.ts'
 import { isTested, rows } from './units.ts'
 
 /** The units occupied by holds, leases and the given reservations. @param yields selects rows to treat as free */
-export function takenUnits(turn: Turn, calls: readonly Call[], yields?: (row: LeaseRow) => boolean): Taken[] {
+export function takenUnits(
+  turn: Turn,
+  reservations: readonly Reservation[],
+  yields?: (row: LeaseRow) => boolean
+): Taken[] {
   const taken: Taken[] = rows(turn).flatMap((row) => (takesUnits(row.phase) && !yields?.(row) ? row.grant.units : []))
-  for (const { units, needs } of calls)
+  for (const { units, needs } of reservations)
     for (const unit of units)
       if (!taken.some((each) => each.unit === unit)) taken.push({ unit, cpus: needs.cpus, memoryMib: needs.memoryMib })
   return taken

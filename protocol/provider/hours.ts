@@ -7,19 +7,19 @@ import type { RefusalReason } from '../messages/make.ts'
 const MINUTE_MS = 60_000
 
 /** The minimum time left for accepting a job with no declared duration. Most are far shorter than `DEFAULT_TERM_MS`. */
-const LEAST_LEFT_MS = 60 * MINUTE_MS
+const MIN_LEFT_MS = 60 * MINUTE_MS
 
 /** Whether the job's term fits into `leftMs`. A job with no declared duration is stopped when that time runs out. */
 export function fitsIn({ termMs }: Pick<Requirements, 'termMs'>, leftMs: number): boolean {
-  return termMs <= leftMs || (termMs === DEFAULT_TERM_MS && leftMs >= LEAST_LEFT_MS)
+  return termMs <= leftMs || (termMs === DEFAULT_TERM_MS && leftMs >= MIN_LEFT_MS)
 }
 
 /** With less time left, a job would have to migrate before doing useful work. */
-const LEAST_STAY_MS = 10 * MINUTE_MS
+const MIN_STAY_MS = 10 * MINUTE_MS
 
 /** A node that will exit takes a job that can finish before then, or that can resume elsewhere. */
 function finishesOrMoves(needs: Requirements, leftMs: number): boolean {
-  if (needs.minNodes > 0 && leftMs >= LEAST_STAY_MS) return true
+  if (needs.minNodes > 0 && leftMs >= MIN_STAY_MS) return true
   return fitsIn(needs, leftMs) && Math.min(needs.durationMs, needs.termMs) <= leftMs
 }
 
@@ -43,7 +43,7 @@ export function leavingField(
 ): Pick<Heartbeat, 'leavingMs'> {
   if (leaving) return { leavingMs: 0 }
   const leftMs = (leasesEndAt ?? Infinity) - wallMs
-  return leftMs > LEAST_LEFT_MS ? {} : { leavingMs: Math.max(0, leftMs) }
+  return leftMs > MIN_LEFT_MS ? {} : { leavingMs: Math.max(0, leftMs) }
 }
 
 /** The text of a refusal, with the time at which the provider is available again. */

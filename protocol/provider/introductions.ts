@@ -5,12 +5,12 @@
  */
 import type { LeaseKey } from '../effects.ts'
 import type { JobId, JobOffer, MessageOf, PeerId, ReceiptSignature, Signed } from '../messages/messages.ts'
-import { roomAt, roomOf } from '../reputation/ledger.ts'
+import { allowanceAt, allowanceOf } from '../reputation/ledger.ts'
 import { expectedWorthMs, speedOfUnits } from '../reputation/worth.ts'
 import type { Issued, LeaseRow } from './state.ts'
 import { leaseKey } from './state.ts'
 import { timerKey, type Turn } from './turn.ts'
-import { isSameJob, lineOf, updateLine } from './waiting.ts'
+import { isSameJob, queueOf, updateQueue } from './waiting.ts'
 
 /** How long an introduction can be used. */
 const VALID_MS = 600_000
@@ -19,11 +19,11 @@ const LATE_MS = 60_000
 /** How long after the end of a job its receipt is awaited. */
 const RECEIPT_MS = 3_600_000
 /** The highest assumed speed relative to the reference GPU. Unused credit is refunded. */
-const MOST_SPEED = 4
+const MAX_SPEED = 4
 /** The cap on outstanding introductions. */
 const MAX_OPEN = 256
 /** The delay before the usage report is sent a second time. */
-const TELL_AGAIN_MS = 30_000
+const RESEND_USE_MS = 30_000
 
 /** Introduces a requester to one of the busy providers it lists, if both allowances cover the job. */
 export function introduce(turn: Turn, to: PeerId, offer: JobOffer): void {
@@ -39,11 +39,11 @@ export function introduce(turn: Turn, to: PeerId, offer: JobOffer): void {
   if (Object.keys(introductions).length >= MAX_OPEN) return
   const { wallMs } = turn.at
   const leastMs = expectedWorthMs(needs)
-  const mine = Math.min(MOST_SPEED * leastMs, roomOf(turn.reputation, to, wallMs))
+  const mine = Math.min(MAX_SPEED * leastMs, allowanceOf(turn.reputation, to, wallMs))
   // The requester lists providers in order of preference.
   const found = introduceAt
     .filter((at) => at !== to && at !== turn.options.self)
-    .map((at) => ({ at, unitMs: Math.floor(Math.min(mine, roomAt(turn.reputation, at, wallMs))) }))
+    .map((at) => ({ at, unitMs: Math.floor(Math.min(mine, allowanceAt(turn.reputation, at, wallMs))) }))
     .find(({ unitMs }) => unitMs >= leastMs)
   if (found === undefined) return
   const issued = { to, ...found, attempt, untilAt: wallMs + VALID_MS + LATE_MS, termMs: needs.termMs }
@@ -95,7 +95,7 @@ export function onIntroductionUsed(turn: Turn, { from, body }: MessageOf<'introd
   if (body.receipt.from !== issued.to || receipt.from !== from || receipt.body.job !== body.job)
     return turn.drop(from, body, 'not the receipt of this job')
   // The provider reports its own speed, so cap its claim at a multiple of the signed usage.
-  const usedMs = Math.min(Math.max(0, body.usedMs), MOST_SPEED * receipt.body.unitMs)
+  const usedMs = Math.min(Math.max(0, body.usedMs), MAX_SPEED * receipt.body.unitMs)
   const unused = Math.max(0, issued.unitMs - usedMs)
   change(turn, body.job, issued, -unused, undefined)
 }
@@ -106,20 +106,20 @@ export function onIntroductionShown(turn: Turn, { from, body }: MessageOf<'intro
   const isFor = shown.to === from && shown.at === turn.options.self && shown.job === body.job
   if (!isFor || by === from || by === turn.options.self || shown.expiresAt <= turn.at.wallMs) return
   const introduced = { by, unitMs: shown.unitMs, untilAt: shown.expiresAt }
-  const { waiting } = lineOf(turn)
+  const { waiting } = queueOf(turn)
   const entry = waiting.find((each) => isSameJob(each, { requester: from, job: body.job }))
   if (entry === undefined) return
-  updateLine(turn, { waiting: waiting.map((each) => (each === entry ? { ...each, introduced } : each)) })
+  updateQueue(turn, { waiting: waiting.map((each) => (each === entry ? { ...each, introduced } : each)) })
 }
 
 /**
  * Tells the introducer that the job has started or, with a receipt, ended. The message is idempotent and is sent twice
  * in case one is lost.
  */
-export function tellUse(turn: Turn, row: LeaseRow): void {
+export function reportIntroductionUse(turn: Turn, row: LeaseRow): void {
   if (row.introduced === undefined) return
   sendUse(turn, row)
-  turn.setTimer(timerKey('use', row.lease), TELL_AGAIN_MS)
+  turn.setTimer(timerKey('use', row.lease), RESEND_USE_MS)
 }
 
 export function sendUse(turn: Turn, row: LeaseRow): void {

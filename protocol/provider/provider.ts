@@ -22,7 +22,7 @@ import { onTimer } from './route-timer.ts'
 import { initialState, leaseKey, type ProviderState, type ProviderTable } from './state.ts'
 import { Turn } from './turn.ts'
 import { emptyLedger } from '../reputation/ledger.ts'
-import { callWaiting } from './bidding/waiting-calls.ts'
+import { reserveForWaiting } from './bidding/reservations.ts'
 import { noteOwnEpochs } from './lease/hold.ts'
 
 export type { ProviderRecord, ProviderState, ProviderTable }
@@ -40,7 +40,7 @@ export function createProvider(options: PeerOptions) {
     ): Decision<ProviderState, ProviderRecord> {
       const turn = new Turn(options, state, at, { reputation, origin: input.type === 'message' ? input.origin : '' })
       for (const lease of handle(turn, input)) settle(turn, lease)
-      callWaiting(turn)
+      reserveForWaiting(turn)
       return turn
     }
   }

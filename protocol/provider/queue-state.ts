@@ -24,7 +24,7 @@ export interface Waiting extends Attempt {
 }
 
 /** Units reserved for the requester at the front of the queue. */
-export interface Call extends Attempt {
+export interface Reservation extends Attempt {
   readonly units: readonly UnitId[]
   readonly untilMono: number
   readonly needs: Requirements
@@ -33,7 +33,7 @@ export interface Call extends Attempt {
   /** Set if the requester owes its priority to an introduction. */
   readonly introduced?: Introducer | undefined
   /** The requester now has a hold, which cannot be preempted until the reservation expires. */
-  readonly hasCome: boolean
+  readonly isClaimed: boolean
 }
 
 /** Durations are in unit-milliseconds: two units for an hour count as two hours. */
@@ -45,9 +45,9 @@ export interface Share {
   readonly runs: Readonly<Record<LeaseKey, number>>
 }
 
-export interface Line {
+export interface WaitQueue {
   readonly waiting: readonly Waiting[]
-  readonly calls: readonly Call[]
+  readonly reservations: readonly Reservation[]
   /** A random salt for the lottery among strangers, so that nobody can generate a peer id that always wins. */
   readonly draw: string
   readonly share: Share

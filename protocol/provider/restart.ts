@@ -7,7 +7,7 @@ import { sendFinish } from './gang/gang.ts'
 import { GangPhase } from './gang-phases.ts'
 import { answerMs, endLease, sendEnd, stopWork } from './lease/ending.ts'
 import { dropHold } from './lease/hold.ts'
-import { restartIntroductions, tellUse } from './introductions.ts'
+import { restartIntroductions, reportIntroductionUse } from './introductions.ts'
 import { rows, signedUsage } from './units.ts'
 import type { Gang, LeaseRow } from './state.ts'
 import { isLive, LeasePhase } from './lease-phases.ts'
@@ -31,7 +31,7 @@ function restartRow(turn: Turn, row: LeaseRow): void {
   const left = (row.endedAt ?? turn.at.wallMs) + (row.commit?.terms.retentionMs ?? 0) - turn.at.wallMs
   const wait = row.phase === LeasePhase.ended && !row.acked.includes(row.requester) ? left : answerMs(row)
   turn.setTimer(timerKey('phase', row.lease), wait)
-  if (row.signature !== undefined) tellUse(turn, row)
+  if (row.signature !== undefined) reportIntroductionUse(turn, row)
   sendEnd(turn, row.lease)
 }
 

@@ -33,7 +33,7 @@ import type {
 import type { CopyPhase, GangPhase, TunnelPhase } from './gang-phases.ts'
 import { type Bids, NO_BIDS } from './bids.ts'
 import type { LeasePhase } from './lease-phases.ts'
-import type { Introducer, Line } from './queue-state.ts'
+import type { Introducer, WaitQueue } from './queue-state.ts'
 import type { SyncState } from '../messages/sync.ts'
 import type { ScalarBatch } from '../messages/scalars.ts'
 
@@ -233,7 +233,7 @@ export interface ProviderLive {
   /** Retry counts by timer key. */
   repeats: Record<string, number>
   /** Queued requesters and their reservations. Absent until the first one is queued. */
-  line?: Line
+  queue?: WaitQueue
   pool?: PoolState
 }
 

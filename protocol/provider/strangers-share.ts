@@ -10,9 +10,9 @@ import type { Share } from './queue-state.ts'
 import type { Turn } from './turn.ts'
 
 /** The strangers' fraction of the time, unless the network's maintainers set another. */
-const USUAL_PART = 0.03
+const DEFAULT_SHARE = 0.03
 /** The bucket's capacity per unit. */
-const MOST_SAVED_MS = 7_200_000
+const MAX_SAVED_MS = 7_200_000
 /** The longest run that may start on the strangers' share. */
 const LONGEST_RUN_MS = 3_600_000
 
@@ -40,8 +40,8 @@ export function leftMs(turn: Turn, share: Share): number {
 }
 
 function savedNow({ at, state }: Turn, { savedMs, mono }: Share): number {
-  const { units: { length: units } = [], strangersPart = USUAL_PART } = state.live.settings ?? {}
-  return Math.min(MOST_SAVED_MS * units, savedMs + strangersPart * (at.monoMs - mono) * units)
+  const { units: { length: units } = [], strangersPart = DEFAULT_SHARE } = state.live.settings ?? {}
+  return Math.min(MAX_SAVED_MS * units, savedMs + strangersPart * (at.monoMs - mono) * units)
 }
 
 function sum(values: readonly number[]): number {

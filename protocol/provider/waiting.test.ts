@@ -135,7 +135,10 @@ test('strangers get 3 % of the time while peers with room wait, for runs of at m
       attempt = 2
       run(by, asked, attempt)
       // Whoever was not served goes elsewhere.
-      bench.state = { ...bench.state, live: { ...bench.state.live, line: { ...bench.state.live.line!, waiting: [] } } }
+      bench.state = {
+        ...bench.state,
+        live: { ...bench.state.live, queue: { ...bench.state.live.queue!, waiting: [] } }
+      }
     }
     return strangers
   }
@@ -161,7 +164,7 @@ test('a flood from one place pushes nobody else out of the line', (t) => {
   const bench = busy({ ...SETTINGS, friends: ['friend'] })
   bench.hear('friend', offerOf('friend'), 'direct', '198.51.100.0/24')
   for (let at = 0; at < 300; at++) bench.hear(`fake${at}`, offerOf(`fake${at}`), 'direct', '203.0.113.0/24')
-  t.is(bench.state.live.line?.waiting.length, 256)
+  t.is(bench.state.live.queue?.waiting.length, 256)
   t.deepEqual(called(end(bench)), ['friend'])
 })
 
@@ -206,12 +209,12 @@ test('with edition 1 nobody is called, and refusals are as before', (t) => {
   const [refusal] = bench.hear('r1', offerOf('r1')).sent('refusal')
   t.false('line' in (refusal?.body ?? {}))
   t.deepEqual(called(end(bench)), [])
-  t.is(bench.state.live.line, undefined)
+  t.is(bench.state.live.queue, undefined)
   t.is(bench.hear('r2', offerOf('r2')).sent('bid').length, 1)
 })
 
 test('an idle provider bids at once, whoever asks', (t) => {
   const bench = new Bench(alice, SETTINGS, 1, 2)
   t.is(bench.hear(REQUESTER, { ...offerOf('x'), job: JOB, trace: TRACE }).sent('bid').length, 1)
-  t.is(bench.state.live.line, undefined)
+  t.is(bench.state.live.queue, undefined)
 })

@@ -6,7 +6,7 @@ import { WAITING_MS } from '../limits.ts'
 import type { LeaseKey } from '../effects.ts'
 import type { JobOffer, PeerId } from '../messages/messages.ts'
 import type { Attempt } from './bids.ts'
-import type { Line, Waiting } from './queue-state.ts'
+import type { WaitQueue, Waiting } from './queue-state.ts'
 import { NO_SHARE } from './strangers-share.ts'
 import { leaseKey } from './state.ts'
 import type { Turn } from './turn.ts'
@@ -14,14 +14,14 @@ import type { Turn } from './turn.ts'
 /** The maximum queue length, in jobs. */
 export const MAX_WAITING = 256
 
-const NOBODY: Line = Object.freeze({ waiting: [], calls: [], draw: '', share: NO_SHARE })
+const EMPTY_QUEUE: WaitQueue = Object.freeze({ waiting: [], reservations: [], draw: '', share: NO_SHARE })
 
-export function lineOf({ state }: Turn): Line {
-  return state.live.line ?? NOBODY
+export function queueOf({ state }: Turn): WaitQueue {
+  return state.live.queue ?? EMPTY_QUEUE
 }
 
-export function updateLine(turn: Turn, change: Partial<Line>): void {
-  turn.updateLive({ line: { ...lineOf(turn), ...change } })
+export function updateQueue(turn: Turn, change: Partial<WaitQueue>): void {
+  turn.updateLive({ queue: { ...queueOf(turn), ...change } })
 }
 
 /**
@@ -31,7 +31,7 @@ export function updateLine(turn: Turn, change: Partial<Line>): void {
 export function enqueue(turn: Turn, asking: Attempt, { needs, waits = false }: JobOffer): Waiting | undefined {
   if (turn.options.edition !== 2 || (!waits && asking.attempt === 1)) return undefined
   const { monoMs } = turn.at
-  const { waiting, draw, share } = lineOf(turn)
+  const { waiting, draw, share } = queueOf(turn)
   const before = waiting.find((entry) => isSameJob(entry, asking))
   const entry: Waiting = {
     ...asking,
@@ -45,7 +45,7 @@ export function enqueue(turn: Turn, asking: Attempt, { needs, waits = false }: J
   const others = waiting.filter((each) => each !== before)
   const kept = others.length < MAX_WAITING ? others : withoutMostFrequent(others)
   const isFirst = draw === ''
-  updateLine(turn, {
+  updateQueue(turn, {
     waiting: [...kept, entry],
     ...(isFirst ? { draw: String(turn.at.rng.uint32()), share: { ...share, mono: monoMs } } : {})
   })
@@ -55,15 +55,15 @@ export function enqueue(turn: Turn, asking: Attempt, { needs, waits = false }: J
 /** Records when a requester of an older version will poll again. */
 export function expectAgain(turn: Turn, entry: Waiting, afterMs: number): void {
   const againMono = turn.at.monoMs + afterMs
-  const waiting = lineOf(turn).waiting.map((each) => (each === entry ? { ...each, againMono } : each))
-  updateLine(turn, { waiting })
+  const waiting = queueOf(turn).waiting.map((each) => (each === entry ? { ...each, againMono } : each))
+  updateQueue(turn, { waiting })
 }
 
 /** Removes a job that has been served or no longer needs units. */
 export function dequeue(turn: Turn, asking: Pick<Attempt, 'requester' | 'job'>): void {
-  const { waiting } = lineOf(turn)
+  const { waiting } = queueOf(turn)
   const left = waiting.filter((entry) => !isSameJob(entry, asking))
-  if (left.length < waiting.length) updateLine(turn, { waiting: left })
+  if (left.length < waiting.length) updateQueue(turn, { waiting: left })
 }
 
 /**
@@ -72,14 +72,14 @@ export function dequeue(turn: Turn, asking: Pick<Attempt, 'requester' | 'job'>):
  */
 export function forgetOld(turn: Turn, ended?: LeaseKey): void {
   const { monoMs } = turn.at
-  const { waiting, calls } = lineOf(turn)
-  const over = calls.filter((each) => each.untilMono <= monoMs || leaseKey(each.job, each.attempt) === ended)
-  const gone = over.flatMap(({ requester, hasCome }) => (hasCome ? [] : [requester]))
+  const { waiting, reservations } = queueOf(turn)
+  const over = reservations.filter((each) => each.untilMono <= monoMs || leaseKey(each.job, each.attempt) === ended)
+  const gone = over.flatMap(({ requester, isClaimed }) => (isClaimed ? [] : [requester]))
   const left = waiting.filter(
     ({ requester, askedMono }) => monoMs - askedMono < WAITING_MS && !gone.includes(requester)
   )
   if (left.length < waiting.length || over.length > 0)
-    updateLine(turn, { waiting: left, calls: calls.filter((each) => !over.includes(each)) })
+    updateQueue(turn, { waiting: left, reservations: reservations.filter((each) => !over.includes(each)) })
 }
 
 export function isSameJob(a: Pick<Attempt, 'requester' | 'job'>, b: Pick<Attempt, 'requester' | 'job'>): boolean {
@@ -95,5 +95,5 @@ function withoutMostFrequent(waiting: readonly Waiting[]): Waiting[] {
 
 /** The number of distinct requesters in the queue. */
 export function countWaiting(turn: Turn): number {
-  return new Set<PeerId>(lineOf(turn).waiting.map(({ requester }) => requester)).size
+  return new Set<PeerId>(queueOf(turn).waiting.map(({ requester }) => requester)).size
 }

@@ -1,7 +1,7 @@
 /**
  * The reputation ledger: how much compute this peer and each other peer have given each other. Every peer keeps its
  * own, from countersigned receipts only, so third-party claims earn nothing. A busy provider first serves the peers
- * that have an allowance with it (`roomOf`).
+ * that have an allowance with it (`allowanceOf`).
  *
  * Amounts are in milliseconds of the reference GPU (`worth.ts`), and decay with a half-life of 90 days.
  */
@@ -20,9 +20,9 @@ export interface Ledger {
 }
 
 /** The history with one peer, in ten-day buckets. */
-export type Account = readonly Passed[]
+export type Account = readonly Bucket[]
 
-export interface Passed {
+export interface Bucket {
   /** Days since 1970, divided by ten and rounded down. */
   tenDays: number
   /** What the other peer gave this one. */
@@ -36,7 +36,7 @@ export interface Passed {
 }
 
 /** A change to the account with `peer`. */
-export interface Booking extends Partial<Omit<Passed, 'tenDays'>> {
+export interface Booking extends Partial<Omit<Bucket, 'tenDays'>> {
   peer: PeerId
   /** When it happened, by this peer's clock. */
   wallMs: number
@@ -59,9 +59,9 @@ const HALF_LIFE_ROWS = 9
 /** A peer may overdraw by this multiple of what it has given, so that an exchange can get started. */
 export const CREDIT = 1
 /** The overdraft limit. */
-export const MOST_CREDIT_MS = 100 * 3_600_000
+export const MAX_CREDIT_MS = 100 * 3_600_000
 /** Buckets per account. The oldest has by then lost more than 99 % of its weight. */
-const MOST_ROWS = 72
+const MAX_ROWS = 72
 
 export function emptyLedger(): Ledger {
   return { accounts: {} }
@@ -78,14 +78,14 @@ export function isComplete(ledger: Ledger | undefined): boolean {
 }
 
 /** How much `peer` may still use here with priority. At 0 or below it is queued as a stranger. */
-export function roomOf(ledger: Ledger, peer: PeerId, wallMs: number): number {
+export function allowanceOf(ledger: Ledger, peer: PeerId, wallMs: number): number {
   const { gaveMs, tookMs, introducedMs } = balanceOf(ledger, peer, wallMs)
-  const room = gaveMs - tookMs + introducedMs + creditFor(gaveMs)
-  return (ledger.broken?.[peer] ?? 0) > wallMs ? Math.min(0, room) : room
+  const allowance = gaveMs - tookMs + introducedMs + creditFor(gaveMs)
+  return (ledger.broken?.[peer] ?? 0) > wallMs ? Math.min(0, allowance) : allowance
 }
 
 /** How much this peer may still use at `peer` with priority, assuming that both have the same receipts. */
-export function roomAt(ledger: Ledger, peer: PeerId, wallMs: number): number {
+export function allowanceAt(ledger: Ledger, peer: PeerId, wallMs: number): number {
   const { gaveMs, tookMs, introducedMs } = balanceOf(ledger, peer, wallMs)
   return tookMs - gaveMs - introducedMs + creditFor(tookMs)
 }
@@ -95,7 +95,7 @@ export function balanceOf(
   { accounts }: Ledger,
   peer: PeerId,
   wallMs: number
-): Omit<Passed, 'tenDays' | 'gaveFriendsMs'> {
+): Omit<Bucket, 'tenDays' | 'gaveFriendsMs'> {
   const now = rowOf(wallMs)
   const sum = { gaveMs: 0, tookMs: 0, introducedMs: 0 }
   for (const { tenDays, gaveMs, tookMs, introducedMs } of accounts[peer] ?? []) {
@@ -145,7 +145,7 @@ export function bookIntroduction(
 }
 
 function creditFor(givenMs: number): number {
-  return Math.min(MOST_CREDIT_MS, CREDIT * givenMs)
+  return Math.min(MAX_CREDIT_MS, CREDIT * givenMs)
 }
 
 function withBooking(
@@ -154,9 +154,9 @@ function withBooking(
 ): Account {
   const tenDays = rowOf(wallMs)
   const at = account.findIndex((row) => row.tenDays === tenDays)
-  const row: Passed = account[at] ?? { tenDays, gaveMs: 0, tookMs: 0, introducedMs: 0 }
+  const row: Bucket = account[at] ?? { tenDays, gaveMs: 0, tookMs: 0, introducedMs: 0 }
   const friendsMs = (row.gaveFriendsMs ?? 0) + gaveFriendsMs
-  const next: Passed = {
+  const next: Bucket = {
     tenDays,
     gaveMs: row.gaveMs + gaveMs,
     tookMs: row.tookMs + tookMs,
@@ -164,7 +164,7 @@ function withBooking(
     ...(friendsMs === 0 ? {} : { gaveFriendsMs: friendsMs })
   }
   // Prune by count rather than by age, because the clock may temporarily be far off.
-  return at === -1 ? [...account, next].slice(-MOST_ROWS) : account.with(at, next)
+  return at === -1 ? [...account, next].slice(-MAX_ROWS) : account.with(at, next)
 }
 
 function rowOf(wallMs: number): number {

@@ -1,6 +1,6 @@
 import test from 'ava'
 import { createRng, type Rng } from '../rng.ts'
-import { balanceOf, book, bookIntroduction, CREDIT, emptyLedger, type Ledger, roomOf } from './ledger.ts'
+import { balanceOf, book, bookIntroduction, CREDIT, emptyLedger, type Ledger, allowanceOf } from './ledger.ts'
 
 const SEEDS = 1_000
 const STEPS = 400
@@ -59,7 +59,7 @@ class Market {
   }
 
   room(provider: string, requester: string): number {
-    return roomOf(this.ledgers.get(provider)!, requester, this.nowMs)
+    return allowanceOf(this.ledgers.get(provider)!, requester, this.nowMs)
   }
 
   /** What `to` owes `from`, as `from` has it. */

@@ -5,7 +5,7 @@ import { exp, ln } from '../math.ts'
 import type { PeerId } from '../messages/messages.ts'
 
 /** A program may gain less from a fast GPU than others do. A GPU that seems slower than this part is taken for slower. */
-const LEAST_PART = 0.5
+const MIN_FRACTION = 0.5
 
 /** A GPU as its provider advertises it. `speed` is relative to the reference GPU. */
 export interface AdvertisedGpu {
@@ -27,7 +27,7 @@ export function provenSpeed(runs: readonly SeenRun[], { provider, gpu, speed }: 
     .flatMap((run) => others.flatMap((other) => comparedLog(run, other) ?? []))
   if (logs.length === 0) return 1
   const proven = exp(Math.min(...logs))
-  return proven >= LEAST_PART * speed ? speed : proven
+  return proven >= MIN_FRACTION * speed ? speed : proven
 }
 
 /** A run's log speed, inferred from another run of the same program. Undefined if they are not comparable. */

@@ -117,7 +117,7 @@ function applyJob(job: Job, record: RequesterDurable): Job {
         funnel: record.funnel,
         ...(record.failure === undefined ? {} : withPair(job, pairOf(job, record.attempt, record.failure))),
         ...withFitting(job, record.busy ?? []),
-        ...(record.restart === true ? begunAnew(job) : {})
+        ...(record.restart === true ? afterRestart(job) : {})
       }
     case 'requester/relaxed':
       return relaxed(job, record)
@@ -266,7 +266,7 @@ function judgedOf({ headway, fruitless }: Judged): Judged {
   return { ...(headway === undefined ? {} : { headway }), ...(fruitless === undefined ? {} : { fruitless }) }
 }
 
-function begunAnew(job: Job): Pick<Job, 'restarts' | 'loss' | 'again' | 'finish' | 'failures'> {
+function afterRestart(job: Job): Pick<Job, 'restarts' | 'loss' | 'again' | 'finish' | 'failures'> {
   const { finish: loss } = job
   return { restarts: (job.restarts ?? 0) + 1, ...(loss ? { loss } : {}), again: false, finish: undefined, failures: 0 }
 }

@@ -7,7 +7,7 @@ import type { Funnel } from '../market/funnel.ts'
 import type { Digest, JobId, OfAttempt, Outcome, Output, PeerId, Result } from '../messages/messages.ts'
 import { EndCause } from '../messages/messages.ts'
 import type { PoolDemand } from '../messages/pool.ts'
-import { withGivenUp } from './headway.ts'
+import { withGiveUpReason } from './headway.ts'
 import { type Exclusion, gangOf, type Job, memberOf } from './job.ts'
 import { JobState } from './job-states.ts'
 import { lastStarted } from './losses.ts'
@@ -49,7 +49,7 @@ export function endJob(
   more: { funnel?: Funnel; result?: Result; missing?: Output[]; awaitsFiles?: boolean } = {}
 ): void {
   const job = turn.job(id)
-  const outcome = withGivenUp(turn, job, ended)
+  const outcome = withGiveUpReason(turn, job, ended)
   const funnel = more.funnel ?? job.funnel
   const accepted = more.result === undefined ? '' : resultDigest(turn, more.result)
   const missing = more.missing ?? []

@@ -47,13 +47,13 @@ export function judgeLoss(turn: Turn, job: Job, { cause }: Outcome): { again: bo
     step: Math.max(step, now.step),
     ranMs: Math.max(longestMs, ranMs)
   }
-  return { again: fruitless < mostRestarts(turn, job), judged: { headway, fruitless } }
+  return { again: fruitless < restartLimit(turn, job), judged: { headway, fruitless } }
 }
 
 /** Appends to the outcome why the job is not restarted. */
-export function withGivenUp(turn: Turn, job: Job, outcome: Outcome): Outcome {
+export function withGiveUpReason(turn: Turn, job: Job, outcome: Outcome): Outcome {
   const isGivenUp = LOSSES.has(outcome.cause) && !job.stopAsked && job.again !== true
-  const most = mostRestarts(turn, job)
+  const most = restartLimit(turn, job)
   if (!isGivenUp || job.fruitless === undefined || job.fruitless < most) return outcome
   const why =
     most === 0
@@ -68,6 +68,6 @@ function fruitlessOf(job: Job): number {
 }
 
 /** The limit on consecutive restarts without progress. 0 disables restarts. */
-export function mostRestarts({ context }: Turn, { spec }: Job): number {
+export function restartLimit({ context }: Turn, { spec }: Job): number {
   return spec.maxRestarts ?? context.maxRestarts
 }

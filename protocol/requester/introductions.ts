@@ -3,7 +3,7 @@
  * asks only peers that owe it enough, so no peer has to publish whom it works with.
  */
 import type { Introduction, LeaseGrant, MessageOf, PeerId, Signed } from '../messages/messages.ts'
-import { roomAt } from '../reputation/ledger.ts'
+import { allowanceAt } from '../reputation/ledger.ts'
 import { expectedWorthMs } from '../reputation/worth.ts'
 import type { GangMember, Job } from './job.ts'
 import { fitted, offerOf } from './job-offer.ts'
@@ -28,18 +28,18 @@ export function seekIntroductions(turn: Turn, job: Job, busy: readonly PeerId[])
   const given = (turn.live(job.job).introducing?.given ?? []).filter(({ body }) => body.expiresAt > at.wallMs)
   for (const introduction of given) show(turn, job, introduction)
   const neededMs = expectedWorthMs(job.spec.needs)
-  const room = (peer: PeerId): number => roomAt(reputation, peer, at.wallMs)
-  const closed = busy.filter((peer) => room(peer) < neededMs && !given.some(({ body }) => body.at === peer))
-  if (closed.length === 0) return
-  const creditors = Object.keys(reputation.accounts)
-    .filter((peer) => room(peer) >= neededMs && turn.allows(job, peer))
-    .toSorted((a, b) => room(b) - room(a))
+  const allowance = (peer: PeerId): number => allowanceAt(reputation, peer, at.wallMs)
+  const lacking = busy.filter((peer) => allowance(peer) < neededMs && !given.some(({ body }) => body.at === peer))
+  if (lacking.length === 0) return
+  const debtors = Object.keys(reputation.accounts)
+    .filter((peer) => allowance(peer) >= neededMs && turn.allows(job, peer))
+    .toSorted((a, b) => allowance(b) - allowance(a))
     .slice(0, CHOSEN_FROM)
-  if (creditors.length === 0) return
-  const named = closed.slice(0, MAX_NAMED)
+  if (debtors.length === 0) return
+  const named = lacking.slice(0, MAX_NAMED)
   turn.updateLive(job.job, { introducing: { at: [...given.map(({ body }) => body.at), ...named], given } })
-  const first = turn.at.rng.below(creditors.length)
-  const asked = [...creditors.slice(first), ...creditors.slice(0, first)].slice(0, ASKED)
+  const first = turn.at.rng.below(debtors.length)
+  const asked = [...debtors.slice(first), ...debtors.slice(0, first)].slice(0, ASKED)
   // Rotate the list, so that the peers do not all pick the same provider.
   for (const [step, peer] of asked.entries()) {
     const from = step % named.length

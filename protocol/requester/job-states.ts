@@ -2,7 +2,7 @@
 import { statesOf, transitions } from '../states.ts'
 
 /** Transitions that the lead's messages can trigger in any committed state. */
-const TOLD = { finish: 'finishing', result: 'fetching', end: 'ended' } as const
+const FROM_LEAD = { finish: 'finishing', result: 'fetching', end: 'ended' } as const
 
 /**
  * The next state for each state and event. Events that are not listed have no effect. `retry`: the attempt is over, and
@@ -13,9 +13,9 @@ export const JOB_TRANSITIONS = transitions({
   offered: { plan: 'planned', retry: 'waiting', end: 'ended' },
   planned: { award: 'awarding', retry: 'waiting', end: 'ended' },
   awarding: { commit: 'committing', retry: 'waiting', end: 'ended' },
-  committing: { lease: 'forming', start: 'running', withdraw: 'withdrawing', retry: 'waiting', ...TOLD },
-  forming: { start: 'running', withdraw: 'withdrawing', retry: 'waiting', ...TOLD },
-  withdrawing: { retry: 'waiting', ...TOLD },
+  committing: { lease: 'forming', start: 'running', withdraw: 'withdrawing', retry: 'waiting', ...FROM_LEAD },
+  forming: { start: 'running', withdraw: 'withdrawing', retry: 'waiting', ...FROM_LEAD },
+  withdrawing: { retry: 'waiting', ...FROM_LEAD },
   running: { finish: 'finishing', lose: 'salvaging', result: 'fetching', end: 'ended' },
   finishing: { lose: 'salvaging', result: 'fetching', end: 'ended' },
   fetching: { end: 'ended' },

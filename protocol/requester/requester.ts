@@ -10,7 +10,7 @@ import { EndCause, RefusalCode } from '../messages/messages.ts'
 import { restartWhenEnded, onMembers } from './running/recovery.ts'
 import { failAttempt, repeatWithdrawal } from './attempt.ts'
 import { applyRequester } from './apply.ts'
-import { onFree } from './placing/called.ts'
+import { onFree } from './placing/free.ts'
 import {
   onAwardRefused,
   onAwardTimeout,

@@ -25,11 +25,11 @@ function restartJob(turn: Turn, job: Job): void {
     turn.emit(job, 'job:resumed', { state: job.state })
   }
   turn.exitTimer(id)
-  GO_ON[job.state](turn, job)
+  RESUME[job.state](turn, job)
 }
 
 /** How a job resumes in each state. */
-const GO_ON: Readonly<Record<JobState, (turn: Turn, job: Job) => void>> = Object.freeze({
+const RESUME: Readonly<Record<JobState, (turn: Turn, job: Job) => void>> = Object.freeze({
   waiting: () => undefined,
   offered: beginAgain,
   planned: beginAgain,

@@ -2,7 +2,7 @@ import test from 'ava'
 import { jobIdOf } from '../job-id.ts'
 import { createRng, type Rng } from '../rng.ts'
 import { hash, runSeed, SEEDS } from './_seeds.ts'
-import { SECOND_LIFE } from './double-leases.ts'
+import { DUPLICATE_SUFFIX } from './double-leases.ts'
 import { simulate } from './run.ts'
 import { drawScenario, gangSpec, providerSettings, type FaultPlan, type Scenario } from './scenario.ts'
 
@@ -38,7 +38,7 @@ function twoForOne(seed: number, cheats: boolean): Scenario {
   const provider = providerSettings('p0', true)
   const [gpu] = provider.units
   if (gpu === undefined) throw new Error('no GPU')
-  const units = cheats ? [gpu, { ...gpu, unit: `${gpu.unit}${SECOND_LIFE}` }] : [gpu]
+  const units = cheats ? [gpu, { ...gpu, unit: `${gpu.unit}${DUPLICATE_SUFFIX}` }] : [gpu]
   const clocks = () => ({ edition: 2 as const, skewMs: rng.below(20_000) - 10_000, driftPpm: rng.below(400) - 200 })
   const jobs = ['r1', 'r2'].map((requester) => ({
     atMs: 100 + rng.below(1_000),

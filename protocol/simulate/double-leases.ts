@@ -23,9 +23,9 @@ export class DoubleLeaseEvidence {
 }
 
 /** The suffix on the id under which a cheating provider offers its GPU a second time. */
-export const SECOND_LIFE = '’'
+export const DUPLICATE_SUFFIX = '’'
 
 /** Strips the suffix from outgoing messages, so that other peers see a single GPU. */
 export function asOneGpu<M extends Message>(body: M): M {
-  return JSON.parse(JSON.stringify(body).replaceAll(SECOND_LIFE, '')) as M
+  return JSON.parse(JSON.stringify(body).replaceAll(DUPLICATE_SUFFIX, '')) as M
 }

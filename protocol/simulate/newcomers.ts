@@ -4,7 +4,7 @@
  */
 import type { Candidate } from '../network/joining-candidates.ts'
 import { drawPeers, isBusy, mayStay, MOVE_MS } from '../network/admission.ts'
-import { Joining, type JoiningInput, type JoiningNumbers, type SourcePlan } from '../network/joining.ts'
+import { Joining, type JoiningInput, type JoiningOptions, type SourcePlan } from '../network/joining.ts'
 import { createRng, type Rng } from '../rng.ts'
 import { Kernel } from './kernel.ts'
 
@@ -22,10 +22,10 @@ interface Member {
 
 export interface NewcomerOptions {
   sources: Array<SourcePlan & { keys: readonly string[] }>
-  numbers?: Partial<JoiningNumbers>
+  numbers?: Partial<JoiningOptions>
 }
 
-const NUMBERS: JoiningNumbers = {
+const NUMBERS: JoiningOptions = {
   joinBackoffMs: 1000,
   joinBackoffMaxMs: 60_000,
   fillEveryMs: 15_000,

@@ -1,7 +1,7 @@
 import test from 'ava'
 import { jobIdOf } from '../job-id.ts'
 import { createRng } from '../rng.ts'
-import { balanceOf, roomOf } from '../reputation/ledger.ts'
+import { balanceOf, allowanceOf } from '../reputation/ledger.ts'
 import { speedOfGpu } from '../reputation/worth.ts'
 import { hash, runSeed, SEEDS } from './_seeds.ts'
 import { simulate } from './run.ts'
@@ -65,8 +65,8 @@ test('who gave to a provider is served before one that only takes and before fak
     const requesterOf = new Map(scenario.jobs.map((plan) => [plan.job, plan.requester]))
     const order = started.map((line) => requesterOf.get(line.job ?? ''))
     t.deepEqual(order.slice(0, 3), ['taker', 'owner', 'giver'], `seed ${seed}: ${order.join()}`)
-    for (const stranger of ['taker', 'ring1', 'ring2']) t.true(roomOf(ledgers['owner']!, stranger, NOW) < 0)
-    t.true(roomOf(ledgers['ring1']!, 'ring2', NOW) > 0, 'they praise each other')
+    for (const stranger of ['taker', 'ring1', 'ring2']) t.true(allowanceOf(ledgers['owner']!, stranger, NOW) < 0)
+    t.true(allowanceOf(ledgers['ring1']!, 'ring2', NOW) > 0, 'they praise each other')
   }
 })
 

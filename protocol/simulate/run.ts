@@ -1,6 +1,6 @@
 /** Runs a scenario and checks everything that must hold. */
 import { createChecker, describeViolation, type LogLine } from '../checker/checker.ts'
-import { COME_BACK_MS, HEARTBEAT_EVERY_MS, STALLED_MS } from '../limits.ts'
+import { RESTART_SEARCH_MS, HEARTBEAT_EVERY_MS, STALLED_MS } from '../limits.ts'
 import type { Hash } from '../messages/envelope.ts'
 import { EndCause, type PeerId } from '../messages/messages.ts'
 import { createRng, type Rng } from '../rng.ts'
@@ -18,7 +18,7 @@ import { gangOf, type Job } from '../requester/job.ts'
  * How long jobs may take after all faults have ended: their term, the loss of a lead (60 s), the collection of outputs
  * (60 s), waits, backoffs, and the search for providers after a loss.
  */
-const LIVENESS_MS = 600_000 + TERM_MS + 300_000 + COME_BACK_MS
+const LIVENESS_MS = 600_000 + TERM_MS + 300_000 + RESTART_SEARCH_MS
 /** The time allowed for cleanup after the last job: the orphan timeout (10 min) plus the last renewal. */
 const REST_MS = 900_000
 

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { circleIn, inOrder, nextSteps, type Step, type StepPhase } from './order.ts'
+import { findCycle, inOrder, nextSteps, type Step, type StepPhase } from './order.ts'
 
 /** `train < prepare: running` is a step that comes after another one. A `!` says that its own result is wanted. */
 function steps(...lines: string[]): Step[] {
@@ -29,10 +29,10 @@ test('after a failure nothing that needs it runs, what only served it is stopped
 })
 
 test('steps that wait for each other are named in the order in which they would run', (t) => {
-  t.deepEqual(circleIn(steps('a < c: waiting', 'b < a: waiting', 'c < b: waiting')), ['a', 'b', 'c', 'a'])
-  t.deepEqual(circleIn(steps('x: waiting', 'a < a: waiting')), ['a', 'a'])
+  t.deepEqual(findCycle(steps('a < c: waiting', 'b < a: waiting', 'c < b: waiting')), ['a', 'b', 'c', 'a'])
+  t.deepEqual(findCycle(steps('x: waiting', 'a < a: waiting')), ['a', 'a'])
   const fine = steps('last < one,two: waiting', 'two < one: waiting', 'one: waiting')
-  t.is(circleIn(fine), undefined)
+  t.is(findCycle(fine), undefined)
   t.deepEqual(
     inOrder(fine).map(({ name }) => name),
     ['one', 'two', 'last']

@@ -32,22 +32,22 @@ export interface Next {
 }
 
 /** A dependency cycle, with each step before its dependent. Undefined if there is none. */
-export function circleIn(steps: ReadonlyArray<Pick<Step, 'name' | 'after'>>): string[] | undefined {
+export function findCycle(steps: ReadonlyArray<Pick<Step, 'name' | 'after'>>): string[] | undefined {
   const byName = new Map(steps.map((step) => [step.name, step]))
   const isFine = new Set<string>()
   const search = (name: string, path: readonly string[]): string[] | undefined => {
     if (path.includes(name)) return [...path.slice(path.indexOf(name)), name].toReversed()
     if (isFine.has(name)) return undefined
     for (const before of byName.get(name)?.after ?? []) {
-      const circle = search(before, [...path, name])
-      if (circle !== undefined) return circle
+      const cycle = search(before, [...path, name])
+      if (cycle !== undefined) return cycle
     }
     isFine.add(name)
     return undefined
   }
   for (const { name } of steps) {
-    const circle = search(name, [])
-    if (circle !== undefined) return circle
+    const cycle = search(name, [])
+    if (cycle !== undefined) return cycle
   }
   return undefined
 }

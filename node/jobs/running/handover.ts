@@ -1,7 +1,7 @@
 /** Keeps a stopping node up until others have fetched the results and checkpoints that exist nowhere else. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { EndCause, type JobId, type PeerId } from '../../../protocol/messages/messages.ts'
-import { mayGoOn } from '../../../protocol/provider/lease/ending.ts'
+import { mayResume } from '../../../protocol/provider/lease/ending.ts'
 import type { Gang, LeaseRow } from '../../../protocol/provider/state.ts'
 import { LeasePhase } from '../../../protocol/provider/lease-phases.ts'
 import { GangPhase } from '../../../protocol/provider/gang-phases.ts'
@@ -87,7 +87,7 @@ async function watchCheckpoints({ interpreter, storages, saved }: HandoverParts)
   const moving = Object.values(interpreter.state.provider.table.leases).filter(
     ({ commit, end, endedAt = 0, requester }) =>
       end?.cause === EndCause.withdrawn &&
-      mayGoOn(commit, end.cause) &&
+      mayResume(commit, end.cause) &&
       commit?.members.length === 1 &&
       requester !== commit.driver &&
       // A restart forgets what has been copied, so skip leases that ended before it.

@@ -1,5 +1,5 @@
 /** How the steps of a submission hang together, with errors that say what is wrong. */
-import { circleIn } from '../../../protocol/steps/order.ts'
+import { findCycle } from '../../../protocol/steps/order.ts'
 import { jobInAddress } from '../../files/data/address.ts'
 import { WorkloadError } from '../base/errors.ts'
 import { findSources, type Source } from '../maps/inputs/sources.ts'
@@ -58,7 +58,7 @@ export async function checkOrder(
   const names = steps.map(({ name }) => name)
   const twice = names.find((name, at) => names.indexOf(name) !== at)
   if (twice !== undefined) throw wrong(`two steps are named ${twice}: give each its own name`)
-  const circle = circleIn(steps.map((step) => ({ name: step.name, after: stepsBefore(step, steps) })))
+  const circle = findCycle(steps.map((step) => ({ name: step.name, after: stepsBefore(step, steps) })))
   if (circle !== undefined)
     throw wrong(
       circle.length === 2

@@ -13,7 +13,7 @@ import { takesUnits } from '../lease-phases.ts'
 import type { Waiting } from '../queue-state.ts'
 import type { Turn } from '../turn.ts'
 import { rows } from '../units.ts'
-import { isSameJob, lineOf } from '../waiting.ts'
+import { isSameJob, queueOf } from '../waiting.ts'
 import { priorityOf } from './waiting-order.ts'
 
 /** A queued job without GPUs. */
@@ -29,12 +29,12 @@ export function backfillRule(
   turn: Turn,
   settings: ProviderSettings
 ): (asking: Attempt, needs: Requirements) => boolean {
-  const { waiting, calls } = lineOf(turn)
+  const { waiting, reservations } = queueOf(turn)
   let queued: Queued[] | undefined
   return (asking, needs) => {
     if (sharedUnit(settings, needs) === undefined) return false
     if (hasMostSlots(turn, asking)) return true
-    if (calls.some((call) => isSameJob(call, asking))) return false
+    if (reservations.some((reservation) => isSameJob(reservation, asking))) return false
     queued ??= queuedJobs(turn, settings)
     const own = waiting.find((entry) => isSameJob(entry, asking)) ?? { ...asking, needs, sinceMono: Infinity }
     const priority = priorityOf(turn, own)
@@ -58,8 +58,8 @@ function hasMostSlots(turn: Turn, { requester }: Attempt): boolean {
 }
 
 function queuedJobs(turn: Turn, settings: ProviderSettings): Queued[] {
-  const { waiting, calls } = lineOf(turn)
-  const taken = takenUnits(turn, calls)
+  const { waiting, reservations } = queueOf(turn)
+  const taken = takenUnits(turn, reservations)
   return waiting
     .filter(({ askedMono }) => turn.at.monoMs - askedMono < WAITING_MS)
     .filter((entry) => entry.needs.gpus === undefined && !(entry.needs.packed === true && hasMostSlots(turn, entry)))

@@ -23,7 +23,7 @@ import { type Attempt, bidFor, withBid } from '../bids.ts'
 import { driverMismatch, needsAtPool } from '../../fit/nvidia.ts'
 import { closedText, fitsIn, hoursProblem } from '../hours.ts'
 import { MAX_VOLUMES_PER_REQUESTER } from '../../market/volumes.ts'
-import { udpWord } from '../../fit/udp.ts'
+import { udpReport } from '../../fit/udp.ts'
 import { unitMismatch } from '../../fit/units.ts'
 import { introduce } from '../introductions.ts'
 import { notesFor } from '../speed-notes.ts'
@@ -32,8 +32,8 @@ import { LeasePhase, takesUnits } from '../lease-phases.ts'
 import type { Turn } from '../turn.ts'
 import { isOrphan, isWeaker, rows } from '../units.ts'
 import { dequeue } from '../waiting.ts'
-import { isAtHome } from './waiting-order.ts'
-import { keptMs, unitsFor, waitInLine } from './waiting-calls.ts'
+import { isOwnerOrFriend } from './waiting-order.ts'
+import { reservedMs, unitsFor, queueRefused } from './reservations.ts'
 import { type RefusalReason, refusal } from '../../messages/make.ts'
 import {
   environmentProblem,
@@ -82,15 +82,16 @@ function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'd
   const units = slot ?? select(isWeak) ?? select((row) => isWeak(row) || isOrphan(turn, row))
   if (units === undefined) {
     const busy = busyReason(turn, asking)
-    const inLine = waitInLine(turn, asking, body, busy.retryAfterMs ?? 0)
+    const queued = queueRefused(turn, asking, body, busy.retryAfterMs ?? 0)
     if (via === 'gossip') return
     const isWaiting = select(isWeak, { ...settings, testing: [] }) !== undefined
-    return isWaiting ? undefined : turn.send(from, refusal('jobOffer', body, { ...busy, ...inLine }))
+    return isWaiting ? undefined : turn.send(from, refusal('jobOffer', body, { ...busy, ...queued }))
   }
   dequeue(turn, asking)
   const notes = notesFor(turn.state.live.speeds, from, body.needs.family)
   // Speed notes reveal who has used this provider, so a stranger gets only those about its own program.
-  const isOpen = turn.options.edition !== 2 || isAtHome(turn, from) || turn.reputation.accounts[from] !== undefined
+  const isOpen =
+    turn.options.edition !== 2 || isOwnerOrFriend(turn, from) || turn.reputation.accounts[from] !== undefined
   const speeds = isOpen ? notes : notes.filter((note) => note.body.family === body.needs.family)
   const transferBytesPerSecond = expectedRate(turn, from)
   const missing = imageBytes(settings, body.needs)
@@ -111,7 +112,7 @@ function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'd
     // If the job names no Python version, list them all, so that the requester can match its other providers.
     versions: body.needs.python === '' ? settings.versions : versionsFor(body.needs, settings.versions),
     addrs: settings.addrs,
-    ...udpWord(settings),
+    ...udpReport(settings),
     ...(volumes && { volumes }),
     ...(held === 0 ? {} : { heldArchiveBytes: held }),
     ...(speeds.length === 0 ? {} : { speeds }),
@@ -220,7 +221,7 @@ export function busyReason(turn: Turn, asking: Attempt): RefusalReason {
   const waits = rows(turn).flatMap((row) =>
     takesUnits(row.phase) && !isWeaker(turn, row, asking) ? [remainingMs(turn, row)] : []
   )
-  const retryAfterMs = Math.min(MAX_BUSY_MS, ...waits, ...keptMs(turn))
+  const retryAfterMs = Math.min(MAX_BUSY_MS, ...waits, ...reservedMs(turn))
   return { code: RefusalCode.busy, field: 'units', have: `${waits.length} in use`, retryAfterMs, final: false }
 }
 

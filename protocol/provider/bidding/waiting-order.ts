@@ -2,17 +2,17 @@
  * The order of a provider's queue (README, section 5.1): the owner and friends first, then peers with an allowance,
  * then strangers.
  */
-import { CALL_MS } from '../../limits.ts'
+import { RESERVATION_MS } from '../../limits.ts'
 import type { ProviderSettings } from '../../provider-settings.ts'
 import type { PeerId, Requirements } from '../../messages/messages.ts'
-import { roomOf } from '../../reputation/ledger.ts'
+import { allowanceOf } from '../../reputation/ledger.ts'
 import { expectedRunMs, speedOfUnits } from '../../reputation/worth.ts'
 import { takesUnits } from '../lease-phases.ts'
-import type { Introducer, Line, Waiting } from '../queue-state.ts'
+import type { Introducer, WaitQueue, Waiting } from '../queue-state.ts'
 import { isShort, leftMs } from '../strangers-share.ts'
 import type { Turn } from '../turn.ts'
 import { rows } from '../units.ts'
-import { lineOf } from '../waiting.ts'
+import { queueOf } from '../waiting.ts'
 
 export interface Next {
   readonly entry: Waiting
@@ -26,16 +26,16 @@ export interface Next {
 export function firstOf(turn: Turn, waiting: readonly Waiting[]): Next | undefined {
   const next = (entry: Waiting, isShare = false): Next => ({ entry, isShare })
   const own = waiting.filter(({ requester }) => requester === turn.options.self)
-  const [home] = byAge(own.length > 0 ? own : waiting.filter(({ requester }) => isAtHome(turn, requester)))
-  if (home !== undefined) return next(home)
-  const rooms = Map.groupBy(waiting, (entry) => roomIn(turn, entry))
-  const strangers = rooms.get(0) ?? []
-  rooms.delete(0)
-  const [owed] = byAge(rooms.get(Math.max(...rooms.keys())) ?? [])
-  if (owed === undefined) return strangers.length === 0 ? undefined : next(drawn(turn, strangers))
+  const [privileged] = byAge(own.length > 0 ? own : waiting.filter(({ requester }) => isOwnerOrFriend(turn, requester)))
+  if (privileged !== undefined) return next(privileged)
+  const byAllowance = Map.groupBy(waiting, (entry) => effectiveAllowance(turn, entry))
+  const strangers = byAllowance.get(0) ?? []
+  byAllowance.delete(0)
+  const [owed] = byAge(byAllowance.get(Math.max(...byAllowance.keys())) ?? [])
+  if (owed === undefined) return strangers.length === 0 ? undefined : next(drawStranger(turn, strangers))
   const short = strangers.filter(({ needs }) => isShort(needs))
-  const isTheirs = short.length > 0 && leftMs(turn, lineOf(turn).share) > 0
-  return isTheirs ? next(drawn(turn, short), true) : { ...next(owed), introduced: introducer(turn, owed) }
+  const isTheirs = short.length > 0 && leftMs(turn, queueOf(turn).share) > 0
+  return isTheirs ? next(drawStranger(turn, short), true) : { ...next(owed), introduced: introducer(turn, owed) }
 }
 
 type Asking = Pick<Waiting, 'requester' | 'needs' | 'introduced'>
@@ -43,28 +43,28 @@ type Asking = Pick<Waiting, 'requester' | 'needs' | 'introduced'>
 /** A job's priority class. Higher classes are served first. */
 export function priorityOf(turn: Turn, entry: Asking): number {
   if (entry.requester === turn.options.self) return 3
-  return isAtHome(turn, entry.requester) ? 2 : Number(roomIn(turn, entry) > 0)
+  return isOwnerOrFriend(turn, entry.requester) ? 2 : Number(effectiveAllowance(turn, entry) > 0)
 }
 
 /** The requester's own allowance, or else its introducer's, capped by the amount of the introduction. */
-function roomIn(turn: Turn, entry: Asking): number {
+function effectiveAllowance(turn: Turn, entry: Asking): number {
   const { requester, needs, introduced } = entry
-  const own = roomFor(turn, requester, needs)
+  const own = allowanceFor(turn, requester, needs)
   if (own > 0 || introduced === undefined || introduced.untilAt <= turn.at.wallMs) return own
   const stated = { ...needs, durationMs: expectedRunMs(needs) }
   if (introduced.unitMs < worthOf(turn, stated)) return 0
-  return Math.min(introduced.unitMs, roomFor(turn, introduced.by, stated))
+  return Math.min(introduced.unitMs, allowanceFor(turn, introduced.by, stated))
 }
 
 function introducer(turn: Turn, { requester, needs, introduced }: Waiting): Introducer | undefined {
-  if (introduced === undefined || roomFor(turn, requester, needs) > 0) return undefined
+  if (introduced === undefined || allowanceFor(turn, requester, needs) > 0) return undefined
   return { by: introduced.by, unitMs: introduced.unitMs }
 }
 
 /**
  * Whether the requester is this node, a friend, or on the allowlist by name. Owners expect these to be served first.
  */
-export function isAtHome(turn: Turn, requester: PeerId): boolean {
+export function isOwnerOrFriend(turn: Turn, requester: PeerId): boolean {
   const { allow = [], friends = [] }: Partial<ProviderSettings> = turn.state.live.settings ?? {}
   return requester === turn.options.self || friends.includes(requester) || allow.includes(requester)
 }
@@ -73,7 +73,7 @@ export function isAtHome(turn: Turn, requester: PeerId): boolean {
  * A peer's remaining allowance in ms of the reference GPU, or 0 if it does not cover this job. Its running jobs are
  * deducted too, since they have no receipts yet.
  */
-function roomFor(turn: Turn, requester: PeerId, needs: Requirements): number {
+function allowanceFor(turn: Turn, requester: PeerId, needs: Requirements): number {
   const { reputation, at } = turn
   const running = rows(turn).filter(
     (row) => (row.introduced?.by ?? row.requester) === requester && takesUnits(row.phase)
@@ -82,8 +82,8 @@ function roomFor(turn: Turn, requester: PeerId, needs: Requirements): number {
     const ms = Math.max(row.needs.durationMs, at.monoMs - row.heldMono)
     return ms * row.grant.units.length * speedOfUnits(row.grant.units, row.needs)
   })
-  const roomMs = takenMs.reduce((left, ms) => left - ms, roomOf(reputation, requester, at.wallMs))
-  return roomMs > 0 && roomMs >= worthOf(turn, needs) ? roomMs : 0
+  const allowanceMs = takenMs.reduce((left, ms) => left - ms, allowanceOf(reputation, requester, at.wallMs))
+  return allowanceMs > 0 && allowanceMs >= worthOf(turn, needs) ? allowanceMs : 0
 }
 
 /** The ledger value of a run here, based on its declared duration. */
@@ -100,10 +100,10 @@ function byAge(waiting: readonly Waiting[]): Waiting[] {
  * The lottery among strangers. It draws an IP network and then a peer in it, so that Sybil identities in one network
  * count once. An older version that is about to poll wins, because it cannot be served at any other time.
  */
-function drawn(turn: Turn, strangers: readonly Waiting[]): Waiting {
-  const here = strangers.find(({ againMono = Infinity }) => againMono <= turn.at.monoMs + CALL_MS)
+function drawStranger(turn: Turn, strangers: readonly Waiting[]): Waiting {
+  const here = strangers.find(({ againMono = Infinity }) => againMono <= turn.at.monoMs + RESERVATION_MS)
   if (here !== undefined) return here
-  const { draw }: Line = lineOf(turn)
+  const { draw }: WaitQueue = queueOf(turn)
   const largest = <T>(all: readonly T[], name: (one: T) => string): T =>
     all.reduce((most, one) => (turn.compareHashes(`${draw} ${name(one)}`, `${draw} ${name(most)}`) > 0 ? one : most))
   const [, group] = largest([...Map.groupBy(strangers, ({ origin }) => origin)], ([origin]) => `network ${origin}`)

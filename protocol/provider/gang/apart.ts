@@ -24,7 +24,7 @@ export function checkTunnels(turn: Turn, row: LeaseRow): void {
     const usualMs = initiate ? TUNNEL_MS : RESPONDER_TUNNEL_MS
     return phase === TunnelPhase.open && monoMs - openMono >= (isSlow(turn, row.lease, peer) ? LOST_ALL_MS : usualMs)
   })
-  if (silent !== undefined) endApart(turn, row, silent.peer, '')
+  if (silent !== undefined) endUnreachable(turn, row, silent.peer, '')
 }
 
 /** The node has no path left to try. */
@@ -33,7 +33,7 @@ export function onTunnelFailed(turn: Turn, row: LeaseRow, report: Report & { typ
   const tunnel = turn.member(row.lease).tunnels[peer]
   if (row.phase !== LeasePhase.leased || tunnel === undefined || tunnel.phase === TunnelPhase.up)
     return turn.emitDropped('tunnelFailed', 'the tunnel is up or no longer needed', { peer, job: row.job })
-  endApart(turn, row, peer, reason)
+  endUnreachable(turn, row, peer, reason)
 }
 
 /** Restarts the tunnel timeouts after this process has stalled. */
@@ -46,7 +46,7 @@ export function restartTunnelClocks(turn: Turn, lease: string): void {
 }
 
 /** Ends the lease because `peer` is unreachable. A remote lead learns of it from the LeaseEnd. */
-function endApart(turn: Turn, row: LeaseRow, peer: PeerId, reason: string): void {
+function endUnreachable(turn: Turn, row: LeaseRow, peer: PeerId, reason: string): void {
   const { self } = turn.options
   const cause = EndCause.notStarted
   const detail = describePair(row.commit, self, peer, reason.slice(0, MAX_REASON_CHARS))

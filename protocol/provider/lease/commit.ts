@@ -12,7 +12,7 @@ import {
   RefusalCode
 } from '../../messages/messages.ts'
 import { expireHolds } from './hold.ts'
-import { tellUse } from '../introductions.ts'
+import { reportIntroductionUse } from '../introductions.ts'
 import { unitIds } from '../units.ts'
 import { type LeaseRow, leaseKey } from '../state.ts'
 import { LeasePhase } from '../lease-phases.ts'
@@ -50,7 +50,7 @@ function commit(turn: Turn, row: LeaseRow, message: Signed<Commit>): void {
   const digest = turn.options.commitDigest(message)
   const isDriver = driver === turn.options.self
   turn.record({ type: 'provider/leaseGranted', lease, epoch, commit: message.body, digest, driver: isDriver, mono })
-  tellUse(turn, row)
+  reportIntroductionUse(turn, row)
   turn.send(row.requester, leaseOf(turn.row(lease) ?? row))
   const { bytes } = message.body.relayCommit ?? message
   turn.updateMember(lease, {

@@ -23,7 +23,7 @@ import {
   type Commit
 } from '../../messages/messages.ts'
 import { noteIn, noteSpeeds } from '../speed-notes.ts'
-import { tellUse, worthOfUse } from '../introductions.ts'
+import { reportIntroductionUse, worthOfUse } from '../introductions.ts'
 import { unitIds, elapsedUnitMs, maxUnsignedUnitMs, unitTimeOf } from '../units.ts'
 import type { LeaseRow, Usage } from '../state.ts'
 import { isLive, isRunning, LeasePhase } from '../lease-phases.ts'
@@ -65,7 +65,7 @@ export function endLease(
 /** Requests the stop, and again until it is confirmed: units must not be used before the old work is dead (I1). */
 export function stopWork(turn: Turn, row: LeaseRow, pack: boolean, afterLead = false): void {
   const ms = pack ? graceMs(row.commit, row.ending?.cause) : 0
-  const goesOn = mayGoOn(row.commit, row.ending?.cause)
+  const goesOn = mayResume(row.commit, row.ending?.cause)
   const saving = ms === 0 ? {} : { graceMs: ms, ...(afterLead && { afterLead }), ...(goesOn && { goesOn }) }
   turn.effects.push({ type: 'stopWork', lease: row.lease, epoch: row.epoch, pack, ...saving })
   turn.setTimer(timerKey('phase', row.lease), RESTOP_MS)
@@ -181,7 +181,7 @@ export function onLeaseEndAck(turn: Turn, row: LeaseRow, message: MessageOf<'lea
     const { by, unitMs = 0 } = row.introduced ?? {}
     const introduced = by === undefined ? {} : { introduced: { by, to: from, at: turn.options.self, unitMs } }
     turn.record({ type: 'provider/leaseAcked', ...about, signature, worthMs, ...introduced })
-    tellUse(turn, turn.row(row.lease) ?? row)
+    reportIntroductionUse(turn, turn.row(row.lease) ?? row)
   }
   if (signature) noteSpeeds(turn, noteIn(message))
   if (signature) turn.emit('receipt:countersigned', row, { unitMs: signature.body.receipt.body.unitMs })
@@ -232,7 +232,7 @@ const SAVES: ReadonlySet<EndCause> = new Set([
 ])
 
 /** Whether another attempt of the job may follow an end with this cause. */
-export function mayGoOn(commit: Commit | undefined, cause: EndCause | undefined): boolean {
+export function mayResume(commit: Commit | undefined, cause: EndCause | undefined): boolean {
   const isOver = cause === EndCause.stopped || cause === EndCause.termOver
   return (commit?.minNodes ?? 0) > 0 && cause !== undefined && SAVES.has(cause) && !isOver
 }

@@ -23,7 +23,7 @@ import { isWeaker, rows, unitIds, isOrphan } from '../units.ts'
 import { attemptKey, type LeaseRow, leaseKey } from '../state.ts'
 import { isLive, LeasePhase } from '../lease-phases.ts'
 import { timerKey, type Turn } from '../turn.ts'
-import { endWait, unitsFor } from '../bidding/waiting-calls.ts'
+import { endWait, unitsFor } from '../bidding/reservations.ts'
 import { type RefusalReason, refusal } from '../../messages/make.ts'
 import { without } from '../apply.ts'
 

@@ -11,9 +11,9 @@ export function syncOf(turn: Turn, lease: string, peer = turn.options.self): Syn
   return turn.member(lease).syncs?.[peer] ?? NO_SYNC
 }
 
-export function noteSync(turn: Turn, lease: string, peer: PeerId, news: SyncState): void {
+export function noteSync(turn: Turn, lease: string, peer: PeerId, update: SyncState): void {
   const { syncs } = turn.member(lease)
-  turn.updateMember(lease, { syncs: { ...syncs, [peer]: mergeSync(syncOf(turn, lease, peer), news) } })
+  turn.updateMember(lease, { syncs: { ...syncs, [peer]: mergeSync(syncOf(turn, lease, peer), update) } })
 }
 
 export function onSyncReported(turn: Turn, row: LeaseRow, reported: SyncEvent): void {
@@ -21,12 +21,12 @@ export function onSyncReported(turn: Turn, row: LeaseRow, reported: SyncEvent): 
   if (reported.event === 'started' && survivesLosses(row.needs) && row.resilient !== true)
     turn.record({ type: 'provider/leaseResilient', lease: row.lease, epoch: row.epoch })
   const before = syncOf(turn, row.lease)
-  noteSync(turn, row.lease, turn.options.self, { ...NO_SYNC, ...newsOf(turn, row, reported) })
+  noteSync(turn, row.lease, turn.options.self, { ...NO_SYNC, ...updateOf(turn, row, reported) })
   // The state is bounded, and so is the number of messages that a program can cause.
   if (JSON.stringify(before) !== JSON.stringify(syncOf(turn, row.lease))) sendSyncStatus(turn, row)
 }
 
-function newsOf(turn: Turn, { lease, commit }: LeaseRow, reported: SyncEvent): Partial<SyncState> {
+function updateOf(turn: Turn, { lease, commit }: LeaseRow, reported: SyncEvent): Partial<SyncState> {
   switch (reported.event) {
     case 'started':
       return { started: true }

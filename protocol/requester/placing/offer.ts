@@ -1,7 +1,7 @@
 /** Offers: a job's call for proposals, and the collection of bids. */
 import {
   BID_GRACE_MS,
-  COME_BACK_MS,
+  RESTART_SEARCH_MS,
   ENOUGH_BIDS,
   GOSSIP_GRACE_MS,
   MAX_ASKED,
@@ -192,7 +192,9 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
   }
   if (
     isEarly &&
-    (mayBeJoined(turn, job, choice) || mayBeEmptier(turn, job, choice) || mayHaveVolumes(turn, job, choice))
+    (awaitsConnectableBid(turn, job, choice) ||
+      awaitsEmptierBid(turn, job, choice) ||
+      awaitsVolumeHolder(turn, job, choice))
   )
     return turn.timer(BID_GRACE_MS, id, 'window')
   const funnel: Funnel = {
@@ -203,7 +205,7 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
   const leftMs = waitLeftMs(turn, job)
   if (choice.ranked !== undefined)
     return choosePlan(turn, id, job.attempt, { ...choice, ranked: choice.ranked }, funnel)
-  if (waitForPools(turn, job, { bids, funnel, isPatient: leftMs > 0 || mayComeBack(turn, job) })) return
+  if (waitForPools(turn, job, { bids, funnel, isPatient: leftMs > 0 || isInRestartSearch(turn, job) })) return
   // A provider that has just failed this job is busy while it cleans up, and is not worth waiting for.
   const busy = busyRefusals(turn, id).filter(
     ([peer]) => !isRuledOut(job, peer) && turn.allows(job, peer) && !isUnfitPool(turn, job, peer)
@@ -220,7 +222,7 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
   if (arePoolsAway(turn, job))
     return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: SILENT_RETRY_MS, funnel })
   if (busy.length > 0 && mayWait(turn, job)) {
-    waitForBusy(turn, job, { busy, counted: leftMs <= 0 && !mayComeBack(turn, job), funnel })
+    waitForBusy(turn, job, { busy, counted: leftMs <= 0 && !isInRestartSearch(turn, job), funnel })
     const callers = busy
       .filter(([, { line = 0 }]) => line > 0)
       .toSorted(([, a], [, b]) => a.retryAfterMs - b.retryAfterMs)
@@ -244,7 +246,7 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
     return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: 1, funnel })
   // Providers that fit can be away for a while: one may be restarting, or testing its GPUs.
   const isPatient = leftMs > 0 && (silent > 0 || hasFitting(job))
-  if (isPatient || mayComeBack(turn, job)) {
+  if (isPatient || isInRestartSearch(turn, job)) {
     const waitMs = backoffMs(job.attempt - lastStarted(job), turn.at.rng, MAX_BUSY_MS)
     return retryAttempt(turn, id, {
       failure: none,
@@ -266,16 +268,16 @@ function whyFewer({ state }: Turn, job: Job): string {
 }
 
 /** Whether a restarting job is still within the period in which finding no provider does not count as a failure. */
-function mayComeBack(turn: Turn, job: Job): boolean {
+function isInRestartSearch(turn: Turn, job: Job): boolean {
   const { lostAt } = job
-  return restartsOf(job) > 0 && lostAt !== undefined && turn.at.wallMs - lostAt < COME_BACK_MS
+  return restartsOf(job) > 0 && lostAt !== undefined && turn.at.wallMs - lostAt < RESTART_SEARCH_MS
 }
 
 /**
  * Whether to wait for more bids because too few bidders can reach each other over UDP. More may still arrive, by gossip
  * or from peers that have not answered.
  */
-function mayBeJoined(turn: Turn, job: Job, { ranked, nodes, excludedByUdp }: PlanChoice): boolean {
+function awaitsConnectableBid(turn: Turn, job: Job, { ranked, nodes, excludedByUdp }: PlanChoice): boolean {
   if (excludedByUdp === 0 || (ranked !== undefined && nodes >= job.spec.needs.nodes)) return false
   const { publishedMonoMs } = turn.live(job.job)
   return turn.at.monoMs - publishedMonoMs < GOSSIP_GRACE_MS || !allAnswered(turn, job)
@@ -291,13 +293,13 @@ function mayImprove(job: Job, { ranked, nodes }: PlanChoice): boolean {
 }
 
 /** Whether to wait a moment for providers that have not answered, because the best ones so far already run other jobs. */
-function mayBeEmptier(turn: Turn, job: Job, { ranked = [], nodes }: PlanChoice): boolean {
+function awaitsEmptierBid(turn: Turn, job: Job, { ranked = [], nodes }: PlanChoice): boolean {
   if (!ranked.slice(0, nodes).some(({ bid }) => neighboursOf(bid.units) > 0)) return false
   return turn.at.monoMs - turn.live(job.job).publishedMonoMs < GOSSIP_GRACE_MS && !allAnswered(turn, job)
 }
 
 /** Whether to wait a moment for a provider that had a volume which the best ones so far lack. */
-function mayHaveVolumes(turn: Turn, { job, spec }: Job, { ranked = [], nodes }: PlanChoice): boolean {
+function awaitsVolumeHolder(turn: Turn, { job, spec }: Job, { ranked = [], nodes }: PlanChoice): boolean {
   const live = turn.live(job)
   const awaited = spec.volumeHolders?.filter((peer) => live.asked.includes(peer)).filter(isAwaited(live)) ?? []
   if (awaited.length === 0 || turn.at.monoMs - live.publishedMonoMs >= GOSSIP_GRACE_MS) return false

@@ -17,7 +17,7 @@ const MAX_POOL_WAIT_MS = 3_600_000
 const POOL_RESTART_MS = 120_000
 const RELATIONS = ['mine', 'friend', 'stranger']
 /** Refusals that a new provider of the same pool would not repeat. */
-const PASSING: readonly RefusalCode[] = [RefusalCode.term, RefusalCode.draining]
+const TRANSIENT_CODES: readonly RefusalCode[] = [RefusalCode.term, RefusalCode.draining]
 
 type Pool = PoolStatus & { peer: PeerId }
 
@@ -25,7 +25,8 @@ type Pool = PoolStatus & { peer: PeerId }
 export function isUnfitPool(turn: Turn, job: Job, pool: PeerId): boolean {
   const { pools, refused } = turn.live(job.job)
   const { idle = [], busy = [] } = pools?.[pool] ?? {}
-  const hasRefused = (peer: PeerId): boolean => refused[peer]?.final === true && !PASSING.includes(refused[peer].code)
+  const hasRefused = (peer: PeerId): boolean =>
+    refused[peer]?.final === true && !TRANSIENT_CODES.includes(refused[peer].code)
   return [...idle, ...busy].some((peer) => isRuledOut(job, peer)) || (idle.length > 0 && idle.every(hasRefused))
 }
 

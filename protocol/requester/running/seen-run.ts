@@ -10,7 +10,7 @@ import type { Turn } from '../turn.ts'
 import type { JobProgress } from '../state.ts'
 
 /** Steps are counted over at least this time, because reports come at most twice a second. */
-const LEAST_MS = 5_000
+const MIN_SAMPLE_MS = 5_000
 
 /** Undefined if nothing can be measured. That includes multi-node jobs, in which it is unknown who waited for whom. */
 export function seenRun(job: Job, progress: JobProgress | undefined): SeenRun | undefined {
@@ -72,5 +72,5 @@ function rateOf({ timed }: JobProgress): number | undefined {
   if (timed === undefined) return undefined
   const { first, latest } = timed
   const ms = latest.at - first.at
-  return ms < LEAST_MS || latest.step <= first.step ? undefined : ((latest.step - first.step) * 1_000) / ms
+  return ms < MIN_SAMPLE_MS || latest.step <= first.step ? undefined : ((latest.step - first.step) * 1_000) / ms
 }

@@ -10,7 +10,7 @@ import { speedOf } from '../../market/speeds.ts'
 import { exp } from '../../math.ts'
 import { type Bid, EndCause, type PeerId, type Signed } from '../../messages/messages.ts'
 import { hasFailed } from '../apart.ts'
-import { judgeLoss, mostRestarts } from '../headway.ts'
+import { judgeLoss, restartLimit } from '../headway.ts'
 import { type Gang, gangOf, type Job, memberOf } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { isReplaced } from '../losses.ts'
@@ -23,7 +23,7 @@ import type { Turn } from '../turn.ts'
 import { canReplaceInPlace } from './amendment.ts'
 
 /** The limit on replacements per job. If that many do not help, the program itself is the cause. */
-const MOST_REPLACED = 3
+const MAX_REPLACED = 3
 /** Rate-limits requests for bids, because a program may checkpoint every few seconds. */
 const ASK_OTHERS_EVERY_MS = 5 * 60_000
 /** Bids arriving later than this after a checkpoint are ignored, because a restart would lose too much work. */
@@ -43,7 +43,7 @@ export function nameSlowMember(turn: Turn, job: Job): void {
   const slow = slowMemberOf(turn, job, gang)
   if (slow === undefined) return
   turn.updateLive(job.job, { slow: slow.peer })
-  const restarts = job.spec.needs.minNodes >= 1 && mostRestarts(turn, job) > 0
+  const restarts = job.spec.needs.minNodes >= 1 && restartLimit(turn, job) > 0
   const replaces = mayReplace(turn, job, slow.peer)
   const only = gang.commit !== undefined && !canReplaceInPlace(job, slow.peer) && { onlyByRestart: true }
   turn.emit(job, 'job:held-up', { ...slow, name: memberOf(gang, slow.peer)?.name ?? '', replaces, restarts, ...only })
@@ -131,7 +131,7 @@ function mayReplace(turn: Turn, job: Job, peer: PeerId): boolean {
   const replaced = Object.values(gangs).flatMap((gang) =>
     Object.keys(gang.lost ?? {}).filter((lost) => isReplaced(gang, lost))
   )
-  return replaced.length < MOST_REPLACED && !replaced.includes(peer)
+  return replaced.length < MAX_REPLACED && !replaced.includes(peer)
 }
 
 function mayJoin(turn: Turn, job: Job, gang: Gang, peer: PeerId): boolean {

@@ -50,9 +50,9 @@ export function checkedOutcome(job: Job, { outcome, outputs, sync }: Result, mis
   )
 }
 
-function takeSync(turn: Turn, job: Job, news: SyncState): void {
+function takeSync(turn: Turn, job: Job, update: SyncState): void {
   const known = { ...NO_SYNC, ...gangOf(job)?.sync }
-  const { started, notes } = mergeSync(known, news)
+  const { started, notes } = mergeSync(known, update)
   if (job.spec.needs.sync === undefined || (started === known.started && notes.length === known.notes.length)) return
   turn.record({ type: 'requester/synced', job: job.job, attempt: job.attempt, sync: { started, notes } })
   if (started !== known.started) turn.emit(job, 'job:sync-started')

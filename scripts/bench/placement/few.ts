@@ -25,7 +25,7 @@ const withoutTrials = createCompletionRanker(
   (data) => hash('sha256', data, 'buffer'),
   (speeds, run) => {
     const speed = speedOf(speeds, run)
-    return { ...speed, hopedLog: speed.log }
+    return { ...speed, optimisticLog: speed.log }
   }
 )
 

@@ -1,5 +1,5 @@
 /** The ledgers of all peers of a simulated market, as their nodes would keep them. */
-import { book, bookIntroduction, emptyLedger, type Ledger, roomOf } from '../../../protocol/reputation/ledger.ts'
+import { book, bookIntroduction, emptyLedger, type Ledger, allowanceOf } from '../../../protocol/reputation/ledger.ts'
 
 const DAY_MS = 86_400_000
 /** Rooms lose weight in steps of ten days, so they are computed anew this often. */
@@ -53,7 +53,7 @@ export class Books {
   }
 
   #note(self: number, other: number, wallMs: number): void {
-    this.#rooms[self * this.peers + other] = roomOf(this.#ledgers[self] as Ledger, name(other), wallMs)
+    this.#rooms[self * this.peers + other] = allowanceOf(this.#ledgers[self] as Ledger, name(other), wallMs)
   }
 
   #refresh(wallMs: number): void {

@@ -4,7 +4,7 @@
  */
 import { advertKeys, lookupKeys, subscriptionTopics } from '../../../protocol/advert/keys.ts'
 import { advertMismatch } from '../../../protocol/fit/advert.ts'
-import { udpNotes, type UdpWord } from '../../../protocol/fit/udp.ts'
+import { udpNotes, type UdpReport } from '../../../protocol/fit/udp.ts'
 import { needsProblem } from '../../../protocol/provider/bidding/offer.ts'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { Requirements, ResourceAdvert, UdpReach, UnitOffer } from '../../../protocol/messages/messages.ts'
@@ -130,7 +130,7 @@ const NOT_OFFERING: ProviderSettings = {
   notes: {}
 }
 
-function kindOf({ gpu }: NodeClass, region: string, reach: UdpWord): ProviderKind {
+function kindOf({ gpu }: NodeClass, region: string, reach: UdpReport): ProviderKind {
   const { model = '', vramMib = 0, units: count = 0, microPerGpuHour = 0 } = gpu ?? {}
   const units: UnitOffer[] = Array.from({ length: count }, (_, at) => ({
     unit: `GPU-${at}`,

@@ -41,7 +41,7 @@ export class SteadyLease {
   #key: string
   #member: Member
   #settings: Provider['live']['settings']
-  #line: Provider['live']['line']
+  #queue: Provider['live']['queue']
   /** The last state in which all this was so. */
   #state: PeerState
 
@@ -55,7 +55,7 @@ export class SteadyLease {
     this.gang = table.gangs[this.#key]
     this.#member = live.members[this.#key] as Member
     this.#settings = live.settings
-    this.#line = live.line
+    this.#queue = live.queue
     const { heard = {}, beats = 0, beatMono = 0, stored } = this.#member ?? {}
     this.beats = beats
     this.beatMono = beatMono
@@ -86,7 +86,7 @@ export class SteadyLease {
       this.gang === table.gangs[this.#key] &&
       this.#member === live.members[this.#key] &&
       this.#settings === live.settings &&
-      this.#line === live.line
+      this.#queue === live.queue
     if (isSame) this.#state = state
     return isSame
   }
@@ -137,11 +137,14 @@ export class SteadyLease {
     )
   }
 
-  /** Whether the provider neither wants to be left nor has anybody in line. */
+  /** Whether the provider neither wants to be left nor has anybody queued. */
   #isIdleBesides(): boolean {
-    const [settings, line] = [this.#settings, this.#line]
+    const [settings, queue] = [this.#settings, this.#queue]
     if (settings === undefined || settings.leaving === true || settings.leasesEndAt !== undefined) return false
-    return line === undefined || line.waiting.length + line.calls.length + Object.keys(line.share.runs).length === 0
+    return (
+      queue === undefined ||
+      queue.waiting.length + queue.reservations.length + Object.keys(queue.share.runs).length === 0
+    )
   }
 }
 

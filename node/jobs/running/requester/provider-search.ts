@@ -1,6 +1,6 @@
 /** Finds providers, and adds what this node knows of each. */
 import type { PeerId, Requirements } from '../../../../protocol/messages/messages.ts'
-import { roomAt } from '../../../../protocol/reputation/ledger.ts'
+import { allowanceAt } from '../../../../protocol/reputation/ledger.ts'
 import { given } from '../../../core/given.ts'
 import { type KnownProvider, knownProviders, RECEIPTS_READ } from '../../history/known-providers.ts'
 import type { PastRuns } from '../../history/past-runs.ts'
@@ -38,7 +38,7 @@ export async function findProviders(
     return {
       ...{ peer, advert: advert.body, issuedAt: advert.issuedAt, self: peer === p2p.self, ...people.friendWith(peer) },
       ...given({
-        roomMs: Math.max(0, Math.round(roomAt(interpreter.state.standing, peer, clock.wallMs()))) || undefined,
+        roomMs: Math.max(0, Math.round(allowanceAt(interpreter.state.standing, peer, clock.wallMs()))) || undefined,
         known: seen?.get(peer),
         broken: proof && shownProof(proof),
         measured: speed && { at: speed.at, verdict: speed.verdict, teraflops: speed.teraflops }

@@ -1,47 +1,47 @@
 /** When units become free, reserves them for the next queued requester and sends it Free (README, section 5.1). */
-import { CALL_MS } from '../../limits.ts'
+import { RESERVATION_MS } from '../../limits.ts'
 import type { ProviderSettings } from '../../provider-settings.ts'
 import { isSlot } from '../../fit/slots.ts'
 import type { JobOffer, MessageOf, Refusal, Requirements, UnitOffer } from '../../messages/messages.ts'
 import { allocate, takenUnits } from '../allocation.ts'
 import type { Attempt } from '../bids.ts'
-import type { Call, Introducer, Waiting } from '../queue-state.ts'
+import type { Reservation, Introducer, Waiting } from '../queue-state.ts'
 import { type LeaseRow, leaseKey } from '../state.ts'
 import { settled, withRun } from '../strangers-share.ts'
 import { timerKey, type Turn } from '../turn.ts'
-import { countWaiting, dequeue, enqueue, expectAgain, forgetOld, isSameJob, lineOf, updateLine } from '../waiting.ts'
+import { countWaiting, dequeue, enqueue, expectAgain, forgetOld, isSameJob, queueOf, updateQueue } from '../waiting.ts'
 import { backfillRule } from './backfill.ts'
-import { firstOf, isAtHome, type Next } from './waiting-order.ts'
+import { firstOf, isOwnerOrFriend, type Next } from './waiting-order.ts'
 
 /**
  * Older versions do not understand Free and must poll. At the front of the queue, they are told to retry after this
  * time per queued peer: often enough to get their share of freed units, without flooding the network with offers.
  */
-const COME_AGAIN_MS = 1_500
+const POLL_PER_PEER_MS = 1_500
 /** How late a polling requester may be. */
 const LATE_MS = 500
 
 /** Reserves free units for queued jobs, in order. Runs after every turn, so that no unit stays idle. */
-export function callWaiting(turn: Turn): void {
-  const { settings, line } = turn.state.live
-  if (settings === undefined || line === undefined) return
-  const share = settled(turn, line.share)
-  if (share !== line.share) updateLine(turn, { share })
-  if (line.waiting.length === 0 && line.calls.length === 0) return
+export function reserveForWaiting(turn: Turn): void {
+  const { settings, queue } = turn.state.live
+  if (settings === undefined || queue === undefined) return
+  const share = settled(turn, queue.share)
+  if (share !== queue.share) updateQueue(turn, { share })
+  if (queue.waiting.length === 0 && queue.reservations.length === 0) return
   forgetOld(turn)
   if (!settings.offering) return
   for (let next = nextFor(turn, settings); next !== undefined; next = nextFor(turn, settings))
-    call(turn, settings, next)
+    reserve(turn, settings, next)
 }
 
 function nextFor(turn: Turn, settings: ProviderSettings): Next | undefined {
-  const { waiting, calls } = lineOf(turn)
+  const { waiting, reservations } = queueOf(turn)
   if (waiting.length === 0) return undefined
-  const taken = takenUnits(turn, calls)
+  const taken = takenUnits(turn, reservations)
   if (settings.units.every(({ unit }) => taken.some((each) => each.unit === unit))) return undefined
   const isHeldBack = backfillRule(turn, settings)
   const fitting = waiting.filter(
-    (entry) => isThere(turn, entry) && allocate(settings, entry.needs, taken) !== undefined
+    (entry) => canBeServed(turn, entry) && allocate(settings, entry.needs, taken) !== undefined
   )
   return firstOf(
     turn,
@@ -50,41 +50,41 @@ function nextFor(turn: Turn, settings: ProviderSettings): Next | undefined {
 }
 
 /** Whether a requester can be notified, or will poll before a reservation would expire. */
-function isThere({ at }: Turn, { againMono }: Waiting): boolean {
+function canBeServed({ at }: Turn, { againMono }: Waiting): boolean {
   if (againMono === undefined) return true
-  return againMono <= at.monoMs + CALL_MS - LATE_MS && againMono > at.monoMs - LATE_MS
+  return againMono <= at.monoMs + RESERVATION_MS - LATE_MS && againMono > at.monoMs - LATE_MS
 }
 
-function call(turn: Turn, settings: ProviderSettings, { entry, isShare, introduced }: Next): void {
+function reserve(turn: Turn, settings: ProviderSettings, { entry, isShare, introduced }: Next): void {
   const { requester, job, attempt, needs, againMono } = entry
-  const { calls, waiting, draw } = lineOf(turn)
+  const { reservations, waiting, draw } = queueOf(turn)
   // Redraw the lottery only if its winner is served, so that a polling requester keeps its place.
   const isFirst = firstOf(turn, waiting)?.entry === entry
-  const units = (allocate(settings, needs, takenUnits(turn, calls)) ?? []).map(({ unit }) => unit)
-  const untilMono = turn.at.monoMs + CALL_MS
+  const units = (allocate(settings, needs, takenUnits(turn, reservations)) ?? []).map(({ unit }) => unit)
+  const untilMono = turn.at.monoMs + RESERVATION_MS
   dequeue(turn, entry)
-  const made: Call = { requester, job, attempt, needs, units, untilMono, isShare, introduced, hasCome: false }
-  updateLine(turn, { calls: [...calls, made], draw: isFirst ? String(turn.at.rng.uint32()) : draw })
+  const made: Reservation = { requester, job, attempt, needs, units, untilMono, isShare, introduced, isClaimed: false }
+  updateQueue(turn, { reservations: [...reservations, made], draw: isFirst ? String(turn.at.rng.uint32()) : draw })
   if (againMono === undefined) turn.send(requester, { type: 'free', job, attempt })
-  turn.setTimer(timerKey('call', leaseKey(job, attempt)), CALL_MS)
+  turn.setTimer(timerKey('call', leaseKey(job, attempt)), RESERVATION_MS)
   turn.effects.push({ type: 'emit', event: { event: 'waiting:called', job, attempt, peer: requester, units } })
 }
 
 /** The requester declined its reservation. The next one is notified at the end of this turn. */
 export function onFreeRefused(turn: Turn, { from, body }: MessageOf<'refusal'>): void {
-  const { calls } = lineOf(turn)
-  const left = calls.filter((each) => !isSameJob(each, { requester: from, job: body.job }))
-  if (left.length < calls.length) updateLine(turn, { calls: left })
+  const { reservations } = queueOf(turn)
+  const left = reservations.filter((each) => !isSameJob(each, { requester: from, job: body.job }))
+  if (left.length < reservations.length) updateQueue(turn, { reservations: left })
 }
 
 /** Queues a job that is refused as busy, and returns the queue fields for its Refusal. */
-export function waitInLine(turn: Turn, asking: Attempt, offer: JobOffer, retryAfterMs: number): Partial<Refusal> {
+export function queueRefused(turn: Turn, asking: Attempt, offer: JobOffer, retryAfterMs: number): Partial<Refusal> {
   const entry = enqueue(turn, asking, offer)
   if (entry === undefined) return {}
   const line = countWaiting(turn)
   if (entry.againMono === undefined) return { line }
-  const isNext = firstOf(turn, lineOf(turn).waiting)?.entry === entry
-  const afterMs = isNext ? Math.min(retryAfterMs, COME_AGAIN_MS * line) : retryAfterMs
+  const isNext = firstOf(turn, queueOf(turn).waiting)?.entry === entry
+  const afterMs = isNext ? Math.min(retryAfterMs, POLL_PER_PEER_MS * line) : retryAfterMs
   expectAgain(turn, entry, afterMs)
   return { retryAfterMs: afterMs }
 }
@@ -97,7 +97,7 @@ export function unitsFor(
   needs: Requirements,
   yields?: (row: LeaseRow) => boolean
 ): UnitOffer[] | undefined {
-  const units = allocate(settings, needs, takenUnits(turn, bindingCalls(turn, asking, needs), yields))
+  const units = allocate(settings, needs, takenUnits(turn, blockingReservations(turn, asking, needs), yields))
   return units === undefined || backfillRule(turn, settings)(asking, needs) ? undefined : units
 }
 
@@ -105,22 +105,22 @@ export function unitsFor(
  * The reservations that block this attempt. The owner and friends override those of other peers. Multi-node jobs ignore
  * each other's reservations, which could deadlock; their gang hashes decide instead (README, section 6).
  */
-function bindingCalls(turn: Turn, asking: Attempt, needs: Requirements): readonly Call[] {
-  const { calls } = lineOf(turn)
-  if (calls.length === 0) return calls
-  const isHome = isAtHome(turn, asking.requester)
-  return calls.filter(
+function blockingReservations(turn: Turn, asking: Attempt, needs: Requirements): readonly Reservation[] {
+  const { reservations } = queueOf(turn)
+  if (reservations.length === 0) return reservations
+  const isPrivileged = isOwnerOrFriend(turn, asking.requester)
+  return reservations.filter(
     (each) =>
       each.untilMono > turn.at.monoMs &&
       !isSameJob(each, asking) &&
-      !(isHome && !isAtHome(turn, each.requester)) &&
+      !(isPrivileged && !isOwnerOrFriend(turn, each.requester)) &&
       !(needs.nodes > 1 && each.needs.nodes > 1)
   )
 }
 
 /** The remaining time of each reservation. */
-export function keptMs(turn: Turn): number[] {
-  return lineOf(turn).calls.map(({ untilMono }) => Math.max(1, untilMono - turn.at.monoMs))
+export function reservedMs(turn: Turn): number[] {
+  return queueOf(turn).reservations.map(({ untilMono }) => Math.max(1, untilMono - turn.at.monoMs))
 }
 
 /**
@@ -128,17 +128,17 @@ export function keptMs(turn: Turn): number[] {
  * if the reservation was due to an introduction.
  */
 export function endWait(turn: Turn, asking: Attempt, granted: readonly UnitOffer[]): Introducer | undefined {
-  if (turn.state.live.line === undefined) return undefined
+  if (turn.state.live.queue === undefined) return undefined
   dequeue(turn, asking)
-  const { calls, share } = lineOf(turn)
-  const called = calls.find((each) => isSameJob(each, asking))
-  if (called === undefined) return undefined
+  const { reservations, share } = queueOf(turn)
+  const reserved = reservations.find((each) => isSameJob(each, asking))
+  if (reserved === undefined) return undefined
   // The granted slot may differ from the reserved one, and must not be counted twice.
-  const units = called.units.some(isSlot) ? granted.map(({ unit }) => unit) : called.units
+  const units = reserved.units.some(isSlot) ? granted.map(({ unit }) => unit) : reserved.units
   const lease = leaseKey(asking.job, asking.attempt)
-  updateLine(turn, {
-    calls: calls.map((each) => (each === called ? { ...each, units, hasCome: true } : each)),
-    ...(called.isShare ? { share: withRun(share, lease, called.needs) } : {})
+  updateQueue(turn, {
+    reservations: reservations.map((each) => (each === reserved ? { ...each, units, isClaimed: true } : each)),
+    ...(reserved.isShare ? { share: withRun(share, lease, reserved.needs) } : {})
   })
-  return called.introduced
+  return reserved.introduced
 }
