@@ -1,7 +1,4 @@
-/**
- * The base class of all errors that Swarm throws. `name` is for people, `code` for programs, `cause` is the original
- * error.
- */
+/** The base class of all errors that Swarm throws. `name` is for display, and `code` for programs. */
 export class SwarmError<Code extends string = string> extends Error {
   override readonly name: string
   readonly code: Code

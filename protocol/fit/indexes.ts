@@ -12,7 +12,7 @@ const PYTORCH_INDEX = /^https:\/\/download\.pytorch\.org\/whl\/(cpu|cu\d{2,3})$/
 /** An address of an index: no credentials, no query, and nothing that a shell or pip would read as more than one word. */
 const INDEX = /^https?:\/\/[A-Za-z0-9][A-Za-z0-9.-]*(:\d{1,5})?(\/[A-Za-z0-9._~-]+)*\/?$/
 
-/** Most characters of all addresses of a job, because an offer must fit into 1 KiB. */
+/** Caps the total length of a job's index URLs, because an offer must fit into 1 KiB. */
 export const MAX_INDEX_CHARS = 200
 
 /** The indexes of a job. */

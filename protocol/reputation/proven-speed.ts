@@ -4,7 +4,7 @@ import type { SeenRun } from '../market/speeds.ts'
 import { exp, ln } from '../math.ts'
 import type { PeerId } from '../messages/messages.ts'
 
-/** A program may gain less from a fast GPU than others do. A GPU that seems slower than this part is taken for slower. */
+/** Measuring at least this fraction confirms the advertised speed, since some programs gain less from a fast GPU. */
 const MIN_FRACTION = 0.5
 
 /** A GPU as its provider advertises it. `speed` is relative to the reference GPU. */
@@ -15,8 +15,9 @@ export interface AdvertisedGpu {
 }
 
 /**
- * Without a comparison a GPU counts as the reference GPU at most: anybody can call a small one large. So do the GPUs
- * that it is compared with, and the least that a comparison says holds, since some of the others may belong to it.
+ * A provider can claim any model, so without a comparable run elsewhere a GPU counts at most as the reference GPU. The
+ * same cap applies to the GPUs it is compared with. The least favorable comparison wins, because some of those may have
+ * the same owner.
  */
 export function provenSpeed(runs: readonly SeenRun[], { provider, gpu, speed }: AdvertisedGpu): number {
   if (speed <= 1) return speed
