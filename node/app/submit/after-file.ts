@@ -1,4 +1,4 @@
-/** Job and service files as arguments, and the flags after them: commander stops looking for flags at the first argument. */
+/** Parses the flags after a job or service file, since commander stops looking for flags at the first argument. */
 import { Command } from 'commander'
 import { ALL_FIELDS, isRepeated } from '../../jobs/fields/parts.ts'
 import { withCommonFlags } from '../command/command.ts'
@@ -14,7 +14,7 @@ export function isYamlFile(word = ''): boolean {
  * @param before the flags before the file
  * @param after all words after it
  * @param addFlags adds the flags of the command
- * @returns the flags of both, and the words that are no flags
+ * @returns the flags of both, and the remaining arguments
  */
 export function flagsAroundFile<F extends RunFlags>(
   name: string,
@@ -29,7 +29,7 @@ export function flagsAroundFile<F extends RunFlags>(
   return { flags: mergeFlags(before, command.opts<F>()), args: command.args }
 }
 
-/** Those that can be repeated are added up. */
+/** The values of repeatable flags are concatenated. */
 function mergeFlags<F extends RunFlags>(before: F, after: F): F {
   const all = { ...before, ...after }
   for (const [name, field] of ALL_FIELDS)

@@ -31,23 +31,23 @@ export async function repeatedJob(
   return { ...described, body: { ...described.body, output: beside } }
 }
 
-/** The flags of the earlier job, without the webhook, which was not kept. */
+/** The earlier job's flags, except webhooks, whose URLs are not stored. */
 export function flagsAgain({ flags }: EarlierSubmission): { flags: RunFlags; hasLostWebhook: boolean } {
   const { notify = [], ...same } = flags as RunFlags
   const left = notify.filter((how) => how !== LOST_WEBHOOK)
-  // Without any, those of the node's setting are told, rather than nobody.
+  // If no target is left, omit `notify`, so that the node's default targets are notified.
   return { flags: left.length > 0 ? { ...same, notify: left } : same, hasLostWebhook: left.length < notify.length }
 }
 
 export interface VariablesAgain extends Required<Pick<RunFlags, 'env' | 'envFile'>> {
   fromJobFile: Record<string, string>
-  /** Those that have to be given again. */
+  /** Variables that the user must pass again. */
   missing: string[]
-  /** Files that are no longer there. */
+  /** Env files or job files that no longer exist. */
   lost: string[]
 }
 
-/** Finds the variables of the earlier job where they came from: its env files, its job file and this shell. */
+/** Reloads the earlier job's variables from their sources: its env files, its job file and this shell. */
 export function variablesAgain(
   { variables, flags, jobFile }: EarlierSubmission,
   typed: RunFlags,
@@ -59,7 +59,7 @@ export function variablesAgain(
   const envFile = [...(there ?? []), ...(typed.envFile ?? [])]
   const given = readEnvironment(env, envFile, own)
   const wanted = variables.filter((name) => !Object.hasOwn(given, name))
-  // The file may have changed since, and is read only if something of it is needed.
+  // The job file may have changed since, so read it only if variables are still missing.
   const isRead = wanted.length > 0 && jobFile !== undefined && existsSync(jobFile)
   const inFile = isRead ? readFileVariables(jobFile, own, typed) : {}
   const fromJobFile = Object.fromEntries(Object.entries(inFile).filter(([name]) => wanted.includes(name)))
@@ -68,7 +68,7 @@ export function variablesAgain(
   return { env, envFile, fromJobFile, missing, lost }
 }
 
-/** @param command the one that gives them */
+/** @param command the suggested command, which passes the missing variables */
 export function lostVariables(
   { job }: EarlierSubmission,
   { missing, lost }: VariablesAgain,

@@ -8,7 +8,7 @@ import { type FieldOrigin, readSubmission, type RunFlags, type Submission } from
 
 export interface JobOptions extends FieldOrigin {
   jobFile?: string | undefined
-  /** What lists of jobs show in place of a generated command. */
+  /** Shown in job lists instead of a generated command. */
   typedCommand?: string[] | undefined
   /** Whether anything in the directory may be imported later, as in a notebook. */
   isOpen?: boolean
@@ -25,11 +25,11 @@ export interface JobRequest extends JobOptions {
   env: NodeJS.ProcessEnv
 }
 
-/** A request for the node, with what its user should know. */
+/** A request body for the node, with notes and warnings for the user. */
 export interface Described<Body> {
   body: Body
   project: FoundProject
-  /** What the job does not get of its project: packages, Python, conda, or the project itself. */
+  /** How the job's environment differs from the project's: packages, Python, conda, or the project itself. */
   notes: string[]
   /** Where the command behaves differently in a job than on this machine. */
   warnings: string[]
@@ -51,7 +51,7 @@ export async function describeJob(request: JobRequest): Promise<Described<Submis
 
 type Program = Pick<Submission, 'command' | 'needs'>
 
-/** The same for a study or a step, whose file was read with `readSubmission`. @throws UsageError */
+/** Like `describeJob`, for a study or pipeline step already parsed by `readSubmission`. @throws UsageError */
 export async function describeWorkload<
   Body extends { job: ProjectFields & Program; dir: string; env: Submission['env'] }
 >(read: Body, env: NodeJS.ProcessEnv): Promise<Described<Body>> {

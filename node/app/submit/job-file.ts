@@ -1,4 +1,4 @@
-/** Reads job files. Their fields become flags, which those of the command line can replace. */
+/** Reads job files. Their fields become flags, which the command line can override. */
 import { dirname, resolve } from 'node:path'
 import { ALL_FIELDS, type FieldName, type JobFile } from '../../jobs/fields/parts.ts'
 import { type Field, JOB_FIELDS } from '../../jobs/fields/table.ts'
@@ -21,13 +21,13 @@ export interface JobFileParts {
   command: string[]
   /** The program's variables. Their values are secret. */
   env: Record<string, string>
-  /** How messages call a flag that came from the file. */
+  /** Labels the file's fields in error messages. */
   label: LabelOf
   /** Absolute paths of the job file and its env files. They hold variables in plain text and are never packed. */
   secretFiles: string[]
 }
 
-/** Fields that keep the digits that were typed: 12.10 is no 12.1. */
+/** Fields that keep a number's source text, so that 12.10 does not become 12.1. */
 export const AS_WRITTEN: readonly string[] = ALL_FIELDS.filter(([, field]) => isAsWritten(field)).map(([name]) => name)
 
 function isAsWritten({ kind }: Field): boolean {
@@ -100,16 +100,15 @@ export function jobParts(
   }
 }
 
-/** Tells the user of something that does not stop the command. */
 export type Warn = (warning: string) => void
 
-/** Warns of each field that the job of a study or service file has in vain. */
+/** Warns about each job field that has no effect in a study or service file. */
 export function warnOfIgnored({ flags, label }: JobFileParts, warn?: Warn): void {
   for (const [name, { ignored }] of ALL_FIELDS)
     if (ignored !== undefined && flags[name] !== undefined) warn?.(`${label(name)} ${ignored}`)
 }
 
-/** Fields that are no flags: the command, and variables, which are read at once. */
+/** Fields that are read directly instead of being converted to flags. */
 const NO_FLAGS: ReadonlySet<FieldName> = new Set(['command', 'env', 'envFile'])
 
 function flagsOf(file: JobFile, folder: string): RunFlags {
@@ -121,8 +120,7 @@ function flagsOf(file: JobFile, folder: string): RunFlags {
 }
 
 /**
- * Adds the flags of the command line to those of a file, and replaces equal ones. Of flags that can be repeated, one replaces
- * another with the same name before its `=`.
+ * Merges command-line flags over a file's. Repeatable `NAME=VALUE` flags override the file's value of the same name.
  */
 export function withFlags<F extends RunFlags>(
   file: Pick<JobFileParts, 'flags' | 'label'>,

@@ -14,7 +14,7 @@ export async function describeMap<Plan extends { inputs: string[] }>(request: Jo
   const { source, env, doneBy } = job
   const name = plainName.read?.(job.name) ?? 'map'
   const from = resolve(directory)
-  // The default has no time in its name, so that the same map resumes.
+  // The default directory has no timestamp, so that rerunning a map resumes it.
   const output = outputFolder(fields.output ?? join('swarm-results', name), name, new Date(), label?.('output'), from)
   const folder = 'dir' in source ? source : { dir: '' }
   return { ...described, body: { ...plan, ...folder, name, job: programJob(job), env, doneBy, from, output } }

@@ -7,11 +7,11 @@ import type { Described } from './describe.ts'
 import type { Submission } from './job/submission.ts'
 import { type FieldChange, uploadedJob } from './requests.ts'
 
-/** JupyterLab 4 began to keep its settings and extensions compatible; 4.4 is the first that runs with today's Python. */
+/** JupyterLab keeps settings and extensions compatible within version 4. Current Python needs at least 4.4. */
 export const JUPYTERLAB = 'jupyterlab>=4.4,<5'
-/** For JupyterLab, a kernel and Ray. The data of the notebook comes on top. */
+/** Enough for JupyterLab, a kernel and Ray, excluding the notebook's data. */
 export const MEMORY = '2GB'
-/** As `--idle` has it. */
+/** Matches the default of `--idle`. */
 const IDLE_MS = 30 * 60_000
 const PROGRAM = ['python', '-m', 'swarm._notebook']
 
@@ -22,7 +22,7 @@ export function variablesFor(idleMs: number): Record<string, string> {
   }
 }
 
-/** A notebook of the dashboard, in an empty temporary folder. */
+/** Describes a notebook started from the dashboard, in an empty temporary directory. */
 export async function notebookIn(
   dir: string,
   change: FieldChange,

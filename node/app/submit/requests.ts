@@ -1,4 +1,7 @@
-/** Describes what programs and the dashboard ask for. They have no shell, and paths are relative to a folder that they name. */
+/**
+ * Describes jobs for API clients and the dashboard. They have no shell, so paths are relative to the request's
+ * `folder`.
+ */
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { isUrl } from '../../files/buckets/address.ts'
@@ -23,7 +26,7 @@ export interface RunRequest {
   callerPython?: string | undefined
 }
 
-/** Fields by their names. Null leaves one out. */
+/** Field overrides by name. Null removes a field. */
 export type FieldChange = Readonly<Record<string, string | boolean | null>>
 
 export function changedFields(fields: RunFlags, change: FieldChange): RunFlags {
@@ -35,7 +38,7 @@ export function jobRequest({ job, folder, imports }: RunRequest, env: NodeJS.Pro
   if (job.command === undefined && job.image === undefined)
     throw new UsageError('command: the program to run is missing', 'add one, such as "command": "python train.py"')
   const { flags, command, label, ...parts } = jobParts(job, join(folder, 'job'), (path) => path.join('.'), {})
-  // The first one is the job file, and here is none.
+  // Skip the first entry, the job file, which an API request does not have.
   const secretFiles = parts.secretFiles.slice(1)
   return { fields: flags, command, directory: folder, env, label, variables: parts.env, secretFiles, imports }
 }

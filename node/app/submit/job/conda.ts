@@ -1,4 +1,4 @@
-/** Decides whether a job asks for a conda environment, and says so. */
+/** Detects whether a job needs a conda environment, and describes it for the user. */
 import { existsSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
 import { readTextFile } from '../../../core/disk/text-file.ts'

@@ -7,7 +7,9 @@ const IS_DRAINED =
   'import select, sys; p = select.poll(); p.register(0); sys.exit(p.poll(100) != [(0, select.POLLHUP)])'
 const PROBE_MS = 30_000
 
-/** An argument, or an option's value in a shell line, below a directory that a job can write to and that is discarded. */
+/**
+ * Matches an argument, or an option's value in a shell line, that points into a job's discarded scratch directories.
+ */
 const SCRATCH_PATH = /(?:^|=|--[\w-]+ +)["']?((?:\/tmp|\/var\/tmp|\/dev\/shm|~(?=\/)|\$HOME)(?:\/[^\s"']*)?)(?![^\s"'])/
 
 export function scratchWarning(command: readonly string[]): string | undefined {
@@ -22,7 +24,7 @@ export function scratchWarning(command: readonly string[]): string | undefined {
  */
 export function inputWarning(mayBeCron = false): string | undefined {
   const input = fstatSync(0)
-  // On macOS, the size of a pipe is what it holds.
+  // On macOS, a pipe's size is the number of buffered bytes.
   const hasData = input.size > 0 && (input.isFile() || input.isFIFO())
   if (!hasData && (!input.isFIFO() || (mayBeCron && isDrained()))) return undefined
   return "standard input is not passed to the program; to redirect a file from the working directory, use a shell command: -- 'python main.py < input.txt'"

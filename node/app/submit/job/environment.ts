@@ -8,7 +8,7 @@ const ACCEPTED = 'use letters, digits and _, and do not start with a digit'
 /**
  * Reads the files in their order, then the single variables. Later values replace earlier ones.
  * @param own this process's environment, for names without a value
- * @param fileFlag how messages call the flag or field that named the files
+ * @param fileFlag the label in errors of the flag or field that named the files
  * @throws UsageError for an invalid name, a variable that is not set, and a file that cannot be read; EnvFileError; TextFileError
  */
 export function readEnvironment(

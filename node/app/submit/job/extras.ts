@@ -1,4 +1,4 @@
-/** Reads the flags of `swarm run` for requirements, data sets, and how long each phase may take. */
+/** Reads the flags of `swarm run` for requirements, datasets and per-phase timeouts. */
 import { statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { JobTimes } from '../../../../protocol/job-spec.ts'
@@ -17,7 +17,7 @@ import { checkDataUrl, isUrl } from '../../../files/buckets/address.ts'
 /** A part of the submission to the node. Paths are absolute. */
 export interface Extras extends PartOf<'job'> {
   requirements?: string
-  /** Set, and empty, if nothing is to be installed. `withProject` fills it as the other fields say. */
+  /** Present but empty if nothing is to be installed. `withProject` fills it in from the `PackageChoice` fields. */
   packages?: { text: '' } & PackageChoice
   data: Array<{ name: string; path?: string; hub?: string }>
   times: JobTimes
@@ -92,11 +92,11 @@ function readSets(flags: FieldFlags, label: LabelOf): PackageSets | undefined {
   throw new UsageError(`${flag} cannot be combined with ${label('requirements')} none`, 'remove one of them')
 }
 
-/** A path of this machine, or an address as it is written. */
+/** Resolves a local path, or validates a remote address and returns it unchanged. */
 function placeOf(flag: string, text: string): string {
   if (isPlace(text)) return existing(flag, text, 'file or directory')
   try {
-    // The node knows its jobs.
+    // `job:` addresses are left for the node to validate.
     if (isHubAddress(text)) parseHubAddress(text)
     else if (isUrl(text)) checkDataUrl(text)
   } catch (error) {

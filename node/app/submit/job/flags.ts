@@ -10,7 +10,7 @@ export function several(value: string, before?: string[]): string[] {
   return [...(before ?? []), value]
 }
 
-/** The last value of a flag usually wins, which here could widen a rule unnoticed. */
+/** The last value of a flag usually wins, which here could silently loosen a restriction. */
 function onlyOnce(value: string, before?: string): string {
   if (before === undefined || before === value) return value
   throw new InvalidArgumentError('Pass --only once, and separate names with commas.')

@@ -1,4 +1,4 @@
-/** What a job's container image leaves out, asks for and says: its program, its packages and its versions are its own. */
+/** Flag checks, commands and names for jobs in a container image, which has its own program, packages and versions. */
 import { basename } from 'node:path'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'
 import { isNone } from '../../../jobs/fields/kinds.ts'
@@ -7,7 +7,7 @@ import { UsageError } from '../../command/errors.ts'
 import type { LabelOf } from './needs.ts'
 import { placeInside } from './typed-command.ts'
 
-/** @throws UsageError for what a job in an image cannot have, before anybody is asked */
+/** @throws UsageError for flags that conflict with `--image`, before any provider is contacted */
 export function refuseBesideImage(flags: FieldFlags, label: LabelOf): void {
   const { image, apt, requirements, ray, python, nodes, perNode } = flags
   if (image === undefined) return
@@ -37,7 +37,7 @@ export function refuseBesideImage(flags: FieldFlags, label: LabelOf): void {
     )
 }
 
-/** The command as it runs in an image, which has programs of its own. Files of the folder are in `/work` there. */
+/** Adapts a command to an image, which has its own programs and sees the working directory at `/work`. */
 export function commandInImage(typed: readonly string[], folder: string): string[] {
   const [line = '', ...others] = typed
   // Small images have no bash.
@@ -45,7 +45,7 @@ export function commandInImage(typed: readonly string[], folder: string): string
   return typed.map((word) => placeInside(word, folder))
 }
 
-/** What a job is called that runs the image's own program: `vllm-openai` for `docker.io/vllm/vllm-openai:v0.11`. */
+/** The name of a job that runs the image's entry point: `vllm-openai` for `docker.io/vllm/vllm-openai:v0.11`. */
 export function imageWord(image: string): string {
   return basename(image).replace(/(\.tar.*|\.tgz|[:@].*)$/, '')
 }

@@ -7,16 +7,16 @@ import { withSync } from '../../../jobs/fields/sync.ts'
 import { UsageError } from '../../command/errors.ts'
 import { withGuarantee } from '../../../../protocol/fit/isolation.ts'
 
-/** Returns how messages call a flag: `--max-price`, or file, line and field if a job file set it. */
+/** Labels a flag in error messages: `--max-price`, or file, line and field if a job file set it. */
 export type LabelOf = (key: string) => string
 
 /** `maxPrice` → `--max-price` */
 export const flagLabel: LabelOf = (key) => `--${key.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`
 
-/** Flags about the driver and the generation of GPUs. They say nothing without `--gpus`. */
+/** Minimum driver, CUDA and compute capability versions. They apply only with `--gpus`. */
 export const MINIMA = ['minDriver', 'minCuda', 'minCompute'] as const
 
-/** Reads all fields that the node gets in one place. @throws UsageError with the flag, its value and what is accepted */
+/** Reads the fields of one part of the request. @throws UsageError with the flag, its value and what is accepted */
 export function readPart<P extends Part>(part: P, flags: object, label: LabelOf): PartOf<P> {
   const values = fieldsOf(part).map(([name, flag, { kind, unset }]) => {
     const given = (flags as Record<string, unknown>)[flag]
@@ -28,7 +28,7 @@ export function readPart<P extends Part>(part: P, flags: object, label: LabelOf)
 /** @throws UsageError */
 export function readNeeds(flags: FieldFlags, label: LabelOf = flagLabel): NeedsInput {
   const typed = withSync(readPart('needs', flags, label))
-  // Who spells out the default counts on it.
+  // An explicit `--egress none` means that the user relies on it, so require network isolation.
   const needs = flags.egress === 'none' ? withGuarantee(typed, 'network') : typed
   if (needs.sync !== undefined && flags.perNode === false)
     throw new UsageError(

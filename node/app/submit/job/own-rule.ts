@@ -1,8 +1,8 @@
-/** `--only` applies to all jobs of a file, so it must not widen the rule that the file gives to one of them. */
+/** `--only` applies to all jobs of a file, so it must not loosen one job's own restriction. */
 import { stricterOf } from '../../../core/text/only.ts'
 import { UsageError } from '../../command/errors.ts'
 
-/** The flags for that job. @param label where its rule is written @throws UsageError if neither rule is stricter */
+/** Applies the stricter of `--only` and the job's own rule, located at `label`. @throws UsageError if they conflict */
 export function withOwnRule<F extends { only?: string | undefined }>(
   flags: F,
   own: string | number | undefined,

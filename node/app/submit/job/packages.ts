@@ -1,4 +1,4 @@
-/** Takes along the packages of a project as it lies in its folder, and says so. */
+/** Detects the packages of the project in the working directory, adds them to the job, and reports them. */
 import { existsSync } from 'node:fs'
 import { basename, resolve } from 'node:path'
 import { devNull } from 'node:os'
@@ -22,7 +22,7 @@ const MAX_NAMES = 5
 const OTHER_WAYS =
   'list the packages to install with --requirements FILE, install none with --requirements none, or build them into an image with --image .'
 
-/** The parts of a job that are about packages and modules, as jobs, studies and services have them. */
+/** The package and module fields that jobs, studies and services share. */
 export type ProjectFields = Pick<
   Submission,
   'requirements' | 'packages' | 'modulesIn' | 'project' | 'command' | 'image' | 'setup'
@@ -33,7 +33,7 @@ export type ProjectFields = Pick<
   }
 
 /**
- * Adds to a job what lies in its folder. Packages that the user has named, or does not want, stay as they are. A container
+ * Adds the detected project to a job. Packages that the user has named, or does not want, stay as they are. A container
  * image has its own.
  * @param isOpen whether anything may be imported later, as in a notebook
  * @returns `notes` name the files whose packages or Python the job does not get, for clients that print no `packageLines`
@@ -62,7 +62,7 @@ export async function withProject<T extends ProjectFields>(
       project: { ...found.project, condaLines: notes },
       notes: [...found.notes, ...notes]
     }
-  // How the wheels differ from the project says nothing about its conda environment.
+  // Drop `changes`: they describe the wheels, not the conda environment.
   const { changes: _, ...wheels } = found.job.packages ?? { text: '' }
   const packages = { ...(spec.isRequired ? { text: '', python } : wheels), conda: spec }
   const { notInstalled } = found.project
@@ -172,7 +172,7 @@ function asUsageError(cause: unknown): never {
   throw cause instanceof LayerError ? new UsageError(plain(cause.message), OTHER_WAYS, { cause }) : cause
 }
 
-/** The metadata of the first Python file that the command names. `uv run` that stays in a command reads it itself. */
+/** The inline metadata of the command's first Python file. If the command keeps `uv run`, uv reads it instead. */
 async function scriptOf(dir: string, command: readonly string[]): Promise<ScriptMetadata | undefined> {
   const file = command.find((word) => word.endsWith('.py') && !word.includes('\n'))
   if (file === undefined || !/^(python[\d.]*|torchrun|accelerate)$/.test(command[0] ?? '')) return undefined
@@ -184,7 +184,7 @@ async function cpuBuildsFor({ needs = {} }: ProjectFields, text: string): Promis
   return (await import('../../../lease/environment/project/fetch/download-size.ts')).cpuBuilds(text)
 }
 
-/** What a job does not get of its project. `line` stands alone, and `note` follows the words "left out". */
+/** How a job's environment differs from its project's. `line` stands alone, and `note` follows the words "left out". */
 function projectChanges(project: FoundProject): Array<{ line: string; note: string; why: string }> {
   const { leftOut, unfetched = [], changes = [], notInstalled, unused, unmetPython } = project
   const names = listed([
@@ -231,7 +231,7 @@ export function packageLines(project: FoundProject): string[] {
   ]
 }
 
-/** Says that a job could not have what its folder asks for, and goes on. */
+/** The message for a job that continues with relaxed requirements, because its project's could not be met. */
 export function relaxedText({ why, packages, conda }: Record<string, unknown>): string {
   if (conda === false)
     return `the job uses wheels instead of conda-forge, without the environment's own Python, programs and variables: ${plain(String(why))}`

@@ -1,4 +1,4 @@
-/** What is kept of the flags of `swarm run`, so that `swarm job again` can use them once more. */
+/** The flags of `swarm run` that are stored for `swarm job again`. */
 import { resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { JobRecipe } from '../../../files/transfer/job-files.ts'
@@ -9,10 +9,10 @@ import { plain, shellWord } from '../../format/text.ts'
 import { flagLabel } from './needs.ts'
 import type { RunFlags, Submission } from './submission.ts'
 
-/** Stands for a webhook that was left out. */
+/** Placeholder for a redacted webhook URL. */
 export const LOST_WEBHOOK = 'https://'
 
-/** The flags as they can be typed. */
+/** Formats the flags as a command line. */
 export function recipeText({ flags }: Pick<JobRecipe, 'flags'>): string {
   return Object.entries(flags)
     .flatMap(([name, value]) => [value].flat().map((each) => [flagLabel(name), each] as const))
@@ -22,8 +22,8 @@ export function recipeText({ flags }: Pick<JobRecipe, 'flags'>): string {
 }
 
 /**
- * The flags with absolute paths, so that they mean the same in another folder. Of `--env K=V` nothing is kept, because V may
- * be secret. `--env K` takes its value from the shell, so it can be used again.
+ * Makes paths absolute, so that the flags work from any directory. `--env K=V` is not stored, because V may be secret.
+ * `--env K` is, since it takes its value from the shell.
  */
 export function recipeOf(flags: RunFlags, typed: string[], submission: Submission, jobFile?: string): JobRecipe {
   const kept = ALL_FIELDS.map(([name]) => {
@@ -38,7 +38,7 @@ export function recipeOf(flags: RunFlags, typed: string[], submission: Submissio
     output: flags.output === undefined ? undefined : (submission.uploadTo?.url ?? output),
     data: data.map(({ name, path }) => (path === undefined ? name : `${name}=${path}`)),
     env: (flags.env ?? []).filter((pair) => !pair.includes('=')),
-    // Addresses of webhooks often hold a secret.
+    // Webhook URLs often contain a secret.
     notify: notify?.map((how) => (parseTarget(how)?.type === 'webhook' ? LOST_WEBHOOK : how)),
     envFile: (flags.envFile ?? []).map((file) => resolve(file))
   }

@@ -1,11 +1,11 @@
-/** The folder for a job's results. Git and the archives of later jobs leave it out. */
+/** A job's result directory, which is excluded from Git and from the uploads of later jobs. */
 import { readdirSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { makeFolder } from '../../../core/disk/folder.ts'
 import { UsageError } from '../../command/errors.ts'
 import { isUrl, parseBucketUrl, shownUrl } from '../../../files/buckets/address.ts'
 
-/** Holds the results of all jobs for which no folder is named. It lies in the current folder. */
+/** The default parent of result directories, relative to the current directory. */
 const RESULTS_FOLDER = 'swarm-results'
 
 /**
@@ -31,7 +31,9 @@ export function outputFolder(
   throw new UsageError(`${flag}: ${folder} is a file`, 'specify a directory; it is created if it does not exist')
 }
 
-/** Where the results of a single job go. Those for a bucket pass through the default folder. @throws UsageError, BucketError */
+/**
+ * A job's result destination. Results for a bucket are staged in the default directory. @throws UsageError, BucketError
+ */
 export function jobOutput(
   given: string | undefined,
   name: string,

@@ -1,9 +1,9 @@
-/** Turns what stands before a command's program, such as the options of `uv run`, into the flags of a job. */
+/** Converts a command's prefix, such as the options of `uv run`, into job flags. */
 import type { FieldFlags } from '../../../jobs/fields/parts.ts'
 
 const OPTION = /^--(with|extra|group|python)(?:=(.*))?$/s
 
-/** With internet access, uv gets its options itself. */
+/** With internet access, the options stay in the command for uv to handle. */
 export function liftUvOptions<F extends FieldFlags>(given: F, typed: string[]): { flags: F; typed: string[] } {
   const [tool, verb, ...rest] = typed
   if (tool !== 'uv' || verb !== 'run' || given.egress === 'internet' || given.image !== undefined)

@@ -22,7 +22,7 @@ const TASK_TABLES: Readonly<Record<string, TaskTables>> = {
 
 const POETRY_SCRIPTS = ['project.scripts', 'tool.poetry.scripts']
 const OTHER_ENTRY_POINTS = ['project.gui-scripts', 'tool.poetry.plugins.console_scripts']
-/** Names that Swarm takes for an interpreter or its file, whatever the project says. */
+/** Names that Swarm treats as an interpreter or a script, even if the project defines them. */
 const RESERVED = /^(python[\d.]*|bash|sh|.*\.py)$/
 /** The commands of Ray, which every job has. */
 const RAY_COMMANDS = /^(ray|serve|tune)$/

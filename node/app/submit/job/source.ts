@@ -10,8 +10,8 @@ import { UsageError } from '../../command/errors.ts'
 /** Interpreters that are usually given a file of the working directory. */
 const INTERPRETERS = /^(python|python3|python3\.\d+|bash|sh)$/
 /**
- * Their options that take the program from elsewhere (`-c`, `-m`), and those that are followed by a value. Both can also be
- * the last of several letters, as in `-lc`.
+ * Interpreter options that replace the script file (`-c`, `-m`), and those that take a value. Both can end a group of
+ * short options, as in `-lc`.
  */
 const PYTHON_OPTIONS = { elsewhere: /^-[^-WX]*[cm]/, withValue: /^(-[^-cm]*[WX]|--check-hash-based-pycs)$/ }
 const SHELL_OPTIONS = { elsewhere: /^-[^-]*c/, withValue: /^([-+][^-]*[oO]|--rcfile|--init-file)$/ }
@@ -64,7 +64,7 @@ export function entryPoint(command: readonly string[], folder: string, hasImage 
   return inside
 }
 
-/** The first argument of an interpreter that is not an option. Undefined if an option takes the program from elsewhere. */
+/** An interpreter's first non-option argument. Undefined if the program comes from `-c`, `-m` or stdin. */
 function operand([interpreter = '', ...args]: readonly string[]): string | undefined {
   const { elsewhere, withValue } = interpreter.startsWith('python') ? PYTHON_OPTIONS : SHELL_OPTIONS
   for (let at = 0; at < args.length; at++) {
@@ -88,7 +88,7 @@ export function jobName(command: readonly string[], entry: string): string {
   return JOB_FIELDS.name.kind.read?.(name.slice(0, 32)) ?? 'job'
 }
 
-/** The first word after a launcher that is no option, value of one or interpreter. Otherwise the launcher itself. */
+/** The launcher's first argument that is not an option, an option's value or an interpreter. Otherwise the launcher. */
 function launchedProgram([launcher = '', ...args]: readonly string[]): string {
   const isProgram = (word: string, at: number): boolean =>
     !/^[-\d]/.test(word) && !args[at - 1]?.startsWith('-') && !INTERPRETERS.test(word)

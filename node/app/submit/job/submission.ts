@@ -36,9 +36,9 @@ export type Submission = z.input<typeof SubmitSchema>
 
 /** Where fields come from, if not from the command line. */
 export interface FieldOrigin {
-  /** How messages name a field. */
+  /** Labels a field in error messages. */
   label?: LabelOf
-  /** For the program. Those of the fields replace them. */
+  /** The program's environment variables. Those set in the fields override them. */
   variables?: Record<string, string>
   /** Files that hold variables. They are not packed. */
   secretFiles?: string[]
@@ -67,7 +67,7 @@ export function readSubmission(
     )
   refuseBesideImage(flags, label)
   const needs = readNeeds(flags, label)
-  // `--gpus 0` also overrides what a file says about their driver.
+  // `--gpus 0` also overrides a job file's driver requirements.
   const idle =
     flags.gpus === undefined ? MINIMA.find((key) => flags[key] !== undefined && flags[key] !== '0') : undefined
   if (idle !== undefined)
@@ -82,7 +82,7 @@ export function readSubmission(
       `${label('setupInputs')} applies to a setup script, but the job has none`,
       'add --setup SCRIPT'
     )
-  // The own program of an image gets files only if somebody names their folder.
+  // A job that runs an image's entry point uploads files only with an explicit `--working-dir`.
   const isAlone = flags.workingDir === undefined ? typed.length === 0 : isNone(flags.workingDir)
   const dir = isAlone ? '' : workingFolder(flags.workingDir ?? directory, label('workingDir'))
   const command =
@@ -112,7 +112,7 @@ export function readSubmission(
   }
 }
 
-/** Adds the hub that the user has named for models. @throws UsageError */
+/** Adds the user's configured model hub to `hf:` datasets. @throws UsageError */
 function withHub(extras: Extras, env: NodeJS.ProcessEnv): Extras {
   if (!extras.data.some(({ path = '' }) => isHubAddress(path))) return extras
   try {
@@ -132,7 +132,7 @@ function notifyTarget(flag: string, how: string): string {
   const program = target.type === 'command' ? (target.words[0] ?? '') : ''
   if (!program.includes('/')) return text
   try {
-    // Otherwise nobody would notice before the job has ended.
+    // Check now, or the error would surface only after the job has ended.
     accessSync(program, constants.X_OK)
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException

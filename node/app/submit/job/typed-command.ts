@@ -1,4 +1,4 @@
-/** Reads a command as people type it at home, and makes of it what runs at a provider. */
+/** Translates a command as typed locally into the command that providers run. */
 import { existsSync, realpathSync, statSync } from 'node:fs'
 import { isAbsolute, join, relative, resolve } from 'node:path'
 import { peekText } from '../../../core/disk/text-file.ts'
@@ -10,14 +10,14 @@ import { refuseTask } from './runner-tasks.ts'
 /** Tools that run a program in the environment of its project, as in `uv run`. A job has these packages already. */
 const RUNNERS = /^(uv|poetry|pdm|pipenv|pixi|rye|hatch|conda|mamba|micromamba)$/
 
-/** Flags of `conda run` and its like that are followed by an environment. */
+/** Flags of `conda run` and similar tools that take an environment as their value. */
 const ENVIRONMENT = /^(-n|--name|-p|--prefix)$/
 
-/** Switches of these tools that change nothing where the packages are there already. */
+/** Runner flags that have no effect once the packages are installed. */
 const SWITCHES =
   /^--(active|exact|frozen|isolated|locked|no-dev|no-project|no-sync|offline|no-capture-output|live-stream)$/
 
-/** How a script begins the list of its own packages, which only uv and a few others read. */
+/** The start of inline script metadata (PEP 723), which only uv and a few other tools read. */
 const OWN_PACKAGES = /^# \/\/\/ script\s*$/m
 
 /**
@@ -43,7 +43,7 @@ export function readsScriptMetadata([tool = '', verb, ...rest]: readonly string[
   )
 }
 
-/** The runner of a Python project in front of a command. */
+/** The project runner, such as `uv run`, that a command starts with. */
 export function runnerOf([tool = '', verb, ...rest]: readonly string[]): Runner | undefined {
   if (verb !== 'run' || !/^(uv|poetry|pdm|pixi)$/.test(tool)) return undefined
   return {
@@ -55,7 +55,7 @@ export function runnerOf([tool = '', verb, ...rest]: readonly string[]): Runner 
   }
 }
 
-/** The environment that `conda run` and its like name, or '' if they name none. Undefined for other commands. */
+/** The environment named by `conda run` or a similar tool, or '' if none is. Undefined for other commands. */
 export function condaRunName([tool = '', verb, ...rest]: readonly string[]): string | undefined {
   if (verb !== 'run' || !/^(conda|mamba|micromamba)$/.test(tool)) return undefined
   const [flag = '', name = ''] = rest.filter((word) => !SWITCHES.test(word))
@@ -90,7 +90,7 @@ function hasOwnPackages(file: string): boolean {
   return statSync(file, { throwIfNoEntry: false })?.isFile() === true && OWN_PACKAGES.test(peekText(file))
 }
 
-/** `/home/ann/project/train.py` is `/work/train.py` at a provider. */
+/** Maps a local path into the sandbox: `/home/ann/project/train.py` becomes `/work/train.py`. */
 export function placeInside(word: string, folder: string): string {
   if (!isAbsolute(word) || folder === '/' || !existsSync(word)) return word
   for (const [path, top] of [

@@ -43,7 +43,6 @@ export function price(flag: string, value: string | number): number {
   return readAs(JOB_FIELDS.maxPrice.kind, flag, value)
 }
 
-/** The name of a region. */
 export function region(flag: string, value: string): string {
   return readAs(kinds.region, flag, value)
 }

@@ -1,4 +1,4 @@
-/** Reads files with steps into a request for the node. */
+/** Reads pipeline files into a request for the node. */
 import { statSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
 import { parse } from 'yaml'
@@ -19,18 +19,18 @@ import { readYamlFile, type YamlFile } from '../../command/yaml-file.ts'
 import { StepsFileSchema } from './steps-schema.ts'
 import { withOwnRule } from '../job/own-rule.ts'
 
-/** The body of the request that starts steps. */
+/** The body of the request that starts a pipeline. */
 export type StepsBody = z.input<typeof StepsSubmitSchema>
 
-/** Whether a file has steps, and not the fields of one job. A pipe can be read only once, and has a job. */
+/** Whether a file is a pipeline rather than a single job. A pipe can be read only once, so it counts as a job. */
 export function hasSteps(file: string): boolean {
   if (statSync(file, { throwIfNoEntry: false })?.isFile() !== true) return false
   return /^(steps|'steps'|"steps")\s*:/m.test(readGivenText(file))
 }
 
 /**
- * Reads and checks a file with steps. Paths in it are relative to its folder.
- * @param flags `name` and `output` are those of all steps together. The others count before the fields of each step
+ * Reads and checks a pipeline file. Paths in it are relative to its folder.
+ * @param flags `name` and `output` apply to the whole pipeline. The others override the fields of each step
  * @throws UsageError with the file, the line, the field and what is accepted
  */
 export function readStepsFile(file: string, flags: RunFlags, own: NodeJS.ProcessEnv): StepsBody {
@@ -46,7 +46,7 @@ export function readStepsFile(file: string, flags: RunFlags, own: NodeJS.Process
   return stepsBody(read, file, flags, own)
 }
 
-/** The request for the content of a file with steps. */
+/** Builds the request from a parsed pipeline file. */
 export function stepsBody(
   { value, at }: Pick<YamlFile<z.infer<typeof StepsFileSchema>>, 'value' | 'at'>,
   file: string,
@@ -82,25 +82,25 @@ export function stepsBody(
   }
 }
 
-/** The fields of a step as the file has them. */
+/** A step's fields as written in the file. */
 type StepFields = JobFile & {
   map?: string | string[] | undefined
   chunk?: number | undefined
   header?: boolean | undefined
 }
 
-/** The names of the steps, before anything is checked. */
+/** The step names, read before validation. */
 function namesIn(file: string): string[] {
   try {
     const { steps } = parse(readGivenText(file)) as { steps?: object }
     return Object.keys(steps ?? {})
   } catch {
-    // Whoever reads the file next says what is wrong.
+    // `readYamlFile` reports the error afterwards.
     return []
   }
 }
 
-/** What holds for all steps counts where a step says nothing else. Variables and data sets are added up. */
+/** Top-level fields are defaults for each step. Variables and datasets are merged. */
 function withShared(shared: JobFile, step: JobFile): JobFile {
   const env = { ...shared.env, ...step.env }
   const data = { ...shared.data, ...step.data }

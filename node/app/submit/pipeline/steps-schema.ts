@@ -1,4 +1,4 @@
-/** The zod schema of files with steps. `npm run gen` writes `steps.schema.json` from it, for editors. */
+/** The zod schema of pipeline files. `npm run gen` writes `steps.schema.json` from it, for editors. */
 import * as z from 'zod'
 import { plainName } from '../../../jobs/fields/kinds.ts'
 import { jobSchema, wholeNumber } from '../../../jobs/fields/schema.ts'

@@ -41,10 +41,7 @@ export function readStudyFile(file: string, flags: TuneFlags, own: NodeJS.Proces
   return studyBody(read, file, flags, own, warn)
 }
 
-/**
- * The request for what a study file says.
- * @throws UsageError
- */
+/** Builds the request from a parsed study file. @throws UsageError */
 export function studyBody(
   { value, at, digits }: YamlFile<StudyFileContent>,
   file: string,
@@ -76,7 +73,7 @@ export function studyBody(
   }
 }
 
-/** Keeps the digits of listed numbers that JavaScript would write otherwise, such as `1.0`. */
+/** Keeps the source text of `choice` numbers that JavaScript would reformat, such as `1.0`. */
 function spaceOf({ space }: StudyFileContent, digits: YamlFile<unknown>['digits']): Space {
   const withDigits = Object.entries(space as Space).map(([name, distribution]) => {
     if (distribution.type !== 'choice') return [name, distribution] as const
@@ -87,7 +84,7 @@ function spaceOf({ space }: StudyFileContent, digits: YamlFile<unknown>['digits'
   return Object.fromEntries(withDigits)
 }
 
-/** A number of YAML in JSON. Undefined if JSON has none like it, such as `.inf`. */
+/** Converts a YAML number literal to JSON. Undefined if it has no JSON equivalent, such as `.inf`. */
 function jsonNumber(text: string | undefined): string | undefined {
   if (text === undefined) return undefined
   if (/^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/i.test(text)) return text

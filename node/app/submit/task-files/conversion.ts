@@ -1,9 +1,9 @@
-/** Collects the job that a task file stands for, and everything in the file that Swarm ignores or refuses. */
+/** Accumulates the job converted from a task file, and everything in the file that Swarm ignores or rejects. */
 import type { FieldPath } from '../../../core/text/schema-fields.ts'
 import type { JobFile } from '../../../jobs/fields/parts.ts'
 import type { RunFlags } from '../job/submission.ts'
 
-/** The command line around a task file. */
+/** The flags, arguments and variables given with a task file. */
 export interface Typed {
   flags: RunFlags
   args: string[]
@@ -21,7 +21,7 @@ export class Conversion {
   readonly job: JobFile = { perNode: true, ray: 'none' }
   /** The inputs, if the job is a map. */
   map: string[] | undefined
-  /** Where the script starts, and relative mount targets begin. */
+  /** The script's initial directory, and the base of relative mount targets. */
   startDir = '.'
   readonly ignored: string[] = []
   readonly notes: string[] = []
@@ -54,7 +54,7 @@ export class Conversion {
     this.#places.set(field, place)
   }
 
-  /** The name must also suit a pipeline. */
+  /** The name must also be a valid pipeline name. */
   setName(name: string): void {
     const plain = name.replace(/[^\w.-]+/g, '-').replace(/^[._-]+/, '')
     this.set('name', this.file, plain.slice(0, 24) || 'task')
@@ -66,7 +66,10 @@ export class Conversion {
     return undefined
   }
 
-  /** Sorts the fields that were not converted. An unknown one is refused, because it might change the result. */
+  /**
+   * Classifies unconverted fields as ignored or rejected. Unknown ones are rejected, since they might change the
+   * result.
+   */
   sortOthers(fields: object, rules: OtherFields, placeOf: (name: string) => string): void {
     for (const [name, value] of Object.entries(fields)) {
       if (value === null || value === false) continue
@@ -94,7 +97,7 @@ export function names(text: string): string[] {
 
 const UNIT_MIB: Record<string, number> = { K: 1 / 1024, M: 1, G: 1024, T: 1024 ** 2 }
 
-/** All three tools count in powers of 1024. NaN if the text is no size. */
+/** SkyPilot, dstack and Slurm all use powers of 1024. NaN if the text is not a size. */
 export function sizeMib(text: string, defaultUnit: 'M' | 'G'): number {
   const [, digits, unit = defaultUnit] = /^([\d.]+)\s*(?:([KMGT])I?B?)?$/.exec(text.toUpperCase()) ?? []
   return Math.ceil(Number(digits) * (UNIT_MIB[unit] ?? Number.NaN))

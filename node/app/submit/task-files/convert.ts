@@ -20,7 +20,7 @@ export function convert(tool: Tool, file: string, typed: Typed): Conversion {
   return task
 }
 
-/** An array is a pipeline with one map step. */
+/** A Slurm job array becomes a pipeline with one map step. */
 export function asPipeline<J extends { name?: unknown; output?: unknown }>(
   { name, output, ...step }: J,
   map: string[]

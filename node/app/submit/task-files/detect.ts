@@ -36,12 +36,12 @@ export function taskOf(
   if (first === 'sbatch' && peek(second) !== '') return { tool: 'Slurm', args: words.slice(1) }
   const tool = toolOf(first)
   if (tool === undefined) return undefined
-  // What a shell would execute is a program whatever its comments say, as it was in 0.3.0.
+  // As in 0.3.0, a script that a shell would execute runs as a plain program, even with `#SBATCH` lines.
   const isProgram = isAfterDashes || (first.includes('/') && (statSync(first).mode & 0o111) !== 0)
   return tool === 'Slurm' && isProgram && !converts ? undefined : { tool, args: words }
 }
 
-/** Why `--convert` cannot take a file that is no task file. */
+/** The error for `--convert` with anything but a task file. */
 export function notConvertible(file: string): UsageError {
   const name = shellWord(plain(file))
   const next = '--convert needs the file of a SkyPilot task, a dstack task or a Slurm batch script'
@@ -62,7 +62,7 @@ function hasKey(text: string, keys: string): boolean {
   return new RegExp(`^["']?(${keys})["']?\\s*:`, 'm').test(text)
 }
 
-/** A pipe can be read only once, and the next reader reports a file that cannot be read. */
+/** Skips pipes, which can be read only once. Read errors are left for the next reader to report. */
 function peek(file: string): string {
   try {
     const stats = statSync(file)

@@ -1,4 +1,4 @@
-/** Says where a mount, which travels as a dataset, differs from the local files, and which passwords it holds. */
+/** Warns where a mount, which is uploaded as a dataset, differs from the local files or contains passwords. */
 import { existsSync, lstatSync, readdirSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { peekText } from '../../../core/disk/text-file.ts'
@@ -6,11 +6,11 @@ import { passwordWarnings } from '../../../files/archive/passwords.ts'
 import { scan, somePaths } from '../../../files/data/scan.ts'
 import type { Conversion } from './conversion.ts'
 
-/** @param paths all below the directory `source` */
+/** @param paths every path under the directory `source` */
 export function directoryWarnings(source: string, paths: readonly string[], target: string): string[] {
   const statsOf = (path: string) => lstatSync(join(source, path), { throwIfNoEntry: false })
   const links = paths.filter((path) => statsOf(path)?.isSymbolicLink())
-  // The node names those that are not hidden, as for every dataset.
+  // Only hidden ones: the node already reports the other empty directories of a dataset.
   const empty = paths.filter(
     (path) => /(^|\/)\./.test(path) && statsOf(path)?.isDirectory() && readdirSync(join(source, path)).length === 0
   )

@@ -18,7 +18,7 @@ export interface BatchScript {
   at: (option: string) => string
 }
 
-/** As sbatch does, it stops at the first command, and the last value of an option counts. */
+/** Like sbatch, stops at the first command, and uses the last value of a repeated option. */
 export function readBatchScript(task: Conversion): BatchScript {
   const { file } = task
   const bytes = readGivenBytes(file)
@@ -68,7 +68,7 @@ export function limitMinutes(text: string): number {
   return (Number(days ?? 0) * 24 + hours) * 60 + minutes + Math.ceil(seconds / 60)
 }
 
-/** In the order of their numbers on Linux, which differ from those of a Mac. */
+/** Ordered by Linux signal number. macOS numbers them differently. */
 const SIGNALS = names(`HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE ALRM TERM STKFLT CHLD CONT STOP TSTP
   TTIN TTOU URG XCPU XFSZ VTALRM PROF WINCH IO PWR SYS`)
 

@@ -1,4 +1,4 @@
-/** The shell lines that give a task's script the surroundings that its tool provides. */
+/** Shell lines that recreate the environment that a task's script gets from its original tool. */
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { basename, join, posix, relative, resolve } from 'node:path'
@@ -16,7 +16,7 @@ export function exportLines(variables: Record<string, string | number | undefine
   return Object.entries(variables).flatMap(([name, value]) => (value === undefined ? [] : `export ${name}=${value}`))
 }
 
-/** These tools leave it to the script which processes train together, so Swarm's defaults must not join them. */
+/** With these tools the script forms its own process groups, so Swarm's default rank variables must not do it. */
 export function unsetLauncherDefaults({ job, typed }: Conversion): string {
   const place = { rank: 0, addresses: ['a', 'b'], isShared: true, env: {} }
   const all = { ...rankVariables({ ...place, gpus: 0 }), ...rankVariables({ ...place, gpus: 1 }) }
@@ -109,7 +109,7 @@ export function mountLines(task: Conversion, place: string, target: string, writ
   const programs = programsIn(source, files)
   const isFile = stats?.isFile() === true
   if (!isFile && target.replace(/\/$/, '') === `/data/${name}`) {
-    // The program reads it at this very path.
+    // The program reads the dataset at this exact path, so the sandbox must have fixed paths.
     task.job.isolation = 'paths'
     task.warnings.push(readOnlyWarning(target, programs))
     return []
@@ -119,7 +119,7 @@ export function mountLines(task: Conversion, place: string, target: string, writ
       `a job cannot create ${target}; use a path below ~ or /tmp, or /data/${name} for a read-only directory`
     )
   if (files.length === 0 && given === undefined) {
-    // A dataset needs a file.
+    // A dataset cannot be empty.
     task.job.data = others
     return [`mkdir -p ${remotePath(target)} || exit`]
   }
@@ -133,7 +133,7 @@ export function mountLines(task: Conversion, place: string, target: string, writ
   ]
 }
 
-/** Names what a cloud machine has and a job lacks. */
+/** Notes what the task would have on a cloud VM but lacks in a job. */
 export function noteDifferences(task: Conversion, script: string, ports: unknown): void {
   const { job, notes, typed } = task
   if (job.workingDir === 'none')

@@ -44,7 +44,7 @@ export function convertSlurm(task: Conversion): void {
     ...convertArray(task, script)
   }
   const files = ['output', 'error', 'input'].flatMap((key) => (key in options ? `--${key}=${options[key]}` : []))
-  // `withSlurm` looks for the signal in the first place.
+  // `withSlurm` expects the signal as the first argument.
   const own = [...convertSignal(task, script), ...files, ...convertTime(task, script)]
   const words = [...own, `./${path}`, ...typed.args].map(shellWord)
   const lines = [
@@ -137,7 +137,7 @@ function convertGpus(task: Conversion, { options, at }: BatchScript, tasksOnNode
   return gpus
 }
 
-/** A map's worker runs many array tasks, so their limit is an argument for each, and not the job's. */
+/** A map worker runs many array tasks, so their time limit is passed to each task instead of being set on the job. */
 function convertTime(task: Conversion, { options: { time }, at }: BatchScript): string[] {
   const { maxTime } = task.typed.flags
   if (maxTime !== undefined)

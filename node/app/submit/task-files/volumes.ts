@@ -4,7 +4,7 @@ import { join, posix } from 'node:path'
 import { DEFAULT_VOLUME, mountPath, NO_DEFAULT_VOLUME, overlap, parseVolumes } from '../../../lease/volumes/spec.ts'
 import type { Conversion } from './conversion.ts'
 
-/** Takes the volumes that the copy would write to out of the job. They are caches, and stay as they are. */
+/** Removes from the job any volume that the copy would write to. Volumes are caches, and their content is untouched. */
 export function leaveOutVolumes(task: Conversion, source: string, target: string): void {
   const { flags } = task.typed
   const written = [flags.volume ?? []].flat()
@@ -33,7 +33,7 @@ function writesTo(task: Conversion, source: string, target: string, volume: stri
   })
 }
 
-/** What `~` can stand for. An image has not been read yet, so the paths have to suggest its home. */
+/** The possible values of `~`. The image has not been read yet, so its home directory is guessed from the paths. */
 function homes({ job, typed, hasImage }: Conversion, paths: string[]): string[] {
   const set = typed.variables['HOME'] ?? job.env?.['HOME']
   if (set !== undefined) return [String(set ?? typed.own['HOME'])]
