@@ -1,4 +1,4 @@
-/** What agents read of the files that a job has written. */
+/** Lists and reads a job's result files for agents. */
 import { answer, type ApiClient, bytes as bodyOf } from '../http/client.ts'
 import { bytes } from '../format/units.ts'
 import { nameText, quoted } from './program-output.ts'
@@ -58,7 +58,7 @@ export async function fileText(client: ApiClient, job: string, path: string, off
   ].join('\n')
 }
 
-/** After the last whole line. Without one, before the last character of UTF-8, which may be incomplete. */
+/** Ends a page after its last complete line, or else before its last UTF-8 character, which may be incomplete. */
 function endOfPage(page: Buffer): number {
   const lineEnd = page.lastIndexOf('\n') + 1
   const lastCharacter = page.findLastIndex((byte) => (byte & 0xc0) !== 0x80)

@@ -8,8 +8,8 @@ import { UsageError } from '../command/errors.ts'
 const HOMES = /^(?:\/|\/root|(?:\/var)?\/home(?:\/[^/]+)?|(?:\/mnt\/[a-z])?\/Users(?:\/[^/]+)?)$/
 
 /**
- * Editors start their servers in the home directory or in `/`, where nobody means to upload everything.
- * @throws UsageError if that would be the folder, and the agent has not given its absolute path
+ * Editors start MCP servers in the home directory or in `/`, which must not be uploaded by accident. Throws a
+ * UsageError for those, unless the agent gave the absolute path.
  */
 export function agentFolder(asked: string | undefined, env: NodeJS.ProcessEnv, cwd = process.cwd()): string {
   const folder = resolve(cwd, asked ?? '.')

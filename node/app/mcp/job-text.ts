@@ -1,4 +1,4 @@
-/** What agents read of a job: what it does, what its program said last, and what to call next. */
+/** Formats a job for agents: its state, its latest output, and which tool to call next. */
 import { EndCause, RefusalCode } from '../../../protocol/messages/messages.ts'
 import { JobPhase, type JobView } from '../../jobs/job.ts'
 import { answer, type ApiClient, bytes } from '../http/client.ts'
@@ -12,13 +12,13 @@ import { nameText, quoted } from './program-output.ts'
 import { inToolWords } from './tool-words.ts'
 import { withRelation } from '../job-text/plan.ts'
 
-/** What is kept of each line of a log. */
+/** Longer log lines are truncated. */
 const MAX_LINE_CHARS = 4000
-/** Of a page of the log. It leaves room for the lines around it. */
+/** The size of a log page, which leaves room for its header and footer. */
 const PAGE_BYTES = MAX_ANSWER_BYTES - 2000
 
 /**
- * The last lines of a log, and the number of the last one. Of several providers, each line begins with the name of its own.
+ * The last lines of a log, and the number of the last one. With several providers, each line starts with its provider.
  * @param before the number of the first line that is left out. The log begins with line 1
  */
 async function lastLines(
@@ -54,14 +54,14 @@ async function* linesIn(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<strin
   if (line !== '') yield line
 }
 
-/** A progress bar can make one line of megabytes. Its beginning names the provider, and its last state is what counts. */
+/** A progress bar can produce a line of megabytes. Keeps its start, which names the provider, and its last state. */
 function bounded(line: string): string {
   const cut = (text: string): string => (text.length > MAX_LINE_CHARS ? `${text.slice(0, MAX_LINE_CHARS)}…` : text)
   const lastState = line.lastIndexOf('\r', line.length - 2)
   return lastState === -1 ? cut(line) : cut(line.slice(0, line.indexOf('\r'))) + cut(line.slice(lastState))
 }
 
-/** As many of the last lines of a log as fit into one answer, and how to get earlier ones. */
+/** The tail of a log that fits in one response, and how to get earlier lines. */
 export async function logText(client: ApiClient, view: JobView, most: number, before?: number): Promise<string> {
   const { lines, last } = await lastLines(client, view, most, before)
   if (last === 0) return `${jobLine(view)}\nits program has written nothing`
@@ -74,7 +74,6 @@ export async function logText(client: ApiClient, view: JobView, most: number, be
   ].join('\n')
 }
 
-/** A job in one line. */
 export function jobLine(view: JobView): string {
   return `${view.job} (${nameText(view.name)}) ${stateText(view)}`
 }
@@ -96,7 +95,7 @@ function stateText(view: JobView): string {
   return where === '' ? 'is looking for providers' : `is starting on ${where}`
 }
 
-/** A job with the end of its log. */
+/** A job's status and the tail of its log. */
 export async function jobText(client: ApiClient, job: string, mostLines: number): Promise<string> {
   const view = await answer(client.jobs[':job'].$get({ param: { job } }))
   const { lines } = await lastLines(client, view, mostLines).catch(() => ({ lines: view.outcome?.lastLines ?? [] }))
@@ -125,7 +124,7 @@ async function costText(client: ApiClient, job: string): Promise<string> {
   return `cost: ${credits(receipts.reduce((sum, { amountMicro }) => sum + amountMicro, 0))} credits`
 }
 
-/** Why no provider ran it, and what would change that. */
+/** Explains why no provider ran the job, and what to change. */
 async function whyNone(client: ApiClient, view: JobView): Promise<string> {
   const { peer } = await answer(client.status.$get())
   const advice = funnelAdvice(view.funnel, view.nodes)

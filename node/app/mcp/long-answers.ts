@@ -1,7 +1,7 @@
-/** Splits answers that are too long for a client. The `more` tool returns the rest. */
+/** Paginates responses that are too long for a client. The `more` tool returns the next page. */
 import { UsageError } from '../command/errors.ts'
 
-/** Claude Code refuses an answer of more than 25,000 tokens, and no token is shorter than a byte. */
+/** Claude Code rejects responses over 25,000 tokens, and a token is at least one byte. */
 export const MAX_ANSWER_BYTES = 20_000
 /** Leaves room for the line that names the next part. */
 const PART_BYTES = MAX_ANSWER_BYTES - 200
@@ -44,7 +44,7 @@ export function fittingLines(lines: readonly string[], maxBytes: number): number
   return over === -1 ? lines.length : over
 }
 
-/** The pieces of a line that a program has written keep its bar, so that none passes for the words of Swarm. */
+/** Repeats the `| ` prefix on wrapped program output, so that it cannot be mistaken for Swarm's own text. */
 function wrapped(line: string): string[] {
   const [first = '', ...rest] = line.match(LINE) ?? []
   return [first, ...rest.map((piece) => (line.startsWith('| ') ? `| ${piece}` : piece))]

@@ -1,4 +1,4 @@
-/** What the tools of `swarm mcp` share: the node, and what agents may spend. */
+/** State shared by the tools of `swarm mcp`: the node connection and the agents' budget. */
 import { join } from 'node:path'
 import { until } from '../../machine/privileged/host/wait.ts'
 import type { ApiClient } from '../http/client.ts'
@@ -12,7 +12,7 @@ import { Spending } from './spending.ts'
 export interface Session {
   invocation: Invocation<unknown>
   place: NodePlace
-  /** Starts a node if none runs. Such a node offers nothing. */
+  /** Starts a requester-only node if none is running. */
   client: () => Promise<ApiClient>
   spending: Spending
   answers: LongAnswers
@@ -22,7 +22,7 @@ export async function openSession(invocation: Invocation<object>, limitMicro: nu
   const place = await findNode(invocation.flags, invocation.env)
   let starting: Promise<ApiClient> | undefined
   const client = async (): Promise<ApiClient> => {
-    // Several tools may be called at one time, and one start is enough for all.
+    // Concurrent tool calls share one node startup.
     starting ??= ensureNode(place, invocation).finally(() => (starting = undefined))
     return await starting
   }
@@ -30,7 +30,7 @@ export async function openSession(invocation: Invocation<object>, limitMicro: nu
   return { invocation, place, client, spending, answers: new LongAnswers() }
 }
 
-/** Calls `look` until it says that it is enough, the time is over, or the agent does not want to know any more. */
+/** Polls `look` until it returns true, `forMs` has passed, or the agent cancels the call. */
 export async function lookUntil(forMs: number, signal: AbortSignal, look: () => Promise<boolean>): Promise<void> {
   await until(async () => signal.aborted || (await look()), forMs, LOOK_MS)
 }

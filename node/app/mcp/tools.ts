@@ -18,15 +18,15 @@ import { serve, serviceLine, ServeShape, servicesOf, serviceText } from './servi
 import { lookUntil, type Session } from './session.ts'
 import { poolLine, unitCounts, withoutPoolProviders } from '../format/pools.ts'
 
-/** Clients give up after a minute, and some tell their user nothing until then. */
+/** Clients time out after a minute, and some show no progress until then. */
 const MAX_WAIT_SECONDS = 50
-/** How often a client is told what a tool waits for. */
+/** The interval between progress notifications. */
 const TELL_MS = 3000
 const MAX_LISTED = 200
 
 const Id = z.string().min(1).describe('ID of a job (j-…), or name of a service')
 
-/** How a tool tells the client what it waits for. */
+/** Sends a progress notification to the client. */
 type Tell = (text: string) => void
 
 interface Tool<Shape extends z.ZodObject> {
