@@ -1,11 +1,11 @@
-/** Carries the variables by which git finds a user's settings from a command to the node, which may have other ones. */
+/** Carries the variables that name a user's git settings and model hub from a command to the node, which may have other ones. */
 import { AsyncLocalStorage } from 'node:async_hooks'
 
 /** Its value is encoded like a query string. */
 export const CALLER_HEADER = 'swarm-caller-env'
 
 /** The Python client has the same list. */
-const NAMES = ['HOME', 'XDG_CONFIG_HOME', 'GIT_CONFIG_GLOBAL', 'SUDO_UID']
+const NAMES = ['HOME', 'XDG_CONFIG_HOME', 'GIT_CONFIG_GLOBAL', 'SUDO_UID', 'HF_ENDPOINT']
 
 const caller = new AsyncLocalStorage<URLSearchParams | undefined>()
 

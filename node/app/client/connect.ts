@@ -11,8 +11,9 @@ import { withHubNotices } from '../connection/hub-notices.ts'
 import { npmNote } from '../submit/job/npm-packages.ts'
 import { findExposure, type Outgoing } from '../connection/strangers.ts'
 import { answer, apiClient, callOperation } from '../http/client.ts'
+import { plain } from '../format/text.ts'
 import { isAlive } from '../http/socket.ts'
-import { jobOf } from './job.ts'
+import { jobOf, type Warn } from './job.ts'
 import type { Swarm } from './swarm.ts'
 import type { JobFields } from './types.ts'
 import { mapOf, serviceOf, studyOf } from './work.ts'
@@ -25,7 +26,7 @@ export interface ConnectOptions {
   socket?: string
   /** Whether to start a node in the background if none is running. It does not offer this machine. Default: true */
   start?: boolean
-  /** Receives progress messages and warnings. Default: only excluded files and warnings about strangers are printed, on stderr */
+  /** Receives progress messages and warnings. Default: only excluded files and warnings are printed, on stderr */
   onNote?: (note: string) => void
 }
 
@@ -51,6 +52,12 @@ export async function connect({
   // Warnings are printed even if nobody listens to notes.
   const say = given ?? ((note: string): void => console.warn(`swarm: ${note}`))
   const warned = new Set<string>()
+  const warn: Warn = (warnings = []) => {
+    for (const warning of warnings) {
+      if (!warned.has(warning)) say(`warning: ${plain(warning)}`)
+      warned.add(warning)
+    }
+  }
   const warnOfStrangers = async (job: Sending, inputs: readonly string[]): Promise<void> => {
     const exposure = await findExposure(client, [outgoingOf(job, inputs)])
     if (exposure === undefined || warned.has(exposure)) return
@@ -63,42 +70,47 @@ export async function connect({
     await warnOfStrangers(job, inputs)
     const { image, apt, data = {}, output } = job
     const uploadTo = output === undefined ? undefined : { url: output }
-    const sets = Object.entries(data).map(([name, path]) => ({ name, ...(path === null ? {} : { path }) }))
+    // The token must go to no other hub than this program's.
+    const hub = process.env['HF_ENDPOINT']?.trim() || undefined
+    const sets = Object.entries(data).map(([name, path]) => ({ name, hub, ...(path === null ? {} : { path }) }))
     return await withHubNotices(client, { image, apt, data: sets, uploadTo }, onNote, submit)
   }
-  const noteUpload = (notes: Partial<Record<'leftOut' | 'uploadWarnings', string[] | undefined>>): void => {
+  const noteUpload = (
+    notes: Partial<Record<'leftOut' | 'uploadWarnings' | 'warnings', string[] | undefined>>
+  ): void => {
     for (const reason of notes.leftOut ?? []) say(`left out ${reason}`)
-    for (const warning of notes.uploadWarnings ?? []) say(`warning: ${warning}`)
+    warn(notes.uploadWarnings)
+    warn(notes.warnings)
   }
   return {
     socket: place.socket,
     async run(job) {
       const json = { folder: process.cwd(), job: withVariables(job) }
-      const { job: id, archive } = await send(job, async () => await answer(client.run.job.$post({ json })))
-      noteUpload(archive)
+      const { job: id, archive, ...notes } = await send(job, async () => await answer(client.run.job.$post({ json })))
+      noteUpload({ ...archive, ...notes })
       const npm = archive.files === 0 ? undefined : await npmNote(resolve(job.workingDir ?? ''))
       if (npm !== undefined) onNote(npm)
-      return jobOf(client, id)
+      return jobOf(client, id, warn)
     },
-    job: (id) => jobOf(client, id),
+    job: (id) => jobOf(client, id, warn),
     async map({ job, ...fields }) {
       const json = { ...fields, folder: process.cwd(), job: withVariables(job) }
       const { name, ...view } = await send(job, async () => await answer(client.run.map.$post({ json })), fields.inputs)
       noteUpload(view)
-      return mapOf(client, name)
+      return mapOf(client, name, warn)
     },
     async tune({ job, ...fields }) {
       const json = { ...fields, folder: process.cwd(), job: withVariables(job) }
       const { name, ...view } = await send(job, async () => await answer(client.run.study.$post({ json })))
       noteUpload(view)
-      return studyOf(client, name)
+      return studyOf(client, name, warn)
     },
     async serve({ job = {}, ...fields }) {
       const json = { ...fields, folder: process.cwd(), job: withVariables(job) }
       const fetching = { ...job, data: { ...job.data, ...(fields.model === undefined ? {} : { model: fields.model }) } }
       const { name, ...view } = await send(fetching, async () => await answer(client.run.service.$post({ json })))
       noteUpload(view)
-      return serviceOf(client, name)
+      return serviceOf(client, name, warn)
     },
     call: async (name, ...[asked = {}]) => (await callOperation(place.socket, name, asked)) as never
   }

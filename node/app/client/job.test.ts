@@ -1,7 +1,12 @@
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import { join } from 'node:path'
 import test from 'ava'
 import { fileListText, fileText } from '../mcp/files.ts'
-import type { ApiClient } from '../http/client.ts'
+import { apiClient, type ApiClient } from '../http/client.ts'
+import { makePlace } from '../cli/_harness.ts'
 import { jobOf } from './job.ts'
+import { mapOf } from './work.ts'
 
 test('the client and MCP name the URL of a result that is only in a bucket', async (t) => {
   const url = `s3://lab/${'runs/'.repeat(20)}42`
@@ -12,7 +17,37 @@ test('the client and MCP name the URL of a result that is only in a bucket', asy
     files: { $get: async () => Response.json({ folders }) }
   }
   const client = { jobs: { ':job': calls } } as unknown as ApiClient
-  await t.throwsAsync(jobOf(client, 'job').files(), { message: new RegExp(url) })
+  await t.throwsAsync(jobOf(client, 'job', () => {}).files(), { message: new RegExp(url) })
   t.regex(await fileListText(client, 'job'), new RegExp(url))
   t.regex(await fileText(client, 'job', 'model.pt', 0), new RegExp(url))
+})
+
+test('waits and logs outlast a node that stops, and report its warnings', async (t) => {
+  const socket = join(makePlace(t).dir, 'api.sock')
+  const ended = { outcome: { cause: 'succeeded' }, packageChanges: ['a 2 instead of 1'], providers: [] }
+  const map = { state: 'completed', failed: 0, warnings: ['no results were compared'] }
+  const attempts = new Map<string, number>()
+  const server = createServer((request, response) => {
+    const { pathname, searchParams } = new URL(request.url ?? '', 'http://localhost')
+    const attempt = attempts.get(pathname) ?? 0
+    attempts.set(pathname, attempt + 1)
+    const isLog = pathname.endsWith('/logs')
+    if (pathname.includes('unknown')) response.writeHead(404).end('{"message":"no such job"}')
+    else if (attempt === 0) response.write(isLog ? 'one\ntw' : '{', () => request.socket.end())
+    else if (attempt === 1) response.writeHead(503).end('{"code":"ERR_NODE_STOPPING"}')
+    else if (attempt === 2) request.socket.destroy()
+    else if (isLog) response.end('one\ntwo\n'.slice(Number(searchParams.get('offset'))))
+    else response.end(JSON.stringify(pathname.includes('maps') ? map : ended))
+  })
+  await once(server.listen(socket), 'listening')
+  t.teardown(() => void server.close())
+  const warnings: string[] = []
+  const warn = (more: readonly string[] = []): void => void warnings.push(...more)
+  const client = apiClient(socket)
+  const job = jobOf(client, 'job', warn)
+  const [lines] = await Promise.all([Array.fromAsync(job.logs()), job.wait(), mapOf(client, 'map', warn).wait()])
+  t.deepEqual(lines, ['one', 'two'])
+  t.deepEqual(warnings.sort(), [...map.warnings, 'packages differ from those of the project: a 2 instead of 1'])
+  await t.throwsAsync(jobOf(client, 'unknown', warn).wait(), { message: 'no such job' })
+  t.is(attempts.get('/v1/jobs/unknown/wait'), 1)
 })

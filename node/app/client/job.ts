@@ -8,22 +8,29 @@ import { outcomeText } from '../job-text/outcome.ts'
 import { missingOutputs } from '../job-text/summary.ts'
 import { answer, type ApiClient, bytes } from '../http/client.ts'
 import { JobFailedError } from './job-failed.ts'
+import { changeWarnings } from '../job-text/package-changes.ts'
+import { acrossRestarts, restartHandler } from './restarts.ts'
 import type { Job } from './swarm.ts'
 
-export function jobOf(client: ApiClient, id: string): Job {
+export type Warn = (warnings?: readonly string[]) => void
+
+export function jobOf(client: ApiClient, id: string, warn: Warn): Job {
   const calls = client.jobs[':job']
   const param = { job: id }
   const result = async () => await answer(calls.result.$post({ param, json: {} }))
   return {
     id,
     state: async () => await answer(calls.$get({ param })),
-    logs: () => linesOf(bytes(calls.logs.$get({ param, query: { follow: 'true' } }))),
+    logs: () => linesOf(logOf(client, id)),
     async wait() {
-      const state = await answer(calls.wait.$get({ param, query: { until: 'ended' } }))
+      const state = await acrossRestarts(
+        async () => await answer(calls.wait.$get({ param, query: { until: 'ended' } }))
+      )
+      warn(changeWarnings(state.packageChanges))
       const { outcome } = state
       if (outcome === undefined) throw new SwarmError('Error', 'ERR_INTERNAL', `${id} ended without an outcome`)
       if (outcome.cause !== EndCause.succeeded) throw new JobFailedError(outcomeText(state, outcome), state)
-      const found = await result()
+      const found = await acrossRestarts(result)
       const missing = missingOutputs(found)
       if (found.upload?.problem !== undefined) throw new JobFailedError(missing.join('; '), state)
       if (missing.length > 0) throw new JobFailedError(`some files were not downloaded: ${missing.join('; ')}`, state)
@@ -42,6 +49,22 @@ export function jobOf(client: ApiClient, id: string): Job {
       return (await Promise.all(found)).flat()
     },
     stop: async () => await answer(calls.stop.$post({ param }))
+  }
+}
+
+async function* logOf(client: ApiClient, job: string): AsyncGenerator<Uint8Array> {
+  const onError = restartHandler()
+  for (let offset = 0; ; ) {
+    try {
+      const query = { follow: 'true', offset: String(offset) } as const
+      for await (const chunk of bytes(client.jobs[':job'].logs.$get({ param: { job }, query }))) {
+        offset += chunk.length
+        yield chunk
+      }
+      return
+    } catch (error) {
+      await onError(error)
+    }
   }
 }
 

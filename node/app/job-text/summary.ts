@@ -13,6 +13,7 @@ import { plain, shellWord } from '../format/text.ts'
 import { bytes, count, credits, dateTime, duration } from '../format/units.ts'
 import { type Sink, warn } from '../terminal/output.ts'
 import { isApart, outcomeText } from './outcome.ts'
+import { changeWarnings } from './package-changes.ts'
 import { gpuAdvice, regionAdvice } from './elsewhere.ts'
 import { programAdvice } from './program-advice.ts'
 import { nameOf } from './text.ts'
@@ -51,7 +52,7 @@ export function printLeftBehind({ colors, line }: Sink, result: JobResult | unde
 }
 
 export function printPackageChanges(err: Sink, changes: readonly string[] = []): void {
-  if (changes.length > 0) warn(err, `packages differ from those of the project: ${changes.map(plain).join('; ')}`)
+  for (const warning of changeWarnings(changes)) warn(err, warning)
 }
 
 /** Warns how a successful run differed from a local one, even with `--quiet`. */
