@@ -123,3 +123,25 @@ for line in open("results.txt"):
   const last = ['3', 'the variable `skipped`', 'the variable `stats.COUNTS`']
   t.deepEqual(rows, [['3'], ['4'], ['2', 'argument 1'], last], stderr)
 })
+
+test('a checked map has the same bytes for equal items, and yields nothing before it is complete', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    'worker.py': `import base64, os, pickle, types, swarm
+from _swarm_call import __main__ as worker
+from swarm._client import calls
+items, texts = calls.Items([-1], os.getcwd()), []
+piece = types.SimpleNamespace(number=1, path=None, lines=[base64.b64encode(items.pickles[0])], done=texts.append)
+swarm.pieces = lambda: [piece, piece]
+worker._do_pieces(pickle.loads(calls.Packed(abs, os.getcwd(), items, is_checked=True)._data))
+assert texts[0] == texts[1]
+`,
+    'main.py': `${MAP}second = lambda: 2
+states = iter(["running", "stopped"])
+node.wait_for = lambda path, **_: {**ask("GET", path), "state": next(states), "reason": ""}
+print(next(swarm.map(abs, [1, 2, 3], check=0.5)))
+`
+  })
+  t.like(await node.python(['worker.py']), { exitCode: 0, stderr: '' })
+  t.regex((await node.python(['main.py'])).stderr, /ended before its results were checked: stopped/)
+})

@@ -30,7 +30,7 @@ _MAX_DEPTH = 10
 class Packed:
     """A function that can travel."""
 
-    def __init__(self, what: Any, folder: str, items: Items | None = None) -> None:
+    def __init__(self, what: Any, folder: str, items: Items | None = None, is_checked: bool = False) -> None:
         """`what` is a function with its arguments, or the function of a map over `items`. `folder` is the working directory."""
         call = _call(what, folder, () if items is None else items.names)
         self.needs_same_python = call.needs_same_python or (items is not None and items.needs_same_python)
@@ -45,6 +45,7 @@ class Packed:
         self.outside = sorted(path for path in named if _is_outside(path, folder))
         paths = [os.path.relpath(path, folder) for path in project.search_path(folder)]
         given = {"function": call.data, "paths": paths, "pieces": items is not None, "files": items and items.files}
+        given["is_checked"] = is_checked
         given["has_views"] = call.has_views
         self._data = pickling.dumps({**given, "compared": list(computed), "watched": list(call.used())})[0]
 

@@ -87,11 +87,14 @@ class Function(Generic[P, R, C]):
         job._is_awaited = True
         return await result_or_stop(job)
 
-    def map(self, items: Iterable[Any], chunksize: int | None = None) -> Map[R]:
+    def map(
+        self, items: Iterable[Any], chunksize: int | None = None, *, check: float | None = None, max_cost: float | None = None
+    ) -> Map[R]:
         """Calls the function for each item, in parallel on all available providers. See `swarm.map`."""
-        from swarm._client.maps import start_map
+        from swarm._client import maps
 
-        return start_map(self.__wrapped__, items, chunksize, self._fields)
+        function: Callable[..., Any] = self
+        return maps.map(function, items, chunksize=chunksize, check=check, max_cost=max_cost)
 
     def needs(self, **fields: Unpack[Fields]) -> Function[P, R, C]:
         """Returns a copy of the function with different job options: `train.needs(gpus="A100")(x)`."""

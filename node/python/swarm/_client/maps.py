@@ -34,30 +34,48 @@ _CLOSE_S = 60
 
 
 def map(
-    function: Callable[[T], R], items: Iterable[T], *, chunksize: int | None = None, **fields: Unpack[Fields]
+    function: Callable[[T], R],
+    items: Iterable[T],
+    *,
+    chunksize: int | None = None,
+    check: float | None = None,
+    max_cost: float | None = None,
+    **fields: Unpack[Fields],
 ) -> Map[R]:
     """Calls a function for each item, in parallel on all available providers, and yields the results in input order.
 
     `for vector in swarm.map(embed, texts, gpus="24GB.."): …`. If all items are `pathlib.Path`s of files, the files
     are uploaded. A provider processes `chunksize` items at a time. Leaving or interrupting the loop cancels the rest.
+    `check=0.05` repeats that share of the pieces on other providers, and `max_cost` limits the total cost in credits.
     """
+    limits: dict[str, Any] = {}
+    if check is not None:
+        if not 0 < check <= 1:
+            raise ValueError(f"check is {check}, and must be a share above 0 and up to 1, like 0.05")
+        limits["check"] = {"share": check}
+    if max_cost is not None:
+        if not 1e-6 <= max_cost < 1e9:
+            raise ValueError(f"max_cost is {max_cost}, and must be a number of credits above 0")
+        limits["maxCostMicro"] = round(max_cost * 1e6)
     if isinstance(function, Function):
-        return start_map(function.__wrapped__, items, chunksize, {**function._fields, **fields})
+        return start_map(function.__wrapped__, items, chunksize, {**function._fields, **fields}, **limits)
     if isinstance(function, functools.partial) and isinstance(function.func, Function):
         bound = functools.partial(function.func.__wrapped__, *function.args, **function.keywords)
-        return start_map(bound, items, chunksize, {**function.func._fields, **fields})
-    return start_map(function, items, chunksize, fields)
+        return start_map(bound, items, chunksize, {**function.func._fields, **fields}, **limits)
+    return start_map(function, items, chunksize, fields, **limits)
 
 
 class Map(Generic[R], Iterator[R]):
     """An iterator over a map's results. In async code, `async for` yields them, and `await` returns them as a list."""
 
-    def __init__(self, name: str, output: str, count: int, is_own: bool, computed: Mapping[str, str] | None = None) -> None:
+    def __init__(
+        self, name: str, output: str, count: int, is_own: bool, computed: Mapping[str, str] | None = None, is_checked: bool = False
+    ) -> None:
         """`is_own` says that the folder of the results is there for this map alone. `computed` is that of `Packed`."""
         self.name = name
         self._count = count
         self._left = count
-        self._run = _Run(name, output, is_own, computed or {})
+        self._run = _Run(name, output, is_own, computed or {}, is_checked)
         self._results = self._run.read()
         # Also runs when the script ends, whatever still holds the map.
         self._finalizer = weakref.finalize(self, self._run.abandon)
@@ -122,12 +140,13 @@ class Map(Generic[R], Iterator[R]):
 class _Run:
     """A map on the node. It does not refer to its `Map`, so that a loop that is left ends it at once."""
 
-    def __init__(self, name: str, output: str, is_own: bool, computed: Mapping[str, str]) -> None:
+    def __init__(self, name: str, output: str, is_own: bool, computed: Mapping[str, str], is_checked: bool) -> None:
         self.name = name
         self.is_closed = False
         self._output = output
         self._is_own = is_own
         self._computed = computed
+        self._is_checked = is_checked
         self._is_read = False
         self._is_over = False
         self._process = os.getpid()
@@ -191,6 +210,11 @@ class _Run:
             view = node.wait_for(f"maps/{node.part(self.name)}/wait", since=since)
             since = view["version"]
             notices.say(view.get("warnings", ()))
+            # A failed check replaces earlier results of its provider, so none is final yet.
+            if self._is_checked and view["state"] == "running":
+                continue
+            if self._is_checked and view["state"] != "completed":
+                raise RuntimeError(f"{self.name} ended before its results were checked: {view['reason'] or view['state']}")
             # Before its first result, the file may be that of an earlier map in the same folder.
             if view["done"] > 0 and os.path.exists(path):
                 with open(path, "rb") as file:
@@ -218,8 +242,9 @@ class _Run:
 
 
 def start_map(
-    function: Callable[..., Any], items: Iterable[Any], chunksize: int | None, fields: Mapping[str, Any]
+    function: Callable[..., Any], items: Iterable[Any], chunksize: int | None, fields: Mapping[str, Any], **limits: Any
 ) -> Map[Any]:
+    """`limits` are further fields of the request."""
     check_outside()
     from swarm._client.calls import Items, Packed
 
@@ -230,7 +255,7 @@ def start_map(
     given = pickled.given
     if not given:
         return Map("nothing", "", 0, False)
-    packed = Packed(function, folder, pickled)
+    packed = Packed(function, folder, pickled, is_checked="check" in limits)
     # A map with the same name would go on where an earlier one was.
     name = f"{_plain_name(fields.get('name') or name_of(function))}-{secrets.token_hex(4)}"
     if submission.is_url(fields.get("output")):
@@ -248,8 +273,8 @@ def start_map(
             file.flush()
             os.fsync(file.fileno())
         more = {"inputs": [_items_file(output, name)], "chunk": chunksize or max(1, -(-len(given) // _MAX_PIECES))}
-    submission.submit_call(packed, {**fields, "name": name, "output": output}, **more)
-    return Map(name, output, len(given), not fields.get("output"), packed.computed)
+    submission.submit_call(packed, {**fields, "name": name, "output": output}, **more, **limits)
+    return Map(name, output, len(given), not fields.get("output"), packed.computed, "check" in limits)
 
 
 def _files_left_behind(items: list[Any]) -> Iterator[str]:

@@ -139,8 +139,8 @@ def _send(
     asked = {name: str(value).lower() if isinstance(value, bool) else value for name, value in query.items()}
     headers = {} if data is None else {"content-type": "application/json"}
     headers.update(place.token_headers())
-    # With these, the node finds this user's global ignore rules of git.
-    names = ("HOME", "XDG_CONFIG_HOME", "GIT_CONFIG_GLOBAL", "SUDO_UID")
+    # With these, the node finds this user's global ignore rules of git, and model hub.
+    names = ("HOME", "XDG_CONFIG_HOME", "GIT_CONFIG_GLOBAL", "SUDO_UID", "HF_ENDPOINT")
     headers["swarm-caller-env"] = urlencode({key: os.fsencode(os.environ[key]) for key in names if key in os.environ})
     try:
         connection.request(method, f"/v1/{path}?{urlencode(asked)}", data, headers)

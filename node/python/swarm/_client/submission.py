@@ -12,7 +12,7 @@ import time
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
-from swarm._client import node, notices
+from swarm._client import hub, node, notices
 from swarm._client.fields import Fields
 
 if TYPE_CHECKING:
@@ -28,7 +28,6 @@ _ANY = {
     **{"nodes": 1, "cpus": 0, "memoryMib": 0, "maxPriceMicroPerGpuHour": 0, "acceptClaimed": True},
     **{"region": "", "ray": "", "python": "", "termMs": 1, "durationMs": 0},
 }
-_reported: set[str] = set()
 
 
 def working_folder(fields: Mapping[str, Any]) -> str:
@@ -87,6 +86,8 @@ def is_url(place: object) -> bool:
 def _log_in(fields: Mapping[str, Any]) -> None:
     sets = fields.get("data")
     places = [fields.get("output"), *(sets.values() if isinstance(sets, Mapping) else [])]
+    if any(str(place).startswith("hf:") for place in places):
+        hub.send_token()
     urls = [place for place in places if isinstance(place, str) and place.startswith("s3://")]
     if urls:
         from swarm._client import program
@@ -118,11 +119,10 @@ def _address(path: str | os.PathLike[str]) -> str:
 
 def _report_upload(answer: Mapping[str, Any]) -> None:
     """Prints the notes on an upload, once in a program: calls in a loop upload the same folder."""
-    for field, lead in (("leftOut", "left out"), ("uploadWarnings", "warning:")):
-        for note in answer.get("archive", answer).get(field, []):
-            if note not in _reported:
-                _reported.add(note)
-                print(f"swarm: {lead} {note}", file=sys.stderr)
+    upload = answer.get("archive", answer)
+    notices.say(f"left out {note}" for note in upload.get("leftOut", []))
+    notices.say(f"warning: {note}" for note in upload.get("uploadWarnings", []))
+    notices.say(answer.get("warnings", []))
 
 
 def _asked(command: list[str], fields: Mapping[str, Any]) -> dict[str, Any]:
