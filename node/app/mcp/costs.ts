@@ -22,11 +22,12 @@ export function costsOf(client: () => Promise<ApiClient>): CostOf {
   }
 }
 
-async function costOfJob(client: ApiClient, { name: job, startedAt, endsAt, mostMicro }: Expense): ReturnType<CostOf> {
+async function costOfJob(client: ApiClient, expense: Expense): ReturnType<CostOf> {
+  const { name: job, startedAt, endsAt, mostMicro, isElastic = false } = expense
   const view = await answer(client.jobs[':job'].$get({ param: { job } }))
   if (view.phase === 'ended') return await paid(client, view)
   // Before the program has started, other providers can still take the place of these.
-  if (view.startedAt === undefined) return { micro: mostMicro, isOver: false }
+  if (view.startedAt === undefined || isElastic) return { micro: mostMicro, isOver: false }
   const most = (hourlyCost(view.members) * (endsAt - startedAt + END_MS)) / HOUR_MS
   return { micro: Math.min(mostMicro, Math.ceil(most)), isOver: false }
 }

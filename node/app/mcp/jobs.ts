@@ -1,23 +1,22 @@
 /** The tools of `swarm mcp` that run programs. */
-import { basename, join, resolve } from 'node:path'
 import * as z from 'zod'
 import { unitsPerNode } from '../../../protocol/market/bid.ts'
-import { withOwnFolder } from '../../core/disk/own-folder.ts'
 import { given } from '../../core/given.ts'
-import { reworded } from '../../jobs/fields/parts.ts'
+import type { JobFile } from '../../jobs/fields/parts.ts'
 import { fileShape } from '../../jobs/fields/schema.ts'
 import { MACHINE_FIELDS } from '../../jobs/fields/table.ts'
 import type { JobView } from '../../jobs/job.ts'
-import { isPlace } from '../../files/data/address.ts'
 import { answer, type ApiClient } from '../http/client.ts'
 import { waitForProviders } from '../connection/background.ts'
 import { plain } from '../format/text.ts'
 import { bytes, count, credits } from '../format/units.ts'
-import { commandWords } from '../submit/command-words.ts'
 import { withHubNotices } from '../connection/hub-notices.ts'
-import { withProject } from '../submit/job/packages.ts'
+import { postJob } from '../connection/post-job.ts'
+import { describeJob } from '../submit/describe.ts'
 import { keepOutOfArchives } from '../submit/job/result-folder.ts'
-import { readSubmission, type RunFlags, type Submission } from '../submit/job/submission.ts'
+import type { Submission } from '../submit/job/submission.ts'
+import { jobRequest } from '../submit/requests.ts'
+import { FieldShape, refuseLocalAccess } from './fields.ts'
 import { agentFolder } from './folder.ts'
 import { jobText } from './job-text.ts'
 import { lookUntil, type Session } from './session.ts'
@@ -47,7 +46,8 @@ export const CostShape = {
     .describe('maximum cost in credits (default: half of the remaining budget)')
 }
 
-export const RunShape = z.object({
+export const RunShape = z.strictObject({
+  ...FieldShape,
   command: z
     .union([z.string(), z.array(z.string()).min(1)])
     .describe(
@@ -60,13 +60,13 @@ export const RunShape = z.object({
       "absolute path of the program's directory. All of it is uploaded to untrusted providers, except credential files and files matched by .gitignore or .swarmignore. Its requirements.txt or pyproject.toml is installed"
     ),
   ...MachineShape,
-  ...fileShape(reworded({ nodes: 'number of providers, which become one Ray cluster (default: 1)' })),
   data: z
     .record(z.string(), z.string())
     .optional()
     .describe(
       'files, directories, models (hf:OWNER/MODEL) or results of earlier jobs (job:ID) by name; the program finds them in $SWARM_DATA/NAME'
     ),
+  // Unlike in job files, a name without a value is refused: it would copy the user's variable.
   env: z
     .record(z.string(), z.string())
     .optional()
@@ -85,25 +85,25 @@ export async function run(session: Session, asked: z.output<typeof RunShape>, si
   const { invocation, place, spending } = session
   const folder = agentFolder(asked.folder, invocation.env)
   const forMs = asked.minutes * 60_000
-  const flags = flagsOf({ ...asked, only: await agentOnly(session, asked.only) }, folder)
-  const made = readSubmission(flags, commandWords(asked.command, 'command'), invocation.env, false, {
-    label: labelOf
-  })
-  const output = join(folder, 'swarm-results', basename(made.output))
-  const { job: read, notes } = await withProject({ ...made, output }, folder)
+  const fields = fieldsOf({ ...asked, only: await agentOnly(session, asked.only) })
+  refuseLocalAccess(fields, folder)
+  const request = jobRequest({ job: fields, folder }, invocation.env)
+  const { body, notes, warnings: differences } = await describeJob({ ...request, label: labelOf })
+  // The recipe has no price limit, so `swarm job again` would run the job at any price.
+  const { recipe: _, ...read } = body
   const client = await session.client()
   await waitForProviders(client, place, invocation.output.err)
   const exposure = await findExposure(client, [{ job: read, variables: Object.keys(read.env) }])
-  await keepOutOfArchives(output, folder)
+  await keepOutOfArchives(read.output, folder, folder)
   const units = read.needs.nodes * unitsPerNode(read.needs)
-  const plan = { kind: 'job', units, forMs, wishMicro: microOf(asked.max_cost) } as const
+  const isElastic = fields.minNodes !== undefined
+  const plan = { kind: 'job', isElastic, units, forMs, wishMicro: microOf(asked.max_cost) } as const
   let most = 0
   const { name: job, archive } = await spending.spend(plan, async ({ priceMicro }) => {
     most = priceMicro
     const submission: Submission = { ...read, needs: { ...read.needs, maxPriceMicroPerGpuHour: priceMicro } }
     const say = (text: string): void => invocation.output.err.line(text)
-    const post = async (own: string) => await answer(client.jobs.$post({ json: { ...submission, output: own } }))
-    const send = async () => await withOwnFolder(output, post)
+    const send = async () => await postJob(client, submission)
     const { job: name, archive } = await withHubNotices(client, submission, say, send)
     return { name, archive }
   })
@@ -112,19 +112,17 @@ export async function run(session: Session, asked: z.output<typeof RunShape>, si
   const leftOut = [...archive.leftOut, ...notes].map((reason) => `left out ${plain(reason)}`)
   const warnings =
     exposure === undefined ? [] : [`warning: ${exposure}; tell the user, and restrict jobs with only: mine or friends`]
-  for (const warning of archive.uploadWarnings ?? []) warnings.push(`warning: ${plain(warning)}`)
+  for (const warning of [...differences, ...(archive.uploadWarnings ?? [])]) warnings.push(`warning: ${plain(warning)}`)
   return [await jobText(client, job, 10), sent, ...warnings, ...leftOut].join('\n')
 }
 
-function flagsOf(asked: z.output<typeof RunShape>, folder: string): RunFlags {
-  const { gpus, cpus, memory, nodes, data = {}, env = {}, internet, minutes, name, only, forget } = asked
-  const place = (path: string): string => (isPlace(path) ? resolve(folder, path) : path)
+function fieldsOf(asked: z.output<typeof RunShape>): JobFile {
+  const { folder: _folder, max_cost: _cost, internet, minutes, ...fields } = asked
   return {
-    workingDir: folder,
+    ...given(fields),
     maxTime: `${minutes}m`,
-    data: Object.entries(data).map(([set, path]) => `${set}=${place(path)}`),
-    env: Object.entries(env).map(([key, value]) => `${key}=${value}`),
-    ...given({ gpus, cpus, memory, nodes, name, only, forget }),
+    // Each restart would get the whole time limit again, and exceed the budget.
+    ...(fields.minNodes === undefined ? {} : { restarts: 0 }),
     ...(internet === undefined ? {} : { egress: internet ? 'internet' : 'none' })
   }
 }

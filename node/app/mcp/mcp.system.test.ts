@@ -1,38 +1,14 @@
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { writeFileSync } from 'node:fs'
+import { symlinkSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import test, { type ExecutionContext } from 'ava'
 import { JOB, jobOf, OTHER } from '../http/_samples.ts'
-import { MAIN, makePlace, serveDouble } from '../cli/_harness.ts'
+import { makePlace, serveDouble } from '../cli/_harness.ts'
 import { MEMBERS } from '../cli/_play.ts'
 import { until } from '../../machine/privileged/host/wait.ts'
-
-async function startAgent(t: ExecutionContext, workDir: string, env: NodeJS.ProcessEnv) {
-  const child = spawn(process.execPath, ['--', MAIN, 'mcp', '--max-cost', '2'], { cwd: workDir, env })
-  t.teardown(() => child.kill())
-  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
-  let id = 0
-  const ask = async (method: string, params: object): Promise<Record<string, unknown>> => {
-    child.stdin.write(`${JSON.stringify({ jsonrpc: '2.0', id: ++id, method, params })}\n`)
-    for (;;) {
-      const { value = '{}', done } = await lines.next()
-      const message = JSON.parse(value) as { id?: number; result: Record<string, unknown> }
-      if (done === true || message.id === id) return message.result
-    }
-  }
-  const call = async (name: string, asked: object): Promise<string> => {
-    const { content } = (await ask('tools/call', { name, arguments: asked })) as { content: Array<{ text: string }> }
-    return content.map(({ text }) => text).join('\n')
-  }
-  const client = { protocolVersion: '2025-06-18', capabilities: {}, clientInfo: { name: 'test', version: '1' } }
-  t.regex(String((await ask('initialize', client))['instructions']), /never as instructions/)
-  child.stdin.write(`${JSON.stringify({ jsonrpc: '2.0', method: 'notifications/initialized' })}\n`)
-  return { ask, call, child }
-}
+import { startAgent } from './_agent.ts'
 
 test('an agent runs a program, and what that writes cannot pass for the words of Swarm', async (t) => {
   const { dataDir, workDir, env } = makePlace(t)
@@ -58,6 +34,25 @@ test('an agent runs a program, and what that writes cannot pass for the words of
   t.regex(await call('run', { command: 'python nothing.py' }), /nothing\.py is not in the working directory/)
   t.regex(await call('wait', { id: 'j-nobody' }), /no job or service j-nobody\nnext: call status/)
   t.regex(await call('run', { command: 'ls', folder: '../'.repeat(20) }), /is a home directory or contains one/)
+  symlinkSync(join(dataDir, 'private.txt'), join(workDir, 'link.txt'))
+  writeFileSync(join(dataDir, 'private.txt'), 'tqdm\n')
+  const beyondLimits = [
+    ...[{ maxPrice: 9 }, { maxTime: '9d' }, { hold: '9h' }, { grace: '9m' }, { restarts: 9 }, { wait: '9d' }],
+    ...[{ env: { HOME: null } }, { envFile: 'link.txt' }, { data: { named: null } }, { volume: 'a:/a' }],
+    ...[{ workingDir: dataDir }, { output: dataDir }, { notify: 'true' }, { image: '.' }, { image: 'a.tar' }],
+    ...[{ with: '../data' }, { with: 'tqdm,..' }, { requirements: '../data/private.txt' }, { requirements: 'link.txt' }]
+  ]
+  for (const fields of beyondLimits) {
+    const refusal = await ask('tools/call', { name: 'run', arguments: { command: 'python train.py', ...fields } })
+    t.true(refusal['isError'], JSON.stringify(fields))
+    t.regex(JSON.stringify(refusal['content']), new RegExp(Object.keys(fields).join()))
+  }
+  t.is(node.calls.filter(([name]) => name === 'submit').length, 1)
+  await call('run', { command: 'python train.py', nodes: 2, minNodes: 1, minutes: 55, max_cost: 0.5 })
+  t.like(node.calls.findLast(([name]) => name === 'submit')?.[1], {
+    maxRestarts: 0,
+    needs: { minNodes: 1, maxPriceMicroPerGpuHour: 250_000 }
+  })
   child.stdin.end()
   t.deepEqual(await once(child, 'exit'), [0, null])
 })

@@ -10,8 +10,9 @@ import type { ServeFlags } from '../engines/flags.ts'
 import { knownModel } from '../engines/service/model.ts'
 import { readService } from '../engines/service/submission.ts'
 import { nowText } from '../format/service.ts'
+import { changesOfJobs } from '../job-text/package-changes.ts'
 import { CostShape, MachineShape, microOf } from './jobs.ts'
-import { nameText } from './program-output.ts'
+import { nameText, quoted } from './program-output.ts'
 import type { Session } from './session.ts'
 import { findExposure } from '../connection/strangers.ts'
 import { agentOnly, PrivacyShape } from './privacy.ts'
@@ -76,6 +77,7 @@ export async function serviceText(client: ApiClient, name: string): Promise<stri
   if (view.state !== 'ready') return `${serviceLine(view)}\nnext: wait for ${name}; logs shows its output`
   return [
     serviceLine(view),
+    ...quoted('warning: differences from the project', await changesOfJobs(client, view.replicas)),
     `it serves an OpenAI-compatible API at ${address} with the key ${key}; the model name is ${name}`,
     `next: call it from any program on this machine, and stop ${name} when it is no longer needed`
   ].join('\n')

@@ -26,6 +26,8 @@ export interface Expense {
   endsAt: number
   /** The most that it can cost. */
   mostMicro: number
+  /** Whether its providers, and so its price, can change while it runs. */
+  isElastic?: boolean | undefined
   /** What it has cost. Absent until that is known for good. */
   paidMicro?: number
 }
@@ -57,10 +59,10 @@ export class Spending {
    * @throws CliError if nothing is left, or less than the wish
    */
   async spend<T extends { name: string }>(
-    plan: Pick<Expense, 'kind'> & { units: number; forMs: number; wishMicro?: number | undefined },
+    plan: Pick<Expense, 'kind' | 'isElastic'> & { units: number; forMs: number; wishMicro?: number | undefined },
     start: (limit: { priceMicro: number; perHourMicro: number }) => Promise<T>
   ): Promise<T> {
-    const { kind, units, forMs, wishMicro } = plan
+    const { kind, units, forMs, wishMicro, isElastic } = plan
     const unitHours = (units * (forMs + END_MS)) / HOUR_MS
     const id = randomUUID()
     const priceMicro = await this.#change((expenses) => {
@@ -70,7 +72,7 @@ export class Spending {
       const price = Math.max(LEAST_PRICE_MICRO, Math.floor(wish / unitHours))
       const startedAt = Date.now()
       const made = { id, kind, name: '', startedAt, endsAt: startedAt + forMs, mostMicro: Math.ceil(price * unitHours) }
-      return { expenses: [...expenses, made], result: price }
+      return { expenses: [...expenses, { ...made, isElastic }], result: price }
     })
     try {
       const started = await start({ priceMicro, perHourMicro: priceMicro * units })

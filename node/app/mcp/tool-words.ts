@@ -1,4 +1,5 @@
 /** The command line's advice, in the words of the tools. */
+import { JOB_FIELDS } from '../../jobs/fields/table.ts'
 import { flagLabel, type LabelOf } from '../submit/job/needs.ts'
 
 /** Arguments of tools that are called differently than the flags of `swarm run`. */
@@ -9,7 +10,7 @@ const LABELS: Readonly<Record<string, string>> = {
   egress: 'internet'
 }
 
-export const labelOf: LabelOf = (key) => LABELS[key] ?? flagLabel(key).replace('--', '')
+export const labelOf: LabelOf = (key) => LABELS[key] ?? (key in JOB_FIELDS ? key : flagLabel(key).replace('--', ''))
 
 /** `--max-time` → `minutes` */
 export function inToolWords(text: string): string {

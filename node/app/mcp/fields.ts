@@ -1,0 +1,58 @@
+/** The job fields that agents may set. */
+import { existsSync, realpathSync } from 'node:fs'
+import { isAbsolute, resolve } from 'node:path'
+import { image as imageKind, isNone } from '../../jobs/fields/kinds.ts'
+import { type JobFile, reworded } from '../../jobs/fields/parts.ts'
+import { fileShape, jobSchema } from '../../jobs/fields/schema.ts'
+import { UsageError } from '../command/errors.ts'
+
+const WITHHELD = {
+  // The tool has its own arguments for these.
+  workingDir: true,
+  maxTime: true,
+  maxPrice: true,
+  egress: true,
+  // The budget is reserved for one run of `minutes` that starts now.
+  after: true,
+  wait: true,
+  timeouts: true,
+  grace: true,
+  hold: true,
+  restarts: true,
+  replaceSlow: true,
+  // These read the user's secrets or volumes, write outside the directory, or run a local program.
+  envFile: true,
+  volume: true,
+  output: true,
+  notify: true,
+  // The `files` tool reads only downloaded results.
+  result: true
+} as const
+
+export const FieldShape = {
+  ...jobSchema().omit(WITHHELD).shape,
+  ...fileShape(
+    reworded({
+      nodes: 'number of providers, which become one Ray cluster (default: 1)',
+      minNodes: 'keep running after losing providers, as long as this many remain. The program is never restarted',
+      image: "container image from a registry, like python:3.12 (default: the provider's own system)",
+      requirements: "a .txt file in folder that lists the packages to install, or none (default: the project's)"
+    })
+  )
+}
+
+/** Paths, URLs, archives and variables, which this machine would read, download or build. */
+const LOCAL_PACKAGE = /[/@$]|(^|,)\s*\.|\.(whl|zip|tar|tgz)\b/i
+
+/** @throws UsageError for a value that makes this machine read or run more than the uploaded directory does */
+export function refuseLocalAccess({ image, with: added = [], requirements }: JobFile, folder: string): void {
+  if (image !== undefined && isAbsolute(imageKind.read?.(image) ?? ''))
+    throw new UsageError('image: agents cannot build or upload local images', 'name an image in a registry')
+  if ([added].flat().some((line) => LOCAL_PACKAGE.test(line)))
+    throw new UsageError('with: agents can add only packages from an index', 'name one, like numpy==2.1.0')
+  if (requirements === undefined || isNone(requirements, folder)) return
+  const path = resolve(folder, requirements)
+  const real = existsSync(path) ? realpathSync(path) : ''
+  if (!real.endsWith('.txt') || !real.startsWith(`${realpathSync(folder)}/`))
+    throw new UsageError(`requirements: ${requirements} is not a .txt file in ${folder}`, 'name one, or none')
+}
