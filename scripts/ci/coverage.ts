@@ -58,10 +58,10 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/app/format': cli('commands'),
   'node/app/http': [...cli('commands'), 'node/app/mcp', 'node/app/client', ...local('job')],
   'node/app/job-text': cli('run'),
-  'node/app/mcp': cli('commands'),
+  'node/app/mcp': [...cli('commands'), 'node/app/client'],
   'node/app/service': cli('own-node/start-to-removal'),
   'node/app/setup': [...cli('own-node/start-to-removal'), ...rootless('userns'), 'scripts/bootstrap.system.test.ts'],
-  'node/app/submit': [...cli('run', 'strangers'), differential('run'), 'testnet/examples'],
+  'node/app/submit': [...cli('run', 'strangers'), differential('run'), 'testnet/examples', 'node/app/client'],
   'node/app/terminal': cli('strangers', 'network/questions'),
 
   'node/core': [...cli('node', 'commands'), 'node/jobs/power-cut.system.test.ts', 'testnet/soak'],
@@ -125,7 +125,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/python/_swarm_slurm': ['testnet/clusters/slurm'],
   'node/python/_swarm_sync': [...local('sync'), 'testnet/sync'],
   'node/python/_swarm_timing': ['testnet/sync/step-times.system.test.ts'],
-  'node/python/swarm': [...local('map', 'storage'), 'testnet/examples'],
+  'node/python/swarm': [...local('map', 'storage'), 'testnet/examples', 'node/app/client'],
 
   'node/workloads': local('released'),
   'node/workloads/fine-tuning': local('vllm'),
