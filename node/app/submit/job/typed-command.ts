@@ -24,7 +24,7 @@ const OWN_PACKAGES = /^# \/\/\/ script\s*$/m
  * Returns the command for the providers:
  * - without `uv run`, `poetry run` and the like in front, unless uv can install there what it is asked for;
  * - with `bash -c` before a whole shell line that was typed as one word;
- * - with the places that the files of the working directory have there, where they were named by their path on this machine.
+ * - with absolute local paths inside the working directory mapped to their sandbox paths.
  * @param hasInternet whether the program can reach the internet
  * @throws UsageError for a runner's tasks, and for its options that mean something only on this machine
  */
