@@ -1,11 +1,11 @@
-/** What the jobs and services of agents have cost, and can still cost. */
+/** The actual and worst-case costs of agents' jobs and services. */
 import type { JobView } from '../../jobs/job.ts'
 import { hourlyCost } from '../../workloads/base/replicas/budget.ts'
 import { answer, type ApiClient, NodeAnswerError } from '../http/client.ts'
 import { HOUR_MS } from '../format/units.ts'
 import { type CostOf, END_MS, type Expense } from './spending.ts'
 
-/** Providers that have not sent a receipt by then will send none. */
+/** A receipt that has not arrived within this time is assumed never to arrive. */
 const RECEIPT_MS = 10 * 60_000
 const MAX_JOBS = 1000
 
@@ -15,7 +15,7 @@ export function costsOf(client: () => Promise<ApiClient>): CostOf {
     try {
       return await (expense.kind === 'job' ? costOfJob(node, expense) : costOfService(node, expense))
     } catch (error) {
-      // The node has forgotten it.
+      // The node no longer has a record of it, so assume the maximum cost.
       if (error instanceof NodeAnswerError && error.status === 404) return { micro: expense.mostMicro, isOver: true }
       throw error
     }
@@ -26,13 +26,13 @@ async function costOfJob(client: ApiClient, expense: Expense): ReturnType<CostOf
   const { name: job, startedAt, endsAt, mostMicro, isElastic = false } = expense
   const view = await answer(client.jobs[':job'].$get({ param: { job } }))
   if (view.phase === 'ended') return await paid(client, view)
-  // Before the program has started, other providers can still take the place of these.
+  // Until the program starts, the providers and their prices can still change.
   if (view.startedAt === undefined || isElastic) return { micro: mostMicro, isOver: false }
   const most = (hourlyCost(view.members) * (endsAt - startedAt + END_MS)) / HOUR_MS
   return { micro: Math.min(mostMicro, Math.ceil(most)), isOver: false }
 }
 
-/** What providers have billed. Where a receipt is missing, all the time counts. */
+/** The amount billed. A provider without a receipt is counted for the job's full duration. */
 async function paid(client: ApiClient, view: JobView): ReturnType<CostOf> {
   const { receipts } = await answer(client.receipts.$get({ query: { job: view.job } }))
   const billed = receipts.reduce((sum, { amountMicro }) => sum + amountMicro, 0)
@@ -58,7 +58,7 @@ async function costOfService(client: ApiClient, { name, startedAt, endsAt }: Exp
   return { micro: soFar + Math.ceil(later), isOver: left === 0 && costs.every(({ isOver }) => isOver) }
 }
 
-/** What a service may cost in an hour from now on. 0 if it has ended. */
+/** A service's maximum hourly cost from now on. 0 if it has ended. */
 async function perHour(client: ApiClient, service: string): Promise<number> {
   const { services } = await answer(client.services.$get())
   const view = services.find(({ name }) => name === service)

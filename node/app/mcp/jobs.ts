@@ -24,7 +24,7 @@ import { labelOf } from './tool-words.ts'
 import { findExposure } from '../connection/strangers.ts'
 import { agentOnly, PrivacyShape } from './privacy.ts'
 
-/** Refusals and mistyped programs show within seconds, and the agent should hear of them at once. */
+/** Refusals and mistyped commands surface within seconds, so wait this long to report them in the same call. */
 const START_MS = 10_000
 
 export const MachineShape = {
@@ -37,7 +37,7 @@ export const MachineShape = {
   ...fileShape({ cpus: MACHINE_FIELDS.cpus, memory: MACHINE_FIELDS.memory })
 }
 
-/** What a job and a service may cost. */
+/** The cost limit argument of jobs and services. */
 export const CostShape = {
   max_cost: z
     .number()
@@ -135,7 +135,7 @@ export async function viewOf(client: ApiClient, job: string): Promise<JobView> {
   return await answer(client.jobs[':job'].$get({ param: { job } }))
 }
 
-/** Whether there is something to say of it that is not over in a moment. */
+/** Whether the job has reached a state that lasts long enough to be worth reporting. */
 function hasBegun({ phase, waiting, preparing }: JobView): boolean {
   return phase === 'running' || phase === 'ended' || waiting !== undefined || preparing !== undefined
 }

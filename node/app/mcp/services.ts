@@ -1,4 +1,4 @@
-/** The tool of `swarm mcp` that serves a model, and what agents read of a service. */
+/** The `swarm mcp` tool that serves a model, and service status text for agents. */
 import * as z from 'zod'
 import { unitsPerNode } from '../../../protocol/market/bid.ts'
 import type { ServiceView } from '../../workloads/serving/setup.ts'
@@ -40,7 +40,7 @@ export async function serve(session: Session, asked: z.output<typeof ServeShape>
   if (known !== undefined && known.state !== 'resting' && known.state !== 'failed')
     return `a service named ${read.name} already exists:\n${await serviceText(client, read.name)}`
   await waitForProviders(client, place, output.err)
-  // A model has nothing to warn of, but an old node must not ignore `forget`.
+  // A model needs no privacy warning, but this call also ensures that an old node does not ignore `forget`.
   await findExposure(client, [{ job: read.job, variables: [] }])
   const units = read.job.needs.nodes * unitsPerNode(read.job.needs)
   const forMs = minutes * 60_000
@@ -61,7 +61,6 @@ export async function servicesOf(
   return { address, key, services: services as ServiceView[] }
 }
 
-/** A service in one line. */
 export function serviceLine(view: ServiceView): string {
   const { name, state, endsAt, budget } = view
   const now = nowText(view, Date.now())

@@ -1,6 +1,6 @@
 /**
- * What agents have spent through `swarm mcp`, and may still spend. Clients start their servers again all the time, so this is
- * kept beside the node's data, and all servers of one node share it.
+ * Tracks the budget of agents that use `swarm mcp`. Clients restart their MCP servers often, so it is stored in the
+ * node's data directory, and shared by all servers of that node.
  */
 import { randomUUID } from 'node:crypto'
 import { withFileLock } from '../../core/disk/file-lock.ts'
@@ -9,11 +9,11 @@ import { CliError } from '../command/errors.ts'
 import { ExitCode } from '../command/exit-codes.ts'
 import { credits, DAY_MS, HOUR_MS } from '../format/units.ts'
 
-/** The limit is for this time, and begins anew with each moment. */
+/** The limit applies to a sliding window of this length. */
 export const WINDOW_MS = DAY_MS
-/** A job ends after its time, saves its work and packs its files, which counts too. */
+/** Billable time after a job's time limit, in which it saves its work and packs its files. */
 export const END_MS = 5 * 60_000
-/** The lowest price that a job can name. 0 stands for any price. */
+/** The lowest possible price limit, since 0 means unlimited. */
 const LEAST_PRICE_MICRO = 1
 
 /** A job or a service that an agent has started. */
@@ -24,15 +24,15 @@ export interface Expense {
   name: string
   startedAt: number
   endsAt: number
-  /** The most that it can cost. */
+  /** The worst-case cost. */
   mostMicro: number
   /** Whether its providers, and so its price, can change while it runs. */
   isElastic?: boolean | undefined
-  /** What it has cost. Absent until that is known for good. */
+  /** The final cost. Absent until it is settled. */
   paidMicro?: number
 }
 
-/** What an expense has cost or can still cost, as the node knows it now. `isOver`: it will not cost more. */
+/** The node's current figure for an expense: its worst-case cost, or its final cost if `isOver`. */
 export type CostOf = (expense: Expense) => Promise<{ micro: number; isOver: boolean }>
 
 export class Spending {
@@ -46,17 +46,17 @@ export class Spending {
     this.#costOf = costOf
   }
 
-  /** What may still be spent. What runs counts with all that it can cost. */
+  /** The remaining budget. Running work counts at its worst-case cost. */
   async leftMicro(): Promise<number> {
     return await this.#change((expenses) => ({ expenses, result: this.#left(expenses) }))
   }
 
   /**
-   * Sets credits aside for a job or a service, and starts it with the highest price of a GPU hour that they allow. If it is not
+   * Reserves credits for a job or a service, and starts it with the highest price of a GPU hour that they allow. If it is not
    * started, they are free again.
    * @param wishMicro default: half of what is left, so that another one can start beside it
    * @param start resolves with its id or name
-   * @throws CliError if nothing is left, or less than the wish
+   * @throws CliError if nothing is left, or less than `wishMicro`
    */
   async spend<T extends { name: string }>(
     plan: Pick<Expense, 'kind' | 'isElastic'> & { units: number; forMs: number; wishMicro?: number | undefined },
@@ -101,7 +101,7 @@ export class Spending {
     return new CliError(ExitCode.usage, 'ERR_AGENT_LIMIT', message, hint)
   }
 
-  /** Brings the expenses up to date, and changes them while no other server does. */
+  /** Refreshes and modifies the expenses under a file lock that all MCP servers share. */
   async #change<T>(decide: (expenses: Expense[]) => { expenses: Expense[]; result: T }): Promise<T> {
     return await withFileLock(
       `${this.#file}.lock`,

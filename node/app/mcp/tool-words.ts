@@ -1,8 +1,8 @@
-/** The command line's advice, in the words of the tools. */
+/** Rewrites the flag names in CLI advice as MCP tool arguments. */
 import { JOB_FIELDS } from '../../jobs/fields/table.ts'
 import { flagLabel, type LabelOf } from '../submit/job/needs.ts'
 
-/** Arguments of tools that are called differently than the flags of `swarm run`. */
+/** Tool arguments whose names differ from the flags of `swarm run`. */
 const LABELS: Readonly<Record<string, string>> = {
   workingDir: 'folder',
   maxTime: 'minutes',
