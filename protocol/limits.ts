@@ -189,7 +189,7 @@ export const DEFAULT_TERMS = Object.freeze({
   phaseTimeoutMs: 60_000,
   retentionMs: 86_400_000
 })
-/** Longest time from Lease to Started, without the time for large downloads. */
+/** The maximum time from Lease to Started, excluding large downloads. */
 export const MAX_PHASE_TIMEOUT_MS = 1_800_000
 /** The slowest download of an image or of data that the start waits for: 4 Mbit/s. */
 const SLOWEST_START_BYTES_PER_MS = 500

@@ -35,12 +35,12 @@ export function keyOfTopic(topic: string): string {
   return KEY_PREFIX + topic.slice(TOPIC_PREFIX.length)
 }
 
-/** Whether a text is a valid capability key. DHT nodes store nothing under other keys. */
+/** Whether the string is a valid capability key. DHT nodes store nothing under other keys. */
 export function isCapabilityKey(key: string): boolean {
   return KEY_PATTERN.test(key)
 }
 
-/** Whether a text is a valid offer topic. */
+/** Whether the string is a valid offer topic. */
 export function isOfferTopic(topic: string): boolean {
   return TOPIC_PATTERN.test(topic)
 }

@@ -9,7 +9,7 @@ import { gpuClass, marketedGb, marketedSizes, reportedMib } from './gpu-models.t
 
 export { gpuClass, marketedGb }
 
-/** The most GPUs per node, as in a DGX-2. A low limit also catches a forgotten GB, as in `A100:40`. */
+/** The maximum number of GPUs per node, as in a DGX-2. A low limit also catches a forgotten GB, as in `A100:40`. */
 export const MAX_GPUS_PER_NODE = 16
 export const MAX_CLAIMED_GPUS = 64
 /** Caps the models in one request, because an offer must fit into 1 KiB. */

@@ -13,7 +13,7 @@ const MAX_NOTE_CHARS = 200
 
 type Asked = Pick<Requirements, 'image'>
 
-/** Whether the program runs in the system of an image, and not in that of its provider. */
+/** True for a container image. False for Debian packages on the provider's system, which are marked by `libc`. */
 export function hasOwnSystem(image: ImageNeed | undefined): boolean {
   return image !== undefined && !image.libc
 }
@@ -51,7 +51,7 @@ export function allowsRegistry(images: readonly string[], host: string): boolean
 /** Why the owner of a machine does not let it run the job's image. */
 export function registryMismatch({ image }: Asked, images: readonly string[] = [ANY_IMAGE]): Mismatch | undefined {
   if (image === undefined || allowsRegistry(images, image.host)) return undefined
-  // Packages come from the mirror that the owner uses, and from no registry.
+  // Debian packages come from the owner's mirror, so the registry allowlist does not apply.
   if (!hasOwnSystem(image))
     return images.includes(NO_IMAGE) ? mismatch(RefusalCode.packages, 'image', 'packages', NO_IMAGE) : undefined
   const asked = image.host || 'an image that only its requester has'
@@ -70,8 +70,8 @@ export function noteMismatch(needs: Asked, notes: Readonly<Record<string, string
 }
 
 /**
- * Why a provider cannot fetch data sets from a model hub by itself: its owner lets it fetch nothing from a hub, or it is
- * of an older version, which would ask the requester for files that the requester does not have.
+ * Returns a mismatch if the job needs datasets from a model hub, and the provider has disabled hub downloads or
+ * predates them. An older provider would ask the requester for files that the requester does not have.
  */
 export function hubMismatch(
   { hub: asked = false }: Pick<Requirements, 'hub'>,

@@ -12,18 +12,18 @@ const PYTORCH_INDEX = /^https:\/\/download\.pytorch\.org\/whl\/(cpu|cu\d{2,3})$/
 /** An address of an index: no credentials, no query, and nothing that a shell or pip would read as more than one word. */
 const INDEX = /^https?:\/\/[A-Za-z0-9][A-Za-z0-9.-]*(:\d{1,5})?(\/[A-Za-z0-9._~-]+)*\/?$/
 
-/** Caps the total length of a job's index URLs, because an offer must fit into 1 KiB. */
+/** The maximum total length of a job's index URLs. An offer must fit in 1 KiB. */
 export const MAX_INDEX_CHARS = 200
 
 /** The indexes of a job. */
 export type IndexNeeds = Pick<Requirements, 'index' | 'extraIndexes'>
 
-/** Whether a text is an address that `--index-url` may have. */
+/** Whether `text` is a valid value for `--index-url`. */
 export function isIndex(text: string): boolean {
   return INDEX.test(text)
 }
 
-/** Whether a text is an entry of the owner's list: `pytorch` or an address, and after `=` the mirror to use instead. */
+/** Whether `text` is a valid allowlist entry: `pytorch` or a URL, optionally followed by `=MIRROR_URL`. */
 export function isIndexEntry(text: string): boolean {
   const [from = '', to, ...more] = text.split('=')
   return (from === PYTORCH || isIndex(from)) && (to === undefined || isIndex(to)) && more.length === 0
@@ -53,7 +53,7 @@ export function forbiddenIndex(needs: IndexNeeds, entries: readonly string[]): M
   return { code: RefusalCode.environment, field: 'index', asked: url, have: entries.join(',') || 'only its own index' }
 }
 
-/** Why a bid does not fit: its provider is of an older version, which does not look at the job's indexes. */
+/** Returns a mismatch if the job names an index and the provider is so old that it would ignore it. */
 export function unreadIndex(needs: IndexNeeds, { indexes = false }: Pick<Versions, 'indexes'>): Mismatch | undefined {
   const [asked] = indexesOf(needs)
   if (asked === undefined || indexes) return undefined

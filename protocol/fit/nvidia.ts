@@ -9,7 +9,7 @@ export const UNSTATED = 'does not say'
 /** A version such as `13.0` or `580.65.06`. */
 const VERSION = /^\d{1,9}(\.\d{1,9}){0,3}$/
 
-/** Whether a text is a version of a driver or of CUDA, or a compute capability. */
+/** Whether the string is a valid driver version, CUDA version or compute capability. */
 export function isVersion(text: string): boolean {
   return VERSION.test(text)
 }

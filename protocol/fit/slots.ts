@@ -22,12 +22,15 @@ export function isSlot(unit: UnitId): boolean {
   return SLOT.test(unit)
 }
 
-/** About how many other jobs shared the unit when these were offered: a slot's number is at least their count. */
+/** An upper bound on the other jobs in the unit at offer time, read from the first slot's number (see `nextSlot`). */
 export function neighboursOf(units: ReadonlyArray<Pick<Taken, 'unit'>>): number {
   return Number(SLOT.exec(units[0]?.unit ?? '')?.[2] ?? 0)
 }
 
-/** The unit in which a job takes a slot. Undefined if it takes whole units, as it does if it would leave nothing over. */
+/**
+ * The CPU unit that a packed job can share. Undefined if the job is not packed, needs GPUs, declares no cores or
+ * memory, or needs all of either.
+ */
 export function sharedUnitFor(needs: SlotNeeds, units: readonly UnitOffer[]): UnitOffer | undefined {
   if (needs.packed !== true || needs.gpus !== undefined || !(needs.cpus > 0 && needs.memoryMib > 0)) return undefined
   return units.find((unit) => !isGpu(unit) && needs.cpus < unit.cpus && needs.memoryMib < unit.memoryMib)

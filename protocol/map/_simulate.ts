@@ -5,7 +5,7 @@ import { PiecePhase, Pieces } from './pieces.ts'
 
 export interface SimulatedWorker {
   provider: string
-  /** How many times as long as usual a piece takes here. */
+  /** The slowdown factor of this worker. */
   slowness?: number
   joinsAtMs?: number
   diesAtMs?: number

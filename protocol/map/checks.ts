@@ -5,7 +5,7 @@
 import type { Dispatcher } from './dispatcher.ts'
 import { PiecePhase, type Pieces } from './pieces.ts'
 
-/** The most results per piece, counting the original and its checks. */
+/** The maximum number of results per piece, counting the original and its checks. */
 export const MAX_OPINIONS = 4
 /** The multiplier on the check rate for a provider with no passed checks. */
 const NEW_PROVIDER_FACTOR = 6

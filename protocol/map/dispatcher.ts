@@ -6,13 +6,13 @@ import { PiecePhase, type Pieces } from './pieces.ts'
 
 /** Each worker's queue holds about this much work, so that it never waits for pieces. */
 const AHEAD_MS = 3_000
-/** The most pieces that a worker has at one time. */
+/** The maximum number of pieces that a worker has at one time. */
 const MAX_AHEAD = 500
 /** The queue depth until a piece has been timed: one runs while the next is in transit. */
 const INITIAL_DEPTH = 2
 /** An idle worker duplicates a piece if its current worker is expected to take this many times longer. */
 const SPECULATION_FACTOR = 1.5
-/** The most workers that may have the same piece at once. */
+/** The maximum number of workers that may have the same piece at once. */
 const MAX_COPIES = 2
 /** A piece is set aside after this many failures, at different providers if possible. */
 export const MAX_FAILURES = 2

@@ -25,7 +25,7 @@ export interface RunEstimate {
 const UNKNOWN_RUN_MS = 10 * 60_000
 /** The error of user-declared durations: one standard deviation is a factor of 1.5. */
 const DECLARED_VARIANCE = ln(1.5) ** 2
-/** Differences below this fraction of the shortest time are noise. Among equal times, the price decides. */
+/** Run times are rounded up to multiples of this fraction of the shortest one. The price breaks ties. */
 const STEP = 0.05
 
 /** Estimates the run time at each bidder. A declared duration is assumed to apply to the median bidder. */

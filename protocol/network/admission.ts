@@ -7,7 +7,7 @@ import type { Rng } from '../rng.ts'
 /** Fractions of the connection limit. A busy node refers newcomers elsewhere, and a full one does not let them stay. */
 const BUSY_SHARE = 0.8
 const FULL_SHARE = 0.95
-/** The most peers in one referral. */
+/** The maximum number of peers in one referral. */
 export const MAX_NAMED = 16
 /** How long a newcomer has to connect elsewhere. */
 export const MOVE_MS = 10_000

@@ -19,7 +19,7 @@ const FIRST_DIAL_MS = 3000
 const LATER_DIAL_MS = 10_000
 /** A node has joined once it has connections in this many IP networks. */
 const ENOUGH_LINKS = 3
-/** The most dials in each round of growing toward the target count. */
+/** The maximum number of dials in each round of growing toward the target count. */
 const FILL_DIALS = 8
 /** The interval between unsuccessful rounds doubles, up to this multiple of `fillEveryMs`. */
 const MAX_FILL_PAUSES = 16

@@ -2,7 +2,7 @@
 import type { JobId, PeerId } from '../messages/messages.ts'
 
 export interface PoolPolicy {
-  /** The most providers at a time. Each occupies one of the slots 0 to `max` - 1. */
+  /** The maximum number of providers at a time. Each occupies one of the slots 0 to `max` - 1. */
   max: number
   /** How long a provider without work is kept. */
   idleMs: number

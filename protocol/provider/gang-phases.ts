@@ -2,8 +2,12 @@
 import { statesOf, transitions } from '../states.ts'
 
 /**
- * `opened`: the peer was added to the WireGuard device. `packet`: the first authenticated packet arrived. `open` times
- * out after `TUNNEL_MS`, because both sides are ready by then. Earlier phases last until the member withdraws.
+ * The phases of a tunnel (see `TunnelPhase`) and the events that advance them.
+ * - `opened`: the peer was added to the WireGuard device.
+ * - `packet`: the first authenticated packet arrived.
+ *
+ * Only the phase `open` has a timeout (`TUNNEL_MS`), because both sides are ready by then. Earlier phases last until
+ * the member withdraws.
  */
 export const TUNNEL_TRANSITIONS = transitions({
   waiting: { offered: 'opening' },

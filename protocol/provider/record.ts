@@ -48,7 +48,10 @@ export type DurableRecord = About &
         round?: number
         mono: number
       }
-    /** This peer issued or settled an introduction. `booked` is the ledger change; `issued` is absent once settled. */
+    /**
+     * This peer issued or settled an introduction, which lets a requester use this peer's credit at another provider
+     * (README, section 5.2). `booked` is the ledger change; `issued` is absent once settled.
+     */
     | { type: 'provider/introduced'; job: JobId; booked: Introduced; issued?: Issued; wall: number }
     | { type: 'provider/holdOver'; refusal: Refusal; mono: number }
     | {
@@ -90,7 +93,7 @@ export type DurableRecord = About &
         introduced?: Introduced
       }
     | { type: 'provider/leaseForgotten' }
-    /** Removes the row's text, the gang and the copy. */
+    /** Erases the job's text from the lease row, and deletes its gang state and the backup of its result. */
     | { type: 'provider/leaseErased'; requester: PeerId }
     | { type: 'provider/gangReady'; peer: PeerId; ready: Signed<Lease> }
     /** Also starts the lead's own lease, so billing at the lead begins with this journal write. */

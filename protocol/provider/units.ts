@@ -25,7 +25,8 @@ function idleUnits(turn: Turn, settings: ProviderSettings): UnitOffer[] {
 }
 
 /**
- * Whether `asking` may preempt this hold: it belongs to an earlier attempt of the same job, or has a lower gang hash.
+ * Whether `asking` may preempt this hold. Within one job, the later attempt wins. Between jobs, the higher hash of
+ * (requester, job, attempt) wins.
  */
 export function isWeaker(turn: Turn, row: LeaseRow, asking: Attempt): boolean {
   if (row.phase !== LeasePhase.held) return false
@@ -80,10 +81,10 @@ export function signedUsage(turn: Turn, { startedAt, renewals: { unitMs } }: Lea
 }
 
 /**
- * Signs the interval during which an ending lease used its units (README, section 6.1). Intervals of one unit must
- * never overlap, whatever the clock does, or they would form a double-lease proof. So the billed interval is trimmed by
- * what may have been signed before, which matters only after the clock was set back or shortly after a restart. An
- * empty interval is omitted.
+ * Signs the interval in which an ending lease used its units (README, section 6.1). An empty interval is omitted.
+ *
+ * Overlapping intervals of one unit would form a double-lease proof, so this one starts after any that may already be
+ * signed. That shortens it only if the clock was set back, or shortly after a restart.
  */
 export function unitTimeOf(turn: Turn, row: LeaseRow, usage: Usage): Pick<UsageReceipt, 'unitTime'> {
   const { requester, digest: commit } = row

@@ -11,7 +11,7 @@ import { mayWait } from './waiting.ts'
  */
 const OFFER_ADDRS_CHARS = 384
 const OFFER_NAME_BYTES = 64
-/** Space for `oneIn`, which is set later, when the offer is gossiped. */
+/** Bytes reserved for `oneIn` (one in N providers should answer), which is set when the offer is gossiped. */
 const ONE_IN_BYTES = 6
 
 /** The offer of the current attempt, as one provider gets it. */

@@ -14,7 +14,7 @@ import type { ClusterPlan, NodePlan } from './scenario.ts'
 
 export interface ClusterReport {
   starts: number
-  /** The most providers at a time. */
+  /** The maximum number of providers at a time. */
   peak: number
   /** How long all providers together had their GPUs. */
   heldMs: number

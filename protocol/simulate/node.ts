@@ -57,11 +57,9 @@ export interface NodeOptions {
 export class SimNode implements Endpoint {
   readonly self: PeerId
   up = false
-  /**
-   * How many effects the node has run since the beginning. `crashAtEffects` can let it crash before any of them; the
-   * value is how long it stays down, in ms.
-   */
+  /** The number of effects run so far, across restarts. */
   effectsRun = 0
+  /** Maps an effect number to a downtime in ms. The node crashes just before that effect. */
   readonly crashAtEffects = new Map<number, number>()
   crashes = 0
   readonly world: World
@@ -69,7 +67,7 @@ export class SimNode implements Endpoint {
   #options: NodeOptions
   #machine: Machine<PeerState, PeerRecord>
   #driver: Driver<PeerState, PeerRecord>
-  /** The state after the latest turn, as the journal gives it: its records were encoded and decoded. */
+  /** The state rebuilt from encoded and decoded journal records, to compare with the live state. */
   #folded: PeerState
   /** The state after the latest turn. */
   #checked: PeerState

@@ -20,7 +20,7 @@ interface About {
   epoch: number
 }
 
-/** What a stop packs: an output if Ray ran, and a log if the program ran. */
+/** The blobs produced when work stops: `output` if Ray ran, and `log` if the program ran. */
 export interface Packed {
   output: Blob | undefined
   log: Blob | undefined

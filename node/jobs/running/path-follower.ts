@@ -17,7 +17,7 @@ const MAX_RETRY_MS = 30_000
 const MAX_TRIES = 8
 /** How long after an attempt's end to wait for its members' final reports. */
 const GRACE_MS = 10_000
-/** The most events per member and attempt. Further path changes are kept only in memory. */
+/** The maximum number of events per member and attempt. Further path changes are kept only in memory. */
 const MAX_EVENTS = 200
 
 export interface PathFollowerOptions {

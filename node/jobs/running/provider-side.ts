@@ -28,7 +28,7 @@ import { narrowAudience } from '../../core/offering/sandbox.ts'
 /** Caps the advertised relay count. More make no difference, and the count would change with each connection. */
 const MAX_ADVERTISED_RELAYS = 3
 
-/** The free disk is announced anew when it has changed by this share. */
+/** Free disk space is advertised again when it has changed by this fraction. */
 const DISK_CHANGE_SHARE = 0.1
 
 /** Reserved at the end of a shutdown for the last messages and the journal. */
@@ -179,7 +179,7 @@ export class ProviderSide implements Provider {
     if (egress !== this.#settings.egress && !stopping.signal.aborted) this.#apply({ ...this.#settings, egress })
   }
 
-  /** Tests the GPUs again that have failed, so that the owner sees whether a repair has helped. */
+  /** Retests the GPUs that have failed, so that the owner sees whether a repair has helped. */
   async #testGpus(): Promise<void> {
     const { hosting } = this.#parts
     if ((this.#settings.withheld ?? []).length === 0) return

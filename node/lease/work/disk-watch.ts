@@ -16,10 +16,11 @@ const CHECK_MS = 1000
  * elsewhere.
  */
 export const MAX_LOG_MIB = 256
-/** With less than this, a program cannot even write its log. */
+/** The minimum free space. With less, a program cannot even write its log. */
 const LEAST_MIB = 1
 /**
- * The share of the disk's inodes that leases cannot take. A job that makes empty files takes no space, but many inodes.
+ * The fraction of the disk's inodes that is reserved for the host. Empty files use no space, but can exhaust the
+ * inodes.
  */
 const RESERVED_FILES_SHARE = 0.05
 /** A full disk is blamed on a lease that has used this share of the space that was free at its start. */

@@ -25,7 +25,7 @@ export interface LeaseSteps {
 
 export class LeaseStart {
   readonly #options: LeaseStartOptions
-  /** Resolves once the program can start, if it waits for Ray by itself. */
+  /** Resolved by `allowEarlyStart`. */
   readonly #opened = Promise.withResolvers<void>()
   #isAheadOfRay = false
 
@@ -38,7 +38,7 @@ export class LeaseStart {
     return this.#isAheadOfRay
   }
 
-  /** A program that waits for Ray can start from now on. */
+  /** Allows the program to start before Ray is up, provided that it waits for Ray itself. */
   open(): void {
     this.#opened.resolve()
   }
@@ -49,8 +49,8 @@ export class LeaseStart {
   async start(effect: Extract<Effect, { type: 'startWork' }>, steps: LeaseSteps): Promise<void> {
     const { parts, identity } = this.#options
     const token = Buffer.from(effect.token).toString('hex')
-    // Ray gets the program's variables when it starts. Variables that it gets later are written to Ray's own logs.
-    // They are fetched once the folders exist, so that they do not delay the mesh.
+    // Pass the program's variables at Ray's start, because Ray logs any that are passed later. Fetch them only after
+    // the folders exist, so that the fetch does not delay the mesh.
     const fetched = steps.folders.then(async () => await parts.program.fetchEnv())
     await Promise.all([fetched, steps.sandbox, steps.joined])
     const env = await parts.program.variables()
@@ -60,7 +60,7 @@ export class LeaseStart {
       const jobApi = this.#openJobApi(token)
       const image = parts.image.settings().then(() => {})
       parts.sources.openAfter([steps.work, jobApi, parts.image.packages()])
-      // An image can bring a new /work, and saved files can belong in its WORKDIR.
+      // Wait for the image too: it may replace /work, and checkpoints may be restored into its WORKDIR.
       const files = Promise.all([steps.work, jobApi, image, parts.environment.ready])
       const inputs = [files.then(() => {}), parts.image.packages(), this.#dataReady()]
       const prepared = files
@@ -150,8 +150,8 @@ export class LeaseStart {
   }
 
   /**
-   * Lets a program from the job's requirements, such as torchrun, do its imports while Ray starts. It would not see a
-   * working directory or packages that come later.
+   * Prestarts a pip-installed program such as torchrun, so that its imports run while Ray starts. Waits for `prepared`
+   * first, or the program would miss the working directory and packages.
    */
   async #startProgramAhead(prepared: Promise<void>): Promise<void> {
     const { lease, parts } = this.#options

@@ -52,7 +52,7 @@ export class LeaseWork {
   #folders: Promise<void> = Promise.resolve()
   /** Resolves once the files of the working directory are on this host. */
   #archive: Promise<void> = Promise.resolve()
-  /** Resolves once they are in the sandbox. */
+  /** Resolves once the working directory is mounted in the sandbox. */
   #work: Promise<void> = Promise.resolve()
   #joined: Promise<void> = Promise.resolve()
   #disk: Promise<DiskWatch> | undefined
@@ -238,7 +238,7 @@ export class LeaseWork {
     this.#isKilled = true
   }
 
-  /** Ends the grace period of a stop, which may have begun already, after this time at the latest. */
+  /** Limits the remaining grace period of a current or future stop to this time. */
   limitGrace(withinMs: number): void {
     // The snapshot before SIGTERM must leave the program most of the time.
     this.#maxFlushMs = withinMs / 3

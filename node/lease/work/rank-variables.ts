@@ -66,8 +66,8 @@ function trainingVariables(rank: number, nodes: number, gpus: number): Record<st
 }
 
 /**
- * For accelerate and transformers on CPUs. accelerate also knows the names that MVAPICH has for rank and size. With `RANK`
- * many programs would look for a GPU.
+ * Variables for accelerate and transformers on CPUs. Rank and size use MVAPICH's names, which accelerate also reads,
+ * because `RANK` would make many programs look for a GPU.
  */
 function cpuVariables(rank: number, nodes: number): Record<string, string> {
   return {

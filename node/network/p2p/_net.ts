@@ -104,7 +104,7 @@ export function connected(p2p: P2p): number {
   return p2p.peers().filter((peer) => peer.connected).length
 }
 
-/** Most of the time between two checks that counts. If it was longer, this host stood still, and so did the nodes. */
+/** Caps the time counted between two checks. A longer gap means that this host stalled, and the nodes with it. */
 const MOST_COUNTED_MS = 1000
 
 /** Waits for a condition, which is checked every 10 ms. Throws with `name` after `withinMs`. */

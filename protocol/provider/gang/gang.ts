@@ -159,7 +159,7 @@ export function sendFinish(turn: Turn, lease: string): void {
   if (waiting.length > 0) turn.scheduleRepeat(timerKey('finish', lease), BACKOFF_END_CAP_MS)
 }
 
-/** If the lead's own lease has ended by itself (its work, its term, its provider), the attempt ends as well. */
+/** Ends the attempt if the lead's lease ended first: its work failed, its term expired or its provider stopped. */
 export function settleOutcome(turn: Turn, lease: string): void {
   const gang = turn.gang(lease)
   const row = turn.row(lease)

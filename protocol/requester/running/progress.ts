@@ -41,7 +41,10 @@ export function onProgress(turn: Turn, message: Signed<Progress>): void {
   nameSlowMember(turn, job)
 }
 
-/** Takes the lead's last report from the Result, in case this peer was offline. Keeps another member's report. */
+/**
+ * Records the lead's final report from the Result, which this peer may have missed while offline. Does nothing if the
+ * attempt's stored report is at least as new, or is from another member.
+ */
 export function takeLastReport(turn: Turn, job: Job, { attempt, lastReport }: Result): void {
   const driver = gangOf(job)?.driver
   const last = turn.state.progress[job.job]

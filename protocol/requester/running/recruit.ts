@@ -19,7 +19,7 @@ import { stragglerToReplace } from './slow-member.ts'
 
 /** After this many replacements fail to join the training, the attempt continues with the members it has. */
 export const MAX_FAILED_RECRUITS = 5
-/** The most members that fit into a Commit. */
+/** The maximum number of members that fit into a Commit. */
 const MAX_MEMBERS = 256
 
 /** Takes the next step of the search. Called every few seconds. */

@@ -103,7 +103,7 @@ export function openExchange(
   })
   const shared = { ...parts, client, report, emit }
   const resultHolder = stopOnClose(new ResultHolder(shared))
-  // `swarm provider set` can have changed it since the start.
+  // `swarm provider set` may have changed this setting since startup.
   const maxBytes = (): number => maxResultBytes(config, stateOf().provider.live.settings?.maxArchiveBytes)
   const hasSucceeded = (id: JobId): boolean => {
     const job = stateOf().requester.jobs[id]

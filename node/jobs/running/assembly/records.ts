@@ -123,7 +123,7 @@ export async function openRecords(
   }
 }
 
-/** The architecture of each provider that runs images, as far as one lookup finds them. */
+/** The CPU architectures of the providers that run images, from a single lookup. */
 async function imageArchitectures(p2p: Pick<P2p, 'lookup'>, signal: AbortSignal): Promise<string[]> {
   const limited = AbortSignal.any([signal, AbortSignal.timeout(LOOKUP_MS)])
   const { candidates } = await p2p.lookup(NO_REQUIREMENTS, LOOKUP_LIMIT, limited)

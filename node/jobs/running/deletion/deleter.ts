@@ -18,7 +18,10 @@ import { ClaimRecorder } from './claim-recorder.ts'
 import { confirmOnDisk, deleteFiles, deleteLogLines, purgeStore } from './job-content.ts'
 import { type DeletionParts, notYet } from './parts.ts'
 
-/** Shorter than the client's idle timeout. The deletion continues, and a retry finds it done. */
+/**
+ * How long a request waits for the deletion: less than the client's idle timeout. The deletion then continues, and a
+ * retry finds it done.
+ */
 const ANSWER_WITHIN_MS = 10_000
 const SWEEP_EVERY_MS = 60_000
 const SWEPT_AT_ONCE = 16

@@ -36,7 +36,7 @@ export async function deleteFiles(
     if (!(await stores.erase(job, requester))) throw notYet('its checkpoints are in use')
 }
 
-/** At any level, since the job may have run before the setting `sandbox` changed. */
+/** Whether the job has files left at any sandbox level. The `sandbox` setting may have changed since it ran. */
 export function hasSandboxFiles(dataDir: string, name: string): boolean {
   if (isPresent(join(workFolder(dataDir), name))) return true
   return stateDirs(dataDir).some((dir) => isPresent(join(dir, 'jobs', name)) || hasTrace(dir, name))
@@ -46,7 +46,9 @@ function stateDirs(dataDir: string): string[] {
   return Object.values(LEVELS).map(({ stateDir }) => join(dataDir, 'host', stateDir))
 }
 
-/** Takes several jobs, because it reads all hosted jobs and compacts the store. */
+/**
+ * Purges the jobs' text from the store. Takes a batch, because each call reads all hosted jobs and compacts the store.
+ */
 export async function purgeStore(parts: DeletionParts, jobs: readonly RequestedJob[]): Promise<void> {
   const { interpreter, hosted, store } = parts
   await hosted.eraseNames(jobs)
@@ -61,7 +63,10 @@ export async function deleteLogLines(parts: DeletionParts, { job, requester }: R
   for (const name of ['node.log', 'node.log.1']) redactFile(join(config.dataDir, name), job)
 }
 
-/** Large folders are deleted in the background, and a power cut could undo deletions that are not synced. */
+/**
+ * Syncs deletions to disk, so that a power cut cannot undo them. Throws `notYet` if a trash folder still had files,
+ * since large folders are deleted in the background.
+ */
 export async function confirmOnDisk(dataDir: string): Promise<void> {
   const withTrash = [
     workFolder(dataDir),

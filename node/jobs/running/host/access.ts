@@ -57,7 +57,7 @@ export function createAccess(stateOf: () => PeerState): Access {
   }
 }
 
-/** What the work of a lease needs to know beyond its effects. Undefined for a lease that this provider does not have. */
+/** The lease's state that its work needs and that no effect carries. Undefined for an unknown lease. */
 export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): LeaseInfo | undefined {
   const row = state.provider.table.leases[lease]
   if (row === undefined) return undefined

@@ -4,13 +4,13 @@ import { dirname } from 'node:path'
 import type { Config } from '../../../core/config/index.ts'
 import { diskSpace } from '../../../core/disk/disk-space.ts'
 
-/** With less free disk, the machine is not offered: the node needs the rest for its own journal. */
+/** The minimum free space for offering the machine. The node needs this much for its own journal. */
 export const LEAST_DISK_MIB = 256
 /** On a disk with less free space, the default reserve would kill a job that has used only half of it. */
 const SMALL_DISK_MIB = 4096
 
 export interface Disk {
-  /** A directory on it that exists. */
+  /** An existing directory on this disk. */
   dir: string
   device: number
   freeMib: number

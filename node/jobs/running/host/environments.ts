@@ -21,7 +21,7 @@ export type EnvironmentSettings = Pick<ProviderSettings, 'builds' | 'indexes' | 
 export interface Environments {
   layers: Layers
   settings: () => Promise<EnvironmentSettings>
-  /** Sets what is called when an environment was added or removed, also by another node of this user. */
+  /** Sets the callback for when an environment is added or removed, even by another node of this user. */
   subscribe: (onChange: () => void) => void
   close: () => Promise<void>
 }

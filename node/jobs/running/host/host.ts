@@ -22,13 +22,13 @@ import { CONSENT_HINT } from '../../../core/offering/sandbox.ts'
 
 const WITH_LESS = `with --sandbox auto (${CONSENT_HINT})`
 
-/** What this machine can run. If it can run no work, `missing` has a sentence for each reason, with what to do about it. */
+/** This machine's capabilities. If it cannot run jobs, `missing` lists each reason with its fix. */
 export interface Host {
   privileged: Privileged | undefined
   environment: PythonEnvironment | undefined
   resources: Resources | undefined
   missing: string[]
-  /** What separates jobs from this machine, if a sandbox works. */
+  /** How jobs are isolated from this machine, if a sandbox works. */
   isolation?: Isolation
   limitsCpu?: boolean
   disks?: JobDisks
@@ -179,7 +179,7 @@ export function whyNoBuilds(
     : `the managed environment has no pip; remove ${environment.path}, then run ${TYPED.setup}`
 }
 
-/** What this machine cannot do although the settings allow it, one sentence each. */
+/** Warnings about features that the settings enable but this machine does not support. */
 export function hostWarnings(
   config: Config,
   host: Host,

@@ -35,7 +35,7 @@ const MIB = 2 ** 20
 export interface HostParts {
   /** The Python environments of jobs. */
   layers?: Layers | undefined
-  /** The versions of Python besides its own. */
+  /** Python versions other than the provider's default. */
   pythons?: Pythons | undefined
   gpus?: Gpus | undefined
   /** The unpacked layers of container images. */
@@ -114,7 +114,7 @@ export class Hosting {
     return layers && { usedBytes: layers.usedBytes, maxBytes: layers.maxBytes }
   }
 
-  /** The images on this disk, for deletion: also if the machine no longer runs any. */
+  /** The cached images. Available even if the machine no longer runs images, so that they can be deleted. */
   async storedImages(): Promise<LayerStore | undefined> {
     const dir = join(this.#options.config.dataDir, 'image-layers')
     if (this.#imageLayers !== undefined || !existsSync(dir)) return this.#imageLayers
@@ -124,7 +124,7 @@ export class Hosting {
     return store
   }
 
-  /** What this machine cannot do although the settings allow it, one sentence each. */
+  /** Warnings about features that the settings enable but this machine does not support. */
   warnings(settings: Pick<ProviderSettings, 'offering' | 'runtimeMissing'>): string[] {
     return [
       ...hostWarnings(this.#options.config, this.#host, settings),
@@ -233,7 +233,7 @@ export class Hosting {
     await this.#work.limitPower()
   }
 
-  /** Sets what is called when an environment was added or removed, or a GPU is offered or withheld. */
+  /** Sets the callback for when an environment is added or removed, or a GPU is offered or withheld. */
   subscribe(onChange: () => void): void {
     this.#onChange = onChange
   }

@@ -14,13 +14,13 @@ import type { OtherPython, PythonSource } from '../../../lease/work/parts/python
 import { mayBeTest } from '../../../network/p2p/outside-starter.ts'
 import type { Environments } from './environments.ts'
 
-/** Below the 30 minutes for which a job waits, so that its requester learns the reason. */
+/** The installation timeout. Shorter than the 30 minutes that a job waits, so that its requester learns the reason. */
 const LIMIT_MS = 25 * 60_000
 /** How long an installation continues without a waiting job. A requester retries well within this time. */
 const LINGER_MS = 60_000
-/** For this long a version is not offered after its installation has failed. */
+/** How long a version is not offered after its installation has failed. */
 const RETRY_MS = 10 * 60_000
-/** A Python with Ray takes 0.7 GB, and its downloads nearly as much until it is complete. */
+/** The disk space to install a Python with Ray: 0.7 GB, and nearly as much again for temporary downloads. */
 const NEEDED_BYTES = 1.5e9
 
 export interface PythonsOptions {

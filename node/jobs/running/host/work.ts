@@ -12,7 +12,7 @@ import { type Host, workFolder } from './host.ts'
 import { meshModeOf, meshSettings } from './settings.ts'
 import { maxResultBytes } from '../../../files/result-limit.ts'
 
-/** What the node gives to its work runtime. */
+/** The dependencies of the work runtime. */
 export interface WorkContext
   extends Pick<
       WorkOptions,
@@ -77,7 +77,7 @@ export function hostWork(context: WorkContext): WorkRuntime {
       ports: new MeshPorts(context.config.meshPorts),
       meshMode: meshModeOf(context.config, host),
       meshAddresses: () => ownAddresses(meshSettings(context.config)),
-      // `swarm provider set` may have changed it since the start.
+      // `swarm provider set` may have changed this setting since startup.
       maxOutputBytes: () => maxResultBytes(context.config, context.stateOf().provider.live.settings?.maxArchiveBytes),
       maxGraceMs: context.config.maxGrace,
       devices: host.resources?.devices ?? new Map(),

@@ -154,7 +154,7 @@ export function demandsOf(
     ...(data.some(({ root }) => isHubAddress(root)) ? { hub: true } : {})
   })
   if (image !== undefined) {
-    // Packages, Python and the rest are those of the image, whatever a provider has.
+    // The image supplies Python and the packages, so the provider's versions do not matter.
     const { gpus, reason: driverReason } = (needs.gpus && withImageCuda(needs.gpus, image)) ?? {}
     const own = { ray: needs.ray || NO_RAY, python: '', gpus, image: imageNeed(image) }
     return [{ needs: { ...common(image.list.digest), ...own }, ...given({ driverReason }) }]

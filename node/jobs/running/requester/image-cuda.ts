@@ -17,8 +17,8 @@ const NGC_DRIVERS: ReadonlyArray<readonly [cuda: string, branches: string]> = [
 ]
 
 /**
- * The GPUs that a job asks for, with what its image needs, and the reason if that adds anything. A CUDA version that the user
- * names replaces the image's, and 0 stands for any driver and GPU.
+ * Adds the image's GPU requirements to the job's, with the reason if that changes them. A CUDA version set by the user
+ * overrides the image's, and 0 accepts any driver and GPU.
  */
 export function withImageCuda(gpus: GpuRequest, image: Image): { gpus: GpuRequest; reason?: string } {
   const isAmd = gpus.models.length > 0 && gpus.models.every(isAmdClass)
@@ -39,7 +39,9 @@ export function withImageCuda(gpus: GpuRequest, image: Image): { gpus: GpuReques
   return { gpus: { ...gpus, ...added }, reason: `the image is built for CUDA ${built}` }
 }
 
-/** PyTorch's images set no variable: the version is an argument of their build, and a part of their tag. */
+/**
+ * Reads the CUDA version of a PyTorch image. These set no variable for it, but have it in a build argument and the tag.
+ */
 function builtFor(image: Image): string | undefined {
   const steps = (image.config.history ?? []).map(({ created_by: step = '' }) => step).reverse()
   const found = [

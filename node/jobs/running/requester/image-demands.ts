@@ -38,7 +38,10 @@ export function refuseWithGpus({ name }: Pick<PinnedImage, 'name'>): void {
   )
 }
 
-/** The command of the job. Without one of its own, that of the image. @throws ImageError if neither names a program */
+/**
+ * The job's command, or else the image's CMD, which is empty if it has only an ENTRYPOINT.
+ * @throws ImageError if neither the job nor the image names a program
+ */
 export function commandIn({ name, config }: PinnedImage, command: readonly string[]): string[] {
   const { Cmd = [], Entrypoint = [] } = config.config
   if (command.length > 0 || Cmd.length + Entrypoint.length > 0) return [...(command.length > 0 ? command : Cmd)]

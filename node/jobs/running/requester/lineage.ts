@@ -122,7 +122,10 @@ export class Lineage {
     return known
   }
 
-  /** Those of the jobs whose downloaded results are among `places`. A folder belongs to the last job that wrote it. */
+  /**
+   * The datasets of the jobs whose downloaded results are among `places`. A folder belongs to the last job that wrote
+   * it.
+   */
   async #writersOf(places: ReadonlyMap<string, string>, records: readonly JobRecord[]): Promise<JobId[]> {
     const writers = new Map<string, JobId>()
     for (const record of records)

@@ -10,7 +10,7 @@ export const NOTEBOOK_PORT = 8888
 /** The variable with the token that JupyterLab asks for. It is deleted when the job ends. */
 export const NOTEBOOK_TOKEN = 'SWARM_NOTEBOOK_TOKEN'
 
-/** JupyterLab listens 5 s after its start, on a busy machine much later. */
+/** How long to wait for JupyterLab to listen. It takes 5 s, and much longer on a busy machine. */
 const START_MS = 180_000
 const WITH_SETUP_MS = 3_600_000
 

@@ -64,7 +64,7 @@ export class JobPorts {
     }
   }
 
-  /** One event for each port: a page in a browser opens many connections. */
+  /** Logs only the first connection to each port, since a browser opens many. */
   #logOnce({ job, attempt }: JobView, { peer }: JobMember, port: number): void {
     const key = `${job}/${attempt} ${peer} ${port}`
     if (this.#logged.has(key)) return

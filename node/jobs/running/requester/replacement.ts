@@ -12,7 +12,7 @@ import { hasGivenUp } from '../../../../protocol/requester/running/recruit.ts'
 
 const SEARCH_LIMIT = 1024
 
-/** Finds the member by its name or peer id. Throws if the job cannot go on without it, or if nobody else fits. */
+/** Finds the member by name or peer id. Throws if the job cannot continue without it, or no other provider fits. */
 export async function memberToReplace(
   row: Job,
   provider: string,

@@ -82,7 +82,7 @@ export class RequesterSide {
     const startMono = clock.monoMs()
     const { maxArchiveBytes } = this.#state.provider.live.settings ?? {}
     const { config } = this.parts
-    // `swarm provider set` can have changed it since the start.
+    // `swarm provider set` may have changed this setting since startup.
     const maxArchiveMib = maxArchiveBytes === undefined ? config.maxArchiveMib : maxArchiveBytes / 2 ** 20
     const lacking = await leftOutOfResults(submission.data)
     const secret = this.parts.identity.privateKey.raw

@@ -39,7 +39,7 @@ export interface StorageInfo {
   discardsWrites?: boolean
 }
 
-/** What the work of a lease needs to know from the peer's state, because no effect contains it. */
+/** The lease's state that its work needs and that no effect carries. */
 export interface LeaseInfo {
   /** Whether all members can build source packages. */
   buildsSources?: boolean
@@ -49,7 +49,7 @@ export interface LeaseInfo {
   members?: readonly PeerId[] | undefined
   /** The architecture of each member, such as `x64`. */
   architectures?: readonly string[] | undefined
-  /** Whether the job can go on with fewer members. */
+  /** Whether the job can continue with fewer members. */
   isElastic?: boolean
   /** Whether every member runs the job's command (`--per-node`). */
   isPerNode?: boolean

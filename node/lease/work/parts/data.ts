@@ -33,7 +33,7 @@ import { meterSource } from '../../../files/web/meter-source.ts'
 
 /** How long a stopping program stays blocked on a file. The call then fails, so that it can still save its work. */
 const MAX_WAIT_MS = 2000
-/** How many requests of other members are answered at a time. Each member sends 4. */
+/** The maximum number of concurrent requests served to other members. Each member sends 4 at a time. */
 const MAX_BLOB_REQUESTS = 64
 /** Heartbeats truncate longer lines, which would drop the reason why a download has stalled. */
 const LINE_CHARS = 120
@@ -66,7 +66,7 @@ export class LeaseData {
   readonly folder: string
   /** Serves the datasets to the job's own processes, see `dataRoute`. */
   readonly route: JobApiRoute
-  /** Serves the chunks that are here to the nodes of the other members. */
+  /** Serves locally stored chunks to the other members' nodes. */
   readonly meshRoute: JobApiRoute
   /** The files that the job loads by name, which the other members may have too. */
   hubFiles: Pick<LeaseData, 'holding'> | undefined
@@ -77,7 +77,7 @@ export class LeaseData {
   #image: ArrivingSet | undefined
   #running: Promise<void>[] = []
   #sources: BlobSource[] = []
-  /** Who keeps results of earlier jobs. */
+  /** The peers that hold the results of earlier jobs. */
   #mirrors: BlobSource[] = []
   #stopping = new AbortController()
   /** Blocks programs that open an incomplete file. Resolves with undefined if the sandbox cannot do that. */
@@ -241,7 +241,7 @@ export class LeaseData {
     if (this.#gate !== undefined) setTimeout(() => void refuse(), Math.min(MAX_WAIT_MS, graceMs / 3)).unref()
   }
 
-  /** Ends all downloads. Whatever waits for a file rejects. */
+  /** Aborts all downloads. Pending waits for files reject. */
   abort(): void {
     this.#stopping.abort()
   }

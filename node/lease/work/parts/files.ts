@@ -13,7 +13,7 @@ import { LOST_NOTE } from '../../../files/transfer/output-folder.ts'
 import type { ReceivedUpload, UploadCache } from '../../../files/transfer/upload/cache.ts'
 import type { LeaseContext } from './context.ts'
 
-/** Downloads below this size say little about the rate, because most of their time is round trips. */
+/** The minimum download size for measuring bandwidth. Smaller downloads are dominated by round trips. */
 const MIN_MEASURED_BYTES = 1 << 20
 
 export interface LeaseFilesOptions
@@ -99,7 +99,7 @@ export class LeaseFiles {
     })
   }
 
-  /** The job can do without the cache. */
+  /** Cache errors are not fatal, since the job can run without the cache. */
   readonly #onCacheError = ({ message: reason }: Error): undefined => {
     this.#options.emit('upload:uncached', { reason })
   }

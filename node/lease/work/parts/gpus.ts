@@ -7,7 +7,7 @@ export interface LeaseGpusOptions extends Pick<LeaseContext, 'signal'> {
   /** Absent on machines without GPUs. */
   gpuFaults?: GpuFaults
   effect: { units: readonly UnitOffer[] }
-  /** Called if the program cannot go on. */
+  /** Called if a GPU fault prevents the program from continuing. */
   onBroken: (reason: string) => void
 }
 

@@ -29,7 +29,7 @@ const SETTINGS = 'config.json'
 export interface LeaseImageOptions
   extends Pick<LeaseContext, 'lease' | 'name' | 'info' | 'sandbox' | 'work' | 'signal' | 'timeStep' | 'onPreparing'> {
   privileged: Pick<Privileged, 'level' | 'exec'>
-  /** Absent on a host that keeps none. */
+  /** Absent on a host that stores no image layers. */
   layers: LayerStore | undefined
   /** Starts to fetch the files of an image, or of packages. */
   fetch: (wanted: Dataset) => ArrivingSet | undefined

@@ -38,7 +38,7 @@ export class LeasePorts {
     for (let pauseMs = PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)) {
       const socket = await this.#try(port, signal)
       if (socket !== undefined) {
-        // One event for each port: a page in a browser opens many connections.
+        // Log only the first connection to each port, since a browser opens many.
         if (!this.#logged.has(port)) emit('port:opened', { port })
         this.#logged.add(port)
         return socket

@@ -33,7 +33,7 @@ import { rankVariables, syncVariables } from '../rank-variables.ts'
  */
 const KILLED_EXIT_CODE = 137
 
-/** Pause before the requester is asked again for the program's variables. It doubles up to the second value. */
+/** The initial and maximum delay of the exponential backoff for fetching the program's variables. */
 const RETRY_MS = 100
 const MAX_RETRY_MS = 5000
 
@@ -217,7 +217,7 @@ export class LeaseProgram {
     })
   }
 
-  /** Sets the variables of the job's conda environment for all that starts from now on. */
+  /** Sets the conda environment's variables for all processes started from now on. */
   activate(variables: Record<string, string>): void {
     this.#activated = variables
   }

@@ -7,7 +7,7 @@ import { withProgress } from './reports.ts'
 /** A managed environment besides the provider's own. */
 export interface OtherPython {
   environment: PythonEnvironment
-  /** The environments of jobs for this version. Undefined if this host builds none. */
+  /** Builds per-job environments for this Python version. Undefined if this host builds none. */
   layers: Layers | undefined
 }
 
@@ -15,7 +15,7 @@ export interface OtherPython {
 export interface PythonSource {
   isOwn: (minor: string) => boolean
   installed: (minor: string) => OtherPython | undefined
-  /** Rejects with a sentence for the requester, or with the signal's reason. */
+  /** Rejects with an error message for the requester, or with the signal's reason. */
   install: (minor: string, signal: AbortSignal) => Promise<OtherPython>
   /** The installation's progress line. */
   progress: (minor: string) => string

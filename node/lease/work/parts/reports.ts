@@ -31,15 +31,15 @@ const RAY_CAUSES: Partial<Record<RayErrorCode, EndCause>> = {
 }
 
 /**
- * Slurm may send SIGTERM to one process after the other, children first. A program that exits on it, even with 0, has neither
- * succeeded nor failed, which the node learns only from its own signal.
+ * How long to delay reporting a program's exit. Slurm may send SIGTERM to the program before the node. Such an exit,
+ * even with code 0, is neither success nor failure, but the node knows that only once its own SIGTERM arrives.
  */
 export const HOLD_END_MS = process.env['SLURM_JOB_ID'] === undefined ? 0 : 1000
 
-/** Well below the time by which one progress report extends the attempt's deadline. */
+/** The interval between progress reports. Well below the time by which each one extends the attempt's deadline. */
 const PROGRESS_EVERY_MS = 2000
 
-/** Calls `say` every few seconds until `work` is done, which extends the attempt's deadline. */
+/** Calls `reportProgress` every few seconds until `work` is done, which extends the attempt's deadline. */
 export async function withProgress<T>(say: () => void, work: () => Promise<T>): Promise<T> {
   using _ = setInterval(say, PROGRESS_EVERY_MS).unref()
   return await work()

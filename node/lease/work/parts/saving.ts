@@ -11,21 +11,19 @@ import type { LeaseContext } from './context.ts'
 import { withProgress } from './reports.ts'
 import { fieldsIn } from '../../../core/text/json.ts'
 
-/**
- * A first attempt has nothing to restore, so the saver starts this late and leaves the CPU to the program's imports.
- */
+/** How long a first attempt delays the saver. It has nothing to restore, so the program's imports get the CPU first. */
 const START_AFTER_MS = 2_000
 
 /** How long the stop of a program waits for the saver to take its latest files. */
 const FLUSH_MS = 6_000
 
-/** The most problems that are written to the program's log. */
+/** The maximum number of problems that are written to the program's log. */
 const MAX_PROBLEMS = 20
 
 export interface LeaseSavingOptions
   extends Pick<LeaseContext, 'attempt' | 'self' | 'info' | 'signal' | 'ended' | 'emit' | 'onPreparing'> {
   ray: Pick<RayNode, 'startSaver'>
-  /** The most that may be saved for one job. */
+  /** The maximum size of one job's checkpoints. */
   maxBytes: number
   /** The WORKDIR of the job's image. */
   workdir: () => string | undefined

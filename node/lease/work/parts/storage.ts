@@ -32,7 +32,7 @@ interface JobApi {
 export interface LeaseStorageOptions extends Pick<LeaseContext, 'self' | 'job' | 'attempt' | 'clock' | 'emit'> {
   storages: Pick<StorageService, 'stores' | 'maxBytes' | 'source'> &
     Partial<Pick<StorageService, 'copied' | 'forgetCopied'>>
-  /** Which of the run's two storages this is. Default: the program's own. */
+  /** Selects the program's storage (the default), or the storage for automatic checkpoints. */
   room?: StorageRoom
   /** Called with the number of changes, at most every `REPORT_MS`. */
   onChange?: (changes: number) => void
@@ -109,7 +109,7 @@ export class LeaseStorage {
     this.#replicas?.lost(peer)
   }
 
-  /** Ends everything that is under way. The files stay here for a later attempt. */
+  /** Aborts all pending operations. The files stay on this host for a later attempt. */
   async close(): Promise<void> {
     this.#stopping.abort()
     clearTimeout(this.#reporting)

@@ -1,4 +1,4 @@
-/** Measures how busy the GPUs, the cores and the memory of one lease are, from the start of its work to its end. */
+/** Measures a lease's GPU, CPU and memory utilization while its work runs. */
 import type { GpuSample, GpuSamples } from '../../gpus/samples.ts'
 import { known } from '../../gpus/smi-output.ts'
 import type { SetProgress } from '../../../files/data/progress.ts'
@@ -15,9 +15,9 @@ import { CPU_METER } from '../../../core/usage/view.ts'
 import { within } from '../../../core/waiting.ts'
 
 const EVERY_MS = 5000
-/** CPU utilization is inaccurate over shorter intervals. */
+/** The minimum sampling interval. CPU utilization is inaccurate over shorter ones. */
 const LEAST_MS = 200
-/** Counting very many files takes long, and the lease must not wait for it. */
+/** The timeout for measuring disk usage, which is slow with many files and must not delay the lease. */
 const DISK_LIMIT_MS = 1000
 
 /** The resources that a lease has used. A field is absent if this host does not measure it. */

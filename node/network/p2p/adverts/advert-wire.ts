@@ -24,6 +24,7 @@ export interface AdvertReply {
   stored: string[]
   refused: Array<{ key: string; reason: string }>
   adverts: Uint8Array[]
+  /** The number of adverts under the requested keys, before filtering by `needs`. */
   seen: number
   matched: number
   cursor: string

@@ -34,7 +34,7 @@ export interface SmallDhtOptions {
   live?: number
   /** Nodes that others still have in their tables, although they do not answer. Each costs a search up to 2 s. */
   dead?: number
-  /** Most entries that a node keeps. */
+  /** The maximum number of entries that a node stores. */
   maxPeers?: number
 }
 

@@ -48,7 +48,7 @@ function matches(entry: string, { host, port }: Target): boolean {
   return range.check(host, family)
 }
 
-/** The proxy resolves the target's name. @throws WebSocketError */
+/** Opens a CONNECT tunnel to `target`. The proxy does the DNS lookup. @throws WebSocketError */
 export async function tunnel(
   proxy: URL,
   target: Target,

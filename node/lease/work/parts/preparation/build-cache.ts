@@ -74,7 +74,7 @@ export class BuildCache implements ResolutionCache, WheelCache {
     })
   }
 
-  /** Undefined if this job does without the cache, or the cache fails. The job then builds for itself. */
+  /** Undefined if caching is disabled for this job, or the cache fails. The job then builds from source. */
   async #withEntry<T>(what: unknown, work: (store: SetupResults, key: string) => Promise<T>): Promise<T | undefined> {
     const { info, layers, root, program, signal, emit } = this.#options
     // Without a mount namespace, paths differ between jobs, and builds can embed them.

@@ -22,7 +22,7 @@ const installCommand = (root: string): string[] => [
   `${root}${Inside.environment}/bin/python`
 ]
 
-/** Leaves the attempt time to go on without the project. */
+/** The installation times out early enough for the attempt to continue without the project. */
 const TIMEOUT_MS = 10 * 60_000
 const ASK_TIMEOUT_MS = 15_000
 const MAX_ANSWER_BYTES = 256 * 1024

@@ -109,7 +109,7 @@ export class SetupScript {
     return exit
   }
 
-  /** The cache, or why this job does without it. */
+  /** The cache, or the reason why this job cannot use it. */
   #cache(): SetupResults | string {
     const { info, effect, layers, root } = this.#options
     // What a script installs often contains its own absolute path.
