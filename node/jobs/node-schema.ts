@@ -11,7 +11,7 @@ import {
   ReachabilitySchema,
   ReachViewSchema,
   RelayUsageSchema,
-  TwinSchema
+  DuplicateIdentitySchema
 } from '../network/schema.ts'
 import { KnownProviderSchema } from './history/schema.ts'
 import { AdvertSchema, ListedPoolSchema, PoolSchema, Settings, Unit } from './protocol-schema.ts'
@@ -111,7 +111,9 @@ export const StatusSchema = z.object({
     .optional()
     .describe("the owner's limits on bandwidth, traffic and GPU power; absent in version 0.2.0"),
   networkFile: NetworkFileSchema.optional().describe('what the maintainers of an open network have signed'),
-  twin: TwinSchema.optional().describe("another machine with this node's key; the network sees only one of them"),
+  twin: DuplicateIdentitySchema.optional().describe(
+    "another machine with this node's key; the network sees only one of them"
+  ),
   clock: ClockSchema.optional().describe('clock skew; absent in version 0.1.0'),
   installed: InstalledSchema.optional().describe(
     'absent in version 0.1.0, and in nodes without their own copy of Swarm'

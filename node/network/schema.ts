@@ -39,14 +39,14 @@ export const PortMappingSchema = z.object({
   why: z.string().optional().describe('why no port is mapped')
 })
 
-export const ReachSchema = z.object({
+export const NatStatusSchema = z.object({
   udp: z.enum([...Object.values(UdpReach), '']).describe('UDP reachability; empty until it has been probed'),
   seenAs: z.string().optional().describe('the public address that peers observe, if behind NAT'),
   isPublic: z.boolean().describe('whether peers can dial this node without a relay'),
   relays: z.array(z.string()).describe('peers that relay connections to this node')
 })
 
-export const ReachViewSchema = ReachSchema.extend({
+export const ReachViewSchema = NatStatusSchema.extend({
   kind: z.enum(ReachKind),
   text: z.string(),
   router: PortMappingSchema.optional().describe('absent if port mapping was not tried')
@@ -57,7 +57,7 @@ export const RelayUsageSchema = z.object({
   bytes: Count.describe('relayed since the node started')
 })
 
-export const TwinSchema = z.object({ name: z.string(), addrs: z.array(z.string()), seenAt: Count })
+export const DuplicateIdentitySchema = z.object({ name: z.string(), addrs: z.array(z.string()), seenAt: Count })
 
 export const ClockSchema = z.object({
   verdict: z

@@ -6,10 +6,10 @@ import type * as z from 'zod'
 import type { PeerId, ResourceAdvert, Signed } from '../../protocol/messages/messages.ts'
 import type { Clock } from '../core/clock.ts'
 import { isDirect } from './direct.ts'
-import type { TwinSchema } from './schema.ts'
+import type { DuplicateIdentitySchema } from './schema.ts'
 
 /** The other machine, as its last advert describes it. */
-export type TwinView = z.infer<typeof TwinSchema>
+export type TwinView = z.infer<typeof DuplicateIdentitySchema>
 
 /** A twin counts as gone after this long without new evidence. */
 const GONE_MS = 20 * 60_000

@@ -2,7 +2,7 @@
 import { featureMismatch } from './features.ts'
 import { forgetMismatch } from './forget.ts'
 import { imageMismatch, noteMismatch, hubMismatch } from './image.ts'
-import { unreadIndex } from './indexes.ts'
+import { indexSupportMismatch } from './indexes.ts'
 import { driverMismatch, mismatchText, needsAtPool } from './nvidia.ts'
 import { unitMismatch } from './units.ts'
 import { type Mismatch, mismatch } from './mismatch.ts'
@@ -55,7 +55,7 @@ export function advertMismatch(asked: Requirements, advert: ResourceAdvert): Mis
     diskMismatch(needs, advert) ??
     unitMismatch(needs, advert.units) ??
     driverMismatch(needs.gpus, advert.versions, advert.units) ??
-    unreadIndex(needs, advert.versions) ??
+    indexSupportMismatch(needs, advert.versions) ??
     hubMismatch(needs, advert.versions) ??
     forgetMismatch(needs, advert.versions) ??
     isolationMismatch(needs, advert.versions) ??

@@ -14,7 +14,7 @@ const MAX_NOTE_CHARS = 200
 type Asked = Pick<Requirements, 'image'>
 
 /** True for a container image. False for Debian packages on the provider's system, which are marked by `libc`. */
-export function hasOwnSystem(image: ImageNeed | undefined): boolean {
+export function isContainerImage(image: ImageNeed | undefined): boolean {
   return image !== undefined && !image.libc
 }
 
@@ -27,7 +27,7 @@ export function imageMismatch(
   { images = false, libc, arch }: Pick<Versions, 'images' | 'libc' | 'arch'>
 ): Mismatch | undefined {
   if (image === undefined) return undefined
-  if (!hasOwnSystem(image)) {
+  if (!isContainerImage(image)) {
     if (image.arch !== arch) return mismatch(RefusalCode.packages, 'image.arch', image.arch, arch)
     if (libc && reaches(libc, image.libc)) return undefined
     return mismatch(RefusalCode.packages, 'image.libc', `glibc ${image.libc}`, libc ? `glibc ${libc}` : 'none')
@@ -52,7 +52,7 @@ export function allowsRegistry(images: readonly string[], host: string): boolean
 export function registryMismatch({ image }: Asked, images: readonly string[] = [ANY_IMAGE]): Mismatch | undefined {
   if (image === undefined || allowsRegistry(images, image.host)) return undefined
   // Debian packages come from the owner's mirror, so the registry allowlist does not apply.
-  if (!hasOwnSystem(image))
+  if (!isContainerImage(image))
     return images.includes(NO_IMAGE) ? mismatch(RefusalCode.packages, 'image', 'packages', NO_IMAGE) : undefined
   const asked = image.host || 'an image that only its requester has'
   return { code: RefusalCode.image, field: 'image.host', asked, have: images.join(',') }

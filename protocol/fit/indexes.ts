@@ -54,7 +54,10 @@ export function forbiddenIndex(needs: IndexNeeds, entries: readonly string[]): M
 }
 
 /** Returns a mismatch if the job names an index and the provider is so old that it would ignore it. */
-export function unreadIndex(needs: IndexNeeds, { indexes = false }: Pick<Versions, 'indexes'>): Mismatch | undefined {
+export function indexSupportMismatch(
+  needs: IndexNeeds,
+  { indexes = false }: Pick<Versions, 'indexes'>
+): Mismatch | undefined {
   const [asked] = indexesOf(needs)
   if (asked === undefined || indexes) return undefined
   return { code: RefusalCode.environment, field: 'index', asked, have: 'an older version of Swarm' }

@@ -1,7 +1,7 @@
 /** What the full sandbox guarantees, which a provider without root may lack and a job may require. */
 import { Egress, RefusalCode, type Requirements, type Versions } from '../messages/messages.ts'
 import { type Mismatch, mismatch } from './mismatch.ts'
-import { hasOwnSystem } from './image.ts'
+import { isContainerImage } from './image.ts'
 
 export const GUARANTEES = ['network', 'memory', 'paths', 'user', 'files'] as const
 export type Guarantee = (typeof GUARANTEES)[number]
@@ -30,7 +30,7 @@ export function isolationMismatch(
   const { sandbox = FULL_SANDBOX } = versions
   // In the userns sandbox, internet access means sharing the host's network, which is not supported for images.
   const isInHostNetwork = sandbox === 'userns' && egress === Egress.internet
-  if (isInHostNetwork && hasOwnSystem(image))
+  if (isInHostNetwork && isContainerImage(image))
     return mismatch(RefusalCode.image, 'image', 'an image with internet access', 'the userns sandbox')
   if (isolation === ANY_SANDBOX || sandbox === FULL_SANDBOX) return undefined
   const given: string[] = GUARANTEES.filter(

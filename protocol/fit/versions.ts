@@ -1,6 +1,6 @@
 /** Which versions of Ray and Python fit together. */
 import { RefusalCode, type Requirements, type Versions } from '../messages/messages.ts'
-import { hasOwnSystem } from './image.ts'
+import { isContainerImage } from './image.ts'
 import { type Mismatch, mismatch } from './mismatch.ts'
 
 /** The value of `needs.ray` for a program that needs no Ray. None is started, and any provider's version is fine. */
@@ -43,7 +43,7 @@ export type VersionNeeds = Pick<Requirements, 'ray' | 'requirements' | 'image'>
  * @returns the single-architecture groups, then the mixed groups as a fallback
  */
 export function versionGroups<T>(rows: readonly T[], versionsOf: (row: T) => Versions, needs: VersionNeeds): T[][][] {
-  if (hasOwnSystem(needs.image)) return [[[...rows]]]
+  if (isContainerImage(needs.image)) return [[[...rows]]]
   const versionKey = (row: T): string => {
     const { ray, python } = versionsOf(row)
     return `ray ${needs.ray === NO_RAY ? '' : minorVersion(ray)} python ${minorVersion(python)}`
@@ -60,7 +60,7 @@ export function versionGroups<T>(rows: readonly T[], versionsOf: (row: T) => Ver
  */
 export function joinedGroups<T>(rows: readonly T[], versionsOf: (row: T) => Versions, needs: VersionNeeds): T[][][] {
   const byOwn = Map.groupBy(rows, (row) => minorVersion(versionsOf(row).python))
-  if (byOwn.size < 2 || hasOwnSystem(needs.image)) return []
+  if (byOwn.size < 2 || isContainerImage(needs.image)) return []
   const all = [...byOwn].map(([python, owners]) => {
     const joining = rows.filter((row) => !owners.includes(row) && pythonsOf(versionsOf(row)).includes(python))
     return versionGroups([...owners, ...joining], (row) => ({ ...versionsOf(row), python }), needs)
@@ -71,7 +71,7 @@ export function joinedGroups<T>(rows: readonly T[], versionsOf: (row: T) => Vers
 /** The Python version to request so that all providers run the same one. Empty if their defaults already agree. */
 export function sharedPython(all: readonly Versions[], needs: VersionNeeds): string {
   const own = new Set(all.map(({ python }) => minorVersion(python)))
-  if (own.size < 2 || hasOwnSystem(needs.image)) return ''
+  if (own.size < 2 || isContainerImage(needs.image)) return ''
   const isShared = (python: string): boolean => all.every((versions) => pythonsOf(versions).includes(python))
   return [...own, ...all.flatMap(pythonsOf)].find(isShared) ?? ''
 }

@@ -5,7 +5,7 @@ import { type Bid, type PeerId, type Requirements, RefusalCode } from '../messag
 import { featureMismatch } from '../fit/features.ts'
 import { forgetMismatch } from '../fit/forget.ts'
 import { imageMismatch, hubMismatch } from '../fit/image.ts'
-import { unreadIndex } from '../fit/indexes.ts'
+import { indexSupportMismatch } from '../fit/indexes.ts'
 import { driverMismatch } from '../fit/nvidia.ts'
 import { relayCommitMismatch } from '../fit/relay-commit.ts'
 import { satisfiesMinor } from '../fit/versions.ts'
@@ -46,7 +46,7 @@ export function bidMismatch(needs: Requirements, bid: Offered): Mismatch | undef
   const hardware =
     unitMismatch(needs, units) ??
     driverMismatch(needs.gpus, versions, units) ??
-    unreadIndex(needs, versions) ??
+    indexSupportMismatch(needs, versions) ??
     hubMismatch(needs, versions) ??
     forgetMismatch(needs, versions) ??
     isolationMismatch(needs, versions) ??

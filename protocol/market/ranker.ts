@@ -74,16 +74,16 @@ export function transferMs(archiveBytes: number, bytesPerSecond: number): number
 /**
  * Ranks by expected completion (start wait + archive transfer + refilling volumes + run), then by price, then by a hash
  * of job and peer, so that jobs spread over equal providers.
- * @param speedIn how fast a provider runs a program, by what was learned. Simulations in which all programs take their time
- * everywhere pass `() => EQUAL_SPEED`
+ * @param estimateSpeed estimates how fast a provider runs a program, from earlier runs. Simulations in which all
+ * providers are equally fast pass `() => EQUAL_SPEED`
  */
-export function createCompletionRanker(hash: Hash, speedIn = speedOf): Ranker {
+export function createCompletionRanker(hash: Hash, estimateSpeed = speedOf): Ranker {
   const tie = (job: JobId, peer: string) => toString(hash(fromString(`${job}/${peer}`)), 'hex')
   return {
     rank(bids, needs, job, view = NOTHING_SEEN) {
       const units = unitsPerNode(needs)
       const ties = new Map(bids.map((row) => [row.peer, tie(job, row.peer)]))
-      const runs = estimateRuns(bids, needs, view.speeds, speedIn)
+      const runs = estimateRuns(bids, needs, view.speeds, estimateSpeed)
       const refillMs = refillTimes(bids, view.volumesAt)
       const rows = bids.map((row) => {
         const missingBytes = Math.max(0, needs.archiveBytes - (row.bid.heldArchiveBytes ?? 0))

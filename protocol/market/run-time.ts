@@ -33,12 +33,12 @@ export function estimateRuns(
   bids: readonly ReceivedBid[],
   needs: Requirements,
   speeds: Speeds,
-  speedIn: typeof speedOf
+  estimateSpeed: typeof speedOf
 ): ReadonlyMap<PeerId, RunEstimate> {
   const family = needs.family ?? ''
   const rows = bids.map(({ peer, bid }) => ({
     peer,
-    speed: speedIn(speeds, { family, gpu: bid.units[0]?.model ?? '', provider: peer })
+    speed: estimateSpeed(speeds, { family, gpu: bid.units[0]?.model ?? '', provider: peer })
   }))
   const work = workOf(
     needs,

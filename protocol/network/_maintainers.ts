@@ -2,7 +2,7 @@
 import { createPrivateKey, createPublicKey, verify as verifyData, sign as signData } from 'node:crypto'
 import type { Verify } from '../messages/envelope.ts'
 import type { PeerId } from '../messages/messages.ts'
-import { type NetworkFile, type SignedFile, signedBytes, USUAL_RULES } from './file.ts'
+import { type NetworkFile, type SignedFile, signedBytes, DEFAULT_RULES } from './file.ts'
 import { encodeFile, keyOfPeer, peerOfKey } from './file-wire.ts'
 
 export interface Maintainer {
@@ -45,7 +45,7 @@ export function fileOf(changes: Partial<NetworkFile> = {}): NetworkFile {
     keepers: maintainers,
     threshold: 3,
     seeds: [],
-    rules: USUAL_RULES,
+    rules: DEFAULT_RULES,
     ...changes
   }
 }

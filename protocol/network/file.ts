@@ -54,7 +54,7 @@ export const RULE_BOUNDS: Readonly<Record<keyof NetworkRules, { least: number; m
   strangersPercent: { least: 1, most: 20, usual: 3 }
 }
 
-export const USUAL_RULES: NetworkRules = { strangersPercent: RULE_BOUNDS.strangersPercent.usual }
+export const DEFAULT_RULES: NetworkRules = { strangersPercent: RULE_BOUNDS.strangersPercent.usual }
 
 /** The size limit of a value in the public DHT (BEP 44). */
 export const MAX_FILE_BYTES = 996

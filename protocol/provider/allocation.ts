@@ -7,7 +7,7 @@ import { takesUnits } from './lease-phases.ts'
 import type { Reservation } from './queue-state.ts'
 import type { LeaseRow } from './state.ts'
 import type { Turn } from './turn.ts'
-import { isTested, rows } from './units.ts'
+import { isUnderTest, rows } from './units.ts'
 
 /** The units occupied by holds, leases and the given reservations. @param yields selects rows to treat as free */
 export function takenUnits(
@@ -33,7 +33,7 @@ export function allocate(
   needs: Requirements,
   taken: readonly Taken[]
 ): UnitOffer[] | undefined {
-  const isTesting = isTested(settings)
+  const isTesting = isUnderTest(settings)
   const shared = sharedUnit(settings, needs)
   if (shared === undefined) {
     const free = settings.units.filter((unit) => !isTesting(unit) && fitsBeside(unit, taken, settings))

@@ -8,7 +8,7 @@ import { EGRESS_NOTE } from '../fit/advert.ts'
 import { mismatch } from '../fit/mismatch.ts'
 import { savedBuildMs } from '../fit/package-sketch.ts'
 import { minorVersion, satisfiesMinor } from '../fit/versions.ts'
-import { hasOwnSystem, registryMismatch } from '../fit/image.ts'
+import { isContainerImage, registryMismatch } from '../fit/image.ts'
 
 const MIB = 1024 * 1024
 /** Largest requirements file, in bytes: about 2,000 lines with hashes. */
@@ -82,7 +82,7 @@ export function imageProblem(settings: ProviderSettings, { image }: Requirements
   if (forbidden !== undefined || isHeld(settings, image.list)) return forbidden
   const roomMib = settings.imageMib ?? settings.diskMib
   if (image.diskBytes <= roomMib * MIB) return undefined
-  const asked = `${Math.ceil(image.diskBytes / MIB)} MiB for ${hasOwnSystem(image) ? 'an image' : 'packages'}`
+  const asked = `${Math.ceil(image.diskBytes / MIB)} MiB for ${isContainerImage(image) ? 'an image' : 'packages'}`
   return { code: RefusalCode.disk, field: 'image.diskBytes', asked, have: `${roomMib} MiB for images` }
 }
 

@@ -39,11 +39,11 @@ export function introduce(turn: Turn, to: PeerId, offer: JobOffer): void {
   if (Object.keys(introductions).length >= MAX_OPEN) return
   const { wallMs } = turn.at
   const leastMs = expectedWorthMs(needs)
-  const mine = Math.min(MAX_SPEED * leastMs, allowanceOf(turn.reputation, to, wallMs))
+  const requesterAllowanceMs = Math.min(MAX_SPEED * leastMs, allowanceOf(turn.reputation, to, wallMs))
   // The requester lists providers in order of preference.
   const found = introduceAt
     .filter((at) => at !== to && at !== turn.options.self)
-    .map((at) => ({ at, unitMs: Math.floor(Math.min(mine, allowanceAt(turn.reputation, at, wallMs))) }))
+    .map((at) => ({ at, unitMs: Math.floor(Math.min(requesterAllowanceMs, allowanceAt(turn.reputation, at, wallMs))) }))
     .find(({ unitMs }) => unitMs >= leastMs)
   if (found === undefined) return
   const issued = { to, ...found, attempt, untilAt: wallMs + VALID_MS + LATE_MS, termMs: needs.termMs }

@@ -26,13 +26,13 @@ import type { SyncState } from '../messages/sync.ts'
 import type { ScalarBatch } from '../messages/scalars.ts'
 
 /** Names the lease that a record is about. The checker reads both fields from `journal:written`. */
-interface About extends JournalRecord {
+interface LeaseRecordBase extends JournalRecord {
   lease: LeaseKey
   epoch: number
 }
 
 /** Records that are journalled. `mono` and `wall` are the times of their turn. */
-export type DurableRecord = About &
+export type DurableRecord = LeaseRecordBase &
   (
     | {
         type: 'provider/holdGranted'

@@ -11,10 +11,10 @@ import { RESTORED_GAP_MS } from '../limits.ts'
 /** Units that a job can get now. */
 export function freeUnits(turn: Turn, settings: ProviderSettings): UnitOffer[] {
   const idle = idleUnits(turn, settings)
-  return idle.some(isTested(settings)) ? idle.filter((unit) => !isTested(settings)(unit)) : idle
+  return idle.some(isUnderTest(settings)) ? idle.filter((unit) => !isUnderTest(settings)(unit)) : idle
 }
 
-export function isTested({ testing = [] }: ProviderSettings): (unit: UnitOffer) => boolean {
+export function isUnderTest({ testing = [] }: ProviderSettings): (unit: UnitOffer) => boolean {
   return ({ unit }) => testing.includes(unit)
 }
 
@@ -28,7 +28,7 @@ function idleUnits(turn: Turn, settings: ProviderSettings): UnitOffer[] {
  * Whether `asking` may preempt this hold. Within one job, the later attempt wins. Between jobs, the higher hash of
  * (requester, job, attempt) wins.
  */
-export function isWeaker(turn: Turn, row: LeaseRow, asking: Attempt): boolean {
+export function isPreemptibleBy(turn: Turn, row: LeaseRow, asking: Attempt): boolean {
   if (row.phase !== LeasePhase.held) return false
   const { requester, job, attempt } = asking
   if (row.requester === requester && row.job === job) return row.attempt < attempt

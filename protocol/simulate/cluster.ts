@@ -9,7 +9,7 @@ import {
 } from '../pool/types.ts'
 import type { Kernel } from './kernel.ts'
 import type { Network } from './network.ts'
-import { openEnds, type SimNode } from './node.ts'
+import { unfinishedItems, type SimNode } from './node.ts'
 import type { ClusterPlan, NodePlan } from './scenario.ts'
 
 export interface ClusterReport {
@@ -34,7 +34,7 @@ interface Pod extends ClusterSlot {
   node?: SimNode
   isDraining?: boolean
   /** The leases that the pool has heard of. */
-  told: Set<string>
+  reportedLeases: Set<string>
 }
 
 const TICK_MS = 1000
@@ -87,7 +87,7 @@ export class SimCluster {
         reason: this.#is('away') ? 'connection refused' : 'exceeded quota'
       })
     if (this.#pods.has(slot)) return
-    this.#pods.set(slot, { slot, phase: 'pending', requestedAt: kernel.now, told: new Set() })
+    this.#pods.set(slot, { slot, phase: 'pending', requestedAt: kernel.now, reportedLeases: new Set() })
     this.report.starts++
     this.report.peak = Math.max(this.report.peak, this.#pods.size)
     if (this.#pods.size > (this.#template.settings.pool?.max ?? 0)) fail(`I15 ${this.#pool.self} exceeds its limit`)
@@ -149,10 +149,12 @@ export class SimCluster {
   }
 
   #reportOf(pod: Pod): void {
-    const { node, slot, told } = pod
+    const { node, slot, reportedLeases } = pod
     if (node === undefined || !this.#reachesPool(pod)) return
-    const rows = Object.values(node.state.provider.table.leases).filter((row) => row.commit && !told.has(row.lease))
-    for (const { lease } of rows) told.add(lease)
+    const rows = Object.values(node.state.provider.table.leases).filter(
+      (row) => row.commit && !reportedLeases.has(row.lease)
+    )
+    for (const { lease } of rows) reportedLeases.add(lease)
     const leases = rows.map(({ job, attempt, requester }) => ({ job, attempt, requester }))
     this.#tell({ type: 'reported', report: { slot, peer: node.self, phase: phaseOf(pod), leases } })
   }
@@ -174,7 +176,7 @@ export class SimCluster {
 }
 
 function hasWork({ node }: Pod): boolean {
-  return node !== undefined && (node.world.remains.length > 0 || openEnds(node).length > 0)
+  return node !== undefined && (node.world.remains.length > 0 || unfinishedItems(node).length > 0)
 }
 
 function phaseOf(pod: Pod): ProviderReport['phase'] {

@@ -24,7 +24,7 @@ import { TimerCheck } from './timer-check.ts'
 import { World, type WorldOptions } from './world.ts'
 
 /** Messages that came with edition 2. */
-const LATER_TYPES: ReadonlySet<string> = new Set(['free', 'introduction', 'introductionShown', 'introductionUsed'])
+const EDITION_2_TYPES: ReadonlySet<string> = new Set(['free', 'introduction', 'introductionShown', 'introductionUsed'])
 
 /** A healthy disk writes in less than this. */
 const WRITE_MS = 4
@@ -79,7 +79,7 @@ export class SimNode implements Endpoint {
   #asleep: Array<() => void> | undefined
   #inputId: string | undefined
   #timers = new Map<string, Scheduled>()
-  #life = 0
+  #incarnation = 0
   readonly #clock: NodeClock
 
   constructor(self: PeerId, options: NodeOptions) {
@@ -119,7 +119,7 @@ export class SimNode implements Endpoint {
     )
     this.#checked = this.#folded
     this.#driver = this.#drive(this.#folded)
-    if (this.#life > 0) this.input({ type: 'restarted' })
+    if (this.#incarnation > 0) this.input({ type: 'restarted' })
     this.input({ type: 'command', command: { type: 'setProvider', settings: this.#options.settings } })
     this.input({ type: 'report', report: { type: 'networkSize', nodes: this.#options.networkNodes } })
     if (this.#options.contacts !== undefined) this.setContacts(this.#options.contacts)
@@ -135,7 +135,7 @@ export class SimNode implements Endpoint {
     if (!this.up) return
     this.up = false
     this.crashes += 1
-    this.#life += 1
+    this.#incarnation += 1
     const { rng, kernel } = this.#options
     this.#driver.stop()
     for (const { line } of this.#writing) {
@@ -160,7 +160,7 @@ export class SimNode implements Endpoint {
     this.#slowDisk = { untilAt: this.#options.kernel.now + forMs, mostMs }
   }
 
-  setClock(byMs: number): void {
+  shiftClock(byMs: number): void {
     this.#clock.shift(byMs)
     if (byMs > 0) this.input({ type: 'report', report: { type: 'woke' } })
   }
@@ -180,8 +180,8 @@ export class SimNode implements Endpoint {
     this.#standStill(forMs, (key) => !isDeadlineForOthers(this.state, key))
   }
 
-  /** Pauses the node. Timers selected by `counts` keep running and fire in order afterwards; the others pause too. */
-  #standStill(forMs: number, counts: (key: string) => boolean, onWake = (): void => {}): void {
+  /** Pauses the node. Timers selected by `keepsRunning` continue and fire in order afterwards; the others pause too. */
+  #standStill(forMs: number, keepsRunning: (key: string) => boolean, onWake = (): void => {}): void {
     const { kernel } = this.#options
     const asleep: Array<() => void> = []
     this.#asleep = asleep
@@ -190,7 +190,7 @@ export class SimNode implements Endpoint {
     kernel.after(forMs, () => {
       this.#asleep = undefined
       onWake()
-      for (const [key, { at }] of timers) this.#setTimer(key, at + (counts(key) ? 0 : forMs) - kernel.now)
+      for (const [key, { at }] of timers) this.#setTimer(key, at + (keepsRunning(key) ? 0 : forMs) - kernel.now)
       for (const then of asleep) then()
     })
   }
@@ -201,7 +201,7 @@ export class SimNode implements Endpoint {
     const isOffTime = message.issuedAt > wallMs + MAX_SKEW_MS || message.expiresAt < wallMs - MAX_SKEW_MS
     if (isOffTime && !(via === 'direct' && isOfSharedAttempt(this.state, message))) return
     this.#logMessage('message:received', message.body, { from: message.from, via, id })
-    if (this.#options.peer.edition === 1 && LATER_TYPES.has(message.body.type))
+    if (this.#options.peer.edition === 1 && EDITION_2_TYPES.has(message.body.type))
       this.#options.fail(
         `${this.self}: got a ${message.body.type} of ${message.from}, which older versions do not know`
       )
@@ -252,20 +252,20 @@ export class SimNode implements Endpoint {
     this.#folded = fold(this.#machine, decodeRecords<PeerRecord>(line), this.#folded)
     const event = { event: 'journal:written', input: this.#inputId, records: records.map(recordSummary) }
     this.#writing.push({ line, event })
-    const life = this.#life
+    const incarnation = this.#incarnation
     const mostMs = kernel.now < this.#slowDisk.untilAt ? this.#slowDisk.mostMs : WRITE_MS
     this.#lastWriteAt = Math.max(this.#lastWriteAt, kernel.now + rng.below(mostMs))
     const forMs = this.#lastWriteAt - kernel.now
-    if (forMs <= 0) return this.#written(life)
+    if (forMs <= 0) return this.#written(incarnation)
     if (forMs > WRITE_MS) this.#log({ event: 'sim:write-delayed', forMs })
-    kernel.after(forMs, () => this.#written(life))
+    kernel.after(forMs, () => this.#written(incarnation))
   }
 
   /** The next line is on disk. */
-  #written(life: number): void {
+  #written(incarnation: number): void {
     const next = this.#writing[0]
-    if (life !== this.#life || next === undefined) return
-    if (this.#asleep !== undefined) return void this.#asleep.push(() => this.#written(life))
+    if (incarnation !== this.#incarnation || next === undefined) return
+    if (this.#asleep !== undefined) return void this.#asleep.push(() => this.#written(incarnation))
     this.#writing.shift()
     this.disk.push(next.line)
     this.#log(next.event)
@@ -378,7 +378,7 @@ function frozen<S, R extends PeerRecord>(machine: Machine<S, R>): Machine<S, R> 
  * signature, and gangs that are not closed. Copies do not count, because one whose acknowledgement was lost is only
  * removed after its retention time.
  */
-export function openEnds({ state }: SimNode): string[] {
+export function unfinishedItems({ state }: SimNode): string[] {
   const { leases, gangs } = state.provider.table
   const rows = Object.values(leases).flatMap((row) => {
     if (row.phase === 'over' || row.phase === 'forgotten') return []

@@ -8,7 +8,7 @@ import type { Ledger } from '../reputation/ledger.ts'
 import { type ClusterReport, SimCluster } from './cluster.ts'
 import { Kernel } from './kernel.ts'
 import { Network } from './network.ts'
-import { openEnds, SimNode } from './node.ts'
+import { unfinishedItems, SimNode } from './node.ts'
 import { DoubleLeaseEvidence } from './double-leases.ts'
 import { drawScenario, type NodePlan, type Scenario, TERM_MS } from './scenario.ts'
 import { SyncPrograms } from './sync-programs.ts'
@@ -206,7 +206,7 @@ class Run {
         this.#kernel.after(fault.atMs, () => this.#node(fault.peer).slowDisk(fault))
         return undefined
       case 'clockJump':
-        this.#kernel.after(fault.atMs, () => this.#node(fault.peer).setClock(fault.byMs))
+        this.#kernel.after(fault.atMs, () => this.#node(fault.peer).shiftClock(fault.byMs))
         return undefined
       case 'suspend':
         this.#kernel.after(fault.atMs, () => {
@@ -270,7 +270,9 @@ class Run {
 
   #atRest(): boolean {
     if ([...this.#clusters.values()].some(({ isEmpty }) => !isEmpty)) return false
-    return this.#nodes.every((node) => node.settled && node.world.remains.length === 0 && openEnds(node).length === 0)
+    return this.#nodes.every(
+      (node) => node.settled && node.world.remains.length === 0 && unfinishedItems(node).length === 0
+    )
   }
 
   #judge(): void {
@@ -285,7 +287,7 @@ class Run {
     for (const [pool, { isEmpty }] of this.#clusters) if (!isEmpty) this.#fail(`I15 ${pool} has leaked a provider`)
     for (const node of this.#nodes) {
       if (node.world.remains.length > 0) this.#fail(`I10 ${node.self}: ${node.world.remains.join()} is left`)
-      for (const open of openEnds(node)) this.#fail(`I5 ${node.self}: ${open} ${REST_MS} ms after the last job`)
+      for (const open of unfinishedItems(node)) this.#fail(`I5 ${node.self}: ${open} ${REST_MS} ms after the last job`)
     }
   }
 

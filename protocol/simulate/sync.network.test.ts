@@ -16,10 +16,10 @@ const hit = (rank: number, how: How, atMs = 15_000, forMs = 50_000): FaultPlan =
   atMs,
   forMs
 })
-const USUAL = { nodes: 3, minNodes: 2, providers: 4, runMs: 80_000, replaceSlow: false, requester: 'r' }
+const DEFAULTS = { nodes: 3, minNodes: 2, providers: 4, runMs: 80_000, replaceSlow: false, requester: 'r' }
 
-function scenarioOf(faults: FaultPlan[], options: Partial<typeof USUAL>): Scenario {
-  const { nodes, minNodes, providers, runMs, replaceSlow, requester } = { ...USUAL, ...options }
+function scenarioOf(faults: FaultPlan[], options: Partial<typeof DEFAULTS>): Scenario {
+  const { nodes, minNodes, providers, runMs, replaceSlow, requester } = { ...DEFAULTS, ...options }
   const plain = gangSpec(nodes, [SYNC_COMMAND, String(runMs)])
   const spec = { ...plain, replaceSlow, needs: { ...plain.needs, sync: 'local' as const, perNode: true, minNodes } }
   const peers = ['r', ...Array.from({ length: providers }, (_, at) => `p${at}`)]
@@ -39,7 +39,7 @@ function scenarioOf(faults: FaultPlan[], options: Partial<typeof USUAL>): Scenar
   }
 }
 
-function run(t: ExecutionContext, faults: FaultPlan[], options: Partial<typeof USUAL> = {}) {
+function run(t: ExecutionContext, faults: FaultPlan[], options: Partial<typeof DEFAULTS> = {}) {
   const { problems, outcomes, log } = simulate(1, {
     hash,
     faulty: false,

@@ -21,7 +21,7 @@ test('a stop overtakes a start: nothing starts after it', (t) => {
   t.is(works.start(about), undefined)
   t.is(works.startProgram(about), undefined)
   t.is(works.live(about), undefined)
-  t.like(works.of(about), { running: false, driver: false, stopping: true })
+  t.like(works.of(about), { running: false, programStarted: false, stopping: true })
   works.forget(about)
   t.is(works.of(about), undefined)
 })

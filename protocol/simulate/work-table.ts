@@ -10,12 +10,12 @@ export interface Work {
   /** The members of its mesh, if the simulation needs them. */
   members: PeerId[]
   running: boolean
-  driver: boolean
+  programStarted: boolean
   stopping: boolean
 }
 
 /** Names a lease, as effects and reports do. */
-interface About {
+interface LeaseRef {
   lease: LeaseKey
   epoch: number
 }
@@ -54,52 +54,52 @@ export class WorkTable {
     epoch,
     units,
     slot
-  }: About & { units: readonly UnitOffer[]; slot?: UnitOffer | undefined }): boolean {
+  }: LeaseRef & { units: readonly UnitOffer[]; slot?: UnitOffer | undefined }): boolean {
     const name = nameOf({ lease, epoch })
     if (this.#works.has(name)) return false
     const names = slot === undefined ? units.map(({ unit }) => unit) : [slot.unit]
-    const idle = { members: [], running: false, driver: false, stopping: false }
+    const idle = { members: [], running: false, programStarted: false, stopping: false }
     this.#works.set(name, { lease, epoch, units: names, ...idle })
     return true
   }
 
   /** The work of a lease. Undefined before its preparation and after its removal. */
-  of(about: About): Work | undefined {
+  of(about: LeaseRef): Work | undefined {
     return this.#works.get(nameOf(about))
   }
 
   /** The work of a lease, unless its stop was requested. */
-  live(about: About): Work | undefined {
+  live(about: LeaseRef): Work | undefined {
     const work = this.of(about)
     return work?.stopping === true ? undefined : work
   }
 
   /** Starts Ray. Undefined if it cannot start. */
-  start(about: About): Work | undefined {
+  start(about: LeaseRef): Work | undefined {
     const work = this.live(about)
     if (work !== undefined) work.running = true
     return work
   }
 
   /** Starts the program. Undefined if it cannot start. */
-  startProgram(about: About): Work | undefined {
+  startProgram(about: LeaseRef): Work | undefined {
     const work = this.live(about)
-    if (work !== undefined) work.driver = true
+    if (work !== undefined) work.programStarted = true
     return work
   }
 
   /** Requests the stop, and packs the output if asked. */
-  stop({ lease, epoch, pack }: About & { pack: boolean }): Packed {
+  stop({ lease, epoch, pack }: LeaseRef & { pack: boolean }): Packed {
     const work = this.of({ lease, epoch })
     if (work !== undefined) work.stopping = true
     const name = nameOf({ lease, epoch })
     const output = pack && work?.running === true ? this.#pack(`${name}/${this.#self}`) : undefined
-    const log = pack && work?.driver === true ? this.#pack(`${name}/log`) : undefined
+    const log = pack && work?.programStarted === true ? this.#pack(`${name}/log`) : undefined
     return { output, log }
   }
 
   /** Removes the work of a lease. */
-  forget(about: About): void {
+  forget(about: LeaseRef): void {
     this.#works.delete(nameOf(about))
   }
 
@@ -109,6 +109,6 @@ export class WorkTable {
   }
 }
 
-function nameOf({ lease, epoch }: About): string {
+function nameOf({ lease, epoch }: LeaseRef): string {
   return `${lease}@${epoch}`
 }

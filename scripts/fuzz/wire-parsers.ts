@@ -7,7 +7,7 @@ import { MAX_ENVELOPE_BYTES } from '../../protocol/messages/codec.ts'
 import type { MessageType } from '../../protocol/messages/messages.ts'
 import { capabilityKey } from '../../protocol/advert/keys.ts'
 import { maintainer } from '../../protocol/network/_maintainers.ts'
-import { USUAL_RULES } from '../../protocol/network/file.ts'
+import { DEFAULT_RULES } from '../../protocol/network/file.ts'
 import { readExclusions } from '../../protocol/network/file-exclusions.ts'
 import { packFile, unpackFile } from '../../protocol/network/file-wire.ts'
 import { makeFile, signFile } from '../../node/network/maintainers/draft.ts'
@@ -126,7 +126,7 @@ const networkFile = packFile(
   signFile(
     makeFile(
       {
-        ...{ keepers: [1, 2, 3].map((seed) => maintainer(seed).peer), threshold: 2, rules: USUAL_RULES },
+        ...{ keepers: [1, 2, 3].map((seed) => maintainer(seed).peer), threshold: 2, rules: DEFAULT_RULES },
         seeds: [{ peer: maintainer(4).peer, address: '203.0.113.7:4101' }],
         exclusions: [{ peer: maintainer(5).peer, why: 'junk', untilMs: 2, proof: new Uint8Array(9) }]
       },

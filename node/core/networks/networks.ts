@@ -5,7 +5,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { NETWORK_NAME, NETWORK_NAME_IN_WORDS, OPEN_NETWORK, USUAL_NETWORK } from '../../../protocol/network/names.ts'
+import { NETWORK_NAME, NETWORK_NAME_IN_WORDS, OPEN_NETWORK, DEFAULT_NETWORK } from '../../../protocol/network/names.ts'
 import { configFileOf, patchConfigFile, readConfigFile } from '../config/index.ts'
 import { makeFolderSync } from '../disk/folder.ts'
 import { errorsNamed } from '../../../protocol/errors.ts'
@@ -23,7 +23,7 @@ export interface ClosedNetwork {
 export function checkClosedName(name: string): void {
   if (!NETWORK_NAME.test(name))
     throw new NetworkError(NetworkErrorCode.name, `'${name}' is not a valid network name: use ${NETWORK_NAME_IN_WORDS}`)
-  if (name === OPEN_NETWORK || name === USUAL_NETWORK)
+  if (name === OPEN_NETWORK || name === DEFAULT_NETWORK)
     throw new NetworkError(
       NetworkErrorCode.name,
       `the network ${name} already exists and cannot be made private: choose another name`
@@ -60,13 +60,13 @@ export function checkNotStray(dataDir: string, name: string): void {
   if (name === OPEN_NETWORK) return
   const file = fileIn(dataDir)
   const remains = [`${file}.damaged`].filter((path) => existsSync(path) || isLost(file))
-  if (name === USUAL_NETWORK) {
+  if (name === DEFAULT_NETWORK) {
     const settings = configFileOf(dataDir)
     const wasLost = isLost(settings) || unconfirmedRecoveries(dataDir)?.['config.json'] === 'lost'
     if (!wasLost || 'network' in readConfigFile(settings)) return
     const known = knownNetworks(dataDir)
     if (known.length === 0 && remains.length === 0) return
-    const names = [...known, OPEN_NETWORK, USUAL_NETWORK].join(', ')
+    const names = [...known, OPEN_NETWORK, DEFAULT_NETWORK].join(', ')
     const message = `${settings} was damaged and had no good copy, so this node does not know its network; choose one of ${names}: swarm join NAME`
     throw new NetworkError(NetworkErrorCode.file, message)
   }

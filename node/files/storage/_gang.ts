@@ -44,7 +44,7 @@ export interface GangOptions {
    * How long holders are asked again.
    * @default 0: they are asked once
    */
-  patienceMs?: number
+  restoreTimeoutMs?: number
   /** How long a member may be silent. @default 10000, as in a real gang, so that a busy host loses nobody */
   silenceMs?: number
 }
@@ -89,7 +89,7 @@ export async function openGang(t: ExecutionContext, peers: string[], options: Ga
         emit,
         onChange: changes.resolve,
         ...(options.silenceMs === undefined ? {} : { silenceMs: options.silenceMs }),
-        patienceMs: options.patienceMs ?? 0
+        restoreTimeoutMs: options.restoreTimeoutMs ?? 0
       })
       storage.begin({ own, mesh, agent }, members, info)
       const leave = async (): Promise<void> => {

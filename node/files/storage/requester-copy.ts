@@ -169,7 +169,7 @@ export class RequesterCopies {
         job,
         attempt: index.version.attempt,
         isCopy: true,
-        patienceMs: 0,
+        restoreTimeoutMs: 0,
         store,
         source: { index: async () => index, object: source.object },
         holders: [peer],

@@ -13,7 +13,7 @@ const MAX_SEQ = 2 ** 48
  * If no holder answers and there is nothing on this disk, the holders are asked again, with growing pauses, for this
  * long.
  */
-const PATIENCE_MS = 30_000
+const RESTORE_TIMEOUT_MS = 30_000
 /** Tries of each object at all holders. An object that does not arrive in these is fetched when it is read. */
 const TRIES = 3
 const PAUSE_MS = 200
@@ -40,7 +40,7 @@ export interface RestoreOptions {
   /** Whether this member takes the place of a lost head, so that versions of the same attempt count too. */
   isTakeover?: boolean
   /** @default 30000 */
-  patienceMs?: number | undefined
+  restoreTimeoutMs?: number | undefined
   signal: AbortSignal
   emit: (event: string, fields: Record<string, unknown>) => void
 }
@@ -80,11 +80,11 @@ export async function fetchMissing(options: RestoreOptions, entry: StorageEntry)
  * everything that was there before.
  */
 async function askPatiently(options: RestoreOptions): ReturnType<typeof askAll> {
-  const { store, holders, signal, patienceMs = PATIENCE_MS } = options
+  const { store, holders, signal, restoreTimeoutMs = RESTORE_TIMEOUT_MS } = options
   for (let pauseMs = 500, pausedMs = 0; ; pausedMs += pauseMs, pauseMs *= 2) {
     const found = await askAll(options)
     const isSettled = found.length > 0 || holders.length === 0 || store.entries().length > 0
-    if (isSettled || pausedMs + pauseMs > patienceMs) return found
+    if (isSettled || pausedMs + pauseMs > restoreTimeoutMs) return found
     await delay(pauseMs, undefined, { signal })
   }
 }

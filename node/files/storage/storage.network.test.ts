@@ -174,7 +174,7 @@ test('a holder that is away for a moment is asked again before a storage begins 
     ...there,
     index: async (holder, signal) => (asked++ === 0 ? Promise.reject(new Error('away')) : there.index(holder, signal))
   }
-  const [c] = await openGang(t, ['c'], { attempt: 2, holders: ['a'], source, patienceMs: 5000 })
+  const [c] = await openGang(t, ['c'], { attempt: 2, holders: ['a'], source, restoreTimeoutMs: 5000 })
   t.is(await get(`${c!.url}/checkpoint`), 'kept')
   t.is(asked, 2)
 })

@@ -7,7 +7,7 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { fromString } from 'uint8arrays/from-string'
 import { toString } from 'uint8arrays/to-string'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { USUAL_NETWORK } from '../../../protocol/network/names.ts'
+import { DEFAULT_NETWORK } from '../../../protocol/network/names.ts'
 import { SECRET_BYTES } from '../../core/disk/secrets-file.ts'
 import { InvitationError } from '../invitations/invitation.ts'
 import { pastedToken } from '../../core/text/pasted.ts'
@@ -47,7 +47,7 @@ export function writeFriendText(
     fromString(key, 'base64url'),
     ...(secret === undefined ? [] : [secret]),
     // The usual name takes no room in the text.
-    withLength(fromString(network === USUAL_NETWORK ? '' : network)),
+    withLength(fromString(network === DEFAULT_NETWORK ? '' : network)),
     ...addrs.map((address) => withLength(multiaddr(address).bytes))
   ]
   const bytes = Buffer.concat(body)
@@ -71,7 +71,7 @@ export function readFriendText(text: string, beginning: string = FRIEND_BEGINNIN
     return {
       peer: toString(Buffer.concat([PEER_BEGINNING, bytes.subarray(1, keyAt)]), 'base58btc'),
       key: toString(bytes.subarray(keyAt, secretAt), 'base64url'),
-      network: network.length === 0 ? USUAL_NETWORK : toString(network),
+      network: network.length === 0 ? DEFAULT_NETWORK : toString(network),
       addrs: addrs.map((address) => multiaddr(address).toString()),
       ...(isClosed ? { secret: bytes.subarray(secretAt, partsAt) } : {})
     }

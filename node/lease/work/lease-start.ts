@@ -10,7 +10,7 @@ export interface LeaseStartOptions {
   lease: Pick<LeaseWorkOptions, 'info' | 'effect' | 'ray' | 'self'>
   parts: ConnectedParts
   /** Variables for every process of the job. */
-  identity: Record<string, string>
+  jobIdEnv: Record<string, string>
 }
 
 /** The steps that the start waits for. */
@@ -26,7 +26,7 @@ export interface LeaseSteps {
 export class LeaseStart {
   readonly #options: LeaseStartOptions
   /** Resolved by `allowEarlyStart`. */
-  readonly #opened = Promise.withResolvers<void>()
+  readonly #earlyStartAllowed = Promise.withResolvers<void>()
   #isAheadOfRay = false
 
   constructor(options: LeaseStartOptions) {
@@ -39,15 +39,15 @@ export class LeaseStart {
   }
 
   /** Allows the program to start before Ray is up, provided that it waits for Ray itself. */
-  open(): void {
-    this.#opened.resolve()
+  allowEarlyStart(): void {
+    this.#earlyStartAllowed.resolve()
   }
 
   /**
    * Starts Ray. The member is ready once the working directory is here too, since every member may import its files.
    */
   async start(effect: Extract<Effect, { type: 'startWork' }>, steps: LeaseSteps): Promise<void> {
-    const { parts, identity } = this.#options
+    const { parts, jobIdEnv } = this.#options
     const token = Buffer.from(effect.token).toString('hex')
     // Pass the program's variables at Ray's start, because Ray logs any that are passed later. Fetch them only after
     // the folders exist, so that the fetch does not delay the mesh.
@@ -56,7 +56,7 @@ export class LeaseStart {
     const env = await parts.program.variables()
     this.#isAheadOfRay = !parts.setup.isWanted && this.#mayStartAhead(env)
     let waitsOnlyForRay = false
-    const others = (): Array<Promise<void>> => {
+    const startParallelSteps = (): Array<Promise<void>> => {
       const jobApi = this.#openJobApi(token)
       const image = parts.image.settings().then(() => {})
       parts.sources.openAfter([steps.work, jobApi, parts.image.packages()])
@@ -68,12 +68,12 @@ export class LeaseStart {
         .then(async () => await this.#mountVolumes())
         .then(async () => await parts.mpi.open(env))
       // A setup script runs after Started. Neither prestarting nor restoring checkpoints may come before it.
-      if (!parts.setup.isWanted) void this.#startProgramAhead(prepared).catch(() => {})
+      if (!parts.setup.isWanted) void this.#prestartProgram(prepared).catch(() => {})
       // Restore last: an earlier attempt's files are newer than those that the preparation writes.
       const all = [...inputs, parts.setup.isWanted ? prepared : prepared.then(async () => await parts.saving.restore())]
       // If one of them fails, `start` does too.
       if (this.#isAheadOfRay)
-        void Promise.all([this.#opened.promise, ...all]).then(
+        void Promise.all([this.#earlyStartAllowed.promise, ...all]).then(
           () => this.#ready(),
           () => {}
         )
@@ -90,15 +90,15 @@ export class LeaseStart {
     // Without Ray, only the program has to wait for the image.
     const image = this.#options.lease.effect.withoutRay === true ? undefined : await parts.image.settings()
     const caches = await parts.volumes.rayVariables(env)
-    const start = { role: effect.role, token, env: { ...env, ...caches, ...identity }, image, ...ahead }
+    const start = { role: effect.role, token, env: { ...env, ...caches, ...jobIdEnv }, image, ...ahead }
     // Fetching the image may have used up the start timeout, so progress reports extend it. Ray has its own deadline.
-    const say = (): void => {
+    const reportProgress = (): void => {
       if (image !== undefined && waitsOnlyForRay)
         parts.reports.send({ type: 'preparing', line: 'starting Ray in the image' })
     }
     await parts.reports.timeStep(
       'ray',
-      async () => await withProgress(say, async () => await parts.ray.start(start, others))
+      async () => await withProgress(reportProgress, async () => await parts.ray.start(start, startParallelSteps))
     )
     this.#ready()
   }
@@ -153,7 +153,7 @@ export class LeaseStart {
    * Prestarts a pip-installed program such as torchrun, so that its imports run while Ray starts. Waits for `prepared`
    * first, or the program would miss the working directory and packages.
    */
-  async #startProgramAhead(prepared: Promise<void>): Promise<void> {
+  async #prestartProgram(prepared: Promise<void>): Promise<void> {
     const { lease, parts } = this.#options
     const { command = [], isPerNode = false, driver } = lease.info() ?? {}
     const [program = ''] = command

@@ -65,14 +65,14 @@ export class LeaseWork {
   #isKilled = false
   #maxFlushMs = Infinity
   /** Set in every process of the job, to correlate its output with this run. */
-  readonly #identity: { SWARM_JOB: string; SWARM_TRACE: string }
+  readonly #jobIdEnv: { SWARM_JOB: string; SWARM_TRACE: string }
 
   constructor(options: LeaseWorkOptions) {
     this.#options = options
     const { lease, epoch, job, trace } = options.effect
     this.lease = lease
     this.epoch = epoch
-    this.#identity = { SWARM_JOB: job, SWARM_TRACE: trace }
+    this.#jobIdEnv = { SWARM_JOB: job, SWARM_TRACE: trace }
     this.parts = connectLeaseParts(options, {
       signal: this.#stopping.signal,
       over: this.#savingOver.signal,
@@ -80,9 +80,9 @@ export class LeaseWork {
       sandbox: async () => await this.#sandbox,
       work: async () => await this.#work,
       isAheadOfRay: () => this.#start.isAheadOfRay,
-      identity: this.#identity
+      jobIdEnv: this.#jobIdEnv
     })
-    this.#start = new LeaseStart({ lease: options, parts: this.parts, identity: this.#identity })
+    this.#start = new LeaseStart({ lease: options, parts: this.parts, jobIdEnv: this.#jobIdEnv })
   }
 
   /**
@@ -211,7 +211,7 @@ export class LeaseWork {
   }
 
   onRay(event: RayEvent): void {
-    if (event.type === 'open') this.#start.open()
+    if (event.type === 'open') this.#start.allowEarlyStart()
     if (event.type === 'listening') this.parts.reports.send({ type: 'headListening' })
     if (event.type === 'died' && !this.parts.ray.isStarting)
       this.parts.reports.fail(EndCause.runtimeFailed, new Error(event.reason))

@@ -7,7 +7,7 @@ import {
   type NetworkRules,
   type Seed,
   signedBytes,
-  USUAL_RULES
+  DEFAULT_RULES
 } from '../../../protocol/network/file.ts'
 import {
   encodeExclusions,
@@ -28,7 +28,7 @@ export interface Draft {
   exclusions: Exclusion[]
 }
 
-export const EMPTY_DRAFT: Draft = { keepers: [], threshold: 0, seeds: [], rules: USUAL_RULES, exclusions: [] }
+export const EMPTY_DRAFT: Draft = { keepers: [], threshold: 0, seeds: [], rules: DEFAULT_RULES, exclusions: [] }
 
 /** Starts a draft from a published version, without its expired exclusions. @throws NetworkFileError */
 export function draftOf({ file, list }: FileParcel, nowMs: number): Draft {

@@ -97,15 +97,15 @@ export function createChannels(node: Libp2p, options: ChannelOptions) {
     if (slot.waitingBytes + size > MAX_WAITING_BYTES || waitingBytes + size > MAX_WAITING_BYTES_IN_ALL) {
       return Promise.reject(new UnreachableError(to, [`${slot.waitingBytes} bytes already wait to be sent`]))
     }
-    const mine = ++number
+    const sequence = ++number
     slot.waitingBytes += size
     waitingBytes += size
     return slot.queue.run(async () => {
       try {
-        if (mine <= slot.failedUpTo && slot.failure !== undefined) throw slot.failure
+        if (sequence <= slot.failedUpTo && slot.failure !== undefined) throw slot.failure
         await write(slot, to, channel, envelope)
       } catch (error) {
-        if (mine > slot.failedUpTo && error instanceof UnreachableError) {
+        if (sequence > slot.failedUpTo && error instanceof UnreachableError) {
           slot.failedUpTo = number
           slot.failure = error
         }

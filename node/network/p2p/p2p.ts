@@ -8,7 +8,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import type { MismatchCount } from '../../../protocol/fit/advert.ts'
 import type { Endpoint, RelayPoint } from '../../../protocol/messages/common.ts'
 import type { PeerId, Requirements, ResourceAdvert, Signed } from '../../../protocol/messages/messages.ts'
-import type { JoiningSchema, PeerSchema, ReachabilitySchema, ReachSchema } from '../schema.ts'
+import type { JoiningSchema, PeerSchema, ReachabilitySchema, NatStatusSchema } from '../schema.ts'
 
 /**
  * Each channel has its own protocol, `/swarm/market/1.0.0` or `/swarm/mesh/1.0.0`, and one outbound stream for each
@@ -49,7 +49,7 @@ export type Reachability = z.infer<typeof ReachabilitySchema>
 export type JoiningView = z.infer<typeof JoiningSchema>
 
 /** How this node is reached, as far as it is known. */
-export type Reach = z.infer<typeof ReachSchema>
+export type Reach = z.infer<typeof NatStatusSchema>
 
 /** Serves a stream that a peer has opened. */
 export type StreamHandler = (stream: Stream, from: PeerId) => Promise<void>

@@ -18,7 +18,7 @@ import type { Acceptor, StreamKey } from './tls.ts'
 /** Limit on open connections between two members. */
 export const MAX_STREAMS = 8192
 const HELLO_MS = 15_000
-const HELLO = { maxDataLength: 64 }
+const HELLO_FRAME_OPTIONS = { maxDataLength: 64 }
 
 export interface Session {
   /** The remote address of the libp2p connection. */
@@ -51,7 +51,7 @@ export class Sessions {
     const signal = AbortSignal.any([ended, AbortSignal.timeout(HELLO_MS)])
     const { stream, address } = await this.#network.openMemberStream(peer, signal)
     try {
-      const frames = lpStream(stream, HELLO)
+      const frames = lpStream(stream, HELLO_FRAME_OPTIONS)
       await frames.write(Buffer.from(identity), { signal })
       await frames.read({ signal })
       const muxer = multiplex(frames.unwrap(), ended)
@@ -68,7 +68,7 @@ export class Sessions {
 
   async #serve(stream: Stream, from: PeerId): Promise<void> {
     const signal = AbortSignal.timeout(HELLO_MS)
-    const frames = lpStream(stream, HELLO)
+    const frames = lpStream(stream, HELLO_FRAME_OPTIONS)
     const identity = Buffer.from((await frames.read({ signal })).subarray()).toString()
     const admitted = this.#admitted.get(`${from} ${identity}`)
     if (admitted === undefined) throw new StreamError('not a member')

@@ -30,7 +30,7 @@ import { notesFor } from '../speed-notes.ts'
 import type { LeaseRow } from '../state.ts'
 import { LeasePhase, takesUnits } from '../lease-phases.ts'
 import type { Turn } from '../turn.ts'
-import { isOrphan, isWeaker, rows } from '../units.ts'
+import { isOrphan, isPreemptibleBy, rows } from '../units.ts'
 import { dequeue } from '../waiting.ts'
 import { isOwnerOrFriend } from './waiting-order.ts'
 import { reservedMs, unitsFor, queueRefused } from './reservations.ts'
@@ -75,7 +75,7 @@ function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'd
   const settings = turn.state.live.settings as ProviderSettings
   const select = (yields?: (row: LeaseRow) => boolean, offered = settings): UnitOffer[] | undefined =>
     unitsFor(turn, offered, asking, body.needs, yields)
-  const isWeak = (row: LeaseRow): boolean => isWeaker(turn, row, asking)
+  const isWeak = (row: LeaseRow): boolean => isPreemptibleBy(turn, row, asking)
   // Prefer a free slot, which preempts no hold.
   const slot = body.needs.packed === true ? select() : undefined
   // Only an Award ends an orphaned lease, so a bid must come first.
@@ -219,7 +219,7 @@ export function archiveProblem(settings: ProviderSettings, bytes: number): Refus
 /** A refusal because the units are in use, with the time after which asking again may help. */
 export function busyReason(turn: Turn, asking: Attempt): RefusalReason {
   const waits = rows(turn).flatMap((row) =>
-    takesUnits(row.phase) && !isWeaker(turn, row, asking) ? [remainingMs(turn, row)] : []
+    takesUnits(row.phase) && !isPreemptibleBy(turn, row, asking) ? [remainingMs(turn, row)] : []
   )
   const retryAfterMs = Math.min(MAX_BUSY_MS, ...waits, ...reservedMs(turn))
   return { code: RefusalCode.busy, field: 'units', have: `${waits.length} in use`, retryAfterMs, final: false }

@@ -25,8 +25,8 @@ export function onRenewAsk(turn: Turn, row: LeaseRow | undefined, { from, body }
     return turn.send(from, refusal('renewAsk', about, { code: RefusalCode.notMember, field: 'delegates' }))
   }
   const units = member.grant.body.units.length
-  const mine = elapsedUnitMs(turn, row) / row.grant.units.length
-  const unitMs = Math.min(body.unitMs, Math.round(mine * units) + USAGE_TOLERANCE_MS * units)
+  const elapsedMs = elapsedUnitMs(turn, row) / row.grant.units.length
+  const unitMs = Math.min(body.unitMs, Math.round(elapsedMs * units) + USAGE_TOLERANCE_MS * units)
   const { signed } = turn.member(row.lease)
   const number = (signed[from] ?? 0) + 1
   turn.updateMember(row.lease, { signed: { ...signed, [from]: number } })

@@ -43,8 +43,8 @@ export function sendExited(turn: Turn, lease: string): void {
 
 /** At the lead: the process of a member has ended. After the outcome, the answer is Finish. */
 export function onExited(turn: Turn, gang: Gang, { from, body }: MessageOf<'exited'>): void {
-  const mine = body.epoch === epochOf(gang.commit, from)
-  if (!mine || !gang.commit.perNode || gang.started === undefined || from === turn.options.self)
+  const isCurrentEpoch = body.epoch === epochOf(gang.commit, from)
+  if (!isCurrentEpoch || !gang.commit.perNode || gang.started === undefined || from === turn.options.self)
     return turn.drop(from, body, 'not of a member’s own process under its epoch')
   if (gang.phase !== GangPhase.running) return sendLatest(turn, gang, from)
   if (body.sync !== undefined) noteSync(turn, gang.lease, from, body.sync)

@@ -65,10 +65,15 @@ export function onMemberLost(
 ): void {
   if (gang.started === undefined) return failBeforeStart(turn, gang, { cause, detail, apart }, peer)
   if (canContinueWithout(turn, gang, peer, cause)) return recordLoss(turn, gang, peer, cause, detail)
-  const own: EndCause[] = [EndCause.runtimeFailed, EndCause.outOfMemory, EndCause.termOver, EndCause.dataFailed]
-  const told = own.includes(cause) ? cause : EndCause.providerLost
+  const specificCauses: EndCause[] = [
+    EndCause.runtimeFailed,
+    EndCause.outOfMemory,
+    EndCause.termOver,
+    EndCause.dataFailed
+  ]
+  const reportedCause = specificCauses.includes(cause) ? cause : EndCause.providerLost
   const lastLines = lastLinesOf(turn, gang, peer)
-  decideOutcome(turn, gang, outcomeOf(told, detail || cause, peer, lastLines))
+  decideOutcome(turn, gang, outcomeOf(reportedCause, detail || cause, peer, lastLines))
 }
 
 /** At the lead: the program has ended. */

@@ -19,7 +19,7 @@ export function onReady(turn: Turn, gang: Gang, { from, body }: MessageOf<'ready
   const isLeased = isReplacement(gang.commit, from) || isLeaseOf(gang, from, body.lease)
   if (body.epoch !== epochOf(gang.commit, from) || !isLeased)
     return turn.drop(from, body, 'not a member’s lease under this Commit')
-  if (gang.phase !== GangPhase.forming) return sendCurrent(turn, gang, from)
+  if (gang.phase !== GangPhase.forming) return sendStatusOrMemberList(turn, gang, from)
   if (gang.readys[from] !== undefined) return
   turn.record({ type: 'provider/gangReady', lease: gang.lease, epoch: gang.epoch, peer: from, ready: body.lease })
 }
@@ -39,7 +39,7 @@ export function sendLatest(turn: Turn, gang: Gang, to: PeerId): void {
 }
 
 /** Sends a member what it needs to know now: the member list if it is lost, else Started or Finish. */
-export function sendCurrent(turn: Turn, gang: Gang, to: PeerId): void {
+export function sendStatusOrMemberList(turn: Turn, gang: Gang, to: PeerId): void {
   if (gang.outcome === undefined && isLost(gang, to)) sendMemberList(turn, gang, to)
   else sendLatest(turn, gang, to)
 }
@@ -80,7 +80,7 @@ function recipients(turn: Turn, gang: Gang): PeerId[] {
 /** A member wants to cancel its Ready. Before Started the lead agrees; after it, it answers with what was decided. */
 export function onWithdraw(turn: Turn, gang: Gang, { from, body }: MessageOf<'withdraw'>): void {
   if (body.epoch !== epochOf(gang.commit, from)) return turn.drop(from, body, 'another epoch')
-  if (gang.started !== undefined) return sendCurrent(turn, gang, from)
+  if (gang.started !== undefined) return sendStatusOrMemberList(turn, gang, from)
   endUnstarted(turn, gang, 'a member withdrew at its phase timeout', firstUnready(gang) ?? from)
   turn.send(from, { type: 'withdrawn', job: gang.job, attempt: gang.attempt })
 }
@@ -104,12 +104,12 @@ export interface FailedStart {
  */
 export function failBeforeStart(turn: Turn, gang: Gang, failed: FailedStart, peer: PeerId): void {
   const { cause, detail, lastLines = [], apart } = failed
-  const own: EndCause[] = [EndCause.environmentFailed, EndCause.dataFailed]
-  const told = own.includes(cause)
+  const jobFaults: EndCause[] = [EndCause.environmentFailed, EndCause.dataFailed]
+  const outcome = jobFaults.includes(cause)
     ? outcomeOf(cause, detail, peer, lastLines)
     : outcomeOf(EndCause.notStarted, detail || cause, peer, lastLines)
   const isPair = apart !== undefined && apart !== peer && epochOf(gang.commit, apart) !== undefined
-  decideOutcome(turn, gang, { ...told, ...(isPair ? { apart } : {}) })
+  decideOutcome(turn, gang, { ...outcome, ...(isPair ? { apart } : {}) })
 }
 
 /** The first member whose Ready is missing. */
@@ -150,10 +150,10 @@ export function sendFinish(turn: Turn, lease: string): void {
   const gang = turn.gang(lease)
   if (gang?.outcome === undefined || gang.phase === GangPhase.closed) return
   const { answered } = turn.member(lease)
-  const told = answered || gang.result !== undefined
+  const isRequesterInformed = answered || gang.result !== undefined
   const waiting = recipients(turn, gang).filter((peer) => {
     const member = epochOf(gang.commit, peer) !== undefined && peer !== turn.options.self
-    return (member && gang.ends[peer] === undefined) || (peer === gang.requester && !told)
+    return (member && gang.ends[peer] === undefined) || (peer === gang.requester && !isRequesterInformed)
   })
   for (const peer of waiting) sendLatest(turn, gang, peer)
   if (waiting.length > 0) turn.scheduleRepeat(timerKey('finish', lease), BACKOFF_END_CAP_MS)
@@ -172,12 +172,12 @@ export function settleOutcome(turn: Turn, lease: string): void {
 
 /** Specific causes are kept. Any other, such as a provider's stop or restart, counts as the loss of the lead. */
 function leadCause(cause: EndCause | undefined): EndCause {
-  const plain: Array<EndCause | undefined> = [
+  const specificCauses: Array<EndCause | undefined> = [
     EndCause.termOver,
     EndCause.lapsed,
     EndCause.runtimeFailed,
     EndCause.outOfMemory,
     EndCause.dataFailed
   ]
-  return cause !== undefined && plain.includes(cause) ? cause : EndCause.driverLost
+  return cause !== undefined && specificCauses.includes(cause) ? cause : EndCause.driverLost
 }

@@ -158,8 +158,8 @@ export function sendEnd(turn: Turn, lease: string): void {
 function endTargets(turn: Turn, row: LeaseRow): PeerId[] {
   const driver = row.commit?.driver
   const late = turn.at.wallMs - (row.endedAt ?? 0) > STRAGGLERS_MS
-  const told = driver === undefined || driver === turn.options.self || late ? [] : [driver]
-  return distinct([row.requester, ...told])
+  const leadToNotify = driver === undefined || driver === turn.options.self || late ? [] : [driver]
+  return distinct([row.requester, ...leadToNotify])
 }
 
 /**

@@ -19,7 +19,7 @@ import type { Introducer } from '../queue-state.ts'
 import { endLease } from './ending.ts'
 import { allocate, displacedBy, sharedUnit, takenUnits } from '../allocation.ts'
 import { archiveProblem, busyReason, requestProblem } from '../bidding/offer.ts'
-import { isWeaker, rows, unitIds, isOrphan } from '../units.ts'
+import { isPreemptibleBy, rows, unitIds, isOrphan } from '../units.ts'
 import { attemptKey, type LeaseRow, leaseKey } from '../state.ts'
 import { isLive, LeasePhase } from '../lease-phases.ts'
 import { timerKey, type Turn } from '../turn.ts'
@@ -128,9 +128,11 @@ function refuse(turn: Turn, asking: Attempt, reason: RefusalReason): void {
 function grantOrRefuse(turn: Turn, message: MessageOf<'award'>, asking: Attempt): void {
   const settings = turn.state.live.settings as ProviderSettings
   const { needs } = message.body
-  const older = rows(turn).find((row) => row.job === asking.job && isWeaker(turn, row, asking) && isOlder(row, asking))
+  const older = rows(turn).find(
+    (row) => row.job === asking.job && isPreemptibleBy(turn, row, asking) && isOlder(row, asking)
+  )
   if (older !== undefined) dropHold(turn, older, RefusalCode.superseded, 'hold:released')
-  const isWeak = (row: LeaseRow): boolean => isWeaker(turn, row, asking)
+  const isWeak = (row: LeaseRow): boolean => isPreemptibleBy(turn, row, asking)
   const units = unitsFor(turn, settings, asking, needs) ?? unitsFor(turn, settings, asking, needs, isWeak)
   if (units !== undefined) {
     const introduced = endWait(turn, asking, units)

@@ -3,7 +3,7 @@ import { BID_VALID_MS, MAX_PLANS } from '../../limits.ts'
 import type { JobSpec } from '../../job-spec.ts'
 import type { ReceivedBid } from '../../market/bid.ts'
 import type { Funnel } from '../../market/funnel.ts'
-import { hasOwnSystem } from '../../fit/image.ts'
+import { isContainerImage } from '../../fit/image.ts'
 import { failedAgoMs, failedLast } from '../../market/past-failures.ts'
 import { chooseGroup, countExcluded } from '../../market/gang.ts'
 import { betterConnected, linkBetween, type PastLinks, worstOf } from '../../market/links.ts'
@@ -84,8 +84,8 @@ export function chooseGang(turn: Turn, job: Job, bids: ReceivedBid[]): PlanChoic
 export function viewFor({ state, at, context }: Turn, { spec }: Job, bids: readonly ReceivedBid[]): MarketView {
   const { prefer, doneBy } = spec
   // In an untrusted network, Sybil identities could forge any number of speed notes.
-  const told = context.onlyProved ? [] : bids
-  const heard = told.flatMap(({ peer, bid: { speeds: notes = [] } }) =>
+  const trustedBids = context.onlyProved ? [] : bids
+  const heard = trustedBids.flatMap(({ peer, bid: { speeds: notes = [] } }) =>
     notes
       .slice(0, MAX_SPEED_NOTES)
       .flatMap(({ from, body: { type: _, ...run } }) =>
@@ -119,7 +119,7 @@ export function hasFitting(job: Job): boolean {
 /** The name of the job's container image, or of its apt packages. */
 export function systemOf({ image, needs }: Pick<JobSpec, 'image' | 'needs'>): { image?: string; apt?: string } {
   if (image === undefined) return {}
-  return hasOwnSystem(needs.image) ? { image: image.name } : { apt: image.name }
+  return isContainerImage(needs.image) ? { image: image.name } : { apt: image.name }
 }
 
 /** Records the plan and logs it. Awards follow at once, unless the job is a dry run or waits for a confirmation. */

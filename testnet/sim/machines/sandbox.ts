@@ -138,7 +138,7 @@ export class Sandbox {
 
   #stop({ lease, epoch, pack }: Extract<Effect, { type: 'stopWork' }>): void {
     const packed = this.#works.stop({ lease, epoch, pack })
-    if (this.#works.of({ lease, epoch })?.driver === true) this.#host.programs.stop(lease, this.#node.self)
+    if (this.#works.of({ lease, epoch })?.programStarted === true) this.#host.programs.stop(lease, this.#node.self)
     this.#host.later(this.#node, this.#spread(STOP_MS + (pack ? PACK_MS : 0)), () => {
       this.#works.forget({ lease, epoch })
       this.#node.input({ type: 'report', report: { type: 'stopped', lease, epoch, ...packed } })

@@ -2,7 +2,7 @@
 import { NETWORK_BEGINNING, readNetworkText } from '../../../core/networks/invitation.ts'
 import { EVERYBODY } from '../../../core/offering/allowed.ts'
 import { knownNetwork, knownNetworks } from '../../../core/networks/networks.ts'
-import { NETWORK_NAME, OPEN_NETWORK, USUAL_NETWORK } from '../../../../protocol/network/names.ts'
+import { NETWORK_NAME, OPEN_NETWORK, DEFAULT_NETWORK } from '../../../../protocol/network/names.ts'
 import { FRIEND_BEGINNING } from '../../../jobs/people/friend-text.ts'
 import { answer } from '../../http/client.ts'
 import { waitForMembers } from '../../connection/background.ts'
@@ -48,10 +48,10 @@ export async function joinNetwork(invocation: Invocation<object>, typed: string)
   const company =
     connectedPeers === 0 ? 'with no peers yet; still trying' : `with ${count(connectedPeers, 'other node')} connected`
   err.line(
-    `this node is now in the network ${name}, ${company}${name === USUAL_NETWORK ? '' : '; to go back: swarm network leave'}`
+    `this node is now in the network ${name}, ${company}${name === DEFAULT_NETWORK ? '' : '; to go back: swarm network leave'}`
   )
   if (connectedPeers === 0) for (const { address, reason } of joinFailures) err.line(plain(`  ${address}: ${reason}`))
-  if (connectedPeers === 0 && name !== USUAL_NETWORK) err.line(howToMeet(status))
+  if (connectedPeers === 0 && name !== DEFAULT_NETWORK) err.line(howToMeet(status))
   const { offering, allow } = status.provider.settings
   if (name === OPEN_NETWORK && offering && allow.includes(EVERYBODY))
     err.line(
@@ -66,7 +66,7 @@ function byText(text: string): Target {
 
 /** @throws UsageError for a name that nobody has invited this node to */
 function byName(name: string, dataDir: string): Target {
-  const known = [OPEN_NETWORK, USUAL_NETWORK, ...knownNetworks(dataDir)]
+  const known = [OPEN_NETWORK, DEFAULT_NETWORK, ...knownNetworks(dataDir)]
   if (known.includes(name)) return { name: withoutMark(name), closed: knownNetwork(dataDir, name) }
   throw new UsageError(
     `this node has no invitation to a network ${name}; it knows ${known.join(', ')}`,

@@ -8,7 +8,7 @@ import {
 } from '../../../core/networks/networks.ts'
 import { membershipIn } from '../../../core/config/membership.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
-import { OPEN_NETWORK, USUAL_NETWORK } from '../../../../protocol/network/names.ts'
+import { OPEN_NETWORK, DEFAULT_NETWORK } from '../../../../protocol/network/names.ts'
 import { answer } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
 import type { Invocation } from '../../command/command.ts'
@@ -122,10 +122,10 @@ export async function leaveNetwork(invocation: Invocation<object>): Promise<void
   const runs = await isAlive(socket)
   const left = runs ? (await answer(apiClient(socket).status.$get())).network : config.network
   // Who leaves does not want a node to be started for that.
-  if (!runs && sources.network !== 'environment') chooseNetwork(dataDir, USUAL_NETWORK)
-  else if (left !== USUAL_NETWORK) await enterNetwork(invocation, { name: USUAL_NETWORK })
-  if (output.json) return printJson(output, { network: USUAL_NETWORK, left })
-  if (left === USUAL_NETWORK) return output.err.line(`this node is in ${KINDS.usual}`)
+  if (!runs && sources.network !== 'environment') chooseNetwork(dataDir, DEFAULT_NETWORK)
+  else if (left !== DEFAULT_NETWORK) await enterNetwork(invocation, { name: DEFAULT_NETWORK })
+  if (output.json) return printJson(output, { network: DEFAULT_NETWORK, left })
+  if (left === DEFAULT_NETWORK) return output.err.line(`this node is in ${KINDS.usual}`)
   const isKnown = left === OPEN_NETWORK || knownNetwork(dataDir, left) !== undefined
   output.err.line(
     `this node has left ${left} and is back in the default network${isKnown ? `; to return: swarm join ${left}` : ''}`
@@ -135,7 +135,7 @@ export async function leaveNetwork(invocation: Invocation<object>): Promise<void
 export function kindOf(network: string, isClosed: boolean): NetworkKind {
   if (isClosed) return 'closed'
   if (network === OPEN_NETWORK) return 'open'
-  return network === USUAL_NETWORK ? 'usual' : 'named'
+  return network === DEFAULT_NETWORK ? 'usual' : 'named'
 }
 
 /** Whether a node is known at which homes can meet: this one, or one that relays for it. */

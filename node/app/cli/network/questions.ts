@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs'
 import { configFileOf, type LoadedConfig, patchConfigFile } from '../../../core/config/index.ts'
 import { chooseNetwork, peersFolder } from '../../../core/networks/networks.ts'
 import { EVERYBODY, FRIENDS, ME } from '../../../core/offering/allowed.ts'
-import { OPEN_NETWORK, USUAL_NETWORK } from '../../../../protocol/network/names.ts'
+import { OPEN_NETWORK, DEFAULT_NETWORK } from '../../../../protocol/network/names.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
 import { waitForMembers } from '../../connection/background.ts'
 import type { Invocation } from '../../command/command.ts'
@@ -54,13 +54,13 @@ export async function askIfAlone(invocation: Invocation<object>, place: NodePlac
   if (!wasNeverTold(place)) return
   const { peers } = await answer(client.peers.$get())
   const { network, provider } = await answer(client.status.$get())
-  if (peers.length > 0 || network !== USUAL_NETWORK) return
+  if (peers.length > 0 || network !== DEFAULT_NETWORK) return
   const wanted = await askOpen(
     output.err,
     askConsent,
     provider.settings.offering && provider.settings.allow.includes(EVERYBODY)
   )
-  if (wanted === USUAL_NETWORK) chooseNetwork(place.dataDir, wanted)
+  if (wanted === DEFAULT_NETWORK) chooseNetwork(place.dataDir, wanted)
   if (wanted !== OPEN_NETWORK) return
   await enterNetwork(invocation, { name: OPEN_NETWORK })
   await askDefaultAudience(client, output)
@@ -116,5 +116,5 @@ async function askOpen(err: Sink, ask: typeof askConsent, servesEverybody: boole
   const toChange = `to change that later: ${isWanted === true ? 'swarm network leave' : 'swarm join open'}`
   err.line(isWanted === undefined ? `no answer: this node stays in its current network; ${toChange}` : toChange)
   if (isWanted === undefined) return undefined
-  return isWanted ? OPEN_NETWORK : USUAL_NETWORK
+  return isWanted ? OPEN_NETWORK : DEFAULT_NETWORK
 }

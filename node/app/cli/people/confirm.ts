@@ -1,6 +1,6 @@
 /** `swarm friend confirm`: lets a node serve others again after it has recovered from a damaged file, or was restored. */
 import { join } from 'node:path'
-import { USUAL_NETWORK } from '../../../../protocol/network/names.ts'
+import { DEFAULT_NETWORK } from '../../../../protocol/network/names.ts'
 import { recoverAll } from '../../../core/disk/last-good.ts'
 import { CONFIRM, confirmRecoveries, unconfirmedRecoveries } from '../../../core/disk/recoveries.ts'
 import { checkNotRestoring, isUnconfirmedRestore } from '../../../core/disk/restored.ts'
@@ -28,7 +28,7 @@ export async function confirmPeople(invocation: Invocation<{ yes?: true }>): Pro
   if (!runs) {
     recoverAll(dataDir)
     // Once this is confirmed, nothing would tell that the name of the network was lost.
-    if (config.network === USUAL_NETWORK) checkNotStray(dataDir, config.network)
+    if (config.network === DEFAULT_NETWORK) checkNotStray(dataDir, config.network)
   }
   const recovered = unconfirmedRecoveries(dataDir)
   const restored = isUnconfirmedRestore(dataDir)

@@ -4,7 +4,7 @@
  */
 import { arch, availableParallelism, release, totalmem } from 'node:os'
 import { join } from 'node:path'
-import { OPEN_NETWORK, USUAL_NETWORK } from '../../../../protocol/network/names.ts'
+import { OPEN_NETWORK, DEFAULT_NETWORK } from '../../../../protocol/network/names.ts'
 import { CONFIG_KEYS } from '../../../core/config/index.ts'
 import { versionLine } from '../../../core/installation.ts'
 import { Service } from '../../service/manager.ts'
@@ -60,7 +60,7 @@ export async function bugReport(context: CheckContext, { checks, gpu, settingsEr
     },
     node: {
       runs: nodeRuns,
-      network: network === OPEN_NETWORK || network === USUAL_NETWORK ? network : 'other',
+      network: network === OPEN_NETWORK || network === DEFAULT_NETWORK ? network : 'other',
       ...(status && {
         version: status.version,
         offering: status.provider.settings.offering,

@@ -1,5 +1,5 @@
 import { networkInterfaces } from 'node:os'
-import { NETWORK_NAME, NETWORK_NAME_IN_WORDS, USUAL_NETWORK } from '../../../../protocol/network/names.ts'
+import { NETWORK_NAME, NETWORK_NAME_IN_WORDS, DEFAULT_NETWORK } from '../../../../protocol/network/names.ts'
 import * as addressKinds from '../address-kinds.ts'
 import { optional, setting } from '../definition.ts'
 import * as kinds from '../kinds.ts'
@@ -47,7 +47,7 @@ export const network = {
   }),
   network: setting<string>({
     kind: kinds.text(NETWORK_NAME, NETWORK_NAME_IN_WORDS, 'NAME'),
-    default: USUAL_NETWORK,
+    default: DEFAULT_NETWORK,
     description:
       'Name of the network; messages from other networks are rejected. Use `swarm join` for a private network'
   }),

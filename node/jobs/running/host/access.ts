@@ -6,7 +6,7 @@ import { JobState } from '../../../../protocol/requester/job-states.ts'
 import type { LeaseKey } from '../../../../protocol/effects.ts'
 import type { JobId, PeerId } from '../../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
-import { hasOwnSystem } from '../../../../protocol/fit/image.ts'
+import { isContainerImage } from '../../../../protocol/fit/image.ts'
 import type { Access } from '../../../files/transfer/access.ts'
 import type { LeaseInfo } from '../../../lease/work/parts/context.ts'
 import { replacementNumber } from '../../../../protocol/messages/roster.ts'
@@ -103,8 +103,8 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
     startMs: commit?.terms.phaseTimeoutMs,
     storage,
     data: commit?.data,
-    ...(hasOwnSystem(needs.image) ? { image: commit?.image } : { packages: commit?.image }),
-    wantsImage: hasOwnSystem(needs.image),
+    ...(isContainerImage(needs.image) ? { image: commit?.image } : { packages: commit?.image }),
+    wantsImage: isContainerImage(needs.image),
     resultBytes: commit?.terms.resultBytes
   }
 }

@@ -7,7 +7,7 @@ import type { PinnedImage } from '../../../files/images/images.ts'
 import type { JobSubmission } from '../../job.ts'
 import { needs } from '../_network.ts'
 import { demandsOf, packCandidates } from './demands.ts'
-import { refuseWithGpus } from './image-demands.ts'
+import { rejectAlpineForGpuJob } from './image-demands.ts'
 
 const archive = { sha256: 'a'.repeat(64), sizeBytes: 9 }
 
@@ -97,9 +97,13 @@ test('an image of Alpine gets no GPUs, because there is no CUDA for it', (t) => 
     'python:3.12-alpine3.20@sha256:ab',
     'redis:alpine'
   ])
-    t.throws(() => refuseWithGpus({ name: `docker.io/library/${name}` }), { message: /CUDA does not support/ }, name)
+    t.throws(
+      () => rejectAlpineForGpuJob({ name: `docker.io/library/${name}` }),
+      { message: /CUDA does not support/ },
+      name
+    )
   for (const name of ['library/python:3.12-slim', 'frolvlad/alpine-glibc:latest', 'me/alpineski:1'])
-    t.notThrows(() => refuseWithGpus({ name: `docker.io/${name}` }), name)
+    t.notThrows(() => rejectAlpineForGpuJob({ name: `docker.io/${name}` }), name)
 })
 
 test('only an MPI world across providers needs providers that can launch it', async (t) => {

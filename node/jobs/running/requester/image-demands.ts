@@ -18,7 +18,7 @@ export function packagesNeed({ list, diskBytes }: Pick<PinnedPackages, 'list' | 
 }
 
 /** @throws ImageError if a job has both an image and Debian packages */
-export function refuseBoth({ image, apt }: { image?: string | undefined; apt?: string | undefined }): void {
+export function rejectImageWithApt({ image, apt }: { image?: string | undefined; apt?: string | undefined }): void {
   if (image !== undefined && apt !== undefined)
     throw new ImageError(
       ImageErrorCode.kind,
@@ -30,7 +30,7 @@ export function refuseBoth({ image, apt }: { image?: string | undefined; apt?: s
 const ALPINE = /(\/library\/alpine|:([\w.-]*-)?alpine[\d.]*)(?=[:@-]|$)/
 
 /** Alpine uses musl, and NVIDIA's libraries need glibc. @throws ImageError */
-export function refuseWithGpus({ name }: Pick<PinnedImage, 'name'>): void {
+export function rejectAlpineForGpuJob({ name }: Pick<PinnedImage, 'name'>): void {
   if (!ALPINE.test(name)) return
   throw new ImageError(
     ImageErrorCode.kind,

@@ -27,7 +27,7 @@ import { checkResultFolder } from '../../../core/disk/folder.ts'
 import { jobVolumes } from '../../volumes/job-volumes.ts'
 import { demandsOf, type PackedParts, packCandidates } from './demands.ts'
 import { withDev, withSlurm } from '../../../../protocol/fit/features.ts'
-import { commandIn, refuseBoth, refuseWithGpus } from './image-demands.ts'
+import { commandIn, rejectImageWithApt, rejectAlpineForGpuJob } from './image-demands.ts'
 import type { JobSubmission, SubmittedImage, SubmittedJob, SubmittedPackages } from '../../job.ts'
 import type { NodeParts } from '../parts.ts'
 import { withPython } from '../../../lease/environment/conda/spec.ts'
@@ -91,9 +91,9 @@ async function packAndKeep(
   signal: AbortSignal | undefined
 ): Promise<PackedJob> {
   await checkResultFolder(asked.output)
-  refuseBoth(asked)
+  rejectImageWithApt(asked)
   const image = asked.image === undefined ? undefined : await ownImages.resolve(asked.image, signal)
-  if (image !== undefined && asked.needs.gpus !== undefined) refuseWithGpus(image)
+  if (image !== undefined && asked.needs.gpus !== undefined) rejectAlpineForGpuJob(image)
   const packages = asked.apt === undefined ? undefined : await ownImages.resolvePackages(asked.apt, signal)
   const submission = image === undefined ? asked : { ...asked, command: commandIn(image, asked.command) }
   const { job, trace } = newJob(self)

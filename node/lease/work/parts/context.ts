@@ -23,7 +23,7 @@ export interface LeaseSignals {
   /** Whether the program may start before Ray is up. */
   isAheadOfRay: () => boolean
   /** Set in every process of the job, to correlate its output with this run. */
-  identity: { SWARM_JOB: string; SWARM_TRACE: string }
+  jobIdEnv: { SWARM_JOB: string; SWARM_TRACE: string }
 }
 
 type PrepareWork = Extract<Effect, { type: 'prepareWork' }>

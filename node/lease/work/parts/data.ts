@@ -212,12 +212,12 @@ export class LeaseData {
 
   /**
    * Resolves when the program can start: the directory tree exists, and files that it cannot block on are complete.
-   * @param say receives progress every few seconds, which extends the attempt's deadline
+   * @param onProgress receives progress every few seconds, which extends the attempt's deadline
    */
-  async ready(say: (line: string) => void): Promise<void> {
+  async ready(onProgress: (line: string) => void): Promise<void> {
     const sets = this.#sets.filter((set) => set !== this.#image)
-    const tell = (): void => say(sets.map(arrivedText).join(', '))
-    await withProgress(tell, async () => {
+    const reportProgress = (): void => onProgress(sets.map(arrivedText).join(', '))
+    await withProgress(reportProgress, async () => {
       await Promise.all(sets.map(async (set) => await set.whenReady()))
       await this.#refresh()
     })

@@ -119,9 +119,9 @@ export class LeaseEnvironment {
   async #makeWithProgress(): Promise<void> {
     const { onPreparing = () => {}, info, python } = this.#options
     const { layers } = (python && (await python())) ?? this.#options
-    const say = (): void => onPreparing(this.#options.sources?.doing ?? this.#doing)
-    if (info()?.requirements !== undefined) say()
-    await withProgress(say, async () => await this.#make(layers))
+    const reportProgress = (): void => onPreparing(this.#options.sources?.doing ?? this.#doing)
+    if (info()?.requirements !== undefined) reportProgress()
+    await withProgress(reportProgress, async () => await this.#make(layers))
   }
 
   /** Emits an event, and updates the progress line from it. */

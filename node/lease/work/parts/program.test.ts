@@ -61,7 +61,7 @@ function testProgram(
     },
     info: () => ({ requester, driver: 'other', joinsTrainings: true }),
     isAheadOfRay: () => false,
-    identity: { SWARM_JOB: JOB, SWARM_TRACE: 'trace' },
+    jobIdEnv: { SWARM_JOB: JOB, SWARM_TRACE: 'trace' },
     signal: new AbortController().signal,
     emit: () => {},
     timeStep: async (_, work) => await work(),

@@ -44,7 +44,7 @@ type Execution = Pick<StartProgram, 'command'> & { rank: number | undefined }
 export interface LeaseProgramOptions
   extends Pick<
     LeaseContext,
-    'self' | 'effect' | 'info' | 'isAheadOfRay' | 'identity' | 'signal' | 'emit' | 'timeStep'
+    'self' | 'effect' | 'info' | 'isAheadOfRay' | 'jobIdEnv' | 'signal' | 'emit' | 'timeStep'
   > {
   ray: Pick<RayNode, 'startDriver'>
   client: Pick<TransferClient, 'fetchEnv' | 'followLog'>
@@ -230,14 +230,14 @@ export class LeaseProgram {
   async surroundings(
     rank = this.#rank
   ): Promise<Pick<DriverOptions, 'env' | 'own' | 'headAddress' | 'metadata' | 'image'>> {
-    const { identity } = this.#options
+    const { jobIdEnv } = this.#options
     const image = await this.#options.image.settings()
     const env = withoutVariables({ ...(await this.variables()), ...this.#activated }, [Reserved.conda])
     return {
-      env: { ...env, ...identity },
+      env: { ...env, ...jobIdEnv },
       headAddress: HEAD_ADDRESS,
       ...(image === undefined ? {} : { image }),
-      metadata: { swarm_job: identity.SWARM_JOB, swarm_trace: identity.SWARM_TRACE },
+      metadata: { swarm_job: jobIdEnv.SWARM_JOB, swarm_trace: jobIdEnv.SWARM_TRACE },
       ...(rank === undefined ? {} : { own: this.#variablesOf(rank, env) })
     }
   }

@@ -33,7 +33,10 @@ export async function leasePython(options: LeasePythonOptions): Promise<OtherPyt
   if (minor === undefined || pythons === undefined || pythons.isOwn(minor)) return undefined
   const installed = pythons.installed(minor)
   if (installed !== undefined) return installed
-  const say = (): void => onPreparing(pythons.progress(minor))
-  say()
-  return await timeStep('python', async () => await withProgress(say, async () => await pythons.install(minor, signal)))
+  const reportProgress = (): void => onPreparing(pythons.progress(minor))
+  reportProgress()
+  return await timeStep(
+    'python',
+    async () => await withProgress(reportProgress, async () => await pythons.install(minor, signal))
+  )
 }

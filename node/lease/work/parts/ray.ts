@@ -70,10 +70,10 @@ export class LeaseRay {
 
   /**
    * Starts Ray. Resolves when it runs.
-   * @param others starts other work at the same time. `start` waits for it too, and fails with the first failure of
-   * all.
+   * @param startParallelSteps starts the steps that run alongside. `start` waits for them too, and rejects with the
+   * first failure.
    */
-  async start({ role, ...given }: LeaseRayStart, others: () => Array<Promise<void>>): Promise<void> {
+  async start({ role, ...given }: LeaseRayStart, startParallelSteps: () => Array<Promise<void>>): Promise<void> {
     const { ray, privileged, self, effect, network, name: jobName, info } = this.#options
     this.#token = given.token
     await privileged.nameHosts(jobName, hostNames(network.members, effect))
@@ -95,7 +95,7 @@ export class LeaseRay {
     const started = starting.then(() => {
       this.#starting = false
     })
-    await Promise.all([started, ...others()])
+    await Promise.all([started, ...startParallelSteps()])
   }
 
   /** Connects to Ray's dashboard on this member. Every request needs the headers. */

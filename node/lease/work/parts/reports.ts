@@ -40,8 +40,8 @@ export const HOLD_END_MS = process.env['SLURM_JOB_ID'] === undefined ? 0 : 1000
 const PROGRESS_EVERY_MS = 2000
 
 /** Calls `reportProgress` every few seconds until `work` is done, which extends the attempt's deadline. */
-export async function withProgress<T>(say: () => void, work: () => Promise<T>): Promise<T> {
-  using _ = setInterval(say, PROGRESS_EVERY_MS).unref()
+export async function withProgress<T>(reportProgress: () => void, work: () => Promise<T>): Promise<T> {
+  using _ = setInterval(reportProgress, PROGRESS_EVERY_MS).unref()
   return await work()
 }
 

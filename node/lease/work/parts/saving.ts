@@ -65,8 +65,8 @@ export class LeaseSaving {
   async restore(): Promise<void> {
     const { attempt, self, info, onPreparing, onRestored } = this.#options
     if (attempt === 1 || !this.#isWanted) return
-    const say = (): void => onPreparing('fetching what the program had saved')
-    const found = await withProgress(say, async () => {
+    const reportProgress = (): void => onPreparing('fetching what the program had saved')
+    const found = await withProgress(reportProgress, async () => {
       await this.#start()
       return await this.#restored.promise
     })

@@ -39,7 +39,7 @@ export interface LeaseStorageOptions extends Pick<LeaseContext, 'self' | 'job' |
   /** See `Replicas`; for tests. */
   silenceMs?: number
   /** See `restoreStorage`; for tests. */
-  patienceMs?: number
+  restoreTimeoutMs?: number
 }
 
 /** One member's part in a run's storage. Call `begin` once, before the job API servers open. */
@@ -149,7 +149,7 @@ export class LeaseStorage {
     members: readonly ReplicaMember[],
     { requester, holders, head }: StorageInfo
   ): PrimaryStorage {
-    const { self, job, attempt, clock, emit, storages, silenceMs, patienceMs } = this.#options
+    const { self, job, attempt, clock, emit, storages, silenceMs, restoreTimeoutMs } = this.#options
     const { signal } = this.#stopping
     const others = members.filter(({ peer }) => peer !== self && !this.#lost.has(peer))
     this.#replicas = new Replicas({
@@ -165,7 +165,7 @@ export class LeaseStorage {
       },
       silenceMs
     })
-    const earlier: RestoreOptions = {
+    const restoreOptions: RestoreOptions = {
       job,
       attempt,
       store,
@@ -173,17 +173,17 @@ export class LeaseStorage {
       holders: holders.filter((peer) => peer !== self),
       maxBytes: storages.maxBytes,
       isTakeover: head !== self,
-      patienceMs,
+      restoreTimeoutMs,
       signal,
       emit
     }
-    const restored = restoreStorage(earlier)
+    const restored = restoreStorage(restoreOptions)
     restored.then(
       // The previous attempt's last writes may be unreported, and they count as progress.
       () => this.#onChange(store.version.seq),
       (error: unknown) => emit('storage:failed', { reason: (error as Error).message })
     )
-    const fetch = async (entry: StorageEntry): Promise<void> => await fetchMissing(earlier, entry)
+    const fetch = async (entry: StorageEntry): Promise<void> => await fetchMissing(restoreOptions, entry)
     const storage = new PrimaryStorage({
       store,
       replicas: this.#replicas,

@@ -139,11 +139,11 @@ export function createGossip(pubsub: GossipSub, options: GossipOptions) {
     )
   }
   const verdicts = new RecentMap<string, Verdict>(MAX_VERDICTS)
-  const mine = new Set<string>()
+  const subscribedTopics = new Set<string>()
 
   // Rate-limit before GossipSub marks the message as seen, so that a dropped copy can still arrive from another peer.
   internals.handleReceivedMessage = async (from, message) => {
-    if (!mine.has(message.topic) || !limiter.admit(from.toString())) return
+    if (!subscribedTopics.has(message.topic) || !limiter.admit(from.toString())) return
     await handleReceived(from, message)
   }
 
@@ -162,7 +162,7 @@ export function createGossip(pubsub: GossipSub, options: GossipOptions) {
   }
 
   const listen = (topic: string): void => {
-    mine.add(topic)
+    subscribedTopics.add(topic)
     internals.score.params.topics[topic] = OFFER_TOPIC_SCORE
     pubsub.topicValidators.set(topic, (peer, message) => {
       const from = peer.toString()
@@ -175,18 +175,18 @@ export function createGossip(pubsub: GossipSub, options: GossipOptions) {
 
   return {
     /** Topics that this node is subscribed to. */
-    topics: () => [...mine],
+    topics: () => [...subscribedTopics],
     /** Whether the peer has an inbound gossip stream. Without one, its gossip is lost until it reconnects. */
     hasStreamFrom: (peer: PeerId) => internals.streamsInbound.has(peer),
     /** Connected peers that are subscribed to a topic. */
     subscribers: (topic: string) => pubsub.getSubscribers(topic).map(String),
     subscribe: (topics: string[]): void => {
-      for (const topic of [...mine].filter((topic) => !topics.includes(topic))) {
-        mine.delete(topic)
+      for (const topic of [...subscribedTopics].filter((topic) => !topics.includes(topic))) {
+        subscribedTopics.delete(topic)
         pubsub.unsubscribe(topic)
         pubsub.topicValidators.delete(topic)
       }
-      for (const topic of topics.filter((topic) => !mine.has(topic))) listen(topic)
+      for (const topic of topics.filter((topic) => !subscribedTopics.has(topic))) listen(topic)
     },
     publish: async (topics: string[], envelope: Uint8Array): Promise<number> => {
       const reached = new Set<string>()

@@ -10,7 +10,7 @@ import type { Endpoint } from '../../../../protocol/messages/messages.ts'
 import { ipKind } from '../../ip-kinds.ts'
 import { reasonOf } from '../errors.ts'
 import { natPmp } from './nat-pmp.ts'
-import { defaultGateway, type Forwarding, type Protocol, type Router } from './router.ts'
+import { defaultGateway, type PortMapping, type Protocol, type Router } from './router.ts'
 import { findUpnp } from './upnp.ts'
 import { Queue } from '../../../core/turns.ts'
 import { within } from '../../../core/waiting.ts'
@@ -41,12 +41,12 @@ export interface PortMapperOptions {
   find?: (gateway: string, signal: AbortSignal) => Promise<Router>
 }
 
-interface Mapping extends Forwarding {
+interface Mapping extends PortMapping {
   /** The expiry, on the wall clock because that keeps running during suspend. 0 until the port is mapped. */
   openUntilAt: number
 }
 
-type Key = Pick<Forwarding, 'protocol' | 'port'>
+type Key = Pick<PortMapping, 'protocol' | 'port'>
 const keyOf = ({ protocol, port }: Key): string => `${protocol} ${port}`
 
 /** Sends nothing before the first `open`. No method rejects, because a node also works without port mappings. */
@@ -171,7 +171,7 @@ export class PortMapper {
     return AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(ms)])
   }
 
-  async #unmap(mappings: readonly Forwarding[]): Promise<void> {
+  async #unmap(mappings: readonly PortMapping[]): Promise<void> {
     const router = await this.#router
     if (router === undefined || mappings.length === 0) return
     const signal = AbortSignal.timeout(REQUEST_MS)
@@ -184,7 +184,7 @@ export class PortMapper {
 
   /** Deletes the mappings that a crashed run left behind. */
   async #unmapLeftovers(router: Router): Promise<void> {
-    const left = await readJson<Forwarding[]>(this.#options.file)
+    const left = await readJson<PortMapping[]>(this.#options.file)
     for (const mapping of Array.isArray(left) ? left : [])
       if (
         Number.isInteger(mapping.port) &&

@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises'
 export type Protocol = 'tcp' | 'udp'
 
 /** A port mapping. */
-export interface Forwarding {
+export interface PortMapping {
   protocol: Protocol
   port: number
   externalPort: number
@@ -18,8 +18,8 @@ export interface Router {
    * Creates or renews a mapping. Resolves with the external port, which differs from the requested one if that is
    * taken.
    */
-  forward: (wanted: Forwarding, lifetimeSeconds: number, signal: AbortSignal) => Promise<number>
-  remove: (forwarding: Forwarding, signal: AbortSignal) => Promise<void>
+  forward: (wanted: PortMapping, lifetimeSeconds: number, signal: AbortSignal) => Promise<number>
+  remove: (forwarding: PortMapping, signal: AbortSignal) => Promise<void>
 }
 
 /** The IPv4 default gateway, if any. Linux only, which is enough because only providers need port mappings. */

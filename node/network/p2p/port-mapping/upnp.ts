@@ -5,7 +5,7 @@
  * never requested.
  */
 import { sourceTowards } from '../../../machine/privileged/network/path.ts'
-import type { Forwarding, Router } from './router.ts'
+import type { PortMapping, Router } from './router.ts'
 import { call, type Control, UpnpError, valueOf, isBetter, type Rank, rankOf, servicesAt } from './upnp-control.ts'
 import { descriptions, SEARCH_PORT } from './upnp-search.ts'
 
@@ -61,7 +61,7 @@ async function findService(gateway: string, signal: AbortSignal, searchPort: num
 
 async function forward(
   control: Control,
-  wanted: Forwarding,
+  wanted: PortMapping,
   lifetimeSeconds: number,
   signal: AbortSignal
 ): Promise<number> {

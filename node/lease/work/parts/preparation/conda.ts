@@ -138,12 +138,12 @@ export class LeaseConda {
       phase
     ]
     const env = phase === 'activate' ? {} : indexVariables()
-    const say = (): void => {
+    const reportProgress = (): void => {
       if (channel !== undefined)
         preparation.progress(`${doing} (${Math.round(channel.downloadedBytes / 1e6)} MB downloaded)`)
     }
     const { code, summary, lastLines } = await withProgress(
-      say,
+      reportProgress,
       async () => await preparation.tryRun({ doing, argv, env })
     )
     if (code === 0 && result !== undefined) return result

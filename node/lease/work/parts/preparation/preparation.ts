@@ -85,12 +85,12 @@ export class LeasePreparation {
 
   async runSteps(env: Variables): Promise<void> {
     const { root, signal, timeStep } = this.#options
-    const say = (): void => this.progress(this.#doing)
+    const reportProgress = (): void => this.progress(this.#doing)
     for (const stage of STAGES) {
       const step = this.#steps.get(stage)
       if (step?.isWanted(env) !== true) continue
       signal.throwIfAborted()
-      await timeStep(stage, async () => await withProgress(say, async () => await step.run(env)))
+      await timeStep(stage, async () => await withProgress(reportProgress, async () => await step.run(env)))
       if (stage === 'sources' || stage === 'project') await this.tryRun({ doing: this.#doing, argv: markBuilt(root) })
     }
   }
