@@ -89,7 +89,7 @@ export class LeaseUsage {
     const { privileged, name, onEnd } = this.#options
     const measured = privileged.diskUsageMib(name).catch(() => undefined)
     const [diskMib] = await Promise.all([
-      measured && within(DISK_LIMIT_MS, measured),
+      within(DISK_LIMIT_MS, measured),
       this.#timer === undefined ? undefined : this.#measure()
     ])
     const totals = { ...this.#totals }
