@@ -110,7 +110,8 @@ export function createAdvertStore() {
   }
 
   /**
-   * Replaces the provider's advert. It is stored under the given keys, and stays under earlier keys that it still has.
+   * Replaces the provider's advert, and lists it under the keys in `stored`. An earlier key is kept only if it is in
+   * `own`, the keys that the new advert qualifies for.
    */
   const replace = (
     signed: Signed<ResourceAdvert>,
@@ -178,8 +179,8 @@ export function createAdvertStore() {
     put,
     get,
     /**
-     * Removes expired adverts and returns their number. It only frees memory: `put` and `get` ignore expired adverts
-     * anyway.
+     * Removes expired adverts from their keys, and deletes them once `forgetAt` has passed. Returns how many expired
+     * adverts it found, deleted or not. It only frees memory: the results of `put` and `get` do not depend on it.
      */
     expire,
     /** Number of providers in the store, including tombstones. */

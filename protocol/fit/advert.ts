@@ -24,8 +24,8 @@ export interface MismatchCount {
 }
 
 /**
- * A region as keys and topics contain it: in lower case, with a dash for anything but letters and digits. '' becomes
- * `any`.
+ * Normalizes a region for DHT keys and gossip topics: lower case, a dash for each run of characters other than a-z and
+ * 0-9, and at most 32 characters. An empty region becomes `any`.
  */
 export function regionName(region: string): string {
   return (

@@ -150,7 +150,7 @@ function seriesOf({ family, gpus }: SeenRun): string {
   return `${family}/${gpus}`
 }
 
-/** @param timed series of runs in which the time of the whole run counts, too */
+/** @param timed the series in which total run time is used as a measure of speed, in addition to the step rate */
 function observed(run: SeenRun, timed: ReadonlySet<string>): Observation[] {
   const { family, gpu, provider, stepsPerSecond, runMs, by } = run
   const common = { program: `${family}/${gpu}`, provider, by }

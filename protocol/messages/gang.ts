@@ -20,7 +20,7 @@ export interface Terms {
   leaseTtlMs: number
   renewEveryMs: number
   orphanMs: number
-  /** The time from Lease to Started. */
+  /** The maximum time from Lease to Started. */
   phaseTimeoutMs: number
   /** How long the result of a finished job is kept for its requester. */
   retentionMs: number
@@ -95,8 +95,8 @@ export interface Lease extends OfLease {
 }
 
 /**
- * From the initiator of a pair, which is the peer with the smaller SHA-256 of its id, once its device exists and its
- * lease is journalled.
+ * The initiator of a pair sends this once its WireGuard device exists and its lease is journalled. The initiator is the
+ * peer whose id has the smaller SHA-256.
  */
 export interface TunnelOffer extends OfLease, PathHints {
   type: 'tunnelOffer'

@@ -1,6 +1,6 @@
 /**
- * Finds the handler for a report of the interpreter. A report with another epoch than its lease is outdated and dropped
- * (I3).
+ * Routes the interpreter's reports to their handlers. A report whose epoch differs from its lease's epoch is stale, and
+ * is dropped (invariant I3 in protocol/README.md).
  */
 import type { LeaseKey } from '../effects.ts'
 import type { Report } from '../inputs.ts'

@@ -22,7 +22,10 @@ export function isInAudience(contacts: Contacts, rules: readonly AudienceRule[] 
   return audienceOf(contacts, rules)?.includes(peer) ?? !contacts.banned.includes(peer)
 }
 
-/** A rule that allows a pool allows the providers that it names: they have no lasting identity that a rule could name. */
+/**
+ * Extends a rule to the providers of the pools that it allows. A rule cannot list those providers itself, because they
+ * have no lasting identity.
+ */
 export function withPoolProviders(
   contacts: Contacts,
   rule: AudienceRule,

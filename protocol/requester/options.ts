@@ -13,8 +13,9 @@ export interface RequesterOptions extends PeerOptions {
   /** @default `DEFAULT_TERMS` */
   terms?: Partial<Terms>
   /**
-   * For untrusted networks: providers earn reputation only for usage that could back a double-lease proof
-   * (`reputation/proof.ts`), and third-party speed notes are ignored. @default false
+   * For untrusted networks. A provider earns reputation only for usage that its signed UnitTime covers, since that
+   * would expose a unit leased twice (`reputation/proof.ts`). Third-party speed notes are ignored.
+   * @default false
    */
   onlyProved?: boolean
   /**

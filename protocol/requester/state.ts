@@ -48,13 +48,16 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   preparing?: { line: string; monoMs: number }
   /** Present while the sandbox of a program that failed is kept. */
   inspection?: Inspection
-  /** The member whose scalars are followed, its latest message, and how many of them arrived. */
+  /**
+   * The member whose scalars are followed. `number` is the sequence number of its latest message, and `received` counts
+   * the messages that arrived.
+   */
   scalars?: { attempt: number; peer: PeerId; number: number; received: number; latest: LatestScalar[] }
   /** The straggler that has been reported to the user. */
   slow?: PeerId
   /** When bids were last requested to replace the straggler. */
   askedQuickerMonoMs?: number
-  /** Changes of the run's storage, as the head last reported them. */
+  /** The number of changes to the run's storage, as the head last reported it. */
   stored?: number
   /** The revision of the Commit that each member has acknowledged. */
   revisions?: Readonly<Record<PeerId, number>>
@@ -121,7 +124,10 @@ export function emptyLive() {
   return {
     /** Monotonic time at which the job entered its state. */
     enteredMonoMs: 0,
-    /** When the offer was last sent by gossip, its `oneIn`, and how many fitting bids there were before. */
+    /**
+     * These three describe the last gossiped offer: when it was sent, its sampling (one in `oneIn` matching providers
+     * answers), and how many fitting bids had arrived before it.
+     */
     publishedMonoMs: 0,
     oneIn: 0,
     bidsBefore: 0,
@@ -170,7 +176,10 @@ export function initialRequester() {
     live: {} as Readonly<Record<JobId, JobLive>>,
     /** By job, kept until the job is forgotten. */
     progress: {} as Readonly<Record<JobId, JobProgress>>,
-    /** This peer's addresses, and whether its own provider may be asked too. */
+    /**
+     * `addrs` are this peer's addresses. `offering` is true if this peer is a provider too, and may bid on its own
+     * jobs.
+     */
     addrs: [] as readonly string[],
     offering: false,
     contacts: NO_CONTACTS,

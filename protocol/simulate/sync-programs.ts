@@ -1,4 +1,4 @@
-/** The processes of jobs with `sync: local`, whose command is `sync` and their run time in ms. */
+/** Simulates the processes of jobs with `sync: local`. Their command is `sync`, followed by the run time in ms. */
 import { LOST_MS } from '../limits.ts'
 import { outcomeOf } from '../messages/make.ts'
 import { EndCause, type PeerId } from '../messages/messages.ts'

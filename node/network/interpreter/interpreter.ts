@@ -112,7 +112,8 @@ export class Interpreter<S, R extends JournalRecord> {
       verify,
       deliver: (message, via) => {
         const { body, from } = message
-        // A refusal for clock skew may echo the peer's own nonce, so it is not treated as a probe reply.
+        // A refusal for clock skew does not count as a probe reply. The peer may be refusing this node's reply to the
+        // peer's probe, and that refusal carries the peer's nonce.
         const isAnswer = body.type === 'refusal' && body.job === NO_JOB && body.field !== 'issuedAt'
         if (isAnswer && body.attempt !== this.#probeNonce) options.onOthersAnswer?.(from)
         if (options.take?.(message) === true) return

@@ -13,8 +13,8 @@ const PUBLIC = {
   inboundConnectionThreshold: 32,
   maxIncomingPendingConnections: 64,
   /**
-   * Gossip score P6: penalty for each peer above the threshold on one IP, squared. A household or a lab may have a dozen
-   * nodes behind one address. With 21 of them, all are on the graylist.
+   * Gossip score P6: peers that share an IP are penalized by the weight times the square of their number above the
+   * threshold. A household or a lab may have a dozen nodes behind one address. At 21 nodes, all are graylisted.
    */
   colocationWeight: -5,
   colocationThreshold: 12,

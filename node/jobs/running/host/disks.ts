@@ -6,7 +6,10 @@ import { diskSpace } from '../../../core/disk/disk-space.ts'
 
 /** The minimum free space for offering the machine. The node needs this much for its own journal. */
 export const LEAST_DISK_MIB = 256
-/** On a disk with less free space, the default reserve would kill a job that has used only half of it. */
+/**
+ * The default reserve of free space is not enforced on a disk with less free space than this. There it would kill a job
+ * that has used only half of that space.
+ */
 const SMALL_DISK_MIB = 4096
 
 export interface Disk {
@@ -51,7 +54,10 @@ export class JobDisks {
     }
   }
 
-  /** The free space in the data directory, which has the datasets and images, unless another disk is full. */
+  /**
+   * The disk space to offer. Normally this is the free space in the data directory, which holds datasets and images. If
+   * a watched disk is full, it is the space left on that disk.
+   */
   async offeredMib(dataDirMib: number): Promise<number> {
     const disks = await Promise.all(this.watched.map((dir) => this.#read(dir)))
     const full = disks.find((disk) => this.#roomMib(disk) < LEAST_DISK_MIB)

@@ -27,7 +27,7 @@ export function createMachine(
     edition: 2,
     ...changes,
     maxRestarts: restarts,
-    // Nodes of older versions sign no such proofs, and cannot be in this network.
+    // Older nodes do not sign the UnitTimes that double-lease proofs need, but they cannot join the open network.
     onlyProved: network === OPEN_NETWORK,
     terms: { ...termsOf(config), resultBytes: maxResultBytes(config), ...changes.terms }
   })

@@ -52,7 +52,10 @@ export async function ownSpans(events: EventLog, job: JobId, attempt: number): P
   return recent.length > 0 ? recent : spansIn(await events.history(job), attempt)
 }
 
-/** The steps of this node and of the last attempt's members, by their start. `startMs` counts from the submission. */
+/**
+ * The spans of this node and of the last attempt's members, sorted by start time. `startMs` is relative to the job's
+ * submission.
+ */
 async function allSpans(
   view: JobView,
   asked: readonly JobMember[],

@@ -57,7 +57,7 @@ export interface SubmitOptions extends Pick<NodeParts, 'self' | 'blobs' | 'files
   config: Pick<Config, 'maxArchiveMib'>
   ownImages: Pick<OwnImages, 'resolve' | 'resolvePackages'>
   secret?: Uint8Array
-  /** Throws if no provider meets them. */
+  /** Returns the rules that restrict the job's providers. Throws if no provider meets those rules. */
   rulesOf: (job: Pick<JobSubmission, 'only' | 'datasets' | 'origin'>) => AudienceRule[]
 }
 
@@ -271,7 +271,10 @@ function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): J
   }
 }
 
-/** The tunnels of a multi-node job may pass through a relay that the rules exclude. */
+/**
+ * Adds the audience rules to a spec. A multi-node job then also requires `relayCommit`, which hides its content from
+ * relays, because its tunnels may pass through a relay that the rules exclude.
+ */
 function restricted(spec: JobSpec, only: AudienceRule[]): JobSpec {
   if (only.length === 0) return spec
   if (spec.needs.nodes === 1) return { ...spec, only }

@@ -24,7 +24,8 @@ export class Candidates {
 
   /**
    * Returns the new candidates in one DHT node's response.
-   * @param ownPort this node's announced port. It ranks last, so that a node prefers others behind its NAT to itself
+   * @param ownPort this node's announced port. Entries with it rank last, so that if several nodes share this node's
+   * public IP, the one candidate for that IP is another node
    */
   take(entries: readonly Entry[], ownPort?: number): Entry[] {
     const rankOf = ({ port }: Entry): number => this.#random() + (port === ownPort ? 1 : 0)

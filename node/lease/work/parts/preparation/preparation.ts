@@ -1,6 +1,6 @@
 /**
- * Runs the requester's code that has to run before the program, on every member: in the job's sandbox, as the job's
- * user. The working directory, shared wheels, system packages, datasets and job API are there by then.
+ * Runs the requester's preparation code on every member before the program starts. It runs in the job's sandbox, as the
+ * job's user. The working directory, shared wheels, system packages, datasets and job API are ready by then.
  */
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -96,7 +96,8 @@ export class LeasePreparation {
   }
 
   /**
-   * Reports progress to the requester. The line is repeated until the next one, which extends the attempt's deadline.
+   * Reports progress to the requester. While a step runs, its latest line is repeated, and each repetition extends the
+   * attempt's deadline.
    */
   progress(doing: string): void {
     this.#doing = doing
@@ -126,7 +127,7 @@ export class LeasePreparation {
     await writeFile(logFile, '', { mode: 0o600 })
     const surroundings = await program.surroundings()
     const env = { ...surroundings.env, ...command.env }
-    // Stopping the lease kills this process, like every driver.
+    // Stopping the lease kills every process that `startDriver` has started, including this one.
     const running = await ray.startDriver({ ...surroundings, argv, env, logFile, ...(cwd && { cwd }) })
     let late: Pick<CommandResult, 'code' | 'summary'> | undefined
     using _ = new AwakeTimer(() => {
