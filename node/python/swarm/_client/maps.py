@@ -33,14 +33,13 @@ _MAX_PIECES = 1000
 _CLOSE_S = 60
 
 
+class MapFields(Fields, total=False):
+    check: float | None
+    max_cost: float | None
+
+
 def map(
-    function: Callable[[T], R],
-    items: Iterable[T],
-    *,
-    chunksize: int | None = None,
-    check: float | None = None,
-    max_cost: float | None = None,
-    **fields: Unpack[Fields],
+    function: Callable[[T], R], items: Iterable[T], *, chunksize: int | None = None, **fields: Unpack[MapFields]
 ) -> Map[R]:
     """Calls a function for each item, in parallel on all available providers, and yields the results in input order.
 
@@ -48,6 +47,7 @@ def map(
     are uploaded. A provider processes `chunksize` items at a time. Leaving or interrupting the loop cancels the rest.
     `check=0.05` repeats that share of the pieces on other providers, and `max_cost` limits the total cost in credits.
     """
+    check, max_cost = fields.pop("check", None), fields.pop("max_cost", None)
     limits: dict[str, Any] = {}
     if check is not None:
         if not 0 < check <= 1:
