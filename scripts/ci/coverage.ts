@@ -59,6 +59,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/app/http': [...cli('commands'), 'node/app/mcp', 'node/app/client', ...local('job')],
   'node/app/job-text': cli('run'),
   'node/app/mcp': [...cli('commands'), 'node/app/client'],
+  'node/app/schema': [...cli('commands'), 'node/app/client'],
   'node/app/service': cli('own-node/start-to-removal'),
   'node/app/setup': [...cli('own-node/start-to-removal'), ...rootless('userns'), 'scripts/bootstrap.system.test.ts'],
   'node/app/submit': [...cli('run', 'strangers'), differential('run'), 'testnet/examples', 'node/app/client'],

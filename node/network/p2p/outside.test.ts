@@ -82,5 +82,5 @@ test('no other file names these machines, and only `swarm start` opens the outsi
       return !file.endsWith('.test.ts') && words.some((word) => text.includes(word))
     })
   t.deepEqual(having(hosts), ['node/network/p2p/outside.ts'])
-  t.deepEqual(having(['openOutside(']).sort(), ['node/app/cli/start/start.ts', 'node/network/p2p/outside.ts'])
+  t.deepEqual(having(['openOutside(']).sort(), ['node/app/daemon/daemon.ts', 'node/network/p2p/outside.ts'])
 })
