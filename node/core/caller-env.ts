@@ -24,3 +24,10 @@ export function callerEnv(): NodeJS.ProcessEnv {
   const sent = caller.getStore()
   return Object.fromEntries(NAMES.map((name) => [name, sent ? (sent.get(name) ?? undefined) : process.env[name]]))
 }
+
+/** The node's variables with the caller's model hub. The node's own token is not for another hub. */
+export function requestEnv(own = process.env): NodeJS.ProcessEnv {
+  const hub = callerEnv()['HF_ENDPOINT']?.trim()
+  if (!hub || hub === own['HF_ENDPOINT']?.trim()) return own
+  return { ...own, HF_ENDPOINT: hub, HF_HUB_DISABLE_IMPLICIT_TOKEN: '1' }
+}

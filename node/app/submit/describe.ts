@@ -64,7 +64,13 @@ export function workingDirOf({ source }: Submission): string {
   return 'dir' in source ? source.dir : ''
 }
 
-function commandWarnings({ command, needs }: Program, dir: string, variables: Submission['env']): string[] {
+/** @param hasResults false for a service, whose files are not downloaded */
+export function commandWarnings(
+  { command, needs }: Program,
+  dir: string,
+  variables: Submission['env'],
+  hasResults = true
+): string[] {
   const mpi = needs.nodes > 1 && !isMpiLocal(variables) ? mpiWarning(command, dir, needs.perNode === true) : undefined
-  return [mpi, scratchWarning(command)].filter((warning) => warning !== undefined)
+  return [mpi, scratchWarning(command, hasResults)].filter((warning) => warning !== undefined)
 }

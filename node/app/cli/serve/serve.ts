@@ -35,7 +35,8 @@ export async function serve(given: Invocation<ServeFlags>): Promise<number> {
   const typed = readService(flags, args, env, await knownModel(args, place.config, env), (text) =>
     warn(output.err, text)
   )
-  const { body: read, project } = await describeService(typed, env, (text) => output.err.line(text))
+  const { body: read, project, warnings } = await describeService(typed, env, (text) => output.err.line(text))
+  for (const warning of warnings) warn(output.err, warning)
   const { job } = read
   const body = { ...read, ...(flags.replace === true ? { mayPause: true } : {}) }
   const client = await ensureNode(place, invocation)

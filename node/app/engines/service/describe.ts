@@ -8,7 +8,7 @@ import { withEngineOrigin } from '../origin.ts'
 import type { ServeFlags } from '../flags.ts'
 import { knownModel } from './model.ts'
 import { readService, type ServiceBody } from './submission.ts'
-import { type Described, describeWorkload } from '../../submit/describe.ts'
+import { commandWarnings, type Described, describeWorkload } from '../../submit/describe.ts'
 
 /** Describes the requested service as `swarm serve` would in `folder`. @throws UsageError */
 export async function requestedService(
@@ -37,6 +37,5 @@ export async function describeService(
   const { notes, ...described } = await describeWorkload(read, env)
   // Clients print notes as things that were left out.
   if (read === typed && said.length > 0) notes.push(`an official build: ${said.join('; ')}`)
-  // A service downloads no results, and Swarm writes the command of an engine.
-  return { ...described, notes, warnings: [] }
+  return { ...described, notes, warnings: commandWarnings(typed.job, typed.dir, typed.env, false) }
 }

@@ -5,6 +5,7 @@ import type { TypedResponse } from 'hono/types'
 import type { LogEvent } from '../../../core/events/events.ts'
 import { type JobPage, JobPhase, type LogChunk } from '../../../jobs/job.ts'
 import { withPackageChanges } from '../../../jobs/package-changes.ts'
+import { requestEnv } from '../../../core/caller-env.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../../schema/errors.ts'
 import { Forwarding } from '../forward/forwarding.ts'
@@ -93,7 +94,7 @@ export function jobRoutes(context: ApiContext) {
       const { job } = c.req.valid('param')
       const [earlier, view] = await Promise.all([node.submission(job), node.findJob(job)])
       const { repeatedJob } = await import('../../submit/again.ts')
-      const made = await repeatedJob(earlier, view, c.req.valid('json').flags, process.env)
+      const made = await repeatedJob(earlier, view, c.req.valid('json').flags, requestEnv())
       return c.json(await submitDescribed(node, made), 201)
     })
     .post('/:job/confirm', job, accept('json', ConfirmSchema), async (c) => {

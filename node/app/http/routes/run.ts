@@ -1,6 +1,6 @@
 /** Routes that run what people describe with the fields of job files. */
 import { Hono } from 'hono'
-import { callerEnv } from '../../../core/caller-env.ts'
+import { requestEnv } from '../../../core/caller-env.ts'
 import type { ApiContext } from '../context.ts'
 import { beginWorkload, submitDescribed } from '../left-out.ts'
 import { MapSubmitSchema } from '../../schema/maps.ts'
@@ -8,11 +8,6 @@ import { RunJobSchema, RunMapSchema, RunServiceSchema, RunStudySchema } from '..
 import { ServiceSubmitSchema } from '../../schema/services.ts'
 import { StudySubmitSchema } from '../../schema/studies.ts'
 import { accept, check } from '../validate.ts'
-
-/** Models are listed at the caller's hub, to which the caller's token belongs. */
-function requestEnv(): NodeJS.ProcessEnv {
-  return { ...process.env, HF_ENDPOINT: callerEnv()['HF_ENDPOINT'] ?? process.env['HF_ENDPOINT'] }
-}
 
 /** Few nodes are ever asked to describe a job, so that code is loaded on demand. */
 export function runRoutes({ node, modelHub, maps, studies, services }: ApiContext) {
@@ -35,7 +30,9 @@ export function runRoutes({ node, modelHub, maps, studies, services }: ApiContex
     })
     .post('/service', accept('json', RunServiceSchema), async (c) => {
       const { requestedService } = await import('../../engines/service/describe.ts')
-      const { body, notes, warnings } = await requestedService(c.req.valid('json'), { modelHub }, requestEnv())
+      // The setting takes precedence over the caller's hub.
+      const env = modelHub === undefined ? requestEnv() : process.env
+      const { body, notes, warnings } = await requestedService(c.req.valid('json'), { modelHub }, env)
       return c.json(
         { ...(await beginWorkload(node, services, check(ServiceSubmitSchema, body), notes)), warnings },
         201

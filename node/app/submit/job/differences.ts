@@ -12,9 +12,10 @@ const PROBE_MS = 30_000
  */
 const SCRATCH_PATH = /(?:^|=|--[\w-]+ +)["']?((?:\/tmp|\/var\/tmp|\/dev\/shm|~(?=\/)|\$HOME)(?:\/[^\s"']*)?)(?![^\s"'])/
 
-export function scratchWarning(command: readonly string[]): string | undefined {
+export function scratchWarning(command: readonly string[], hasResults = true): string | undefined {
   const path = command.map((word) => SCRATCH_PATH.exec(word)?.[1]).find(Boolean)
   if (path === undefined) return undefined
+  if (!hasResults) return `${path} is not uploaded; if the program needs your files there, pass them with --data`
   return `${path} is neither uploaded nor downloaded; to get what the program writes there, use a relative path`
 }
 
