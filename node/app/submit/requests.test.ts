@@ -1,12 +1,12 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { homedir, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
 import type { JobFile } from '../../jobs/fields/parts.ts'
 import { repeatedJob } from './again.ts'
-import { requestedJob, requestedMap, uploadedJob } from './requests.ts'
+import { requestedJob, requestedMap, requestedStudy, uploadedJob } from './requests.ts'
 import { projectFolder } from '../../lease/environment/project/_project.ts'
-import { RunMapSchema } from '../schema/run.ts'
+import { RunMapSchema, RunStudySchema } from '../schema/run.ts'
 
 const { env } = process
 const jobDescribed = async (job: JobFile, folder: string, imports?: string[]) =>
@@ -71,4 +71,19 @@ test('a requested map keeps its checks and cost limit, and has the warnings of a
   t.like(body, { ...plan, dir: folder, from: folder, output: join(folder, 'swarm-results', 'train') })
   t.regex(warnings.join(), /^\/tmp\/ck is neither uploaded nor downloaded/)
   t.deepEqual((await jobDescribed(job, folder)).warnings, warnings)
+})
+
+test("a requested study uses the caller's hub, and gets none of the node's variables", async (t) => {
+  const folder = projectFolder(t, { 'train.py': '' })
+  const own = { HF_ENDPOINT: 'http://127.0.0.1:1', SECRET: 'canary' }
+  const plan = { name: 'a', metric: 'loss', mode: 'min', trials: 1, space: { x: { type: 'choice', values: [1, 2] } } }
+  const study = async (job: JobFile) =>
+    await requestedStudy(RunStudySchema.parse({ ...plan, folder, job: { command: 'python train.py', ...job } }), own)
+  t.like((await study({ data: { model: 'hf:a/b' } })).body.job.data, [{ hub: own.HF_ENDPOINT }])
+  await t.throwsAsync(study({ env: { SECRET: null } }), { message: /is not set/ })
+})
+
+test("an uploaded job's results stay in ~/swarm-results, even if it names a directory", async (t) => {
+  const { body } = await uploadedJob(projectFolder(t, {}), { output: 'runs/first' }, { command: ['true'], env })
+  t.like(body, { output: join(homedir(), 'swarm-results', 'first'), reserveOutput: true })
 })

@@ -3,7 +3,7 @@
  * `folder`.
  */
 import { homedir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { isUrl } from '../../files/buckets/address.ts'
 import { refused } from '../../files/buckets/errors.ts'
 import type { JobFile } from '../../jobs/fields/parts.ts'
@@ -69,7 +69,8 @@ export async function requestedStudy(
   env: NodeJS.ProcessEnv
 ): Promise<Described<StudyBody>> {
   const file = { value, at: (path: ReadonlyArray<string | number>) => path.join('.'), digits: () => undefined }
-  const read = studyBody(file, join(folder, 'study'), {}, {})
+  // Only the hub, because variables without a value must not get the node's.
+  const read = studyBody(file, join(folder, 'study'), {}, { HF_ENDPOINT: env['HF_ENDPOINT'] })
   if (value.output === undefined) read.output = outputFolder(undefined, value.name, new Date(), 'output', folder)
   const described = await describeWorkload(read, env)
   await keepOutOfArchives(read.output, read.dir, folder)
@@ -84,7 +85,8 @@ export async function uploadedJob(
 ): Promise<Described<Submission>> {
   const fields = changedFields({}, { ...change, workingDir: dir })
   const described = await describeJob({ ...request, fields, directory: homedir() })
-  return { ...described, body: withoutRecipe(described.body) }
+  const output = join(homedir(), 'swarm-results', basename(described.body.output))
+  return { ...described, body: { ...withoutRecipe(described.body), output, reserveOutput: true } }
 }
 
 /** A job cannot run again once its temporary folders are gone. */
