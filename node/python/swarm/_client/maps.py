@@ -17,13 +17,12 @@ from collections.abc import AsyncIterator, Generator, Iterable, Iterator, Mappin
 from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar
 
 from swarm._client import node, notices, submission
+from swarm._client.fields import Fields
 from swarm._client.functions import Function, check_outside, name_of, read, returned
 from swarm._client.job import each_in_thread, in_thread
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
-
-    from swarm._client.fields import Fields
 
 T = TypeVar("T")
 R = TypeVar("R")
