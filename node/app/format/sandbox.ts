@@ -2,7 +2,7 @@
 import { Feature } from '../../../protocol/fit/features.ts'
 import { FULL_SANDBOX, type Guarantee, GUARANTEES } from '../../../protocol/fit/isolation.ts'
 import type { Versions } from '../../../protocol/messages/messages.ts'
-import { hasUnfilteredEgress, type Isolation } from '../../machine/privileged/isolation.ts'
+import { hasUnfilteredEgress, levelHas, type Isolation } from '../../machine/privileged/isolation.ts'
 import { plain } from './text.ts'
 import type { ProviderView } from '../../jobs/node.ts'
 import { isolationText } from '../../core/offering/sandbox.ts'
@@ -24,7 +24,7 @@ function reachText({ sandbox, hasOwnNetwork, hasOwnUser, hidesFiles }: Isolation
       ? [`${network}, if they request --egress internet`]
       : []),
     ...(hidesFiles ? [] : [hasOwnUser ? 'files that every user can read' : "all your files, including the node's key"]),
-    ...(sandbox === 'process' && !hasOwnUser
+    ...(levelHas(sandbox, 'copies') && !hasOwnUser
       ? ['possibly your Unix sockets, such as tmux and ssh-agent, and so your whole account']
       : [])
   ].join('; ')

@@ -69,6 +69,6 @@ export function sandboxVersions(isolation: Isolation = FULL_ISOLATION): Pick<Ver
 /** `process (separate user, Landlock); network: streams` */
 export function isolationText({ sandbox, network, hasOwnUser, hidesFiles }: Isolation): string {
   const means = `${hasOwnUser ? 'separate' : 'your'} user, ${hidesFiles ? '' : 'no '}Landlock`
-  const name = LEVELS[sandbox].title + (sandbox === 'process' ? ` (${means})` : '')
+  const name = LEVELS[sandbox].title + (levelHas(sandbox, 'copies') ? ` (${means})` : '')
   return `${name}; network: ${network === 'wireguard' ? 'WireGuard' : 'streams'}`
 }
