@@ -25,6 +25,7 @@ const root = fileURLToPath(new URL('..', import.meta.url))
 const { values: options } = parseArgs({
   options: {
     keep: { type: 'boolean', default: false },
+    dir: { type: 'string', default: join(defaultDataDir(), 'demo') },
     output: { type: 'string', default: 'demo-output' },
     nat: { type: 'string', default: 'easy' },
     'kill-relay': { type: 'boolean', default: false }
@@ -33,7 +34,7 @@ const { values: options } = parseArgs({
 const output = resolve(options.output)
 /** Two providers are enough, unless one of them has to be the one that cannot be punched. */
 const NODES = options.nat === 'mixed' ? '3' : '2'
-const dir = join(defaultDataDir(), 'demo')
+const dir = resolve(options.dir)
 
 function print(line = ''): void {
   process.stderr.write(`${line}\n`)
@@ -73,7 +74,7 @@ async function startTestnet(): Promise<Testnet> {
   if (nat === undefined) throw new Error(`--nat ${options.nat}: expected one of ${NAT_MIXES.join(', ')}`)
   const start = performance.now()
   print(pc.bold('Three providers and a requester, each behind a home NAT, and two public bootstrap nodes'))
-  const shape = { dir, providers: 3, requesters: 1, seed: 7, homes: { nat } }
+  const shape = { dir, providers: 3, requesters: 1, seed: 7, homes: { nat }, isTemporary: !options.keep }
   const testnet = await Testnet.up(shape, ({ node, status, router }) => {
     const place = router === undefined ? node.address : `${router.address}, ${router.nat} NAT`
     print(`  ${pc.green('✓')} ${node.name.padEnd(14)} ${place.padEnd(18)} ${offerOf(node, status)}`)

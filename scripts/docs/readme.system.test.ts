@@ -25,7 +25,9 @@ it(`${NEEDS} the README's demo trains a model and writes the result`, async (t) 
   t.timeout(600_000)
   const folder = clone(t)
   const demo = commandsOf(readmeBlock(/npm run demo/)).filter((command) => command.includes('demo'))
-  const { code, stdout, stderr } = await shell(folder, demo, {}).ended
+  // A demo that the developer keeps running has the default directory.
+  const here = adapt(t, demo, [['npm run demo', `npm run demo -- --dir ${join(folder, 'net')}`]])
+  const { code, stdout, stderr } = await shell(folder, here, {}).ended
   t.is(code, 0, `${stdout}\n${stderr}`)
   t.true(
     readdirSync(join(folder, 'demo-output'), { recursive: true }).some((name) => String(name).endsWith('weights.npy'))

@@ -68,7 +68,7 @@ export class Testnet {
     if (readState(options.dir) !== undefined) {
       throw new TestnetError(
         'ERR_TESTNET_EXISTS',
-        `a testnet is already running in ${options.dir}: stop it with \`swarm-testnet down\`, or choose another directory with --dir`
+        `a testnet is already running in ${options.dir}: stop it with \`swarm-testnet down --dir ${options.dir}\`, or choose another directory with --dir`
       )
     }
     const testnet = new Testnet(options.dir, { plan: planTestnet(options), processes: {} })
