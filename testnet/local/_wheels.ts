@@ -13,7 +13,7 @@ for name, version, needs, text, script in json.load(sys.stdin):
     meta = f"Metadata-Version: 2.1\\nName: {name}\\nVersion: {version}\\n" + "".join(f"Requires-Dist: {need}\\n" for need in needs)
     if text is None:
         with tarfile.open(os.path.join(folder, f"{name}-{version}.tar.gz"), "w:gz") as tar:
-            for path, body in (("PKG-INFO", meta), ("setup.py", "open('/tmp/ran', 'w')")):
+            for path, body in (("PKG-INFO", meta), ("setup.py", "open('/tmp/swarm-source-package-ran', 'w')")):
                 entry = tarfile.TarInfo(f"{name}-{version}/{path}")
                 entry.size = len(body)
                 tar.addfile(entry, io.BytesIO(body.encode()))

@@ -221,7 +221,7 @@ it(`${NEEDS} requirements that cannot be installed end the job in its first atte
     // The next job needs free providers.
     await stage.expectNothingLeft(t)
   }
-  t.false(existsSync('/tmp/ran'), 'no code of a source package ran on the host')
+  t.false(existsSync('/tmp/swarm-source-package-ran'), 'no code of a source package ran on the host')
   stage.checkHistory(t)
 })
 

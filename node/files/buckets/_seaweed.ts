@@ -10,9 +10,9 @@ import { cacheFolder } from '../../core/disk/user-folders.ts'
 import type { BucketLogin } from './logins.ts'
 
 const START_MS = 120_000
-/** Where `scripts/setup/test-programs.sh` installs both. */
+/** Where `scripts/setup/test-programs.sh` installs both. It comes first, because Debian 12's rclone is too old. */
 const INSTALLED = join(cacheFolder(), 'swarm-seaweedfs', 'bin')
-export const PATH: string = `${process.env['PATH'] ?? ''}${delimiter}${INSTALLED}`
+export const PATH: string = `${INSTALLED}${delimiter}${process.env['PATH'] ?? ''}`
 const isInstalled = (name: string): boolean => PATH.split(delimiter).some((dir) => existsSync(join(dir, name)))
 
 export const SEAWEED_MISSING: string | undefined = ['weed', 'rclone'].every(isInstalled)
