@@ -38,7 +38,8 @@ async function makeNewcomer(t: ExecutionContext, bootstrapNode: TestNode): Promi
 }
 
 test.serial('a crowd gets in through a node with room for ten, and moves on', async (t) => {
-  const bootstrapNode = await makeBootstrapNode(t)
+  // Peers that it relays for may stay, and five of them would take the slots that its five members leave.
+  const bootstrapNode = await makeBootstrapNode(t, {}, { relayMbps: 0 })
   const newcomers: TestNode[] = []
   for (let at = 0; at < 10; at++) {
     const node = await makeNewcomer(t, bootstrapNode)
