@@ -1,4 +1,4 @@
-# A provider for rented containers and pods. See docs/containers.md.
+# A provider for rented containers and pods. See docs/providers/containers.md.
 # BASE is Debian 12 or newer, or an image made from it.
 ARG BASE=debian:bookworm-slim
 

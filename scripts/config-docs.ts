@@ -1,6 +1,6 @@
 /**
- * Writes `.env.example` and `docs/settings.md` from the table of settings, and the tables of fields in `docs/job-files.md` and
- * `docs/service-reference.md` from those of jobs and services, and the routes in `docs/http-api.md`.
+ * Writes `.env.example` and `docs/reference/settings.md` from the table of settings, and the tables of fields in `docs/reference/job-files.md` and
+ * `docs/reference/services.md` from those of jobs and services, and the routes in `docs/reference/http-api.md`.
  * `npm run gen` writes them, and `npm run check` checks them.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -21,7 +21,7 @@ import { prometheusRules } from '../node/jobs/alerts/prometheus-rules.ts'
 import { SECTIONS } from '../node/app/http/operations.ts'
 import { ROOT } from './root.ts'
 
-/** The beginning of `docs/settings.md`. */
+/** The beginning of `docs/reference/settings.md`. */
 const INTRODUCTION = [
   '# Node settings and environment variables',
   '',
@@ -30,10 +30,10 @@ const INTRODUCTION = [
   'This page lists every setting of a node. You can set each one in three places. In order of precedence:',
   '',
   '1. a flag of `swarm start`;',
-  '2. an environment variable, or a line in the `.env` file of a Git clone (copy [`.env.example`](../.env.example));',
+  '2. an environment variable, or a line in the `.env` file of a Git clone (copy [`.env.example`](../../.env.example));',
   '3. `config.json` in the data directory, which `swarm provider set` writes.',
   '',
-  'The exception is [`only`](privacy.md): a flag or variable can narrow its saved value, but cannot widen it.',
+  'The exception is [`only`](../guides/privacy.md): a flag or variable can narrow its saved value, but cannot widen it.',
   '',
   '`swarm config` prints every setting with its value and source. An unknown environment variable that starts with `SWARM_` is',
   'an error, and Swarm suggests the closest name. Durations are written like `90s`, `10m` or `7d`. Lists are comma-separated.'
@@ -68,7 +68,7 @@ export function envExample(): string {
   return `${lines.join('\n')}\n`
 }
 
-/** The text of `docs/settings.md`. */
+/** The text of `docs/reference/settings.md`. */
 export function settingsPage(): string {
   const tables = CONFIG_GROUPS.flatMap((group) => [
     `## ${HEADINGS[group]}`,
@@ -109,11 +109,11 @@ function pageOfFields(file: string): string {
   )
 }
 
-/** `docs/http-api.md`: its handwritten introduction, then a table for each group of operations. */
+/** `docs/reference/http-api.md`: its handwritten introduction, then a table for each group of operations. */
 function apiPage(): string {
-  const introduction = /^[^]*<!-- `npm run gen` writes the rest .*-->\n/.exec(read('docs/http-api.md'))?.[0]
+  const introduction = /^[^]*<!-- `npm run gen` writes the rest .*-->\n/.exec(read('docs/reference/http-api.md'))?.[0]
   if (introduction === undefined)
-    throw new Error('docs/http-api.md lacks the comment "`npm run gen` writes the rest …"')
+    throw new Error('docs/reference/http-api.md lacks the comment "`npm run gen` writes the rest …"')
   const tables = Object.entries(SECTIONS).flatMap(([heading, operations]) => [
     `## ${heading}`,
     '',
@@ -130,10 +130,10 @@ function apiPage(): string {
 /** The generated files by their path. */
 const DOCUMENTS: ReadonlyArray<readonly [string, () => string]> = [
   ['.env.example', envExample],
-  ['docs/settings.md', settingsPage],
-  ['docs/job-files.md', () => pageOfFields('docs/job-files.md')],
-  ['docs/service-reference.md', () => pageOfFields('docs/service-reference.md')],
-  ['docs/http-api.md', apiPage],
+  ['docs/reference/settings.md', settingsPage],
+  ['docs/reference/job-files.md', () => pageOfFields('docs/reference/job-files.md')],
+  ['docs/reference/services.md', () => pageOfFields('docs/reference/services.md')],
+  ['docs/reference/http-api.md', apiPage],
   ['docs/prometheus-rules.yaml', prometheusRules],
   ['charts/swarm/prometheus-rules.yaml', prometheusRules]
 ]

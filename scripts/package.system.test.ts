@@ -220,7 +220,9 @@ ready(
     const { status, out, err } = run('swarm', 'run', ...args, '--', 'python', '-c', 'import swarm; print(6 * 7)')
     t.is(status, 0, err)
     t.regex(out, /42/)
-    const programs = programsOf('docs/typescript.md').map((text) => text.replace("gpus: '24GB..'", "ray: 'none'"))
+    const programs = programsOf('docs/guides/typescript.md').map((text) =>
+      text.replace("gpus: '24GB..'", "ray: 'none'")
+    )
     const ended = runProgram(programs)
     t.is(ended.status, 0, ended.err)
     t.regex(ended.out, /^from typescript\n.*left\.txt 4\n$/)

@@ -41,6 +41,11 @@ test('a changed helper brings the tests beside it', (t) => {
 })
 
 test('pages, unit tests and deleted tests bring no system test', (t) => {
-  const changed = ['docs/volumes.md', 'protocol/README.md', 'node/lease/a.test.ts', 'node/lease/gone.system.test.ts']
+  const changed = [
+    'docs/guides/volumes.md',
+    'protocol/README.md',
+    'node/lease/a.test.ts',
+    'node/lease/gone.system.test.ts'
+  ]
   t.deepEqual(coveringTests(changed, files), [])
 })

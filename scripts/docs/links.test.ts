@@ -18,7 +18,7 @@ function folder(t: ExecutionContext, files: Record<string, string>): string {
 
 test('every link of every Markdown page leads to a file and a heading that exist', (t) => {
   const pages = markdownPages(ROOT)
-  t.true(pages.includes('README.md') && pages.includes('docs/settings.md'))
+  t.true(pages.includes('README.md') && pages.includes('docs/reference/settings.md'))
   t.deepEqual(brokenLinks(ROOT, pages), [])
 })
 

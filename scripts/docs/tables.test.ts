@@ -21,13 +21,13 @@ function names(page: string): string[] {
 }
 
 test('commands.md has every exit code with its name', (t) => {
-  const text = readFileSync(join(ROOT, 'docs', 'commands.md'), 'utf8')
+  const text = readFileSync(join(ROOT, 'docs', 'reference/commands.md'), 'utf8')
   for (const { code, name } of EXIT_CODES) t.true(text.includes(`| ${code} | \`${name}\` |`), name)
 })
 
 test('commands.md has every command', async (t) => {
   const { commands } = await createProgram([])
-  const cells = firstCells('commands.md').join(' ')
+  const cells = firstCells('reference/commands.md').join(' ')
   t.deepEqual(
     commands.map((command) => command.name()).filter((name) => !new RegExp(`[ \`]${name}[ \`]`).test(cells)),
     []
@@ -35,7 +35,7 @@ test('commands.md has every command', async (t) => {
 })
 
 test('job-files.md and studies.md have every field', (t) => {
-  const pages = { 'job-files.md': JobFileSchema.shape, 'studies.md': StudyFileSchema.shape }
+  const pages = { 'reference/job-files.md': JobFileSchema.shape, 'guides/studies.md': StudyFileSchema.shape }
   for (const [page, shape] of Object.entries(pages))
     t.deepEqual(
       Object.keys(shape).filter((field) => !names(page).includes(field)),

@@ -9,7 +9,7 @@ import { codeBlocks } from './markdown.ts'
 const SEPARATOR = '-- next step --'
 const OPENS_SHELL = /swarm-testnet exec requester$/m
 
-const blocks = codeBlocks(readFileSync(join(ROOT, 'docs', 'tutorial.md'), 'utf8'))
+const blocks = codeBlocks(readFileSync(join(ROOT, 'docs', 'start', 'tutorial.md'), 'utf8'))
 const steps = blocks.flatMap(({ language, text }, at) => {
   const next = blocks[at + 1]
   return language === 'sh' ? [{ commands: text, shown: next?.language === 'text' ? next.text : '' }] : []

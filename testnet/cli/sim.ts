@@ -41,7 +41,10 @@ export function addSim(program: Command): void {
     .option('--seed <n>', 'random seed', seedOf, 1)
     .option('--traces <folder>', "SkyPilot's spot traces, for V16 (default: use their published numbers)")
     .option('--node <program>', 'path to a Node.js binary of a different major version, for V20')
-    .option('--report <file>', 'also write a page like docs/simulator/validation.md, with its data next to it')
+    .option(
+      '--report <file>',
+      'also write a page like docs/reference/simulator/validation.md, with its data next to it'
+    )
     .option('--json', 'print rows {id, published, ours, tolerance, pass} as JSON on stdout')
     .action(async (ids: string[], flags: ValidateFlags) => (await import('./sim/validate.ts')).validateRows(ids, flags))
 }

@@ -323,7 +323,7 @@ const sweepValues = z
   .array(z.union([z.number(), z.string(), z.boolean()], { error: VALUES }), { error: VALUES })
   .min(1, { error: VALUES })
 
-/** A whole scenario file, with the sections that docs/simulator/scenarios.md describes. */
+/** A whole scenario file, with the sections that docs/reference/simulator/scenarios.md describes. */
 export const ScenarioSchema = map({
   format: z.literal(SCENARIO_FORMAT, { error: SCENARIO_FORMAT }).optional().describe('Version of the format.'),
   name: z

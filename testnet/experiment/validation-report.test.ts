@@ -8,7 +8,7 @@ import {
   validationPage
 } from './validation-report.ts'
 
-const PUBLISHED = new URL('../../docs/simulator/', import.meta.url)
+const PUBLISHED = new URL('../../docs/reference/simulator/', import.meta.url)
 
 const row = (id: string, pass: TimedRow['pass'], reason = '', wallMs = 1000): TimedRow => ({
   id,

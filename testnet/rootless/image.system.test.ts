@@ -1,4 +1,4 @@
-/** Builds the Dockerfile over a base from debootstrap, and runs it as docs/containers.md says. */
+/** Builds the Dockerfile over a base from debootstrap, and runs it as docs/providers/containers.md says. */
 import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import ava from 'ava'

@@ -9,7 +9,7 @@ const ROOT = join(import.meta.dirname, '../../..')
 const SCHEMAS = { job: 'node/app/cli/run/job.schema.json', study: 'node/app/cli/tune/study.schema.json' }
 
 const text = (file: string): string => readFileSync(join(ROOT, file), 'utf8')
-const PAGES = { job: 'docs/job-files.md', study: 'docs/studies.md' }
+const PAGES = { job: 'docs/reference/job-files.md', study: 'docs/guides/studies.md' }
 const blocks = (page: string): string[] =>
   [...text(page).matchAll(/^```yaml\n([^]*?)^```$/gm)].map(([, block = '']) => block)
 

@@ -118,7 +118,7 @@ async function tryWebSocket(address: string): Promise<Finding[]> {
     socket.terminate()
     return []
   } catch (error) {
-    return warn(`${address}: ${(error as Error).message}`, 'docs/proxies.md describes the settings')
+    return warn(`${address}: ${(error as Error).message}`, 'docs/providers/proxies.md describes the settings')
   }
 }
 
@@ -128,7 +128,7 @@ async function tryList(address: string): Promise<Finding[]> {
   const findings = await Promise.all(listed.map(async (one) => await tryBootstrap(one.toString())))
   if (findings.some(({ length }) => length === 0)) return []
   const text = listed.length === 0 ? 'the DNS name lists no nodes' : `none of its ${listed.length} nodes responds`
-  return warn(`${address}: ${text}`, 'ask its owner; the TXT records are described in docs/networks.md')
+  return warn(`${address}: ${text}`, 'ask its owner; the TXT records are described in docs/providers/networks.md')
 }
 
 /** `/ip4/127.0.0.1/tcp/4101/p2p/…` → host and port. */

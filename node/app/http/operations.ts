@@ -1,6 +1,6 @@
 /**
  * The summary and the response of every operation. Its request is read from the validators of its route. The OpenAPI
- * document and the tables in `docs/http-api.md` are generated from here, and a test compares this table with the routes.
+ * document and the tables in `docs/reference/http-api.md` are generated from here, and a test compares this table with the routes.
  */
 import * as z from 'zod'
 import * as jobs from '../schema/jobs.ts'
@@ -58,7 +58,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'GET /v1/peers': ['List known and connected peers', PeersSchema],
     'GET /v1/metrics': ['Get Prometheus metrics', Text, 200, 'text/plain'],
     'GET /v1/store': [
-      'Get an unencrypted snapshot of the database, for [`swarm backup`](backup.md). Its format may change',
+      'Get an unencrypted snapshot of the database, for [`swarm backup`](../providers/backup.md). Its format may change',
       Text,
       200,
       'application/octet-stream'
@@ -66,7 +66,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'GET /v1/events': ['Stream live events as server-sent events', EventSchema, 200, 'text/event-stream'],
     'GET /openapi.json': ['Get the OpenAPI description of this API'],
     'POST /v1/dashboard': [
-      'Serve the [dashboard](dashboard.md) on loopback and return a single-use URL',
+      'Serve the [dashboard](../providers/dashboard.md) on loopback and return a single-use URL',
       node.NodeDashboardSchema
     ],
     'PUT /v1/dashboard/network': [
@@ -137,13 +137,13 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     ],
     'DELETE /v1/people/bans/:who': ['Lift a ban', BanViewSchema],
     'GET /v1/people/own': [
-      'List the other machines that you have [marked as your own](privacy.md#mark-your-own-machines)',
+      'List the other machines that you have [marked as your own](../guides/privacy.md#mark-your-own-machines)',
       people.OwnMachinesSchema
     ],
     'PUT /v1/people/own/:who': ["Mark a peer ID or a friend's current machines as your own", people.OwnMachinesSchema],
     'DELETE /v1/people/own/:who': ['Stop counting a machine as your own', people.OwnMachinesSchema],
     'GET /v1/privacy': [
-      'Get the setting `only`: [the providers that may see your jobs](privacy.md). It is empty until you choose',
+      'Get the setting `only`: [the providers that may see your jobs](../guides/privacy.md). It is empty until you choose',
       people.PrivacySchema
     ],
     'PUT /v1/privacy': ['Change and save the setting `only`; it applies to new jobs', people.PrivacySchema],
@@ -152,7 +152,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       people.ExposureSchema
     ],
     'GET /v1/people/tokens': [
-      'List [join tokens](join-tokens.md) and their machines',
+      'List [join tokens](../providers/containers.md#join-tokens) and their machines',
       z.object({ tokens: z.array(TokenSchema) })
     ],
     'POST /v1/people/tokens': [
@@ -162,7 +162,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     ],
     'DELETE /v1/people/tokens/:who': ['Revoke a join token by its ID, and remove its machines', TokenRevokedSchema],
     'GET /v1/people/projects': [
-      "List the project keys that let [CI](ci.md) use your friends' machines",
+      "List the project keys that let [CI](../guides/ci.md) use your friends' machines",
       z.object({ projects: z.array(ProjectSchema) })
     ],
     'POST /v1/people/projects': [
@@ -179,17 +179,17 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       201
     ],
     'POST /v1/run/map': [
-      'Run a [map](map.md) from the fields of a job file, over `inputs` written as you would type them in `folder`',
+      'Run a [map](../guides/map.md) from the fields of a job file, over `inputs` written as you would type them in `folder`',
       MapSchema,
       201
     ],
     'POST /v1/run/study': [
-      'Start a study from the fields of a [study file](studies.md)',
+      'Start a study from the fields of a [study file](../guides/studies.md)',
       StudySchema.extend(WARNINGS),
       201
     ],
     'POST /v1/run/service': [
-      'Serve a `model` by name, or a program, from the fields of a [service file](service-reference.md#service-files)',
+      'Serve a `model` by name, or a program, from the fields of a [service file](services.md#service-files)',
       ServiceSchema.extend(WARNINGS),
       201
     ]
@@ -308,7 +308,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       'List the providers that have had a job, and the state of its deletion',
       JobHoldersSchema
     ],
-    'PUT /v1/data/buckets/login': ['Set the endpoint and keys for [`s3://` URLs](buckets.md)', done('kept')],
+    'PUT /v1/data/buckets/login': ['Set the endpoint and keys for [`s3://` URLs](../guides/buckets.md)', done('kept')],
     'DELETE /v1/data/buckets/login': ['Delete the keys of all buckets', done('removed')],
     'PUT /v1/data/hub-token': ['Set the token that the node uses to download private or gated models', done('kept')],
     'PUT /v1/data/image-login': [

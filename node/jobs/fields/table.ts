@@ -1,6 +1,6 @@
 /**
  * The table of all fields of a job. From it follow the flags of `swarm run` and their completion, job files, the jobs in study
- * and service files, what the API takes, and the table in docs/job-files.md. A new field is one more entry here, and one line
+ * and service files, what the API takes, and the table in docs/reference/job-files.md. A new field is one more entry here, and one line
  * that uses it; `npm run gen` updates the documents.
  */
 import { DEFAULT_TERM_MS, MAX_GRACE_MS, TERMS_BOUNDS } from '../../../protocol/limits.ts'
@@ -77,7 +77,7 @@ export const MACHINE_FIELDS = {
   gpus: field(
     kinds.gpus,
     'GPUs per node, like A100, A100:40GB, 24GB.. (at least 24 GB), A100:2 (two GPUs) or A100,H100 (either model); 0 or none for CPU only (default: none)',
-    { topic: 'common', page: 'gpus.md' }
+    { topic: 'common', page: '../providers/gpus.md' }
   ),
   cpus: field(kinds.amount(4096), 'CPU cores per node (default: 1)', { topic: 'common', to: 'needs.cpus', unset: 1 }),
   // Enough for Ray and a program: Ray's head takes about 320 MB without its dashboard, and each worker process about 100.
@@ -99,7 +99,7 @@ export const MACHINE_FIELDS = {
   minDriver: field(
     kinds.version,
     'minimum NVIDIA driver version, like 580; 0 accepts any (default: derived from the requirements)',
-    { topic: 'selection', to: 'gpus.minDriver', page: 'gpus.md#drivers-and-cuda' }
+    { topic: 'selection', to: 'gpus.minDriver', page: '../providers/gpus.md#drivers-and-cuda' }
   ),
   minCuda: field(kinds.version, 'CUDA version that the driver must support, like 13.0 (default: any)', {
     topic: 'selection',
@@ -122,7 +122,7 @@ export const PROGRAM_FIELDS = {
   only: field(
     kinds.only,
     "providers that may see the job: mine, friends, friends' names like anna,ben, or anyone (default: the only setting, or else anyone)",
-    { topic: 'selection', to: 'job.only', page: 'privacy.md' }
+    { topic: 'selection', to: 'job.only', page: '../guides/privacy.md' }
   ),
   forget: field(
     yes,
@@ -130,67 +130,67 @@ export const PROGRAM_FIELDS = {
     {
       topic: 'selection',
       to: 'needs.forget',
-      page: 'privacy.md'
+      page: '../guides/privacy.md'
     }
   ),
   isolation: field(
     kinds.isolation,
     "what a provider's sandbox must guarantee: full, or some of network,memory,paths,user,files (default: any)",
-    { topic: 'selection', to: 'needs.isolation', page: 'without-root.md#require-isolation' }
+    { topic: 'selection', to: 'needs.isolation', page: '../providers/without-root.md#require-isolation' }
   ),
   egress: field(
     kinds.words({ none: '', internet: 'internet' }),
     'outbound network access for the program: none or internet (default: none, except on providers that cannot block it)',
-    { topic: 'environment', to: 'needs.egress', unset: '', page: 'egress.md' }
+    { topic: 'environment', to: 'needs.egress', unset: '', page: '../guides/egress.md' }
   ),
   image: field(
     kinds.image,
     "container image to run in: a name like python:3.12, an archive from `docker save`, or . to build the directory's Dockerfile (default: the provider's own system)",
-    { topic: 'environment', to: 'job.image', page: 'images.md' }
+    { topic: 'environment', to: 'job.image', page: '../guides/images.md' }
   ),
   apt: field(kinds.apt, 'Debian 12 packages to install, like ffmpeg,git (default: none)', {
     topic: 'environment',
     to: 'job.apt',
-    page: 'environments.md#system-packages-apt'
+    page: '../guides/environments.md#system-packages-apt'
   }),
   requirements: field(
     kinds.requirements,
     'file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock file, requirements.txt, … in the working directory)',
-    { topic: 'environment', page: 'environments.md' }
+    { topic: 'environment', page: '../guides/environments.md' }
   ),
   with: field(kinds.packages, "package to install in addition to the project's, like tqdm or numpy==2.1.0", {
     topic: 'environment',
-    page: 'environments.md#add-a-package'
+    page: '../guides/environments.md#add-a-package'
   }),
   extra: field(
     kinds.packageSets,
     'extra of pyproject.toml to install (default: the smallest one that covers the imports)',
-    { topic: 'environment', page: 'environments.md#extras-and-groups' }
+    { topic: 'environment', page: '../guides/environments.md#extras-and-groups' }
   ),
   group: field(
     kinds.packageSets,
     'project dependency group to install, like dev (default: the smallest one that covers the imports)',
-    { topic: 'environment', page: 'environments.md#extras-and-groups' }
+    { topic: 'environment', page: '../guides/environments.md#extras-and-groups' }
   ),
   setup: field(kinds.script, "bash script that runs once on each provider before the program, like 'make'", {
     topic: 'environment',
     to: 'job.setup',
-    page: 'setup.md'
+    page: '../guides/setup.md'
   }),
   setupInputs: field(
     kinds.innerPaths,
     'file, directory or pattern that --setup depends on; its result is reused when only other files change (default: all uploaded files)',
-    { topic: 'environment', to: 'job.setupInputs', page: 'setup.md#reuse' }
+    { topic: 'environment', to: 'job.setupInputs', page: '../guides/setup.md#reuse' }
   ),
   data: field(
     kinds.dataSets,
     'dataset to provide at $SWARM_DATA/NAME: a file or directory, a URL (s3://BUCKET/PREFIX, https://…), a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list`',
-    { topic: 'environment', page: 'data-sets.md' }
+    { topic: 'environment', page: '../guides/datasets.md' }
   ),
   volume: field(
     kinds.volumes,
     "directory that the provider caches for your later jobs; none turns off the default (default: ~/.cache on your own and friends' machines, except in maps and pipelines)",
-    { topic: 'environment', to: 'job.volume', page: 'volumes.md' }
+    { topic: 'environment', to: 'job.volume', page: '../guides/volumes.md' }
   ),
   workingDir: field(
     kinds.folderOrNone,
@@ -242,12 +242,12 @@ export const JOB_FIELDS = {
   perNode: field(
     yes,
     'run the program on every provider, as torchrun and similar launchers require (default: run it once)',
-    { topic: 'multiNode', to: 'needs.perNode', unset: false, not: ['study', 'notebook'], page: 'torchrun.md' }
+    { topic: 'multiNode', to: 'needs.perNode', unset: false, not: ['study', 'notebook'], page: '../guides/torchrun.md' }
   ),
   sync: field(
     kinds.oneOf(SYNC_MODES),
     'for PyTorch DDP over slow links: compressed sends 4-bit gradients, local takes local steps and sends updates in the background; both change the result, and imply --per-node (default: plain DDP)',
-    { topic: 'multiNode', to: 'needs.sync', not: ['study', 'service', 'notebook'], page: 'slow-links.md' }
+    { topic: 'multiNode', to: 'needs.sync', not: ['study', 'service', 'notebook'], page: '../guides/slow-links.md' }
   ),
   ...MACHINE_FIELDS,
   ...PROGRAM_FIELDS,
@@ -265,7 +265,7 @@ export const JOB_FIELDS = {
   prefer: field(
     kinds.oneOf(['fast', 'cheap']),
     'fast optimizes for the earliest finish, cheap for the lowest cost (default: fast)',
-    { topic: 'selection', to: 'job.prefer', page: 'scheduling.md#how-providers-are-selected' }
+    { topic: 'selection', to: 'job.prefer', page: '../guides/scheduling.md#how-providers-are-selected' }
   ),
   by: field(kinds.moment(), 'deadline, like 18:00 or 3h; selects the cheapest provider that can meet it', {
     topic: 'selection',
@@ -280,7 +280,7 @@ export const JOB_FIELDS = {
   after: field(kinds.jobs, 'start only after this job has succeeded', {
     topic: 'time',
     not: ['study', 'service', 'notebook'],
-    page: 'steps.md'
+    page: '../guides/pipelines.md'
   }),
   wait: field(time(), 'if all matching providers are busy, stay queued for up to this long', {
     topic: 'time',
@@ -302,7 +302,7 @@ export const JOB_FIELDS = {
     topic: 'time',
     to: 'times.holdMs',
     not: ['service', 'notebook'],
-    page: 'running-jobs.md#debug-a-failed-job'
+    page: '../guides/debugging.md#debug-a-failed-job'
   }),
   restarts: field(
     whole(0, 10_000),
@@ -316,7 +316,7 @@ export const JOB_FIELDS = {
       topic: 'multiNode',
       to: 'job.replaceSlow',
       not: ['study', 'service', 'notebook'],
-      page: 'fault-tolerance.md#replace-a-slow-provider-stragglers'
+      page: '../guides/fault-tolerance.md#replace-a-slow-provider-stragglers'
     }
   ),
   retention: field(
@@ -327,7 +327,7 @@ export const JOB_FIELDS = {
   result: field(
     kinds.oneOf(['here', 'provider', 'both']),
     'where to store the result: here (download it), provider (keep it there for later jobs to read with --data NAME=job:JOB), or both (default: here)',
-    { topic: 'results', to: 'job.result', not: ['study', 'service', 'notebook'], page: 'steps.md' }
+    { topic: 'results', to: 'job.result', not: ['study', 'service', 'notebook'], page: '../guides/pipelines.md' }
   ),
   output: field(
     kinds.folder,
@@ -346,7 +346,7 @@ export const JOB_FIELDS = {
   notify: field(
     kinds.targets,
     `where to send a notification when the job finishes: ${TARGETS} (default: the notify setting)`,
-    { topic: 'results', not: ['study', 'service'], page: 'monitoring.md#notifications-and-webhooks' }
+    { topic: 'results', not: ['study', 'service'], page: '../guides/monitoring.md#notifications-and-webhooks' }
   )
 }
 
@@ -396,7 +396,11 @@ export const SERVICE_FIELDS = {
   parallelRequests: field(
     whole(1, 100_000),
     'how many of those requests a replica processes in parallel; the rest are queued, and API keys take turns (default: all)',
-    { topic: 'server', to: 'service.parallelRequests', page: 'service-scaling.md#concurrency-limits-and-queueing' }
+    {
+      topic: 'server',
+      to: 'service.parallelRequests',
+      page: '../guides/service-scaling.md#concurrency-limits-and-queueing'
+    }
   ),
   loadTime: field(time('1s', '7d'), 'startup timeout: how long the program may take to become ready (default: 30m)', {
     topic: 'server',

@@ -46,6 +46,9 @@ export function readPoolFile(path: string, replacement?: PoolBackend): PoolFile 
       cause instanceof z.ZodError
         ? cause.issues.map((issue) => [issue.path.join('.'), issue.message].filter(Boolean).join(': ')).join('; ')
         : (cause as Error).message
-    throw new ConfigError('SWARM_POOL', path, 'a file as in docs/pools.md', { cause, problem: `${path}: ${reason}` })
+    throw new ConfigError('SWARM_POOL', path, 'a file as in docs/providers/pools.md', {
+      cause,
+      problem: `${path}: ${reason}`
+    })
   }
 }

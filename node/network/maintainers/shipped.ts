@@ -1,7 +1,7 @@
 /**
  * The network files that ship with this release.
  *
- * There are none yet, because the open network has no maintainers or bootstrap nodes. `docs/maintainers.md` explains
+ * There are none yet, because the open network has no maintainers or bootstrap nodes. `docs/providers/maintainers.md` explains
  * how to create the first file. Add its versions here, in base64 (`base64 -w0 FILE`).
  */
 import { type FileParcel, unpackFile } from '../../../protocol/network/file-wire.ts'

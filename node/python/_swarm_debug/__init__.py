@@ -1,1 +1,1 @@
-"""Gives pdb in a job the requester's terminal, see docs/debugging.md. `_swarm_hooks` loads it."""
+"""Gives pdb in a job the requester's terminal, see docs/guides/debugging.md. `_swarm_hooks` loads it."""

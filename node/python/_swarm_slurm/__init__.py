@@ -1,1 +1,1 @@
-"""Runs a Slurm batch script on the members of a job: see docs/task-files.md."""
+"""Runs a Slurm batch script on the members of a job: see docs/guides/task-files.md."""

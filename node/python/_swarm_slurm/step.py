@@ -24,7 +24,7 @@ SWITCHES = """-l,--label --overlap -O,--overcommit --exact --exclusive -u,--unbu
 
 class Parser(argparse.ArgumentParser):
     def error(self, message: str) -> NoReturn:
-        raise Unsupported(f"{message}; see Swarm's docs/task-files.md for the supported options")
+        raise Unsupported(f"{message}; see Swarm's docs/guides/task-files.md for the supported options")
 
 
 def count(text: str) -> int:

@@ -1,4 +1,4 @@
-/** Installs Swarm on a copy of the base system, as docs/install.md says. A booted guest could not download anything. */
+/** Installs Swarm on a copy of the base system, as docs/start/install.md says. A booted guest could not download anything. */
 import { join } from 'node:path'
 import { digestOfFile } from '../../../node/core/disk/file-bytes.ts'
 import { NODE_FLAGS } from '../addresses.ts'

@@ -1,4 +1,4 @@
-/** Updating and uninstalling, as docs/install.md says. */
+/** Updating and uninstalling, as docs/start/install.md says. */
 import assert from 'node:assert/strict'
 import { install } from '../build/disk.ts'
 import { RELEASE } from '../build/package.ts'

@@ -14,7 +14,7 @@ export async function updatePackage(root: string, file: string | undefined): Pro
   if (file === undefined)
     throw new UsageError(
       'this Swarm was installed from a package file, so the update needs the new package file',
-      'swarm update swarm-VERSION.tgz   (`npm pack` in a clone creates the file: docs/install.md)'
+      'swarm update swarm-VERSION.tgz   (`npm pack` in a clone creates the file: docs/start/install.md)'
     )
   if (!existsSync(file))
     throw new UsageError(
