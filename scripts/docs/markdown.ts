@@ -4,18 +4,23 @@
 export interface CodeBlock {
   language: string
   text: string
+  /** The name in `title="train.py"`, if the block shows a file. */
+  file?: string
 }
 
 /** The opening fence with its language, the content, and a closing fence that is at least as long. */
-const FENCED = /^( *)(`{3,})(\w*)[^\n`]*\n([^]*?)^ *\2`* *$/gm
+const FENCED = /^( *)(`{3,})(\w*)([^\n`]*)\n([^]*?)^ *\2`* *$/gm
 
 /** The code blocks of a page, in order. */
 export function codeBlocks(markdown: string): CodeBlock[] {
-  return [...markdown.matchAll(FENCED)].map(([, , , language = '', text = '']) => ({ language, text }))
+  return [...markdown.matchAll(FENCED)].map(([, indent = '', , language = '', info = '', text = '']) => {
+    const file = /title="([^"]+)"/.exec(info)?.[1]
+    return { language, text: text.replaceAll(new RegExp(`^${indent}`, 'gm'), ''), ...(file !== undefined && { file }) }
+  })
 }
 
 /** The page without code blocks and comments. */
-function prose(markdown: string): string {
+export function prose(markdown: string): string {
   return markdown.replaceAll(FENCED, '').replaceAll(/<!--[^]*?-->/g, '')
 }
 
