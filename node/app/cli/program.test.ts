@@ -112,3 +112,19 @@ test('swarm exec leaves the flags of a command to it, with or without two dashes
     t.like(exec.opts(), { rank: '1', json: undefined }, typed)
   }
 })
+
+test('swarm run -h fits one screen and agrees with --help, which has every flag', async (t) => {
+  const printed = async (flag: string): Promise<string> => {
+    let text = ''
+    const run = (await commandAt('run')).configureOutput({ writeOut: (part) => (text += part) })
+    await t.throwsAsync(run.parseAsync(['--nodes', '2', flag], { from: 'user' }), { code: 'commander.helpDisplayed' })
+    return text
+  }
+  const [short, long] = [await printed('-h'), await printed('--help')]
+  t.regex(short, /^(.{0,80}\n){10,22}$/)
+  const { options } = await commandAt('run')
+  for (const [, flags, byDefault = ''] of short.matchAll(/^ {2}(-.*?) {2}.*?(\(default: .*)?$/gm))
+    t.true(options.find((option) => option.flags === flags)?.description.includes(byDefault), flags)
+  for (const { flags, hidden } of options) t.true(hidden || long.includes(flags), flags)
+  t.regex(long, /^Exit codes/m)
+})

@@ -14,6 +14,7 @@ import { addSlurmCommands } from './slurm/commands.ts'
 import { addMapCommands } from './map/commands.ts'
 import { addPeopleCommands } from './people/commands.ts'
 import { addFlags, addRunFileFlags, addRunFlags, several } from '../submit/job/flags.ts'
+import { SHORT_RUN_HELP } from './run/short-help.ts'
 import { addServeCommands } from './serve/commands.ts'
 import { addShortcuts } from './shortcuts/commands.ts'
 import { addSettings, addStartCommand, swarm } from './start/command.ts'
@@ -44,6 +45,7 @@ function addJobGroup(program: Command): void {
   const add = below(program)
   addRunFileFlags(add('run', 'run a program, job file or pipeline on providers'))
     .runs(() => import('./run-file.ts'), 'runProgramOrSteps')
+    .shortHelp(SHORT_RUN_HELP)
     .usage('[flags] -- PROGRAM [ARGS…]\n       swarm run [flags] job.yaml [flags] [-- PROGRAM [ARGS…]]')
     .argument('[program...]', 'command to run on the providers, or a job, pipeline or task file')
     .passThroughOptions()

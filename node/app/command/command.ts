@@ -1,5 +1,5 @@
 /** The base of all commands: common flags, error printing and lazily loaded actions. */
-import { Command, CommanderError, Option, type ParseOptionsResult } from 'commander'
+import { Command, CommanderError, type HelpContext, Option, type ParseOptionsResult } from 'commander'
 import { takeDotEnv } from '../../core/config/dot-env.ts'
 import { printFailure, UsageError } from './errors.ts'
 import { ExitCode } from './exit-codes.ts'
@@ -33,6 +33,19 @@ export const HELP_COMMAND = ['help [command]', 'show help for a command'] as con
 /** Imports its action only when it runs, since each command needs only a small part of Swarm. */
 class LazyCommand extends Command {
   #takesCommand = false
+  #shortHelp: string | undefined
+
+  /** Sets what `-h` prints. `--help` still prints everything. */
+  shortHelp(text: string): this {
+    this.#shortHelp = text
+    return this
+  }
+
+  override outputHelp(context?: HelpContext | ((text: string) => string)): void {
+    const flag = this.args.find((word) => word === '-h' || word === '--help')
+    if (flag === '-h' && this.#shortHelp !== undefined) this.configureOutput().writeOut?.(this.#shortHelp)
+    else super.outputHelp(context as HelpContext)
+  }
 
   /** Treats everything from the second argument on as a command to run, even without `--`: `swarm exec JOB ls -l`. */
   takesCommand(): this {
