@@ -14,7 +14,7 @@ import { missingLines, stepsOf } from './transcript.ts'
 export interface Network extends Pick<TestnetOptions, 'cpus' | 'memoryMib' | 'prepare' | 'homes'> {
   /** Default: anna. */
   providers?: string[]
-  /** The first one has the plain prompt `$`. Default: laptop. */
+  /** Default: laptop. */
   requesters?: string[]
   /** Gives each provider a simulated RTX 4090. Default: false. */
   hasGpus?: boolean
@@ -36,6 +36,8 @@ export interface Reader {
 }
 
 export interface PageOptions {
+  /** The reader's own node, which has the plain prompt `$`. Default: the first requester. */
+  machine?: string
   /** Makes what the page takes for granted, such as the reader's own `train.py`. */
   prepare?: (reader: Reader) => Promise<unknown> | void
   /** Runs before each command that contains the key: waits as a person would, or causes the fault that the page describes. */
@@ -136,7 +138,7 @@ export function pagesOn(network: Network = {}): (page: string, options?: PageOpt
         await stage.cleanUp()
       })
       const at = (machine?: string): Terminal => {
-        const terminal = terminals.get(machine || (requesters[0] ?? ''))
+        const terminal = terminals.get(machine || (options.machine ?? requesters[0] ?? ''))
         if (terminal === undefined) throw new Error(`no machine '${machine}': the testnet has ${names.join(', ')}`)
         return terminal
       }

@@ -9,6 +9,7 @@ import { shownCommands } from './transcript.ts'
 
 const MAX_WORDS_PER_BLOCK = 120
 const MAX_README_WORDS = 800
+const TAKES_JOB_FIELDS = /^swarm (run|map|serve|tune|dev|notebook|providers) /
 const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8')
 const find = (pattern: string): string[] => globSync(pattern, { cwd: ROOT }).sort()
 const pages = find('docs/**/*.md').filter((page) => !page.startsWith('docs/decisions/'))
@@ -30,8 +31,10 @@ function swarmCommands(markdown: string): string[] {
 
 async function problemsIn(markdown: string): Promise<string[]> {
   const problems: string[] = []
-  for (const command of swarmCommands(markdown))
-    problems.push((await commandProblem(command)) ?? '', ...flagProblems(command.replaceAll(/'[^']*'|"[^"]*"/g, '…')))
+  for (const command of swarmCommands(markdown)) {
+    problems.push((await commandProblem(command)) ?? '')
+    if (TAKES_JOB_FIELDS.test(command)) problems.push(...flagProblems(command.replaceAll(/'[^']*'|"[^"]*"/g, '…')))
+  }
   return problems.filter((problem) => problem !== '')
 }
 

@@ -9,8 +9,11 @@ import { withTimeout } from '../../testnet/local/_running.ts'
 import { NEEDS, test as it } from '../../testnet/local/_stage.ts'
 import type { NodePlan } from '../../testnet/local/plan.ts'
 import { Testnet } from '../../testnet/local/testnet.ts'
+import { ROOT } from '../root.ts'
 import { clone, shell } from './_shell.ts'
+import { codeBlocks } from './markdown.ts'
 import { commandsOf, readmeBlock } from './readme.ts'
+import { missingLines } from './transcript.ts'
 
 /** Replaces parts of commands. @param pairs each part, which must be in the commands, and its replacement */
 function adapt(t: ExecutionContext, commands: string[], pairs: Array<[string | RegExp, string]>): string[] {
@@ -68,13 +71,14 @@ it(`${NEEDS} with the README's commands two machines offer GPUs, and a friend ru
     [/^swarm join swarm-friend-…$/, invitations.map((text) => `swarm join ${text}`).join('\n')],
     ['swarm run ', 'swarm run --accept-claimed ']
   ])
-  const ran = shell(folder, run, user.env, user.namespace)
+  const ran = shell(folder, ['exec 2>&1', ...run], user.env, user.namespace)
   const { code, stdout } = await withTimeout(
     ran.ended,
     () => `the script to end; the output was:\n${ran.stdout}\n${ran.stderr}`
   )
-  t.is(code, 0, ran.stderr)
-  t.regex(stdout, /epoch/)
+  t.is(code, 0, stdout)
+  const shown = codeBlocks(readFileSync(join(ROOT, 'README.md'), 'utf8')).find(({ language }) => language === 'text')
+  t.deepEqual(missingLines(shown?.text ?? 'no output', stdout, ['ben', one.name, two.name]), [], stdout)
   const results = readdirSync(join(folder, 'swarm-results'), { recursive: true }).map(String)
   t.is(results.filter((name) => name.endsWith('weights.npy')).length, 1)
   t.regex(

@@ -9,7 +9,6 @@ const RUN_BY: Array<[RegExp, string]> = [
   [/^npm (test|run test:unit)$/, 'these are the tests themselves'],
   [/^npm ci$/, 'every npm script does this first (scripts/setup/packages.mjs)'],
   [/^npm run demo$|^sudo |^export |^swarm (join|run) /, 'readme.system.test.ts'],
-  [/^swarm serve hf:/, 'hub-model.system.test.ts, with a model that needs no GPU'],
   [/^scripts\/swarm-testnet sim run /, 'readme.network.test.ts']
 ]
 

@@ -5,8 +5,10 @@ import { NEEDS, test as it } from '../../testnet/local/_stage.ts'
 import { ROOT } from '../root.ts'
 import { clone, shell } from './_shell.ts'
 import { codeBlocks } from './markdown.ts'
+import { missingLines } from './transcript.ts'
 
 const SEPARATOR = '-- next step --'
+const PROVIDERS = ['navy-finch', 'kelp-puffin']
 const OPENS_SHELL = /swarm-testnet exec requester$/m
 
 const blocks = codeBlocks(readFileSync(join(ROOT, 'docs', 'start', 'tutorial.md'), 'utf8'))
@@ -14,29 +16,6 @@ const steps = blocks.flatMap(({ language, text }, at) => {
   const next = blocks[at + 1]
   return language === 'sh' ? [{ commands: text, shown: next?.language === 'text' ? next.text : '' }] : []
 })
-
-/** The lines of a text, without what differs from run to run: times, job ids and which provider did what. */
-function linesOf(text: string): string[] {
-  return text
-    .replaceAll(/\b(\d+ min( \d+ s)?|[\d.]+ s)\b/g, 'TIME')
-    .replaceAll(/j-[0-9a-f]{16}/g, 'JOB')
-    .replaceAll(/navy-finch|kelp-puffin/g, 'PROVIDER')
-    .split('\n')
-    .map((line) => line.trim().replaceAll(/ +/g, ' '))
-}
-
-/** The shown lines that the output lacks, or has in another order. */
-function missingLines(shown: string, output: string): string[] {
-  const lines = linesOf(output)
-  return linesOf(shown)
-    .filter((line) => line !== '' && line !== '…')
-    .filter((line) => {
-      const pattern = new RegExp(`^${line.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&').replaceAll('…', '.*')}$`)
-      const at = lines.findIndex((printed) => pattern.test(printed))
-      lines.splice(0, at + 1)
-      return at === -1
-    })
-}
 
 it(`${NEEDS} the tutorial works as printed`, async (t) => {
   t.timeout(600_000)
@@ -61,5 +40,5 @@ it(`${NEEDS} the tutorial works as printed`, async (t) => {
   t.is(code, 0, stdout)
   const outputs = stdout.split(SEPARATOR).slice(1)
   t.is(outputs.length, steps.length)
-  for (const [at, { shown }] of steps.entries()) t.deepEqual(missingLines(shown, outputs[at] ?? ''), [], outputs[at])
+  for (const [at, { shown }] of steps.entries()) t.deepEqual(missingLines(shown, outputs[at] ?? '', PROVIDERS), [], outputs[at])
 })
