@@ -101,7 +101,7 @@ it(`${NEEDS} a program that imports only what providers have runs if its package
 
 it(`${NEEDS} all examples of the page on Python run in one program, and say what the page says`, async (t) => {
   const page = readFileSync(new URL('../../docs/guides/python.md', import.meta.url), 'utf8')
-  const examples = [...page.matchAll(/^```python\n([^]*?)^```$/gm)].map(([, code = '']) => code)
+  const examples = [...page.matchAll(/^```python.*\n([^]*?)^```$/gm)].map(([, code = '']) => code)
   // There are no GPUs here, and this machine may be busy.
   const program = `from swarm._client import submission
 submission.DEFAULTS.update(memory="800MB", timeouts={"bids": "50s", "start": "110s"})
