@@ -1,0 +1,38 @@
+import { TIMEOUT_MS } from '../../../testnet/local/_running.ts'
+import { until } from '../../../testnet/local/process.ts'
+import { ROOT } from '../../root.ts'
+import { pagesOn } from '../_reader.ts'
+
+/** A time zone in which it is noon now, so that Ben's workstation is outside its hours. */
+const offset = new Date().getUTCHours() - 12
+const NOON = `Etc/GMT${offset < 0 ? '' : '+'}${offset}`
+
+const page = pagesOn({
+  providers: ['anna', 'ben'],
+  hasGpus: true,
+  areFriends: false,
+  env: () => ({ TZ: NOON, SWARM_PUBLIC_DHT: 'false', SWARM_MAP_PORTS: 'false' })
+})
+
+page('docs/start/share-a-lab.md', {
+  machine: 'anna',
+  prepare: async ({ stage: { testnet }, at }) => {
+    for (const name of ['laptop', 'ben', 'anna']) {
+      await testnet.stop(at(name).node)
+      await testnet.replaceNode(at(name).node)
+      await at(name).run('unset SWARM_NETWORK SWARM_ALLOW')
+    }
+    await at('laptop').run(`cp '${ROOT}/testnet/examples/train/train.py' .`)
+  },
+  replace: { 'swarm://join/lab#…': ({ printed }) => /swarm:\/\/join\/\S+/.exec(printed)?.[0] ?? '' },
+  before: {
+    'swarm providers': async ({ stage, at }) => {
+      for (const node of stage.providers) await stage.event(node, ({ event }) => event === 'gpu:passed', 'a GPU test')
+      const findsBoth = async (): Promise<true | undefined> =>
+        (await at('laptop').type('swarm providers')).output.match(/ 2\/2 /g)?.length === 2 || undefined
+      await until('the laptop to find both workstations', findsBoth, TIMEOUT_MS)
+    },
+    'provider history': ({ stage, at, printed }) =>
+      stage.waitForReceipts(at().node, /\bj-[0-9a-f]{16}/.exec(printed)?.[0] ?? '', 1)
+  }
+})
