@@ -50,6 +50,7 @@ const COMMANDS = {
   'bench:reputation': { needs: 'packages', run: ['scripts/bench/main.ts', '--group=reputation'] },
   'bench:sim': { needs: 'packages', run: ['scripts/bench/main.ts', '--group=sim'] },
   fuzz: { needs: 'packages', run: ['scripts/fuzz/main.ts'] },
+  docs: { needs: 'packages', run: ['scripts/docs/site/build.ts'] },
   gen: { needs: 'packages', run: ['scripts/gen.ts'] },
   install: { needs: 'packages' },
   setup: { needs: 'provider' }

@@ -1,0 +1,24 @@
+/** Development tools from the Python package index. They are installed on first use, and again when their list changes. */
+import { createHash } from 'node:crypto'
+import { existsSync, readFileSync } from 'node:fs'
+import { rename, rm } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import { execa } from 'execa'
+import { findPython } from '../node/lease/environment/python.ts'
+import { ROOT } from './root.ts'
+
+/** Returns the path of a Python that has the packages of this requirements file. */
+export async function pythonWith(requirements: string): Promise<string> {
+  const digest = createHash('sha256').update(readFileSync(requirements)).digest('hex').slice(0, 12)
+  const folder = join(ROOT, 'node_modules', '.cache', `${basename(requirements, '.txt')}-${digest}`)
+  if (!existsSync(folder)) {
+    const { executable } = await findPython()
+    const making = `${folder}.new`
+    await rm(making, { recursive: true, force: true })
+    await execa(executable, ['-m', 'venv', making])
+    const pip = ['-m', 'pip', 'install', '--disable-pip-version-check']
+    await execa(join(making, 'bin', 'python'), [...pip, '--quiet', '--only-binary', ':all:', '-r', requirements])
+    await rename(making, folder)
+  }
+  return join(folder, 'bin', 'python')
+}
