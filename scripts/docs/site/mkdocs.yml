@@ -6,7 +6,7 @@ theme:
   name: material
   # The site loads nothing from other hosts.
   font: false
-  features: [content.code.copy, navigation.footer, navigation.tabs, search.highlight]
+  features: [navigation.footer, navigation.tabs, search.highlight]
   palette:
     - { media: '(prefers-color-scheme: light)', scheme: default, primary: black }
     - { media: '(prefers-color-scheme: dark)', scheme: slate, primary: black }

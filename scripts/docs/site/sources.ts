@@ -4,6 +4,8 @@ import { dirname, extname, join } from 'node:path'
 import { linkTargets } from '../markdown.ts'
 
 const IMAGE = /\.(png|svg)$/
+/** The highlighter takes `anna$` for output, and `(anna)$` for a prompt. */
+const NAMED_PROMPT = /^([a-z\d-]+)\$ /gm
 const NOT_SEARCHED = '---\nsearch:\n  exclude: true\n---\n'
 /** Pages for contributors are reached by links, and would crowd the search results. */
 const SEARCHED = /^(README|SECURITY)\.md$|^docs\/(?!decisions\/)|^testnet\/examples\/.*\.md$/
@@ -40,6 +42,7 @@ function pageOf(root: string, path: string, markdown: string, linked: Set<string
       return file.endsWith('.md') || IMAGE.test(file) ? link : `[${label}](${target}.md)`
     })
     .replaceAll(/^\|.*/gm, unescapePipes)
+    .replaceAll(NAMED_PROMPT, '($1)$$ ')
 }
 
 /** In a table, GitHub needs `\|` also inside code, where MkDocs would show the backslash. */
