@@ -25,7 +25,7 @@ export const images = checkOf('images', 'container images', 'provider', async ({
       fix ?? 'keep the data directory on ext4, xfs or btrfs, with Linux 5.19 or newer'
     )
   }
-  const from = allowed.includes(ANY_IMAGE) ? 'from any registry' : `from ${allowed.join(', ')}`
+  const from = allowed.includes(ANY_IMAGE) ? 'from well-known registries and data hosts' : `from ${allowed.join(', ')}`
   const { libcForPackages } = await import('../../machine/privileged/capabilities.ts')
   const libc = weaker ? weaker.libc : await libcForPackages(await nearestFolder(dataDir)).catch(() => undefined)
   const packages = reaches(libc, RELEASE.libc)

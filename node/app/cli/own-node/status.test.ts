@@ -58,7 +58,7 @@ test('a machine says which container images it runs, and how much disk they take
     return offer(out, imageSpace ? { ...status, provider: { ...status.provider, imageSpace } } : status)['images']
   }
   const space = { usedBytes: 2e9, maxBytes: 50e9 }
-  t.is(imagesOf(['on'], space), 'from any registry; 1 ready, 2.0 GB of 50.0 GB')
+  t.is(imagesOf(['on'], space), 'from well-known registries and data hosts; 1 ready, 2.0 GB of 50.0 GB')
   t.regex(imagesOf(['docker.io', 'ghcr.io'], space) ?? '', /^only from docker\.io, ghcr\.io/)
   t.regex(imagesOf(['off'], space) ?? '', /^none; .*--images off/)
   t.regex(imagesOf(['on']) ?? '', /doctor/)

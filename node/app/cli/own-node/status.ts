@@ -188,7 +188,9 @@ function imagesText({ settings: { images = [], heldImages = [] }, imageSpace }: 
   if (images.length === 0) return ''
   if (images.includes(NO_IMAGE)) return 'none; jobs with a container image are refused (--images off)'
   if (imageSpace === undefined) return 'none; `swarm doctor` says why this machine cannot run them'
-  const from = images.includes(ANY_IMAGE) ? 'from any registry' : `only from ${images.map(plain).join(', ')}`
+  const from = images.includes(ANY_IMAGE)
+    ? 'from well-known registries and data hosts'
+    : `only from ${images.map(plain).join(', ')}`
   const { usedBytes, maxBytes } = imageSpace
   return `${from}; ${heldImages.length} ready, ${bytes(usedBytes)} of ${bytes(maxBytes)}`
 }
