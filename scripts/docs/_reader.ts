@@ -44,7 +44,9 @@ export interface PageOptions {
   before?: Record<string, (reader: Reader) => Promise<unknown> | void>
   /** Parts of commands and files that have to differ here, such as the name of a large model. */
   replace?: Record<string, string | ((reader: Reader) => string)>
-  /** Checks what the page does not show. */
+  /** The page is about which provider gets a job. Otherwise they may swap roles. */
+  namesProviders?: boolean
+  /** Checks what the page does not show, or undoes what it has changed. */
   after?: (reader: Reader) => Promise<unknown> | void
 }
 
@@ -142,7 +144,7 @@ export function pagesOn(network: Network = {}): (page: string, options?: PageOpt
         if (terminal === undefined) throw new Error(`no machine '${machine}': the testnet has ${names.join(', ')}`)
         return terminal
       }
-      await follow(page, options, { t, stage, at, printed: '' }, providers)
+      await follow(page, options, { t, stage, at, printed: '' }, options.namesProviders ? [] : providers)
     })
   }
 }

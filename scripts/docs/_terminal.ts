@@ -21,7 +21,9 @@ export class Terminal {
   /** A new home directory. The terminal starts in `project` there. */
   readonly home: string
   readonly #dir: string
-  readonly #groups: number[] = []
+  /** Process groups that still have members. */
+  readonly #groups = new Set<number>()
+  #typed = 0
   #env: Record<string, string>
 
   constructor(node: NodePlan, parent: string) {
@@ -51,7 +53,7 @@ export class Terminal {
 
   /** `output` is stdout and stderr in one. It goes to a file, so that a command with `&` keeps no pipe open. */
   async type(command: string): Promise<{ code: number | null; output: string }> {
-    const log = join(this.#dir, `${this.#groups.length}.log`)
+    const log = join(this.#dir, `${this.#typed++}.log`)
     const script = `cd "$1"; trap "env -0 > '${log}.env'" EXIT; set -o pipefail\n${command}`
     const gpuMachine = this.node.env['GPU_MACHINE']
     const mounts = gpuMachine === undefined ? [] : [`--mount=/proc/${gpuMachine}/ns/mnt`]
@@ -60,9 +62,11 @@ export class Terminal {
     const out = openSync(log, 'a')
     const child = spawn(file, args, { env: this.#env, stdio: ['ignore', out, out], detached: true })
     closeSync(out)
-    if (child.pid !== undefined) this.#groups.push(child.pid)
+    if (child.pid !== undefined) this.#groups.add(child.pid)
     const output = (): string => readFileSync(log, 'utf8').replaceAll(this.home, '/home/you')
     const { code } = await withTimeout(new Running(child).ended, () => `${command}\n${output()}`)
+    // Another program may get the id of one that has ended.
+    for (const group of this.#groups) if (!signalGroup(group, 0)) this.#groups.delete(group)
     const variables = readFileSync(`${log}.env`, 'utf8').matchAll(/([^=]+)=([^\0]*)\0/g)
     this.#env = Object.fromEntries([...variables].map(([, name, value]) => [name, value]))
     return { code, output: output() }
@@ -77,12 +81,14 @@ export class Terminal {
 
   /** Ends what still runs in the background. */
   close(): void {
-    for (const group of this.#groups) {
-      try {
-        process.kill(-group, 'SIGKILL')
-      } catch {
-        // It has ended.
-      }
-    }
+    for (const group of this.#groups) signalGroup(group, 'SIGKILL')
+  }
+}
+
+function signalGroup(group: number, signal: 0 | 'SIGKILL'): boolean {
+  try {
+    return process.kill(-group, signal)
+  } catch {
+    return false
   }
 }

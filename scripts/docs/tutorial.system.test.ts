@@ -40,5 +40,6 @@ it(`${NEEDS} the tutorial works as printed`, async (t) => {
   t.is(code, 0, stdout)
   const outputs = stdout.split(SEPARATOR).slice(1)
   t.is(outputs.length, steps.length)
-  for (const [at, { shown }] of steps.entries()) t.deepEqual(missingLines(shown, outputs[at] ?? '', PROVIDERS), [], outputs[at])
+  for (const [at, { shown }] of steps.entries())
+    t.deepEqual(missingLines(shown, outputs[at] ?? '', PROVIDERS), [], outputs[at])
 })

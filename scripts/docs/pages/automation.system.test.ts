@@ -11,6 +11,7 @@ page('docs/start/install.md')
 page('docs/guides/agents.md')
 page('docs/guides/simulator.md')
 page('docs/guides/ci.md', {
+  after: ({ t, printed }) => void t.regex(printed, /--timing\naccuracy 0\.91\nthe key/, '--quiet prints nothing else'),
   prepare: async ({ at, stage, t }) => {
     for (const machine of ['laptop', 'runner']) at(machine).save('evaluate.py', 'print("accuracy 0.91")')
     await stage.testnet.stop(at('runner').node)

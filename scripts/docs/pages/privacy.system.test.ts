@@ -27,8 +27,14 @@ async function occupyGpu({ at, stage }: Reader): Promise<void> {
     .then(() => stage.swarm(stage.requester, 'job', 'stop', 'busy'))
 }
 
-page('docs/guides/scheduling.md', { prepare, before: { '--wait 1h': occupyGpu }, after: () => released })
+page('docs/guides/scheduling.md', {
+  namesProviders: true,
+  prepare,
+  before: { '--wait 1h': occupyGpu },
+  after: () => released
+})
 page('docs/guides/privacy.md', {
+  namesProviders: true,
   prepare: async (reader) => {
     await prepare(reader)
     reader.at().save('~/patients/visits.csv', 'id,age\n1,42\n')
