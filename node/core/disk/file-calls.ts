@@ -22,6 +22,7 @@ interface Calls {
   mkdir: (path: fs.PathLike) => void
   symlink: (target: fs.PathLike, path: fs.PathLike) => void
   link: (existing: fs.PathLike, path: fs.PathLike) => void
+  rename: (from: fs.PathLike, to: fs.PathLike) => void
   lutimes: (path: fs.PathLike, accessed: number, modified: number) => void
 }
 

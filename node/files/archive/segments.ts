@@ -104,6 +104,11 @@ function openBlocks(bytes: Buffer): { blocks: Buffer; isEnd: boolean } {
 
 /** Whether an archive that starts with these bytes was packed in segments. */
 export function isSegmented(start: Buffer): boolean {
-  const expected = Buffer.concat([FRAME_START, ENTRY_START_BLOCKS])
-  return start.subarray(0, expected.length).equals(expected)
+  return start.subarray(0, FRAME_START.length).equals(FRAME_START) && isGroupStart(start, FRAME_START.length)
+}
+
+/** Whether the block at this offset is the first of a `compressEntries` or `compressLongEntries`. */
+export function isGroupStart(bytes: Buffer, at: number): boolean {
+  const { 0: first, length } = ENTRY_START_BLOCKS
+  return bytes[at] === first && bytes.subarray(at, at + length).equals(ENTRY_START_BLOCKS)
 }

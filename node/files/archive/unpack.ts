@@ -1,5 +1,7 @@
 /** Unpacks an archive into a new folder. Each entry is checked before it is written. */
-import { chmod, mkdir, rm } from 'node:fs/promises'
+import { chmod, mkdir, readdir, rm } from 'node:fs/promises'
+import { quickCalls } from '../../core/disk/file-calls.ts'
+import { nameOf, pathIn } from './byte-names.ts'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
 import { type ArchiveContents, beginScan, type InspectOptions } from './inspect.ts'
 import { ARCHIVE_LIMITS, formatMib } from './limits.ts'
@@ -62,6 +64,13 @@ export async function unpackArchive(
     return fail(error)
   }
   return { ...contents, leftOut: [...contents.leftOut, ...writer.leftOut], renamed: writer.renamed }
+}
+
+/** Fills a folder that cannot be replaced, such as one that is mounted, with the entries of another. */
+export async function moveEntries(from: string, to: string): Promise<void> {
+  const call = quickCalls()
+  for (const name of (await readdir(from, 'buffer')).map(nameOf))
+    await call('rename', pathIn(from, name), pathIn(to, name))
 }
 
 function tooMuchData(maxBytes: number): ArchiveError {

@@ -1,6 +1,7 @@
 /**
  * The archives that a provider keeps as bases for later uploads. Each serves only the requester that sent it. A file is
  * named `REQUESTER.SKETCH.SIZE`, and has the archive and then its listing. Nothing in it is trusted, so nothing is synced.
+ * Unpacked trees get the space that the archives leave.
  */
 import { appendFile, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -10,9 +11,11 @@ import { closestArchive, type HeldArchive, isSketch } from '../../../../protocol
 import { usableBytes } from '../../../core/disk/disk-space.ts'
 import { unlessMissing } from '../../../core/disk/missing.ts'
 import { Queue } from '../../../core/turns.ts'
+import { deleteFolder } from '../../../machine/privileged/host/remove-folder.ts'
 import type { UploadRequest } from '../wire.ts'
 import { type Channel, type Received, receiveDifference } from './difference.ts'
 import { MAX_LISTING_BYTES } from './listing.ts'
+import { TreeCache, type Unpacking } from './trees.ts'
 
 const KEEP_MS = 7 * 86_400_000
 const MAX_PER_REQUESTER = 8
@@ -47,11 +50,13 @@ export interface ReceivedUpload extends Received {
 export class UploadCache {
   readonly #options: UploadCacheOptions
   readonly #queue = new Queue()
+  readonly #trees: TreeCache
   /** The newest first. */
   #archives: HeldArchive[] = []
 
   constructor(options: UploadCacheOptions) {
     this.#options = options
+    this.#trees = new TreeCache(options.dir)
   }
 
   /** Rebuilds as much of an archive as it can. Undefined if the archive is not to be kept here. */
@@ -88,9 +93,16 @@ export class UploadCache {
     return { ...received, keep }
   }
 
-  /** Deletes all archives of a requester: the files of one job are also in those of her later jobs. */
+  /** Unpacks only what differs from an earlier job. Returns the function that caches the directory after the job. */
+  async unpack(unpacking: Unpacking): Promise<() => Promise<void>> {
+    const tree = await this.#trees.unpack(unpacking)
+    return async () => await this.#change(async () => await this.#trees.giveBack(tree, this.#options.now()))
+  }
+
+  /** Deletes all archives and trees of a requester: the files of one job are also in those of her later jobs. */
   async forget(requester: PeerId): Promise<void> {
     await this.#change(async () => {
+      await this.#trees.forget(requester)
       for (const name of await this.#names())
         if (name.startsWith(`${requester}.`)) await rm(join(this.#options.dir, name), { force: true })
     })
@@ -113,9 +125,9 @@ export class UploadCache {
   async #evict(): Promise<HeldArchive[]> {
     const { dir, maxBytes, now } = this.#options
     const names = await this.#names()
-    if (names.length === 0) return []
+    if (names.length === 0 && this.#trees.diskBytes === 0) return []
     const files = await Promise.all(names.map(async (name) => ({ name, info: await stat(join(dir, name)) })))
-    const usedBytes = files.reduce((sum, { info }) => sum + info.size, 0)
+    const usedBytes = files.reduce((sum, { info }) => sum + info.size, this.#trees.diskBytes)
     const freeBytes = await usableBytes(dir)
     // Jobs need the disk more.
     let room = freeBytes === 0 ? 0 : Math.min(maxBytes, (usedBytes + freeBytes) / 2)
@@ -127,13 +139,16 @@ export class UploadCache {
       if (fits && isSketch(sketch) && Number(size) < info.size && info.mtimeMs > now() - KEEP_MS) {
         kept.push({ requester, sketch, sizeBytes: Number(size) })
         room -= info.size
-      } else await rm(join(dir, name), { recursive: true, force: true })
+      } else await deleteFolder(join(dir, name))
     }
+    await this.#trees.evict(room, now() - KEEP_MS)
     return kept
   }
 
   async #names(): Promise<string[]> {
-    return (await readdir(this.#options.dir).catch(unlessMissing)) ?? []
+    const { dir } = this.#options
+    const trees = this.#trees.folders
+    return ((await readdir(dir).catch(unlessMissing)) ?? []).filter((name) => !trees.includes(join(dir, name)))
   }
 
   #fileOf({ requester, sketch, sizeBytes }: HeldArchive): string {

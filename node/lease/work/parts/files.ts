@@ -1,10 +1,11 @@
 /** The private folder of a lease on this host. It has the working directory, the logs and the packed output. */
-import { appendFile, chmod, mkdir, readdir, rename, rm, stat, truncate, writeFile } from 'node:fs/promises'
+import { appendFile, chmod, mkdir, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Blob } from '../../../../protocol/messages/messages.ts'
+import { beginScan } from '../../../files/archive/inspect.ts'
 import { limitsFor } from '../../../files/archive/limits.ts'
 import { packDirectory } from '../../../files/archive/pack.ts'
-import { unpackArchive } from '../../../files/archive/unpack.ts'
+import { moveEntries, unpackArchive } from '../../../files/archive/unpack.ts'
 import { removeFolder } from '../../../machine/privileged/host/remove-folder.ts'
 import { MAX_LOG_BYTES } from '../../runtime/driver.ts'
 import { attemptOwner, type BlobStore } from '../../../files/transfer/blobs.ts'
@@ -34,6 +35,7 @@ export class LeaseFiles {
   /** The file for the packed output, before it becomes a blob. */
   readonly outputFile: string
   #options: LeaseFilesOptions
+  #cacheWorkDir: (() => Promise<void>) | undefined
 
   /** Lines with which the log of the program begins. */
   readonly notes: string[] = []
@@ -67,7 +69,6 @@ export class LeaseFiles {
     const { folder, effect, client, clock, self } = this.#options
     const { requester, job, attempt, archive: blob } = effect
     const file = join(folder, 'archive')
-    const unpacked = join(folder, 'unpacked')
     const upload = await this.#receiveChanges(file, signal)
     const startMono = clock.monoMs()
     // The download keeps the valid parts of a rebuilt archive, so only what a corrupt cache got wrong is fetched.
@@ -75,24 +76,37 @@ export class LeaseFiles {
       await client.fetchBlob({ kind: 'work', job, attempt, blob }, [requester], file, signal)
     const ms = Math.max(1, clock.monoMs() - startMono)
     // A download from another node has been verified already.
-    const unverified = requester === self ? { sha256: blob.sha256 } : {}
-    // The size was agreed with the Award, and a provider may accept more than the default.
-    await unpackArchive(file, unpacked, { ...unverified, ...limitsFor(blob.sizeBytes), signal })
-    // Names need not be UTF-8, so they stay bytes.
-    for (const name of await readdir(unpacked, { encoding: 'buffer' }))
-      await rename(
-        ...([unpacked, this.workDir].map((at) => Buffer.concat([Buffer.from(`${at}/`), name])) as [Buffer, Buffer])
-      )
+    if (requester === self) await beginScan(file, { sha256: blob.sha256, ...limitsFor(blob.sizeBytes) })
+    await this.#unpack(file, upload !== undefined || (requester === self && this.#sketch !== undefined), signal)
     await upload?.keep().catch(this.#onCacheError)
     await rm(file, { force: true })
     if ((upload?.reusedBytes ?? 0) > 0) return undefined
     return requester === self || blob.sizeBytes < MIN_MEASURED_BYTES ? undefined : (blob.sizeBytes * 1000) / ms
   }
 
+  async #unpack(file: string, mayCache: boolean, signal: AbortSignal): Promise<void> {
+    const { folder: scratch, effect, uploadCache } = this.#options
+    if (mayCache && uploadCache !== undefined) {
+      const places = { file, workDir: this.workDir, scratch }
+      const { requester } = effect
+      this.#cacheWorkDir = await uploadCache.unpack({ ...places, requester, signal, onMiss: this.#onCacheError })
+      return
+    }
+    // The size was agreed with the Award, and a provider may accept more than the default.
+    await unpackArchive(file, join(scratch, 'unpacked'), { ...limitsFor(effect.archive.sizeBytes), signal })
+    await moveEntries(join(scratch, 'unpacked'), this.workDir)
+  }
+
+  /** Undefined if nothing of the working directory is to be cached. */
+  get #sketch(): string | undefined {
+    const { archiveSketch, forgets } = this.#options.info() ?? {}
+    return forgets === true ? undefined : archiveSketch
+  }
+
   async #receiveChanges(file: string, signal: AbortSignal): Promise<ReceivedUpload | undefined> {
-    const { effect, self, info, uploadCache } = this.#options
-    const { archiveSketch: sketch, forgets } = info() ?? {}
-    if (sketch === undefined || forgets === true || effect.requester === self) return undefined
+    const { effect, self, uploadCache } = this.#options
+    const sketch = this.#sketch
+    if (sketch === undefined || effect.requester === self) return undefined
     return await uploadCache?.receive({ ...effect, sketch }, file, signal).catch((error: Error) => {
       signal.throwIfAborted()
       return this.#onCacheError(error)
@@ -144,6 +158,7 @@ export class LeaseFiles {
 
   async remove(): Promise<void> {
     const { folder } = this.#options
+    await this.#cacheWorkDir?.().catch(this.#onCacheError)
     await removeFolder(folder, join(dirname(folder), 'removed'))
   }
 }

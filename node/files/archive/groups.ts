@@ -1,0 +1,62 @@
+/** Finds the groups of `pack-groups.ts` in an archive. Each holds whole entries, so any selection of them is an archive too. */
+import { createHash } from 'node:crypto'
+import { open, writeFile } from 'node:fs/promises'
+import { ARCHIVE_LIMITS } from './limits.ts'
+import { blockBytes, FRAME_END, FRAME_START, isGroupStart, isSegmented } from './segments.ts'
+
+const PIECE_BYTES = 1 << 20
+/** More than it takes to recognize the start of a group. */
+const LOOKAHEAD_BYTES = 64
+
+export interface GroupedArchive {
+  file: string
+  /** By the SHA-256 of their bytes, in the order of the file. */
+  groups: Map<string, { at: number; length: number }>
+}
+
+/** An archive that was not packed in segments has no groups. */
+export async function readGroups(file: string): Promise<GroupedArchive> {
+  await using handle = await open(file)
+  const end = (await handle.stat()).size - FRAME_END.length
+  const buffer = Buffer.allocUnsafe(PIECE_BYTES + LOOKAHEAD_BYTES)
+  const groups: GroupedArchive['groups'] = new Map()
+  let [start, block, hash] = [FRAME_START.length, FRAME_START.length, createHash('sha256')]
+  for (let offset = 0; offset < end; offset += PIECE_BYTES) {
+    const bytes = buffer.subarray(0, (await handle.read(buffer, 0, buffer.length, offset)).bytesRead)
+    if (offset === 0 && !isSegmented(bytes)) return { file, groups }
+    const hashUpTo = (at: number): unknown => hash.update(bytes.subarray(Math.max(0, start - offset), at - offset))
+    const pieceEnd = Math.min(end, offset + PIECE_BYTES)
+    for (; block < pieceEnd; block += blockBytes(bytes, block - offset)) {
+      if (block === start || !isGroupStart(bytes, block - offset)) continue
+      hashUpTo(block)
+      groups.set(hash.digest('base64'), { at: start, length: block - start })
+      if (groups.size > ARCHIVE_LIMITS.maxEntries) return { file, groups: new Map() }
+      start = block
+      hash = createHash('sha256')
+    }
+    hashUpTo(pieceEnd)
+  }
+  if (end > start) groups.set(hash.digest('base64'), { at: start, length: end - start })
+  return { file, groups }
+}
+
+/** Writes an archive with the groups of `source` that `other` lacks. @throws Error if they have changed on the disk */
+export async function writeDifference(source: GroupedArchive, other: GroupedArchive, file: string): Promise<void> {
+  await using handle = await open(source.file)
+  async function* blocks(): AsyncGenerator<Buffer> {
+    yield FRAME_START
+    for (const [digest, { at, length }] of source.groups) {
+      if (other.groups.has(digest)) continue
+      const hash = createHash('sha256')
+      for (let done = 0; done < length; done += PIECE_BYTES) {
+        const piece = Buffer.alloc(Math.min(PIECE_BYTES, length - done))
+        await handle.read(piece, 0, piece.length, at + done)
+        hash.update(piece)
+        yield piece
+      }
+      if (hash.digest('base64') !== digest) throw new Error('the cached archive is damaged')
+    }
+    yield FRAME_END
+  }
+  await writeFile(file, blocks(), { mode: 0o600 })
+}
