@@ -3,6 +3,8 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createIdentity } from '../../../node/network/p2p/identity.ts'
+import type { ReceiptJson } from '../../../node/app/schema/receipts.ts'
+import { SMALL_JOB } from '../host.ts'
 import type { Scenario } from '../scenario.ts'
 import type { Site } from '../site.ts'
 
@@ -36,18 +38,38 @@ export async function leaveMarks(site: Site): Promise<() => Promise<void>> {
   }
 }
 
+/** The guest runs a job on the host. Returns a check that it still has the result and the receipt. */
+async function receiveResult(site: Site): Promise<() => Promise<void>> {
+  const { guest, host } = site
+  await host.swarm('provider', 'set', '--allow', (await site.status()).peer)
+  const flags = [...SMALL_JOB, '--only', (await host.status()).peer, '--output', '../numbers']
+  await guest.asOwner(`mkdir -p empty; cd empty; sudo swarm run ${flags.join(' ')} -- sh -c 'seq 200000 | split'`)
+  const receipts = async (): Promise<ReceiptJson[]> =>
+    (JSON.parse((await guest.asOwner('sudo swarm receipts --json')).stdout) as { receipts: ReceiptJson[] }).receipts
+  const before = (await receipts()).filter(({ role, signed }) => role === 'requester' && signed === 'both')
+  assert.notEqual(before.length, 0)
+  return async () => {
+    await guest.asOwner(`sudo bash -c 'cat numbers/host/x* | cmp - <(seq 200000)'`)
+    assert.partialDeepStrictEqual(await receipts(), before)
+  }
+}
+
 export const powerCut: Scenario = {
   name: 'power-cut',
-  shows: 'a setting and a ban from the last second survive a power cut; the lost job is reported and cleaned up',
+  shows: 'a setting, a ban, and a result with its receipt survive a power cut; the lost job is reported and cleaned up',
   spoilsGuest: 'failure',
   async run(site) {
     const { guest, host } = site
     const { id } = await site.startSleeper()
+    // From here on only an explicit sync reaches the disk, however long the guest takes.
+    await guest.run('sync; sysctl vm.dirty_writeback_centisecs=0; mount -o remount,commit=3600 /')
+    const expectResult = await receiveResult(site)
     const expectMarks = await leaveMarks(site)
     await guest.cutPower()
     await guest.boot()
     await site.offered()
     await expectMarks()
+    await expectResult()
     const { code, all } = await host.attempt('job', 'wait', id)
     assert.equal(code, 123, all)
     await site.expectNothingLeft()
