@@ -34,6 +34,8 @@ export interface Bench {
 /** An entry of the registry: the names of a bench's figures, and how to load it. */
 export interface Entry {
   names: string[]
+  /** It only starts `swarm` as a program, so `--against` runs it on commits that lack it. Others run as that commit has them. */
+  isBlackBox?: boolean
   load: () => Promise<Bench>
 }
 

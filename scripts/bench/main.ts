@@ -2,14 +2,22 @@
  * `npm run bench`: measures the figures of a group and prints a table. The group is `main`, or that of `--group=`,
  * which `npm run bench:data` and the like set. With `--json` it prints an object of `{value, unit, goal, runs}` by
  * name. Names of figures choose some: `npm run bench -- start_ready_ms --json`. Progress goes to stderr.
+ * `--against COMMIT` compares with that commit instead, in `--pairs` pairs.
  */
 import { cpus, loadavg } from 'node:os'
+import { parseArgs } from 'node:util'
 import Table from 'cli-table3'
-import { type Figure, reaches, takeFigures } from './bench.ts'
+import type { Comparison } from './against.ts'
+import { type Entry, type Figure, reaches, takeFigures } from './bench.ts'
 import { StealTime } from './steal-time.ts'
-import { BENCH_GROUPS } from './registry.ts'
+import { BENCH_GROUPS, SHORT_SET } from './registry.ts'
 
-const GROUP = '--group='
+const FLAGS = {
+  group: { type: 'string', default: 'main' },
+  json: { type: 'boolean', default: false },
+  against: { type: 'string' },
+  pairs: { type: 'string', default: '3' }
+} as const
 
 /** Rounds to four digits. No figure is more precise. */
 function round(value: number): number {
@@ -41,28 +49,51 @@ function asTable(figures: Figure[]): string {
   return table.toString()
 }
 
-async function main(args: string[]): Promise<void> {
-  const names = args.filter((arg) => !arg.startsWith('--'))
-  const group = args.find((arg) => arg.startsWith(GROUP))?.slice(GROUP.length) ?? 'main'
+function comparisonTable(commit: string, comparisons: Record<string, Comparison>): string {
+  const head = ['metric', commit, 'checkout', 'ratio', 'range of the pairs']
+  const table = new Table({ head, style: { head: [], border: [] } })
+  for (const [name, { unit, ratio, ratios, ...sides }] of Object.entries(comparisons)) {
+    const range = `${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`
+    table.push([name, `${round(sides.commit)} ${unit}`, `${round(sides.checkout)} ${unit}`, ratio.toFixed(2), range])
+  }
+  return table.toString()
+}
+
+/** The benches that measure these names, each with only those. Without names, all of the group. */
+function entriesFor(group: string, names: readonly string[]): readonly Entry[] {
   const benches = BENCH_GROUPS[group]
   if (benches === undefined)
     throw new Error(`unknown group '${group}'; accepted: ${Object.keys(BENCH_GROUPS).join(', ')}`)
   const known = benches.flatMap((entry) => entry.names)
-  const wrong = [
-    ...args.filter((arg) => arg.startsWith('--') && arg !== '--json' && !arg.startsWith(GROUP)),
-    ...names.filter((name) => !known.includes(name))
-  ]
-  if (wrong.length > 0) throw new Error(`unknown: ${wrong.join(', ')}; accepted: --json and ${known.join(', ')}`)
+  const wrong = names.filter((name) => !known.includes(name))
+  if (wrong.length > 0) throw new Error(`unknown: ${wrong.join(', ')}; accepted: ${known.join(', ')}`)
+  if (names.length === 0) return benches
+  return benches
+    .map((entry) => ({ ...entry, names: entry.names.filter((name) => names.includes(name)) }))
+    .filter((entry) => entry.names.length > 0)
+}
+
+async function main(args: string[]): Promise<void> {
+  const { values, positionals: names } = parseArgs({ args, options: FLAGS, allowPositionals: true })
+  const { group, json, against: commit, pairs } = values
+  if (!/^[1-9]\d*$/.test(pairs)) throw new Error(`--pairs ${pairs}: expected a whole number from 1`)
+  const isShortSet = commit !== undefined && names.length === 0 && group === 'main'
+  const entries = entriesFor(group, isShortSet ? SHORT_SET : names)
   const report = (line: string): void => console.error(line)
-  const chosen = benches.filter((entry) => names.length === 0 || entry.names.some((name) => names.includes(name)))
   const host = new StealTime()
   const figures: Figure[] = []
-  for (const entry of chosen) {
-    report(`${entry.names.join(', ')} …`)
-    figures.push(...(await takeFigures(await entry.load(), (line) => report(`  ${line}`))))
+  if (commit !== undefined) {
+    const { compareAgainst } = await import('./against.ts')
+    const comparisons = await compareAgainst({ commit, group, entries, pairs: Number(pairs) })
+    console.log(json ? JSON.stringify(comparisons, null, 2) : comparisonTable(commit, comparisons))
+  } else {
+    for (const entry of entries) {
+      report(`${entry.names.join(', ')} …`)
+      figures.push(...(await takeFigures(await entry.load(), (line) => report(`  ${line}`))))
+    }
+    const shown = figures.filter(({ name }) => names.length === 0 || names.includes(name))
+    console.log(json ? asJson(shown) : asTable(shown))
   }
-  const shown = figures.filter(({ name }) => names.length === 0 || names.includes(name))
-  console.log(args.includes('--json') ? asJson(shown) : asTable(shown))
   const load = loadavg().map((mean) => mean.toFixed(1))
   const taken = (host.share() * 100).toFixed(0)
   report(`on ${cpus().length} × ${cpus()[0]?.model.trim() ?? 'unknown CPU'}, steal time ${taken} %`)

@@ -4,7 +4,10 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { otherClone } from '../../testnet/local/process.ts'
 import { ROOT } from '../root.ts'
+
+export const SWARM: string = join(otherClone ?? ROOT, 'scripts', 'swarm')
 
 /** Options of a node. */
 export interface NodeOptions {
@@ -37,7 +40,7 @@ export async function startNode({ dataDir, flags = [] }: NodeOptions): Promise<N
     ...flags
   ]
   const started = performance.now()
-  const child = spawn(join(ROOT, 'scripts', 'swarm'), args, {
+  const child = spawn(SWARM, args, {
     env: Object.fromEntries(settings),
     stdio: ['ignore', 'pipe', 'pipe', 'ipc']
   })

@@ -30,7 +30,13 @@ const MAIN_BENCHES: Entry[] = [
   },
   { names: ['work_folder_ms'], load: async () => (await import('./job/work-folder.ts')).bench },
   {
-    names: ['edit_upload_kb', 'edit_line_over_empty'],
+    names: ['one_line_s', 'one_line_without_ray_s'],
+    isBlackBox: true,
+    load: async () => (await import('./job/one-line.ts')).bench
+  },
+  {
+    names: ['edit_upload_kb', 'edit_line_s', 'edit_line_over_empty', 'edit_exit_over_rsync'],
+    isBlackBox: true,
     load: async () => (await import('./job/upload.ts')).bench
   },
   {
@@ -38,8 +44,14 @@ const MAIN_BENCHES: Entry[] = [
     load: async () => (await import('./job/upload-growth.ts')).bench
   },
   {
-    names: ['small_files_s', 'small_files_over_tar', 'small_files_time_growth', 'small_files_memory_growth'],
+    names: ['small_files_s', 'small_files_over_tar'],
+    isBlackBox: true,
     load: async () => (await import('./job/small-files.ts')).bench
+  },
+  {
+    names: ['small_files_time_growth', 'small_files_memory_growth'],
+    isBlackBox: true,
+    load: async () => (await import('./job/small-files.ts')).growthBench
   },
   { names: ['s3_over_rclone', 's3_over_rclone_unchecked'], load: async () => (await import('./data/bucket.ts')).bench },
   {
@@ -61,7 +73,13 @@ const MAIN_BENCHES: Entry[] = [
       'cold_answer_over_submit',
       'cold_exit_over_submit'
     ],
+    isBlackBox: true,
     load: async () => (await import('./job/cold.ts')).bench
+  },
+  {
+    names: ['cold_two_exit_s', 'cold_two_exit_over_submit'],
+    isBlackBox: true,
+    load: async () => (await import('./job/cold.ts')).twoNodesBench
   },
   {
     names: ['cold_userns_over_root', 'cold_process_over_root'],
@@ -75,6 +93,9 @@ const MAIN_BENCHES: Entry[] = [
     load: async () => (await import('./job/python.ts')).bench
   }
 ]
+
+/** What `--against` compares unless metrics are named. It has to stay within ten minutes. */
+export const SHORT_SET: readonly string[] = ['start_ready_ms', 'one_line_s', 'one_line_without_ray_s', 'small_files_s']
 
 /** The groups by name. */
 export const BENCH_GROUPS: Readonly<Record<string, readonly Entry[]>> = {

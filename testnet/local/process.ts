@@ -3,8 +3,13 @@ import { fileURLToPath } from 'node:url'
 import { isAlive, type ProcessId, signalProcess } from '../../node/machine/privileged/host/process-table.ts'
 import { TestnetError } from './command.ts'
 
+/** Another clone whose code the nodes run, for `npm run bench -- --against`. */
+export const otherClone: string | undefined = process.env['TESTNET_CLONE']
+
 /** The entry point of the command `swarm`. */
-export const cliMain = fileURLToPath(new URL('../../node/app/cli/main.ts', import.meta.url))
+export const cliMain: string = otherClone
+  ? `${otherClone}/node/app/cli/main.ts`
+  : fileURLToPath(new URL('../../node/app/cli/main.ts', import.meta.url))
 
 /** The environment of a testnet process. It has none of the caller's `SWARM_*` variables. */
 export function testnetEnvironment(extra: Record<string, string>): Record<string, string> {

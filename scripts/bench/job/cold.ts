@@ -3,7 +3,7 @@
  * that is already running. `cold_*` is Swarm and `submit_*` is Ray, from the start of the command until it prints the
  * program's answer and until it exits. The ratios are medians of the ratios within a pair.
  *
- * Both sides have one Ray node with all cores, the same Python environment and the same working directory. The
+ * Both sides have one or two Ray nodes that share all cores, the same Python environment and the same working directory. The
  * baseline has no sandbox and submits over loopback. Each side stays idle while the other is measured.
  */
 import { spawn } from 'node:child_process'
@@ -21,23 +21,22 @@ import { type Bench, type Cleanup, runCleanup } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet, waitForSpareNetworks, waitUntilIdle } from '../bench-testnet.ts'
 
 const PAIRS = 6
-const CPUS = cpus().length
+const coresOf = (nodes: number): number => Math.ceil(cpus().length / nodes)
 const MEMORY_MIB = 2048
 const RUN_LIMIT_MS = 120_000
 /** How long to wait for an idle machine before each command. */
 const IDLE_WAIT_MS = 4_000
 
 const COMMAND = ['python', 'prog.py']
-const PROGRAM = `import ray
-
-
-@ray.remote
-def double(x):
-    return 2 * x
-
+/** Runs one task on each node. */
+const programFor = (nodes: number): string => `import ray
+from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy as On
 
 ray.init()
-print("answer", ray.get(double.remote(21)), flush=True)
+where = ray.remote(lambda: ray.get_runtime_context().get_node_id())
+tasks = [where.options(scheduling_strategy=On(node["NodeID"], False)).remote() for node in ray.nodes()]
+assert len(set(ray.get(tasks))) == ${nodes}
+print("answer 42", flush=True)
 `
 
 /** A command line with its environment variables. */
@@ -66,33 +65,53 @@ export const bench: Bench = {
     return (await whyNot()) || undefined
   },
   run: async (report) => {
-    const world = await startBenchTestnet({ providers: 1, cpus: CPUS, memoryMib: MEMORY_MIB })
-    const cleanup: Cleanup = [world.down]
-    try {
-      const workDir = join(world.folder, 'program')
-      mkdirSync(workDir)
-      writeFileSync(join(workDir, 'prog.py'), PROGRAM)
-      const submitCommand = await startCluster(join(world.folder, 'ray'), workDir, cleanup)
-      const pairs: Array<{ cold: Times; submit: Times }> = []
-      for (let pair = 0; pair <= PAIRS; pair++) {
-        const first = pair % 2 === 0 ? await timed(world, submitCommand) : undefined
-        const cold = await timed(world, swarmRun(world, workDir))
-        const submit = first ?? (await timed(world, submitCommand))
-        const name = pair === 0 ? 'warm-up' : `pair ${pair} of ${PAIRS}`
-        report(`${name}: swarm run ${format(cold)}; ray job submit ${format(submit)}`)
-        if (pair > 0) pairs.push({ cold, submit })
-      }
-      return {
-        cold_answer_s: pairs.map(({ cold }) => cold.answer),
-        cold_exit_s: pairs.map(({ cold }) => cold.exit),
-        submit_answer_s: pairs.map(({ submit }) => submit.answer),
-        submit_exit_s: pairs.map(({ submit }) => submit.exit),
-        cold_answer_over_submit: pairs.map(({ cold, submit }) => cold.answer / submit.answer),
-        cold_exit_over_submit: pairs.map(({ cold, submit }) => cold.exit / submit.exit)
-      }
-    } finally {
-      await runCleanup(cleanup)
+    const pairs = await runPairs(1, report)
+    return {
+      cold_answer_s: pairs.map(({ cold }) => cold.answer),
+      cold_exit_s: pairs.map(({ cold }) => cold.exit),
+      submit_answer_s: pairs.map(({ submit }) => submit.answer),
+      submit_exit_s: pairs.map(({ submit }) => submit.exit),
+      cold_answer_over_submit: pairs.map(({ cold, submit }) => cold.answer / submit.answer),
+      cold_exit_over_submit: pairs.map(({ cold, submit }) => cold.exit / submit.exit)
     }
+  }
+}
+
+export const twoNodesBench: Bench = {
+  ...bench,
+  figures: [
+    { name: 'cold_two_exit_s', unit: 's', better: 'less' },
+    { name: 'cold_two_exit_over_submit', unit: 'ratio', goal: 0.6, better: 'less' }
+  ],
+  run: async (report) => {
+    const pairs = await runPairs(2, report)
+    return {
+      cold_two_exit_s: pairs.map(({ cold }) => cold.exit),
+      cold_two_exit_over_submit: pairs.map(({ cold, submit }) => cold.exit / submit.exit)
+    }
+  }
+}
+
+async function runPairs(nodes: number, report: (line: string) => void): Promise<Array<{ cold: Times; submit: Times }>> {
+  const world = await startBenchTestnet({ providers: nodes, cpus: coresOf(nodes), memoryMib: MEMORY_MIB })
+  const cleanup: Cleanup = [world.down]
+  try {
+    const workDir = join(world.folder, 'program')
+    mkdirSync(workDir)
+    writeFileSync(join(workDir, 'prog.py'), programFor(nodes))
+    const submitCommand = await startCluster(nodes, join(world.folder, 'ray'), workDir, cleanup)
+    const pairs: Array<{ cold: Times; submit: Times }> = []
+    for (let pair = 0; pair <= PAIRS; pair++) {
+      const first = pair % 2 === 0 ? await timed(world, submitCommand) : undefined
+      const cold = await timed(world, swarmRun(world, workDir))
+      const submit = first ?? (await timed(world, submitCommand))
+      const name = pair === 0 ? 'warm-up' : `pair ${pair} of ${PAIRS}`
+      report(`${name}: swarm run ${format(cold)}; ray job submit ${format(submit)}`)
+      if (pair > 0) pairs.push({ cold, submit })
+    }
+    return pairs
+  } finally {
+    await runCleanup(cleanup)
   }
 }
 
@@ -100,16 +119,26 @@ function format({ answer, exit }: Times): string {
   return `answer ${answer.toFixed(2)} s, exit ${exit.toFixed(2)} s`
 }
 
-function swarmRun({ folder, requester }: BenchTestnet, workDir: string): Command {
+function swarmRun({ folder, requester, providers: { length: nodes } }: BenchTestnet, workDir: string): Command {
   const output = join(folder, 'results')
   rmSync(output, { recursive: true, force: true })
-  const flags = ['--cpus', String(CPUS), '--memory', `${MEMORY_MIB}MiB`, '--output', output, '-y']
+  const flags = [
+    '--nodes',
+    `${nodes}`,
+    '--cpus',
+    `${coresOf(nodes)}`,
+    '--memory',
+    `${MEMORY_MIB}MiB`,
+    '--output',
+    output,
+    '-y'
+  ]
   const argv = [process.execPath, cliMain, 'run', ...flags, '--working-dir', workDir, '--', ...COMMAND]
   return { argv: inNamespace(requester.namespace, argv), env: testnetEnvironment(requester.env) }
 }
 
-/** Starts a Ray head in namespaces that have only loopback, and returns the command that submits the program to it. */
-async function startCluster(home: string, workDir: string, cleanup: Cleanup): Promise<Command> {
+/** Starts a Ray cluster in namespaces that have only loopback, and returns the command that submits the program to it. */
+async function startCluster(nodes: number, home: string, workDir: string, cleanup: Cleanup): Promise<Command> {
   const environment = (await findEnvironment()) as PythonEnvironment
   mkdirSync(home)
   const env = {
@@ -120,11 +149,13 @@ async function startCluster(home: string, workDir: string, cleanup: Cleanup): Pr
     PYTHONUNBUFFERED: '1',
     RAY_USAGE_STATS_ENABLED: '0'
   }
-  const store = objectStoreBytes(leaseLimits(MEMORY_MIB, CPUS))
+  const store = objectStoreBytes(leaseLimits(MEMORY_MIB, coresOf(nodes)))
+  const start = `ray start --node-ip-address=127.0.0.1 --num-cpus=${coresOf(nodes)} --object-store-memory=${store}`
   const script = [
     'ip link set lo up',
-    'mount -t tmpfs -o size=1g tmpfs /dev/shm',
-    `ray start --head --include-dashboard=true --num-cpus=${CPUS} --object-store-memory=${store}`,
+    'mount -t tmpfs -o size=2g tmpfs /dev/shm',
+    `${start} --head --include-dashboard=true`,
+    ...Array.from({ length: nodes - 1 }, () => `${start} --address=127.0.0.1:6379`),
     'echo cluster ready',
     'exec sleep infinity'
   ].join(' && ')

@@ -14,8 +14,8 @@ import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local
 import { type Bench, median } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet, waitUntilIdle } from '../bench-testnet.ts'
 
-const ROUNDS = 5
 const FILES = 5000
+const ROUNDS = [FILES, FILES, FILES]
 const GROWTH = 10
 const FILE_BYTES = 1000
 const FILES_IN_FOLDER = 100
@@ -29,37 +29,54 @@ interface Round {
   peakMib: number
 }
 
+const missing: Bench['missing'] = async () => (await whyNot()) || undefined
+
 export const bench: Bench = {
   figures: [
     { name: 'small_files_s', unit: 's', better: 'less' },
-    { name: 'small_files_over_tar', unit: 'ratio', goal: 5, better: 'less' },
+    { name: 'small_files_over_tar', unit: 'ratio', goal: 3, better: 'less' }
+  ],
+  missing,
+  run: async (report) => {
+    const rounds = await runRounds(ROUNDS, report)
+    return {
+      small_files_s: rounds.map(({ swarmS }) => swarmS),
+      small_files_over_tar: rounds.map(({ swarmS, tarS }) => swarmS / tarS)
+    }
+  }
+}
+
+export const growthBench: Bench = {
+  figures: [
     { name: 'small_files_time_growth', unit: 'ratio', goal: GROWTH, better: 'less' },
     { name: 'small_files_memory_growth', unit: 'ratio', goal: GROWTH, better: 'less' }
   ],
-  missing: async () => (await whyNot()) || undefined,
+  missing,
   run: async (report) => {
-    const world = await startBenchTestnet({ providers: 1, cpus: 1, memoryMib: 1024 })
-    const measure = async (files: number): Promise<Round> => {
+    const rounds = await runRounds([...ROUNDS, GROWTH * FILES], report)
+    const large = rounds.pop() as Round
+    return {
+      small_files_time_growth: [large.swarmS / median(rounds.map(({ swarmS }) => swarmS))],
+      small_files_memory_growth: [large.peakMib / median(rounds.map(({ peakMib }) => peakMib))]
+    }
+  }
+}
+
+async function runRounds(fileCounts: readonly number[], report: (line: string) => void): Promise<Round[]> {
+  const world = await startBenchTestnet({ providers: 1, cpus: 1, memoryMib: 1024 })
+  try {
+    // The nodes load their code for jobs.
+    await runRound(world, FILES_IN_FOLDER)
+    const rounds: Round[] = []
+    for (const files of fileCounts) {
       const round = await runRound(world, files)
       const { swarmS, tarS, peakMib } = round
       report(`${files} files: ${swarmS.toFixed(2)} s, tar ${tarS.toFixed(2)} s; both nodes ${peakMib.toFixed(0)} MiB`)
-      return round
+      rounds.push(round)
     }
-    try {
-      // The nodes load their code for jobs.
-      await measure(FILES_IN_FOLDER)
-      const rounds: Round[] = []
-      while (rounds.length < ROUNDS) rounds.push(await measure(FILES))
-      const large = await measure(GROWTH * FILES)
-      return {
-        small_files_s: rounds.map(({ swarmS }) => swarmS),
-        small_files_over_tar: rounds.map(({ swarmS, tarS }) => swarmS / tarS),
-        small_files_time_growth: [large.swarmS / median(rounds.map(({ swarmS }) => swarmS))],
-        small_files_memory_growth: [large.peakMib / median(rounds.map(({ peakMib }) => peakMib))]
-      }
-    } finally {
-      await world.down()
-    }
+    return rounds
+  } finally {
+    await world.down()
   }
 }
 

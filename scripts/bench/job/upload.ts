@@ -1,14 +1,16 @@
 /**
  * A run after a one-line edit in 5,000 files of 80 MB, over an uplink of 20 Mbit/s. `edit_upload_kb` is all that leaves the
  * requester's network until the program's first line, with messages and packet headers. `edit_line_over_empty` divides the
- * time from the start of `swarm run` to that line by the same for an empty directory.
+ * time from the start of `swarm run` to that line by the same for an empty directory. `edit_exit_over_rsync` divides the
+ * time to its exit by that of `rsync` and then `ssh` for the same edit and program.
  */
-import { execFileSync, spawn } from 'node:child_process'
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { appendFileSync, mkdirSync } from 'node:fs'
+import { appendFileSync, existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { execa } from 'execa'
 import { SETTLE_MS } from '../../../node/files/archive/pack-cache.ts'
 import { projectFile, writeProject } from '../../../node/files/transfer/upload/_projects.ts'
 import { whyNot } from '../../../node/machine/privileged/_lab.ts'
@@ -16,25 +18,32 @@ import { sentBytes } from '../../../testnet/local/_sent-bytes.ts'
 import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local/process.ts'
 import type { Bench } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet, waitUntilIdle } from '../bench-testnet.ts'
+import { sshCommand, SSHD, startSshServers } from '../ssh.ts'
 
 const FILES = 5000
-const TURNS = 3
+const TURNS = 5
 const UPLINK = 'qdisc add dev eth0 root tbf rate 20mbit burst 32kb latency 200ms'
 
 export const bench: Bench = {
   figures: [
     { name: 'edit_upload_kb', unit: 'kB', goal: 50, better: 'less' },
-    { name: 'edit_line_over_empty', unit: 'ratio', goal: 1.5, better: 'less' }
+    { name: 'edit_line_s', unit: 's', better: 'less' },
+    { name: 'edit_line_over_empty', unit: 'ratio', goal: 1.3, better: 'less' },
+    { name: 'edit_exit_over_rsync', unit: 'ratio', goal: 1.5, better: 'less' }
   ],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () =>
+    (await whyNot()) || ([SSHD, '/usr/bin/rsync'].every(existsSync) ? undefined : 'openssh-server and rsync'),
   run: async (report) => {
     const world = await startBenchTestnet({ providers: 1, cpus: 1, memoryMib: 1024 })
+    const servers: ChildProcess[] = []
     try {
       const [project, empty] = [join(world.folder, 'project'), join(world.folder, 'empty')]
       mkdirSync(empty)
       writeProject(project, FILES)
       // Most files of a real project are older than this.
       const settled = sleep(SETTLE_MS)
+      await startSshServers(world, servers)
+      await byHandMs(world, project)
       execFileSync('tc', ['-n', world.requester.namespace, ...UPLINK.split(' ')])
       for (const node of world.providers)
         await swarm(world, ['own', 'add', (await world.testnet.status(node))?.peer ?? ''])
@@ -42,23 +51,32 @@ export const bench: Bench = {
       report(`first upload: ${first.kb.toFixed(0)} kB, ${first.ms.toFixed(0)} ms`)
       await settled
       await run(world, project)
-      const runs = { edit_upload_kb: [] as number[], edit_line_over_empty: [] as number[] }
+      const runs: Record<string, number[]> = {}
+      const add = (name: string, value: number): number => (runs[name] ??= []).push(value)
       for (let turn = 1; turn <= TURNS; turn++) {
         appendFileSync(projectFile(project, turn * 1237), 'one more line\n')
         const [edited, plain] = [await run(world, project), await run(world, empty)]
-        const shown = [edited, plain].map(({ kb, ms }) => `${kb.toFixed(0)} kB, ${ms.toFixed(0)} ms`)
-        report(`round ${turn} of ${TURNS}: edited ${shown[0]}; empty ${shown[1]}`)
-        runs.edit_upload_kb.push(edited.kb)
-        runs.edit_line_over_empty.push(edited.ms / plain.ms)
+        const rsyncMs = await byHandMs(world, project)
+        const shown = [edited, plain].map(
+          ({ kb, ms, exitMs }) => `${kb.toFixed(0)} kB, ${ms.toFixed(0)} ms, exit ${exitMs.toFixed(0)} ms`
+        )
+        report(
+          `round ${turn} of ${TURNS}: edited ${shown[0]}; empty ${shown[1]}; rsync and ssh ${rsyncMs.toFixed(0)} ms`
+        )
+        add('edit_upload_kb', edited.kb)
+        add('edit_line_s', edited.ms / 1000)
+        add('edit_line_over_empty', edited.ms / plain.ms)
+        add('edit_exit_over_rsync', edited.exitMs / rsyncMs)
       }
       return runs
     } finally {
+      for (const server of servers) server.kill()
       await world.down()
     }
   }
 }
 
-async function run(world: BenchTestnet, dir: string): Promise<{ kb: number; ms: number }> {
+async function run(world: BenchTestnet, dir: string): Promise<{ kb: number; ms: number; exitMs: number }> {
   await waitUntilIdle(world, AbortSignal.timeout(5000)).catch(() => {})
   const flags = ['-y', '--ray', 'none', '--cpus', '1', '--memory', '500MB', '--wait', '1m', '-C', dir]
   const [before, began] = [sentBytes(world.requester), performance.now()]
@@ -67,7 +85,16 @@ async function run(world: BenchTestnet, dir: string): Promise<{ kb: number; ms: 
     if (output.includes('first line'))
       measured = { ms: performance.now() - began, kb: (sentBytes(world.requester) - before) / 1000 }
   })
-  return measured
+  return { ...measured, exitMs: performance.now() - began }
+}
+
+async function byHandMs(world: BenchTestnet, dir: string): Promise<number> {
+  await waitUntilIdle(world, AbortSignal.timeout(5000)).catch(() => {})
+  const [ssh, host] = [sshCommand(world).join(' '), `root@${world.providers[0]?.address}`]
+  const script = `rsync -az --delete -e '${ssh}' ${dir}/ ${host}:${dir}-copy
+    ${ssh} ${host} "cd ${dir}-copy && python3 -c 'print(1)'"`
+  const [file = '', ...args] = inNamespace(world.requester.namespace, ['sh', '-ec', script])
+  return (await execa(file, args, { stdin: 'ignore', timeout: 300_000 })).durationMs
 }
 
 async function swarm(

@@ -2,21 +2,21 @@
  * 5,000 texts become vectors by a real model of the hub, on providers of one core each: with two of them, with one, and with
  * GNU parallel over ssh on the same two. All of them have the packages and the model.
  */
-import { type ChildProcess, execFile, spawn } from 'node:child_process'
+import { type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { promisify } from 'node:util'
 import { execa } from 'execa'
 import { answer } from '../../../node/app/http/client.ts'
 import { whyAway } from '../../../node/files/models/_public-hub.ts'
 import { whyNot } from '../../../node/machine/privileged/_lab.ts'
 import { fetchModel, HUB_ENV, type Python, pythonWith, startHubs } from '../../../testnet/examples/serve/hub.ts'
 import type { NodePlan } from '../../../testnet/local/plan.ts'
-import { cliMain, inNamespace, testnetEnvironment, until } from '../../../testnet/local/process.ts'
+import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local/process.ts'
 import type { Bench } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet, waitForSpareNetworks } from '../bench-testnet.ts'
+import { sshCommand, SSHD, startSshServers } from '../ssh.ts'
 
 const TWO_OVER_ONE = 'map_two_over_one_provider'
 const OVER_PARALLEL = 'map_over_gnu_parallel'
@@ -25,18 +25,13 @@ const MODEL = 'sentence-transformers/all-MiniLM-L6-v2'
 const EXAMPLE = fileURLToPath(new URL('../../../testnet/examples/embed/', import.meta.url))
 const PYTHON_PACKAGE = fileURLToPath(new URL('../../../node/python/', import.meta.url))
 const DOCS = fileURLToPath(new URL('../../../docs/performance.md', import.meta.url))
-const SSHD = '/usr/sbin/sshd'
-const SSH_PORT = 2222
 const TEXTS = 5000
 const WORDS = 30
 /** Texts in a piece. */
 const CHUNK = 125
-const READY_MS = 20_000
 const COMMAND_MS = 900_000
 /** A vector has 384 numbers. */
 const MAX_OUTPUT_BYTES = TEXTS * 16_384
-
-const run = promisify(execFile)
 
 /** Texts of this manual's words, no two of them the same. */
 function texts(): string {
@@ -52,7 +47,6 @@ class EmbedWorld {
   readonly #model: string
   readonly #input: string
   readonly #python: Python
-  readonly #key: string
   #maps = 0
 
   constructor(net: BenchTestnet, model: string, python: Python) {
@@ -60,43 +54,13 @@ class EmbedWorld {
     this.#model = model
     this.#python = python
     this.#input = join(net.folder, 'texts.txt')
-    this.#key = join(net.folder, 'key')
     writeFileSync(this.#input, texts())
   }
 
-  /** Starts a hub for each node, and an SSH server on each provider, which has one core as the provider's jobs have. */
+  /** Starts a hub for each node, and an SSH server on each provider. */
   async start(): Promise<void> {
     this.#processes.push(...(await startHubs(this.net.testnet.nodes, MODEL, this.#model)))
-    for (const file of [this.#key, `${this.#key}-host`])
-      await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', file])
-    mkdirSync('/run/sshd', { recursive: true })
-    for (const [core, node] of this.net.providers.entries()) {
-      const options = [
-        `ListenAddress=${node.address}:${SSH_PORT}`,
-        `HostKey=${this.#key}-host`,
-        `AuthorizedKeysFile=${this.#key}.pub`,
-        'StrictModes=no',
-        'PidFile=none'
-      ]
-      const argv = ['taskset', '-c', String(core), SSHD, '-D', '-f', '/dev/null', ...options.flatMap((o) => ['-o', o])]
-      const [file = '', ...args] = inNamespace(node.namespace, argv)
-      this.#processes.push(spawn(file, args, { stdio: ['ignore', 'ignore', 'inherit'] }))
-    }
-    for (const node of this.net.providers)
-      await until(
-        `the SSH server of ${node.name}`,
-        async () =>
-          await this.#inRequester([...this.#ssh(), `root@${node.address}`, 'true']).then(
-            () => true,
-            () => undefined
-          ),
-        READY_MS
-      )
-  }
-
-  #ssh(): string[] {
-    const options = ['StrictHostKeyChecking=no', 'UserKnownHostsFile=/dev/null', 'LogLevel=ERROR']
-    return ['ssh', '-p', String(SSH_PORT), '-i', this.#key, ...options.flatMap((option) => ['-o', option])]
+    await startSshServers(this.net, this.#processes)
   }
 
   async #inRequester(argv: string[], env: Record<string, string> = {}, inputFile = '/dev/null'): Promise<string> {
@@ -141,7 +105,7 @@ class EmbedWorld {
     const program = ['env', ...Object.entries(variables).map(([name, value]) => `${name}=${value}`), executable]
     const hosts = this.net.providers.map(({ address }) => `1/root@${address}`).join(',')
     const flags = ['--pipe', '-N', String(lines), '--keep-order', '--will-cite']
-    const argv = ['parallel', ...flags, '--ssh', this.#ssh().join(' '), '--sshlogin', hosts]
+    const argv = ['parallel', ...flags, '--ssh', sshCommand(this.net).join(' '), '--sshlogin', hosts]
     const command = [...argv, [...program, join(EXAMPLE, 'embed.py')].join(' ')]
     return await this.#timed(async () => await this.#inRequester(command, {}, this.#input))
   }

@@ -1,0 +1,40 @@
+/** From command to exit of a one-line script on the node's own machine, as it is typed, and with `--ray none`. */
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { execa } from 'execa'
+import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { testnetEnvironment } from '../../../testnet/local/process.ts'
+import type { Bench } from '../bench.ts'
+import { startNode, SWARM, tempFolders } from '../node-process.ts'
+
+const RUNS = 3
+/** A person's pause, in which the node prepares for its next job. */
+const PAUSE_MS = 2000
+const FLAGS = { one_line_s: [], one_line_without_ray_s: ['--ray', 'none'] }
+
+export const bench: Bench = {
+  figures: Object.keys(FLAGS).map((name) => ({ name, unit: 's', better: 'less' })),
+  missing: async () => (await whyNot()) || undefined,
+  run: async (report) => {
+    await using cleanup = new AsyncDisposableStack()
+    const { folder } = cleanup.adopt(tempFolders(), ({ remove }) => remove())
+    const [dataDir, cwd] = [folder('node'), folder('project')]
+    mkdirSync(cwd)
+    writeFileSync(join(cwd, 'main.py'), 'print(6 * 7)\n')
+    cleanup.defer((await startNode({ dataDir, flags: ['--cpus', '2', '--memory-mib', '3000'] })).stop)
+    const options = { cwd, env: testnetEnvironment({ SWARM_DATA_DIR: dataDir }), extendEnv: false, timeout: 120_000 }
+    const runs: Record<string, number[]> = {}
+    // The first round warms up.
+    for (let round = 0; round <= RUNS; round++)
+      for (const [name, flags] of Object.entries(FLAGS)) {
+        await sleep(PAUSE_MS)
+        const args = ['run', '-y', ...flags, '--', 'python', 'main.py']
+        const { stdout, durationMs } = await execa(SWARM, args, { ...options, stdin: 'ignore' })
+        if (!stdout.endsWith('42')) throw new Error(`the script printed: ${stdout}`)
+        report(`${name}: ${(durationMs / 1000).toFixed(2)}`)
+        if (round > 0) (runs[name] ??= []).push(durationMs / 1000)
+      }
+    return runs
+  }
+}

@@ -1,0 +1,37 @@
+/** OpenSSH between the nodes of a testnet, for baselines. */
+import { type ChildProcess, spawn } from 'node:child_process'
+import { mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { execa } from 'execa'
+import { inNamespace, until } from '../../testnet/local/process.ts'
+import type { BenchTestnet } from './bench-testnet.ts'
+
+export const SSHD = '/usr/sbin/sshd'
+const PORT = 2222
+
+/** The client's command line, up to the host. */
+export function sshCommand({ folder }: BenchTestnet): string[] {
+  const options = ['StrictHostKeyChecking=no', 'UserKnownHostsFile=/dev/null', 'LogLevel=ERROR']
+  return ['ssh', '-p', String(PORT), '-i', join(folder, 'key'), ...options.flatMap((option) => ['-o', option])]
+}
+
+/** Starts a server on each provider, with one core as its jobs have. @param processes receives them, for the caller to end */
+export async function startSshServers(net: BenchTestnet, processes: ChildProcess[]): Promise<void> {
+  const key = join(net.folder, 'key')
+  for (const file of [key, `${key}-host`]) await execa('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', file])
+  mkdirSync('/run/sshd', { recursive: true })
+  for (const [core, { address, namespace, name }] of net.providers.entries()) {
+    const options = [
+      `ListenAddress=${address}:${PORT}`,
+      `HostKey=${key}-host`,
+      `AuthorizedKeysFile=${key}.pub`,
+      'StrictModes=no',
+      'PidFile=none'
+    ]
+    const argv = ['taskset', '-c', String(core), SSHD, '-D', '-f', '/dev/null', ...options.flatMap((o) => ['-o', o])]
+    const [file = '', ...args] = inNamespace(namespace, argv)
+    processes.push(spawn(file, args, { stdio: ['ignore', 'ignore', 'inherit'] }))
+    const [, ...login] = inNamespace(net.requester.namespace, [...sshCommand(net), `root@${address}`, 'true'])
+    await until(`the SSH server of ${name}`, async () => !(await execa(file, login, { reject: false })).failed)
+  }
+}
