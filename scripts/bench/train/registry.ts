@@ -14,6 +14,10 @@ export const TRAIN_BENCHES: Entry[] = [
     load: async () => (await import('./ranks.ts')).bench
   },
   {
+    names: ['tuning_time_to_loss_two_over_one', 'tuning_time_to_loss_four_over_one'],
+    load: async () => (await import('./sync/fine-tuning.ts')).bench
+  },
+  {
     names: [
       'local_time_two_over_one',
       'local_time_four_over_one',

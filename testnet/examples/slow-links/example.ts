@@ -1,5 +1,9 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { execa } from 'execa'
 import type { HomeOptions } from '../../local/plan.ts'
 import type { Example, Step } from '../runner/definition.ts'
+import { pythonWith } from '../serve/hub.ts'
 
 /** What each rank of train.py writes. */
 export interface RankReport {
@@ -8,12 +12,27 @@ export interface RankReport {
   weights: string
 }
 
+export const FOLDER = import.meta.dirname
 export const HOME_LINKS: HomeOptions = { nat: 'easy', meetingPoints: 1, rateMbits: 40, delayMs: () => 20 }
 
-export function trainingArgs(nodes: number, mode: string, batches: number): string[] {
+/** Makes the base model on this machine, unless it exists. */
+export async function pretrain(say: (line: string) => void, signal = new AbortController().signal): Promise<void> {
+  if (existsSync(join(FOLDER, 'base/weights.pt'))) return
+  const { executable, env } = await pythonWith(join(FOLDER, 'requirements.txt'), say, signal)
+  say('pretraining the base model')
+  for await (const line of execa(executable, ['-B', 'pretrain.py'], { cwd: FOLDER, env, cancelSignal: signal }))
+    say(line)
+}
+
+export function fineTuning(steps: number): string[] {
+  return ['--data', 'base=./base', '--', 'torchrun', 'train.py', '--steps', `${steps}`]
+}
+
+/** @param program its own flags of `swarm run`, then `--` and its command */
+export function trainingArgs(nodes: number, mode: string, program: readonly string[]): string[] {
   const sync = mode === 'ddp' ? ['--per-node', '--ray', 'none'] : ['--sync', mode]
   const needs = ['--nodes', `${nodes}`, '--memory', '1500MB', '--requirements', 'requirements.txt']
-  return ['run', ...needs, ...sync, '--', 'torchrun', 'train.py', '--batches', `${batches}`]
+  return ['run', ...needs, ...sync, ...program]
 }
 
 const table: string[] = []
@@ -21,7 +40,7 @@ const table: string[] = []
 function step(name: string, nodes: number, mode: string): Step {
   return {
     name,
-    args: trainingArgs(nodes, mode, 60),
+    args: trainingArgs(nodes, mode, fineTuning(80)),
     check: ({ json, stdout, stderr }, expect) => {
       const { curve, weights, sentBytes } = json('rank0.json') as RankReport
       const [seconds = NaN, loss = NaN] = curve.at(-1) ?? []
@@ -36,9 +55,10 @@ function step(name: string, nodes: number, mode: string): Step {
 }
 
 export const example: Example = {
-  about: 'One DDP script on one provider, and on two behind links of 40 Mbit/s, with and without --sync',
+  about: 'A fine-tuning with DDP on one provider, and on two behind links of 40 Mbit/s, with and without --sync',
   network: { providers: 2, homes: HOME_LINKS },
   withoutRay: true,
+  prepare: async ({ say, signal }) => await pretrain(say, signal),
   steps: [step('one', 1, 'ddp'), step('ddp', 2, 'ddp'), step('compressed', 2, 'compressed'), step('local', 2, 'local')],
   summary: () => table
 }

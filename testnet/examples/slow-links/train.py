@@ -1,67 +1,77 @@
-"""A DDP script for a classifier of 3.2 million parameters. Each step sleeps in place of a GPU."""
+"""A DDP script that fine-tunes the model of pretrain.py on Python source code. Each step sleeps in place of a GPU."""
 
 import argparse
 import hashlib
+import importlib
+import inspect
 import json
+import os
 import time
 
 import torch
 import torch.distributed as dist
-from torch import nn
-from torch.utils.data import DataLoader, DistributedSampler, TensorDataset
+from torch.nn.utils import clip_grad_norm_, parameters_to_vector, vector_to_parameters
+from torch.utils.data import DataLoader, DistributedSampler
+from transformer import Transformer, windows_of
 
-BATCH, FEATURES, HIDDEN, CLASSES, STEP_S = 16, 512, 1536, 40, 0.5
+BATCH, WARMUP_STEPS, SNAPSHOT_STEPS, STEP_S = 8, 10, 10, 0.25
+MODULES = ["argparse", "difflib", "doctest", "inspect", "pickle", "subprocess", "tarfile", "typing"]
 parser = argparse.ArgumentParser()
-parser.add_argument("--batches", type=int, default=200, help="for all ranks together")
-batches = parser.parse_args().batches
+parser.add_argument("--steps", type=int, default=240, help="of each rank, for at most one epoch")
+parser.add_argument("--lr", type=float, default=5e-4)
+parser.add_argument("--base", default=os.path.join(os.environ.get("SWARM_DATA", "."), "base/weights.pt"))
+args = parser.parse_args()
 
 torch.set_num_threads(1)
-torch.manual_seed(0)
-centers = 0.4 * torch.randn(CLASSES, FEATURES)
-
-
-def draw(count: int) -> tuple[torch.Tensor, torch.Tensor]:
-    labels = torch.randint(CLASSES, (count,))
-    return centers[labels] + torch.randn(count, FEATURES), labels
-
-
-def held_out_loss() -> float:
-    return nn.functional.cross_entropy(net(held_out[0]), held_out[1]).item()
-
-
 dist.init_process_group("gloo")
-net = nn.Sequential(
-    nn.Linear(FEATURES, HIDDEN), nn.ReLU(), nn.Linear(HIDDEN, HIDDEN), nn.ReLU(), nn.Linear(HIDDEN, CLASSES)
-)
-held_out, data = draw(512), TensorDataset(*draw(BATCH * batches))
+rank = dist.get_rank()
+
+windows = windows_of([inspect.getsource(importlib.import_module(name)) for name in MODULES])
+# Every sixteenth passage of 16 windows is held out, and a quarter of that is enough to evaluate.
+is_held_out = torch.arange(len(windows)) // 16 % 16 == 0
+held_out, data = windows[is_held_out][::4], windows[~is_held_out]
 loader = DataLoader(data, BATCH, sampler=DistributedSampler(data))
-optimizer = torch.optim.AdamW(net.parameters(), lr=3e-4, fused=True)
-schedule = torch.optim.lr_scheduler.CosineAnnealingLR(optimizer, len(loader))
+steps = min(args.steps, len(loader))
+
+net = Transformer()
+net.load_state_dict(torch.load(args.base))
+optimizer = torch.optim.AdamW(net.parameters(), args.lr, (0.9, 0.95), fused=True)
+schedule = torch.optim.lr_scheduler.LambdaLR(optimizer, lambda step: min(1, (step + 1) / WARMUP_STEPS))
+
+
+def snapshot() -> tuple[float, torch.Tensor]:
+    return time.monotonic() - start, parameters_to_vector(net.parameters()).detach()
+
 
 dist.barrier()
-start, curve = time.monotonic(), []
-model = nn.parallel.DistributedDataParallel(net)
-for step, (inputs, labels) in enumerate(loader):
+start, snapshots = time.monotonic(), []
+model = torch.nn.parallel.DistributedDataParallel(net)
+for step, batch in zip(range(steps), loader):
     optimizer.zero_grad()
-    loss = nn.functional.cross_entropy(model(inputs), labels)
-    computed_at = time.monotonic() + STEP_S
-    if step % 5 == 0 and dist.get_rank() == 0:
-        curve.append([time.monotonic() - start, held_out_loss()])
-        print(f"step {step}/{len(loader)}  {curve[-1][0]:.0f} s  held-out loss {curve[-1][1]:.3f}", flush=True)
-    time.sleep(max(0, computed_at - time.monotonic()))
+    loss = model(batch)
+    if rank == 0 and step % SNAPSHOT_STEPS == 0:
+        snapshots.append(snapshot())
+        print(f"step {step}/{steps}  training loss {loss.item():.3f}", flush=True)
+    time.sleep(STEP_S)
     loss.backward()
-    nn.utils.clip_grad_norm_(model.parameters(), 1.0)
+    clip_grad_norm_(model.parameters(), 1.0)
     optimizer.step()
     schedule.step()
 model.eval()
-if dist.get_rank() == 0:
+snapshots.append(snapshot())
+if rank == 0:
     torch.save(net.state_dict(), "model.pt")
-curve.append([time.monotonic() - start, held_out_loss()])
+dist.destroy_process_group()
+
+# Snapshots are evaluated after the clock has stopped, so that this takes no time from the training.
+evaluated, curve = Transformer().requires_grad_(False), []
+for seconds, weights in snapshots:
+    vector_to_parameters(weights, evaluated.parameters())
+    curve.append([seconds, evaluated(held_out).item()])
 
 with open("/proc/net/dev") as devices:
     sent = sum(int(line.split(":")[1].split()[8]) for line in devices if ":" in line and "lo:" not in line)
-weights = hashlib.sha256(nn.utils.parameters_to_vector(net.parameters()).detach().numpy()).hexdigest()[:12]
-with open(f"rank{dist.get_rank()}.json", "w") as file:
-    json.dump({"curve": curve, "sentBytes": sent, "weights": weights}, file)
+digest = hashlib.sha256(snapshots[-1][1].numpy()).hexdigest()[:12]
+with open(f"rank{rank}.json", "w") as file:
+    json.dump({"curve": curve, "sentBytes": sent, "weights": digest}, file)
 print(f"finished after {curve[-1][0]:.0f} s with a held-out loss of {curve[-1][1]:.3f}, and sent {sent / 1e6:.0f} MB")
-dist.destroy_process_group()
