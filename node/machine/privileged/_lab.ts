@@ -174,11 +174,20 @@ export class Member {
   readonly #pending = new Map<number, { resolve: (value: unknown) => void; reject: (error: Error) => void }>()
   #lastId = 0
 
-  /** @param options.script the program of the process, by default `_member.ts`. It has to answer in the same way. */
-  constructor(options: { owner: string; stateDir: string; namespacePath?: string; script?: string }) {
+  /**
+   * @param options.script the program of the process, by default `_member.ts`. It has to answer in the same way.
+   * @param options.before a command that becomes the process
+   */
+  constructor(options: {
+    owner: string
+    stateDir: string
+    namespacePath?: string
+    script?: string
+    before?: string[]
+  }) {
     const script = options.script ?? new URL('./_member.ts', import.meta.url).pathname
     this.#arguments = [script, options.owner, options.stateDir]
-    const node = [process.execPath, ...this.#arguments]
+    const node = [...(options.before ?? []), process.execPath, ...this.#arguments]
     const argv = options.namespacePath === undefined ? node : ['nsenter', `--net=${options.namespacePath}`, ...node]
     this.child = spawn(argv[0] ?? '', argv.slice(1), {
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],

@@ -254,3 +254,20 @@ async function neighbour() {
     }
   }
 }
+
+real(`${NEEDS} destroy does not wait for the host to reap orphans`, async (t) => {
+  const [state, work, name] = [tempFolder(), tempFolder(), jobName()]
+  chmodSync(work.path, 0o755)
+  // With PR_SET_CHILD_SUBREAPER, orphans go to a Node process, which never reaps them.
+  const adopt = 'import ctypes, os, sys; ctypes.CDLL(None).prctl(36, 1, 0, 0, 0); os.execv(sys.argv[1], sys.argv[1:])'
+  const options = { owner: ownerName('z'), stateDir: state.path }
+  const member = new Member({ ...options, before: ['python3', '-c', adopt] })
+  t.teardown(async () => {
+    await member.end('SIGKILL')
+    await createPrivileged(options).sweep([])
+    for (const folder of [state, work]) folder.remove()
+  })
+  await runJob(member, name, work.path)
+  await member.call('destroy', name)
+  t.deepEqual(cgroups.procsFiles(namesOf(options.owner, name, state.path).cgroup), [])
+})

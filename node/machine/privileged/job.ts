@@ -29,6 +29,11 @@ import { writeLibraryCache } from './sandbox/library-cache.ts'
 import { createSandbox, type Sandbox } from './sandbox/sandbox.ts'
 import type { ExecSpec, ImageSpec, OpenStream, PackagesSpec, SandboxProcess, SandboxSpec, VenvLayer } from './verbs.ts'
 import { fillWork } from './sandbox/work-folder.ts'
+import { isAlive } from './host/process-table.ts'
+import { until } from './host/wait.ts'
+
+/** How long a killed sandbox gets to end before all other processes of its job are killed too. */
+const REAP_MS = 1000
 
 /** What all jobs of a node share. */
 export interface JobHost {
@@ -238,9 +243,24 @@ export class Job {
     return { ...this.#host.cgroups.usage(this.names.cgroup), ...traffic }
   }
 
-  /** Closes all sockets inside, and ends the processes that this node has in the namespace. */
+  /** Kills the sandbox, closes all sockets inside, and ends the processes that this node has in the namespace. */
   async close(): Promise<void> {
-    await Promise.all([...this.#connectors.map((connector) => connector.close()), this.#tunnel?.close()])
+    await Promise.all([
+      ...this.#connectors.map((connector) => connector.close()),
+      this.#tunnel?.close(),
+      this.#killSandbox()
+    ])
+  }
+
+  /**
+   * The parents of its programs have to outlive them. Killed together, the programs would go to the host's init, and the
+   * sandbox could not end before that has reaped them, which some take seconds for.
+   */
+  async #killSandbox(): Promise<void> {
+    if (this.#sandbox === undefined) return
+    const { process, init } = this.#sandbox
+    process.kill('SIGKILL')
+    await until(() => !isAlive(init), REAP_MS)
   }
 
   /** Resolves once the sandbox has ended, if there was one. */
