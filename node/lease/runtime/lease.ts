@@ -195,14 +195,15 @@ export class RayLease {
   /**
    * Ends the program (SIGTERM, and SIGKILL after 1.5 s) and then removes everything of the job, its network included.
    * Idempotent.
+   * @param destroys false if the caller destroys the job next
    */
-  async stop(): Promise<void> {
+  async stop({ destroys = true } = {}): Promise<void> {
     this.#stopped = true
     this.#started.reject(this.#stoppedError())
     if (this.#prepared === undefined) return
     await this.#prepared.catch(() => {})
     await Promise.all([...this.#drivers].map((driver) => driver.stop()))
-    await this.#options.privileged.destroy(this.#options.name)
+    if (destroys) await this.#options.privileged.destroy(this.#options.name)
     await this.#tail?.close()
   }
 

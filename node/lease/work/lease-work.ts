@@ -283,7 +283,7 @@ export class LeaseWork {
     await this.parts.jobApi.close()
     const output = pack ? await this.parts.results.keepOutput() : undefined
     await this.parts.egress.close()
-    await Promise.all([ray.stop(), this.parts.network.stop()])
+    await Promise.all([ray.stop({ destroys: false }), this.parts.network.stop()])
     await this.#sandbox.catch(() => {})
     await privileged.destroy(name)
     await this.parts.environment.release()
