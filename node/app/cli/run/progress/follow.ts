@@ -37,6 +37,9 @@ const REPLAY_MS = 500
 
 const pause = (ms: number, signal: AbortSignal): Promise<void> => delay(ms, undefined, { signal }).catch(() => {})
 
+/** Timings, and this node's events as the job's provider. Reading the job again for each would delay its log. */
+const NOT_SHOWN = /^(span$|(gang|head|hold|lease|program|work):)/
+
 /** Events that come after the last line of the program's log. */
 const AFTER_LOG = new Set(['job:held', 'job:finishing', 'job:result', 'job:ended'])
 
@@ -70,6 +73,7 @@ export async function followJob(options: FollowOptions): Promise<JobView> {
     for await (const event of events) {
       if (stop.aborted) return
       shown = event
+      if (NOT_SHOWN.test(event.event)) continue
       const view = await readView()
       if (event.event === 'job:started') followLog()
       if (AFTER_LOG.has(event.event) && logged !== undefined) await Promise.race([logged, pause(LOG_TAIL_MS, both)])
