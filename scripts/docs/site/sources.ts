@@ -23,7 +23,7 @@ export function siteFiles(root: string): Map<string, string | Uint8Array> {
       const fence = '`'.repeat(6)
       files.set(
         `${path}.md`,
-        `${NOT_SEARCHED}# \`${path}\`\n\n${fence}${extname(path).slice(1)}\n${content}\n${fence}\n`
+        `${NOT_SEARCHED}# \`${path}\`\n\n${fence}${extname(path).slice(1)}\n${String(content)}\n${fence}\n`
       )
     }
   }
