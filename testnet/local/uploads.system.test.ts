@@ -1,6 +1,6 @@
 /** Incremental uploads between real nodes. The tests build on each other. */
 import { execFileSync } from 'node:child_process'
-import { chmodSync, globSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs'
+import { chmodSync, globSync, rmSync, statSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { projectFile, writeProject } from '../../node/files/transfer/upload/_projects.ts'
@@ -54,7 +54,12 @@ it(`${NEEDS} only changes go to an own machine, whatever the last job did to its
   chmodSync(projectFile(dir, 2), 0o755)
   rmSync(projectFile(dir, 3))
   symlinkSync('file2.txt', projectFile(dir, 3))
+  const inodes = (): number[] =>
+    globSync(`${own.dataDir}/upload-cache/tree-*/files/part3/*`).map((file) => statSync(file).ino)
+  const before = inodes()
   t.true((await upload(t, own)) < 0.1)
+  t.is(before.length, 50)
+  t.deepEqual(inodes(), before, 'unchanged files were not unpacked again')
 })
 
 it(`${NEEDS} a stranger keeps nothing, and the provider with the directory has the shorter transfer`, async (t) => {
@@ -68,7 +73,7 @@ it(`${NEEDS} a stranger keeps nothing, and the provider with the directory has t
 })
 
 it(`${NEEDS} a damaged cache is repaired, and a deletion request empties it`, async (t) => {
-  writeFileSync(cached(own)[0] ?? '', Buffer.alloc(50_000), { flag: 'r+' })
+  writeFileSync(cached(own).find((path) => !path.includes('/tree-')) ?? '', Buffer.alloc(50_000), { flag: 'r+' })
   const share = await upload(t, own)
   t.true(share > 0.1 && share < 0.9)
   t.true((await upload(t, own, '--forget')) > 0.9)

@@ -43,10 +43,12 @@ async function replaceEntries(
   }
 
   const staying = new Set(added.flatMap(({ type, path }) => (type === 'folder' ? path : [])))
+  const kept = new Set<string>()
   for (const { type, path } of removed.toReversed()) {
     enter(parentOf(path))
     if (type !== 'folder') unlinkSync(pathIn(tree, path))
-    else if (!staying.has(path)) {
+    else if (staying.has(path)) kept.add(path)
+    else {
       rmdirSync(pathIn(tree, path))
       folders.delete(path)
     }
@@ -56,7 +58,7 @@ async function replaceEntries(
     enter(parentOf(path))
     const [from, to] = [pathIn(staged, path), pathIn(tree, path)]
     const existing = lstatSync(to, { throwIfNoEntry: false })
-    if (existing !== undefined && !(type === 'folder' && existing.isDirectory()))
+    if (existing !== undefined && !(type === 'folder' && existing.isDirectory() && kept.delete(path)))
       throw new Error('an entry appears twice')
     if (type === 'folder') {
       if (existing === undefined) mkdirSync(to)

@@ -20,7 +20,7 @@ function provider(t: ExecutionContext, maxBytes = 1e9) {
   writeProject(dir, FILES, seed)
   const state = { held: [] as HeldArchive[], sentBytes: 0, aheadMs: 0 }
   const cache = new UploadCache({
-    ...{ dir: join(into, 'cache'), maxBytes, now: () => Date.now() + state.aheadMs },
+    ...{ dir: join(into, 'cache'), trash: join(into, 'trash'), maxBytes, now: () => Date.now() + state.aheadMs },
     onChange: (archives) => void (state.held = archives),
     client: {
       async upload(_, { sha256 }, __, receive) {

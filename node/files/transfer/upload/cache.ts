@@ -11,7 +11,7 @@ import { closestArchive, type HeldArchive, isSketch } from '../../../../protocol
 import { usableBytes } from '../../../core/disk/disk-space.ts'
 import { unlessMissing } from '../../../core/disk/missing.ts'
 import { Queue } from '../../../core/turns.ts'
-import { deleteFolder } from '../../../machine/privileged/host/remove-folder.ts'
+import { removeFolder } from '../../../machine/privileged/host/remove-folder.ts'
 import type { UploadRequest } from '../wire.ts'
 import { type Channel, type Received, receiveDifference } from './difference.ts'
 import { MAX_LISTING_BYTES } from './listing.ts'
@@ -23,6 +23,8 @@ const MAX_ARCHIVES = 256
 
 export interface UploadCacheOptions {
   dir: string
+  /** Where large trees wait for their deletion. */
+  trash: string
   maxBytes: number
   client: {
     upload: (
@@ -56,15 +58,15 @@ export class UploadCache {
 
   constructor(options: UploadCacheOptions) {
     this.#options = options
-    this.#trees = new TreeCache(options.dir)
+    this.#trees = new TreeCache(options.dir, options.trash)
   }
 
   /** Rebuilds as much of an archive as it can. Undefined if the archive is not to be kept here. */
   async receive(upload: Upload, file: string, signal: AbortSignal): Promise<ReceivedUpload | undefined> {
-    const { client, maxBytes, dir } = this.#options
+    const { client, dir } = this.#options
     const { requester, job, attempt, archive, sketch } = upload
     const { sha256, sizeBytes } = archive
-    if (!isSketch(sketch) || sizeBytes > maxBytes) return undefined
+    if (!isSketch(sketch) || !this.hasRoomFor(archive)) return undefined
     // Sketches miss what is left after a large file was removed.
     const newest = this.#archives.find((one) => one.requester === requester)
     const base = closestArchive(this.#archives, requester, sketch) ?? newest
@@ -93,10 +95,14 @@ export class UploadCache {
     return { ...received, keep }
   }
 
+  hasRoomFor({ sizeBytes }: Blob): boolean {
+    return sizeBytes <= this.#options.maxBytes
+  }
+
   /** Unpacks only what differs from an earlier job. Returns the function that caches the directory after the job. */
   async unpack(unpacking: Unpacking): Promise<() => Promise<void>> {
     const tree = await this.#trees.unpack(unpacking)
-    return async () => await this.#change(async () => await this.#trees.giveBack(tree, this.#options.now()))
+    return async () => await this.#change(async () => await this.#trees.giveBack(unpacking, tree, this.#options.now()))
   }
 
   /** Deletes all archives and trees of a requester: the files of one job are also in those of her later jobs. */
@@ -123,7 +129,7 @@ export class UploadCache {
   }
 
   async #evict(): Promise<HeldArchive[]> {
-    const { dir, maxBytes, now } = this.#options
+    const { dir, trash, maxBytes, now } = this.#options
     const names = await this.#names()
     if (names.length === 0 && this.#trees.diskBytes === 0) return []
     const files = await Promise.all(names.map(async (name) => ({ name, info: await stat(join(dir, name)) })))
@@ -139,7 +145,7 @@ export class UploadCache {
       if (fits && isSketch(sketch) && Number(size) < info.size && info.mtimeMs > now() - KEEP_MS) {
         kept.push({ requester, sketch, sizeBytes: Number(size) })
         room -= info.size
-      } else await deleteFolder(join(dir, name))
+      } else await removeFolder(join(dir, name), trash)
     }
     await this.#trees.evict(room, now() - KEEP_MS)
     return kept

@@ -30,9 +30,17 @@ function provider(t: ExecutionContext, maxBytes = 1e9) {
   t.teardown(() => fs.rmSync(into, { recursive: true }))
   const dir = join(into, 'project')
   writeProject(dir, 200)
-  const options = { dir: join(into, 'cache'), maxBytes, now: Date.now, onChange: () => {}, client: undefined as never }
+  const options = {
+    dir: join(into, 'cache'),
+    trash: join(into, 'trash'),
+    maxBytes,
+    now: Date.now,
+    onChange: () => {},
+    client: undefined as never
+  }
   const cache = new UploadCache(options)
   const misses: string[] = []
+  const alsoFrom: string[] = []
   let clock = 1e9
   const start = async (requester = 'anna', alter = (_file: string) => {}) => {
     // Whole seconds that differ from job to job, so that a stale time shows.
@@ -40,7 +48,7 @@ function provider(t: ExecutionContext, maxBytes = 1e9) {
     for (const path of pathsIn(dir)) if (fs.lstatSync(path).mtimeMs > clock * 1000) fs.lutimesSync(path, clock, clock)
     const scratch = fs.mkdtempSync(join(into, 'lease-'))
     const workDir = fs.mkdtempSync(join(scratch, 'work-'))
-    const { file } = await packDirectory(dir, { into: scratch })
+    const { file } = await packDirectory(dir, { into: scratch, alsoFrom })
     alter(file)
     const onMiss = ({ message }: Error) => void misses.push(message)
     const end = await cache.unpack({ requester, file, workDir, scratch, onMiss, signal: new AbortController().signal })
@@ -52,7 +60,7 @@ function provider(t: ExecutionContext, maxBytes = 1e9) {
     await end()
     return inode
   }
-  return { dir, cache, options, misses, start, run, kept: () => fs.globSync(join(options.dir, '*')) }
+  return { dir, alsoFrom, cache, options, misses, start, run, kept: () => fs.globSync(join(options.dir, '*')) }
 }
 
 test('after random edits, the tree equals the directory, and an unchanged file was not written again', async (t) => {
@@ -92,6 +100,16 @@ test('a tree that was changed, even with the same size and mtime, is not used ag
   await end()
   await run()
   t.deepEqual(misses, ['the cached directory was changed'])
+})
+
+test('a directory stays when one of two sources no longer has it', async (t) => {
+  const { dir, alsoFrom, run } = provider(t)
+  for (const top of [dir, `${dir}-more`]) fs.mkdirSync(join(top, 'out'), { recursive: true })
+  await run()
+  alsoFrom.push(`${dir}-more`)
+  await run()
+  alsoFrom.pop()
+  await run()
 })
 
 test('an entry below a link of the cached tree is refused, as in a whole archive', async (t) => {

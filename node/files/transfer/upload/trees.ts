@@ -8,7 +8,7 @@ import { link, mkdir, rename, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { pacer } from '../../../core/disk/file-calls.ts'
-import { deleteFolder } from '../../../machine/privileged/host/remove-folder.ts'
+import { deleteFolder, removeFolder } from '../../../machine/privileged/host/remove-folder.ts'
 import { nameOf, pathIn } from '../../archive/byte-names.ts'
 import { ArchiveError, ArchiveErrorCode } from '../../archive/errors.ts'
 import { type GroupedArchive, readGroups } from '../../archive/groups.ts'
@@ -30,7 +30,7 @@ export interface Unpacking {
   scratch: string
   signal: AbortSignal
   /** Called if a cached tree cannot be used. The whole archive is then unpacked. */
-  onMiss: (error: Error) => void
+  onMiss: (error: Error) => undefined
 }
 
 export interface Tree extends Survey {
@@ -38,66 +38,85 @@ export interface Tree extends Survey {
   groups: GroupedArchive['groups']
   /** Has `archive`, and `files` while no job uses them. */
   folder: string
-  workDir: string
 }
 
 export class TreeCache {
   readonly #dir: string
   /** The newest first. */
   #idle: Array<Tree & { usedAt: number }> = []
-  readonly #lent = new Set<Tree>()
+  readonly #trash: string
+  /** Jobs whose tree may be cached when they end. */
+  readonly #lent = new Set<Unpacking>()
 
-  constructor(dir: string) {
+  constructor(dir: string, trash: string) {
     this.#dir = dir
+    this.#trash = trash
   }
 
   /** @throws ArchiveError */
-  async unpack(unpacking: Unpacking): Promise<Tree> {
-    const { requester, file, workDir, scratch, signal, onMiss } = unpacking
+  async unpack(job: Unpacking): Promise<Tree> {
+    this.#lent.add(job)
+    try {
+      return await this.#unpack(job)
+    } catch (error) {
+      this.#lent.delete(job)
+      throw error
+    }
+  }
+
+  async #unpack(job: Unpacking): Promise<Tree> {
+    const { requester, file, workDir, scratch, signal, onMiss } = job
     const { size } = await stat(file)
     const limits = { ...limitsFor(size), signal }
     const after = await readGroups(file)
-    const updated = await this.#update(after, unpacking, limits).catch((error: Error) => void onMiss(error))
-    const unpacked = updated ?? join(scratch, 'unpacked')
-    if (updated === undefined) await unpackArchive(file, unpacked, limits)
+    const [unpacked, folder] = [join(scratch, 'unpacked'), join(scratch, 'tree')]
+    const isUpdated = await this.#update(after, job, limits, unpacked).catch(onMiss)
+    const whole = isUpdated ? undefined : await unpackArchive(file, unpacked, limits)
     await moveEntries(unpacked, workDir)
     const found = await survey(workDir)
     // An update has checked only what it added.
     if (found.entries > ARCHIVE_LIMITS.maxEntries || found.fileBytes > limits.maxUnpackedBytes)
       throw new ArchiveError(ArchiveErrorCode.tooLarge, 'the archive has too many or too large files')
-    const folder = join(scratch, 'tree')
-    const tree = { ...found, diskBytes: found.diskBytes + size, requester, groups: after.groups, folder, workDir }
+    // If two groups have the same directory, an update could not tell when to remove it.
+    if (whole !== undefined && whole.entries.length !== found.entries) this.#lent.delete(job)
     await mkdir(folder)
-    await link(file, join(folder, 'archive')).then(() => this.#lent.add(tree), onMiss)
-    return tree
+    await link(file, join(folder, 'archive')).catch(() => this.#lent.delete(job))
+    return { ...found, diskBytes: found.diskBytes + size, requester, groups: after.groups, folder }
   }
 
-  /** Returns a directory with the archive's files, or undefined if no tree has most of them. */
+  /** Makes `dest` with the archive's files. False if no tree has most of them. */
   async #update(
     after: GroupedArchive,
     { requester, scratch }: Unpacking,
-    limits: ReturnType<typeof limitsFor>
-  ): Promise<string | undefined> {
+    limits: ReturnType<typeof limitsFor>,
+    dest: string
+  ): Promise<boolean> {
     const isSimilar = ({ groups }: Tree): boolean =>
       [...groups.keys()].filter((digest) => after.groups.has(digest)).length > groups.size / 2
     const base = this.#idle.find((tree) => tree.requester === requester && isSimilar(tree))
-    if (base === undefined) return undefined
+    if (base === undefined) return false
     const [taken, files] = [join(scratch, 'base'), join(scratch, 'base', 'files')]
     this.#idle = this.#idle.filter((tree) => tree !== base)
     // Synchronous, so that a sweep never sees a tree that belongs to nobody.
     renameSync(base.folder, taken)
-    if ((await survey(files)).stamp !== base.stamp) throw new Error('the cached directory was changed')
-    const before = { file: join(taken, 'archive'), groups: base.groups }
-    await updateTree(files, { ...limits, before, after, scratch: taken })
-    return files
+    try {
+      if ((await survey(files)).stamp !== base.stamp) throw new Error('the cached directory was changed')
+      const before = { file: join(taken, 'archive'), groups: base.groups }
+      await updateTree(files, { ...limits, before, after, scratch: taken })
+      await rename(files, dest)
+      return true
+    } finally {
+      // It has files of an earlier job, which a deletion request would not find here.
+      await deleteFolder(taken)
+    }
   }
 
   /** Call it when no process of the job is left. */
-  async giveBack(tree: Tree, usedAt: number): Promise<void> {
-    if (!this.#lent.delete(tree)) return
+  async giveBack(job: Unpacking, tree: Tree, usedAt: number): Promise<void> {
+    if (!this.#lent.delete(job)) return
     const folder = join(this.#dir, `tree-${randomUUID()}`)
     await mkdir(this.#dir, { recursive: true, mode: 0o700 })
-    await rename(tree.workDir, join(tree.folder, 'files'))
+    await rename(job.workDir, join(tree.folder, 'files'))
     await rename(tree.folder, folder)
     this.#idle.unshift({ ...tree, folder, usedAt })
   }
@@ -111,7 +130,7 @@ export class TreeCache {
   }
 
   async forget(requester: PeerId): Promise<void> {
-    for (const tree of this.#lent) if (tree.requester === requester) this.#lent.delete(tree)
+    for (const job of this.#lent) if (job.requester === requester) this.#lent.delete(job)
     await this.#keepOnly((tree) => tree.requester !== requester)
   }
 
@@ -127,7 +146,8 @@ export class TreeCache {
   async #keepOnly(isKept: (tree: Tree & { usedAt: number }, index: number) => boolean): Promise<void> {
     const before = this.#idle
     this.#idle = before.filter(isKept)
-    for (const { folder } of before.filter((tree) => !this.#idle.includes(tree))) await deleteFolder(folder)
+    for (const { folder } of before.filter((tree) => !this.#idle.includes(tree)))
+      await removeFolder(folder, this.#trash)
   }
 }
 

@@ -96,6 +96,7 @@ export function openExchange(
   const uploader = stopOnClose(new Uploader({ ...parts, access, mayKeep }))
   const uploadCache = new UploadCache({
     dir: join(config.dataDir, 'upload-cache'),
+    trash: join(config.dataDir, 'host', 'removed'),
     maxBytes: config.uploadCacheMib * 2 ** 20,
     client,
     now: () => parts.clock.wallMs(),

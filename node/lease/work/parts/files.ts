@@ -6,6 +6,8 @@ import { beginScan } from '../../../files/archive/inspect.ts'
 import { limitsFor } from '../../../files/archive/limits.ts'
 import { packDirectory } from '../../../files/archive/pack.ts'
 import { moveEntries, unpackArchive } from '../../../files/archive/unpack.ts'
+import { has } from '../../../machine/privileged/abilities.ts'
+import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { removeFolder } from '../../../machine/privileged/host/remove-folder.ts'
 import { MAX_LOG_BYTES } from '../../runtime/driver.ts'
 import { attemptOwner, type BlobStore } from '../../../files/transfer/blobs.ts'
@@ -21,6 +23,7 @@ export interface LeaseFilesOptions
   extends Pick<LeaseContext, 'self' | 'folder' | 'effect' | 'clock' | 'info' | 'emit'> {
   client: TransferClient
   blobs: BlobStore
+  privileged: Privileged
   uploadCache?: UploadCache | undefined
 }
 
@@ -85,8 +88,9 @@ export class LeaseFiles {
   }
 
   async #unpack(file: string, mayCache: boolean, signal: AbortSignal): Promise<void> {
-    const { folder: scratch, effect, uploadCache } = this.#options
-    if (mayCache && uploadCache !== undefined) {
+    const { folder: scratch, effect, uploadCache, privileged } = this.#options
+    // Without mounts, the sandbox makes hard links to the files, which count as changes.
+    if (mayCache && uploadCache?.hasRoomFor(effect.archive) && has(privileged, 'mounts')) {
       const places = { file, workDir: this.workDir, scratch }
       const { requester } = effect
       this.#cacheWorkDir = await uploadCache.unpack({ ...places, requester, signal, onMiss: this.#onCacheError })
