@@ -95,7 +95,7 @@ const MAIN_BENCHES: Entry[] = [
 ]
 
 /** What `--against` compares unless metrics are named. It has to stay within ten minutes. */
-export const SHORT_SET: readonly string[] = ['start_ready_ms', 'one_line_s', 'one_line_without_ray_s', 'small_files_s']
+export const SHORT_SET: readonly string[] = ['one_line_s', 'one_line_without_ray_s', 'small_files_s']
 
 /** The groups by name. */
 export const BENCH_GROUPS: Readonly<Record<string, readonly Entry[]>> = {

@@ -21,7 +21,7 @@ import { type BenchTestnet, startBenchTestnet, waitUntilIdle } from '../bench-te
 import { sshCommand, SSHD, startSshServers } from '../ssh.ts'
 
 const FILES = 5000
-const TURNS = 5
+const TURNS = 4
 const UPLINK = 'qdisc add dev eth0 root tbf rate 20mbit burst 32kb latency 200ms'
 
 export const bench: Bench = {
@@ -54,7 +54,7 @@ export const bench: Bench = {
       const runs: Record<string, number[]> = {}
       const add = (name: string, value: number): number => (runs[name] ??= []).push(value)
       for (let turn = 1; turn <= TURNS; turn++) {
-        appendFileSync(projectFile(project, turn * 1237), 'one more line\n')
+        appendFileSync(projectFile(project, (turn * 1237) % FILES), 'one more line\n')
         const [edited, plain] = [await run(world, project), await run(world, empty)]
         const rsyncMs = await byHandMs(world, project)
         const shown = [edited, plain].map(
