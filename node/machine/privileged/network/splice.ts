@@ -18,6 +18,7 @@ export function splice(socket: Socket, stream: Duplex): void {
   })
   finished(stream, (error) => error && flush(stream, socket, () => setTimeout(reset, LINGER_MS, socket).unref()))
   stream.pipe(socket)
+  stream.on('data', () => batchWrites(socket))
   socket.pipe(stream, { end: false })
   const end = (): void => {
     const error = socket.errored ?? hiddenReset(socket)
@@ -26,6 +27,13 @@ export function splice(socket: Socket, stream: Duplex): void {
   }
   if (socket.readableEnded) end()
   else socket.prependOnceListener('end', end)
+}
+
+/** TLS delivers 16 KiB at a time. The rest of what has arrived in this turn is written with one system call. */
+function batchWrites(socket: Socket): void {
+  if (socket.writableCorked > 0) return
+  socket.cork()
+  setImmediate(() => socket.uncork())
 }
 
 /** libuv reports a reset that arrives with the last data as the end. One more read tells them apart. */
