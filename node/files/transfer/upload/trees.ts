@@ -4,7 +4,7 @@
  */
 import { createHash, randomUUID } from 'node:crypto'
 import { lstatSync, readdirSync, renameSync } from 'node:fs'
-import { link, mkdir, rename, stat } from 'node:fs/promises'
+import { link, mkdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { pacer } from '../../../core/disk/file-calls.ts'
@@ -71,6 +71,7 @@ export class TreeCache {
     const after = await readGroups(file)
     const [unpacked, folder] = [join(scratch, 'unpacked'), join(scratch, 'tree')]
     const isUpdated = await this.#update(after, job, limits, unpacked).catch(onMiss)
+    if (!isUpdated) await rm(unpacked, { recursive: true, force: true })
     const whole = isUpdated ? undefined : await unpackArchive(file, unpacked, limits)
     await moveEntries(unpacked, workDir)
     const found = await survey(workDir)
