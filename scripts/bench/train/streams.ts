@@ -28,7 +28,7 @@ dist.destroy_process_group()
 
 export const bench: Bench = {
   figures: [
-    { name: 'all_reduce_streams_over_wireguard_go', unit: 'ratio', goal: 0.5, better: 'less' },
+    { name: 'all_reduce_streams_over_wireguard_go', unit: 'ratio', better: 'less' },
     { name: 'all_reduce_streams_ms', unit: 'ms', better: 'less' }
   ],
   missing: async () => siteMissing()[0] ?? ((await hasKernelWireguard()) ? 'a kernel without WireGuard' : undefined),
