@@ -13,7 +13,8 @@ import type { ImageSettings } from '../image/settings.ts'
 import type { DriverOptions } from './driver.ts'
 
 /** How to start such a program. The variables are those of the job's own program. */
-export interface AttachmentOptions extends Pick<DriverOptions, 'env' | 'own' | 'headAddress' | 'metadata' | 'image'> {
+export interface AttachmentOptions
+  extends Pick<DriverOptions, 'env' | 'own' | 'headAddress' | 'metadata' | 'image' | 'waitsForRay'> {
   /** `shell` serves one program over standard input and output, `ssh` any number of connections at a port. */
   program: 'shell' | 'ssh'
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import test from 'ava'
 import type { SandboxProcess } from '../../machine/privileged/verbs.ts'
-import { ambientVariables, canWaitForRay, driverSpec, followDriver, summarise, threadVariables } from './driver.ts'
+import { ambientVariables, driverSpec, followDriver, summarise, threadVariables } from './driver.ts'
 
 const MIB = 1024 * 1024
 
@@ -43,23 +43,7 @@ test('variables that Ray has already need no job config, and a job can change SW
   })
 })
 
-test('only a Python program whose `ray.init` Swarm can hold back starts before Ray is up', (t) => {
-  for (const argv of [
-    ['python', 'a.py', '-x'],
-    ['python3.12', '-u', 'a.py'],
-    ['python3', '-m', 'pkg']
-  ])
-    t.true(canWaitForRay(argv, { A: 'b' }), argv.join(' '))
-  for (const argv of [
-    ['ray', 'list', 'nodes'],
-    ['bash', 'run.sh'],
-    ['python', '-I', 'a.py'],
-    ['python', '-u', '-I', 'a.py'],
-    ['python'],
-    []
-  ])
-    t.false(canWaitForRay(argv, {}), argv.join(' '))
-  t.false(canWaitForRay(['python', 'a.py'], { PYTHONPATH: '/work' }), 'modules of the job could take the place of ours')
+test('only a program that starts before Ray is up waits for it', (t) => {
   const options = { argv: ['python', 'a.py'], env: {}, headAddress: '100.64.255.1', logFile: '/l' }
   t.is(driverSpec({ ...options, waitsForRay: true }, {}, {}).env['SWARM_WAITS_FOR_RAY'], '1')
   t.false('SWARM_WAITS_FOR_RAY' in driverSpec(options, {}, {}).env)

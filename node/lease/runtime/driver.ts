@@ -45,7 +45,7 @@ export interface DriverOptions {
   held?: boolean
   /** What the job's image says of its programs. Absent for a program of the sandbox itself. */
   image?: ImageSettings
-  /** Makes `ray.init` wait until Ray is up. Only for programs that `canWaitForRay`. Default false. */
+  /** Makes `ray.init` and Ray's own commands wait until Ray is up. Default false. */
   waitsForRay?: boolean
 }
 
@@ -105,15 +105,6 @@ const HELD_SCRIPT = `${Inside.swarm}/swarm/_held.py`
 const IMPATIENCE: Readonly<Record<string, string>> = {
   RAY_NUM_REDIS_GET_RETRIES: '1',
   RAY_py_gcs_connect_timeout_s: '10'
-}
-
-/**
- * Whether a program can start before Ray is up, because it is in Python and waits in `ray.init`. Others may use Ray
- * without that call, as `ray list nodes` does. An option like `-I` or an own PYTHONPATH could hide the module that waits.
- */
-export function canWaitForRay([program = '', ...words]: readonly string[], env: Record<string, string>): boolean {
-  const first = words.find((word) => word !== '-u') ?? ''
-  return /^python[0-9.]*$/.test(program) && /^([^-]|-[mc]$)/.test(first) && !('PYTHONPATH' in env)
 }
 
 /**

@@ -307,6 +307,24 @@ real(
   }
 )
 
+real(`Ray's commands in a shell script that starts before Ray see the cluster${NEEDS}`, async (t) => {
+  const made = await cluster(t)
+  await made.prepare(2, {})
+  const [head, member] = made.members
+  if (head === undefined || member === undefined) return t.fail()
+  const start = { token: made.token, headAddress: HEAD, programAhead: true }
+  const up = member.ray.startWorker({ ...start, provider: 'peer2', nodeIp: member.address })
+  await made.event('open')
+  const logFile = member.log('early.log')
+  const argv = ['sh', '-c', 'PYTHONPATH=. PYTHONPROFILEIMPORTTIME=1 ray list nodes --format json']
+  const driver = await member.ray.startDriver({ env: {}, headAddress: HEAD, logFile, waitsForRay: true, argv })
+  while (!/ray\.dashboard\.modules$/m.test(await readFile(logFile, 'utf8'))) await delay(20)
+  await Promise.all([up, head.ray.startHead({ ...start, provider: 'peer1' })])
+  const exit = await driver.exited
+  t.is(exit.code, 0, exit.lastLines.join('\n'))
+  t.true((await readFile(logFile, 'utf8')).includes(`"node_ip": "${member.address}"`))
+})
+
 real(`stop ends a start that is under way, and an invalid argument of Ray is reported${NEEDS}`, async (t) => {
   const made = await cluster(t)
   await made.prepare(2, {})

@@ -80,7 +80,7 @@ export type RayPart = 'raylet' | 'gcs_server' | 'ray' | 'sandbox'
 export type RayEvent =
   /** Ray is imported, and can start at once. */
   | { type: 'ready' }
-  /** Programs can start if they wait for Ray by themselves (see `canWaitForRay`). */
+  /** Programs can start if they wait for Ray by themselves (see `DriverOptions.waitsForRay`). */
   | { type: 'open' }
   /** The head's GCS accepts connections, so workers and the driver can start. */
   | { type: 'listening' }

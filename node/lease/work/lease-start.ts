@@ -1,6 +1,5 @@
 /** Gets a member ready for its job's program: starts Ray, and lets the program start before Ray is up where that is safe. */
 import type { Effect } from '../../../protocol/effects.ts'
-import { canWaitForRay } from '../runtime/driver.ts'
 import { preparingCause } from './parts/environment.ts'
 import type { LeaseWorkOptions } from './parts/parts.ts'
 import type { ConnectedParts } from './wiring.ts'
@@ -54,7 +53,7 @@ export class LeaseStart {
     const fetched = steps.folders.then(async () => await parts.program.fetchEnv())
     await Promise.all([fetched, steps.sandbox, steps.joined])
     const env = await parts.program.variables()
-    this.#isAheadOfRay = !parts.setup.isWanted && this.#mayStartAhead(env)
+    this.#isAheadOfRay = !parts.setup.isWanted && this.#mayStartAhead()
     let waitsOnlyForRay = false
     const startParallelSteps = (): Array<Promise<void>> => {
       const jobApi = this.#openJobApi(token)
@@ -140,13 +139,13 @@ export class LeaseStart {
   /**
    * Whether the program may start while Ray is still starting. A running job cannot move to another provider if Ray
    * then fails, so Ray's last start on this host must have succeeded. Multi-node jobs always wait, because another
-   * member may never get ready.
+   * member may never get ready. So do images, where the program could replace packages that Ray is still importing.
    */
-  #mayStartAhead(env: Record<string, string>): boolean {
+  #mayStartAhead(): boolean {
     const { lease, parts } = this.#options
-    const { command = [], isPerNode = false } = lease.info() ?? {}
+    const { isPerNode = false, wantsImage = false } = lease.info() ?? {}
     const isAlone = parts.network.members.length === 1 && !isPerNode
-    return lease.effect.withoutRay !== true && isAlone && lease.ray.lastStartWorked() && canWaitForRay(command, env)
+    return lease.effect.withoutRay !== true && isAlone && !wantsImage && lease.ray.lastStartWorked()
   }
 
   /**

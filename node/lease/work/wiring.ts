@@ -90,7 +90,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     ...context,
     async variables() {
       setup.wasEntered = true
-      return mpi.withVariables(await program.surroundings())
+      return { ...mpi.withVariables(await program.surroundings()), waitsForRay: context.isAheadOfRay() }
     }
   })
   const mpi = new LeaseMpi({

@@ -48,6 +48,7 @@ test('the steps of a lease come in order, its output and log are kept, and no fi
       'addresses 100.64.0.1/16',
       'sandbox',
       'head',
+      'before Ray',
       'driver python main.py with its secret',
       'driver stop',
       'pack',
@@ -57,9 +58,9 @@ test('the steps of a lease come in order, its output and log are kept, and no fi
   t.deepEqual(await readdir(join(dir, 'work')), [])
 })
 
-test('a Python program on one member starts while Ray still does, and fails with it', async (t) => {
+test('a program on one member starts while Ray still does, and fails with it', async (t) => {
   const ray = gate()
-  const world = await testWork(t, { start: ray.promise, command: ['python', 'main.py'] })
+  const world = await testWork(t, { start: ray.promise, command: ['bash', 'run.sh'] })
   const { work, done, onRay, reported } = world
   world.prepare()
   world.join()
@@ -67,31 +68,26 @@ test('a Python program on one member starts while Ray still does, and fails with
   while (!done.includes('head')) await new Promise((resolve) => setImmediate(resolve))
   onRay({ type: 'open' })
   await reported('workReady')
-  work.handle({ type: 'startProgram', lease, epoch, command: ['python', 'main.py'], requester: 'asker' })
+  work.handle({ type: 'startProgram', lease, epoch, command: ['bash', 'run.sh'], requester: 'asker' })
   while (!done.includes('before Ray')) await new Promise((resolve) => setImmediate(resolve))
   ray.reject(new RayError(RayErrorCode.died, 'the Ray node exited: raylet ended'))
   t.like(await reported('workFailed'), { cause: 'not-started', detail: 'the Ray node exited: raylet ended' })
 })
 
-for (const [why, gates] of [
-  ['is not in Python', { command: ['ray', 'list'] }],
-  ['is the first with Ray on its host', { command: ['python', 'main.py'], isFirstRay: true }]
-] as const)
-  test(`a program that ${why} starts once Ray is up`, async (t) => {
-    const ray = gate()
-    const { command, ...first } = gates
-    const world = await testWork(t, { start: ray.promise, command: [...command], ...first })
-    const { done, onRay, reports, reported } = world
-    world.prepare()
-    world.join()
-    world.start()
-    while (!done.includes('head')) await new Promise((resolve) => setImmediate(resolve))
-    onRay({ type: 'open' })
-    await new Promise((resolve) => setTimeout(resolve, 100))
-    t.false(reports.some(({ type }) => type === 'workReady'))
-    ray.resolve()
-    await reported('workReady')
-  })
+test('the first program with Ray on a host starts once Ray is up', async (t) => {
+  const ray = gate()
+  const world = await testWork(t, { start: ray.promise, command: ['python', 'main.py'], isFirstRay: true })
+  const { done, onRay, reports, reported } = world
+  world.prepare()
+  world.join()
+  world.start()
+  while (!done.includes('head')) await new Promise((resolve) => setImmediate(resolve))
+  onRay({ type: 'open' })
+  await new Promise((resolve) => setTimeout(resolve, 100))
+  t.false(reports.some(({ type }) => type === 'workReady'))
+  ray.resolve()
+  await reported('workReady')
+})
 
 for (const [asked, given] of [
   [30_000, 30_000],

@@ -9,6 +9,9 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
 
+# Ray's commands, its state API and its Jobs API connect without `ray.init`.
+RAY_CLIENTS = ("ray.scripts.scripts", "ray.dashboard.modules.dashboard_sdk")
+
 
 def install() -> None:
     env = os.environ
@@ -19,6 +22,8 @@ def install() -> None:
     is_joint = "NNODES" in env
 
     require("ray", _replace_init)
+    for name in RAY_CLIENTS:
+        require(name, _wait_for_ray)
     if has_mpi or is_per_node:
         require("jax._src.clusters", lazy("_swarm_ray.jax_cluster", "register"))
     if in_mpi:
@@ -57,6 +62,12 @@ def _replace_init(ray: "Any") -> None:
         from _swarm_ray.init import in_job
 
         ray.init = in_job(ray)
+
+
+def _wait_for_ray(_: object) -> None:
+    from _swarm_ray.start import wait_if_early
+
+    wait_if_early({})
 
 
 def _report_missing_mpirun(_: object) -> None:

@@ -69,7 +69,8 @@ AGENT_PORT_FLAG = "--dashboard-agent-listen-port="
 LOOK_EVERY_S = 0.25
 DELAY_SCRIPT = f"""looks=$0
 while [ "$looks" -gt 0 ]; do
-  for file in {ROOT}/ray/.needs-helpers {ROOT}/ray/t/session_latest/logs/python-core-driver-*; do [ -e "$file" ] && break 2; done
+  for file in {ROOT}/ray/.needs-helpers {ROOT}/ray/dashboard-wanted {ROOT}/ray/t/session_latest/logs/python-core-driver-*
+  do [ -e "$file" ] && break 2; done
   sleep {LOOK_EVERY_S}
   looks=$((looks - 1))
 done
