@@ -1,17 +1,19 @@
 /** What the tests of `--sync` share. */
 import ava, { type ExecutionContext } from 'ava'
 import { whyNot } from '../../node/machine/privileged/_lab.ts'
+import { whyNoMockCuda } from '../gpu/cuda/mock.ts'
 import { Ranks } from './ranks.ts'
 
-const missing = await whyNot()
+const [noSandbox, noMock] = await Promise.all([whyNot(), whyNoMockCuda()])
 
 /** Returns a `test` whose implementations share one fork server. */
-export function suite(imports: string[] = []) {
+export function suite(imports: string[] = [], { mockCuda = false } = {}) {
+  const missing = noSandbox || (mockCuda && noMock)
   let opened: Promise<Ranks> | undefined
   const test = (title: string, run: (t: ExecutionContext, lab: Ranks) => Promise<void>): void => {
     if (missing) return ava.serial.skip(`[${missing}] ${title}`, () => {})
     ava.serial(title, async (t) => {
-      opened ??= Ranks.open(imports)
+      opened ??= Ranks.open(imports, { mockCuda })
       await run(t, await opened)
     })
   }

@@ -10,6 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { findEnvironment } from '../../node/lease/environment/environment.ts'
 import { rankVariables } from '../../node/lease/work/rank-variables.ts'
 import { buildEnvironment } from '../examples/runner/environment.ts'
+import { buildMockCuda } from '../gpu/cuda/mock.ts'
 import { PortBlock } from '../rootless/port-block.ts'
 
 const SWARM_PYTHON = join(import.meta.dirname, '../../node/python')
@@ -24,6 +25,8 @@ export interface Training {
   nodes?: number
   /** Processes per provider. Default: 1. */
   perNode?: number
+  /** GPUs per provider, on the CUDA mock. Default: one for each process. */
+  gpus?: number
   env?: Record<string, string>
 }
 
@@ -81,7 +84,11 @@ export class Ranks {
   readonly #ranks = new Map<string, Rank>()
 
   /** @param imports all modules that `--sync` hooks into and that the scripts use */
-  static async open(imports: string[] = []): Promise<Ranks> {
+  static async open(imports: string[] = [], { mockCuda = false } = {}): Promise<Ranks> {
+    if (mockCuda) {
+      const { python, site, packages } = await buildMockCuda()
+      return new Ranks(python, [site, ...packages], imports)
+    }
     const layer = await buildEnvironment(join(import.meta.dirname, 'requirements.txt'), undefined, undefined, true)
     return new Ranks(
       `${(await findEnvironment())?.path}/bin/python`,
@@ -104,12 +111,13 @@ export class Ranks {
     this.#server.once('close', () => this.#ranks.forEach((rank) => void (rank.code ??= -1)))
   }
 
-  start({ mode, script, nodes = 2, perNode = 1, env = {} }: Training): Run {
+  start({ mode, script, nodes = 2, perNode = 1, gpus = perNode, env = {} }: Training): Run {
     const network = `127.${randomInt(1, 255)}.${randomInt(256)}`
     const addresses = Array.from({ length: nodes }, (_, node) => `${network}.${node + 1}`)
     const common = {
       ...{
         SWARM_SYNC: mode === 'ddp' ? '' : mode,
+        MOCK_CUDA_DEVICES: `${gpus}`,
         MASTER_ADDR: '127.0.0.1',
         MASTER_PORT: `${this.#ports.take()}`
       },
