@@ -35,7 +35,7 @@ function machine(): NvidiaGpu[] {
   const capabilities = parseMigMinors(MINORS)
   return parseGpuRows(QUERY).gpus.map((gpu) => ({
     ...gpu,
-    minor: minorOf(gpu.uuid, INFORMATION) ?? gpu.index,
+    minor: minorOf(gpu, INFORMATION) ?? gpu.index,
     mig: slices
       .filter(({ parent }) => parent === gpu.uuid)
       .map((slice) => ({ ...slice, capabilityPaths: capabilities(2, slice.gpuInstance, slice.computeInstance) }))

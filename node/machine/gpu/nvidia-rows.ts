@@ -44,7 +44,10 @@ export interface NvidiaGpu {
 }
 
 /** A GPU as `nvidia-smi` describes it, without what its driver's files say. */
-export type GpuRow = Omit<NvidiaGpu, 'minor' | 'mig' | 'isWsl'>
+export interface GpuRow extends Omit<NvidiaGpu, 'minor' | 'mig' | 'isWsl'> {
+  /** Its PCI address as the kernel writes it, such as `0000:c1:00.0`. */
+  bus: string
+}
 
 export interface GpuRows {
   gpus: GpuRow[]
@@ -68,24 +71,19 @@ export function parseGpuRows(text: string, machineMib = 0): GpuRows {
     const values = line.split(',').map((part) => part.trim())
     return values.length >= FIELDS.length && /^\d+$/.test(values[0] ?? '') ? [readRow(values, machineMib)] : []
   })
-  const gpus = rows.flatMap((row) => (typeof row === 'string' ? [] : [row.gpu]))
+  const gpus = rows.filter((row) => typeof row !== 'string')
   return {
     gpus,
     problems: [
       ...rows.filter((row) => typeof row === 'string'),
       ...[...text.matchAll(NO_HANDLE)].map(([, label = '', reason = '']) => unreachable(label, reason)),
-      ...[...text.matchAll(CORRUPT_INFOROM)].map(([, bus = '']) => damaged(bus, rows))
+      ...[...text.matchAll(CORRUPT_INFOROM)].map(([, bus = '']) => damaged(bus, gpus))
     ]
   }
 }
 
-interface ReadRow {
-  gpu: GpuRow
-  bus: string
-}
-
 /** A GPU, or the sentence that says why it is left out. */
-function readRow(values: readonly string[], machineMib: number): ReadRow | string {
+function readRow(values: readonly string[], machineMib: number): GpuRow | string {
   const [index = '', uuid = '', name = '', memory = '', driver = '', bus = '', utilisation = '', mig, ...rest] = values
   const label = `GPU ${index} (${name.startsWith('[') ? 'unknown product' : name})`
   const fault = faultOf(index, values)
@@ -97,7 +95,7 @@ function readRow(values: readonly string[], machineMib: number): ReadRow | strin
     return `${label} is not offered: its driver does not report how much memory it has (${memory}); update the driver`
   if (!/^GPU-[0-9a-f-]+$/i.test(uuid))
     return `${label} is not offered: its driver does not report its UUID (${uuid}); update the driver`
-  const gpu = {
+  return {
     index: Number(index),
     uuid,
     name,
@@ -106,9 +104,9 @@ function readRow(values: readonly string[], machineMib: number): ReadRow | strin
     cudaVersion: cudaVersionOf(driver),
     computeCapability: rest.find((value) => /^\d+\.\d+$/.test(value)) ?? '',
     utilisationPct: /^\d+$/.test(utilisation) ? Number(utilisation) : undefined,
-    migEnabled: mig === 'Enabled'
+    migEnabled: mig === 'Enabled',
+    bus: shortBus(bus)
   }
-  return { gpu, bus }
 }
 
 /** What the driver's errors among the values say about the GPU. Undefined if there are none. */
@@ -132,9 +130,9 @@ function unreachable(label: string, reason: string): string {
 }
 
 /** Most of these GPUs work, so they are offered. The test of each GPU finds those that do not. */
-function damaged(bus: string, rows: ReadonlyArray<ReadRow | string>): string {
-  const row = rows.find((row) => typeof row !== 'string' && shortBus(row.bus) === shortBus(bus)) as ReadRow | undefined
-  const label = row === undefined ? `at ${bus}` : `${row.gpu.index} (${row.gpu.name})`
+function damaged(bus: string, rows: readonly GpuRow[]): string {
+  const row = rows.find((row) => row.bus === shortBus(bus))
+  const label = row === undefined ? `at ${bus}` : `${row.index} (${row.name})`
   return `GPU ${label} has a damaged infoROM, which holds its settings; it may still work, otherwise exclude it with --gpu-ids and have it repaired`
 }
 

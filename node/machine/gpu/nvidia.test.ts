@@ -209,3 +209,13 @@ test('a driver without a GPU is no problem, and one whose GPU does not start is'
 test('a machine without nvidia-smi has no GPUs and no problem', async (t) => {
   t.deepEqual(await detectNvidia({ path: import.meta.dirname }), { gpus: [], problems: [] })
 })
+
+test('a GPU that the driver has not initialized gets the device node of its PCI address', async (t) => {
+  const cold = (bus: string, minor: number): Record<string, string> => ({
+    [`nvidia/gpus/${bus}/information`]: `GPU UUID: \t GPU-????????-????-????-????-????????????\nBus Location: \t ${bus}\nDevice Minor: \t ${minor}\n`
+  })
+  // Under a device cgroup, the only accessible GPU has index 0.
+  const gpuRows = [gpuRow(0, 'NVIDIA GeForce RTX 3090', '24576', { 'pci.bus_id': '00000000:C1:00.0' })]
+  const driverFiles = { ...cold('0000:01:00.0', 0), ...cold('0000:c1:00.0', 3), ...cold('0001:c1:00.0', 1) }
+  t.like((await detectNvidia(standIn(t, { gpuRows, driverFiles }))).gpus, [{ index: 0, minor: 3 }])
+})

@@ -4,7 +4,15 @@ import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { driverProblem } from './driver-problem.ts'
 import { type MigDevice, parseMigDevices, parseMigIds, parseMigMinors } from './mig.ts'
-import { FIELDS, type GpuRows, NEWER_FIELD, type NvidiaGpu, parseGpuRows, STATE_FIELD } from './nvidia-rows.ts'
+import {
+  FIELDS,
+  type GpuRow,
+  type GpuRows,
+  NEWER_FIELD,
+  type NvidiaGpu,
+  parseGpuRows,
+  STATE_FIELD
+} from './nvidia-rows.ts'
 import { runSmi, type SmiOutput } from '../privileged/gpu/smi.ts'
 import { parseMinor } from '../privileged/gpu/gpu-proc.ts'
 
@@ -43,7 +51,12 @@ export async function detectNvidia(places: NvidiaPlaces = {}): Promise<NvidiaRep
     return { gpus: [], problems: problem === undefined ? problems : [problem] }
   }
   const wsl = isWsl(places.deviceFolder ?? '/dev') ? { isWsl: true } : {}
-  const gpus = rows.map((row) => ({ ...row, minor: minorOf(row.uuid, information) ?? row.index, mig: [], ...wsl }))
+  const gpus = rows.map(({ bus, ...row }) => ({
+    ...row,
+    minor: minorOf({ ...row, bus }, information) ?? row.index,
+    mig: [],
+    ...wsl
+  }))
   if (!gpus.some((gpu) => gpu.migEnabled)) return { gpus, problems }
   const minors = parseMigMinors(await readFile(`${driverFolder}-caps/mig-minors`, 'utf8').catch(() => ''))
   return { gpus: withMig(gpus, await (slices ?? listSlices(smi)), minors), problems }
@@ -116,7 +129,11 @@ async function driverInformation(driverFolder: string): Promise<string[]> {
   return await Promise.all(names.map((name) => readFile(join(root, name, 'information'), 'utf8').catch(() => '')))
 }
 
-/** Finds a GPU's device minor in the texts of `/proc/driver/nvidia/gpus/<bus id>/information`. */
-export function minorOf(uuid: string, texts: readonly string[]): number | undefined {
-  return parseMinor(texts.find((text) => text.includes(uuid)) ?? '')
+/**
+ * Finds a GPU's device minor in the texts of `/proc/driver/nvidia/gpus/<bus id>/information`. Until the driver has
+ * initialized a GPU, its UUID there is question marks, and only the PCI address identifies it.
+ */
+export function minorOf({ uuid, bus }: GpuRow, texts: readonly string[]): number | undefined {
+  const isOwn = (text: string): boolean => text.includes(uuid) || /^Bus Location:\s+(\S+)/m.exec(text)?.[1] === bus
+  return parseMinor(texts.find(isOwn) ?? '')
 }
