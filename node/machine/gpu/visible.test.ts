@@ -110,3 +110,23 @@ test("AMD's variables count in the driver's order, and HIP's within ROCr's", (t)
   t.is(units({ CUDA_VISIBLE_DEVICES: '' }), '')
   t.is(units({ AMD_VISIBLE_DEVICES: '0' }), 'a')
 })
+
+test("a privileged pod finds its GPUs in the device plugin's mounts when the variable is void", (t) => {
+  const root = mkdtempSync(join(tmpdir(), 'swarm-pod-'))
+  t.teardown(() => rmSync(root, { recursive: true }))
+  const visible = () => visibleGpus(machine(A, B, C), { NVIDIA_VISIBLE_DEVICES: 'void' }, root)
+  const folder = join(root, 'var/run/nvidia-container-devices')
+  mkdirSync(join(folder, 'imex'), { recursive: true })
+  t.deepEqual(visible().units, [A, B, C])
+  writeFileSync(join(folder, B), '')
+  t.deepEqual(assignedGpus(visible(), 1), { units: [B], problems: [] })
+})
+
+test('a GPU that is shared through MPS is not offered, and the reason names MPS', (t) => {
+  const env = { NVIDIA_VISIBLE_DEVICES: A, CUDA_MPS_PIPE_DIRECTORY: '/mps/nvidia.com/gpu/pipe' }
+  const visible = visibleGpus(machine(A), env)
+  t.deepEqual(visible.units, [])
+  for (const text of [visible.problems.join(), assignedGpus(visible, 1).missing ?? ''])
+    t.regex(text, /MPS, which Swarm does not support/)
+  t.deepEqual(visibleGpus(machine(), env).problems, [])
+})

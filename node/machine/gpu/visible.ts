@@ -26,7 +26,7 @@ interface Selection<T> {
   problem?: string
 }
 
-/** @param root where /sys and /dev are; tests set it */
+/** @param root where /sys, /dev and /var are; tests set it */
 export function visibleGpus({ gpus, amdGpus }: Found, env: NodeJS.ProcessEnv, root = '/'): VisibleGpus {
   const problems: string[] = []
   const apply: Apply = (variable, all, select) => {
@@ -36,8 +36,15 @@ export function visibleGpus({ gpus, amdGpus }: Found, env: NodeJS.ProcessEnv, ro
     if (problem !== '') problems.push(`${variable}=${value} ${problem}`)
     return selected
   }
-  const all = gpus.flatMap(unitsOf)
-  const ofContainer = apply('NVIDIA_VISIBLE_DEVICES', all, (value) => nvidiaContainerUnits(value, gpus))
+  // With MPS, only its server may open the GPU, and no sandbox reaches that server.
+  const all = apply('CUDA_MPS_PIPE_DIRECTORY', gpus.flatMap(unitsOf), () => ({
+    selected: [],
+    problem:
+      'selects MPS, which Swarm does not support, so no GPU is offered; use whole GPUs or MIG slices, or unset it if MPS is off'
+  }))
+  const ofContainer = apply('NVIDIA_VISIBLE_DEVICES', all, (value) =>
+    nvidiaContainerUnits(value === 'void' ? mountedList(root) : value, gpus)
+  )
   const ofCuda = apply('CUDA_VISIBLE_DEVICES', all, (value) => cudaUnits(value, gpus, env))
   const nvidia = ofCuda.filter((unit) => ofContainer.includes(unit))
   if (nvidia.length === 0 && ofCuda.length > 0 && ofContainer.length > 0)
@@ -54,7 +61,8 @@ export function assignedGpus(visible: VisibleGpus, count: number | undefined): V
   const found = visible.units.length
   if (count === undefined || found === count) return visible
   const counts = `this node sees ${found} GPU${found === 1 ? '' : 's'} but was assigned ${count}`
-  if (found === 0) return { ...visible, missing: `${counts}; check the driver, and in Kubernetes the runtimeClassName` }
+  const [why = 'check the driver, and in Kubernetes the runtimeClassName'] = visible.problems
+  if (found === 0) return { ...visible, missing: `${counts}; ${why}` }
   if (found < count) return { ...visible, problems: [...visible.problems, counts] }
   const missing = `${counts}, and no variable such as NVIDIA_VISIBLE_DEVICES says which; assign it all ${found}, or use a container without privileges`
   return { ...visible, units: [], missing }
@@ -151,6 +159,13 @@ function containerEntries(value: string, seen: number): string[] | undefined {
   // `void` remains when the devices were injected in another way.
   if (entries.length === 0 || entries.includes('all') || entries.includes('void')) return undefined
   return entries.every((entry) => /^\d+(:\d+)?$/.test(entry)) && seen <= new Set(entries).size ? undefined : entries
+}
+
+/** The list of the device plugin's `volume-mounts` strategy. It remains when the container toolkit sets the variable to `void`. */
+function mountedList(root: string): string {
+  return namesIn(join(root, 'var/run/nvidia-container-devices'))
+    .filter((name) => /^(GPU-|MIG-|\d)/.test(name))
+    .join()
 }
 
 function nvidiaContainerUnits(value: string, gpus: readonly NvidiaGpu[]): Selection<UnitId> {
