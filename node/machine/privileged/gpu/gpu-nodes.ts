@@ -6,6 +6,7 @@
 import { accessSync, constants, mkdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { findTool, runAny } from '../host/command.ts'
+import { namesIn } from '../host/read.ts'
 import { isRoot } from '../host/user.ts'
 import { PrivilegedError } from '../error.ts'
 import { capabilityFile, gpuAddress } from './gpu-proc.ts'
@@ -62,6 +63,14 @@ export async function prepareNodes(gpus: readonly GpuDevice[]): Promise<GpuNodes
   const tools = '/dev/nvidia-uvm-tools'
   if (paths.has('/dev/nvidia-uvm') && isDevice(tools)) paths.add(tools)
   return { paths: [...paths], groups: [...groups] }
+}
+
+/** Whether these are whole NVIDIA GPUs, and all that this process may open. `access` obeys a device cgroup too. */
+export function areAllGpus(gpus: readonly GpuDevice[]): boolean {
+  if (gpus.some(({ uuid, driver }) => uuid.startsWith('MIG-') || driver === 'wsl')) return false
+  return namesIn('/dev')
+    .filter((name) => /^nvidia\d+$/.test(name) && mayOpen(`/dev/${name}`))
+    .every((name) => gpus.some(({ minor }) => name === `nvidia${minor}`))
 }
 
 function nodesOf({ minor, migCapabilityPaths, driver = 'nvidia' }: GpuDevice): Node[] {

@@ -53,6 +53,21 @@ compiling(`${NEEDS} a process sandbox finds a driver that is only mounted, as on
   t.is(output, '/own:/usr/local/nvidia/lib64\n')
 })
 
+real(`${NEEDS} a process sandbox sets CUDA_VISIBLE_DEVICES only if there is something to hide`, async (t) => {
+  const host = await startHost(t)
+  await host.run(['mknod', '-m', '666', '/dev/nvidia-uvm', 'c', '510', '0'])
+  const [first, second] = [0, 1].map((minor) => ({ uuid: `GPU-${minor}`, minor }))
+  const provider = new URL('../levels/_provider.ts', import.meta.url)
+  const script = 'printenv CUDA_VISIBLE_DEVICES || echo unset'
+  const variable = (...gpus: unknown[]): Promise<unknown> =>
+    host.call(provider, 'outputAt', { sandbox: 'process', isRoot: false }, { gpus }, script)
+  t.is(await variable(first, second), 'unset\n')
+  t.is(await variable(second), 'GPU-1\n')
+  await host.run(['chmod', '600', '/dev/nvidia0'])
+  t.is(await variable(second), 'unset\n')
+  t.is(await variable({ uuid: 'MIG-a', minor: 1 }), 'MIG-a\n')
+})
+
 real(`${NEEDS} without NVIDIA's tool the missing nodes are made all the same`, async (t) => {
   const host = await startHost(t, { 'local/bin/nvidia-modprobe': '' })
   t.regex(await host.sh([{ uuid: 'GPU-1', minor: 1 }], OPEN), MAY_OPEN('nvidia-uvm'))

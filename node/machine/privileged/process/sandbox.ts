@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers'
 import { checkExists } from '../check.ts'
 import { PrivilegedError } from '../error.ts'
 import { driverLibraries } from '../gpu/gpu-libraries.ts'
-import { prepareNodes } from '../gpu/gpu-nodes.ts'
+import { areAllGpus, prepareNodes } from '../gpu/gpu-nodes.ts'
 import { lastLines } from '../host/command.ts'
 import type { JobName } from '../names.ts'
 import { openLog } from '../sandbox/child.ts'
@@ -223,10 +223,15 @@ export class ProcessSandbox {
   }
 }
 
-/** By UUID, since numbers depend on which device nodes a program can open. */
+/**
+ * By UUID, since numbers depend on which device nodes a program can open. Some programs, such as vLLM up to 0.20, accept
+ * only numbers, so nothing is set if there is no GPU to hide.
+ */
 function gpuVariables(gpus: readonly GpuDevice[]): Record<string, string> {
-  const uuids = gpus.filter(({ driver }) => driver !== 'amd').map(({ uuid }) => uuid)
-  return uuids.length === 0 ? {} : { CUDA_VISIBLE_DEVICES: uuids.join() }
+  const nvidia = gpus.filter(({ driver }) => driver !== 'amd')
+  return nvidia.length === 0 || areAllGpus(nvidia)
+    ? {}
+    : { CUDA_VISIBLE_DEVICES: nvidia.map(({ uuid }) => uuid).join() }
 }
 
 function note(logFile: string, line: string): void {
