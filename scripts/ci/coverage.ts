@@ -101,6 +101,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/lease/image': local('images'),
   'node/lease/mpi': local('world', 'launchers'),
   'node/lease/runtime': [...RAY, differential('run')],
+  'node/lease/sandbox': ['testnet/gpu/nccl'],
   'node/lease/volumes': local('volumes'),
   'node/lease/work': [...local('setup', 'conda', 'environment', 'images', 'storage', 'forget'), ...LOSSES],
 
@@ -112,7 +113,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/network/login-relay': ['testnet/clusters/relay.system.test.ts'],
   'node/network/maintainers': cli('maintainer/maintainer', 'open-network'),
   'node/network/p2p': [...local('closed-network', 'mdns', 'proxy'), ...cli('network/network'), 'testnet/virtual'],
-  'node/network/streams': [...local('streams'), ...rootless('shared-network', 'training')],
+  'node/network/streams': [...local('streams'), ...rootless('shared-network', 'training'), 'testnet/gpu/nccl'],
 
   'node/python': [...local('job'), ...rootless('features')],
   'node/python/_swarm_attach': [...local('attach'), 'node/app/cli/job'],

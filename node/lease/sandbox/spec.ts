@@ -207,6 +207,8 @@ export function sandboxEnvironment(environment: PythonEnvironment, root = ''): R
     RAY_ROTATION_BACKUP_COUNT: '1',
     GLOO_SOCKET_IFNAME: TUNNEL_LINK,
     NCCL_SOCKET_IFNAME: TUNNEL_LINK,
+    // NCCL would try the host's plugins and InfiniBand first, or obey its /etc/nccl.conf. Only sockets reach all members.
+    NCCL_NET: 'Socket',
     // For the job's other Pythons. Its venv needs neither folder here, see `_swarm_site.py`.
     // `_swarm_startup` keeps the packages out of the job's own venvs.
     PYTHONPATH: [`${Inside.swarm}/_swarm_startup`, `${Inside.layer}/${sitePackages(environment)}`, Inside.swarm]
