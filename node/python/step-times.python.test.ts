@@ -6,14 +6,19 @@ import { openJobApi } from '../files/job-api/_listener.ts'
 import { StepTimesCollector } from '../files/job-api/step-times.ts'
 
 const PROGRAM = `
-import contextlib, ctypes, json, time, types
+import contextlib, ctypes, json, sys, time
+from types import SimpleNamespace as Has
 from _swarm_timing.clocks import GpuClock
 from _swarm_timing.timeline import Mark, Period, Timeline
 
 now = due = 0
 capturing = False
 time.monotonic = lambda: now
-ctypes.CDLL = lambda _: types.SimpleNamespace(cuThreadExchangeStreamCaptureMode=lambda _: 0)
+hip = sys.argv[1] == "ROCm"
+ctypes.CDLL = (
+    {"torch.so": Has(hipThreadExchangeStreamCaptureMode=lambda _: 0)} if hip else
+    {"libcuda.so.1": Has(cuThreadExchangeStreamCaptureMode=lambda _: 0)}
+).get
 
 class Cuda:
     device = set_device = contextlib.nullcontext
@@ -26,7 +31,8 @@ class Cuda:
             assert self.query() and end.query()
             return (end.at - self.at) * 1000
 
-timeline = Timeline(GpuClock(Cuda, 0), lambda: Period(sent_bytes=now * 10))
+torch = Has(cuda=Cuda, version=Has(hip=hip), _C=Has(__file__="torch.so"))
+timeline = Timeline(GpuClock(torch, 0), lambda: Period(sent_bytes=now * 10))
 # Python queues two steps at once. The second has collectives on two streams.
 for due, name in zip((1, 41, 42, 44, 80, 50, 82, 84), "WAIT RESUME STEP WAIT RESUME WAIT RESUME STEP".split()):
     timeline.mark(Mark[name])
@@ -37,19 +43,20 @@ for now in (0, 1, 21, 42, 84):
     print(json.dumps(timeline.summary()))
 `
 
-test("on a GPU, times are the stream's and not Python's, and an unfinished wait is visible", async (t) => {
-  const env = { PATH: process.env['PATH'], PYTHONPATH: import.meta.dirname }
-  const { stdout } = await promisify(execFile)('python3', ['-B', '-c', PROGRAM], { env })
-  const [, , waiting, , done] = stdout
-    .trim()
-    .split('\n')
-    .map((line): unknown => JSON.parse(line))
-  t.like(waiting, { total: { steps: 0 }, current: { computeMs: 1000, waitMs: 20_000, sentBytes: 210 } })
-  t.like(done, {
-    total: { steps: 2, computeMs: 6000, waitMs: 78_000, sentBytes: 840 },
-    recent: { steps: 1, computeMs: 4000, waitMs: 38_000 }
+for (const platform of ['CUDA', 'ROCm'])
+  test(`on ${platform}, times are the stream's and not Python's, and an unfinished wait is visible`, async (t) => {
+    const env = { PATH: process.env['PATH'], PYTHONPATH: import.meta.dirname }
+    const { stdout } = await promisify(execFile)('python3', ['-B', '-c', PROGRAM, platform], { env })
+    const [, , waiting, , done] = stdout
+      .trim()
+      .split('\n')
+      .map((line): unknown => JSON.parse(line))
+    t.like(waiting, { total: { steps: 0 }, current: { computeMs: 1000, waitMs: 20_000, sentBytes: 210 } })
+    t.like(done, {
+      total: { steps: 2, computeMs: 6000, waitMs: 78_000, sentBytes: 840 },
+      recent: { steps: 1, computeMs: 4000, waitMs: 38_000 }
+    })
   })
-})
 
 const STEPS = `
 import time

@@ -40,7 +40,7 @@ def install() -> None:
         for name, hook in import_hooks(env["SWARM_SYNC"]).items():
             require(name, hook)
     if (is_joint or in_mpi) and "SWARM_API" in env and env.get("SWARM_STEP_TIMES") != "0":
-        observe("torch", _time_steps)
+        observe("torch", lazy("_swarm_timing", "install"))
 
 
 def install_for_launchers() -> None:
@@ -74,9 +74,3 @@ def _report_missing_mpirun(_: object) -> None:
     from _swarm_ray import mpi
 
     mpi.report_missing_launcher()
-
-
-def _time_steps(_: object) -> None:
-    from _swarm_timing import hooks
-
-    hooks.install()

@@ -20,8 +20,8 @@ class HostClock:
 class GpuClock:
     """NCCL makes a stream wait while Python runs ahead, so stamps are events in that stream."""
 
-    def __init__(self, cuda: Any, device: Any) -> None:
-        self._cuda, self._device = cuda, device
+    def __init__(self, torch: Any, device: Any) -> None:
+        self._torch, self._cuda, self._device = torch, torch.cuda, device
         self._previous: Any = None
         self._seconds = 0.0
 
@@ -47,7 +47,11 @@ class GpuClock:
 
     def _prepare_thread(self) -> None:
         self._cuda.set_device(self._device)
+        if self._torch.version.hip:
+            # Symbols are also looked up in a library's dependencies, so this finds the HIP runtime that torch uses.
+            set_mode = ctypes.CDLL(self._torch._C.__file__).hipThreadExchangeStreamCaptureMode
+        else:
+            set_mode = ctypes.CDLL("libcuda.so.1").cuThreadExchangeStreamCaptureMode
         # In the default mode, a query would abort another thread's capture of a CUDA graph.
-        mode = ctypes.c_int(_CAPTURE_MODE_RELAXED)
-        if ctypes.CDLL("libcuda.so.1").cuThreadExchangeStreamCaptureMode(ctypes.byref(mode)) != 0:
-            raise RuntimeError("could not set CUDA's stream capture mode")
+        if set_mode(ctypes.byref(ctypes.c_int(_CAPTURE_MODE_RELAXED))) != 0:
+            raise RuntimeError("could not set the stream capture mode")

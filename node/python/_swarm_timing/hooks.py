@@ -12,16 +12,17 @@ from typing import Any
 
 import torch
 import torch.distributed as dist
-from torch.compiler import disable, is_compiling
+from torch.compiler import disable
 from torch.nn.parallel import DistributedDataParallel
 from torch.optim.optimizer import Optimizer, register_optimizer_step_post_hook
 
 from _swarm_sync.notices import MODE
-from _swarm_sync.patching import around
 
 from .clocks import GpuClock, HostClock
+from .guard import guarded
 from .meter import Meter
 from .timeline import Mark
+from .wrappers import ObservedMethod, observed, outside_graphs
 
 _COMMUNICATION = re.compile(r"_?(all_?(reduce|gather|to_?all)|reduce|broadcast|gather|scatter|barrier|send|recv)")
 _NO_BACKWARD = -1
@@ -32,36 +33,31 @@ _training_thread = 0
 
 def install() -> None:
     """The other hooks follow when training starts, because they import the compiler, which takes seconds."""
-    around(DistributedDataParallel, "__init__", _construct_ddp)
-    around(Optimizer, "add_param_group", _add_param_group)
+    DistributedDataParallel.__init__ = observed(DistributedDataParallel.__init__, _on_ddp)
+    Optimizer.add_param_group = observed(Optimizer.add_param_group, _on_param_group)
 
 
-def _add_param_group(original: Callable[..., None], optimizer: Any, /, *args: Any, **named: Any) -> None:
-    original(optimizer, *args, **named)
-    if not is_compiling():
-        with _meter.guard():
-            _start(optimizer.param_groups[-1]["params"])
+def _on_param_group(optimizer: Any, /, *_: object, **__: object) -> Callable[[], None]:
+    return lambda: _start([each for group in optimizer.param_groups[-1:] for each in group["params"]])
 
 
-def _construct_ddp(original: Callable[..., None], ddp: Any, /, module: Any, *args: Any, **named: Any) -> None:
-    with _meter.guard():
-        _start(list(module.parameters()))
+def _on_ddp(ddp: Any, /, module: Any, *_: object, **__: object) -> Callable[[], None]:
+    _start(list(module.parameters()))
     _meter.mark(Mark.START)
-    _meter.facts["isStarting"] = True
-    with _meter.guard():
-        trainable = [each for each in module.parameters() if each.requires_grad]
-        size = sum(each.numel() * each.element_size() for each in trainable)
-        _meter.facts.update(strategy=MODE or "ddp", gradientBytes=size)
+    trainable = [each for each in module.parameters() if each.requires_grad]
+    size = sum(each.numel() * each.element_size() for each in trainable)
+    _meter.facts.update(strategy=MODE or "ddp", gradientBytes=size, isStarting=True)
     if MODE != "local":
         _meter.mark(Mark.WAIT)
-    try:
-        original(ddp, module, *args, **named)
-    finally:
-        _meter.mark(Mark.START)
-        _meter.facts["isStarting"] = False
+    return lambda: _after_ddp(ddp, trainable)
+
+
+def _after_ddp(ddp: Any, trainable: list[torch.Tensor]) -> None:
+    _meter.mark(Mark.START)
+    _meter.facts["isStarting"] = False
     if _meter.timeline is not None and not MODE:
-        with _meter.guard(), torch.enable_grad():
-            hook = _outside_graphs(_Backward(ddp).on_gradient)
+        with torch.enable_grad():
+            hook = outside_graphs(_Backward(ddp).on_gradient)
             # Unlike a tensor's hooks, those of its gradient accumulator are neither saved nor copied with the model.
             for index, parameter in enumerate(trainable):
                 torch.autograd.graph.get_gradient_edge(parameter).node.register_prehook(functools.partial(hook, index))
@@ -75,7 +71,7 @@ def _start(parameters: list[torch.Tensor]) -> None:
     _meter.facts.update(rank=dist.get_rank(), world=dist.get_world_size())
     timeline, clock = _meter.timeline, _clock(parameters)
     if timeline is None:
-        register_optimizer_step_post_hook(_outside_graphs(_on_step))
+        register_optimizer_step_post_hook(outside_graphs(_on_step))
         # `--sync local` counts its own waits.
         if MODE != "local":
             _time_collectives()
@@ -89,20 +85,7 @@ def _clock(parameters: list[torch.Tensor]) -> HostClock | GpuClock:
     # The parameters may be offloaded to the CPU.
     if device is None and torch.cuda.is_initialized() and torch.cuda.memory_allocated():
         device = torch.cuda.current_device()
-    return HostClock() if device is None or MODE == "local" else GpuClock(torch.cuda, device)
-
-
-def _outside_graphs(hook: Callable[..., None]) -> Callable[..., None]:
-    """`disable` alone would cause a graph break, which is an error with `fullgraph=True`."""
-    uncompiled = disable(hook)
-
-    def outside(*args: object) -> None:
-        if not is_compiling():
-            uncompiled(*args)
-
-    # After a graph break, it would otherwise be compiled on its own, to a function that does nothing.
-    torch._dynamo.eval_frame.skip_code(outside.__code__)
-    return outside
+    return HostClock() if device is None or MODE == "local" else GpuClock(torch, device)
 
 
 def _on_step(optimizer: Optimizer, *_: object) -> None:
@@ -120,15 +103,16 @@ class _Backward:
         self._first_parameter: int | None = None
 
     def on_gradient(self, parameter: int, _: object) -> None:
-        with _meter.guard():
-            task = torch._C._current_graph_task_id()
-            if task == self._task:
-                return
-            self._task = task
-            if self._first_parameter is None:
-                self._first_parameter = parameter
-            # Reentrant checkpointing nests further passes, which begin at other parameters.
-            _after_backward(lambda: self._before_wait(parameter == self._first_parameter))
+        task = torch._C._current_graph_task_id()
+        if task <= _NO_BACKWARD:
+            raise RuntimeError("torch._C._current_graph_task_id knows no backward pass")
+        if task == self._task:
+            return
+        self._task = task
+        if self._first_parameter is None:
+            self._first_parameter = parameter
+        # Reentrant checkpointing nests further passes, which begin at other parameters.
+        _after_backward(lambda: self._before_wait(parameter == self._first_parameter))
 
     def _before_wait(self, is_outermost: bool) -> None:
         _meter.mark(Mark.WAIT)
@@ -137,50 +121,34 @@ class _Backward:
     def _after_wait(self, is_outermost: bool) -> None:
         _meter.mark(Mark.RESUME)
         # A compiled optimizer runs no hook. The attribute is false under `no_sync()`.
-        if is_outermost and getattr(self._ddp(), "require_forward_param_sync", False):
+        if is_outermost and (ddp := self._ddp()) is not None and ddp.require_forward_param_sync:
             _meter.step(self)
 
 
 def _after_backward(callback: Callable[[], None]) -> None:
-    with _meter.guard():
-        torch.autograd.Variable._execution_engine.queue_callback(disable(callback))
+    torch.autograd.Variable._execution_engine.queue_callback(disable(guarded(callback)))
 
 
 def _time_collectives() -> None:
     """Functions such as `dist.all_reduce` stay as they are, since the compiler recognizes them by identity."""
     for name in filter(_COMMUNICATION.match, dir(dist.ProcessGroup)):
-        setattr(dist.ProcessGroup, name, _TimedMethod(dist.ProcessGroup, name))
-    dist.Work.wait = _TimedMethod(dist.Work, "wait")
+        observer = _on_message if name.startswith(("send", "recv")) else _on_wait
+        setattr(dist.ProcessGroup, name, ObservedMethod(dist.ProcessGroup, name, observer))
+    dist.Work.wait = ObservedMethod(dist.Work, "wait", _on_wait)
     # DDP broadcasts buffers with it.
-    dist._broadcast_coalesced = _timed(dist._broadcast_coalesced)
+    dist._broadcast_coalesced = disable(observed(dist._broadcast_coalesced, _on_wait))
 
 
-def _timed(original: Callable[..., Any]) -> Callable[..., Any]:
-    is_point_to_point = original.__name__.startswith(("send", "recv"))
-
-    def timed(*args: Any, **named: Any) -> Any:
-        # On GPUs, the backward pass has its own thread. Other threads do not hold up the step.
-        if threading.get_ident() != _training_thread and torch._C._current_graph_task_id() == _NO_BACKWARD:
-            return original(*args, **named)
-        if is_point_to_point and _meter.facts["strategy"] == "other":
-            _meter.facts["strategy"] = "pipeline"
-        _meter.mark(Mark.WAIT)
-        try:
-            return original(*args, **named)
-        finally:
-            _meter.mark(Mark.RESUME)
-
-    return disable(timed)
+def _on_wait(*_: object, **__: object) -> Callable[[], None] | None:
+    # On GPUs, the backward pass has its own thread. Other threads do not hold up the step.
+    if threading.get_ident() != _training_thread and torch._C._current_graph_task_id() == _NO_BACKWARD:
+        return None
+    _meter.mark(Mark.WAIT)
+    return lambda: _meter.mark(Mark.RESUME)
 
 
-class _TimedMethod:
-    """Subclasses keep the original. pybind11 would take a wrapper for their override, and call it endlessly."""
-
-    def __init__(self, owner: type, name: str) -> None:
-        self._owner, self._original = owner, vars(owner)[name]
-        self._timed = _timed(getattr(owner, name))
-
-    def __get__(self, instance: object, owner: type | None = None) -> Any:
-        if type(instance) is self._owner:
-            return functools.partial(self._timed, instance)
-        return self._original.__get__(instance, owner)
+def _on_message(*_: object, **__: object) -> Callable[[], None] | None:
+    resume = _on_wait()
+    if resume is not None and _meter.facts["strategy"] == "other":
+        _meter.facts["strategy"] = "pipeline"
+    return resume

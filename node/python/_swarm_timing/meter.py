@@ -6,12 +6,12 @@ import atexit
 import os
 import threading
 import time
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
 
 from _swarm_sync.notices import MODE, say, usage
 
+from . import guard
 from .clocks import GpuClock, HostClock
+from .guard import guarded
 from .sent import TIMEOUT_S, SentBytes, ask_node
 from .timeline import Mark, Period, Timeline
 
@@ -26,31 +26,20 @@ class Meter:
         self.facts: dict[str, object] = {"strategy": MODE or "other", "gradientBytes": 0, "isStarting": False}
         self._stepped: set[int] = set()
         self._sent = SentBytes()
-        self._is_off = False
         self._exiting = threading.Event()
         self._thread = threading.Thread(target=self._run, name="swarm-timing", daemon=True)
-
-    @contextmanager
-    def guard(self) -> Iterator[None]:
-        """An error ends the measurement instead of the program."""
-        try:
-            yield
-        except Exception as error:
-            if not self._is_off:
-                _say(f"step times are no longer measured: {error!r}")
-            self._turn_off()
 
     def start(self, clock: HostClock | GpuClock) -> None:
         self.timeline = Timeline(clock, lambda: Period(waited_s=usage.waited_s, sent_bytes=self._sent.read()))
         if self._thread.ident is None:
             self._thread.start()
             atexit.register(self._finish)
-            os.register_at_fork(after_in_child=self._turn_off)
+            os.register_at_fork(after_in_child=guard.turn_off)
 
+    @guarded
     def mark(self, mark: Mark) -> None:
-        if self.timeline is not None and not self._is_off:
-            with self.guard():
-                self.timeline.mark(mark)
+        if self.timeline is not None:
+            self.timeline.mark(mark)
 
     def step(self, source: object) -> None:
         """DDP models and optimizers that take turns make one step."""
@@ -59,31 +48,23 @@ class Meter:
             self.mark(Mark.STEP)
         self._stepped.add(id(source))
 
-    def _turn_off(self) -> None:
-        self._is_off = True
-
+    @guarded
     def _finish(self) -> None:
-        if not self._is_off:
-            self._exiting.set()
-            self._thread.join(TIMEOUT_S)
+        self._exiting.set()
+        self._thread.join(TIMEOUT_S)
 
+    @guarded
     def _run(self) -> None:
         due, is_last = 0.0, False
-        with self.guard():
-            while self.timeline is not None and not is_last and not self._is_off:
-                is_last = self._exiting.wait(_READ_EVERY_S)
-                self.timeline.advance()
-                if is_last or time.monotonic() >= due:
-                    self._report({**self.facts, **self.timeline.summary()})
-                    due = time.monotonic() + _REPORT_EVERY_S
+        while self.timeline is not None and not is_last and not guard.is_off:
+            is_last = self._exiting.wait(_READ_EVERY_S)
+            self.timeline.advance()
+            if is_last or time.monotonic() >= due:
+                self._report({**self.facts, **self.timeline.summary()})
+                due = time.monotonic() + _REPORT_EVERY_S
 
     def _report(self, times: dict[str, object]) -> None:
         answer = ask_node(times)
         self._sent.note(answer)
         for warning in answer.get("warnings", ()):
-            _say(warning)
-
-
-def _say(text: str) -> None:
-    with suppress(Exception):
-        say(text)
+            say(warning)
