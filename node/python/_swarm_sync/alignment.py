@@ -42,11 +42,16 @@ def _differing(ranks: Ranks, digests: Sequence[bytes]) -> list[int]:
     return [index for index in range(len(digests)) if len({part[at(index)] for part in parts}) > 1]
 
 
-def align(ranks: Ranks, tensors: Sequence[torch.Tensor]) -> None:
-    """Gives all ranks the values of the lowest one that has no NaN."""
+def align(ranks: Ranks, tensors: Sequence[torch.Tensor], any_precision: bool = False) -> None:
+    """Gives all ranks the values of the lowest one that has no NaN.
+
+    With `any_precision`, one rank alone may have called `model.half()`, as to save it.
+    """
     if not tensors:
         return
     if _differing(ranks, [layout(tensors)]):
+        if any_precision:
+            return _align_widened(ranks, tensors)
         raise SyncError("the ranks have different models: their parameters or buffers differ in number, shape or type")
     differing = [tensors[index].data for index in _differing(ranks, [digest([each]) for each in tensors])]
     while differing:
@@ -54,6 +59,13 @@ def align(ranks: Ranks, tensors: Sequence[torch.Tensor]) -> None:
         source = min(sorted(has_nan), key=has_nan.__getitem__)
         if all(_broadcast(ranks, batch, source) for batch in _batches(differing)):
             return
+
+
+def _align_widened(ranks: Ranks, tensors: Sequence[torch.Tensor]) -> None:
+    widened = [each.data.cpu().double() if each.is_floating_point() else each.data for each in tensors]
+    align(ranks, widened)
+    for tensor, values in zip(tensors, widened):
+        tensor.data.copy_(values)
 
 
 def _batches(tensors: Sequence[torch.Tensor]) -> Iterable[list[torch.Tensor]]:
@@ -86,6 +98,8 @@ class Model:
         named = [(name, each) for name, each in self.module.named_parameters() if name not in self._ignored]
         self.trainable = {name: each for name, each in named if each.requires_grad}
         self.frozen = {name: each for name, each in named if not each.requires_grad}
+        # One rank alone may move the model later, as to save it from the CPU.
+        self.devices = {each: each.device for each in self.trainable.values()}
 
     def buffers(self) -> list[torch.Tensor]:
         return [each for name, each in self.module.named_buffers() if self._has_buffers and name not in self._ignored]

@@ -17,6 +17,7 @@ from .notices import note, say, tell_node, usage
 from .patching import before
 from .pieces import plain, split
 from .place import Place
+from .refusals import check_capture
 
 # Gradients up to this multiple of the largest one so far are never dropped.
 _PLAUSIBLE_GROWTH = 1000
@@ -129,6 +130,7 @@ class _Hook:
 
     def reduce(self, bucket: dist.GradBucket) -> torch.futures.Future:
         """Buckets are sent during the backward pass, and decoded after the last one, in the same order on all ranks."""
+        check_capture()
         place, buffer, future = self._place, bucket.buffer(), torch.futures.Future()
         if buffer.is_sparse:
             dist.all_reduce(buffer.div_(place.world))

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Sequence
+import itertools
+from collections.abc import Container, Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -26,8 +27,16 @@ def plain(tensor: torch.Tensor) -> torch.Tensor:
     return torch.view_as_real(tensor.data) if tensor.is_complex() else tensor.data
 
 
+def _copy(pairs: Iterable[tuple[torch.Tensor, torch.Tensor]]) -> None:
+    """CUDA copies many dense tensors per launch. Older versions of torch assume that all targets have one type."""
+    for _, batch in itertools.groupby(pairs, lambda pair: (pair[0].dtype, pair[1].dtype)):
+        torch._foreach_copy_(*zip(*batch))
+
+
 @dataclass
 class Piece:
+    """Keeps its type and device when the script converts or moves the tensors."""
+
     dtype: torch.dtype
     device: torch.device
     spans: list[Span] = field(default_factory=list)
@@ -35,26 +44,30 @@ class Piece:
 
     def read(self, tensors: Sequence[torch.Tensor]) -> torch.Tensor:
         values = torch.zeros(self.size, dtype=torch.promote_types(self.dtype, torch.float32), device=self.device)
-        for span in self.spans:
-            values[span.target].copy_(plain(tensors[span.tensor]).reshape(-1)[span.source])
+        _copy((values[span.target], plain(tensors[span.tensor]).reshape(-1)[span.source]) for span in self.spans)
         return values
 
     def write(self, tensors: Sequence[torch.Tensor], values: torch.Tensor, skip: Container[int] = ()) -> None:
+        pairs = []
         for span in self.spans:
-            if span.tensor not in skip:
-                tensor = plain(tensors[span.tensor])
+            if span.tensor in skip:
+                continue
+            tensor = plain(tensors[span.tensor])
+            if tensor.is_contiguous():
+                pairs.append((tensor.view(-1)[span.source], values[span.target]))
+            else:
                 ordered = tensor.contiguous()
                 ordered.view(-1)[span.source].copy_(values[span.target])
-                if ordered is not tensor:
-                    tensor.copy_(ordered)
+                tensor.copy_(ordered)
+        _copy(pairs)
 
 
-def split(tensors: Sequence[torch.Tensor]) -> list[Piece]:
+def split(tensors: Sequence[torch.Tensor], devices: Sequence[torch.device] = ()) -> list[Piece]:
     """Each tensor begins a new block, because a neighbor with larger values would round its own to zero."""
     pieces: list[Piece] = []
     filling: dict[tuple[torch.dtype, torch.device], Piece] = {}
     for index, tensor in enumerate(map(plain, tensors)):
-        kind, start = (tensor.dtype, tensor.device), 0
+        kind, start = (tensor.dtype, devices[index] if devices else tensor.device), 0
         while start < tensor.numel():
             if kind not in filling or filling[kind].size == PIECE_VALUES:
                 filling[kind] = Piece(*kind)

@@ -36,6 +36,12 @@ def deepspeed(module: ModuleType) -> None:
     forbid(module, "initialize", "DeepSpeed and its ZeRO")
 
 
+def check_capture() -> None:
+    """A replay runs no Python, so the providers would exchange nothing."""
+    if torch.cuda.is_initialized() and torch.cuda.is_current_stream_capturing():
+        refuse("a training step inside a CUDA graph", "Call the DDP model and the optimizer outside of the graph")
+
+
 def check_ddp(arguments: Mapping[str, Any]) -> None:
     for option in _DDP_OPTIONS:
         if arguments.get(option):

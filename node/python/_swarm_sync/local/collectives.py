@@ -81,9 +81,18 @@ class Group(dist.ProcessGroup):  # type: ignore[misc]
         self._session, self._name, self._ranks = session, name, ranks
         self._channel = Channel(session.mesh, f"group/{name}", CONTROL, ranks, session.training.wait)
         self._pairs: dict[str, Channel] = {}
+        # Scripts and libraries choose their device by it.
+        self.requested_backend = BACKEND
 
     def getBackendName(self) -> str:
         return BACKEND
+
+    def getGroupName(self) -> str:
+        """torch keeps the name in a group's backends, and this one has none."""
+        return self._name
+
+    # Older versions of torch do not call the method.
+    group_name = property(getGroupName)
 
     def _exchange(self, kind: str, tensor: torch.Tensor, sends: bool = True) -> dict[int, torch.Tensor]:
         """The flat tensors of the ranks that are present, by their rank in this group."""

@@ -14,6 +14,7 @@ from typing import Any
 
 import torch
 import torch.distributed as dist
+from torch.distributed import device_mesh
 from torch.distributed import distributed_c10d as c10d
 from torch.distributed.algorithms.join import Join
 from torch.nn.parallel import DistributedDataParallel
@@ -45,7 +46,10 @@ def install() -> Callable[[Callable[..., torch.nn.Module]], None]:
     dist.Backend.register_backend(BACKEND, _create_group, extended_api=True, devices=["cpu", "cuda"])
     for name, wrapper in _DISTRIBUTED.items():
         around(c10d, name, wrapper)
-        setattr(dist, name, getattr(c10d, name))
+        # These have imported the functions by name.
+        for module in (dist, device_mesh):
+            if hasattr(module, name):
+                setattr(module, name, getattr(c10d, name))
     before(DistributedDataParallel, "forward", _uncompiled(_before_forward))
     register_optimizer_step_pre_hook(_uncompiled(_on_step(Training.before_step)))
     register_optimizer_step_post_hook(_uncompiled(_on_step(Training.after_step)))
@@ -89,8 +93,13 @@ def _init_process_group(original: Callable[..., None], /, *args: Any, **named: A
     _session = session = Session(place, timeout_s)
     atexit.register(_at_exit)
     original(BACKEND, store=_provider_store(session), rank=rank, world_size=world)
+    dist.group.WORLD.requested_backend = dist.Backend(given.get("backend") or _default_backend(given.get("device_id")))
     backend = "cpu:gloo,cuda:nccl" if torch.cuda.is_available() and given.get("backend") != "gloo" else "gloo"
     session.training.provider_group = _new_torch_group(place.siblings(rank), given.get("timeout"), backend)
+
+
+def _default_backend(device: torch.device | int | None) -> str:
+    return "undefined" if device is None else dist.Backend.default_device_backend_map[torch.device(device).type]
 
 
 def _setting(given: int, variable: str) -> int:
@@ -116,7 +125,15 @@ def _create_group(options: Any, _: object) -> Group:
 
 
 def _new_group(original: Callable[..., Any], /, *args: Any, **named: Any) -> Any:
-    return original(**{**by_name(original, args, named), "backend": BACKEND, "pg_options": None, "device_id": None})
+    given = by_name(original, args, named)
+    group = original(**{**given, "backend": BACKEND, "pg_options": None, "device_id": None})
+    if isinstance(group, Group):
+        group.requested_backend = dist.Backend(given.get("backend") or dist.get_backend())
+    return group
+
+
+def _get_backend(original: Callable[..., str], /, group: Any = None) -> str:
+    return getattr(group or dist.group.WORLD, "requested_backend", original(group))
 
 
 def _broadcast_object_list(original: Callable[..., None], /, *args: Any, **named: Any) -> None:
@@ -139,6 +156,8 @@ def _destroy_process_group(original: Callable[..., None], /, group: Any = None) 
 _DISTRIBUTED: dict[str, Callable[..., Any]] = {
     "init_process_group": _init_process_group,
     "new_group": _new_group,
+    "get_backend": _get_backend,
+    "get_backend_config": lambda _, group=None: str(dist.BackendConfig(dist.get_backend(group))),
     "broadcast_object_list": _broadcast_object_list,
     "monitored_barrier": lambda _, group=None, *__, **___: dist.barrier(group),
     "destroy_process_group": _destroy_process_group,

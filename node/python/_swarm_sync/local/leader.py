@@ -6,15 +6,16 @@ import math
 import os
 import re
 from collections import Counter
-from collections.abc import Mapping
 
 import torch
 
 from ..notices import SyncError, refuse, say_once
+from ..pieces import Piece
 from .channel import Wait
 from .edits import Edits
 from .mesh import Mesh
 from .rounds import Header, Outcome, Rounds
+from .streams import Streams
 from .summary import Summary
 from .weights import Weights
 
@@ -37,12 +38,15 @@ def round_steps() -> tuple[int, int]:
 
 
 class Leader:
-    def __init__(self, mesh: Mesh, summary: Summary, wait: Wait, named: Mapping[torch.Tensor, str], name: str) -> None:
+    def __init__(
+        self, mesh: Mesh, summary: Summary, wait: Wait, named: dict[torch.Tensor, str], pieces: list[Piece], name: str
+    ) -> None:
         self._mesh, self._summary, self._wait = mesh, summary, wait
         tensors, self._names = list(named), list(named.values())
         self._index = {id(each): index for index, each in enumerate(tensors)}
-        self._weights, self._edits = Weights(tensors), Edits(tensors)
-        self.rounds = Rounds(mesh, self._weights, name)
+        self._weights, self._edits = Weights(tensors, pieces), Edits(tensors)
+        self._streams = Streams(each.device for each in pieces)
+        self.rounds = Rounds(mesh, self._weights, self._streams, name)
         self._fewest, self._most = round_steps()
         self._adaptive: set[int] = set()
         # The script's own edits are the same on all providers, so they must be averaged, whatever the optimizer.
@@ -50,7 +54,8 @@ class Leader:
         self._steps: Counter[int] = Counter()
         self._edits_without_step = 0
         self._is_dirty = self._has_stepped = self._has_optimizer = False
-        self.learning_rates: list[float] = []
+        # Reading a tensor waits for the GPU, so only the header of a round does.
+        self.learning_rates: list[float | torch.Tensor] = []
         # What the provider's other processes have not been told yet.
         self.has_changed = self.was_rejected = False
 
@@ -60,7 +65,7 @@ class Leader:
             refuse(f"the optimizer {kind}, which keeps its own copy of the weights", "Use --sync compressed")
         own = {self._index.get(id(each), -1) for group in optimizer.param_groups for each in group["params"]}
         self._adaptive = self._adaptive | own if _ADAPTIVE.search(kind) else self._adaptive - own
-        self._averaged |= self._edits.find()
+        self._edits.record(accept=False)
 
     def after_step(self, optimizer: torch.optim.Optimizer) -> None:
         self._steps[id(optimizer)] += 1
@@ -69,10 +74,11 @@ class Leader:
 
     def before_forward(self) -> None:
         """The script trains on these weights, so its edits are meant to stay."""
-        if edited := self._edits.find():
+        self._edits.record(accept=True)
+        if not self._has_optimizer:
+            edited = self._edits.take_recorded()
             self._averaged |= edited
-            self._edits.accept(set())
-            self._edits_without_step += not self._has_optimizer and len(edited) > len(self._names) / 2
+            self._edits_without_step += len(edited) > len(self._names) / 2
             if self._edits_without_step >= _MAX_EDITS_WITHOUT_STEP:
                 refuse("weights that are updated without a torch.optim optimizer", "Use --sync compressed")
         # Within a step, the script may still restore weights that it has saved, as SAM does.
@@ -81,6 +87,7 @@ class Leader:
             self._between_steps()
 
     def _between_steps(self) -> None:
+        self._streams.limit_queued_steps()
         steps, rounds = max(self._steps.values(), default=0), self.rounds
         if steps >= self._most:
             if rounds.is_running and self._fewest < self._most:
@@ -102,6 +109,7 @@ class Leader:
 
     def start(self, paused: bool = False, repeats: bool = False, asked_at: float = math.inf) -> None:
         self._finish()
+        self._averaged |= self._edits.take_recorded()
         place, edited = self._mesh.place, self._edits.find()
         if place.replacement and self._averaged:
             # Its script is at another step than the others', so its edits are not theirs.
@@ -116,6 +124,7 @@ class Leader:
     def flush(self, asked_at: float) -> Outcome:
         """Runs rounds until all providers are paused in the same one."""
         self._wait(self.rounds.awaited)
+        self._averaged |= self._edits.take_recorded()
         outcome, repeats = None, _REPEATS_AFTER_EDIT if self._averaged - self._edits.find() else 0
         while outcome is None or not outcome.is_flush:
             self.start(True, repeats > 0, asked_at)

@@ -18,6 +18,7 @@ from .channel import Channel
 from .connection import spawn
 from .dialing import BULK
 from .mesh import Mesh, Message
+from .streams import Streams
 from .weights import Weights
 
 # Pieces in flight, so that the link stays busy during encoding.
@@ -58,7 +59,7 @@ class Outcome:
 
 
 class Rounds:
-    def __init__(self, mesh: Mesh, weights: Weights, name: str) -> None:
+    def __init__(self, mesh: Mesh, weights: Weights, streams: Streams, name: str) -> None:
         """`name` identifies the models. A replacement with other ones is refused."""
         self._mesh, self._weights, self._name = mesh, weights, name
         self._channel = Channel(mesh, f"round/{name}", BULK, mesh.place.leaders, mesh.block, _WINDOW)
@@ -67,7 +68,7 @@ class Rounds:
         self.is_running = False
         self.outcome: Outcome | None = None
         # Started now, since Python starts no thread at exit.
-        self._thread = spawn(self._work)
+        self._thread = spawn(self._work, streams)
 
     @property
     def has_weights(self) -> bool:
@@ -103,8 +104,9 @@ class Rounds:
         self._headers.put(None)
         self._thread.join(30)
 
-    def _work(self) -> None:
+    def _work(self, streams: Streams) -> None:
         try:
+            streams.separate_thread()
             while (header := self._headers.get()) is not None:
                 outcome = self._run(header)
                 with self._mesh.changed:

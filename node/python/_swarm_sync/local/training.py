@@ -22,6 +22,8 @@ from torch.nn import Parameter
 
 from ..alignment import Model, align, digest, layout
 from ..notices import SyncError, refuse, say_once, tell_node
+from ..pieces import Piece, split
+from ..refusals import check_capture
 from .channel import Channel
 from .dialing import CONTROL
 from .edits import Edits
@@ -30,7 +32,8 @@ from .mesh import Mesh
 from .summary import Summary
 from .waiting import wait
 
-_BROADCAST_BYTES = 1 << 26
+# A rank still has a model. Swarm 0.4.0 splits it into pieces by its present devices, so then all ranks must.
+_ALIVE, _ALIVE_IN_0_4 = 2, 1
 
 
 class Training:
@@ -42,6 +45,7 @@ class Training:
         self.steps: weakref.WeakKeyDictionary[torch.optim.Optimizer, int] = weakref.WeakKeyDictionary()
         self.is_dirty = self.is_started = False
         self._named: dict[torch.Tensor, str] = {}
+        self._pieces: list[Piece] = []
         self._frozen: list[tuple[torch.Tensor, str]] = []
         self._frozen_edits = Edits([])
         self._identity = hashlib.sha256()
@@ -118,8 +122,10 @@ class Training:
         gc.collect()
         for model, module in zip(self.models, modules):
             model.module = module()
-        alive = self._setup.gather(bytes(each.module is not None for each in self.models)).values()
+        alive = self._setup.gather(bytes(0 if each.module is None else _ALIVE for each in self.models)).values()
         self.models = [each for index, each in enumerate(self.models) if all(part[index] for part in alive)]
+        for model in self.models if any(_ALIVE_IN_0_4 in part for part in alive) else ():
+            model.devices = {each: each.device for each in model.devices}
 
     def align_positions(self) -> None:
         """For a line that all ranks reach, possibly after different numbers of steps."""
@@ -135,6 +141,8 @@ class Training:
             (each, name) for each, name in frozen if type(each) is Parameter and each.itemsize > 1 and each.numel()
         ]
         self._frozen_edits = Edits([each for each, _ in self._frozen])
+        devices = {each: device for model in self.models for each, device in model.devices.items()}
+        self._pieces = split(list(self._named), [devices[each] for each in self._named])
         mesh.update(ready=True)
         if not place.replacement:
             # The script may have loaded a checkpoint since it wrapped the model.
@@ -142,7 +150,8 @@ class Training:
             if mesh.lost and self.position == 0:
                 raise SyncError(f"{place.name(min(mesh.lost))} ended before the first step")
         if place.is_leader:
-            self._leader = Leader(mesh, self._summary, self._block, self._named, self._identity.hexdigest()[:16])
+            identity = self._identity.hexdigest()[:16]
+            self._leader = Leader(mesh, self._summary, self._block, self._named, self._pieces, identity)
             if place.replacement:
                 self._leader.join()
             self._summary.started(sum(each.numel() for each in self._named))
@@ -150,6 +159,7 @@ class Training:
         self.is_started = True
 
     def before_forward(self) -> None:
+        check_capture()
         with self._lock:
             mesh = self.mesh
             mesh.check()
@@ -167,17 +177,20 @@ class Training:
             self.is_dirty = True
             mesh.update(announce=False, position=self.position + 1)
 
-    def _follow_leader(self, asked_at: float = math.inf) -> float:
+    def _follow_leader(self, asked_at: float = math.inf, is_flush: bool = False) -> float:
         """Gives the provider's processes the leader's weights, if they have changed, and returns its `asked_at`."""
         leader, news = self._leader, None
         if leader is not None:
-            news = [leader.has_changed, leader.was_rejected, leader.learning_rates, asked_at]
+            rates = leader.learning_rates if self.mesh.place.replacement else []
+            news = [leader.has_changed, leader.was_rejected, rates, asked_at]
             leader.has_changed = leader.was_rejected = False
         told = self._pauses.gather(json.dumps(news).encode())
         has_changed, was_rejected, self._learning_rates, asked_at = json.loads(told[min(told)])
         if has_changed and self.mesh.place.per_node > 1:
-            tensors = [each.data for each in (*self._named, *self._all_buffers())]
-            dist._broadcast_coalesced(self.provider_group, tensors, _BROADCAST_BYTES, 0)
+            self._broadcast_weights()
+            # In training, DDP's forward pass broadcasts the buffers.
+            if is_flush:
+                align(self._pauses, self._all_buffers(), any_precision=True)
         for optimizer in self.steps if was_rejected else ():
             # The weights were reset, and the optimizer's moments would spoil them again.
             for value in (value for state in optimizer.state.values() for value in state.values()):
@@ -185,10 +198,20 @@ class Training:
                     value.zero_()
         return asked_at
 
+    def _broadcast_weights(self) -> None:
+        """Uses the pieces' device and type. After `model.cpu()` on one rank, it would use Gloo and the others NCCL."""
+        place, tensors = self.mesh.place, list(self._named)
+        for piece in self._pieces:
+            values = piece.read(tensors).to(piece.dtype)
+            dist.broadcast(values, place.siblings(place.rank)[0], self.provider_group)
+            if not place.is_leader:
+                piece.write(tensors, values)
+
     def _all_buffers(self) -> list[torch.Tensor]:
         return [each for model in self.models for each in model.buffers()]
 
     def before_step(self, optimizer: torch.optim.Optimizer) -> None:
+        check_capture()
         self.steps.setdefault(optimizer, 0)
         self._share_learning_rates()
         if self._leader is not None:
@@ -201,7 +224,7 @@ class Training:
             for group, rate in zip(groups, self._learning_rates):
                 group["lr"] = rate
         elif self._leader is not None:
-            self._leader.learning_rates = [float(group["lr"]) for group in groups]
+            self._leader.learning_rates = [group["lr"] for group in groups]
 
     def after_step(self, optimizer: torch.optim.Optimizer) -> None:
         self.steps[optimizer] = self.steps.get(optimizer, 0) + 1
@@ -222,11 +245,11 @@ class Training:
             outcome = self._leader.flush(asked_at)
             asked_at = outcome.asked_at
             if outcome.senders:
-                align(self._buffers, self._all_buffers())
+                align(self._buffers, self._all_buffers(), any_precision=True)
                 for name in list(self.changed_frozen().values())[:1]:
                     say_once(f"the script changes frozen weights, such as {name}. Each provider keeps its own values")
         # A slower rank asked, and has steps to make before it gets here.
-        self.is_dirty = self._follow_leader(asked_at) < self.position
+        self.is_dirty = self._follow_leader(asked_at, is_flush=True) < self.position
         self._flushes += 1
 
     def finish(self, timeout_s: float) -> None:

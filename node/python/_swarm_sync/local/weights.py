@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 import torch
 
 from .. import codec
-from ..pieces import Span, split
+from ..pieces import Piece, Span
 from .boost import Boost
 
 # Updates up to this multiple of the largest weight are never dropped.
@@ -21,12 +21,12 @@ class Weights:
     """Takes 6.5 bytes of host memory per parameter.
 
     `measure` and `apply` run in the script's thread. In between, the round's thread turns each piece of `_delta` from
-    the distance into the correction, and never touches the model.
+    the distance into the correction, and never touches the model. The threads use different CUDA streams, so all that
+    they share is in host memory.
     """
 
-    def __init__(self, tensors: Sequence[torch.Tensor]) -> None:
-        self._tensors = tensors
-        self.pieces = split(tensors)
+    def __init__(self, tensors: Sequence[torch.Tensor], pieces: list[Piece]) -> None:
+        self._tensors, self.pieces = tensors, pieces
         self.shared = [piece.read(tensors).cpu() for piece in self.pieces]
         self._delta = [torch.zeros_like(each, dtype=torch.bfloat16) for each in self.shared]
         # Tensors whose correction has not been applied, because the script had edited them.
