@@ -54,6 +54,18 @@ result(torch.allclose(*weights, atol=1e-5))`,
 )
 
 gives(
+  'LSTM and GRU give the gradients of the CPU',
+  `
+torch.manual_seed(0)
+x = torch.randn(3, 2, 4)
+def gradients(net, device): return torch.autograd.grad(net.to(device)(x.to(device))[0].sum(), list(net.parameters()))
+for net in (nn.LSTM(4, 5), nn.GRU(4, 5)):
+    torch.testing.assert_close(gradients(net, "cpu"), gradients(net, "cuda"), check_device=False)
+result(True)`,
+  true
+)
+
+gives(
   "autocast applies, and the backward pass runs in the device's thread",
   `
 layer, threads = nn.Linear(2, 2).cuda(), []

@@ -24,8 +24,8 @@ class _TorchFinder:
         def exec_module(module: ModuleType) -> None:
             library()
             execute(module)
-            importlib.import_module("mock_cuda.torch_cuda")
-            importlib.import_module("mock_cuda.torch_nccl")
+            for patch in ("torch_cuda", "torch_nccl", "torch_rnn"):
+                importlib.import_module(f"mock_cuda.{patch}")
 
         loader.exec_module = exec_module
         return spec

@@ -2,6 +2,7 @@
 
 import importlib
 import types
+from datetime import timedelta
 from typing import Any
 
 import torch
@@ -24,5 +25,6 @@ class ProcessGroupNCCL(metaclass=_IsNccl):
 
 
 c10d._NCCL_AVAILABLE, c10d.ProcessGroupNCCL, dist.ProcessGroupNCCL = True, ProcessGroupNCCL, ProcessGroupNCCL
+c10d.default_pg_nccl_timeout = timedelta(minutes=10)
 # DDP's statistics need a timer that only CUDA builds have.
 dist.Logger.set_runtime_stats_and_log = lambda _: None
