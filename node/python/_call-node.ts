@@ -33,8 +33,12 @@ export interface CallNode {
   ) => Promise<{ stdout: string; stderr: string; exitCode?: number | undefined }>
 }
 
-/** `pythons` are the executables of the client and of jobs. */
-export async function callNode(t: ExecutionContext, pythons = ['python3', 'python3']): Promise<CallNode> {
+/** `pythons` are the executables of the client and of jobs. Jobs also get the variables in `jobEnv`. */
+export async function callNode(
+  t: ExecutionContext,
+  pythons = ['python3', 'python3'],
+  jobEnv: Record<string, string> = {}
+): Promise<CallNode> {
   const [client = '', inJob = ''] = pythons
   const root = mkdtempSync(join(tmpdir(), 'swarm-call-'))
   const project = join(root, 'project')
@@ -47,7 +51,8 @@ export async function callNode(t: ExecutionContext, pythons = ['python3', 'pytho
     const output = mkdtempSync(join(root, 'output-'))
     for (const from of [folder, ...alsoFrom]) cpSync(from, work, { recursive: true })
     // Jobs have the package `swarm`, but not its dependencies.
-    const own = { PYTHONPATH: import.meta.dirname, SWARM_API: 'unused', SWARM_OUTPUT: output }
+    const PYTHONPATH = [import.meta.dirname, jobEnv['PYTHONPATH']].filter(Boolean).join(':')
+    const own = { ...jobEnv, PYTHONPATH, SWARM_API: 'unused', SWARM_OUTPUT: output }
     const options = { cwd: work, env: { ...base, ...job.env, ...own }, extendEnv: false }
     const { all, exitCode } = await execa(inJob, job.command.slice(1), { ...options, all: true, reject: false })
     const outcome = { cause: exitCode === 0 ? 'succeeded' : 'failed', exitCode, detail: '' }

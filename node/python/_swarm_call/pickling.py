@@ -248,10 +248,17 @@ class _Unpickler(pickle.Unpickler):
 
 
 def load_tensor(data: bytes, is_from_stranger: bool = False) -> Any:
-    """A tensor of a GPU comes to the processor's memory where there is no GPU."""
+    """A tensor whose device is missing here goes to the CPU, or in a job with GPUs to the current one."""
     import torch
 
-    place = None if torch.cuda.is_available() else "cpu"
+    gpus = [f"cuda:{index}" for index in range(torch.cuda.device_count())] if torch.cuda.is_available() else []
+
+    def place(storage: Any, device: str) -> Any:
+        if device == "cpu" or device in gpus:
+            return None
+        # On the CPU, an argument would make the job compute there while its GPU is idle.
+        return storage.cuda() if gpus and not is_from_stranger else storage
+
     return torch.load(io.BytesIO(data), map_location=place, weights_only=is_from_stranger)
 
 
