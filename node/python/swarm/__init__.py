@@ -127,7 +127,8 @@ def _valid_metrics(metrics: Mapping[str, Any]) -> dict[str, float | str]:
     valid: dict[str, float | str] = {}
     for name, value in metrics.items():
         try:
-            number = float(value)
+            # Torch warns about converting a tensor that requires a gradient, as a loss does.
+            number = float(value.detach() if hasattr(value, "detach") else value)
         except Exception:
             _warn_once(f"swarm.report ignores {name}: float() does not accept this {type(value).__name__}")
             continue
