@@ -115,7 +115,8 @@ def load_model():
     tokenizer = AutoTokenizer.from_pretrained(place, local_files_only=isdata)
     device = "cuda" if torch.cuda.is_available() else "cpu"
     dtype = torch.bfloat16 if device == "cuda" else torch.float32
-    model = AutoModelForCausalLM.from_pretrained(place, dtype=dtype, local_files_only=isdata).to(device)
+    # On a GPU, transformers would download kernels from the Hub, and fail in a job without internet access.
+    model = AutoModelForCausalLM.from_pretrained(place, dtype=dtype, local_files_only=isdata, use_kernels=False).to(device)
     model.config.use_cache = False
     if device == "cuda":
         model.gradient_checkpointing_enable()
