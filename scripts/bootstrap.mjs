@@ -16,11 +16,14 @@ process.on('SIGUSR1', () => {})
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)))
 
+const GPU_TESTS = ['testnet/gpu/acceptance', 'testnet/gpu/nccl']
+
 /**
  * The scripts by name.
  * - `needs`: with 'packages', only the npm packages and Node 24 are installed. With 'provider', the system's programs and
  *   Python are installed too, and the script does not start without them. With 'what there is', it starts even if they
  *   cannot be installed.
+ * - `anySandbox`: the provider needs no full sandbox, which most containers cannot have.
  * - `settings`: reads .env.
  * - `testPrograms`: installs the other programs that tests use, or names them.
  * - `root`: needs root for network namespaces. That is checked first, since the installation takes minutes.
@@ -36,6 +39,13 @@ const COMMANDS = {
   'test:slow': { needs: 'what there is', run: ['scripts/test.ts', 'slow'] },
   'test:release': { needs: 'what there is', run: ['scripts/test.ts', 'release'] },
   'test:unit': { needs: 'packages', run: ['scripts/test.ts', 'unit'] },
+  // One lane, because vLLM takes a whole GPU.
+  'test:gpu': {
+    needs: 'provider',
+    run: ['scripts/test.ts', 'system', '--lanes=1', ...GPU_TESTS],
+    root: true,
+    anySandbox: true
+  },
   'test:vm': { needs: 'provider', run: ['testnet/vm/main.ts'], root: true },
   check: { needs: 'packages', run: ['scripts/check.ts'] },
   bench: { needs: 'what there is', run: ['scripts/bench/main.ts'] },
@@ -70,6 +80,7 @@ async function main(name, args) {
   }
   await installPackages(root)
   const node = findNode(root)
+  if (command.anySandbox === true) process.env.SWARM_SANDBOX = 'auto'
   if (command.needs !== 'packages' && !isSetUp(node)) {
     if (command.needs === 'provider')
       throw new SetupError('not everything that this needs could be installed; see above')
