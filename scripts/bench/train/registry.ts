@@ -45,6 +45,7 @@ export const TRAIN_BENCHES: Entry[] = [
     names: ['local_step_after_kill_s', 'local_step_after_hang_s', 'local_step_with_join_s'],
     load: async () => (await import('./sync/faults.ts')).bench
   },
+  { names: ['local_round_steps_busy_gpu'], load: async () => (await import('./sync/busy-gpu.ts')).bench },
   {
     names: ['tcp_with_loss_over_link', 'reno_with_loss_over_link'],
     load: async () => (await import('./lossy-link.ts')).bench
