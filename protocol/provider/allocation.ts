@@ -37,10 +37,22 @@ export function allocate(
   const shared = sharedUnit(settings, needs)
   if (shared === undefined) {
     const free = settings.units.filter((unit) => !isTesting(unit) && fitsBeside(unit, taken, settings))
-    return selectUnits(needs, free, settings.units)
+    const units = selectUnits(needs, free, settings.units)
+    return isPartialLease(settings, needs, units) ? undefined : units
   }
   const slot = nextSlot(needs, shared, taken)
   return !isTesting(shared) && fitsBeside(slot, taken, settings) ? [slot] : undefined
+}
+
+/** Whether a GPU job would get only some of the GPUs that are leased together. */
+export function isPartialLease(
+  { together }: ProviderSettings,
+  { gpus }: Requirements,
+  units: readonly UnitOffer[] = []
+): boolean {
+  if (together === undefined || gpus === undefined) return false
+  const { length } = units.filter(({ unit }) => together.includes(unit))
+  return length > 0 && length < together.length
 }
 
 /** Which of the preemptible rows (`yields`) must end so that `units` can be leased. */

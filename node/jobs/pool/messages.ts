@@ -35,6 +35,7 @@ const OfferSchema = z.object({
     ...{ sandbox: z.enum(LEVEL_NAMES), network: z.enum(['wireguard', 'streams']) },
     ...{ hasOwnUser: z.boolean(), hidesFiles: z.boolean(), hasOwnNetwork: z.boolean(), limitsMemory: z.boolean() }
   }),
+  together: z.array(Word).exactOptional(),
   maxSlots: z.int(),
   egress: z.enum(['', 'internet']),
   builds: z.boolean()

@@ -77,6 +77,7 @@ export class PoolNode implements PoolRole {
     const { isolation: __, ...offer } = this.#reported?.offer ?? this.#expected
     return {
       ...own,
+      together: [],
       ...offer,
       // Only a provider knows its disk.
       diskMib: config.blobCacheMib + config.imageMib,

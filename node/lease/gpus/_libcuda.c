@@ -1,10 +1,17 @@
 /*
- * Stands for the CUDA driver's library in tests on machines without a GPU. It has the functions that `units.py`
- * calls, with the signatures of NVIDIA's cuda.h, and computes on the host's memory. The file `plan` beside the library
- * says how it behaves: FUNCTION CODE makes a function fail, `FUNCTION hang` never returns, and `corrupt` changes data.
+ * Stands for the driver's CUDA and NVML libraries in tests on machines without a GPU. It has the functions that `units.py`
+ * and `driver_probe.py` call, and computes on the host's memory. To check their signatures against NVIDIA's, compile it with
+ * -DNVIDIA_HEADERS and the include directories of the wheels nvidia-cuda-runtime and nvidia-nvml-dev.
+ *
+ * The file `plan` beside the library says how it behaves: FUNCTION CODE makes a function fail, `FUNCTION hang` waits for
+ * another plan, `FUNCTION crash` ends the process, and `corrupt 1` changes data. With `counts-all 1`, NVML counts GPUs that
+ * it cannot open. A name that begins with `process:` applies only where the host's /dev is visible.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <malloc.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -12,55 +19,98 @@
 #include <string.h>
 #include <unistd.h>
 
-typedef int CUresult, CUdevice;
+#ifdef NVIDIA_HEADERS
+#define NVML_NO_UNVERSIONED_FUNC_DEFS
+#include <cuda.h>
+#include <nvml.h>
+#undef cuDeviceGetUuid
+#else
+typedef int CUresult, CUdevice, CUdevice_attribute, nvmlReturn_t, nvmlGpuP2PCapsIndex_t, nvmlGpuP2PStatus_t;
+typedef struct { char reserved[64]; } CUipcMemHandle;
+typedef struct device *nvmlDevice_t;
 typedef unsigned long long CUdeviceptr;
 typedef struct { char bytes[16]; } CUuuid;
 typedef struct context *CUcontext;
 typedef struct module *CUmodule;
 typedef struct function *CUfunction;
 typedef struct stream *CUstream;
+#endif
 
 enum { SUCCESS, INVALID_VALUE, OUT_OF_MEMORY, NOT_INITIALIZED, INVALID_CONTEXT = 201, INVALID_PTX = 218, NOT_FOUND = 500 };
 
 static int initialised, context, module;
 static CUcontext current;
 
-static void plan_file(char *path) {
+static void beside(char *path, const char *name) {
     Dl_info self;
-    dladdr((void *)plan_file, &self);
+    dladdr((void *)beside, &self);
     strcpy(path, self.dli_fname);
-    strcpy(strrchr(path, '/') + 1, "plan");
+    strcpy(strrchr(path, '/') + 1, name);
 }
 
-static CUresult planned(const char *name) {
+/* Prints the file `last-words` first. */
+static void crash(void) {
+    char text[4096];
+    beside(text, "last-words");
+    FILE *file = fopen(text, "r");
+    if (file && fgets(text, sizeof text, file)) fputs(text, stderr);
+    _exit(139);
+}
+
+enum { HANG = -1 };
+
+static int read_plan(const char *name) {
     char path[4096], what[64], how[64];
-    plan_file(path);
+    beside(path, "plan");
     FILE *file = fopen(path, "r");
-    CUresult code = SUCCESS;
+    int code = SUCCESS;
     while (file && fscanf(file, "%63s %63s", what, how) == 2) {
-        if (strcmp(what, name)) continue;
-        if (!strcmp(how, "hang")) for (;;) pause();
-        code = atoi(how);
+        int skipped = !strncmp(what, "process:", 8) && !access("/dev/host", F_OK) ? 8 : 0;
+        if (strcmp(what + skipped, name)) continue;
+        if (!strcmp(how, "crash")) crash();
+        code = strcmp(how, "hang") ? atoi(how) : HANG;
     }
     if (file) fclose(file);
     return code;
 }
 
-#define BEGIN(ready) do { CUresult code = planned(__func__); if (code) return code; if (!(ready)) return NOT_INITIALIZED; } while (0)
+static int planned(const char *name) {
+    int code;
+    while ((code = read_plan(name)) == HANG) usleep(50000);
+    return code;
+}
+
+/* The first GPU has the minor 1, and the second one 0. A stand-in node that may be opened fails with ENXIO. */
+static int can_open(int gpu) {
+#ifdef TWO_GPUS
+    int node = open(gpu ? "/dev/nvidia0" : "/dev/nvidia1", O_RDWR);
+    return node < 0 ? errno == ENXIO : !close(node);
+#else
+    return gpu == 0;
+#endif
+}
+
+static int is_visible(int gpu) {
+    const char *list = getenv("CUDA_VISIBLE_DEVICES");
+    return can_open(gpu) && (!list || !strstr(list, "GPU-") || strstr(list, gpu ? "GPU-0111" : "GPU-0011"));
+}
+
+#define BEGIN(ready) do { int code = planned(__func__); if (code) return code; if (!(ready)) return NOT_INITIALIZED; } while (0)
 
 CUresult cuInit(unsigned int flags) { BEGIN(1); initialised = 1; return flags ? INVALID_VALUE : SUCCESS; }
 CUresult cuDriverGetVersion(int *version) { BEGIN(1); *version = 13000; return SUCCESS; }
-CUresult cuDeviceGetCount(int *count) { BEGIN(initialised); *count = 1; return SUCCESS; }
-CUresult cuDeviceGet(CUdevice *device, int ordinal) { BEGIN(initialised); *device = 0; return ordinal ? 101 : SUCCESS; }
+CUresult cuDeviceGetCount(int *count) { BEGIN(initialised); *count = is_visible(0) + is_visible(1); return SUCCESS; }
+CUresult cuDeviceGet(CUdevice *device, int ordinal) { BEGIN(initialised); *device = ordinal; return ordinal < is_visible(0) + is_visible(1) ? SUCCESS : 101; }
 
 CUresult cuDeviceGetUuid(CUuuid *uuid, CUdevice device) {
-    BEGIN(initialised && device == 0);
+    BEGIN(initialised && device < 2);
     for (int i = 0; i < 16; i++) uuid->bytes[i] = (char)(i * 17);
+    uuid->bytes[0] = device || !is_visible(0);
     return SUCCESS;
 }
 
 CUresult cuDevicePrimaryCtxRetain(CUcontext *result, CUdevice device) {
-    BEGIN(initialised && device == 0);
+    BEGIN(initialised && device < 2);
     *result = (CUcontext)&context;
     return SUCCESS;
 }
@@ -91,6 +141,55 @@ CUresult cuMemcpyDtoH_v2(void *to, CUdeviceptr from, size_t bytes) {
     memcpy(to, (void *)(uintptr_t)from, bytes);
     return SUCCESS;
 }
+
+CUresult cuCtxSynchronize(void) { BEGIN(current); return SUCCESS; }
+
+CUresult cuMemcpyDtoD_v2(CUdeviceptr to, CUdeviceptr from, size_t bytes) {
+    BEGIN(current);
+    memcpy((void *)(uintptr_t)to, (void *)(uintptr_t)from, bytes - 64 * planned("short-copy"));
+    return SUCCESS;
+}
+
+CUresult cuMemHostAlloc(void **pointer, size_t bytes, unsigned int flags) {
+    BEGIN(current);
+    *pointer = malloc(bytes);
+    return flags ? INVALID_VALUE : SUCCESS;
+}
+
+CUresult cuMemAllocManaged(CUdeviceptr *pointer, size_t bytes, unsigned int flags) {
+    BEGIN(current);
+    return flags == 1 ? cuMemAlloc_v2(pointer, bytes) : INVALID_VALUE;
+}
+
+CUresult cuDeviceGetAttribute(int *value, CUdevice_attribute attribute, CUdevice device) {
+    BEGIN(initialised);
+    *value = !planned("no-ipc");
+    return attribute == 125 ? SUCCESS : INVALID_VALUE;
+}
+
+/* A copy in /dev/shm stands for shared memory. The fields fill the handle, so a handle that is cut short fails. */
+typedef union { CUipcMemHandle handle; struct { char path[48]; int64_t pid, bytes; }; } shared_memory;
+
+CUresult cuIpcGetMemHandle(CUipcMemHandle *handle, CUdeviceptr pointer) {
+    BEGIN(current);
+    void *memory = (void *)(uintptr_t)pointer;
+    shared_memory shared = {.path = "/dev/shm/cuda-XXXXXX", .pid = getpid(), .bytes = malloc_usable_size(memory)};
+    int file = mkstemp(shared.path);
+    *handle = shared.handle;
+    return write(file, memory, shared.bytes) == shared.bytes && !close(file) ? SUCCESS : 304;
+}
+
+CUresult cuIpcOpenMemHandle_v2(CUdeviceptr *pointer, CUipcMemHandle handle, unsigned int flags) {
+    shared_memory shared = {handle};
+    int file = open(shared.path, O_RDONLY);
+    unlink(shared.path);
+    BEGIN(current);
+    if (shared.pid == getpid()) return INVALID_CONTEXT;
+    if (flags != 1 || cuMemAlloc_v2(pointer, shared.bytes)) return INVALID_VALUE;
+    return read(file, (void *)(uintptr_t)*pointer, shared.bytes) == shared.bytes && !close(file) ? SUCCESS : 304;
+}
+
+CUresult cuIpcCloseMemHandle(CUdeviceptr pointer) { BEGIN(current); return cuMemFree_v2(pointer); }
 
 /* The kernels of `units.py`, with the numbers of threads in both directions. */
 typedef void kernel(unsigned int x, unsigned int y, void **parameters);
@@ -141,6 +240,9 @@ CUresult cuLaunchKernel(CUfunction what, unsigned int gridX, unsigned int gridY,
 
 CUresult cuGetErrorName(CUresult code, const char **text) {
     *text = code == 999   ? "CUDA_ERROR_UNKNOWN"
+            : code == 2   ? "CUDA_ERROR_OUT_OF_MEMORY"
+            : code == 304 ? "CUDA_ERROR_OPERATING_SYSTEM"
+            : code == 801 ? "CUDA_ERROR_NOT_SUPPORTED"
             : code == 46  ? "CUDA_ERROR_DEVICE_UNAVAILABLE"
             : code == 802 ? "CUDA_ERROR_SYSTEM_NOT_READY"
             : code == 803 ? "CUDA_ERROR_SYSTEM_DRIVER_MISMATCH"
@@ -155,4 +257,40 @@ CUresult cuGetErrorString(CUresult code, const char **text) {
             : code == 803 ? "system has unsupported display driver / cuda driver combination"
                           : NULL;
     return *text ? SUCCESS : INVALID_VALUE;
+}
+
+enum { INVALID_ARGUMENT = 2, NO_PERMISSION = 4 };
+
+static int has_nvml;
+#define HANDLE ((nvmlDevice_t)&has_nvml)
+
+nvmlReturn_t nvmlInit_v2(void) { BEGIN(1); has_nvml = 1; return SUCCESS; }
+
+nvmlReturn_t nvmlDeviceGetCount_v2(unsigned int *count) {
+    BEGIN(has_nvml);
+    *count = planned("counts-all") ? 2 : can_open(0) + can_open(1);
+    return SUCCESS;
+}
+
+nvmlReturn_t nvmlDeviceGetHandleByIndex(unsigned int index, nvmlDevice_t *device) {
+    BEGIN(has_nvml);
+    if (planned("counts-all") && !can_open(index)) return NO_PERMISSION;
+    *device = HANDLE;
+    return SUCCESS;
+}
+
+nvmlReturn_t nvmlDeviceGetCudaComputeCapability(nvmlDevice_t device, int *major, int *minor) {
+    BEGIN(has_nvml);
+    *major = 8, *minor = 0;
+    return device == HANDLE ? SUCCESS : INVALID_ARGUMENT;
+}
+
+nvmlReturn_t nvmlDeviceGetP2PStatus(nvmlDevice_t one, nvmlDevice_t other, nvmlGpuP2PCapsIndex_t index, nvmlGpuP2PStatus_t *status) {
+    BEGIN(has_nvml);
+    *status = 0;
+    return one == HANDLE && other == HANDLE && index < 2 ? SUCCESS : INVALID_ARGUMENT;
+}
+
+const char *nvmlErrorString(nvmlReturn_t code) {
+    return (int)code == NO_PERMISSION ? "Insufficient Permissions" : "Unknown Error";
 }

@@ -1,3 +1,4 @@
+import { EventEmitter, once } from 'node:events'
 import test from 'ava'
 import { systemClock } from '../../core/clock.ts'
 import type { Config } from '../../core/config/index.ts'
@@ -73,4 +74,24 @@ test('a GPU that cannot have its power limit is withheld until it can, or has an
   t.is(gpus.settings().withheld?.[0]?.reason, 'it can be 100 to 450 W (--power-limit)')
   await gpus.limitPower('')
   t.deepEqual(gpus.settings().withheld, [])
+})
+
+test('GPUs are leased singly after a probe of partial leases that is inconclusive', async (t) => {
+  const detected = ['GPU-aa', 'GPU-bb'].map((uuid, minor) => ({ uuid, minor, mig: [] }))
+  const devices = new Map(detected.map((gpu) => [gpu.uuid, gpu]))
+  const resources = { gpus: detected, units: [...devices.keys()].map(unit), devices } as unknown as Resources
+  const events = new EventEmitter()
+  const tests = {
+    sandboxes: { dir: '/dev/null/no-sandbox' },
+    stateOf: () => ({ provider: { live: {}, table: { leases: {} } } }),
+    events: { subscribe: () => () => {}, emit: (event: { event: string }) => events.emit(event.event, event) }
+  } as unknown as GpusOptions['tests'] & object
+  const jobs = { node: '0a1b2c3d', leased: () => new Set<string>() }
+  const gpus = new Gpus({ config: { powerLimit: '' } as Config, clock: systemClock, resources, jobs, tests })
+  t.teardown(async () => await gpus.close())
+  gpus.start()
+  t.like(await once(events, 'gpu:probed'), [{ nccl: 'unknown' }])
+  await gpus.retry()
+  t.like(gpus.settings(), { testing: [], together: undefined })
+  t.deepEqual(gpus.warnings, [])
 })

@@ -12,6 +12,7 @@ import type { EventLog } from '../../core/events/events.ts'
 import type { Resources } from '../../machine/gpu/resources.ts'
 import { FaultWatch } from './faults.ts'
 import { OwnerWatch, whoRuns } from './owner.ts'
+import { isWholeNvidia, type LeaseProbe, leaseWarnings, probeLeases } from './partial-lease.ts'
 import { powerProblems } from './power.ts'
 import { SmiSampler } from './sampler.ts'
 import type { GpuSamples } from './samples.ts'
@@ -47,6 +48,11 @@ export class Gpus {
   #sampler: SmiSampler
   #owner: OwnerWatch
   #tester: GpuTester | undefined
+  /** The GPUs that the probe of partial leases is about. No job gets one until it has answered or timed out. */
+  readonly #probed: Resources['devices']
+  #probe: LeaseProbe | undefined
+  #probing: Promise<void> | undefined
+  readonly #closing = new AbortController()
   #endings: Array<() => void> = []
   readonly withheld = new Withheld(() => this.#onChange())
   /** Errors of the hardware. */
@@ -58,7 +64,9 @@ export class Gpus {
     this.faults = new FaultWatch(options.resources.devices)
     this.#tester = options.tests && this.#makeTester(options.tests)
     this.#sampler = new SmiSampler({ gpus: options.resources.gpus, clock: options.clock })
-    const { clock, resources, jobs } = options
+    const { clock, resources, jobs, tests } = options
+    const devices = tests !== undefined && resources.gpus.length > 1 ? [...resources.devices] : []
+    this.#probed = new Map(devices.filter(([, device]) => isWholeNvidia(device)))
     this.#owner = new OwnerWatch({
       ...{ clock, withheld: this.withheld, samples: this.#sampler, units: resources.units, leased: jobs.leased },
       whoRuns: (pid) => whoRuns(jobs.node, pid),
@@ -104,6 +112,22 @@ export class Gpus {
   /** Tests all GPUs. Until then no job gets one. */
   start(): void {
     this.#tester?.start()
+    this.#probing ??= this.#probeLeases()
+  }
+
+  async #probeLeases(): Promise<void> {
+    const { tests } = this.#options
+    if (tests === undefined || this.#probed.size === 0) return
+    const { signal } = this.#closing
+    const probe = await probeLeases(tests.sandboxes, [...this.#probed.values()], { signal })
+    if (signal.aborted) return
+    this.#probe = probe
+    this.#onChange()
+    tests.events.emit({ event: 'gpu:probed', nccl: probe.nccl, reason: probe.last.problem || probe.all.problem })
+  }
+
+  get warnings(): string[] {
+    return this.#probe === undefined ? [] : leaseWarnings(this.#probe)
   }
 
   /** Tests the GPUs that have failed and asks for the power limits again. Resolves when that is done. */
@@ -117,9 +141,15 @@ export class Gpus {
   }
 
   /** The units that are offered now, and those that are not, with the reason. */
-  settings(): Pick<ProviderSettings, 'units' | 'withheld' | 'testing'> {
+  settings(): Pick<ProviderSettings, 'units' | 'withheld' | 'testing' | 'together'> {
     const units = this.#owner.offered(this.#options.resources.units)
-    return { ...this.withheld.divide(units), ...(this.#tester && { testing: this.#tester.testing }) }
+    const probed = [...this.#probed.keys()]
+    const testing = new Set([...(this.#tester?.testing ?? []), ...(this.#probe === undefined ? probed : [])])
+    return {
+      ...this.withheld.divide(units),
+      ...(this.#tester && { testing: [...testing] }),
+      ...(this.#probe?.nccl === 'together' && { together: probed })
+    }
   }
 
   /** Sets what is called when `settings` has changed. */
@@ -131,7 +161,8 @@ export class Gpus {
     this.#onChange = () => {}
     for (const end of this.#endings) end()
     this.#owner.close()
-    await Promise.all([this.#tester?.close(), this.faults.close(), this.#sampler.close()])
+    this.#closing.abort()
+    await Promise.all([this.#probing, this.#tester?.close(), this.faults.close(), this.#sampler.close()])
   }
 }
 

@@ -32,6 +32,11 @@ export function unitProgram(...command: string[]): string[] {
   return ['-I', '-c', readFileSync(new URL('units.py', import.meta.url), 'utf8'), ...command]
 }
 
+/** The same for `driver_probe.py`. */
+export function probeProgram(probe: 'nvml' | 'pinned' | 'managed' | 'ipc'): string[] {
+  return ['-I', '-c', readFileSync(new URL('driver_probe.py', import.meta.url), 'utf8'), probe]
+}
+
 /** Makes a sandbox, and removes it when `check` has ended. @param program arguments of Python */
 export async function withSandbox<T>(
   { privileged, environment, dir }: GpuSandboxes,

@@ -2,6 +2,7 @@ import test, { type ExecutionContext } from 'ava'
 import { findEnvironment } from '../environment/environment.ts'
 import { whyNot } from '../../machine/privileged/_lab.ts'
 import { FakeGpu, whyNoCompiler } from './_cuda.ts'
+import { startTwoGpus, UUIDS } from './_two-gpus.ts'
 
 const environment = await findEnvironment()
 const reasons = [await whyNot(), whyNoCompiler(), environment === undefined ? 'needs Ray: swarm setup' : '']
@@ -20,7 +21,7 @@ real(
   async (t) => {
     const gpu = await startGpu(t)
     const { ms, ...verdict } = await gpu.test()
-    t.deepEqual(verdict, { works: true, problem: '', fix: '', cuda: '13.0' })
+    t.like(verdict, { works: true, problem: '', fix: '', cuda: '13.0' })
     t.true(ms > 0)
 
     const failures = [
@@ -81,4 +82,18 @@ mknod -m 666 /dev/dri/renderD129 c 226 129\n`
   t.false(works)
   t.is(problem, "the AMD test failed: [Errno 6] No such device or address: '/dev/dri/renderD129'")
   t.regex(fix, /^amd-smi/)
+})
+
+real(`${NEEDS} GPUs are leased together only if NVML refuses a part of them and accepts all`, async (t) => {
+  const gpu = await startTwoGpus()
+  t.teardown(() => gpu.stop())
+  const devices = UUIDS.map((uuid, index) => ({ uuid, minor: 1 - index }))
+  const cases = { '': 'any', 'nvmlInit_v2 999': 'none', 'nvmlInit_v2 crash': 'unknown', 'counts-all 1': 'together' }
+  for (const [plan, nccl] of Object.entries(cases)) {
+    gpu.plan(plan)
+    t.like(await gpu.probe(devices), { nccl }, plan)
+  }
+  t.like(await gpu.probe(devices.slice(1)), { nccl: 'none' }, 'the other GPU is not offered')
+  gpu.plan('counts-all 1 nvmlDeviceGetP2PStatus hang')
+  t.like(await gpu.probe(devices, 2000), { nccl: 'unknown' })
 })

@@ -25,15 +25,28 @@ export interface GpuVerdict {
   ms: number
 }
 
+export interface TestResult extends GpuVerdict {
+  /** The error that the driver returned, or 0. */
+  code: number
+  /** What the program saw on its way. */
+  notes: string[]
+}
+
+export interface TestLimits {
+  limitMs?: number
+  signal?: AbortSignal
+}
+
 /**
  * A healthy GPU needs a second, and some seconds more if the driver has to wake it first (without persistence mode).
  * Nobody waits for a test, so a slow machine gets time.
  */
 const LIMIT_MS = HELPER_MS
 
-/** A line of `units.py`: the step that begins, or the result. */
+/** A line of `units.py` or `driver_probe.py`: the step that begins, a note, or the result. */
 interface Line {
   step?: string
+  note?: string
   works?: boolean
   cuda?: string
   problem?: string
@@ -45,41 +58,54 @@ interface Line {
 export async function testGpu(
   sandboxes: GpuSandboxes,
   device: GpuDevice,
-  { limitMs = LIMIT_MS, signal = new AbortController().signal }: { limitMs?: number; signal?: AbortSignal } = {}
-): Promise<GpuVerdict> {
+  limits: TestLimits = {}
+): Promise<TestResult> {
+  const test =
+    device.driver === 'amd'
+      ? { kind: 'AMD', program: unitProgram('amd', '/dev/kfd', `/dev/dri/renderD${device.minor}`) }
+      : { kind: 'CUDA', program: unitProgram('cuda', device.uuid) }
+  const result = await runTest(sandboxes, [device], test, limits)
+  return { ...result, fix: FIXES[result.code] ?? result.fix }
+}
+
+/** Runs a test program in a sandbox with these GPUs. Never rejects. */
+export async function runTest(
+  sandboxes: GpuSandboxes,
+  devices: GpuDevice[],
+  test: { kind: string; program: string[] },
+  { limitMs = LIMIT_MS, signal = new AbortController().signal }: TestLimits
+): Promise<TestResult> {
   const start = performance.now()
-  const isAmd = device.driver === 'amd'
-  const test = isAmd
-    ? unitProgram('amd', '/dev/kfd', `/dev/dri/renderD${device.minor}`)
-    : unitProgram('cuda', device.uuid)
-  const verdict = await withSandbox(sandboxes, [device], test, async ({ program, logFile }) => {
+  const verdict = await withSandbox(sandboxes, devices, test.program, async ({ program, logFile }) => {
     const end = await within(limitMs, Promise.race([program.exited, aborted(signal, signal)]))
-    return judge(await readFile(logFile, 'utf8'), isAmd ? 'AMD' : 'CUDA', end === undefined ? limitMs : undefined)
+    return judge(await readFile(logFile, 'utf8'), test.kind, end === undefined ? limitMs : undefined)
   }).catch((error: Error) => failed(`no sandbox can be made for it: ${error.message}`, ''))
   return { ...verdict, ms: Math.round(performance.now() - start) }
 }
 
-type Verdict = Omit<GpuVerdict, 'ms'>
+type Verdict = Omit<TestResult, 'ms'>
 
 /** Reads what the program wrote. @param limitMs how long it was waited for, if it did not end */
-function judge(log: string, kind: 'AMD' | 'CUDA', limitMs: number | undefined): Verdict {
+function judge(log: string, kind: string, limitMs: number | undefined): Verdict {
   const lines = log.split('\n').filter((line) => line !== '')
   const told = lines
     .filter((line) => line.startsWith('{'))
     .flatMap((line) => (fieldsIn(line) as Line | undefined) ?? [])
   const { works, cuda = '', problem, code = 0 } = told.at(-1) ?? {}
-  if (works === true && limitMs === undefined) return { works, problem: '', fix: '', cuda }
+  const notes = told.flatMap(({ note }) => note ?? [])
+  if (works === true && limitMs === undefined) return { works, problem: '', fix: '', cuda, code, notes }
   const step = works === true ? 'its end' : (told.findLast((line) => line.step !== undefined)?.step ?? 'start')
   if (works !== false && limitMs !== undefined)
-    return failed(`the ${kind} test hung in ${step} for ${limitMs / 1000} s`, RESTART)
+    return failed(`the ${kind} test hung in ${step} for ${limitMs / 1000} s`, RESTART, notes)
   const look = `${kind === 'AMD' ? 'amd' : 'nvidia'}-smi, and if nothing is wrong there, ${RESTART}`
-  const fix = step === 'load' ? INSTALL_DRIVER : (FIXES[code] ?? look)
-  if (works === false) return failed(`the ${kind} test failed: ${problem}`, fix)
-  return failed(`the ${kind} test ended in ${step} without a result: ${lines.at(-1) ?? 'no output'}`, fix)
+  const fix = step === 'load' ? INSTALL_DRIVER : look
+  if (works === false) return { ...failed(`the ${kind} test failed: ${problem}`, fix, notes), code }
+  const output = lines.findLast((line) => !line.startsWith('{')) ?? 'no output'
+  return failed(`the ${kind} test ended in ${step} without a result: ${output}`, fix, notes)
 }
 
-function failed(problem: string, fix: string): Verdict {
-  return { works: false, problem, fix, cuda: '' }
+function failed(problem: string, fix: string, notes: string[] = []): Verdict {
+  return { works: false, problem, fix, cuda: '', code: 0, notes }
 }
 
 const INSTALL_DRIVER =
@@ -95,6 +121,7 @@ const FIXES: Readonly<Record<number, string>> = {
   46: `nvidia-smi -c DEFAULT   (if it is in another compute mode), or end the program that has the GPU: ${LOOK}`,
   100: 'nvidia-smi   (if it does not list the GPU, restart the machine)',
   214: 'nvidia-smi --gpu-reset -i GPU   (its memory has errors; replace the GPU if they recur)',
+  304: 'the sandbox probably denies a system call or a file that the driver needs; try another --sandbox',
   802: 'systemctl enable --now nvidia-fabricmanager   (machines with NVSwitch need it, in exactly the version of the driver)',
   803: `${RESTART}   (its driver was updated, and the old one is still loaded)`,
   804: 'install a driver for this GPU, and remove the package cuda-compat',

@@ -29,7 +29,7 @@ interface Failure {
 }
 
 /** Each test makes a sandbox and starts Python, and a machine can have 56 MIG slices. */
-const MOST_AT_ONCE = 8
+export const MOST_AT_ONCE = 8
 const FIRST_PAUSE_MS = 60_000
 const LONGEST_PAUSE_MS = 3_600_000
 /** How often it is checked whether a GPU has become free. */

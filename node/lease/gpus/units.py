@@ -178,7 +178,7 @@ class Cuda:
             seen.append(bytes(raw).hex())
             if uuid.startswith("MIG-") or seen[-1] == uuid.removeprefix("GPU-").replace("-", "").lower():
                 return device
-        raise Failure(f"CUDA sees {', '.join(seen) or 'no GPU'} instead of this GPU")
+        raise Failure(f"cuDeviceGetUuid does not find this GPU among the {len(seen)} that CUDA counts")
 
     @contextlib.contextmanager
     def memory(self, *sizes):
@@ -237,7 +237,9 @@ def is_product(product, left, right, size):
 
 def cuda(uuid):
     gpu = Cuda(uuid, lambda step: say(step=step))
-    version = ctypes.c_int()
+    version, count = ctypes.c_int(), ctypes.c_int()
+    gpu.call("cuDeviceGetCount", ctypes.byref(count))
+    say(note=f"CUDA counts {count.value}")
     gpu.call("cuDriverGetVersion", ctypes.byref(version))
     data = os.urandom(8 << 20)
     with gpu.memory(len(data)) as (copy,):
@@ -250,6 +252,7 @@ def cuda(uuid):
     except Failure as failure:
         if failure.code not in NO_COMPILER:
             raise
+        say(note=f"only a copy was tested, no kernel: {failure}")
     return f"{version.value // 1000}.{version.value % 1000 // 10}"
 
 

@@ -259,3 +259,18 @@ test('friends are served like those that are allowed, and a ban beats both', (t)
   t.deepEqual(answersTo({ allow: ['*'], banned: [REQUESTER] }), ['refusal'])
   t.deepEqual(answersTo({ allow: ['*'], banned: ['another'] }), ['bid'])
 })
+
+test('GPUs that are leased together go to a GPU job all or not at all', (t) => {
+  const units = [gpu('0'), gpu('1'), gpu('2', { model: 'mi300x' })]
+  const settings = { ...SETTINGS, units, together: ['0', '1'] }
+  const ask = (count: number, model = 'a100', changes = {}): Bench => {
+    const gpus = { models: [model], minMemoryGb: 0, maxMemoryGb: 0, count }
+    return new Bench(alice, { ...settings, ...changes }).hear(REQUESTER, offerOf({ gpus }), 'direct')
+  }
+  const refused = { code: 'gpu-count', asked: '1', have: '2 only together, as NCCL fails on fewer', final: true }
+  t.like(ask(1).sent('refusal')[0]?.body, refused)
+  t.like(ask(1, 'a100', { units: units.slice(1) }).sent('refusal')[0]?.body, refused, 'one of them is withheld')
+  t.like(new Bench(alice, settings).hear(REQUESTER, awardOf()).sent('refusal')[0]?.body, refused)
+  t.deepEqual(ask(2).sent('bid')[0]?.body.units, units.slice(0, 2))
+  t.deepEqual(ask(1, 'mi300x').sent('bid')[0]?.body.units, units.slice(2))
+})

@@ -24,7 +24,8 @@ import { driverMismatch, needsAtPool } from '../../fit/nvidia.ts'
 import { closedText, fitsIn, hoursProblem } from '../hours.ts'
 import { MAX_VOLUMES_PER_REQUESTER } from '../../market/volumes.ts'
 import { udpReport } from '../../fit/udp.ts'
-import { unitMismatch } from '../../fit/units.ts'
+import { selectUnits, unitMismatch } from '../../fit/units.ts'
+import { isPartialLease } from '../allocation.ts'
 import { introduce } from '../introductions.ts'
 import { notesFor } from '../speed-notes.ts'
 import type { LeaseRow } from '../state.ts'
@@ -175,7 +176,10 @@ export function needsProblem(settings: ProviderSettings, asked: Requirements): R
   if (gpus !== undefined && (!Number.isInteger(gpus.count) || gpus.count < 1)) {
     return mismatch(RefusalCode.badRequest, 'gpus.count', gpus.count, '1 or more')
   }
-  const hardware = unitMismatch(needs, settings.units) ?? driverMismatch(gpus, versions, settings.units)
+  const hardware =
+    unitMismatch(needs, settings.units) ??
+    driverMismatch(gpus, versions, settings.units) ??
+    partialLeaseProblem(settings, needs)
   if (hardware !== undefined) return hardware
   if (needs.region !== '' && needs.region !== region)
     return mismatch(RefusalCode.region, 'region', needs.region, region)
@@ -199,6 +203,18 @@ export function needsProblem(settings: ProviderSettings, asked: Requirements): R
     attachProblem(settings, needs) ??
     imageMismatch(needs, versions) ??
     imageProblem(settings, needs)
+  )
+}
+
+/** Requesters reject a bid with more GPUs than they asked for. Older ones know this code, and print the text. */
+function partialLeaseProblem(settings: ProviderSettings, needs: Requirements): RefusalReason | undefined {
+  const { together, units } = settings
+  if (together === undefined || !isPartialLease(settings, needs, selectUnits(needs, units))) return undefined
+  return mismatch(
+    RefusalCode.gpuCount,
+    'gpus',
+    needs.gpus?.count,
+    `${together.length} only together, as NCCL fails on fewer`
   )
 }
 

@@ -129,6 +129,7 @@ export class Hosting {
     return [
       ...hostWarnings(this.#options.config, this.#host, settings),
       ...this.#warnings,
+      ...(this.#gpus?.warnings ?? []),
       ...(this.#pythons?.warnings ?? [])
     ]
   }
@@ -144,12 +145,18 @@ export class Hosting {
     const environments = { ...(await this.#environments?.settings()), ...(await this.#pythonSettings()) }
     environments.reusable?.push(...((await this.#pythons?.reusable()) ?? []))
     // The GPUs are read last, because one that fails while the environments are read must not be offered.
-    const { units = this.#host.resources?.units ?? [], withheld = [], testing = [] } = this.#gpus?.settings() ?? {}
+    const {
+      units = this.#host.resources?.units ?? [],
+      withheld = [],
+      testing = [],
+      together
+    } = this.#gpus?.settings() ?? {}
     const heldImages = this.#imageLayers?.images ?? []
     return {
       units,
       withheld,
       testing: [...testing, ...this.#ownUnits.measured],
+      ...(together && { together }),
       heldImages,
       heldVolumes: this.volumes.held,
       ...environments

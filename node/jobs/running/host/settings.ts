@@ -18,7 +18,16 @@ const MIB = 1024 * 1024
 /** What can change while a machine is offered: environments that are built there, and GPUs that are withheld. */
 export type HostingChange = Pick<
   ProviderSettings,
-  'units' | 'withheld' | 'testing' | 'builds' | 'indexes' | 'environments' | 'buildMs' | 'heldImages' | 'heldVolumes'
+  | 'units'
+  | 'withheld'
+  | 'testing'
+  | 'together'
+  | 'builds'
+  | 'indexes'
+  | 'environments'
+  | 'buildMs'
+  | 'heldImages'
+  | 'heldVolumes'
 >
 /** Settings that follow from what the machine has. */
 export type HostSettings = HostingChange &

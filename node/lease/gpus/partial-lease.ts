@@ -1,0 +1,45 @@
+/**
+ * Probes whether NCCL can start in a lease of only some GPUs. NVML may count GPUs that a sandbox cannot open, and NCCL
+ * gives up if NVML refuses any GPU that it counts. Providers and `swarm doctor --gpu` share this probe.
+ */
+import type { GpuDevice } from '../../machine/privileged/verbs.ts'
+import { type GpuSandboxes, probeProgram } from './sandbox.ts'
+import { runTest, type TestLimits, type TestResult } from './test-gpu.ts'
+
+export interface LeaseProbe {
+  /** The leases in which NCCL can start. */
+  nccl: 'any' | 'together' | 'none' | 'unknown'
+  /** NVML in a lease of only the last GPU, and in one of all. With one GPU they are the same. */
+  last: TestResult
+  all: TestResult
+}
+
+/** NCCL uses neither AMD GPUs nor MIG slices. */
+export function isWholeNvidia({ driver, uuid }: GpuDevice): boolean {
+  return driver !== 'amd' && !uuid.startsWith('MIG-')
+}
+
+/** Never rejects. It creates no CUDA context, so the GPUs may be in use. */
+export async function probeLeases(sandboxes: GpuSandboxes, gpus: GpuDevice[], limits: TestLimits): Promise<LeaseProbe> {
+  const probe = (leased: GpuDevice[]): Promise<TestResult> =>
+    runTest(sandboxes, leased, { kind: 'NVML', program: probeProgram('nvml') }, limits)
+  const [last, all = last] = await Promise.all([probe(gpus.slice(-1)), gpus.length > 1 ? probe(gpus) : undefined])
+  return { nccl: leasesOf(last, all), last, all }
+}
+
+/** Only an error code of NVML is evidence. A timeout, a crash or a missing library is not. */
+function leasesOf(last: TestResult, all: TestResult): LeaseProbe['nccl'] {
+  if (last.works && all.works) return 'any'
+  if (last.code !== 0 && all.works) return 'together'
+  return last.code !== 0 && all.code !== 0 ? 'none' : 'unknown'
+}
+
+/** What the owner of a provider should know. */
+export function leaseWarnings({ nccl, last, all }: LeaseProbe): string[] {
+  const advice = 'see `swarm doctor --gpu`'
+  if (nccl === 'together')
+    return [
+      `the GPUs are leased only together, because NCCL cannot start on a part of them: ${last.problem}; ${advice}`
+    ]
+  return nccl === 'none' ? [`NCCL cannot start in jobs, even with all offered GPUs: ${all.problem}; ${advice}`] : []
+}
