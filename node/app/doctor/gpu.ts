@@ -1,113 +1,128 @@
 /**
  * `swarm doctor --gpu` proves the whole way of a job to the GPUs of this machine: driver, device nodes, libraries,
- * compiler, and at last a sandbox in which CUDA computes. Each check needs those before it, so they run one by one.
+ * compiler, and at last CUDA and NVML in each sandbox that works here. It downloads nothing.
  */
 import { readFile } from 'node:fs/promises'
 import { arch, release } from 'node:os'
-import type { GpuSandboxes } from '../../lease/gpus/sandbox.ts'
-import { testGpu } from '../../lease/gpus/test-gpu.ts'
+import { within } from '../../core/waiting.ts'
+import type { PythonEnvironment } from '../../lease/environment/python.ts'
 import { environmentOfNode } from '../../lease/environment/environment.ts'
 import { detectResources, type Resources } from '../../machine/gpu/resources.ts'
 import { given } from '../../core/given.ts'
 import { asRoot, versionLine } from '../../core/installation.ts'
 import { driverLibraries } from '../../machine/privileged/gpu/gpu-libraries.ts'
 import { gpuProblem } from '../../machine/privileged/gpu/gpu.ts'
-import type { GpuDevice } from '../../machine/privileged/verbs.ts'
-import { checkCompiler, type CompilerReport } from '../../lease/sandbox/compiler.ts'
-import { type CheckContext, fail, fine, type Finding, Severity, warn } from './check.ts'
-import { compilerFindings } from './compiler.ts'
-import { type Report, runCheck } from './doctor.ts'
+import { LEVEL_NAMES, type LevelName } from '../../machine/privileged/isolation.ts'
+import { type CheckContext, fail, fine, type Finding, Severity } from './check.ts'
+import type { Report } from './doctor.ts'
 import { driverFindings } from './gpu-driver.ts'
-import { lookInside } from './gpu-inside.ts'
+import { examineSandbox, type Gpu, isNvidia, named, type RunCheck } from './gpu-sandbox.ts'
+import { setupFindings } from './gpu-setup.ts'
 import { python, system } from './provider.ts'
-import { withSandboxes } from './sandboxes.ts'
+import { withChoice } from './sandboxes.ts'
 import { shareable } from './shareable.ts'
 
 export interface GpuReport {
-  /** Whether this machine has a GPU, and each one passed its test in a sandbox. */
+  /** Whether this machine has a GPU, and each one passed its tests in the sandbox that the node uses. */
   works: boolean
   /** The versions of what takes part, as an issue needs them. */
   about: Record<string, string>
+  /** Of the machine, and of the node's sandbox. */
   checks: Report[]
+  /** The remaining levels. `missing` says why one was not tested. */
+  otherSandboxes: Array<{ sandbox: LevelName; works: boolean; checks: Report[]; missing?: string }>
 }
 
-/** A GPU or a slice of one, as a unit that a lease can have. */
-interface Gpu {
-  /** Such as `GPU 0`. */
-  name: string
-  device: GpuDevice
-}
+/** Leaves a minute of the promised five for cleaning up after a driver that hangs. */
+const TOTAL_MS = 240_000
+/** The driver needs up to 3 s for each GPU that it has to wake. */
+const CHECK_MS = 60_000
+/** A check that has reached its limit gets this long to say where it hung. */
+const GRACE_MS = 20_000
 
 /** Runs all checks. @param onCheck is called with the title of each check that begins */
 export async function examineGpus(context: CheckContext, onCheck: (title: string) => void): Promise<GpuReport> {
   const { config } = context
+  const deadline = performance.now() + TOTAL_MS
   const checks: Report[] = []
-  const check = async (id: string, title: string, run: () => Promise<Finding[]>): Promise<void> => {
-    onCheck(title)
-    checks.push(await runCheck({ id, title, purpose: 'provider', run }, context))
-  }
+  const check = recorder(checks, deadline, onCheck)
   await check('system', system.title, () => system.run(context))
   await check('python-environment', python.title, () => python.run(context))
   onCheck('driver')
   const resources = await detectResources(config.dataDir)
-  const gpus = gpusOf(resources)
-  await check('gpu-driver', 'driver', () => driverFindings(resources))
-  if (gpus.some(isNvidia)) await check('gpu-libraries', 'driver libraries', libraryFindings)
+  const gpus = await examineDriver(resources, context, check)
   const environment = await environmentOfNode(config)
-  if (process.getuid?.() !== 0 && config.sandbox === 'full') {
-    const fix = asRoot('doctor --gpu')
-    await check('gpu-sandbox', 'sandbox', async () =>
-      fail('only root can create the full sandbox and test GPUs in it; SWARM_SANDBOX=auto tries the others', fix)
-    )
-  } else if (environment !== undefined && process.platform === 'linux') {
-    const works = await withSandboxes(config, environment, async (sandboxes) => {
-      await examineSandbox(sandboxes, gpus, check)
-    })
-    if (!works) await check('gpu-sandbox', 'sandbox', async () => fail('no sandbox works on this machine', ''))
+  if (environment === undefined || process.platform !== 'linux')
+    return { works: false, about: await about(resources), checks, otherSandboxes: [] }
+  const { level, missing } = await examineLevel(config, environment, gpus, check)
+  if (level === undefined) await check('gpu-sandbox', 'sandbox', async () => noSandbox(config.sandbox, missing))
+  const otherSandboxes: GpuReport['otherSandboxes'] = []
+  for (const sandbox of LEVEL_NAMES.filter((name) => gpus.length > 0 && name !== (level ?? config.sandbox))) {
+    const checks: Report[] = []
+    const check = recorder(checks, deadline, (title) => onCheck(`${sandbox}: ${title}`))
+    const { missing } = await examineLevel({ ...config, sandbox }, environment, gpus, check)
+    otherSandboxes.push({ sandbox, works: hasPassed(checks), checks, ...given({ missing }) })
   }
-  return report(resources, gpus, checks)
+  return { works: hasPassed(checks), about: await about(resources, level), checks, otherSandboxes }
 }
 
-type RunCheck = (id: string, title: string, run: () => Promise<Finding[]>) => Promise<void>
+const hasNoError = ({ findings }: Report): boolean => findings.every(({ severity }) => severity !== Severity.error)
+const hasPassed = (checks: Report[]): boolean => checks.every(hasNoError) && checks.some(({ id }) => id === 'gpu-cuda')
 
-/** The checks that need a sandbox, with those GPUs that can be in one. */
-async function examineSandbox(sandboxes: GpuSandboxes, gpus: readonly Gpu[], check: RunCheck): Promise<void> {
+/** Adds checks in the order in which they begin. One that breaks or has no time left fails, since it proves nothing. */
+function recorder(checks: Report[], deadline: number, onCheck: (title: string) => void): RunCheck {
+  return async (id, title, run) => {
+    onCheck(title)
+    const report: Report = { id, title, purpose: 'provider', findings: [] }
+    checks.push(report)
+    const limitMs = Math.min(CHECK_MS, Math.floor((deadline - performance.now()) / 1000) * 1000)
+    const broken = ({ message }: Error): Finding[] => fail(`could not be checked: ${message}`, '')
+    const found = limitMs > 0 ? await within(limitMs + GRACE_MS, run(limitMs).catch(broken)) : undefined
+    for (const { severity, text, fix } of found ?? fail('could not be checked in time', ''))
+      report.findings.push({ severity, text: shareable(text), fix: shareable(fix) })
+    return hasNoError(report)
+  }
+}
+
+/** Returns the GPUs that a sandbox can have. */
+async function examineDriver(resources: Resources, { env }: CheckContext, check: RunCheck): Promise<Gpu[]> {
+  const gpus = gpusOf(resources)
+  await check('gpu-driver', 'driver', () => driverFindings(resources))
+  if (resources.gpus.length > 0) await check('gpu-setup', 'setup', () => setupFindings(resources.gpus, env))
+  if (gpus.some(isNvidia)) await check('gpu-libraries', 'driver libraries', libraryFindings)
+  if (gpus.length === 0) return []
   const usable: Gpu[] = []
-  if (gpus.length > 0) {
-    await check('gpu-nodes', 'device nodes', async () => {
-      const findings: Finding[] = []
-      for (const gpu of gpus) {
-        const problem = await gpuProblem(gpu.device)
-        if (problem === undefined) usable.push(gpu)
-        else findings.push(...fail(`${gpu.name}: ${problem}`, ''))
-      }
-      return findings.length > 0 ? findings : fine(`a job can open the device nodes of ${named(gpus)}`)
-    })
-  }
-  let compiler: CompilerReport | undefined
-  let listed: string[] | undefined
-  await check('gpu-sandbox', 'sandbox', async () => {
-    const devices = usable.map(({ device }) => device)
-    const view = await lookInside(sandboxes, devices).catch((error: Error) => error)
-    if (view instanceof Error) return fail(`cannot be created: ${view.message}`, '')
-    ;({ compiler, listed } = view)
-    return fine(usable.length === 0 ? 'created, without a GPU' : `created, with ${named(usable)}`)
+  await check('gpu-nodes', 'device nodes', async () => {
+    const findings: Finding[] = []
+    for (const gpu of gpus) {
+      const problem = await gpuProblem(gpu.device)
+      if (problem === undefined) usable.push(gpu)
+      else findings.push(...fail(`${gpu.name}: ${problem}`, ''))
+    }
+    return findings.length > 0 ? findings : fine(`a job can open the device nodes of ${named(gpus)}`)
   })
-  await check('compiler', 'C compiler', async () =>
-    compilerFindings(compiler ?? (await checkCompiler(sandboxes.environment)))
-  )
-  const nvidia = usable.filter(isNvidia)
-  if (nvidia.length > 0) await check('gpu-list', 'nvidia-smi inside', async () => listFindings(listed, nvidia))
-  for (const gpu of usable) {
-    const { name, device } = gpu
-    await check('gpu-cuda', `${isNvidia(gpu) ? 'CUDA' : 'ROCm'} on ${name}`, async () => {
-      const { works, problem, fix, cuda, ms } = await testGpu(sandboxes, device)
-      if (!works) return fail(problem, fix)
-      // ROCm's libraries come with a job, so nothing here could compute.
-      if (!isNvidia(gpu)) return fine('its driver responds; computation was not tested')
-      return fine(`computes correctly; CUDA ${cuda}, ${(ms / 1000).toFixed(1)} s`)
-    })
-  }
+  return usable
+}
+
+/** Returns the level that the settings chose, or why there is none. */
+async function examineLevel(
+  config: CheckContext['config'],
+  environment: PythonEnvironment,
+  gpus: readonly Gpu[],
+  check: RunCheck
+): Promise<{ level?: LevelName; missing?: string }> {
+  if (config.sandbox === 'userns' && process.getuid?.() === 0) return { missing: 'a user other than root' }
+  const { chosen, rejected } = await withChoice(config, (made) => examineSandbox({ ...made, environment }, gpus, check))
+  if (chosen !== undefined) return { level: chosen.isolation.sandbox }
+  return { missing: shareable(rejected.flatMap(({ missing }) => missing).join('; ')) }
+}
+
+function noSandbox(setting: string, missing = ''): Finding[] {
+  const others = 'SWARM_SANDBOX=auto uses the best one that works'
+  if (setting === 'auto') return fail(`no sandbox works on this machine; they need ${missing}`, '')
+  if (setting === 'full' && process.getuid?.() !== 0)
+    return fail(`only root can create the full sandbox and test GPUs in it; ${others}`, asRoot('doctor --gpu'))
+  return fail(`the ${setting} sandbox needs ${missing}`, others)
 }
 
 function gpusOf({ devices, gpus }: Resources): Gpu[] {
@@ -117,10 +132,6 @@ function gpusOf({ devices, gpus }: Resources): Gpu[] {
     return { name: `GPU ${gpu?.index ?? at}${slice < 0 ? '' : `, slice ${slice}`}`, device }
   })
 }
-
-const isNvidia = ({ device }: Gpu): boolean => device.driver !== 'amd'
-
-const named = (gpus: readonly Gpu[]): string => gpus.map(({ name }) => name).join(', ')
 
 async function libraryFindings(): Promise<Finding[]> {
   const { libraries } = await driverLibraries()
@@ -132,32 +143,14 @@ async function libraryFindings(): Promise<Finding[]> {
   )
 }
 
-function listFindings(listed: string[] | undefined, gpus: readonly Gpu[]): Finding[] {
-  if (listed === undefined)
-    return warn('jobs cannot find this program', 'install it under /usr, or link it to /usr/local/bin')
-  // Several slices are on one GPU.
-  const expected = new Set(gpus.map(({ device }) => device.minor)).size
-  const text = `lists ${listed.length} of ${expected}`
-  return listed.length === expected ? fine(text) : warn(text, 'nvidia-smi   (shows whether a GPU has failed)')
-}
-
-async function report(resources: Resources, gpus: readonly Gpu[], checks: Report[]): Promise<GpuReport> {
-  const isFine = checks.every(({ findings }) => findings.every(({ severity }) => severity !== Severity.error))
-  const passed = checks.filter(({ id }) => id === 'gpu-cuda').length
-  const { gpu, driver, compute } = resources.notes
-  const about = {
+async function about({ notes, devices }: Resources, sandbox?: LevelName): Promise<GpuReport['about']> {
+  const { gpu, driver, compute } = notes
+  const texts = {
     swarm: versionLine(),
     system: `${await distribution()}, Linux ${release()}, ${arch()}`,
-    ...given({ gpus: gpu && `${gpus.length}: ${gpu}`, driver, 'compute capability': compute })
+    ...given({ gpus: gpu && `${devices.size}: ${gpu}`, driver, 'compute capability': compute, sandbox })
   }
-  return {
-    works: isFine && gpus.length > 0 && passed === gpus.length,
-    about: Object.fromEntries(Object.entries(about).map(([name, text]) => [name, shareable(text)])),
-    checks: checks.map(({ findings, ...check }) => ({
-      ...check,
-      findings: findings.map(({ severity, text, fix }) => ({ severity, text: shareable(text), fix: shareable(fix) }))
-    }))
-  }
+  return Object.fromEntries(Object.entries(texts).map(([name, text]) => [name, shareable(text)]))
 }
 
 export async function distribution(): Promise<string> {

@@ -6,7 +6,6 @@ import { readdir, rm, rmdir } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import type { GpuSandboxes } from '../../lease/gpus/sandbox.ts'
 import { stateDir } from '../../core/config/paths.ts'
-import type { PythonEnvironment } from '../../lease/environment/python.ts'
 import { isAlive } from '../../core/disk/file-lock.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import type { Config } from '../../core/config/index.ts'
@@ -40,17 +39,8 @@ export async function usesOnlyStreams({ config, status }: CheckContext): Promise
   return (status?.provider.isolation ?? (await trySandbox(config)).chosen?.isolation)?.network === 'streams'
 }
 
-/** Lends sandboxes to `work`, and removes them. False if none works here. */
-export async function withSandboxes(
-  config: Settings,
-  environment: PythonEnvironment,
-  work: (sandboxes: GpuSandboxes) => Promise<void>
-): Promise<boolean> {
-  const { chosen } = await withChoice(config, async (sandboxes) => await work({ ...sandboxes, environment }))
-  return chosen !== undefined
-}
-
-async function withChoice(
+/** Lends the sandbox that the settings choose to `work`, if one works, and removes what is left of it. */
+export async function withChoice(
   config: Settings,
   work: (sandboxes: Pick<GpuSandboxes, 'privileged' | 'dir'>) => Promise<void>
 ): Promise<Choice> {
@@ -61,11 +51,11 @@ async function withChoice(
   await makeFolder(dir, 0o700)
   try {
     const choice = await levelsIn(dir).choose(config.sandbox, () => pythonFolders(config))
-    const { privileged } = choice.chosen ?? {}
+    const { chosen } = choice
     try {
-      if (privileged !== undefined) await work({ privileged, dir })
+      if (chosen !== undefined) await work({ privileged: chosen.privileged, dir })
     } finally {
-      await privileged?.keepReady(0)
+      await chosen?.privileged.keepReady(0)
     }
     return choice
   } finally {

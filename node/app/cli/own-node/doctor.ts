@@ -53,6 +53,7 @@ async function saveReport(file: string | true, { flags, env, output }: Invocatio
   const context = await contextOf(loaded, env)
   const checks = await withProgress(output.err, output.json, (check) => runCheck(check, context))
   const gpu = flags.gpu === true ? await gpusWithProgress(context, output) : undefined
+  if (gpu !== undefined && !output.json) printGpus(output.err, gpu)
   await writeReport(file, context, { checks, gpu, settingsError }, output)
   return ExitCode.ok
 }
@@ -67,18 +68,27 @@ async function gpusWithProgress(context: CheckContext, { err, json }: Output): P
   return report
 }
 
-/** `--gpu`: a report that can be shown to others. The exit code is 0 only if every GPU works. */
+/** `--gpu`: a report that can be shown to others. The exit code is 0 only if every GPU works in the node's sandbox. */
 async function showGpus(context: CheckContext, output: Output): Promise<number> {
   const { out, json } = output
   const report = await gpusWithProgress(context, output)
   if (json) printJson(output, report)
-  else {
-    for (const [name, text] of Object.entries(report.about)) out.line(`${name}: ${text}`)
-    out.line()
-    printReports(out, report.checks)
-    printVerdict(out, { 'GPUs work in sandboxes': report.works })
-  }
+  else printGpus(out, report)
   return report.works ? ExitCode.ok : ExitCode.internal
+}
+
+function printGpus(sink: Sink, { about, checks, works, otherSandboxes }: GpuReport): void {
+  for (const [name, text] of Object.entries(about)) sink.line(`${name}: ${text}`)
+  sink.line()
+  printReports(sink, checks)
+  const verdict: Record<string, boolean> = { 'GPUs work in sandboxes': works }
+  for (const { sandbox, checks, works, missing } of otherSandboxes) {
+    const title = `with --sandbox ${sandbox}`
+    sink.line(`\n${title}:${missing === undefined ? '' : ` not tested; it needs ${missing}`}`)
+    printReports(sink, checks)
+    if (missing === undefined) verdict[title] = works
+  }
+  printVerdict(sink, verdict)
 }
 
 /** What the running node says of itself. Undefined if it hangs or is just stopping: it still has its socket then. */

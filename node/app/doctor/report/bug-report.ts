@@ -18,7 +18,8 @@ import { machineText } from './machine-text.ts'
 /** Checks whose findings describe hardware and installed software. Those of the others are about a person's node. */
 const OF_THE_MACHINE = new Set([
   ...['node-version', 'system', 'python-environment', 'compiler', 'congestion-control', 'gpus'],
-  ...['gpu-driver', 'gpu-libraries', 'gpu-nodes', 'gpu-sandbox', 'gpu-list', 'gpu-cuda']
+  ...['gpu-driver', 'gpu-libraries', 'gpu-nodes', 'gpu-sandbox', 'gpu-list', 'gpu-cuda'],
+  ...['gpu-setup', 'gpu-nvml', 'gpu-pinned', 'gpu-managed', 'gpu-ipc']
 ])
 
 /** So many lines at the end of the node's log may tell why it did not start. */
@@ -39,6 +40,8 @@ export async function bugReport(context: CheckContext, { checks, gpu, settingsEr
       OF_THE_MACHINE.has(id) ? { severity, text: machineText(text, context) } : { severity, causes: causesIn(text) }
     )
   })
+  // The title says which GPU was tested.
+  const titled = (check: Report): object => ({ title: check.title, ...shown(check) })
   const log = [
     ...(await lastLines(join(config.dataDir, 'node.log'))).slice(-LOG_LINES),
     ...(await new Service(config.dataDir).journal(LOG_LINES))
@@ -79,7 +82,13 @@ export async function bugReport(context: CheckContext, { checks, gpu, settingsEr
       gpu: {
         works: gpu.works,
         about: Object.fromEntries(Object.entries(gpu.about).map(([name, text]) => [name, machineText(text, context)])),
-        checks: gpu.checks.map(shown)
+        checks: gpu.checks.map(titled),
+        otherSandboxes: gpu.otherSandboxes.map(({ sandbox, works, checks, missing }) => ({
+          sandbox,
+          works,
+          checks: checks.map(titled),
+          missing: missing && machineText(missing, context)
+        }))
       }
     }),
     events: await recentEvents(config.eventLog ?? join(config.dataDir, 'events.ndjson'))

@@ -11,6 +11,9 @@ test("paths of people go, and those of the system's devices and libraries stay",
     "spawn '/usr/local/jane/python' failed": "spawn 'PATH' failed",
     'GPU 0: /dev/nvidia0 cannot be opened': 'GPU 0: /dev/nvidia0 cannot be opened',
     '/usr/lib/x86_64-linux-gnu/libcuda.so.1': '/usr/lib/x86_64-linux-gnu/libcuda.so.1',
+    'no route to 192.0.2.7:80 or 2001:db8::7': 'no route to ADDRESS:80 or ADDRESS',
+    'Linux 5.15.167.4-microsoft, 580.65.06, PCI 0000:17:00.0':
+      'Linux 5.15.167.4-microsoft, 580.65.06, PCI 0000:17:00.0',
     'jane/python: not found': 'PATH: not found',
     'Debian GNU/Linux 13': 'Debian GNU/Linux 13'
   }

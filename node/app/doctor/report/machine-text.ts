@@ -1,4 +1,5 @@
 /** Makes a sentence about the machine fit for a report: tools and drivers name paths in their errors. */
+import { isIP } from 'node:net'
 import { tmpdir } from 'node:os'
 import { ROOT } from '../../../core/installation.ts'
 import type { CheckContext } from '../check.ts'
@@ -22,7 +23,16 @@ export function machineText(text: string, { config, env }: Pick<CheckContext, 'c
     .filter((value): value is string => typeof value === 'string' && /^\/.+\//.test(value) && !SYSTEM_PATH.test(value))
     .concat(config.python === undefined || PLAIN_PYTHON.test(config.python) ? [] : config.python)
     .sort((a, b) => b.length - a.length)
-  return withoutPaths(shareable(own.reduce((rest, path) => rest.replaceAll(path, '/own'), text)))
+  return withoutIds(withoutPaths(shareable(own.reduce((rest, path) => rest.replaceAll(path, '/own'), text))))
+}
+
+/** A GPU's UUID or its beginning, any other UUID, a peer id, and a GPU's serial number. */
+const ID = /\b(?:(?:GPU|MIG)-[\da-f]{4}[\da-f-]*…?|[\da-f]{8}(?:-?[\da-f]{4}){6}|12D3KooW\w+|\d{13}\b)/gi
+/** What may be an IP address. The kernel version `5.15.167.4-microsoft` is none. */
+const ADDRESS = /(?<![\w.])(?:(?:\d+\.){3}\d+|(?:[\da-f]*:){2,}[\da-f]+)(?![\w-]|\.\d)/gi
+
+function withoutIds(text: string): string {
+  return text.replaceAll(ID, 'ID').replaceAll(ADDRESS, (found) => (isIP(found) === 0 ? found : 'ADDRESS'))
 }
 
 function withoutPaths(text: string): string {
