@@ -11,10 +11,12 @@ const HUB_VARIABLES: Variables = {
   HF_HUB_ETAG_TIMEOUT: TIMEOUT_SECONDS,
   HF_HUB_DOWNLOAD_TIMEOUT: TIMEOUT_SECONDS
 }
+/** On a GPU, transformers would ask the hub for kernels, which it does not serve. */
+const HUB_DEFAULTS: Variables = { USE_HUB_KERNELS: '0' }
 
 /** The timeouts replace the job's own, because a client that gives up takes an optional file to be absent. */
 export function withHub(env: Variables, hasInternet: boolean): Variables {
-  return hasInternet || 'HF_ENDPOINT' in env ? env : { ...env, ...HUB_VARIABLES }
+  return hasInternet || 'HF_ENDPOINT' in env ? env : { ...HUB_DEFAULTS, ...env, ...HUB_VARIABLES }
 }
 
 /** An image's own `HF_ENDPOINT` takes precedence over the job's hub too. */
