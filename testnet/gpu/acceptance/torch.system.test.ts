@@ -107,7 +107,7 @@ test(`${WHERE} the backend nccl all-reduces between two providers`, NEEDS, async
 
 test(`${WHERE} both --sync modes learn the weights that plain DDP learns`, NEEDS, async (t, site) => {
   const train = async (name: string, ...flags: string[]): Promise<{ log: string; weights: number[] }> => {
-    const { log, ranks } = await runOnTwo<{ weights: number[] }>(t, site, name, ...flags, '--', 'torchrun', 'train.py')
+    const { log, ranks } = await runOnTwo<{ weights: number[] }>(t, site, name, ...flags, '--', 'torchrun', 'fit.py')
     const [first = [], second] = ranks.map(({ weights }) => weights)
     t.deepEqual(second, first, `${name}: the ranks have different weights`)
     return { log, weights: first.map((weight) => Number(weight.toFixed(1))) }
