@@ -157,6 +157,8 @@ for index, each in enumerate(net):
             edits.record(accept=True)
             if not found == edits.take_recorded() == {index}: missed.append([index, axis])
 net[2].data.neg_()
+# A padding row does not make a whole embedding count as edited.
+net[1].data[0].zero_()
 for _ in range(200): edits.record(accept=True)
 net.to("cpu", torch.float16, memory_format=torch.contiguous_format)
 result([missed, list(edits.take_recorded()), list(edits.find())])`

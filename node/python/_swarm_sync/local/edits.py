@@ -40,7 +40,9 @@ class _Positions:
         self._axes = sorted(range(tensor.dim()), key=tensor.stride, reverse=True)
         self._is_permuted = not tensor.is_contiguous()
         stride = _stride(tuple(tensor.shape[axis] for axis in self._axes))
-        self._range, self.count = slice(0, tensor.numel(), stride), math.ceil(tensor.numel() / stride)
+        # Not the first row, which scripts reset as padding. That would exclude a whole embedding from a flush.
+        self._range = slice(stride // 2, tensor.numel(), stride)
+        self.count = len(range(tensor.numel())[self._range])
 
     def select(self, tensor: torch.Tensor) -> torch.Tensor:
         return (tensor.permute(self._axes) if self._is_permuted else tensor).flatten()[self._range]
