@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import ctypes
 import time
 from typing import Any
 
-_CAPTURE_MODE_RELAXED = 2
+from _swarm_sync.capture import relax_capture_mode
 
 
 class HostClock:
@@ -37,21 +36,11 @@ class GpuClock:
     def read(self, stamp: Any) -> float | None:
         """None until the GPU has reached the stamp. Only the reporting thread may call this."""
         if self._previous is None:
-            self._prepare_thread()
+            self._cuda.set_device(self._device)
+            relax_capture_mode(self._torch)
         if not stamp.query():
             return None
         if self._previous is not None:
             self._seconds += self._previous.elapsed_time(stamp) / 1000
         self._previous = stamp
         return self._seconds
-
-    def _prepare_thread(self) -> None:
-        self._cuda.set_device(self._device)
-        if self._torch.version.hip:
-            # Symbols are also looked up in a library's dependencies, so this finds the HIP runtime that torch uses.
-            set_mode = ctypes.CDLL(self._torch._C.__file__).hipThreadExchangeStreamCaptureMode
-        else:
-            set_mode = ctypes.CDLL("libcuda.so.1").cuThreadExchangeStreamCaptureMode
-        # In the default mode, a query would abort another thread's capture of a CUDA graph.
-        if set_mode(ctypes.byref(ctypes.c_int(_CAPTURE_MODE_RELAXED))) != 0:
-            raise RuntimeError("could not set the stream capture mode")
