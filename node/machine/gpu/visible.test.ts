@@ -123,7 +123,11 @@ test("a privileged pod finds its GPUs in the device plugin's mounts when the var
 })
 
 test('a GPU that is shared through MPS is not offered, and the reason names MPS', (t) => {
-  const env = { NVIDIA_VISIBLE_DEVICES: A, CUDA_MPS_PIPE_DIRECTORY: '/mps/nvidia.com/gpu/pipe' }
+  const folder = mkdtempSync(join(tmpdir(), 'swarm-mps-'))
+  t.teardown(() => rmSync(folder, { recursive: true }))
+  const env = { NVIDIA_VISIBLE_DEVICES: A, CUDA_MPS_PIPE_DIRECTORY: folder }
+  t.deepEqual(visibleGpus(machine(A), env).units, [A], 'no daemon runs')
+  writeFileSync(join(folder, 'control'), '')
   const visible = visibleGpus(machine(A), env)
   t.deepEqual(visible.units, [])
   for (const text of [visible.problems.join(), assignedGpus(visible, 1).missing ?? ''])

@@ -26,6 +26,8 @@ interface Selection<T> {
   problem?: string
 }
 
+const NO_MPS = 'selects MPS, which Swarm does not support, so no GPU is offered; use whole GPUs or MIG slices'
+
 /** @param root where /sys, /dev and /var are; tests set it */
 export function visibleGpus({ gpus, amdGpus }: Found, env: NodeJS.ProcessEnv, root = '/'): VisibleGpus {
   const problems: string[] = []
@@ -37,11 +39,10 @@ export function visibleGpus({ gpus, amdGpus }: Found, env: NodeJS.ProcessEnv, ro
     return selected
   }
   // With MPS, only its server may open the GPU, and no sandbox reaches that server.
-  const all = apply('CUDA_MPS_PIPE_DIRECTORY', gpus.flatMap(unitsOf), () => ({
-    selected: [],
-    problem:
-      'selects MPS, which Swarm does not support, so no GPU is offered; use whole GPUs or MIG slices, or unset it if MPS is off'
-  }))
+  const detected = gpus.flatMap(unitsOf)
+  const all = apply('CUDA_MPS_PIPE_DIRECTORY', detected, (folder) =>
+    namesIn(join(root, folder)).includes('control') ? { selected: [], problem: NO_MPS } : { selected: detected }
+  )
   const ofContainer = apply('NVIDIA_VISIBLE_DEVICES', all, (value) =>
     nvidiaContainerUnits(value === 'void' ? mountedList(root) : value, gpus)
   )
