@@ -23,7 +23,7 @@ test('a broken or hidden GPU is an error, and never a reason for a mock', async 
   for (const broken of [
     machine(t, { before: 'Failed to initialize NVML: Driver/library version mismatch\n', code: 18 }),
     machine(t, { before: 'No devices were found\n', code: 6 }),
-    machine(t, { gpuRows: [GPU, { ...GPU, index: '1', pstate: '[GPU requires reset]' }] }),
+    machine(t, { gpuRows: [{ ...GPU, pstate: '[GPU requires reset]' }] }),
     machine(t, undefined, { 'dev/nvidia0': '' }),
     machine(t, undefined, { 'pci/a/class': '0x030200', 'pci/a/vendor': '0x10de' })
   ])

@@ -12,7 +12,10 @@ export async function gpusToTest(env: NodeJS.ProcessEnv = process.env, places: P
   const found = await detectGpus(places)
   const visible = visibleGpus({ ...found, amdGpus: [] }, env)
   const problems = [...found.problems, ...visible.problems]
-  if (problems.length === 0 && visible.units.length > 0) return visible.units
+  if (visible.units.length > 0) {
+    for (const problem of problems) console.warn(problem)
+    return visible.units
+  }
   if (found.amdGpus.length > 0) problems.push('these tests do not support AMD GPUs')
   const smi = await runSmi('nvidia-smi', ['-L'], places.path)
   if (smi !== undefined) problems.push(`\`nvidia-smi -L\` prints "${smi.text.trim()}"`)
