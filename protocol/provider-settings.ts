@@ -77,6 +77,8 @@ export interface ProviderSettings {
   testing?: UnitId[]
   /** GPUs of which a GPU job gets all or none, because NCCL cannot start on a part of them. Default: none. */
   together?: UnitId[]
+  /** GPUs on which NCCL cannot start at all. They serve only jobs with one GPU in total. Default: none. */
+  withoutNccl?: UnitId[]
   /** Makes this node a pool. The other settings then describe one of the providers that it can start. */
   pool?: PoolPolicy
   /** Why the pool cannot start providers, if the cause is outside the cluster, such as a revoked join token. */

@@ -38,21 +38,23 @@ export function allocate(
   if (shared === undefined) {
     const free = settings.units.filter((unit) => !isTesting(unit) && fitsBeside(unit, taken, settings))
     const units = selectUnits(needs, free, settings.units)
-    return isPartialLease(settings, needs, units) ? undefined : units
+    return ncclLimit(settings, needs, units) === undefined ? units : undefined
   }
   const slot = nextSlot(needs, shared, taken)
   return !isTesting(shared) && fitsBeside(slot, taken, settings) ? [slot] : undefined
 }
 
-/** Whether a GPU job would get only some of the GPUs that are leased together. */
-export function isPartialLease(
-  { together }: ProviderSettings,
-  { gpus }: Requirements,
+/** What the provider leases instead, if NCCL could not start on these units. */
+export function ncclLimit(
+  { together = [], withoutNccl = [] }: ProviderSettings,
+  { gpus, nodes }: Requirements,
   units: readonly UnitOffer[] = []
-): boolean {
-  if (together === undefined || gpus === undefined) return false
+): string | undefined {
+  if (gpus === undefined) return undefined
+  if (gpus.count * nodes > 1 && units.some(({ unit }) => withoutNccl.includes(unit)))
+    return '1 for single-node jobs, as NCCL cannot start'
   const { length } = units.filter(({ unit }) => together.includes(unit))
-  return length > 0 && length < together.length
+  return length > 0 && length < together.length ? `${together.length} only together, as NCCL fails on fewer` : undefined
 }
 
 /** Which of the preemptible rows (`yields`) must end so that `units` can be leased. */

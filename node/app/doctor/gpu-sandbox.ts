@@ -117,7 +117,9 @@ function nvmlFindings({ nccl, last, all }: LeaseProbe, gpus: readonly Gpu[]): Fi
       return warn(text, 'NVML needs GPUs outside the lease, so the node leases its GPUs only together')
     return fail(
       text,
-      code === 0 ? fix : 'NCCL cannot start: a GPU may have failed or be hidden from jobs; see nvidia-smi'
+      code === 0
+        ? fix
+        : 'NCCL cannot start: a GPU may have failed or be hidden from jobs, as by --gpu-ids; see nvidia-smi'
     )
   }
   if (gpus.length === 1) return describe(named(gpus), all)

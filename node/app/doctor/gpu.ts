@@ -49,7 +49,7 @@ export async function examineGpus(context: CheckContext, onCheck: (title: string
   await check('system', system.title, () => system.run(context))
   await check('python-environment', python.title, () => python.run(context))
   onCheck('driver')
-  const resources = await detectResources(config.dataDir)
+  const resources = await detectResources(config.dataDir, { gpuIds: config.gpuIds })
   const gpus = await examineDriver(resources, context, check)
   const environment = await environmentOfNode(config)
   if (environment === undefined || process.platform !== 'linux')

@@ -14,8 +14,8 @@ const EXPLANATIONS: Record<RefusalCode, (who: string, example: string) => string
     'has a different GPU model or none; list more models in --gpus (A100,H100), or specify only the memory (24GB..)',
   [RefusalCode.gpuMemory]: () => 'has GPUs with a different memory size; widen the range in --gpus, for example 24GB..',
   [RefusalCode.gpuCount]: (_, example) =>
-    example.includes('only together')
-      ? 'leases its GPUs only together; ask for all of them with --gpus'
+    example.includes('NCCL')
+      ? 'cannot run NCCL in such a lease; match --gpus and --nodes to what it has, or ask its owner to run `swarm doctor --gpu`'
       : 'has too few GPUs; lower the count in --gpus and raise --nodes',
   [RefusalCode.gpuCompute]: () =>
     'has GPUs that are too old or too new; lower --min-compute, or use packages that are built for them',

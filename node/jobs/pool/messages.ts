@@ -36,6 +36,7 @@ const OfferSchema = z.object({
     ...{ hasOwnUser: z.boolean(), hidesFiles: z.boolean(), hasOwnNetwork: z.boolean(), limitsMemory: z.boolean() }
   }),
   together: z.array(Word).exactOptional(),
+  withoutNccl: z.array(Word).exactOptional(),
   maxSlots: z.int(),
   egress: z.enum(['', 'internet']),
   builds: z.boolean()

@@ -78,6 +78,7 @@ export class PoolNode implements PoolRole {
     return {
       ...own,
       together: [],
+      withoutNccl: [],
       ...offer,
       // Only a provider knows its disk.
       diskMib: config.blobCacheMib + config.imageMib,

@@ -212,8 +212,17 @@ export class PoolProvider implements PoolRole {
 
 /** Undefined while GPUs are withheld, which says nothing about the next provider. */
 function offerOf({ settings, isolation = FULL_ISOLATION }: ProviderView): Offer | undefined {
-  const { units, versions, maxSlots = 1, egress = '', builds = false, withheld = [], together } = settings
+  const { units, versions, maxSlots = 1, egress = '', builds = false, withheld = [], together, withoutNccl } = settings
   return withheld.length > 0
     ? undefined
-    : { units, versions, isolation, maxSlots, egress, builds, ...(together && { together }) }
+    : {
+        units,
+        versions,
+        isolation,
+        maxSlots,
+        egress,
+        builds,
+        ...(together && { together }),
+        ...(withoutNccl && { withoutNccl })
+      }
 }

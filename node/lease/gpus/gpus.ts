@@ -141,14 +141,15 @@ export class Gpus {
   }
 
   /** The units that are offered now, and those that are not, with the reason. */
-  settings(): Pick<ProviderSettings, 'units' | 'withheld' | 'testing' | 'together'> {
+  settings(): Pick<ProviderSettings, 'units' | 'withheld' | 'testing' | 'together' | 'withoutNccl'> {
     const units = this.#owner.offered(this.#options.resources.units)
     const probed = [...this.#probed.keys()]
     const testing = new Set([...(this.#tester?.testing ?? []), ...(this.#probe === undefined ? probed : [])])
     return {
       ...this.withheld.divide(units),
       ...(this.#tester && { testing: [...testing] }),
-      ...(this.#probe?.nccl === 'together' && { together: probed })
+      ...(this.#probe?.nccl === 'together' && { together: probed }),
+      ...(this.#probe?.nccl === 'none' && { withoutNccl: probed })
     }
   }
 

@@ -41,5 +41,9 @@ export function leaseWarnings({ nccl, last, all }: LeaseProbe): string[] {
     return [
       `the GPUs are leased only together, because NCCL cannot start on a part of them: ${last.problem}; ${advice}`
     ]
-  return nccl === 'none' ? [`NCCL cannot start in jobs, even with all offered GPUs: ${all.problem}; ${advice}`] : []
+  return nccl === 'none'
+    ? [
+        `only jobs with one GPU in total are accepted, because NCCL cannot start on the offered GPUs: ${all.problem}; ${advice}`
+      ]
+    : []
 }

@@ -274,3 +274,14 @@ test('GPUs that are leased together go to a GPU job all or not at all', (t) => {
   t.deepEqual(ask(2).sent('bid')[0]?.body.units, units.slice(0, 2))
   t.deepEqual(ask(1, 'mi300x').sent('bid')[0]?.body.units, units.slice(2))
 })
+
+test('GPUs on which NCCL cannot start go only to jobs with one GPU in total', (t) => {
+  const settings = { ...SETTINGS, units: [gpu('0'), gpu('1')], withoutNccl: ['0', '1'] }
+  const ask = (count: number, nodes: number): Bench => {
+    const gpus = { models: [], minMemoryGb: 0, maxMemoryGb: 0, count }
+    return new Bench(alice, settings).hear(REQUESTER, offerOf({ gpus, nodes }), 'direct')
+  }
+  t.is(ask(1, 1).sent('bid').length, 1)
+  for (const refused of [ask(2, 1), ask(1, 2)])
+    t.like(refused.sent('refusal')[0]?.body, { have: '1 for single-node jobs, as NCCL cannot start' })
+})

@@ -25,7 +25,7 @@ import { closedText, fitsIn, hoursProblem } from '../hours.ts'
 import { MAX_VOLUMES_PER_REQUESTER } from '../../market/volumes.ts'
 import { udpReport } from '../../fit/udp.ts'
 import { selectUnits, unitMismatch } from '../../fit/units.ts'
-import { isPartialLease } from '../allocation.ts'
+import { ncclLimit } from '../allocation.ts'
 import { introduce } from '../introductions.ts'
 import { notesFor } from '../speed-notes.ts'
 import type { LeaseRow } from '../state.ts'
@@ -179,7 +179,7 @@ export function needsProblem(settings: ProviderSettings, asked: Requirements): R
   const hardware =
     unitMismatch(needs, settings.units) ??
     driverMismatch(gpus, versions, settings.units) ??
-    partialLeaseProblem(settings, needs)
+    ncclProblem(settings, needs)
   if (hardware !== undefined) return hardware
   if (needs.region !== '' && needs.region !== region)
     return mismatch(RefusalCode.region, 'region', needs.region, region)
@@ -207,15 +207,10 @@ export function needsProblem(settings: ProviderSettings, asked: Requirements): R
 }
 
 /** Requesters reject a bid with more GPUs than they asked for. Older ones know this code, and print the text. */
-function partialLeaseProblem(settings: ProviderSettings, needs: Requirements): RefusalReason | undefined {
-  const { together, units } = settings
-  if (together === undefined || !isPartialLease(settings, needs, selectUnits(needs, units))) return undefined
-  return mismatch(
-    RefusalCode.gpuCount,
-    'gpus',
-    needs.gpus?.count,
-    `${together.length} only together, as NCCL fails on fewer`
-  )
+function ncclProblem(settings: ProviderSettings, needs: Requirements): RefusalReason | undefined {
+  if (settings.together === undefined && settings.withoutNccl === undefined) return undefined
+  const limit = ncclLimit(settings, needs, selectUnits(needs, settings.units))
+  return limit === undefined ? undefined : mismatch(RefusalCode.gpuCount, 'gpus', needs.gpus?.count, limit)
 }
 
 function attachProblem({ attach }: ProviderSettings, { features = [] }: Requirements): RefusalReason | undefined {

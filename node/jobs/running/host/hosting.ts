@@ -149,14 +149,14 @@ export class Hosting {
       units = this.#host.resources?.units ?? [],
       withheld = [],
       testing = [],
-      together
+      ...ncclLimits
     } = this.#gpus?.settings() ?? {}
     const heldImages = this.#imageLayers?.images ?? []
     return {
       units,
       withheld,
       testing: [...testing, ...this.#ownUnits.measured],
-      ...(together && { together }),
+      ...ncclLimits,
       heldImages,
       heldVolumes: this.volumes.held,
       ...environments

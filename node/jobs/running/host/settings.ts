@@ -22,6 +22,7 @@ export type HostingChange = Pick<
   | 'withheld'
   | 'testing'
   | 'together'
+  | 'withoutNccl'
   | 'builds'
   | 'indexes'
   | 'environments'
