@@ -126,8 +126,8 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/python/_swarm_scalars': ['testnet/scalars', 'testnet/gpu/programs.system.test.ts'],
   'node/python/_swarm_setup': local('setup'),
   'node/python/_swarm_slurm': ['testnet/clusters/slurm'],
-  'node/python/_swarm_sync': [...local('sync'), 'testnet/sync'],
-  'node/python/_swarm_timing': ['testnet/sync/step-times.system.test.ts'],
+  'node/python/_swarm_sync': [...local('sync'), 'testnet/sync', 'testnet/gpu/sync.system.test.ts'],
+  'node/python/_swarm_timing': ['testnet/sync/step-times.system.test.ts', 'testnet/gpu/step-meter.system.test.ts'],
   'node/python/swarm': [...local('map', 'storage'), 'testnet/examples', 'node/app/client'],
 
   'node/workloads': local('released'),
