@@ -1,4 +1,5 @@
 /** Real nodes of two users on one machine, whose jobs have no network namespace. */
+import { makeWheels } from '../../node/lease/environment/_index.ts'
 import { NEEDS, siteOf, test } from './_test.ts'
 
 const PROGRAM = `
@@ -25,4 +26,16 @@ test(`Ray runs on two users' nodes, with the same ports on both ${NEEDS}`, async
   await second.invite(first)
   await first.write({ 'main.py': PROGRAM })
   t.regex(await first.ok('run', '-y', '--nodes', '2', '--', 'python', 'main.py'), /result 32 True True/)
+})
+
+test(`a local wheel is installed on members whose paths differ ${NEEDS}`, async (t) => {
+  const site = siteOf(t)
+  const env = { SWARM_SANDBOX: 'process' }
+  const [first, second] = [await site.user('first', { env }), await site.user('second', { env })]
+  await Promise.all([first.start(), second.start()])
+  await second.invite(first)
+  makeWheels(first.place.project, [{ name: 'tiny', version: '1.7', sizeBytes: 1 }])
+  await first.write({ 'main.py': 'from importlib.metadata import version\nprint("has", version("tiny"))' })
+  const flags = ['--nodes', '2', '--per-node', '--ray', 'none', '--with', './tiny-1.7-py3-none-any.whl']
+  t.is((await first.ok('run', '-y', ...flags, '--', 'python', 'main.py')).match(/has 1\.7/g)?.length, 2)
 })

@@ -30,6 +30,7 @@ export class LeaseSourceBuilds {
     this.#opened.promise.catch(() => {})
     signal.addEventListener('abort', () => this.#opened.reject(signal.reason), { once: true })
     this.builder = new SourceBuilder({
+      root,
       workDir: root + Inside.work,
       // On disk, since /tmp is a small part of the job's memory.
       scratchDir: `${root}${Inside.ray}/.swarm-builds`,

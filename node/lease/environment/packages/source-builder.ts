@@ -30,6 +30,8 @@ export interface WheelCache {
 
 export interface BuildSandbox {
   cache?: WheelCache
+  /** Precedes all paths in a sandbox without mounts. Each member has its own, so the lock leaves it out. */
+  root: string
   workDir: string
   /** A directory for files that are no results of the job. */
   scratchDir: string
@@ -126,13 +128,14 @@ export class SourceBuilder {
     const isKept = (each: Package): boolean => entryOf(each).length === 0 || lock.some(({ name }) => name === each.name)
     const built = this.#packages.filter((each) => each.wheels.length === 0 && isKept(each))
     const wheels = lock.filter(({ name }) => !built.some((each) => each.name === name))
-    const lines = built.flatMap((each) => this.#buildLine(each))
+    const lines = built.flatMap((each) => this.#buildLine(each)).map((line) => moved(line, this.#sandbox.root, ''))
     return `${formatLock(wheels)}${lines.map((line) => `${BUILD}${line}\n`).join('')}`
   }
 
   /** Builds lines of `splitLock` into the environment of a Python. @throws LayerError */
   async install(lines: readonly string[], python: string): Promise<void> {
-    const { code, output } = await this.#install(lines, `--python ${quoted(python)}`, 'built built.tar cache tmp')
+    const own = lines.map((line) => moved(line, '', this.#sandbox.root))
+    const { code, output } = await this.#install(own, `--python ${quoted(python)}`, 'built built.tar cache tmp')
     if (code !== 0) throw failure('a source package cannot be built', output, false)
   }
 
@@ -284,6 +287,10 @@ unset PYTHONPATH FORCE_COLOR
 while [ $# -gt 0 ]; do printf '%s\\n' "$2" > "$1"; shift 2; done`
     return await run(doing, `${start}\n${script}`, Object.entries(files).flat())
   }
+}
+
+function moved(line: string, fromRoot: string, toRoot: string): string {
+  return line.replace(pathToFileURL(`${fromRoot}/`).href, () => pathToFileURL(`${toRoot}/`).href)
 }
 
 function namesOf(lines: readonly string[]): string {
