@@ -2,6 +2,7 @@
 import type { Preference } from './market/ranker.ts'
 import type { JobVolume } from './market/volumes.ts'
 import type { Blob, Dataset, PeerId, Requirements } from './messages/messages.ts'
+import type { Split, Stage } from './fit/split.ts'
 
 /** What the user asked for, as the requester's node stores it. */
 export interface JobSpec {
@@ -45,6 +46,12 @@ export interface JobSpec {
   volumes?: JobVolume[]
   /** Providers that have had one of its named volumes. They are asked directly. */
   volumeHolders?: PeerId[]
+  /** If no single GPU fits `needs`, the job is split over own machines and friends. */
+  split?: Split
+  /** The split of the job that this one succeeds. Its members keep their layers if they can. */
+  earlierStages?: Stage[]
+  /** Members can run code in each other's sandboxes, so the plan warns about strangers. */
+  trustsMembers?: boolean
 }
 
 /** Allows the providers that any of its fields names. */

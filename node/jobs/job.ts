@@ -31,6 +31,7 @@ import type {
   SpanSchema,
   TimelineSchema
 } from './job-schema.ts'
+import type { Split, Stage } from '../../protocol/fit/split.ts'
 
 export { JobPhase } from './phase.ts'
 
@@ -96,6 +97,10 @@ export interface JobSubmission extends PartOf<'job'> {
   origin?: JobOrigin | undefined
   /** Names or ids of jobs that have to end well before. The submission waits for them. Default: none */
   after?: string[] | undefined
+  /** These three are described in `JobSpec`. Engines and workloads set them. */
+  split?: Split | undefined
+  earlierStages?: Stage[] | undefined
+  trustsMembers?: boolean | undefined
   times?: JobTimes
   recipe?: JobRecipe | undefined
   /**

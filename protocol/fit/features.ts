@@ -12,6 +12,7 @@ export const Feature = {
   slurm: 'slurm',
   slurmSignal: 'slurm-signal',
   sourceBuilds: 'builds',
+  split: 'split',
   streams: 'streams',
   sync: 'sync',
   urls: 'urls',

@@ -45,7 +45,8 @@ function fullCommit(commit: Commit): Commit {
     })),
     relayCommit: signedSample('commit') as Signed<Commit>,
     amendment: { revision: 2, lost: [{ peer: alice, cause: 'provider-lost', detail: 'silent for 10 s' }] },
-    readsScalars: true
+    readsScalars: true,
+    split: { layers: [37, 25], data: 'model', firstHasData: true }
   }
 }
 
@@ -59,7 +60,8 @@ function full(body: Message): Message {
         ...body,
         versions: fullVersions(body.versions),
         volumes: [{ name: 'tokens', sizeBytes: 5_000_000_000 }],
-        heldArchiveBytes: 12_000
+        heldArchiveBytes: 12_000,
+        dataRoomMib: 20_480
       }
     case 'jobOffer':
     case 'poolDemand':

@@ -81,6 +81,8 @@ export interface Commit extends OfAttempt {
   amendment?: { revision: number; lost: Loss[] }
   /** Whether the requester knows the Scalars message. */
   readsScalars?: boolean
+  /** Set if a model is split: the layers by rank, and the dataset of which members fetch only their part. */
+  split?: { layers: number[]; data: string; firstHasData: boolean }
 }
 
 export interface Lease extends OfLease {

@@ -69,6 +69,8 @@ export interface Bid extends OfAttempt {
   volumes?: Array<{ name: string; sizeBytes: number }>
   /** About how much of the archive the provider has from this requester's earlier jobs. */
   heldArchiveBytes?: number
+  /** For a split: the provider's space for datasets, which limits its part of the model. */
+  dataRoomMib?: number
 }
 
 export const RefusalCode = {

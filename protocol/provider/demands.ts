@@ -1,7 +1,7 @@
 /** Checks a job's requirements other than units: packages, image, datasets and internet access. */
 import type { ProviderSettings } from '../provider-settings.ts'
 import { forbiddenIndex } from '../fit/indexes.ts'
-import { type Commit, RefusalCode, type Requirements, Egress } from '../messages/messages.ts'
+import { type Commit, type PeerId, RefusalCode, type Requirements, Egress } from '../messages/messages.ts'
 import type { LeaseRow } from './state.ts'
 import type { RefusalReason } from '../messages/make.ts'
 import { EGRESS_NOTE } from '../fit/advert.ts'
@@ -96,8 +96,17 @@ export function imageWaitMs(settings: ProviderSettings, needs: Requirements, byt
   return Math.ceil((imageBytes(settings, needs) / bytesPerSecond) * 1000)
 }
 
+/** The name of the dataset of which this member fetches only its own layers, if any. */
+export function partialData({ split, members }: Commit, self: PeerId): string | undefined {
+  return split?.firstHasData === true && members[0]?.peer === self ? undefined : split?.data
+}
+
 /** Refuses a Commit whose requirements differ from the Award's, because the sandbox was built for the Award. */
-export function changedSinceAward({ needs }: Pick<LeaseRow, 'needs'>, body: Commit): RefusalReason | undefined {
+export function changedSinceAward(
+  { needs }: Pick<LeaseRow, 'needs'>,
+  body: Commit,
+  self: PeerId
+): RefusalReason | undefined {
   const { requirements, egress, data, image } = body
   const changed = (field: string, asked: string, have: string): RefusalReason =>
     mismatch(RefusalCode.badRequest, field, asked, have)
@@ -107,7 +116,8 @@ export function changedSinceAward({ needs }: Pick<LeaseRow, 'needs'>, body: Comm
     return changed('requirements', `${sha256 || 'none'}, ${sizeBytes} bytes`, have)
   }
   if (egress !== needs.egress) return changed('egress', egress || 'none', needs.egress || 'none')
-  const dataBytes = data.reduce((sum, set) => sum + set.sizeBytes, 0)
+  const partial = body.split && data.find(({ name }) => name === partialData(body, self))
+  const dataBytes = data.reduce((sum, set) => sum + (set === partial ? 0 : set.sizeBytes), 0)
   if (dataBytes > needs.dataBytes) return changed('data', `${dataBytes} bytes`, `${needs.dataBytes} bytes`)
   const [list, awarded] = [image?.manifest.sha256 ?? 'none', needs.image?.list ?? 'none']
   const isLarger = (image?.sizeBytes ?? 0) > (needs.image?.sizeBytes ?? 0)

@@ -73,6 +73,22 @@ const RecipeSchema = z.object({
 
 const UploadTo = z.object({ url: BucketUrl })
 
+const Mib = z.number().min(0)
+
+const SplitSchema = z.object({
+  layers: z.number().int().min(1).max(4096),
+  layerMib: z.number().positive(),
+  ...all(Mib, 'memberMib', 'firstMib', 'lastMib'),
+  data: ProgramName,
+  firstHasData: z.boolean(),
+  isolation: z.literal('network').optional(),
+  token: z.object({ roundTrips: z.number().min(0), readMib: Mib }).optional(),
+  smaller: z
+    .array(z.object({ label: z.string().max(256), totalMib: Mib }))
+    .max(256)
+    .optional()
+})
+
 const SubmitFields = z.object({
   ...apiShape('job'),
   name: z.string().min(1).max(64),
@@ -124,6 +140,8 @@ const SubmitFields = z.object({
     .max(32)
     .default([]),
   after: z.array(z.string().min(1).max(64)).max(32).optional(),
+  split: SplitSchema.optional().describe('the GPU memory of a model that may be split if no single GPU fits'),
+  trustsMembers: z.boolean().optional().describe('the plan warns if a member is a stranger'),
   times: TimesSchema.default({}),
   recipe: RecipeSchema.optional(),
   notify: z

@@ -21,9 +21,11 @@ export interface RankPlace {
   isShared: boolean
   /** The job's own variables. With `WORLD_SIZE=1` among them, each member trains independently. */
   env: Readonly<Record<string, string>>
+  /** The number of layers by rank, if a model is split. */
+  layers?: readonly number[] | undefined
 }
 
-export function rankVariables({ rank, addresses, gpus, isShared, env }: RankPlace): Record<string, string> {
+export function rankVariables({ rank, addresses, gpus, isShared, env, layers }: RankPlace): Record<string, string> {
   const isAlone = env['WORLD_SIZE'] === '1'
   const world = isAlone ? [] : addresses
   const place = isAlone ? 0 : rank
@@ -32,6 +34,7 @@ export function rankVariables({ rank, addresses, gpus, isShared, env }: RankPlac
     SWARM_NUM_NODES: String(addresses.length),
     SWARM_NODE_IPS: addresses.join(','),
     SWARM_GPUS_PER_NODE: String(gpus),
+    ...(layers && { SWARM_SPLIT_LAYERS: layers.join(',') }),
     ...torchrunVariables(place, world, gpus),
     NODE_RANK: String(place),
     ...(isShared && world.length > 1 ? trainingVariables(place, world.length, gpus) : {})

@@ -27,7 +27,7 @@ test('a Commit with more data than its Award is refused', (t) => {
   const needs = { ...NO_REQUIREMENTS, dataBytes: 100 }
   const problemWith = (...sizes: number[]) => {
     const data = sizes.map((sizeBytes) => ({ name: 'a', sizeBytes, manifest: { sha256: '', sizeBytes: 1 } }))
-    return changedSinceAward({ needs }, { egress: '', data } as unknown as Commit)
+    return changedSinceAward({ needs }, { egress: '', data } as unknown as Commit, 'p1')
   }
   t.is(problemWith(), undefined)
   t.is(problemWith(60, 40), undefined)

@@ -106,7 +106,11 @@ export function commitProblem(turn: Turn, row: LeaseRow, body: Commit): RefusalR
     return mismatch(RefusalCode.badRequest, 'archive', body.archive.sha256, row.archive.sha256)
   if (!peers.includes(head)) return mismatch(RefusalCode.badRequest, 'head', head, 'a member')
   if (!peers.includes(driver)) return mismatch(RefusalCode.badRequest, 'driver', driver, 'a member')
-  return delegatesProblem(delegates, peers, driver) ?? termsProblem(row, terms) ?? changedSinceAward(row, body)
+  return (
+    delegatesProblem(delegates, peers, driver) ??
+    termsProblem(row, terms) ??
+    changedSinceAward(row, body, turn.options.self)
+  )
 }
 
 function isGrant({ peer, grant }: Member, row: LeaseRow): boolean {

@@ -35,7 +35,7 @@ export interface RunFlags extends FieldFlags {
 export type Submission = z.input<typeof SubmitSchema>
 
 /** Where fields come from, if not from the command line. */
-export interface FieldOrigin {
+export interface FieldOrigin extends Pick<Submission, 'split' | 'trustsMembers'> {
   /** Labels a field in error messages. */
   label?: LabelOf
   /** The program's environment variables. Those set in the fields override them. */
@@ -56,7 +56,7 @@ export function readSubmission(
   words: string[],
   env: NodeJS.ProcessEnv,
   asks: boolean,
-  { label = flagLabel, variables = {}, secretFiles = [], directory }: FieldOrigin = {}
+  { label = flagLabel, variables = {}, secretFiles = [], directory, split, trustsMembers }: FieldOrigin = {}
 ): Submission {
   const { flags, typed } = liftUvOptions(given, words)
   const { image } = flags
@@ -106,6 +106,8 @@ export function readSubmission(
     ...jobOutput(flags.output, name, label('output'), directory),
     dryRun: flags.dryRun === true,
     confirm: asks,
+    ...(split && { split }),
+    ...(trustsMembers === true && { trustsMembers }),
     ...(flags.after === undefined ? {} : { after: [flags.after].flat() }),
     ...(flags.notify === undefined ? {} : { notify: flags.notify.map((how) => notifyTarget(label('notify'), how)) }),
     ...withHub(readExtras(flags, label, image === undefined ? typed : []), env)

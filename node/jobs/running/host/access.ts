@@ -10,6 +10,7 @@ import { isContainerImage } from '../../../../protocol/fit/image.ts'
 import type { Access } from '../../../files/transfer/access.ts'
 import type { LeaseInfo } from '../../../lease/work/parts/context.ts'
 import { replacementNumber } from '../../../../protocol/messages/roster.ts'
+import { partialData } from '../../../../protocol/provider/demands.ts'
 
 /**
  * The first version whose nodes set all variables of `node/lease/work/rank-variables.ts`. Those of release 0.2.0 do not, and call
@@ -103,6 +104,8 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
     startMs: commit?.terms.phaseTimeoutMs,
     storage,
     data: commit?.data,
+    split: commit?.split,
+    partialData: commit && partialData(commit, self),
     ...(isContainerImage(needs.image) ? { image: commit?.image } : { packages: commit?.image }),
     wantsImage: isContainerImage(needs.image),
     resultBytes: commit?.terms.resultBytes

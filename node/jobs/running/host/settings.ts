@@ -85,6 +85,7 @@ export function hostSettings(
         ...(packs ? [Feature.packing] : []),
         Feature.slurm,
         Feature.slurmSignal,
+        Feature.split,
         Feature.sync,
         Feature.urls,
         ...(meshModeOf(config, host).streams === 'never' ? [] : [Feature.streams]),

@@ -256,6 +256,7 @@ async function checkSource(path: string, kind: 'directory' | 'file'): Promise<vo
 function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): JobSpec {
   const { archive, data, image, packages } = packed
   const { name, command, waitMs, dryRun, confirm, times = {}, maxRestarts, replaceSlow, prefer, doneBy } = submission
+  const { split, earlierStages, trustsMembers } = submission
   const needs = { ...submission.needs, isolation: isolationOf(submission) }
   const [first, ...otherwise] = demandsOf(
     { ...submission, needs: withDev(withSlurm(needs, command), command) },
@@ -267,6 +268,7 @@ function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): J
     ...{ name, ...first, command, archive, data: data.map(asDataset), waitMs, times },
     ...{ dryRun: dryRun === true, confirm: confirm === true },
     ...(otherwise.length === 0 ? {} : { otherwise }),
+    ...given({ split, earlierStages, trustsMembers }),
     ...given({ image: system && asDataset(system), prefer, doneBy, maxRestarts, replaceSlow: replaceSlow || undefined })
   }
 }

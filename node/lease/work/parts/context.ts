@@ -78,6 +78,10 @@ export interface LeaseInfo {
   storage?: StorageInfo | undefined
   /** The job's datasets. Undefined before the Commit. */
   data?: readonly Dataset[] | undefined
+  /** Set if a model is split: the layers by rank, and the name of its dataset. */
+  split?: { layers: readonly number[]; data: string } | undefined
+  /** The name of the dataset of which this member fetches only its own layers. */
+  partialData?: string | undefined
   /** The container image in which the program runs. Undefined if it needs none, and before the Commit. */
   image?: Dataset | undefined
   /** Whether the job has an image. Known before the Commit. */

@@ -246,8 +246,11 @@ export class LeaseProgram {
     const { network, effect, info } = this.#options
     const gpus = effect.units.filter(isGpu).length
     const addresses = network.members.map(({ address }) => address)
-    const { joinsTrainings: isShared = false, sync } = info() ?? {}
-    return { ...rankVariables({ rank, addresses, gpus, isShared, env }), ...(sync && syncVariables(sync)) }
+    const { joinsTrainings: isShared = false, sync, split } = info() ?? {}
+    return {
+      ...rankVariables({ rank, addresses, gpus, isShared, env, layers: split?.layers }),
+      ...(sync && syncVariables(sync))
+    }
   }
 
   /** Merges the logs of the current members, if this member is or has become the lead. */
