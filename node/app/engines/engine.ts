@@ -5,7 +5,9 @@ import { Inside } from '../../lease/sandbox/spec.ts'
 import { UsageError } from '../command/errors.ts'
 import { flagLabel } from '../submit/job/needs.ts'
 import { memoryMib } from '../submit/job/values.ts'
+import type { FieldOrigin } from '../submit/job/submission.ts'
 import type { ServeFlags } from './flags.ts'
+import type { Gguf } from './gguf.ts'
 
 /** The name of the dataset with the model's files, and its path in the sandbox. */
 export const MODEL_SET = 'model'
@@ -22,6 +24,11 @@ export const USUAL_MEMORY = '1GB'
 /** The share of a replica's memory for the KV cache. By default, engines would size it from the host's memory. */
 export const CACHE_SHARE = 0.2
 
+/** A model's metadata, with the header of a GGUF model that is to run on GPUs. */
+export interface ServedModel extends KnownModel {
+  gguf?: Gguf | undefined
+}
+
 /** What a user wants to serve. */
 export interface Wanted {
   /** As typed: `hf:OWNER/MODEL`, perhaps with a revision and files. */
@@ -29,14 +36,14 @@ export interface Wanted {
   /** `OWNER/MODEL`, which is also the model's name in requests. */
   repository: string
   /** The model's metadata. Undefined if the hub did not respond, in which case only the name is known. */
-  model: KnownModel | undefined
+  model: ServedModel | undefined
   flags: ServeFlags
   /** The user's engine flags, which override the defaults. */
   words: readonly string[]
 }
 
 /** The program of a service, with the flags of its job. */
-export interface Service {
+export interface Service extends Pick<FieldOrigin, 'split' | 'trustsMembers'> {
   flags: ServeFlags
   command: string[]
   /** Default environment variables, which the user can override. */
@@ -69,4 +76,9 @@ export function refuseGpus({ repository, flags }: Wanted, files: string, fix = '
 /** The engine's budget for its KV cache. */
 export function cacheMib(memory: string): number {
   return Math.floor(memoryMib(flagLabel('memory'), memory) * CACHE_SHARE)
+}
+
+/** The `--load-time` of a model whose workers download their layers while it loads, perhaps at 20 Mbit/s. */
+export function loadTimeFor(weightsGb: number): string {
+  return `${Math.ceil(30 + 7 * weightsGb)}m`
 }

@@ -1,28 +1,90 @@
-/** llama.cpp on several providers, each of which computes a part of the model's layers. */
+/** `llama-server`, for GGUF models on GPUs, on several providers, or with the user's own build of llama.cpp. */
 import { join } from 'node:path'
+import { formatGpuRequest } from '../../../protocol/fit/gpu-grammar.ts'
+import { UsageError } from '../command/errors.ts'
 import { flagLabel } from '../submit/job/needs.ts'
-import { whole } from '../submit/job/values.ts'
-import { type Engine, isSpread, PROGRAMS, refuseGpus } from './engine.ts'
+import { gpus, whole } from '../submit/job/values.ts'
+import { cacheMib, type Engine, isSpread, PROGRAMS, type Service, type Wanted } from './engine.ts'
 import { hasGguf, LLAMA_TAKES } from './llama.ts'
-import { memoryFor } from './memory.ts'
+import { flagValue, llamaMemory } from './llama-split.ts'
+import { llamaContextGb, memoryFor, weightsGb } from './memory.ts'
 
 /** llama.cpp splits a model across at most this many devices. */
-const MAX_NODES = 16
+const MAX_DEVICES = 16
+/** The default of `llama-server`. Concurrent requests share their round trips. */
+const SLOTS = 4
+/** The input embeddings, and a tensor on its way to the GPU, take RAM. */
+const MEMORY_BESIDE_GPU = '4GB'
+/** Flags with which the user decides what goes to the GPUs. */
+const PLACES_LAYERS = /^(-(ngl|ot|ts|n?cmoe)|--((n-)?(gpu-layers|cpu-moe)|override-tensor|tensor-split))$/
+/** Workers download their layers while the service loads, perhaps at 20 Mbit/s. */
+const LOAD_MINUTES = { least: 30, perGb: 7 }
 
 export const LLAMA_NODES: Engine = {
-  fits: (wanted) => hasGguf(wanted) && isSpread(wanted),
+  fits: (wanted) => {
+    const { flags } = wanted
+    // On one provider, `--requirements` names a GPU build of xllamacpp.
+    const isOnGpus = flags.gpus !== undefined && flags.requirements === undefined
+    return hasGguf(wanted) && (isSpread(wanted) || isOnGpus || hasOwnBuild(wanted))
+  },
   service: (wanted) => {
     const { repository, flags, words } = wanted
-    whole(flagLabel('nodes'), flags.nodes ?? '', 1, MAX_NODES)
-    refuseGpus(
-      wanted,
-      'GGUF files',
-      'remove --gpus, or use the safetensors version of the model, which vLLM can run on the GPUs of several providers'
-    )
-    const memory = memoryFor(wanted, LLAMA_TAKES)
+    const setting = words.find((word) => /^--\w+=/.test(word))
+    if (setting !== undefined)
+      throw new UsageError(`${setting} is not a flag of llama-server`, 'use its flags here, like --ctx-size 16384')
+    const count = flags.gpus === undefined ? 1 : gpus(flagLabel('gpus'), String(flags.gpus)).count
+    whole(flagLabel('nodes'), flags.nodes ?? '1', 1, Math.floor(MAX_DEVICES / count))
+    const made = flags.gpus === undefined ? onCpus(wanted) : onGpus(wanted)
+    const usual = flags.gpus === undefined ? 'llama-nodes.txt' : 'llama-gpu.txt'
+    const requirements = flags.requirements ?? join(PROGRAMS, hasOwnBuild(wanted) ? 'llama-archive.txt' : usual)
     return {
-      flags: { requirements: join(PROGRAMS, 'llama-nodes.txt'), ...flags, memory, workingDir: PROGRAMS },
-      command: ['python', 'llama_nodes.py', repository, ...words]
+      ...made,
+      flags: { ...made.flags, requirements, workingDir: PROGRAMS },
+      command: ['python', 'llama_nodes.py', repository, ...words],
+      trustsMembers: isSpread(wanted)
     }
+  }
+}
+
+function hasOwnBuild({ flags }: Wanted): boolean {
+  return flags.data?.some((set) => /^llama-cpp(=|$)/.test(set)) === true
+}
+
+function onCpus(wanted: Wanted): Omit<Service, 'command'> {
+  const taken = isSpread(wanted) ? LLAMA_TAKES : { ...LLAMA_TAKES, contextGb: llamaContextGb }
+  return { flags: { ...wanted.flags, memory: memoryFor(wanted, taken) } }
+}
+
+function onGpus(wanted: Wanted): Omit<Service, 'command'> {
+  const { model, flags, words } = wanted
+  const asked = gpus(flagLabel('gpus'), String(flags.gpus))
+  const gb = weightsGb(wanted) ?? 0
+  const { unsplitMib = 0, split } = (model?.gguf && llamaMemory(model.gguf, words)) ?? {}
+  const devices = asked.count * Number(flags.nodes ?? 1)
+  // A GPU has a little less than 1,024 MiB free for each marketed GB.
+  const neededGb = Math.ceil((unsplitMib / devices + (devices > 1 ? (split?.memberMib ?? 0) : 0)) / 1000)
+  const isPlaced = words.some((word) => PLACES_LAYERS.test(word))
+  const isAutomatic = !isPlaced && asked.minMemoryGb === 0 && asked.maxMemoryGb === 0
+  const offloadedGb = isAutomatic ? 0 : isPlaced ? gb : Math.max(0, neededGb - asked.minMemoryGb) * asked.count
+  if (isSpread(wanted) && !isPlaced && offloadedGb > 0)
+    throw new UsageError(
+      `${wanted.repository} needs ${neededGb} GB on each GPU, which --gpus ${flags.gpus} does not ensure`,
+      'add more --nodes, or remove --nodes to offload the rest to RAM'
+    )
+  const memory = memoryFor(wanted, { ...LLAMA_TAKES, usual: MEMORY_BESIDE_GPU, gb: offloadedGb })
+  const slots = Number(flagValue(words, '--parallel', '-np'))
+  // RPC has no authentication. Without a network namespace, a provider's other jobs may reach its port.
+  const isolated = flags.isolation === undefined && { isolation: 'network' as const }
+  return {
+    flags: {
+      parallelRequests: String(slots > 0 ? slots : SLOTS),
+      loadTime: `${Math.ceil(LOAD_MINUTES.least + gb * LOAD_MINUTES.perGb)}m`,
+      ...flags,
+      ...(isSpread(wanted) && isolated),
+      gpus: formatGpuRequest(isAutomatic ? { ...asked, minMemoryGb: neededGb } : asked),
+      memory
+    },
+    variables: { MODEL_GPUS: String(asked.count), MODEL_CACHE_MIB: String(cacheMib(memory)) },
+    ...(split && isAutomatic && asked.count === 1 && flags.nodes === undefined && { split: { ...split, ...isolated } })
   }
 }

@@ -2,16 +2,7 @@
 import { join } from 'node:path'
 import { flagLabel } from '../submit/job/needs.ts'
 import { memoryMib } from '../submit/job/values.ts'
-import {
-  cacheMib,
-  type Engine,
-  isSpread,
-  PROGRAMS,
-  refuseGpus,
-  type Service,
-  USUAL_MEMORY,
-  type Wanted
-} from './engine.ts'
+import { cacheMib, type Engine, isSpread, PROGRAMS, type Service, USUAL_MEMORY, type Wanted } from './engine.ts'
 import { LLAMA_GB, llamaContextGb, memoryFor, type Taken } from './memory.ts'
 
 /** llama.cpp rereads weights from disk if they do not fit in memory, which is slow but works. */
@@ -19,12 +10,7 @@ export const LLAMA_TAKES: Taken = { usual: USUAL_MEMORY, engineGb: LLAMA_GB, lea
 
 export const LLAMA: Engine = {
   fits: (wanted) => hasGguf(wanted) && !isSpread(wanted),
-  service: (wanted) => {
-    // The build on PyPI does not support NVIDIA GPUs.
-    if (wanted.flags.requirements === undefined)
-      refuseGpus(wanted, 'GGUF files', 'remove --gpus, or list a GPU build of xllamacpp in a --requirements file')
-    return llamaService(wanted, 'llama.txt')
-  }
+  service: (wanted) => llamaService(wanted, 'llama.txt')
 }
 
 /** @param requirements the name of a requirements file in `PROGRAMS` */

@@ -34,7 +34,7 @@ export async function serve(session: Session, asked: z.output<typeof ServeShape>
   const model = asked.model.startsWith('hf:') ? asked.model : `hf:${asked.model}`
   const flags: ServeFlags = { maxTime: '24h', gpus, memory, name, only, forget }
   const { env, output } = invocation
-  const read = readService(flags, [model], env, await knownModel([model], place.config, env))
+  const read = readService(flags, [model], env, await knownModel([model], place.config, env, flags))
   const client = await session.client()
   const known = (await servicesOf(client)).services.find((service) => service.name === read.name)
   if (known !== undefined && known.state !== 'resting' && known.state !== 'failed')

@@ -23,7 +23,7 @@ export async function requestedService(
     env: Object.entries(env).map(([name, value]) => `${name}=${value}`)
   }
   const words = model === undefined ? command : [model, ...command]
-  return await describeService(readService(asked, words, own, await knownModel(words, config, own)), own)
+  return await describeService(readService(asked, words, own, await knownModel(words, config, own, asked)), own)
 }
 
 /** Adds its engine and its project to a service. @param say gets progress, and where the engine comes from */

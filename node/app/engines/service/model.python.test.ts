@@ -83,9 +83,7 @@ test('a program of the user’s own finds the model too, and is sent with its ow
   t.is(made.job.requirements, undefined)
 })
 
-test('what is no model, and GPUs that its engine would leave idle, are named before anything starts', (t) => {
+test('what is no model, and too many providers, are named before anything starts', (t) => {
   t.throws(() => read({}, 'hf:b'), { message: /use hf:OWNER\/MODEL/, code: 'ERR_USAGE' })
   t.throws(() => read({ nodes: '17' }, 'hf:a/b-GGUF'), { message: /--nodes: '17' .* 1 to 16/, code: 'ERR_USAGE' })
-  for (const nodes of ['1', '2'])
-    t.throws(() => read({ gpus: '1', nodes }, 'hf:a/b-GGUF'), { message: /run on CPUs/, code: 'ERR_USAGE' })
 })

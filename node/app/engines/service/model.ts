@@ -5,13 +5,15 @@
 import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'
 import { type HubAddress, hubAddressText, isHubAddress, parseHubAddress } from '../../../files/models/address.ts'
-import type { KnownModel } from '../../../files/models/known-model.ts'
 import { Models } from '../../../files/models/models.ts'
 import { personalToken } from '../../../files/models/named-hub.ts'
 import { UsageError } from '../../command/errors.ts'
 import { chooseEngine } from '../choose.ts'
-import { isSpread, MODEL_SET, PROGRAMS, type Service } from '../engine.ts'
+import { isSpread, MODEL_SET, PROGRAMS, type ServedModel, type Service } from '../engine.ts'
 import type { ServeFlags } from '../flags.ts'
+import { readGguf } from '../gguf.ts'
+
+const GGUF_HEADERS_MS = 120_000
 
 /**
  * Gets a model's metadata with the user's token and this machine's `modelHub` setting. Undefined if the command needs
@@ -20,13 +22,20 @@ import type { ServeFlags } from '../flags.ts'
 export async function knownModel(
   [address = '', ...words]: readonly string[],
   { modelHub }: { modelHub?: string | undefined },
-  env: NodeJS.ProcessEnv
-): Promise<KnownModel | undefined> {
+  env: NodeJS.ProcessEnv,
+  { gpus }: Pick<ServeFlags, 'gpus'> = {}
+): Promise<ServedModel | undefined> {
   if (!isHubAddress(address) || isProgram(words)) return undefined
-  parseAddress(address)
+  const { revision } = parseAddress(address)
   const models = new Models(modelHub, env)
   try {
-    return await models.describe(address, personalToken(env))
+    const model = await models.describe(address, personalToken(env))
+    if (model === undefined || gpus === undefined || isNoGpu(gpus)) return model
+    const repository = models.ownRepository(model.repository, models.hubOf(), AbortSignal.timeout(GGUF_HEADERS_MS))
+    const gguf = await readGguf(repository, revision, model).catch((cause: Error) => {
+      throw new UsageError(cause.message, '', { cause })
+    })
+    return { ...model, gguf }
   } finally {
     models.close()
   }
@@ -37,7 +46,7 @@ export async function knownModel(
  * @param model its metadata, if the hub responded
  * @throws UsageError
  */
-export function modelService(address: string, typed: ServeFlags, words: string[], model?: KnownModel): Service {
+export function modelService(address: string, typed: ServeFlags, words: string[], model?: ServedModel): Service {
   const asked = parseAddress(address)
   const { repository } = asked
   const { patterns = '' } = model ?? {}
