@@ -19,6 +19,7 @@ export const MemberSchema = z.object({
     .describe('whose machine it was when chosen; absent in jobs of older versions'),
   roles: z.array(z.enum(['head', 'driver'])),
   units: z.array(Unit),
+  layers: Count.optional().describe('its number of layers, if a model is split'),
   lost: z
     .object({ at: Count, cause: EndCauseSchema, detail: z.string() })
     .optional()
@@ -39,7 +40,17 @@ export const FunnelSchema = z.object({
     .array(z.object({ peer: z.string(), room: Count, problem: z.string().optional() }))
     .optional()
     .describe('the pools that fit; `room` is how many more providers each could start'),
+  shortfall: z
+    .object({ lackingMib: Count, fits: z.string().optional(), why: z.string() })
+    .optional()
+    .describe('why the model cannot be split; `fits` is a smaller quantization'),
   refusals: z.array(z.object({ code: z.string(), count: Count, example: z.string() }))
+})
+
+export const TokenRateSchema = z.object({
+  tokensPerSecond: z.number().describe('the expected speed of one request to a split model'),
+  rttMs: z.array(z.number()).describe('round trips between rank 0 and each other member'),
+  isMeasured: z.boolean().describe('false if a round trip is assumed')
 })
 
 export const ProgressSchema = z.object({
@@ -91,6 +102,7 @@ export const JobSchema = z.object({
   dryRun: z.literal(true).optional(),
   members: z.array(MemberSchema).describe('the planned, granted or leased providers, whichever is the latest'),
   logParts: z.array(LogPartSchema).optional().describe('one for each attempt that ran; absent in the first'),
+  tokenRate: TokenRateSchema.optional(),
   funnel: FunnelSchema.describe('how many providers were left after each step of the search'),
   outcome: OutcomeSchema.optional().describe('set in the phase `ended`, and sometimes in `finishing`'),
   progress: ProgressSchema.optional().describe("the program's latest report"),

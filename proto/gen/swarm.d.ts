@@ -1591,6 +1591,9 @@ export namespace swarm {
         /** Bid heldArchiveBytes. */
         heldArchiveBytes?: (number|null);
 
+        /** Bid dataRoomMib. */
+        dataRoomMib?: (number|null);
+
         /**
          * Encodes the specified Bid message. Does not implicitly {@link swarm.Bid.verify|verify} messages.
          * @param message Bid message or plain object to encode
@@ -1679,6 +1682,9 @@ export namespace swarm {
 
             /** Bid heldArchiveBytes */
             heldArchiveBytes?: (number|null);
+
+            /** Bid dataRoomMib */
+            dataRoomMib?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -2925,6 +2931,89 @@ export namespace swarm {
     }
 
     /**
+     * Properties of a CommitSplit.
+     * @deprecated Use swarm.CommitSplit.$Properties instead.
+     */
+    interface ICommitSplit extends swarm.CommitSplit.$Properties {
+    }
+
+    /** Represents a CommitSplit. */
+    class CommitSplit {
+
+        /**
+         * Constructs a new CommitSplit.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.CommitSplit.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** CommitSplit layers. */
+        layers: number[];
+
+        /** CommitSplit data. */
+        data: string;
+
+        /** CommitSplit firstHasData. */
+        firstHasData: boolean;
+
+        /**
+         * Encodes the specified CommitSplit message. Does not implicitly {@link swarm.CommitSplit.verify|verify} messages.
+         * @param message CommitSplit message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.CommitSplit.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a CommitSplit message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.CommitSplit & swarm.CommitSplit.$Shape} CommitSplit
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.CommitSplit & swarm.CommitSplit.$Shape;
+
+        /**
+         * Creates a plain object from a CommitSplit message. Also converts values to other types if specified.
+         * @param message CommitSplit
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.CommitSplit, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this CommitSplit to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace CommitSplit {
+
+        /** Properties of a CommitSplit. */
+        interface $Properties {
+
+            /** CommitSplit layers */
+            layers?: (number[]|null);
+
+            /** CommitSplit data */
+            data?: (string|null);
+
+            /** CommitSplit firstHasData */
+            firstHasData?: (boolean|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a CommitSplit. */
+        type $Shape = swarm.CommitSplit.$Properties;
+    }
+
+    /**
      * Properties of a Commit.
      * @deprecated Use swarm.Commit.$Properties instead.
      */
@@ -3005,6 +3094,9 @@ export namespace swarm {
 
         /** Commit readsScalars. */
         readsScalars?: (boolean|null);
+
+        /** Commit split. */
+        split?: (swarm.CommitSplit.$Properties|null);
 
         /**
          * Encodes the specified Commit message. Does not implicitly {@link swarm.Commit.verify|verify} messages.
@@ -3106,6 +3198,9 @@ export namespace swarm {
 
             /** Commit readsScalars */
             readsScalars?: (boolean|null);
+
+            /** Commit split */
+            split?: (swarm.CommitSplit.$Properties|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -3153,12 +3153,19 @@ Bid.prototype.speeds = $util.emptyArray;
 Bid.prototype.imageBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Bid.prototype.volumes = $util.emptyArray;
 Bid.prototype.heldArchiveBytes = null;
+Bid.prototype.dataRoomMib = null;
 
 let $oneOfFields;
 
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Bid.prototype, "_heldArchiveBytes", {
 get: $util.oneOfGetter($oneOfFields = ["heldArchiveBytes"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Bid.prototype, "_dataRoomMib", {
+get: $util.oneOfGetter($oneOfFields = ["dataRoomMib"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -3207,6 +3214,8 @@ writer.uint32(560).uint64(message.heldArchiveBytes);
 if (message.volumes != null && message.volumes.length)
 for (let i = 0; i < message.volumes.length; ++i)
 $root.swarm.HeldVolume.encode(message.volumes[i], writer.uint32(602).fork(), _depth + 1).ldelim();
+if (message.dataRoomMib != null && $Object.hasOwnProperty.call(message, "dataRoomMib"))
+writer.uint32(880).uint64(message.dataRoomMib);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -3384,6 +3393,13 @@ message.heldArchiveBytes = reader.uint64();
 message._heldArchiveBytes = "heldArchiveBytes";
 continue;
 }
+case 110: {
+if (wireType !== 0)
+break;
+message.dataRoomMib = reader.uint64();
+message._dataRoomMib = "dataRoomMib";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -3525,6 +3541,13 @@ object.volumes = $Array(message.volumes.length);
 for (let j = 0; j < message.volumes.length; ++j)
 object.volumes[j] = $root.swarm.HeldVolume.toObject(message.volumes[j], options, _depth + 1);
 }
+if (message.dataRoomMib != null && $Object.hasOwnProperty.call(message, "dataRoomMib"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.dataRoomMib = typeof message.dataRoomMib === "number" ? $BigInt(message.dataRoomMib) : $util.Long.fromBits(message.dataRoomMib.low >>> 0, message.dataRoomMib.high >>> 0, true).toBigInt();
+else if (typeof message.dataRoomMib === "number")
+object.dataRoomMib = options.longs === $String ? $String(message.dataRoomMib) : message.dataRoomMib;
+else
+object.dataRoomMib = options.longs === $String ? $util.Long.prototype.toString.call(message.dataRoomMib) : options.longs === $Number ? new $util.LongBits(message.dataRoomMib.low >>> 0, message.dataRoomMib.high >>> 0).toNumber(true) : message.dataRoomMib;
 return object;
 };
 
@@ -5940,6 +5963,148 @@ return Amendment.toObject(this, $protobuf.util.toJSONOptions);
 return Amendment;
 })();
 
+swarm.CommitSplit = (function() {
+
+const CommitSplit = function (properties) {
+this.layers = [];
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+CommitSplit.prototype.layers = $util.emptyArray;
+CommitSplit.prototype.data = "";
+CommitSplit.prototype.firstHasData = false;
+
+CommitSplit.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.layers != null && message.layers.length)
+writer.uint32(10).uint32s(message.layers);
+if (message.data != null && $Object.hasOwnProperty.call(message, "data") && message.data !== "")
+writer.uint32(18).string(message.data);
+if (message.firstHasData != null && $Object.hasOwnProperty.call(message, "firstHasData") && message.firstHasData !== false)
+writer.uint32(24).bool(message.firstHasData);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+CommitSplit.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.CommitSplit();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType === 2) {
+if (!(message.layers && message.layers.length))
+message.layers = [];
+reader.uint32s(message.layers);
+continue;
+}
+if (wireType !== 0)
+break;
+if (!(message.layers && message.layers.length))
+message.layers = [];
+message.layers.push(reader.uint32());
+continue;
+}
+case 2: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.data = value;
+else
+delete message.data;
+continue;
+}
+case 3: {
+if (wireType !== 0)
+break;
+if (value = reader.bool())
+message.firstHasData = value;
+else
+delete message.firstHasData;
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+CommitSplit.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.arrays || options.defaults)
+object.layers = [];
+if (options.defaults) {
+object.data = "";
+object.firstHasData = false;
+}
+if (message.layers && message.layers.length) {
+object.layers = $Array(message.layers.length);
+for (let j = 0; j < message.layers.length; ++j)
+object.layers[j] = message.layers[j];
+}
+if (message.data != null && $Object.hasOwnProperty.call(message, "data"))
+object.data = message.data;
+if (message.firstHasData != null && $Object.hasOwnProperty.call(message, "firstHasData"))
+object.firstHasData = message.firstHasData;
+return object;
+};
+
+CommitSplit.prototype.toJSON = function() {
+return CommitSplit.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return CommitSplit;
+})();
+
 swarm.Commit = (function() {
 
 const Commit = function (properties) {
@@ -5975,6 +6140,7 @@ Commit.prototype.image = null;
 Commit.prototype.relayCommit = null;
 Commit.prototype.amendment = null;
 Commit.prototype.readsScalars = null;
+Commit.prototype.split = null;
 
 let $oneOfFields;
 
@@ -5993,6 +6159,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Commit.prototype, "_readsScalars", {
 get: $util.oneOfGetter($oneOfFields = ["readsScalars"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Commit.prototype, "_split", {
+get: $util.oneOfGetter($oneOfFields = ["split"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -6050,6 +6222,8 @@ if (message.amendment != null && $Object.hasOwnProperty.call(message, "amendment
 $root.swarm.Amendment.encode(message.amendment, writer.uint32(482).fork(), _depth + 1).ldelim();
 if (message.readsScalars != null && $Object.hasOwnProperty.call(message, "readsScalars"))
 writer.uint32(704).bool(message.readsScalars);
+if (message.split != null && $Object.hasOwnProperty.call(message, "split"))
+$root.swarm.CommitSplit.encode(message.split, writer.uint32(882).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -6249,6 +6423,13 @@ message.readsScalars = reader.bool();
 message._readsScalars = "readsScalars";
 continue;
 }
+case 110: {
+if (wireType !== 2)
+break;
+message.split = $root.swarm.CommitSplit.decode(reader, reader.size(), $undefined, _depth + 1, message.split);
+message._split = "split";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -6353,6 +6534,8 @@ if (message.amendment != null && $Object.hasOwnProperty.call(message, "amendment
 object.amendment = $root.swarm.Amendment.toObject(message.amendment, options, _depth + 1);
 if (message.readsScalars != null && $Object.hasOwnProperty.call(message, "readsScalars"))
 object.readsScalars = message.readsScalars;
+if (message.split != null && $Object.hasOwnProperty.call(message, "split"))
+object.split = $root.swarm.CommitSplit.toObject(message.split, options, _depth + 1);
 return object;
 };
 

@@ -57,6 +57,10 @@ export function featureMismatch(
 /** Prefixes the failure detail if the conda environment is unsolvable, so that no other provider could install it. */
 export const CONDA_UNSOLVED = 'the conda environment cannot be installed: '
 
+export function needsSplit({ features }: Pick<Requirements, 'features'>): boolean {
+  return features?.includes(Feature.split) === true
+}
+
 export function needsConda({ features }: Pick<Requirements, 'features'>): boolean {
   return features?.includes(Feature.conda) === true
 }

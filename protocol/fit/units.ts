@@ -3,9 +3,10 @@ import { isAmdClass } from './gpu-models.ts'
 import { type Mismatch, mismatch } from './mismatch.ts'
 import { computeRange, hasCodeFor, reaches, UNSTATED } from './nvidia.ts'
 import { type GpuRequest, RefusalCode, type Requirements, type UnitOffer } from '../messages/messages.ts'
+import { needsSplit } from './features.ts'
 
 /** The requirements that depend on single units. Region, price, term and versions depend on the provider as a whole. */
-export type UnitNeeds = Pick<Requirements, 'gpus' | 'cpus' | 'memoryMib' | 'acceptClaimed'>
+export type UnitNeeds = Pick<Requirements, 'gpus' | 'cpus' | 'memoryMib' | 'acceptClaimed' | 'features'>
 
 /** Whether a unit is a GPU. Cores and memory without one are the unit `cpu:0`. */
 export function isGpu(unit: UnitOffer): boolean {
@@ -62,7 +63,7 @@ export function selectUnits(needs: UnitNeeds, free: UnitOffer[], all = free): Un
   const count = gpus?.count ?? 1
   const fitting = gpus === undefined ? withoutGpus(free, all) : filtered(free, (unit) => fitsGpu(needs, gpus, unit))
   if (count < 1 || fitting.length < count) return undefined
-  for (const order of ORDERS) {
+  for (const order of needsSplit(needs) ? SPLIT_ORDERS : ORDERS) {
     const units = fitting.length === 1 ? fitting : [...fitting].sort(order).slice(0, count)
     if (total(units, 'cpus') >= needs.cpus && total(units, 'memoryMib') >= needs.memoryMib) return units
   }
@@ -90,6 +91,9 @@ const ORDERS: Array<(a: UnitOffer, b: UnitOffer) => number> = [
   (a, b) => b.cpus - a.cpus || b.memoryMib - a.memoryMib || byId(a, b),
   (a, b) => b.memoryMib - a.memoryMib || b.cpus - a.cpus || byId(a, b)
 ]
+
+/** A split needs fewer members if each offers its largest GPU. */
+const SPLIT_ORDERS: typeof ORDERS = [(a, b) => rank(b) - rank(a) || byId(a, b), ...ORDERS]
 
 function rank(unit: UnitOffer): number {
   return isGpu(unit) ? 1 + unit.memoryGb : 0

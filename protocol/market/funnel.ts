@@ -17,6 +17,14 @@ export interface Funnel extends ReturnType<typeof emptyFunnel> {
   examples?: Partial<Record<RefusalCode, string>>
   /** Pools that fit, and how many providers each could add to the bids. They count as refusals with `busy`. */
   pools?: Array<{ peer: PeerId; room: number; problem?: string }>
+  shortfall?: Shortfall
+}
+
+/** Why a model cannot be split. `lackingMib` is 0 if GPU memory is not the cause. `fits` is a smaller quantization. */
+export interface Shortfall {
+  lackingMib: number
+  fits?: string
+  why: string
 }
 
 /** The funnel before any provider is asked. */

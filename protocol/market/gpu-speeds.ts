@@ -55,6 +55,12 @@ const LOG_SPEEDS: ReadonlyMap<string, number> = new Map(
   ])
 )
 
+/** A GPU's memory bandwidth. */
+export function memoryBytesPerMs(model: string): number {
+  const listed = [model, gpuClass(model)].find((name) => LOG_SPEEDS.has(name)) ?? REFERENCE
+  return (DATA_SHEETS[listed]?.[1] ?? 0) * 1e6
+}
+
 /** The natural logarithm of a GPU's speed. 0 for a model that is not listed. */
 export function publishedLogSpeed(model: string): number {
   return LOG_SPEEDS.get(model) ?? LOG_SPEEDS.get(gpuClass(model)) ?? 0

@@ -12,7 +12,7 @@ export interface Link {
 export type PastLinks = Readonly<Record<string, Link>>
 
 /** Stands in for what was not measured, so that fast links are preferred to unknown ones, and slow ones avoided. */
-const HOME_LINK = { rttMs: 50, mbps: 50 }
+export const HOME_LINK = { rttMs: 50, mbps: 50 }
 /** Links are compared by the time to fetch 1 MB. */
 const MESSAGE_KBITS = 8_000
 /** Smaller differences between links are noise. */
@@ -79,7 +79,7 @@ function grow(seed: number, nodes: number, times: number[][]): { members: Set<nu
   return { members, slowestMs }
 }
 
-function messageMs({ rttMs, mbps = HOME_LINK.mbps }: Link = HOME_LINK): number {
+export function messageMs({ rttMs, mbps = HOME_LINK.mbps }: Link = HOME_LINK): number {
   return rttMs + MESSAGE_KBITS / mbps
 }
 

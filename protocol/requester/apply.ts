@@ -9,6 +9,7 @@ import { JobState, nextJobState } from './job-states.ts'
 import type { Judged, RequesterDurable, RequesterRecord, RequesterVolatile } from './records.ts'
 import { RECORD_EVENTS } from './records.ts'
 import { emptyLive, type JobLive, liveOf, type RequesterState } from './state.ts'
+import { asSplit, asUnsplit, isSplit } from './split.ts'
 
 /** The state after a record. A record about an unknown job has no effect. */
 export function applyRequester(state: RequesterState, record: RequesterRecord): RequesterState {
@@ -64,10 +65,10 @@ function changeOf(
 function applyJob(job: Job, record: RequesterDurable): Job {
   switch (record.type) {
     case 'requester/offered':
-      return { ...job, attempt: record.attempt, plan: [], awards: [] }
+      return { ...(record.isSplit ? asSplit(job) : asUnsplit(job)), attempt: record.attempt, plan: [], awards: [] }
     case 'requester/planned':
       return {
-        ...job,
+        ...(isSplit(job) ? asSplit(job, record.plan.length) : job),
         attempt: record.attempt,
         plan: record.plan,
         awards: [],
@@ -120,7 +121,7 @@ function applyJob(job: Job, record: RequesterDurable): Job {
         ...(record.restart === true ? afterRestart(job) : {})
       }
     case 'requester/relaxed':
-      return relaxed(job, record)
+      return relaxed(asUnsplit(job), record)
     case 'requester/stopAsked':
       return { ...job, stopAsked: true }
     case 'requester/finished':

@@ -15,6 +15,7 @@ import type {
   Output,
   PeerId,
   ReceiptSignature,
+  Requirements,
   Result,
   Signed,
   Terms,
@@ -59,6 +60,8 @@ export interface PlanRow {
   isTrial?: true
   /** Its worst measured link to the chosen providers, and the number of them with a measurement. */
   link?: Link & { peers: number }
+  /** Its number of layers in a split. Such a plan has only members, ordered by rank. */
+  layers?: number
 }
 
 /** A committed member. Its receipts are checked against these values. */
@@ -123,6 +126,8 @@ export interface Gang {
   commit?: Commit
   /** The providers that were asked to be replacements, with one entry per Award. */
   recruits?: PeerId[]
+  /** The layers by rank, if the attempt is split. */
+  layers?: number[]
 }
 
 /** A pending replacement. It happens once the run's storage has more than `stored` changes. */
@@ -191,6 +196,8 @@ export interface Job {
   lostPackages?: string
   /** How many members the current attempt was planned with. Default: as many as the job asks for. */
   chosen?: number
+  /** Set while the job is split, when `spec.needs` are those of each member. */
+  unsplitNeeds?: Requirements
   stopAsked: boolean
   /** How long the state `waiting` lasts, in ms. */
   waitMs: number

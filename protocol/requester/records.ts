@@ -16,7 +16,7 @@ export interface Judged {
 /** Records that are journalled. Wall-clock times end in `At` or are called `at`. */
 export type RequesterDurable =
   | { type: 'requester/submitted'; job: JobId; spec: JobSpec; trace: string; at: number }
-  | { type: 'requester/offered'; job: JobId; attempt: number }
+  | { type: 'requester/offered'; job: JobId; attempt: number; isSplit?: true }
   | { type: 'requester/planned'; job: JobId; attempt: number; plan: PlanRow[]; funnel: Funnel; nodes?: number }
   | { type: 'requester/awarded'; job: JobId; attempt: number; peers: PeerId[] }
   | { type: 'requester/committed'; job: JobId; attempt: number; commit: Commit; gang: Gang }

@@ -9,6 +9,7 @@ import { type Job, keepsPackages } from './job.ts'
 import { lastStarted } from './losses.ts'
 import { hasOptionalPackages } from './outcome.ts'
 import type { Turn } from './turn.ts'
+import { asUnsplit } from './split.ts'
 
 /**
  * Switches to the next fallback, if there is one and the job has never started.
@@ -16,7 +17,7 @@ import type { Turn } from './turn.ts'
  * @returns whether it switched, in which case the caller starts another attempt
  */
 export function relax(turn: Turn, id: JobId, why: string, funnel?: Job['funnel']): boolean {
-  const job = turn.job(id)
+  const job = asUnsplit(turn.job(id))
   const [next] = job.spec.otherwise ?? []
   if (job.stopAsked || lastStarted(job) > 0 || next === undefined) return false
   if (needsConda(job.spec.needs)) {

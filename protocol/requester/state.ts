@@ -21,6 +21,7 @@ import { NO_CONTACTS, withPoolProviders } from './audience.ts'
 import type { Job } from './job.ts'
 import type { AudienceRule } from '../job-spec.ts'
 import type { LatestScalar } from '../messages/scalars.ts'
+import { SPLIT_RULE } from './split.ts'
 
 export interface Introducing {
   /** The busy providers for which introductions were requested. */
@@ -239,9 +240,9 @@ export function funnelOf(live: JobLive, feasible: number, needs: Requirements): 
 /** All rules that restrict a job's providers. */
 export function rulesOf(
   { addedRules, contacts, live }: RequesterState,
-  { job, spec, plan }: Job
+  { job, spec, plan, unsplitNeeds }: Job
 ): AudienceRule[] | undefined {
-  const added = addedRules[job]
+  const added = unsplitNeeds === undefined ? addedRules[job] : [...(addedRules[job] ?? []), SPLIT_RULE]
   const rules = added === undefined ? spec.only : [...(spec.only ?? []), ...added]
   return rules?.map((rule) => withPoolProviders(contacts, rule, [...plan, ...poolProvidersOf(live[job])]))
 }

@@ -250,6 +250,33 @@ export interface ProgramJob {
         hub?: string | undefined
       }>
     | undefined
+  /** the GPU memory of a model that may be split if no single GPU fits */
+  split?:
+    | {
+        layers: number
+        layerMib: number
+        memberMib: number
+        firstMib: number
+        lastMib: number
+        data: string
+        firstHasData: boolean
+        isolation?: 'network' | undefined
+        token?:
+          | {
+              roundTrips: number
+              readMib: number
+            }
+          | undefined
+        smaller?:
+          | Array<{
+              label: string
+              totalMib: number
+            }>
+          | undefined
+      }
+    | undefined
+  /** the plan warns if a member is a stranger */
+  trustsMembers?: boolean | undefined
   times?:
     | {
         bidsMs?: number | undefined
@@ -597,6 +624,8 @@ export interface JobState {
     relation?: 'mine' | 'friend' | 'stranger' | undefined
     roles: Array<'head' | 'driver'>
     units: Array<Unit>
+    /** its number of layers, if a model is split */
+    layers?: number | undefined
     /** set if the program continued without this provider; `at` is when this node learned of it */
     lost?:
       | {
@@ -626,6 +655,16 @@ export interface JobState {
         }>
       }>
     | undefined
+  tokenRate?:
+    | {
+        /** the expected speed of one request to a split model */
+        tokensPerSecond: number
+        /** round trips between rank 0 and each other member */
+        rttMs: Array<number>
+        /** false if a round trip is assumed */
+        isMeasured: boolean
+      }
+    | undefined
   /** how many providers were left after each step of the search */
   funnel: {
     seen: number
@@ -642,6 +681,14 @@ export interface JobState {
           room: number
           problem?: string | undefined
         }>
+      | undefined
+    /** why the model cannot be split; `fits` is a smaller quantization */
+    shortfall?:
+      | {
+          lackingMib: number
+          fits?: string | undefined
+          why: string
+        }
       | undefined
     refusals: Array<{
       code: string
@@ -1133,6 +1180,20 @@ export interface ServiceState extends WorkloadState {
     answered: number
     /** names of its providers; empty until it is placed */
     providers: Array<string>
+    /** the layers of each provider, if its model is split by memory */
+    layers?: Array<number> | undefined
+    tokenRate?:
+      | {
+          /** the expected speed of one request to a split model */
+          tokensPerSecond: number
+          /** round trips between rank 0 and each other member */
+          rttMs: Array<number>
+          /** false if a round trip is assumed */
+          isMeasured: boolean
+        }
+      | undefined
+    /** strangers among providers that must trust each other */
+    strangers?: Array<string> | undefined
     /** its activity while it takes no requests, such as `fetching model: 26 % of 8.0 GB` */
     doing?: string | undefined
     /** when `doing` started */
@@ -2195,6 +2256,20 @@ export interface Operations {
         answered: number
         /** names of its providers; empty until it is placed */
         providers: Array<string>
+        /** the layers of each provider, if its model is split by memory */
+        layers?: Array<number> | undefined
+        tokenRate?:
+          | {
+              /** the expected speed of one request to a split model */
+              tokensPerSecond: number
+              /** round trips between rank 0 and each other member */
+              rttMs: Array<number>
+              /** false if a round trip is assumed */
+              isMeasured: boolean
+            }
+          | undefined
+        /** strangers among providers that must trust each other */
+        strangers?: Array<string> | undefined
         /** its activity while it takes no requests, such as `fetching model: 26 % of 8.0 GB` */
         doing?: string | undefined
         /** when `doing` started */

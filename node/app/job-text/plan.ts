@@ -12,6 +12,8 @@ import { bandwidth, bytes, credits, duration, listed, roughly, shortPeer } from 
 import type { Sink } from '../terminal/output.ts'
 import { roleNames } from './text.ts'
 import { sandboxLines } from '../format/sandbox.ts'
+import { splitLines } from '../format/split.ts'
+import type { TokenRate } from '../../../protocol/market/token-rate.ts'
 
 export type { PlanRow }
 
@@ -96,6 +98,16 @@ function linkText({ mbps, rttMs }: Link): string {
   return `${mbps === undefined ? '' : `${bandwidth(mbps)}, `}${Math.ceil(rttMs)} ms`
 }
 
+function splitNotes({ tokenRate, trustsMembers }: Partial<LogEvent>, rows: readonly PlanRow[]): string[] {
+  const strangers = rows.filter(({ role, relation }) => role !== 'reserve' && relation === 'stranger')
+  return splitLines({
+    providers: rows.map(({ name }) => name),
+    layers: rows.flatMap(({ layers }) => layers ?? []),
+    tokenRate: tokenRate as TokenRate | undefined,
+    strangers: trustsMembers === true ? strangers.map(({ name }) => name) : []
+  })
+}
+
 /** The notes printed with a plan. `isElastic` means that the job may restart after losing a provider. */
 export function planNotes(planned: Partial<LogEvent>, rows: readonly PlanRow[], isElastic: boolean): string[] {
   const { egress, data, driver, sync } = planned as Record<string, unknown>
@@ -104,6 +116,7 @@ export function planNotes(planned: Partial<LogEvent>, rows: readonly PlanRow[], 
     ...sandboxLines(rows.filter(({ role }) => role === 'member' || role === 'spare')).map(
       (line) => `${line}; see --isolation`
     ),
+    ...splitNotes(planned, rows),
     ...linkLines(rows),
     ...volumeLines(rows),
     ...(data === true ? dataLines(rows) : []),

@@ -29,7 +29,7 @@ const EXPLANATIONS: Record<RefusalCode, (who: string, example: string) => string
   [RefusalCode.term]: () => 'does not allow leases that long; lower --max-time',
   [RefusalCode.archive]: () => 'does not accept an upload this large; exclude files with .swarmignore',
   [RefusalCode.disk]: () =>
-    'has too little free disk space for the datasets or the image; use fewer --data datasets or a smaller image',
+    'has too little free disk space for the datasets or the image; use fewer --data datasets or a smaller image, or ask its owner to free disk space or raise --blob-cache-mib',
   [RefusalCode.environment]: () =>
     'does not install requirements, or not from the index they specify; remove --requirements or the index line',
   [RefusalCode.hub]: () =>
@@ -95,6 +95,13 @@ export function refusalLines({ refusals }: Pick<JobFunnel, 'refusals'>, who: str
       const text = Object.hasOwn(EXPLANATIONS, code) ? EXPLANATIONS[code as RefusalCode](who, example) : 'refused'
       return `${times} × ${code}: ${text}${example === '' ? '' : `  (${plain(example)})`}`
     })
+}
+
+/** Why a model neither fits one provider nor can be split. Its size is given, so `--gpus` would not help. */
+export function shortfallLines(view: JobView, who: string): string[] {
+  const { refusals, shortfall } = view.funnel
+  const others = refusalLines({ refusals: refusals.filter(({ code }) => code !== RefusalCode.gpuMemory) }, who)
+  return [...others.map((line) => `  ${line}`), ...restrictionLines(view), `→ ${plain(shortfall?.why ?? '')}`]
 }
 
 /** Why matching pools have started no providers. */

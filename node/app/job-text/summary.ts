@@ -17,7 +17,14 @@ import { changeWarnings } from './package-changes.ts'
 import { gpuAdvice, regionAdvice } from './elsewhere.ts'
 import { programAdvice } from './program-advice.ts'
 import { nameOf } from './text.ts'
-import { funnelAdvice, funnelLine, poolProblemLines, refusalLines, restrictionLines } from './refusals.ts'
+import {
+  funnelAdvice,
+  funnelLine,
+  poolProblemLines,
+  refusalLines,
+  restrictionLines,
+  shortfallLines
+} from './refusals.ts'
 import type { Submission } from '../submit/job/submission.ts'
 import { ReachKind } from '../../network/reach-kind.ts'
 import picocolors from 'picocolors'
@@ -207,6 +214,8 @@ export function failureLines(
   const lines: string[] = []
   if (isApart(outcome))
     lines.push(`${colors.dim('→')} ${UDP_ADVICE}. \`swarm job show ${view.job} --network\` shows what was tried`)
+  else if (outcome.cause === EndCause.noProvider && funnel.shortfall !== undefined)
+    lines.push(...shortfallLines(view, who))
   else if (outcome.cause === EndCause.noProvider || outcome.cause === EndCause.notStarted) {
     lines.push(funnelLine(funnel), ...refusalLines(funnel, who).map((line) => `  ${line}`))
     lines.push(...poolProblemLines(funnel).map((line) => `  ${line}`))

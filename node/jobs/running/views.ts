@@ -24,6 +24,8 @@ import type { LeaseView } from '../node.ts'
 import type { JobRecord, LogPart } from '../../files/transfer/job-files.ts'
 import { syncView } from './sync-view.ts'
 import { canReplaceInPlace } from '../../../protocol/requester/running/amendment.ts'
+import { tokenRate } from '../../../protocol/market/token-rate.ts'
+import { asUnsplit } from '../../../protocol/requester/split.ts'
 
 /** States that make no difference to users share a phase. */
 function phaseOf(state: Job['state']): JobPhase {
@@ -35,7 +37,7 @@ function phaseOf(state: Job['state']): JobPhase {
 export function jobView(state: PeerState, job: Job, record: JobRecord | undefined): JobView {
   const live = liveOf(state.requester, job.job)
   const gang = gangOf(job)
-  const { gpus, cpus, memoryMib } = job.spec.needs
+  const { gpus, cpus, memoryMib, nodes } = asUnsplit(job).spec.needs
   const isLookingAgain = job.again === true && job.state === JobState.salvaging
   return {
     job: job.job,
@@ -46,12 +48,13 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     submittedAt: job.submittedAt,
     startedAt: gang?.startedAt,
     endedAt: job.endedAt,
-    nodes: job.spec.needs.nodes,
+    nodes: job.plan.length === 0 ? nodes : job.spec.needs.nodes,
     command: job.spec.command,
     requested: { ...(gpus && { gpus: formatGpuRequest(gpus) }), cpus, memoryMib },
     ...(job.spec.dryRun && { dryRun: true }),
     ...systemOf(job.spec),
     ...given({
+      tokenRate: tokenRate(job.spec.split, job.plan, state.requester.pastLinks),
       typedCommand: record?.recipe?.typedCommand,
       packageChanges: plannedChanges(job, record),
       restrictedBy: job.spec.only?.map(({ label }) => label)
@@ -136,12 +139,12 @@ export function jobViews(state: PeerState, recordOf: (job: JobId) => JobRecord |
 function plannedMembers(job: Job): JobMember[] {
   return job.plan
     .filter(({ role }) => role === 'member')
-    .map(({ peer, name, region, relation, units, model, priceMicroPerGpuHour }) => ({
+    .map(({ peer, name, region, relation, layers, units, model, priceMicroPerGpuHour }) => ({
       peer,
       name,
       index: 0,
       region,
-      ...given({ relation }),
+      ...given({ relation, layers }),
       roles: [],
       units: units.map((unit) => partialUnit(unit, model)),
       priceMicroPerGpuHour,
@@ -165,6 +168,7 @@ function gangMembers(job: Job, gang: Gang, { leaving }: JobLive): JobMember[] {
       epoch,
       ...given({
         relation: row?.relation,
+        layers: row?.layers,
         lost: gang.lost?.[peer],
         replaces,
         replaceableInPlace:
@@ -204,7 +208,7 @@ function funnelView(job: Job, live: JobLive): JobFunnel {
   const { seen, matched, asked, answered, bids } = funnel
   return {
     ...{ seen, matched, asked, answered, bids },
-    ...given({ pools: funnel.pools }),
+    ...given({ pools: funnel.pools, shortfall: job.funnel.shortfall }),
     refusals: [
       ...[...refused.filter(({ count }) => count > 0), ...(funnel.unfit ?? [])].map((row) =>
         withReason(row, job.spec.driverReason)

@@ -4,7 +4,7 @@ import type { ProviderSettings } from '../../provider-settings.ts'
 import { jobIdOf } from '../../job-id.ts'
 import { answersTo } from '../../market/answers.ts'
 import { NO_PROVIDER_FIELD } from '../../market/funnel.ts'
-import { Feature, featureMismatch } from '../../fit/features.ts'
+import { Feature, featureMismatch, needsSplit } from '../../fit/features.ts'
 import { heldArchiveBytes } from '../../messages/held-archives.ts'
 import { forgetMismatch } from '../../fit/forget.ts'
 import { imageMismatch, hubMismatch } from '../../fit/image.ts'
@@ -115,6 +115,7 @@ function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'd
     addrs: settings.addrs,
     ...udpReport(settings),
     ...(volumes && { volumes }),
+    ...(needsSplit(body.needs) && { dataRoomMib: Math.max(0, Math.floor(settings.dataMib ?? settings.diskMib)) }),
     ...(held === 0 ? {} : { heldArchiveBytes: held }),
     ...(speeds.length === 0 ? {} : { speeds }),
     ...(missing === 0 ? {} : { imageBytes: missing })

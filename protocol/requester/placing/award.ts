@@ -14,6 +14,7 @@ import { JobState } from '../job-states.ts'
 import { chosenNodes, fewestNodes, restartsOf } from '../losses.ts'
 import { outcomeOf, refusal } from '../../messages/make.ts'
 import type { Turn } from '../turn.ts'
+import { holdsStage, stageNeeds } from './split.ts'
 
 /** Refusals of an Award that are due to contention, not to a faulty provider. */
 const BUSY_CODES: readonly RefusalCode[] = [RefusalCode.busy, RefusalCode.preempted, RefusalCode.superseded]
@@ -194,6 +195,7 @@ export function grantFault(job: Job, grant: LeaseGrant, from: PeerId): RefusalCo
   const row = job.plan.find((one) => one.peer === from)
   if (row === undefined) return RefusalCode.unknown
   if (grant.priceMicroPerGpuHour > row.priceMicroPerGpuHour) return RefusalCode.price
+  if (!holdsStage(job, row, grant)) return RefusalCode.gpuMemory
   return bidFault(job.spec.needs, grant)
 }
 
@@ -211,7 +213,7 @@ export function awardOf(job: Job, row: PlanRow): Award {
     job: id,
     attempt,
     name,
-    needs: { ...needs, python },
+    needs: { ...needs, python, ...stageNeeds(job, row) },
     priceMicroPerGpuHour: row.priceMicroPerGpuHour,
     archive,
     trace

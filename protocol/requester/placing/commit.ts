@@ -22,6 +22,8 @@ import { speedOfUnits } from '../../reputation/worth.ts'
 import type { Introducing } from '../state.ts'
 import type { Turn } from '../turn.ts'
 import { survivesLosses } from '../../messages/roster.ts'
+import { isSplit } from '../split.ts'
+import { gpuMib } from '../../fit/split.ts'
 
 /**
  * Commits to these grants, the best first. The best provider becomes the head. The second one becomes the lead, so that
@@ -44,7 +46,7 @@ export function commitGang(turn: Turn, id: JobId, grants: Array<Signed<LeaseGran
   })
   const job = turn.job(id)
   const members = commit.members.map(({ peer, name, index, grant }) => ({ peer, name, index, epoch: grant.body.epoch }))
-  turn.emit(job, 'job:committed', { members, head: commit.head, driver: commit.driver })
+  turn.emit(job, 'job:committed', { members, head: commit.head, driver: commit.driver, ...splitFields(job, commit) })
   for (const member of commit.members) turn.send(member.peer, commit)
   release(
     turn,
@@ -53,6 +55,12 @@ export function commitGang(turn: Turn, id: JobId, grants: Array<Signed<LeaseGran
     EndCause.released
   )
   turn.scheduleRepeat(id)
+}
+
+/** What the checker needs for I16. */
+function splitFields({ spec }: Job, { split, members }: Commit): Record<string, unknown> {
+  if (split === undefined) return {}
+  return { split: spec.split, layers: split.layers, gpuMib: members.map(({ grant }) => gpuMib(grant.body.units)) }
 }
 
 /** Sends the Commit again to members without a lease. */
@@ -133,6 +141,8 @@ function commitOf(turn: Turn, job: Job, grants: Array<Signed<LeaseGrant>>): Comm
   const head = peers[0] ?? ''
   const { minNodes } = job.spec.needs
   const driver = minNodes > 0 ? head : (peers[1] ?? head)
+  const { split } = job.spec
+  const layers = peers.map((peer) => rows.get(peer)?.layers ?? 0)
   const preparationMs = Math.max(...peers.map((peer) => preparation(rows.get(peer))))
   return {
     type: 'commit',
@@ -154,6 +164,7 @@ function commitOf(turn: Turn, job: Job, grants: Array<Signed<LeaseGrant>>): Comm
     minNodes,
     data: job.spec.data ?? [],
     storage: storageOf(job, turn.context.self),
+    ...(split && isSplit(job) && { split: { layers, data: split.data, firstHasData: split.firstHasData } }),
     ...(job.spec.image === undefined ? {} : { image: job.spec.image })
   }
 }
@@ -175,7 +186,8 @@ export function forRelays(
 /** For a job on one provider the requester itself holds a copy of the storage, because there is no second member. */
 function storageOf(job: Job, self: PeerId): PeerId[] {
   const holders = storageHolders(job)
-  return job.spec.needs.nodes === 1 && holders.length > 0 ? [...holders, self] : holders
+  const wasAlone = isSplit(job) && Object.values(job.gangs).some(({ members }) => members.length === 1)
+  return (job.spec.needs.nodes === 1 || wasAlone) && holders.length > 0 ? [...holders, self] : holders
 }
 
 /** Leaves time for the whole archive, since a cached one may be evicted or damaged. */
@@ -217,6 +229,7 @@ export function gangFrom(
     renewNumber: 0,
     elapsedMs: 0,
     unitMs,
+    ...(commit.split && { layers: commit.split.layers }),
     ...(survivesLosses(needs) && { commit })
   }
 }

@@ -8,6 +8,7 @@ import { restartsOf } from '../losses.ts'
 import { ask, openOffer } from './offer.ts'
 import { isRuledOut } from './plan.ts'
 import type { Turn } from '../turn.ts'
+import { isSplit } from '../split.ts'
 
 /** Offers the job to the sender again, or declines so that it can notify the next requester. */
 export function onFree(turn: Turn, { from, body }: MessageOf<'free'>): void {
@@ -40,7 +41,7 @@ function askAgain(turn: Turn, job: Job, from: PeerId): void {
 function offerAgain(turn: Turn, job: Job, from: PeerId): void {
   const isForOne = job.spec.needs.nodes === 1 && restartsOf(job) === 0
   if (!isForOne) {
-    openOffer(turn, job.job)
+    openOffer(turn, job.job, isSplit(job))
     return ask(turn, turn.job(job.job), [from])
   }
   turn.record({ type: 'requester/offered', job: job.job, attempt: job.attempt + 1 })

@@ -8,12 +8,15 @@ import { feasibleBids, openOffer } from './offer.ts'
 import { chooseGang, choosePlan, excludedBids } from './plan.ts'
 import { funnelOf } from '../state.ts'
 import type { Turn } from '../turn.ts'
+import { isSplit } from '../split.ts'
 
 /** Uses the valid bids that are left from the last offer if they suffice, else sends a new offer (README section 5). */
 export function nextAttempt(turn: Turn, id: JobId): void {
   const job = turn.job(id)
   // After a restart the bids are stale and include the lost provider. After a fallback they are for other requirements.
   if (restartsOf(job) > 0 || job.relaxed === job.attempt) return openOffer(turn, id)
+  // A provider that fits the whole model may have appeared.
+  if (isSplit(job)) return openOffer(turn, id)
   const bids = remainingBids(turn, job)
   const choice = bids.length >= job.spec.needs.nodes ? chooseGang(turn, job, bids) : undefined
   const isSmaller = choice !== undefined && choice.nodes < job.spec.needs.nodes

@@ -15,7 +15,7 @@ import { oneInFor } from '../../market/answers.ts'
 import { backoffMs } from '../../market/backoff.ts'
 import { bidFault, type ReceivedBid } from '../../market/bid.ts'
 import { describeFunnel, type Funnel } from '../../market/funnel.ts'
-import type { Bid, JobId, PeerId, Refusal, Signed } from '../../messages/messages.ts'
+import type { Bid, JobId, Outcome, PeerId, Refusal, Signed } from '../../messages/messages.ts'
 import { EndCause, RefusalCode } from '../../messages/messages.ts'
 import type { PoolStatus } from '../../messages/pool.ts'
 import { DEMAND_EVERY_MS } from '../../pool/state.ts'
@@ -36,6 +36,8 @@ import { relax } from '../relax.ts'
 import { funnelOf, type JobLive, rulesOf } from '../state.ts'
 import type { Turn } from '../turn.ts'
 import { busyRefusals, isCleaningUp, mayWait, waitForBusy, waitLeftMs } from '../waiting.ts'
+import { asUnsplit, isSplit } from '../split.ts'
+import { awaitsSurvivor, fitsAlone, maySplit, withShortfall } from './split.ts'
 
 /** The delay before retrying unreachable providers. One behind NAT needs time after startup to find a relay. */
 const SILENT_RETRY_MS = 2_000
@@ -53,11 +55,11 @@ export function submitJob(turn: Turn, command: Extract<Command, { type: 'submitJ
 }
 
 /** Begins a new attempt with a new call for proposals. */
-export function openOffer(turn: Turn, id: JobId): void {
+export function openOffer(turn: Turn, id: JobId, splits = false): void {
   const attempt = turn.job(id).attempt + 1
   // A straggler's replacement has already bid for this attempt, and would ignore the same offer by gossip.
   const early = Object.values(turn.live(id).bids).filter(({ bid }) => bid.attempt === attempt)
-  turn.record({ type: 'requester/offered', job: id, attempt })
+  turn.record({ type: 'requester/offered', job: id, attempt, ...(splits && { isSplit: true }) })
   const job = turn.job(id)
   const audience = turn.audience(job)
   if (audience !== undefined) return offerPrivately(turn, job, audience)
@@ -86,7 +88,7 @@ function volumeHolders({ state, context }: Turn, { spec }: Job): PeerId[] {
 /** Asks the allowed providers directly. Gossip and a DHT lookup would show the job's requirements to others. */
 function offerPrivately(turn: Turn, job: Job, audience: PeerId[]): void {
   const peers = audience.filter((peer) => !isRuledOut(job, peer) && (peer !== turn.context.self || turn.state.offering))
-  turn.emit(job, 'job:offered', { topics: [], oneIn: 0 })
+  turn.emit(job, 'job:offered', { topics: [], oneIn: 0, ...(isSplit(job) && { isSplit: true }) })
   ask(turn, job, peers, { lookupDone: true, publishedMonoMs: turn.at.monoMs })
   turn.timer(GOSSIP_GRACE_MS, job.job, 'window')
   turn.scheduleRepeat(job.job)
@@ -149,7 +151,8 @@ export function onOfferRefused(turn: Turn, message: Signed<Refusal>): void {
 export function onPoolStatus(turn: Turn, { from, body }: Signed<PoolStatus>): void {
   const job = offeredJob(turn, body.job, body.attempt)
   if (job === undefined || !turn.allows(job, from)) return
-  const busy = { code: RefusalCode.busy, retryAfterMs: DEMAND_EVERY_MS, final: false }
+  // Pools start no providers for a split, so it does not wait for them.
+  const busy = { code: RefusalCode.busy, retryAfterMs: DEMAND_EVERY_MS, final: isSplit(job) }
   turn.note(job.job, 'refused', from, refusal('jobOffer', body, busy))
   turn.updateLive(job.job, { pools: { ...turn.live(job.job).pools, [from]: body } })
   const providers = [...body.idle, ...body.busy].filter((peer) => !isRuledOut(job, peer))
@@ -184,6 +187,7 @@ export function onWindow(turn: Turn, job: Job): void {
 export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
   const job = turn.job(id)
   const bids = feasibleBids(turn, job)
+  if (isSplit(job) && defersSplit(turn, job, bids, isEarly)) return
   const choice = chooseGang(turn, job, bids)
   if (turn.live(id).oneIn > 1 && mayImprove(job, choice)) {
     publish(turn, job, 0)
@@ -205,12 +209,12 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
   const leftMs = waitLeftMs(turn, job)
   if (choice.ranked !== undefined)
     return choosePlan(turn, id, job.attempt, { ...choice, ranked: choice.ranked }, funnel)
-  if (waitForPools(turn, job, { bids, funnel, isPatient: leftMs > 0 || isInRestartSearch(turn, job) })) return
+  if (!isSplit(job) && waitForPools(turn, job, { bids, funnel, isPatient: leftMs > 0 || isInRestartSearch(turn, job) }))
+    return
   // A provider that has just failed this job is busy while it cleans up, and is not worth waiting for.
   const busy = busyRefusals(turn, id).filter(
     ([peer]) => !isRuledOut(job, peer) && turn.allows(job, peer) && !isUnfitPool(turn, job, peer)
   )
-  const restarts = restartsOf(job)
   if (turn.live(id).calledBy !== undefined)
     // Only the sender of Free was asked, so try all providers before giving up.
     return retryAttempt(turn, id, {
@@ -237,15 +241,49 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
   const silent = silentPeers(turn, job).length
   if (job.attempt === 1 && silent > 0 && bids.length + silent >= fewestNodes(job))
     return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: SILENT_RETRY_MS, funnel })
-  const none = outcomeOf(
-    EndCause.noProvider,
-    `${fewestNodes(job)} needed: ${describeFunnel(funnel)}${whyFewer(turn, job)}`
-  )
   // Do not relax the requirements if a busy provider meets them.
-  if (busy.length === 0 && relax(turn, id, job.lastFailure?.detail ?? none.detail, funnel))
+  if (busy.length === 0 && relax(turn, id, job.lastFailure?.detail ?? noProvider(turn, job, funnel).detail, funnel))
     return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: 1, funnel })
+  if (busy.length === 0 && maySplit(turn, job)) return offerSplit(turn, job, funnel)
+  const usable = bids.filter(({ peer }) => !isRuledOut(job, peer))
+  retryOrEnd(turn, job, busy.length === 0 ? withShortfall(job, usable, funnel) : funnel)
+}
+
+/** No single provider fits, so own machines and friends are asked for a part each. */
+function offerSplit(turn: Turn, { job: id, funnel: { shortfall } }: Job, funnel: Funnel): void {
+  retryAttempt(turn, id, {
+    failure: undefined,
+    counted: false,
+    waitMs: 1,
+    funnel: { ...funnel, ...(shortfall && { shortfall }) }
+  })
+  if (turn.job(id).state === JobState.waiting) openOffer(turn, id, true)
+}
+
+/** Waits or begins another attempt if these bids may not give the best split. Returns whether it did. */
+function defersSplit(turn: Turn, job: Job, bids: ReceivedBid[], isEarly: boolean): boolean {
+  if (isEarly && !allAnswered(turn, job)) return true
+  const isNeedless = bids.some((row) => !isRuledOut(job, row.peer) && fitsAlone(job, row))
+  // Counted, so that a provider that bids only for splits cannot delay the job forever.
+  const counted = isNeedless && job.failures === 0
+  if (!counted && !awaitsSurvivor(turn, job)) return false
+  retryAttempt(turn, job.job, { failure: undefined, counted, waitMs: CLEANUP_RETRY_MS, funnel: job.funnel })
+  return true
+}
+
+function noProvider(turn: Turn, job: Job, funnel: Funnel): Outcome {
+  const unsplit = asUnsplit(job)
+  const why = funnel.shortfall?.why ?? `${fewestNodes(unsplit)} needed: ${describeFunnel(funnel)}`
+  return outcomeOf(EndCause.noProvider, `${why}${whyFewer(turn, unsplit)}`)
+}
+
+/** The search has failed. Repeats it if providers may still come, and ends the job otherwise. */
+function retryOrEnd(turn: Turn, job: Job, funnel: Funnel): void {
+  const { job: id } = job
+  const none = noProvider(turn, job, funnel)
+  const leftMs = waitLeftMs(turn, job)
   // Providers that fit can be away for a while: one may be restarting, or testing its GPUs.
-  const isPatient = leftMs > 0 && (silent > 0 || hasFitting(job))
+  const isPatient = leftMs > 0 && (silentPeers(turn, job).length > 0 || hasFitting(job))
   if (isPatient || isInRestartSearch(turn, job)) {
     const waitMs = backoffMs(job.attempt - lastStarted(job), turn.at.rng, MAX_BUSY_MS)
     return retryAttempt(turn, id, {
@@ -255,7 +293,7 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
       funnel
     })
   }
-  if (restarts > 0) return retryAttempt(turn, id, { failure: none, counted: true, funnel })
+  if (restartsOf(job) > 0) return retryAttempt(turn, id, { failure: none, counted: true, funnel })
   endJob(turn, id, job.lastFailure ?? none, { funnel })
 }
 

@@ -23,12 +23,17 @@ import { isHardFailure } from '../outcome.ts'
 import { outcomeOf } from '../../messages/make.ts'
 import { poolProvidersOf } from '../state.ts'
 import type { Turn } from '../turn.ts'
+import { earlierStages, isSplit } from '../split.ts'
+import { splitOf } from './split.ts'
+import { tokenRate } from '../../market/token-rate.ts'
 
 /** The providers that could form the gang, the best first, and how many fitting bids were passed over, by reason. */
 export interface PlanChoice {
   ranked: RankedBid[] | undefined
   /** How many of them are needed. */
   nodes: number
+  /** The layers by rank, if the job is split. */
+  layers?: number[]
   excludedByVersions: number
   excludedByUdp: number
   excludedByFailure: number
@@ -52,6 +57,7 @@ export function chooseGang(turn: Turn, job: Job, bids: ReceivedBid[]): PlanChoic
     failedLast(turn.context.ranker.rank(pool, needs, job.job, view), pastFailures, wallMs)
   )
   const trusted = pools[0]?.filter(({ peer }) => failedAgoMs(pastFailures, peer, wallMs) === undefined) ?? []
+  if (isSplit(job)) return splitChoice(turn, job, pools, bids.length - usable.length)
   const fewest = fewestNodes(job)
   const areApart = apartIn(job)
   for (let nodes = needs.nodes; nodes >= fewest; nodes--) {
@@ -78,6 +84,22 @@ export function chooseGang(turn: Turn, job: Job, bids: ReceivedBid[]): PlanChoic
     ...countExcluded(all, fewest, needs, areApart),
     excludedByFailure
   }
+}
+
+/** A split has no spares, because another provider may not hold the same layers. */
+function splitChoice(
+  turn: Turn,
+  job: Job,
+  [fresh = [], usable = []]: RankedBid[][],
+  excludedByFailure: number
+): PlanChoice {
+  const survivors = earlierStages(job).map(({ peer }) => peer)
+  const trusted = fresh.filter(
+    ({ peer }) => survivors.includes(peer) || failedAgoMs(turn.state.pastFailures, peer, turn.at.wallMs) === undefined
+  )
+  const { members, layers = [] } =
+    splitOf(turn, job, trusted) ?? splitOf(turn, job, fresh) ?? splitOf(turn, job, usable) ?? {}
+  return { ranked: members, nodes: layers.length, layers, excludedByVersions: 0, excludedByUdp: 0, excludedByFailure }
 }
 
 /** What this peer knows of the providers' speeds, and what the job's user wants. */
@@ -127,7 +149,7 @@ export function choosePlan(
   turn: Turn,
   id: JobId,
   attempt: number,
-  { ranked, nodes }: { ranked: RankedBid[]; nodes: number },
+  { ranked, nodes, layers }: Pick<PlanChoice, 'nodes' | 'layers'> & { ranked: RankedBid[] },
   funnel: Funnel
 ): void {
   const { contacts, pastFailures, pastLinks } = turn.state
@@ -137,6 +159,7 @@ export function choosePlan(
     const agoMs = failedAgoMs(pastFailures, row.peer, turn.at.wallMs)
     return {
       ...row,
+      ...(layers && { layers: layers[at] ?? 0 }),
       ...poolProvidersOf(turn.live(id)).find(({ peer }) => peer === row.peer),
       ...plannedVolumes(spec, contacts, ranked[at] as RankedBid, members),
       ...(nodes > 1 && linkTo(ranked.slice(0, nodes), row.peer, pastLinks)),
@@ -145,6 +168,7 @@ export function choosePlan(
       ...(contacts === NO_CONTACTS ? {} : { relation: relationOf(contacts, row.peer) })
     }
   })
+  const rate = tokenRate(spec.split, plan, pastLinks)
   turn.record({ type: 'requester/planned', job: id, attempt, plan, funnel, nodes })
   const job = turn.job(id)
   turn.emit(job, 'job:planned', {
@@ -154,6 +178,8 @@ export function choosePlan(
     ...(job.spec.needs.requirements === '' ? {} : { requirements: job.spec.needs.requirements }),
     confirm: job.spec.confirm,
     ...systemOf(job.spec),
+    ...(rate && { tokenRate: rate }),
+    ...(spec.trustsMembers === true && { trustsMembers: true }),
     ...(job.spec.needs.sync && { sync: job.spec.needs.sync }),
     ...(job.spec.driverReason === undefined ? {} : { driver: job.spec.driverReason }),
     ...((job.spec.needs.dataBytes ?? 0) === 0 || job.spec.needs.hub === true ? {} : { data: true }),

@@ -119,6 +119,8 @@ function hasJustAsked(turn: Turn, { job }: Job): boolean {
 /** There is no straggler once the program has ended, during an inspection or while it saves its last files. */
 function slowMemberOf(turn: Turn, job: Job, gang: Gang, newcomerMs?: number): SlowMember | undefined {
   if (job.state !== JobState.running || turn.live(job.job).inspection !== undefined) return undefined
+  // The members of a split have unequal work.
+  if (gang.layers !== undefined) return undefined
   const pace = gangPace(turn, job, gang)
   return pace && findSlowMember(pace, newcomerMs)
 }

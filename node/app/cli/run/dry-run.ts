@@ -38,6 +38,7 @@ export async function printDryRun(options: {
       exitCode,
       exit: exitCodeName(exitCode),
       plan: rows,
+      tokenRate: planned?.['tokenRate'],
       poolStarts,
       egress: planned?.['egress'] ?? 'none',
       image: planned?.['image'],

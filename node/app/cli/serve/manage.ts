@@ -11,6 +11,7 @@ import { printJson } from '../../terminal/output.ts'
 import { readReplicas, replicasText } from '../../engines/service/replica-count.ts'
 import { batchText, doingText, firstByte, nowText, printAddress } from '../../format/service.ts'
 import { usedTable } from './used.ts'
+import { splitLines } from '../../format/split.ts'
 
 export const listServices = asking((client) => client.services.$get()).telling((list, output) => {
   const services = list.services as ServiceView[]
@@ -94,7 +95,8 @@ export const showService = asking((client, service) =>
     { head: 'FIRST BYTE', leaveOut: 3, right: true, cell: firstByte },
     { head: 'NOW', wraps: true, cell: (replica) => doingText(replica, Date.now()) }
   ])
-  const parts = [fields, view.replicas.length === 0 ? '' : replicas, usedTable(output.out, view.figures ?? [])]
+  const splits = view.replicas.flatMap(splitLines).join('\n')
+  const parts = [fields, view.replicas.length === 0 ? '' : replicas, splits, usedTable(output.out, view.figures ?? [])]
   output.out.line(parts.filter((part) => part !== '').join('\n\n'))
 })
 

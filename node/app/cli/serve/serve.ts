@@ -25,6 +25,7 @@ import { noteForget } from '../../connection/forget-note.ts'
 import { chooseAudience, confirmSecrets, type Outgoing } from '../../connection/strangers.ts'
 import { withLeave } from '../../engines/service/tuning.ts'
 import { describeService } from '../../engines/service/describe.ts'
+import { splitLines } from '../../format/split.ts'
 
 /** @throws UsageError, CliError, and the node's errors */
 export async function serve(given: Invocation<ServeFlags>): Promise<number> {
@@ -32,7 +33,7 @@ export async function serve(given: Invocation<ServeFlags>): Promise<number> {
   const { flags, args, output, env } = invocation
   refuseMistyped(args, process.argv.includes('--'))
   const place = await findNode(flags, env)
-  const typed = readService(flags, args, env, await knownModel(args, place.config, env), (text) =>
+  const typed = readService(flags, args, env, await knownModel(args, place.config, env, flags), (text) =>
     warn(output.err, text)
   )
   const { body: read, project, warnings } = await describeService(typed, env, (text) => output.err.line(text))
@@ -132,6 +133,7 @@ async function untilReady(client: ApiClient, output: Output, first: ServiceView,
     }
     return ExitCode.notStarted
   }
+  for (const news of splitNews(view)) if (!told.has(keyOf(news))) err.line(news)
   await printReplicaChanges(client, err, view)
   if (output.json) return ExitCode.ok
   err.line(
@@ -160,7 +162,15 @@ function startText(view: ServiceView): string {
 /** Lines that stay. A terminal shows the start itself as it changes. */
 function newsIn(view: ServiceView, isTerminal: boolean): string[] {
   const [, ...trouble] = view.note.split('; ')
-  return [...(isTerminal ? [] : [startText(view)]), ...(trouble.length === 0 ? [] : [plain(trouble.join('; '))])]
+  return [
+    ...splitNews(view),
+    ...(isTerminal ? [] : [startText(view)]),
+    ...(trouble.length === 0 ? [] : [plain(trouble.join('; '))])
+  ]
+}
+
+function splitNews({ replicas, generation }: ServiceView): string[] {
+  return replicas.filter((replica) => replica.generation === generation).flatMap(splitLines)
 }
 
 /** Progress in numbers alone is no news. */

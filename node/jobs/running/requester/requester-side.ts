@@ -66,6 +66,16 @@ export class RequesterSide {
       ended: async (job, signal) => await this.wait(job, signal === undefined ? {} : { signal }),
       onWait: (name) => parts.events.emit({ event: 'submission:waiting', reason: `for ${name} to finish` })
     })
+    // A split's expected speed and its next attempt use the links that its members have just measured.
+    const unsubscribe = parts.events.subscribe(({ event, job = '' }) => {
+      if (event === 'network:path' && this.#state.requester.jobs[job]?.spec.split !== undefined) this.#reportLinks()
+    })
+    parts.stopping.signal.addEventListener('abort', unsubscribe, { once: true })
+  }
+
+  #reportLinks(): void {
+    const { interpreter, links, clock } = this.parts
+    interpreter.report({ type: 'pastLinks', links: links.all(clock.wallMs()) })
   }
 
   get #state(): PeerState {
@@ -92,7 +102,7 @@ export class RequesterSide {
     // Skipped for restricted jobs: the lookup would reveal their requirements to DHT servers.
     if (spec.only === undefined) await this.parts.measured.beforeJob(submission.needs, signal)
     await reportPastFailures(this.parts, this)
-    if (spec.needs.nodes > 1) interpreter.report({ type: 'pastLinks', links: this.parts.links.all(clock.wallMs()) })
+    if (spec.needs.nodes > 1 || spec.split !== undefined) this.#reportLinks()
     interpreter.report({ type: 'pastRuns', runs: await this.#pastRuns.all(this.#state.requester) })
     interpreter.report({ type: 'contacts', contacts: this.parts.people.contacts })
     this.parts.stopping.signal.throwIfAborted()

@@ -43,8 +43,8 @@ export class Connections {
   }
 
   /** To the program of a replica. If each of its providers runs the program, that of rank 0 answers for all. */
-  static toReplica(node: Pick<SwarmNode, 'openPort'>, job: JobId, { port, job: { needs } }: Plan): Connections {
-    const rank = needs.perNode ? 0 : undefined
+  static toReplica(node: Pick<SwarmNode, 'openPort'>, job: JobId, { port, job: { needs, split } }: Plan): Connections {
+    const rank = needs.perNode || split !== undefined ? 0 : undefined
     return new Connections(async () => await node.openPort(job, { port, rank, waitMs: CONNECT_MS }))
   }
 

@@ -15,6 +15,7 @@ export function detailOf({ outcome, reason, funnel, restrictedBy }: ReplicaEnd):
   if (outcome.cause === EndCause.succeeded) return 'its program exited on its own, without an error'
   const problem = funnel?.pools?.find((pool) => pool.problem !== undefined)?.problem
   if (outcome.cause === EndCause.noProvider && problem !== undefined) return `a pool cannot start providers: ${problem}`
+  if (outcome.cause === EndCause.noProvider && funnel?.shortfall !== undefined) return outcome.detail
   // The outcome of a restricted job names its rules.
   if (outcome.cause !== EndCause.noProvider || restrictedBy !== undefined) return endDetail(outcome)
   const { matched, answered, refusals = [] } = funnel ?? {}

@@ -42,9 +42,11 @@ export class ReplicaProgress {
     const { job, port } = this.#plan
     switch (state) {
       case ReplicaState.placing:
-        return poolWaitText(waiting) || 'looking for a provider'
+        return poolWaitText(waiting) || funnel?.shortfall?.why || 'looking for a provider'
       case ReplicaState.waiting:
-        return poolWaitText(waiting) || `waiting for a free provider${crowdText(funnel, jobs())}`
+        return (
+          poolWaitText(waiting) || funnel?.shortfall?.why || `waiting for a free provider${crowdText(funnel, jobs())}`
+        )
       case ReplicaState.loading:
         return job.data?.some(({ path = '' }) => isHubAddress(path)) === true
           ? 'loading the model'

@@ -13,6 +13,8 @@ import type { ReplicaSetSetup } from './plan.ts'
 import { mayBeStricter } from '../privacy.ts'
 import { detailOf, isRuledOut } from './replica-end.ts'
 import { ReplicaState } from './state.ts'
+import { vacantStages } from './split.ts'
+import type { Stage } from '../../../../protocol/fit/split.ts'
 
 /** How long a job searches by itself while all providers are busy. */
 const WAIT_MS = 5 * 60_000
@@ -222,6 +224,7 @@ export class ReplicaSet {
           maxPriceMicroPerGpuHour,
           ...(isPacked && job.needs.gpus === undefined ? { packed: true } : {})
         },
+        ...(job.split && { earlierStages: this.#vacantStages() }),
         origin: { ...job.origin, isReplica: true },
         name,
         env,
@@ -238,6 +241,15 @@ export class ReplicaSet {
     }
     this.#starting = undefined
     if (!signal.aborted) this.#options.onChange()
+  }
+
+  #vacantStages(): Stage[] | undefined {
+    const { node, results } = this.#options
+    const jobs = node.jobs().filter(({ output }) => dirname(output) === results)
+    const staying = this.all.flatMap(({ id, state, isMissing }) =>
+      state === ReplicaState.leaving || isMissing ? [] : id
+    )
+    return vacantStages(jobs, staying)
   }
 
   async #removeOldResults(): Promise<void> {

@@ -12,6 +12,8 @@ import { isPlaced, ReplicaProgress } from './replica-progress.ts'
 import type { ReplicaPlan, ReplicaView } from './plan.ts'
 import { isPoolStarting } from '../../../core/text/waiting-for-busy.ts'
 import { ReplicaState } from './state.ts'
+import { splitView } from './split.ts'
+import { knownJob } from '../program-job.ts'
 
 /** The part of a node that replicas use. */
 export type ReplicaNode = Pick<SwarmNode, 'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'openPort' | 'noteEvent'>
@@ -167,6 +169,7 @@ export class Replica {
       state: this.#state,
       generation: this.generation,
       providers: this.#providers,
+      ...(this.#providers.length > 1 && splitView(this.job, knownJob(this.#options.node, this.id))),
       ...this.#progress.view,
       outstanding,
       answered: this.#answered,

@@ -2,6 +2,7 @@
 import * as z from 'zod'
 import { Count } from '../../../core/schema.ts'
 import { ReplicaState } from './state.ts'
+import { TokenRateSchema } from '../../../jobs/job-schema.ts'
 
 export const ReplicaSchema = z.object({
   job: z.string(),
@@ -10,6 +11,9 @@ export const ReplicaSchema = z.object({
   outstanding: Count.describe('requests in flight'),
   answered: Count.describe('completed requests'),
   providers: z.array(z.string()).describe('names of its providers; empty until it is placed'),
+  layers: z.array(Count).optional().describe('the layers of each provider, if its model is split by memory'),
+  tokenRate: TokenRateSchema.optional(),
+  strangers: z.array(z.string()).optional().describe('strangers among providers that must trust each other'),
   doing: z
     .string()
     .optional()

@@ -181,6 +181,7 @@ function showEvent(context: EventContext, event: LogEvent, view: JobView): void 
   const warn = (text: string): void => steps.note(sink.colors.yellow(text))
   switch (event.event) {
     case 'job:offered':
+      if (event['isSplit'] === true) return steps.now('no single provider fits; asking your machines and friends')
       steps.done(
         'offer',
         `asked the network for ${count(view.nodes, 'provider')}${event.attempt === 1 ? '' : ` (attempt ${event.attempt})`}`,

@@ -1,0 +1,119 @@
+/** Chooses the members of a split from ranked bids, and their ranks and layers (README, section 5.5). */
+import {
+  canHold,
+  endsMib,
+  gpuMib,
+  layerCapacity,
+  MAX_SPLIT_NODES,
+  modelMib,
+  partition,
+  type Split,
+  type Stage
+} from '../fit/split.ts'
+import type { ReceivedBid } from './bid.ts'
+import { linkBetween, messageMs, type PastLinks } from './links.ts'
+
+const MIB = 1024 * 1024
+/** Bounds the search to 781 gangs. */
+const MAX_CANDIDATES = 12
+
+/** A model, with the size of its dataset and of the job's other datasets. */
+export interface SplitModel extends Split {
+  modelBytes: number
+  otherBytes: number
+}
+
+/** Both lists are ordered by rank. */
+export interface Layout<Bid> {
+  members: Bid[]
+  layers: number[]
+}
+
+export interface SplitMarket<Bid> {
+  links?: PastLinks
+  earlier?: readonly Stage[]
+  /** Whether these providers can work together. */
+  accepts?: (gang: Bid[]) => boolean
+}
+
+/** Refills the earlier split if it can. Otherwise takes the fewest providers, then the best connected ones. */
+export function chooseSplit<Bid extends ReceivedBid>(
+  model: SplitModel,
+  ranked: readonly Bid[],
+  { links = {}, earlier = [], accepts = () => true }: SplitMarket<Bid> = {}
+): Layout<Bid> | undefined {
+  const survivors = ranked.filter(({ peer }) => earlier.some((stage) => stage.peer === peer))
+  const kept = [...new Set([...survivors, ...largestFirst(ranked)])].slice(0, MAX_CANDIDATES)
+  const candidates = ranked.filter((row) => kept.includes(row))
+  const best = (nodes: number, arrange: (gang: Bid[]) => Layout<Bid> | undefined): Layout<Bid> | undefined => {
+    const gangs = subsets(candidates, nodes).map((gang) => ({ gang, ms: slowestMs(gang, links) }))
+    for (const { gang } of gangs.sort((a, b) => a.ms - b.ms)) {
+      const layout = arrange(gang)
+      if (layout !== undefined && accepts(gang)) return layout
+    }
+    return undefined
+  }
+  const refill = (gang: Bid[]) =>
+    survivors.every((row) => gang.includes(row)) ? asEarlier(model, gang, earlier) : undefined
+  let layout = survivors.length === 0 ? undefined : best(earlier.length, refill)
+  for (let nodes = 2; nodes <= MAX_SPLIT_NODES; nodes++) layout ??= best(nodes, (gang) => layoutOf(model, gang))
+  return layout
+}
+
+/** A new partition. The largest GPU gets rank 0, unless only another order fits. */
+export function layoutOf<Bid extends ReceivedBid>(model: SplitModel, gang: Bid[]): Layout<Bid> | undefined {
+  const members = orders(largestFirst(gang)).find((order) => canHold(model.layers, capacitiesOf(model, order)))
+  return members && { members, layers: partition(model.layers, capacitiesOf(model, members)) }
+}
+
+/** Survivors keep their ranks, and newcomers take the others. */
+function asEarlier<Bid extends ReceivedBid>(
+  model: SplitModel,
+  gang: Bid[],
+  earlier: readonly Stage[]
+): Layout<Bid> | undefined {
+  const layers = earlier.map((stage) => stage.layers)
+  if (layers.reduce((sum, count) => sum + count, 0) !== model.layers) return undefined
+  const keepsRank = ({ peer }: Bid, rank: number): boolean =>
+    earlier.every((stage, at) => stage.peer !== peer || at === rank)
+  const members = orders(gang).find(
+    (order) => order.every(keepsRank) && capacitiesOf(model, order).every((most, rank) => most >= (layers[rank] ?? 0))
+  )
+  return members && { members, layers }
+}
+
+/** The most layers that each member has the GPU memory and the disk for. */
+export function capacitiesOf(model: SplitModel, members: readonly ReceivedBid[]): number[] {
+  return members.map(({ bid: { units, dataRoomMib = 0 } }, rank) => {
+    let layers = Math.min(model.layers, layerCapacity(model, gpuMib(units), rank, members.length))
+    while (layers > 0 && stageBytes(model, layers, rank, members.length) > dataRoomMib * MIB) layers--
+    return layers
+  })
+}
+
+/** The data that a member stores. Its share of the model's files is estimated by its share of the memory. */
+export function stageBytes(model: SplitModel, layers: number, rank: number, nodes: number): number {
+  const byMemory = (layers * model.layerMib + endsMib(model, rank, nodes)) / modelMib(model)
+  const share = rank === 0 && model.firstHasData ? 1 : Math.max(byMemory, layers / model.layers)
+  return model.otherBytes + Math.ceil(share * model.modelBytes)
+}
+
+export function largestFirst<Bid extends ReceivedBid>(bids: readonly Bid[]): Bid[] {
+  return bids.toSorted((a, b) => gpuMib(b.bid.units) - gpuMib(a.bid.units))
+}
+
+function slowestMs(gang: readonly ReceivedBid[], links: PastLinks): number {
+  return Math.max(
+    ...gang.flatMap((a, at) => gang.slice(0, at).map((b) => messageMs(linkBetween(links, a.peer, b.peer))))
+  )
+}
+
+function subsets<T>(items: readonly T[], size: number): T[][] {
+  if (size === 0) return [[]]
+  return items.flatMap((item, at) => subsets(items.slice(at + 1), size - 1).map((rest) => [item, ...rest]))
+}
+
+function orders<T>(items: readonly T[]): T[][] {
+  if (items.length === 0) return [[]]
+  return items.flatMap((item, at) => orders(items.toSpliced(at, 1)).map((rest) => [item, ...rest]))
+}

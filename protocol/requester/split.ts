@@ -1,0 +1,50 @@
+/** A job with `spec.split` has two forms: on one provider, or split over several (README, section 5.5). */
+import { Feature, withFeature } from '../fit/features.ts'
+import { withGuarantee } from '../fit/isolation.ts'
+import type { Stage } from '../fit/split.ts'
+import { NO_RAY } from '../fit/versions.ts'
+import type { AudienceRule } from '../job-spec.ts'
+import type { SplitModel } from '../market/split.ts'
+import type { Job } from './job.ts'
+
+/** The members of a split can run code in each other's sandboxes. */
+export const SPLIT_RULE: AudienceRule = { label: 'the split (only friends)', group: 'friends', names: [], peers: [] }
+
+/** Whether the current attempt is split. */
+export function isSplit(job: Job): boolean {
+  return job.unsplitNeeds !== undefined
+}
+
+/** The job's model, if the job may be split. */
+export function modelOf({ spec, unsplitNeeds }: Job): SplitModel | undefined {
+  const { split, needs, data = [] } = spec
+  const { nodes, gpus, sync, dataBytes } = unsplitNeeds ?? needs
+  if (split === undefined || nodes !== 1 || gpus?.count !== 1 || sync !== undefined) return undefined
+  const modelBytes = data.find(({ name }) => name === split.data)?.sizeBytes ?? 0
+  return { ...split, modelBytes, otherBytes: dataBytes - modelBytes }
+}
+
+export function asUnsplit(job: Job): Job {
+  const { unsplitNeeds: needs, ...rest } = job
+  return needs === undefined ? job : { ...rest, spec: { ...job.spec, needs } }
+}
+
+/** Asks of each provider only what one layer needs. The requester checks the sums. */
+export function asSplit(job: Job, nodes = 2): Job {
+  const model = modelOf(job)
+  const { needs: unsplitNeeds } = asUnsplit(job).spec
+  if (model === undefined || unsplitNeeds.gpus === undefined) return job
+  const needs = {
+    ...withFeature(model.isolation ? withGuarantee(unsplitNeeds, model.isolation) : unsplitNeeds, Feature.split),
+    ...{ nodes, perNode: true, ray: NO_RAY, relayCommit: true, dataBytes: model.otherBytes },
+    gpus: { ...unsplitNeeds.gpus, minMemoryGb: Math.floor((model.memberMib + model.layerMib) / 1024) },
+    minNodes: unsplitNeeds.minNodes > 0 ? nodes : 0
+  }
+  return { ...job, unsplitNeeds, spec: { ...job.spec, needs } }
+}
+
+/** The last split that has run, whose members have their layers on disk. */
+export function earlierStages({ gangs, spec }: Job): Stage[] {
+  const last = Object.values(gangs).findLast(({ startedAt, layers }) => startedAt !== undefined && layers !== undefined)
+  return last?.members.map(({ peer }, rank) => ({ peer, layers: last.layers?.[rank] ?? 0 })) ?? spec.earlierStages ?? []
+}
