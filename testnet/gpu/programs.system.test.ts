@@ -29,10 +29,13 @@ swarm.data.files = lambda _: iter([f"{example}/pirate.jsonl"])
 checkpoint = pathlib.Path("checkpoint")
 swarm.storage.get = lambda _: checkpoint.read_bytes()
 swarm.storage.put = lambda _, data: checkpoint.exists() or checkpoint.write_bytes(data)
+program = "${ROOT}/node/workloads/fine-tuning/program"
+sys.path.insert(0, program)
+sys.dont_write_bytecode = True
 def tune(output):
     os.environ["SWARM_OUTPUT"], steps = output, []
     swarm.report = lambda step, **_: steps.append(step)
-    runpy.run_path("${ROOT}/node/workloads/fine-tuning/program/finetune.py", run_name="__main__")
+    runpy.run_path(f"{program}/finetune.py", run_name="__main__")
     losses = [row[key] for row in json.load(open(f"{output}/result.json"))["metrics"] for key in row if key != "step"]
     adapter = digest(each for _, each in sorted(load_file(f"{output}/adapter/adapter_model.safetensors").items()))
     return {"firstStep": steps[0], "losses": losses, "adapter": adapter, "usedGpu": mock_cuda.counters().launches > 0}

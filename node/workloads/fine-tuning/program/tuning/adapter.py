@@ -1,0 +1,57 @@
+"""The LoRA weights of one stage."""
+
+from __future__ import annotations
+
+import math
+import os
+import zlib
+from pathlib import Path
+from typing import Any
+
+import torch
+from peft import LoraConfig, get_peft_model
+from safetensors.torch import save_file
+
+from .group import Group, Tensors
+
+RANK = 16  # The largest that engines accept by default.
+
+
+class Adapter:
+    def __init__(self, model: Any, seed: int) -> None:
+        """Adds LoRA layers to `model` in place."""
+        config = LoraConfig(r=RANK, lora_alpha=2 * RANK, target_modules="all-linear", task_type="CAUSAL_LM")
+        self._peft = get_peft_model(model, config).train()
+        # The names are those of PEFT's files, and the same in every partition.
+        self.weights: Tensors = {
+            name.replace(".default", ""): weight for name, weight in self._peft.named_parameters() if weight.requires_grad
+        }
+        # PEFT's initialization, but seeded by name, so that the result does not depend on the partition.
+        for name, weight in self.weights.items():
+            if ".lora_A." in name:
+                generator = torch.Generator().manual_seed(zlib.crc32(f"{seed} {name}".encode()))
+                values = torch.nn.init.kaiming_uniform_(torch.empty(weight.shape), math.sqrt(5), generator=generator)
+                weight.detach().copy_(values)
+
+    def snapshot(self) -> Tensors:
+        return {name: weight.detach().to("cpu", copy=True) for name, weight in self.weights.items()}
+
+    def restore(self, snapshot: Tensors) -> None:
+        for name, weight in self.weights.items():
+            weight.detach().copy_(snapshot[name])
+
+    def save(self, group: Group, folder: Path) -> None:
+        """Rank 0 writes the adapter of the whole model. All members must call this."""
+        config = self._peft.peft_config["default"]
+        config.base_model_name_or_path = os.environ.get("BASE_MODEL") or config.base_model_name_or_path
+        if not group.is_split:
+            # By default, PEFT asks the Hub whether the vocabulary has changed.
+            self._peft.save_pretrained(str(folder), save_embedding_layers=False)
+            return
+        tensors = group.gather(self.snapshot())
+        if group.is_first:
+            # PEFT has expanded "all-linear" to the modules of this stage only.
+            config.target_modules = sorted({name.split(".")[-3] for name in tensors})
+            config.inference_mode = True
+            config.save_pretrained(str(folder))
+            save_file(tensors, folder / "adapter_model.safetensors", metadata={"format": "pt"})
