@@ -15,8 +15,8 @@ export const LLAMA_GB = 0.2
 /** The context of a small model needs more memory than its weights. For other models it needs about 1 GB. */
 export const llamaContextGb = (gb: number): number => Math.min(1, 2 * gb) + gb / 10
 /** vLLM leaves 10% of GPU memory unused, and needs some of the rest as working memory. */
-const GPU_SHARE = 0.9
-const GPU_BESIDE_GB = 1
+export const GPU_SHARE = 0.9
+export const GPU_BESIDE_GB = 1
 /** Flags with which weights take less memory than their files do. */
 const SMALLER = /^--(quantization|cpu-offload|kv-offloading|offload|load-format|hf-overrides|config-format)\b|^-q\b/
 

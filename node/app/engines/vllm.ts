@@ -7,6 +7,7 @@ import { gpus } from '../submit/job/values.ts'
 import { configOf, type Engine, isSpread, MODEL_FOLDER, PROGRAMS, type Wanted } from './engine.ts'
 import { parserFlags } from './families.ts'
 import { gpusFor } from './memory.ts'
+import { withStages } from './vllm-split.ts'
 
 /** Disables vLLM's telemetry, which a user who only names a model has not opted into. */
 export const VLLM_VARIABLES = { VLLM_NO_USAGE_STATS: '1' }
@@ -19,7 +20,7 @@ export const VLLM: Engine = {
     const { words } = wanted
     const flags = { ...wanted.flags, gpus: gpusFor(wanted) }
     const { count } = gpus(flagLabel('gpus'), flags.gpus)
-    return {
+    const service = {
       flags: {
         requirements: join(PROGRAMS, hears(wanted) ? 'vllm-audio.txt' : 'vllm.txt'),
         workingDir: PROGRAMS,
@@ -28,6 +29,7 @@ export const VLLM: Engine = {
       command: [...vllmStart(wanted), 'vllm', ...vllmServe(wanted), '--tensor-parallel-size', String(count), ...words],
       variables: VLLM_VARIABLES
     }
+    return withStages(service, wanted)
   }
 }
 
