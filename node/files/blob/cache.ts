@@ -6,6 +6,7 @@
  *
  * Knowing a digest does not prove access, since hubs publish those of gated files. So a blob that is held for a
  * `requester` is private to that peer. A blob without one is shared, and must never be filled with private files.
+ * The ranges that split jobs have read are private too. Their folder grows, so its name has no size.
  * Up to 0.4.0, a key could be a bare digest, which does not tell whether the blob is public. `open` deletes those.
  */
 import { hash } from 'node:crypto'
@@ -14,6 +15,8 @@ import { join } from 'node:path'
 import type { Digest, PeerId } from '../../../protocol/messages/messages.ts'
 import { usableBytes } from '../../core/disk/disk-space.ts'
 import { CachedBlob, diskBytesOf } from './cached-blob.ts'
+import { CachedRanges, type ChunkRange, diskBytesOfRange, type StoredRange } from './cached-ranges.ts'
+import { asDiskError } from './file-io.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
 import { type Manifest, openManifest } from './manifest.ts'
 import { overlapping } from './overlap.ts'
@@ -29,7 +32,8 @@ const MAX_KEPT_SHARE = 0.5
 const KEPT = 'kept-until'
 /** What is free beyond the reserve, so that jobs come at all. */
 const ROOM_BYTES = 1024 * MIB
-const FOLDER = /^([0-9a-f]{64}(?:-[0-9a-f]{64}|-public)?)\.(\d{1,15})$/
+const RANGES = '-ranges'
+const FOLDER = /^([0-9a-f]{64}(?:-[0-9a-f]{64}(?:-ranges)?|-public)?)\.(\d{1,15})$/
 
 export interface BlobCacheOptions {
   /** Its folder, which nothing else uses. Created by `open`. */
@@ -49,6 +53,8 @@ interface Entry {
   /** Until then it stays although nobody holds it, wall clock in ms. 0 for most blobs. */
   keptUntilAt: number
   blob: Promise<CachedBlob> | undefined
+  /** In place of a blob. They count their own bytes. */
+  ranges?: CachedRanges | undefined
 }
 
 /** Call `open` first. A blob that has arrived in part counts with its full size, so that there is room for the rest. */
@@ -82,7 +88,8 @@ export class BlobCache {
           usedAt: found.mtimeMs,
           holders: new Set(),
           keptUntilAt: Number(await readFile(join(this.dir, name, KEPT), 'utf8').catch(() => 0)),
-          blob: undefined
+          blob: undefined,
+          ranges: key.endsWith(RANGES) ? await CachedRanges.load(join(this.dir, name), found.size) : undefined
         })
     }
     await this.#changes.run(async () => {
@@ -158,6 +165,37 @@ export class BlobCache {
       await rm(folder, { recursive: true, force: true })
       throw error
     }
+  }
+
+  /** Like `hold`, for a blob of which only some ranges are needed. They count as they are added. */
+  async holdRanges(manifest: Manifest, holder: string, requester: PeerId): Promise<CachedRanges> {
+    const key = keyOf(manifest.digest, requester) + RANGES
+    const folder = this.#folder(key, 0)
+    return await this.#changes.run(async () => {
+      if (!this.#entries.has(key)) await this.#evict(manifest.bytes.length, 0)
+      await makeFolder(folder, 0o700)
+      await replaceFile(join(folder, 'manifest'), manifest.bytes).catch(asDiskError)
+      const entry: Entry = this.#entries.get(key) ?? {
+        diskBytes: 0,
+        usedAt: 0,
+        holders: new Set(),
+        keptUntilAt: 0,
+        blob: undefined
+      }
+      entry.ranges ??= await CachedRanges.load(folder, manifest.bytes.length)
+      if (entry.holders.size === 0) entry.ranges.markUnused()
+      entry.holders.add(holder)
+      this.#entries.set(key, entry)
+      return entry.ranges
+    })
+  }
+
+  /** Adds to ranges that are held. Rejects with `cache-full` or `disk-full`. */
+  async addRange(ranges: CachedRanges, range: ChunkRange, bytes: Uint8Array): Promise<StoredRange> {
+    return await this.#changes.run(async () => {
+      await this.#evict(diskBytesOfRange(range), bytes.length)
+      return await ranges.add(range, bytes)
+    })
   }
 
   /** How much `keep` could take in now. @param leastBytes for so much, blobs are deleted that nobody holds */
@@ -277,13 +315,18 @@ export class BlobCache {
   /** Deletes blobs to make room for one of `diskBytes`, of which `missingBytes` are not on the disk yet. */
   async #evict(diskBytes: number, missingBytes: number): Promise<void> {
     const idle = [...this.#entries].filter(([, entry]) => entry.holders.size === 0 && !isKept(entry))
-    const held = this.usedBytes - sum(idle.map(([, entry]) => entry))
+    const partial = [...this.#entries.values()].flatMap(({ holders, ranges }) => (holders.size > 0 && ranges) || [])
+    const unusedBytes = partial.reduce((total, ranges) => total + ranges.unusedBytes, 0)
+    const held = this.usedBytes - sum(idle.map(([, entry]) => entry)) - unusedBytes
+    const hasRoom = async (): Promise<boolean> =>
+      this.usedBytes + diskBytes <= this.maxBytes && (await this.#freeBytes()) >= missingBytes
     if (diskBytes > 0 && held + diskBytes > this.maxBytes) throw full(diskBytes, held, this.maxBytes)
     idle.sort(([, a], [, b]) => a.usedAt - b.usedAt)
     for (const [key, entry] of idle) {
-      if (this.usedBytes + diskBytes <= this.maxBytes && (await this.#freeBytes()) >= missingBytes) return
+      if (await hasRoom()) return
       await this.#drop(key, entry)
     }
+    for (const ranges of partial) while (!(await hasRoom())) if (!(await ranges.dropUnused())) break
   }
 
   async #drop(key: string, entry: Entry): Promise<void> {
@@ -341,7 +384,7 @@ function isKept({ keptUntilAt }: Entry): boolean {
 
 function sum(entries: Iterable<Entry>): number {
   let total = 0
-  for (const { diskBytes } of entries) total += diskBytes
+  for (const { diskBytes, ranges } of entries) total += ranges?.diskBytes ?? diskBytes
   return total
 }
 

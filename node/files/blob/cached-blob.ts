@@ -30,7 +30,7 @@ const RECORD_VERSION = '/2'
  * What each file counts beside its bytes. ext4 has one inode for each 16 KiB of the disk by default: a cache that stays
  * within its share of the bytes then stays within the same share of the inodes.
  */
-const FILE_BYTES = 16 * 1024
+export const FILE_BYTES: number = 16 * 1024
 /** Two folders, `manifest` and `have`. */
 const OWN_FILES = 4
 
@@ -87,6 +87,19 @@ export class CachedBlob implements Holding, ChunkTarget {
   static async isKnown(folder: string): Promise<boolean> {
     const saved = await readFile(join(folder, 'have')).catch(() => undefined)
     return saved !== undefined && (await isOfThisBoot(saved))
+  }
+
+  /** Forgets the missing or damaged chunks, so that they are fetched again. */
+  async verify(): Promise<void> {
+    const complete = new Set(this.sealed.files.keys().filter((file) => this.hasFile(file)))
+    // An incomplete file without chunk digests is verified when its last chunk arrives.
+    const checked = this.sealed.chunks.filter(({ index, file, sha256: digest }) =>
+      digest === '' ? complete.has(file) : this.have.has(index)
+    )
+    const right = await this.#verified()
+    if (this.#isClosed) return
+    for (const { index } of checked) if (!right.has(index)) this.have.unset(index)
+    await this.save()
   }
 
   /** The chunks that are right on the disk. */

@@ -5,7 +5,10 @@ import { returnBuffer, takeBuffer } from './buffer-pool.ts'
 import type { Chunk, Manifest } from './manifest.ts'
 
 /** A chunk to read, with the size that it must have. */
-export type WantedChunk = Pick<Chunk, 'index' | 'length'>
+export interface WantedChunk extends Pick<Chunk, 'index' | 'length'> {
+  /** Only for `WebSource`, which can read a part of a chunk. */
+  skipBytes?: number
+}
 
 /** A chunk that has arrived and is not verified. `bytes` is undefined if the source does not have it. */
 export interface ReceivedChunk {

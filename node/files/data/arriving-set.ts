@@ -21,9 +21,9 @@ import { checkPaths } from './scan.ts'
 import { SetFolder, type SetFolderOptions } from './set-folder.ts'
 import { SilenceWatch } from './silence-watch.ts'
 
-const PATIENCE_MS = 600_000
+export const PATIENCE_MS = 600_000
 /** For files of a model hub, which another provider may reach, and for results of earlier jobs, which can be made again. */
-const OTHERS_PATIENCE_MS = 120_000
+export const OTHERS_PATIENCE_MS = 120_000
 /** Pause before a fetch that ran out of sources is tried again; doubles up to `MAX_RETRY_MS`. */
 const RETRY_MS = 500
 const MAX_RETRY_MS = 15_000
@@ -56,6 +56,8 @@ export interface ArrivingSetOptions {
   isRelayed?: (manifest: Manifest) => boolean
   /** Whether other requesters may reuse the cached files. Default: no. */
   isShared?: (manifest: Manifest) => Promise<boolean>
+  /** Whether a cached copy is hashed again. By default, that happens only after a reboot. */
+  verifiesCache?: boolean
   signal: AbortSignal
   /** For how long nothing may arrive after a request to the hub has timed out. */
   silencePatienceMs?: number
@@ -175,9 +177,9 @@ export class ArrivingSet implements ServedSet {
     }
   }
 
-  async read(index: number): Promise<Uint8Array> {
+  async read(index: number, start?: number, end?: number): Promise<Uint8Array> {
     const bytes = await (await this.#opened.promise).read(index)
-    if (bytes !== undefined) return bytes
+    if (bytes !== undefined) return bytes.subarray(start, end)
     throw new DataError(DataErrorCode.source, `dataset ${this.name}: chunk ${index} is not here`)
   }
 
@@ -263,6 +265,7 @@ export class ArrivingSet implements ServedSet {
     if (this.#isFromHub || this.#isHubAlone) this.#hub = this.#openHub(manifest)
     else if (manifest.store !== undefined) this.#hub = this.#options.store?.(manifest)
     this.#blob = await this.#hold(manifest, cached)
+    if (this.#options.verifiesCache === true) await unlessAborted(this.#blob.verify(), signal)
     const { have } = this.#blob
     for (const { index, length } of manifest.chunks) if (have.has(index)) this.#cachedBytes += length
     return this.#blob

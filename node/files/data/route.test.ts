@@ -33,7 +33,7 @@ async function served(t: ExecutionContext, content: Record<string, Buffer>, idle
         if (blocked.has(index) && start < at + length && at < end) await gate(`chunk ${index}`).promise
       }
     },
-    read: async (index) => (await set.read(index))!,
+    read: async (index, start, end) => (await set.read(index))!.subarray(start, end),
     whenComplete: async (file) => await gate(`file ${file}`).promise,
     isComplete: () => false,
     haveBytes: () => 7
@@ -114,8 +114,9 @@ test('a wait for missing bytes does not count as an idle connection', async (t) 
     fetch(`${url}/corpus/x.bin`, { headers: { range: `bytes=${MIB}-` } }).then(bytesOf)
   ])
   both.catch(() => {})
-  const waits = [`0:${MIB}-${2 * MIB}`, `0:${MIB}-${MIB + 64 * 1024}`]
-  while (!waits.every((wait) => asked.includes(wait))) await new Promise((resolve) => void setImmediate(resolve))
+  // Both requests wait for the second chunk, and the first one has also asked for it in advance.
+  while (asked.filter((range) => range === `0:${MIB}-${2 * MIB}`).length < 3)
+    await new Promise((resolve) => void setImmediate(resolve))
   const idle = createConnection(Number(new URL(url).port), '127.0.0.1').resume()
   await once(idle, 'close')
   gate('chunk 1').resolve()

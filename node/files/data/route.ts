@@ -15,8 +15,6 @@ import { within } from '../../core/waiting.ts'
 
 /** How far ahead of the reader bytes are requested, so that one with 1 Gbit/s need not stop between chunks. */
 const READ_AHEAD_BYTES = 8 * 1024 * 1024
-/** These bytes must be here before the status is sent. */
-const FIRST_BYTES = 64 * 1024
 /** Longest wait for a whole file before the answer 202. The job API closes connections that are silent for longer. */
 const WAIT_MS = 30_000
 /** Most requests at one time. Most of them only wait for bytes; the memory of the others is limited by the job API. */
@@ -30,8 +28,8 @@ export interface ServedSet {
   manifest(): Promise<Manifest>
   /** Resolves when bytes [start, end) of a file are here. They are fetched before everything that nobody waits for. */
   ensure(file: number, start: number, end: number): Promise<void>
-  /** A verified chunk that is here. */
-  read(index: number): Promise<Uint8Array>
+  /** Bytes [start, end) of a chunk, after `ensure`. */
+  read(index: number, start: number, end: number): Promise<Uint8Array>
   /** Resolves when a file is complete in the sandbox's folder; without a file, when the whole set is. */
   whenComplete(file?: number): Promise<void>
   isComplete(file: number): boolean
@@ -108,10 +106,11 @@ async function sendFile(response: ServerResponse, one: OneFile): Promise<void> {
     return
   }
   const { start, end } = range ?? { start: 0, end: sizeBytes }
-  // The first bytes are awaited before the status is sent: if the set cannot be fetched, the reader gets an error
+  const { at = 0, length = 0 } = one.manifest.chunks[chunksOf(one.manifest, one.file, start, end).first] ?? {}
+  // The first chunk is awaited before the status is sent: if the set cannot be fetched, the reader gets an error
   // status and not a broken answer.
   if (request.method === 'GET' && end > start)
-    await withoutIdleLimit(response, one.set.ensure(one.file, start, Math.min(end, start + FIRST_BYTES))).catch(
+    await withoutIdleLimit(response, one.set.ensure(one.file, start, Math.min(end, at + length))).catch(
       (error: unknown) => refuse(response, error)
     )
   response.writeHead(isThere ? (range === undefined ? 200 : 206) : 202, {
@@ -132,8 +131,8 @@ async function sendBytes(response: ServerResponse, one: OneFile, start: number, 
     // Bytes behind this chunk are requested now and awaited in their turn.
     set.ensure(file, to, Math.min(end, to + READ_AHEAD_BYTES)).catch(() => {})
     await withResponseMemory(response.req, length, async () => {
-      const bytes = await set.read(index)
-      if (!response.destroyed) await sendPart(response, bytes.subarray(from - at, to - at))
+      const bytes = await set.read(index, from - at, to - at)
+      if (!response.destroyed) await sendPart(response, bytes)
     })
     if (response.destroyed) return
   }

@@ -82,8 +82,8 @@ export class WebSource implements BlobSource {
         const from = await this.#open(run, signal)
         if (!(from instanceof Spool)) yield* this.#chunksOf(addAbortSignal(signal, from), run)
         else
-          for (const { index, length } of run.chunks)
-            yield { index, bytes: await from.read(this.#manifest.chunks[index]!.at, length, signal) }
+          for (const { index, length, skipBytes = 0 } of run.chunks)
+            yield { index, bytes: await from.read(this.#manifest.chunks[index]!.at + skipBytes, length, signal) }
       } catch (error) {
         this.hasTimedOut = (error as NodeJS.ErrnoException).code === STALLED
         throw sourceError(error, this.id, signal)
@@ -99,7 +99,8 @@ export class WebSource implements BlobSource {
   #runs(chunks: readonly WantedChunk[]): Run[] {
     const runs: Run[] = []
     for (const chunk of chunks) {
-      const { file, at } = this.#manifest.chunks[chunk.index]!
+      const { file, at: chunkAt } = this.#manifest.chunks[chunk.index]!
+      const at = chunkAt + (chunk.skipBytes ?? 0)
       const last = runs.at(-1)
       if (last?.file === file && last.end === at) {
         last.chunks.push(chunk)

@@ -138,7 +138,8 @@ export class LeaseWork {
   /** Starts to fetch what the job needs besides its working directory: datasets and packages. */
   #fetchExtras(): void {
     if (this.#stopping.signal.aborted) return
-    this.parts.data?.begin(this.#options.info()?.data ?? [])
+    const info = this.#options.info()
+    this.parts.data?.begin(info?.data ?? [], info)
     const { image, environment, reports } = this.parts
     for (const work of [image.settings(), image.packages(), environment.begin()])
       work.catch((error: Error) => reports.fail(preparingCause(error), error))

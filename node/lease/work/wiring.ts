@@ -184,7 +184,8 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     }),
     usage: new LeaseUsage({
       ...context,
-      data: () => data?.progress() ?? [],
+      // A split model never becomes complete, so it does not explain idle GPUs.
+      data: () => data?.progress().filter(({ name }) => name !== options.info()?.partialData) ?? [],
       streamed: () => network.streamed,
       stepTimes: () => stepTimes.slowest(),
       onEnd: (taken) => emit('lease:used', { ...taken })

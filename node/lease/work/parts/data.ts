@@ -13,6 +13,7 @@ import { HttpSource } from '../../../files/blob/http-source.ts'
 import type { Manifest } from '../../../files/blob/manifest.ts'
 import { ArrivingSet, type ArrivingSetOptions } from '../../../files/data/arriving-set.ts'
 import { DataError, DataErrorCode, withoutDigest } from '../../../files/data/errors.ts'
+import { PartialSet, type PartialSetOptions } from '../../../files/data/partial-set.ts'
 import { type SetProgress, SetState } from '../../../files/data/progress.ts'
 import { dataRoute } from '../../../files/data/route.ts'
 import { MESH_JOB_API_PORT } from '../../../files/job-api/mesh-agent.ts'
@@ -24,7 +25,7 @@ import type { DebianPackages } from '../../../files/debian/debian-packages.ts'
 import type { Images } from '../../../files/images/images.ts'
 import type { Models } from '../../../files/models/models.ts'
 import type { NodeBlobs } from '../../../files/transfer/node-blobs.ts'
-import type { LeaseContext } from './context.ts'
+import type { LeaseContext, LeaseInfo } from './context.ts'
 import { withProgress } from './reports.ts'
 import { directSource } from '../../../files/buckets/direct-source.ts'
 import type { HostPolicy } from '../../../files/web/host-policy.ts'
@@ -73,6 +74,8 @@ export class LeaseData {
   readonly #options: LeaseDataOptions
   #staging: string
   #sets: ArrivingSet[] = []
+  /** The model of a split job, unless this member needs all of it. */
+  #partial: PartialSet[] = []
   /** The layers of the job's image, which its programs do not see as a dataset. */
   #image: ArrivingSet | undefined
   #running: Promise<void>[] = []
@@ -87,7 +90,7 @@ export class LeaseData {
     this.#options = options
     this.folder = join(options.folder, 'data')
     this.#staging = join(options.folder, 'arriving')
-    this.route = dataRoute(() => this.sets)
+    this.route = dataRoute(() => [...this.sets, ...this.#partial])
     this.meshRoute = {
       prefix: '/blob',
       maxRequests: MAX_BLOB_REQUESTS,
@@ -95,7 +98,7 @@ export class LeaseData {
     }
   }
 
-  /** The sets of `--data`. */
+  /** The sets of `--data` that this member downloads whole. */
   get sets(): ArrivingSet[] {
     return this.#sets.filter((set) => set !== this.#image)
   }
@@ -107,14 +110,19 @@ export class LeaseData {
   }
 
   /** Starts to fetch the job's datasets from its requester. */
-  begin(data: readonly Dataset[]): void {
+  begin(data: readonly Dataset[], { split, partialData }: Pick<LeaseInfo, 'split' | 'partialData'> = {}): void {
     const { models } = this.#options
     const hub = (manifest: Manifest): BlobSource | undefined => models?.source(manifest)
     const store = (manifest: Manifest): BlobSource | undefined => this.#storeOf(manifest)
     const gate = async (): Promise<FileGate | undefined> => await (this.#gate ??= this.#makeGate())
     const isShared = async (manifest: Manifest): Promise<boolean> =>
       (await models?.isPublic(manifest, this.#stopping.signal)) === true
-    for (const dataset of data) this.#start(dataset, join(this.folder, dataset.name), { hub, store, gate, isShared })
+    for (const dataset of data) {
+      // The other members' tensors are checked against this copy.
+      const verifiesCache = dataset.name === split?.data
+      if (dataset.name === partialData) this.#startPartial(dataset, hub)
+      else this.#start(dataset, join(this.folder, dataset.name), { hub, store, gate, isShared, verifiesCache })
+    }
   }
 
   get #hosts(): readonly string[] {
@@ -154,36 +162,50 @@ export class LeaseData {
   #start(
     dataset: Dataset,
     folder: string,
-    own: Pick<ArrivingSetOptions, 'hub' | 'store' | 'gate' | 'isHubAlone' | 'isRelayed' | 'isShared'>
+    own: Pick<ArrivingSetOptions, 'hub' | 'store' | 'gate' | 'isHubAlone' | 'isRelayed' | 'isShared' | 'verifiesCache'>
   ): ArrivingSet | undefined {
     if (this.#stopping.signal.aborted) return undefined
-    const { bulk, lease, requester, job, attempt } = this.#options
-    if (this.#sources.length === 0) this.addSource(bulk.dataSource(requester, job, attempt, true))
+    const { bulk, requester, job, attempt } = this.#options
     const mirrors = (dataset.keptBy ?? []).flatMap(({ peer }) => (peer === requester ? [] : bulk.keptSource(peer)))
     this.#mirrors.push(...mirrors)
     const meter = this.#options.hostPolicy?.meterFor({ job, attempt, requester })
     const set = new ArrivingSet({
       ...own,
-      hub: (manifest) => meterSource(meter, own.hub?.(manifest)),
+      ...this.#optionsFor(dataset, own.hub),
       store: (manifest) => meterSource(meter, own.store?.(manifest)),
       isShared: async (manifest) => await metered(meter, async () => (await own.isShared?.(manifest)) === true),
-      dataset,
       folder,
       staging: join(this.#staging, basename(folder)),
+      mirrors
+    })
+    this.#sets.push(set)
+    this.#running.push(this.#fetch(set))
+    return set
+  }
+
+  #startPartial(dataset: Dataset, hub: ArrivingSetOptions['hub']): void {
+    if (this.#stopping.signal.aborted) return
+    const set = new PartialSet(this.#optionsFor(dataset, hub))
+    this.#partial.push(set)
+    this.#running.push(this.#fetch(set))
+  }
+
+  #optionsFor(dataset: Dataset, hub: ArrivingSetOptions['hub']): PartialSetOptions {
+    const { bulk, lease, requester, job, attempt, hostPolicy } = this.#options
+    if (this.#sources.length === 0) this.addSource(bulk.dataSource(requester, job, attempt, true))
+    return {
+      hub: (manifest) => meterSource(hostPolicy?.meterFor({ job, attempt, requester }), hub?.(manifest)),
+      dataset,
       cache: bulk.cache,
       holder: `data ${lease}`,
       requester,
       sources: this.#sources,
-      mirrors,
       signal: this.#stopping.signal,
       onBadSource: ({ source: peer, index: chunk, expected, got }) => {
         const { sha256 } = dataset.manifest
         this.#options.emit('transfer:liar', { peer, sha256, chunk, expected, got })
       }
-    })
-    this.#sets.push(set)
-    this.#running.push(this.#fetch(set))
-    return set
+    }
   }
 
   /**
@@ -191,7 +213,7 @@ export class LeaseData {
    * @param headers the headers for each request to them
    */
   addMembers(others: ReadonlyArray<{ peer: PeerId; address: string }>, headers: () => Record<string, string>): void {
-    if (this.#sets.length === 0 || this.#stopping.signal.aborted) return
+    if (this.#running.length === 0 || this.#stopping.signal.aborted) return
     const { privileged, name } = this.#options
     for (const { peer, address } of others) {
       const connect = async (): Promise<Socket> => await privileged.connect(name, MESH_JOB_API_PORT, address)
@@ -219,6 +241,7 @@ export class LeaseData {
     const reportProgress = (): void => onProgress(sets.map(arrivedText).join(', '))
     await withProgress(reportProgress, async () => {
       await Promise.all(sets.map(async (set) => await set.whenReady()))
+      await Promise.all(this.#partial.map(async (set) => await set.manifest()))
       await this.#refresh()
     })
   }
@@ -232,7 +255,7 @@ export class LeaseData {
   }
 
   progress(): SetProgress[] {
-    return this.#sets.map((set) => set.progress())
+    return [...this.#sets, ...this.#partial].map((set) => set.progress())
   }
 
   /** Makes calls that are blocked on a file fail soon. Signals cannot interrupt them, so the program could not exit. */
@@ -251,16 +274,16 @@ export class LeaseData {
     this.abort()
     await Promise.all(this.#running)
     for (const source of [...this.#sources, ...this.#mirrors]) source.close?.()
-    if (this.#sets.length > 0) await this.#options.bulk.cache.release(`data ${this.#options.lease}`)
+    if (this.#running.length > 0) await this.#options.bulk.cache.release(`data ${this.#options.lease}`)
   }
 
-  async #fetch(set: ArrivingSet): Promise<void> {
+  async #fetch(set: ArrivingSet | PartialSet): Promise<void> {
     const { clock, onFailed } = this.#options
     const startMono = clock.monoMs()
     try {
       await set.run()
       this.#emit('data:complete', set, { ms: clock.monoMs() - startMono })
-      if (this.progress().every(({ state }) => state === SetState.complete)) (await this.#gate)?.open()
+      if (this.#sets.every((each) => each.progress().state === SetState.complete)) (await this.#gate)?.open()
     } catch (error) {
       const isStopped = this.#stopping.signal.aborted
       this.#emit(isStopped ? 'data:stopped' : 'data:failed', set, { reason: (error as Error).message })
@@ -286,7 +309,7 @@ export class LeaseData {
     }
   }
 
-  #emit(event: string, set: ArrivingSet, more: Record<string, unknown>): void {
+  #emit(event: string, set: ArrivingSet | PartialSet, more: Record<string, unknown>): void {
     this.#options.emit(event, { ...set.progress(), ...more })
   }
 }
