@@ -86,6 +86,7 @@ test('with a GPU size or placement flags, the rest of the model gets RAM on one 
 test('--nodes splits equally between isolated networks, and warns about strangers', (t) => {
   const needs = { nodes: 2, isolation: 'network', gpus: { minMemoryGb: 24 } }
   t.like(serve({ gpus: '1', nodes: '2' }).job, { split: undefined, trustsMembers: true, needs })
+  t.regex(serve({ gpus: '1', nodes: '2', isolation: 'files' }).job.needs.isolation ?? '', /network/)
   t.true(serve({ nodes: '2' }).job.trustsMembers)
   t.throws(() => serve({ gpus: '16GB', nodes: '2' }), { message: /needs 24 GB on each GPU/ })
 })

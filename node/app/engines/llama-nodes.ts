@@ -1,10 +1,11 @@
 /** `llama-server`, for GGUF models on GPUs, on several providers, or with the user's own build of llama.cpp. */
 import { join } from 'node:path'
 import { formatGpuRequest } from '../../../protocol/fit/gpu-grammar.ts'
+import { ANY_SANDBOX, withGuarantee } from '../../../protocol/fit/isolation.ts'
 import { UsageError } from '../command/errors.ts'
 import { flagLabel } from '../submit/job/needs.ts'
 import { gpus, whole } from '../submit/job/values.ts'
-import { cacheMib, type Engine, isSpread, PROGRAMS, type Service, type Wanted } from './engine.ts'
+import { cacheMib, type Engine, isSpread, loadTimeFor, PROGRAMS, type Service, type Wanted } from './engine.ts'
 import { hasGguf, LLAMA_TAKES } from './llama.ts'
 import { flagValue, llamaMemory } from './llama-split.ts'
 import { llamaContextGb, memoryFor, weightsGb } from './memory.ts'
@@ -17,8 +18,6 @@ const SLOTS = 4
 const MEMORY_BESIDE_GPU = '4GB'
 /** Flags with which the user decides what goes to the GPUs. */
 const PLACES_LAYERS = /^(-(ngl|ot|ts|n?cmoe)|--((n-)?(gpu-layers|cpu-moe)|override-tensor|tensor-split))$/
-/** Workers download their layers while the service loads, perhaps at 20 Mbit/s. */
-const LOAD_MINUTES = { least: 30, perGb: 7 }
 
 export const LLAMA_NODES: Engine = {
   fits: (wanted) => {
@@ -74,17 +73,20 @@ function onGpus(wanted: Wanted): Omit<Service, 'command'> {
   const memory = memoryFor(wanted, { ...LLAMA_TAKES, usual: MEMORY_BESIDE_GPU, gb: offloadedGb })
   const slots = Number(flagValue(words, '--parallel', '-np'))
   // RPC has no authentication. Without a network namespace, a provider's other jobs may reach its port.
-  const isolated = flags.isolation === undefined && { isolation: 'network' as const }
+  const isolated = withGuarantee({ isolation: flags.isolation ?? ANY_SANDBOX }, 'network')
   return {
     flags: {
       parallelRequests: String(slots > 0 ? slots : SLOTS),
-      loadTime: `${Math.ceil(LOAD_MINUTES.least + gb * LOAD_MINUTES.perGb)}m`,
+      loadTime: loadTimeFor(gb),
       ...flags,
       ...(isSpread(wanted) && isolated),
       gpus: formatGpuRequest(isAutomatic ? { ...asked, minMemoryGb: neededGb } : asked),
       memory
     },
     variables: { MODEL_GPUS: String(asked.count), MODEL_CACHE_MIB: String(cacheMib(memory)) },
-    ...(split && isAutomatic && asked.count === 1 && flags.nodes === undefined && { split: { ...split, ...isolated } })
+    ...(split &&
+      isAutomatic &&
+      asked.count === 1 &&
+      flags.nodes === undefined && { split: { ...split, isolation: 'network' } })
   }
 }

@@ -4,7 +4,7 @@ import type * as z from 'zod'
 import type { Config } from '../../../core/config/index.ts'
 import type { RunServiceSchema } from '../../schema/run.ts'
 import { jobParts } from '../../submit/job-file.ts'
-import { withEngineOrigin } from '../origin.ts'
+import { originNotice } from '../origin.ts'
 import type { ServeFlags } from '../flags.ts'
 import { knownModel } from './model.ts'
 import { readService, type ServiceBody } from './submission.ts'
@@ -26,16 +26,16 @@ export async function requestedService(
   return await describeService(readService(asked, words, own, await knownModel(words, config, own, asked)), own)
 }
 
-/** Adds its engine and its project to a service. @param say gets progress, and where the engine comes from */
+/** Adds its project to a service. @param say is told where the engine comes from */
 export async function describeService(
   typed: ServiceBody,
   env: NodeJS.ProcessEnv,
   say?: (text: string) => void
 ): Promise<Described<ServiceBody>> {
-  const said: string[] = []
-  const read = await withEngineOrigin(typed, env, say ?? ((text) => said.push(text)))
-  const { notes, ...described } = await describeWorkload(read, env)
+  const origin = originNotice(typed.job.requirements)
+  if (origin !== undefined) say?.(origin)
+  const { notes, ...described } = await describeWorkload(typed, env)
   // Clients print notes as things that were left out.
-  if (read === typed && said.length > 0) notes.push(`an official build: ${said.join('; ')}`)
+  if (origin !== undefined && say === undefined) notes.push(`an official build: ${origin}`)
   return { ...described, notes, warnings: commandWarnings(typed.job, typed.dir, typed.env, false) }
 }
