@@ -91,7 +91,7 @@ export class CachedBlob implements Holding, ChunkTarget {
 
   /** Forgets the missing or damaged chunks, so that they are fetched again. */
   async verify(): Promise<void> {
-    const complete = new Set(this.sealed.files.keys().filter((file) => this.hasFile(file)))
+    const complete = new Set([...this.sealed.files.keys()].filter((file) => this.hasFile(file)))
     // An incomplete file without chunk digests is verified when its last chunk arrives.
     const checked = this.sealed.chunks.filter(({ index, file, sha256: digest }) =>
       digest === '' ? complete.has(file) : this.have.has(index)

@@ -50,7 +50,7 @@ export class CachedRanges {
   }
 
   get unusedBytes(): number {
-    return this.#unused.values().reduce((sum, range) => sum + diskBytesOfRange(range), 0)
+    return [...this.#unused].reduce((sum, range) => sum + diskBytesOfRange(range), 0)
   }
 
   markUnused(): void {
