@@ -7,15 +7,15 @@ import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import test, { type ExecutionContext } from 'ava'
-import { EndCause } from '../../../../protocol/messages/messages.ts'
-import { systemClock } from '../../../core/clock.ts'
-import { BlobCache } from '../../../files/blob/cache.ts'
-import { type Holding, ListedSet, LocalSource } from '../../../files/blob/source.ts'
-import { cacheOf, library, noise, scratch, writeSet } from '../../../files/data/_sets.ts'
-import { JobApiServer } from '../../../files/job-api/server.ts'
-import { listedModel } from '../../../files/models/_hub.ts'
-import { Models } from '../../../files/models/models.ts'
-import { dataCause, LeaseData, type LeaseDataOptions } from './data.ts'
+import { EndCause } from '../../../protocol/messages/messages.ts'
+import { systemClock } from '../../core/clock.ts'
+import { BlobCache } from '../../files/blob/cache.ts'
+import { type Holding, ListedSet, LocalSource } from '../../files/blob/source.ts'
+import { cacheOf, library, noise, scratch, writeSet } from '../../files/data/_sets.ts'
+import { JobApiServer } from '../../files/job-api/server.ts'
+import { listedModel } from '../../files/models/_hub.ts'
+import { Models } from '../../files/models/models.ts'
+import { dataCause, LeaseData, type LeaseDataOptions } from './parts/data.ts'
 
 const MIB = 2 ** 20
 const FILE = 'model.safetensors'
@@ -88,7 +88,7 @@ async function member(t: ExecutionContext, { cache, own, requester = 'anna', isW
     async python(code: string): Promise<string> {
       const env = { ...process.env, SWARM_DATA: data.folder, SWARM_DATA_URL: url, TMPDIR: folder }
       const program = `import hashlib\nfrom _swarm_weights import *\nw = Weights("model")\n${code}`
-      const cwd = join(import.meta.dirname, '../../../python')
+      const cwd = join(import.meta.dirname, '../../python')
       return (await promisify(execFile)('python3', ['-B', '-c', program], { env, cwd })).stdout.trim()
     }
   }
