@@ -98,8 +98,9 @@ export function stageBytes(model: SplitModel, layers: number, rank: number, node
   return model.otherBytes + Math.ceil(share * model.modelBytes)
 }
 
+/** Equal GPUs get the same ranks in every job, so that they find their layers on disk. */
 export function largestFirst<Bid extends ReceivedBid>(bids: readonly Bid[]): Bid[] {
-  return bids.toSorted((a, b) => gpuMib(b.bid.units) - gpuMib(a.bid.units))
+  return bids.toSorted((a, b) => gpuMib(b.bid.units) - gpuMib(a.bid.units) || (a.peer < b.peer ? -1 : 1))
 }
 
 function slowestMs(gang: readonly ReceivedBid[], links: PastLinks): number {

@@ -25,7 +25,12 @@ function sealedBytes(offer: JobOffer): number {
 
 test('an offer loses only sketches and addresses, and only if it exceeds 1 KiB', (t) => {
   const image = { list: text(64), sizeBytes: 1e10, diskBytes: 1e10, host: text(40), arch: 'arm64', libc: '2.36' }
-  for (const more of [{}, { image, features: Object.values(Feature), egress: 'internet' as const, dataBytes: 1e12 }])
+  const largest = (...without: Feature[]): Partial<Requirements> => {
+    const features = Object.values(Feature).filter((feature) => !without.includes(feature))
+    return { image, features, egress: 'internet', dataBytes: 1e12 }
+  }
+  // Only jobs for one provider are split, and those need neither sync nor MPI.
+  for (const more of [{}, largest(Feature.split), largest(Feature.sync, Feature.mpi)])
     for (let chars = 0; chars <= MAX_INDEX_CHARS; chars++) {
       const offer = offerWith({ ...more, index: text(chars) })
       const sent = fitted(offer)

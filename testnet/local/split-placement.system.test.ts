@@ -7,7 +7,7 @@ import { until } from './process.ts'
 
 /** Only the largest GPU and one of the others hold it: 22 and 14 layers. */
 const split = {
-  ...{ layers: 36, layerMib: 1024, memberMib: 2048, firstMib: 0, lastMib: 0, data: 'model', firstHasData: false },
+  ...{ layers: 36, layerMib: 1024, memberMib: 256, firstMib: 0, lastMib: 0, data: 'model', firstHasData: false },
   token: { roundTrips: 1, readMib: 30_000 }
 }
 const needs = {
@@ -24,6 +24,17 @@ if os.environ["SWARM_NODE_RANK"] != "0":
 http.server.HTTPServer(("", int(os.environ["PORT"])), http.server.SimpleHTTPRequestHandler).serve_forever()
 `
 
+const TRAINING = `
+import os, signal
+from swarm import storage
+if os.environ["SWARM_NODE_RANK"] == "0":
+    if not storage.exists("checkpoint"):
+        storage.put("checkpoint", os.environ["SWARM_SPLIT_LAYERS"])
+        print("saved", flush=True)
+        signal.pause()
+    print("from", storage.get("checkpoint").decode(), "to", os.environ["SWARM_SPLIT_LAYERS"])
+`
+
 let stage: Stage
 test.before(async (t) => {
   if (NEEDS.includes(':')) return
@@ -37,6 +48,24 @@ test.before(async (t) => {
   }
 })
 test.after.always(async () => await (stage as Stage | undefined)?.down())
+
+it(`${NEEDS} a replacement for rank 0 takes its layers and resumes from its checkpoint`, async (t) => {
+  t.timeout(3 * TIMEOUT_MS)
+  const { requester, testnet } = stage
+  const json = {
+    ...{ ...job, needs: { ...needs, minNodes: 1 }, split: { ...split, layers: 23 }, name: 'train', env: {} },
+    ...{ source: { dir: stage.folder(TRAINING) }, output: stage.output(), waitMs: 0, dryRun: false, confirm: false }
+  }
+  const { job: id } = await answer(testnet.client(requester).jobs.$post({ json }))
+  const { view, lead } = await stage.waitForProgram(requester, id)
+  await testnet.stop(lead)
+  const { outcome, members } = await stage.waitForEnd(requester, id)
+  await testnet.start(lead)
+  t.is(outcome?.cause, 'succeeded', outcome?.detail)
+  t.is(members[1]?.peer, view.members[1]?.peer)
+  const layers = view.members.map((member) => member.layers).join()
+  t.regex((await stage.swarm(requester, 'job', 'logs', id)).stdout, new RegExp(`from ${layers} to ${layers}`))
+})
 
 it(`${NEEDS} a service is split by memory, and its next replica keeps the survivor's layers`, async (t) => {
   t.timeout(3 * TIMEOUT_MS)

@@ -95,7 +95,7 @@ export function outcomeText(view: Pick<JobView, 'members' | 'startedAt'>, outcom
     [EndCause.restarted]: `the node of a provider restarted${where === '' ? '' : `: ${where}`}${why}`,
     [EndCause.released]: `the lease was released${on}${why}`,
     // If providers were asked, the next line shows how many, so the detail is left out.
-    [EndCause.noProvider]: `no provider accepted the job${detail.includes('asked') ? '' : why}`,
+    [EndCause.noProvider]: `no provider accepted the job${/\d asked/.test(detail) ? '' : why}`,
     [EndCause.notStarted]: `the program never started${on}${why}`,
     [EndCause.withdrawn]: `a provider withdrew before the start${on}${why}`,
     [EndCause.preparing]: `setup failed${on}${why}`,

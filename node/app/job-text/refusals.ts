@@ -97,13 +97,6 @@ export function refusalLines({ refusals }: Pick<JobFunnel, 'refusals'>, who: str
     })
 }
 
-/** Why a model neither fits one provider nor can be split. Its size is given, so `--gpus` would not help. */
-export function shortfallLines(view: JobView, who: string): string[] {
-  const { refusals, shortfall } = view.funnel
-  const others = refusalLines({ refusals: refusals.filter(({ code }) => code !== RefusalCode.gpuMemory) }, who)
-  return [...others.map((line) => `  ${line}`), ...restrictionLines(view), `→ ${plain(shortfall?.why ?? '')}`]
-}
-
 /** Why matching pools have started no providers. */
 export function poolProblemLines({ pools = [] }: Pick<JobFunnel, 'pools'>): string[] {
   return pools.flatMap(({ problem }) =>

@@ -4,7 +4,7 @@ import { answer, type ApiClient } from '../http/client.ts'
 import type { ReceiptJson } from '../schema/receipts.ts'
 import type { JobResult, JobView } from '../../jobs/job.ts'
 import { UDP_ADVICE } from '../../../protocol/fit/udp.ts'
-import { EndCause } from '../../../protocol/messages/messages.ts'
+import { EndCause, RefusalCode } from '../../../protocol/messages/messages.ts'
 import { UNWELCOME } from '../../core/config/project-key.ts'
 import { clockWarnings } from '../../network/clocks.ts'
 import { printHowToReturn } from '../connection/background-work.ts'
@@ -17,14 +17,7 @@ import { changeWarnings } from './package-changes.ts'
 import { gpuAdvice, regionAdvice } from './elsewhere.ts'
 import { programAdvice } from './program-advice.ts'
 import { nameOf } from './text.ts'
-import {
-  funnelAdvice,
-  funnelLine,
-  poolProblemLines,
-  refusalLines,
-  restrictionLines,
-  shortfallLines
-} from './refusals.ts'
+import { funnelAdvice, funnelLine, poolProblemLines, refusalLines, restrictionLines } from './refusals.ts'
 import type { Submission } from '../submit/job/submission.ts'
 import { ReachKind } from '../../network/reach-kind.ts'
 import picocolors from 'picocolors'
@@ -214,9 +207,11 @@ export function failureLines(
   const lines: string[] = []
   if (isApart(outcome))
     lines.push(`${colors.dim('→')} ${UDP_ADVICE}. \`swarm job show ${view.job} --network\` shows what was tried`)
-  else if (outcome.cause === EndCause.noProvider && funnel.shortfall !== undefined)
-    lines.push(...shortfallLines(view, who))
-  else if (outcome.cause === EndCause.noProvider || outcome.cause === EndCause.notStarted) {
+  else if (outcome.cause === EndCause.noProvider && funnel.shortfall !== undefined) {
+    // The outcome says what is missing. The model's size is given, so advice about --gpus would not help.
+    const refusals = funnel.refusals.filter(({ code }) => code !== RefusalCode.gpuMemory)
+    lines.push(...refusalLines({ refusals }, who).map((line) => `  ${line}`))
+  } else if (outcome.cause === EndCause.noProvider || outcome.cause === EndCause.notStarted) {
     lines.push(funnelLine(funnel), ...refusalLines(funnel, who).map((line) => `  ${line}`))
     lines.push(...poolProblemLines(funnel).map((line) => `  ${line}`))
     const advice = funnelAdvice(funnel, view.nodes, elsewhere)

@@ -22,7 +22,12 @@ test('a replica shows its layers and strangers, and only its successor inherits 
     node.views.set(job, { ...node.job(job), members })
     return submitted
   }
-  const job = { needs: { termMs: 86_400_000, nodes: 1 }, command: ['serve'], split: { layers: 9 }, trustsMembers: true }
+  const job = {
+    needs: { termMs: 86_400_000, nodes: 1, maxPriceMicroPerGpuHour: 0 },
+    command: ['serve'],
+    split: { layers: 9 },
+    trustsMembers: true
+  }
   await begin({ job: job as ServiceSubmission['job'], replicas: 2 })
   const { replicas } = await until(services, (view) => view.replicas[1]?.state === 'ready')
   t.like(replicas[0], { layers: [5, 4], strangers: ['stranger'] })

@@ -25,7 +25,7 @@ import { noteForget } from '../../connection/forget-note.ts'
 import { chooseAudience, confirmSecrets, type Outgoing } from '../../connection/strangers.ts'
 import { withLeave } from '../../engines/service/tuning.ts'
 import { describeService } from '../../engines/service/describe.ts'
-import { splitLines } from '../../format/split.ts'
+import { RPC_RISK, splitLines } from '../../format/split.ts'
 
 /** @throws UsageError, CliError, and the node's errors */
 export async function serve(given: Invocation<ServeFlags>): Promise<number> {
@@ -51,6 +51,9 @@ export async function serve(given: Invocation<ServeFlags>): Promise<number> {
   const view = await withHubNotices(client, body.job, (text) => output.err.line(text), send)
   printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
+  // A detached command ends before the providers are known.
+  if (flags.detach === true && job.trustsMembers === true && (view.restrictedBy ?? []).length === 0)
+    warn(output.err, `this split may include strangers. ${RPC_RISK}`)
   printHubs(output.err, body.job.data, place.config)
   printPackages(output.err, project)
   return await untilReady(client, output, view, flags.detach === true)
