@@ -167,6 +167,13 @@ export class BlobCache {
     }
   }
 
+  /** Holds the copy that `find` returns, if it is complete. */
+  async holdComplete(manifest: Manifest, holder: string, requester: PeerId): Promise<CachedBlob | undefined> {
+    if ((await this.find(manifest.digest, requester))?.missingBytes !== 0) return undefined
+    const isOwn = this.#entries.has(keyOf(manifest.digest, requester))
+    return await this.hold(manifest, holder, isOwn ? requester : undefined)
+  }
+
   /** Like `hold`, for a blob of which only some ranges are needed. They count as they are added. */
   async holdRanges(manifest: Manifest, holder: string, requester: PeerId): Promise<CachedRanges> {
     const key = keyOf(manifest.digest, requester) + RANGES

@@ -3,8 +3,10 @@
  * the sandbox, where a file with holes would read as zeros.
  */
 import { addAbortListener } from 'node:events'
+import { unlessAborted } from '../../core/shared-work.ts'
 import { Semaphore } from '../../core/semaphore.ts'
 import { Turns } from '../../core/turns.ts'
+import type { CachedBlob } from '../blob/cached-blob.ts'
 import type { CachedRanges, ChunkRange, StoredRange } from '../blob/cached-ranges.ts'
 import { returnBuffer } from '../blob/buffer-pool.ts'
 import { isTransient } from '../blob/errors.ts'
@@ -37,6 +39,9 @@ export class PartialSet implements ServedSet {
   /** The ranges that this lease has used, and whether an earlier one downloaded them. */
   readonly #used = new Map<StoredRange, boolean>()
   #downloader: RangeDownloader | undefined
+  /** A complete copy that an earlier job has left. */
+  #whole: CachedBlob | undefined
+  #inFlight = 0
 
   constructor(options: PartialSetOptions) {
     this.name = options.dataset.name
@@ -63,6 +68,7 @@ export class PartialSet implements ServedSet {
     const { manifest } = await this.#opened
     const { first, count } = chunksOf(manifest, file, from, to)
     const filling = manifest.chunks.slice(first, first + count).map(async ({ index, at, length }) => {
+      if (this.#whole?.have.has(index) === true) return
       const end = Math.min(length, to - at)
       await this.#inTurn(index, async () => {
         for (let start = Math.max(0, from - at); start < end; ) start = (await this.#first({ index, start, end })).end
@@ -73,6 +79,8 @@ export class PartialSet implements ServedSet {
 
   async read(index: number, from: number, end: number): Promise<Uint8Array> {
     const { ranges } = await this.#opened
+    const chunk = await this.#whole?.read(index)
+    if (chunk !== undefined) return chunk.subarray(from, end)
     const parts: Uint8Array[] = []
     await this.#inTurn(index, async () => {
       for (let start = from, damaged = 0; start < end; ) {
@@ -101,6 +109,10 @@ export class PartialSet implements ServedSet {
     return false
   }
 
+  get isDownloading(): boolean {
+    return this.#inFlight > 0
+  }
+
   haveBytes(): number {
     return this.progress().haveBytes
   }
@@ -118,8 +130,10 @@ export class PartialSet implements ServedSet {
   }
 
   async #open() {
-    const { cache, holder, requester } = this.#options
+    const { cache, holder, requester, signal } = this.#options
     const manifest = await this.#fetchManifest()
+    this.#whole = await cache.holdComplete(manifest, holder, requester)
+    if (this.#whole !== undefined) await unlessAborted(this.#whole.verify(), signal)
     const ranges = await cache.holdRanges(manifest, holder, requester)
     this.#downloader = new RangeDownloader(manifest, this.#options)
     return { manifest, ranges, downloader: this.#downloader }
@@ -148,6 +162,7 @@ export class PartialSet implements ServedSet {
       return found
     }
     if (!(await this.#downloads.acquire(1, 2 * PATIENCE_MS, signal))) throw new Error('earlier downloads take too long')
+    this.#inFlight++
     try {
       const { range, bytes } = await downloader.download(found)
       const stored = await cache.addRange(ranges, range, bytes)
@@ -155,6 +170,7 @@ export class PartialSet implements ServedSet {
       this.#used.set(stored, false)
       return stored
     } finally {
+      this.#inFlight--
       this.#downloads.release()
     }
   }

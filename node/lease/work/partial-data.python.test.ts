@@ -209,3 +209,27 @@ test("rank 0's whole copy is repaired at the next start", async (t) => {
   for (const [path, bytes] of Object.entries(FILES))
     t.true(bytes.equals(await readFile(join(data.folder, 'model', path))))
 })
+
+test('a worker reads a whole copy from an earlier job, unless that is damaged', async (t) => {
+  const model = await hubModel(t)
+  const first = await member(t, { ...model, isWhole: true })
+  await first.check(0, WEIGHTS.length)
+  await first.data.stop()
+  model.sent.bytes = 0
+  await (await member(t, model)).check(1, 6 * MIB)
+  t.is(model.sent.bytes, 0)
+  await writeFile(globSync(join(model.cache.dir, '*/files/*')).sort()[1]!, 'other', { flag: 'r+' })
+  await (await member(t, model)).check(1, 6 * MIB)
+})
+
+test('a split model explains idle GPUs only while it downloads', async (t) => {
+  const model = await hubModel(t)
+  const { data, check } = await member(t, model)
+  let awaited = 0
+  model.hub.trouble = () => {
+    awaited = data.awaited().length
+    return false
+  }
+  await check(0, MIB)
+  t.deepEqual([awaited, data.awaited().length], [1, 0])
+})

@@ -184,8 +184,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     }),
     usage: new LeaseUsage({
       ...context,
-      // A split model never becomes complete, so it does not explain idle GPUs.
-      data: () => data?.progress().filter(({ name }) => name !== options.info()?.partialData) ?? [],
+      data: () => data?.awaited() ?? [],
       streamed: () => network.streamed,
       stepTimes: () => stepTimes.slowest(),
       onEnd: (taken) => emit('lease:used', { ...taken })

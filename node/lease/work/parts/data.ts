@@ -258,6 +258,11 @@ export class LeaseData {
     return [...this.#sets, ...this.#partial].map((set) => set.progress())
   }
 
+  /** The sets that may explain idle GPUs. A split model never becomes complete, so it counts only while it downloads. */
+  awaited(): SetProgress[] {
+    return [...this.#sets, ...this.#partial.filter((set) => set.isDownloading)].map((set) => set.progress())
+  }
+
   /** Makes calls that are blocked on a file fail soon. Signals cannot interrupt them, so the program could not exit. */
   endWaits(graceMs: number): void {
     const refuse = async (): Promise<void> => (await this.#gate)?.refuse()
