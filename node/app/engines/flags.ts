@@ -16,6 +16,7 @@ import type { RunFlags } from '../submit/job/submission.ts'
 export interface ServeFlags extends RunFlags, AsFlags<typeof SERVICE_FIELDS> {
   replicas?: string | ServicePlan['replicas']
   replace?: true
+  adapter?: string
 }
 
 export function addServeFlags<C extends Command>(serve: C): C {
@@ -26,6 +27,7 @@ export function addServeFlags<C extends Command>(serve: C): C {
       "service name; reusing a name updates that service without downtime (default: the program's name)"
     )
     .option('--replicas <N>', 'number of replicas (one job each), or an autoscaling range like 1..8 (default: 1)')
+    .option('--adapter <DIR>', 'LoRA adapter to apply to the model, as `swarm finetune` or PEFT saves it')
   const ofReplica = reworded({
     maxTime: `replace a replica after this time (default: ${DEFAULT_TERM})`,
     nodes: 'providers per replica, for a model that does not fit on one (default: 1)'

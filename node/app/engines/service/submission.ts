@@ -15,6 +15,7 @@ import { flagLabel, type LabelOf, readPart } from '../../submit/job/needs.ts'
 import { readAs } from '../../submit/job/values.ts'
 import { readSubmission, type Submission } from '../../submit/job/submission.ts'
 import { readYamlFile } from '../../command/yaml-file.ts'
+import { notForAdapters, withAdapter } from '../adapter.ts'
 import type { ServeFlags } from '../flags.ts'
 import { modelService } from './model.ts'
 import { readReplicas } from './replica-count.ts'
@@ -65,10 +66,18 @@ export function readService(
   warn?: Warn
 ): ServiceBody {
   const [first = '', ...rest] = args
+  if (typed.adapter !== undefined && !isHubAddress(first)) throw notForAdapters()
   const given = isYamlFile(first)
     ? readFile(first, typed, rest, env, warn)
     : isHubAddress(first)
-      ? { ...modelService(first, typed, rest, model), label: flagLabel }
+      ? {
+          ...withAdapter(
+            modelService(first, typed, rest, model),
+            { repository: parseHubAddress(first).repository, model, words: rest },
+            warn
+          ),
+          label: flagLabel
+        }
       : { flags: typed, command: args, label: flagLabel }
   const { label, command } = given
   if (command.length === 0 && given.flags.image === undefined)

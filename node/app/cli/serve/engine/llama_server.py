@@ -12,6 +12,7 @@ import sys
 import threading
 
 import xllamacpp
+from gguf_adapter import adapter_for
 from gguf_header import Header
 
 # With the longest context of a model, requests can take more memory than its weights.
@@ -50,6 +51,8 @@ if not files:
 params.model.path = files[0]
 if eyes:
     params.mmproj.path = eyes[0]
+if adapter := adapter_for(files):
+    params.lora_adapters = [xllamacpp.CommonAdapterLoraInfo(adapter, 1.0)]
 params.model_alias = {name}
 params.hostnames = ["127.0.0.1"]
 params.port = int(os.environ["PORT"])

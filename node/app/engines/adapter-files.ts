@@ -1,0 +1,107 @@
+/** Reads a LoRA adapter as PEFT saves it, and refuses what engines would apply differently from PEFT. */
+import { closeSync, existsSync, fstatSync, globSync, openSync, readSync, statSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
+import * as z from 'zod'
+import { fieldsIn } from '../../core/text/json.ts'
+import { UsageError } from '../command/errors.ts'
+import { readGivenText } from '../command/given-file.ts'
+import { plain } from '../format/text.ts'
+
+const CONFIG = 'adapter_config.json'
+const WEIGHTS = 'adapter_model.safetensors'
+const MAX_HEADER_BYTES = 32 * 1024 * 1024
+export const MERGE = "merge it into the model with PEFT's merge_and_unload(), and serve that model"
+
+const VARIANTS = [
+  'use_dora',
+  'use_qalora',
+  'rank_pattern',
+  'alpha_pattern',
+  'layer_replication',
+  'alora_invocation_tokens',
+  'target_parameters'
+]
+/** These initializations change the base weights. */
+const CHANGES_BASE = /^(pissa|olora|corda|loftq|lora_ga)/
+const MATRIX = /^base_model\.model\.(.*?\.(\d+)\..+)\.lora_[AB]\.weight$/
+
+const ConfigSchema = z.looseObject({
+  peft_type: z.literal('LORA'),
+  r: z.int().positive(),
+  lora_alpha: z.number().positive()
+})
+const HeaderSchema = z.record(
+  z.string(),
+  z.object({ shape: z.array(z.int()), data_offsets: z.tuple([z.int(), z.int()]) })
+)
+type Header = z.infer<typeof HeaderSchema>
+
+export interface Adapter {
+  dir: string
+  rank: number
+  /** The name or path of the model that it was trained on. */
+  base: string
+  modules: Array<{ name: string; layer: number; inputs: number; outputs: number }>
+}
+
+/** @param typed an adapter, or the results of a job with one @throws UsageError */
+export function readAdapter(typed: string): Adapter {
+  const dir = findAdapter(resolve(typed))
+  const { data: config } = ConfigSchema.safeParse(fieldsIn(readGivenText(join(dir, CONFIG))))
+  if (config === undefined) throw new UsageError(`--adapter: ${join(dir, CONFIG)} does not describe a LoRA adapter`)
+  const header = readHeader(join(dir, WEIGHTS))
+  const extra =
+    VARIANTS.find((name) => config[name] === true || Object.keys(config[name] ?? {}).length > 0) ??
+    CHANGES_BASE.exec(String(config['init_lora_weights']))?.[0] ??
+    Object.keys(header).find((name) => !MATRIX.test(name))
+  if (extra !== undefined)
+    throw new UsageError(
+      `--adapter: only plain LoRA of a model's layers can be served, but this has ${plain(extra)}`,
+      MERGE
+    )
+  const modules = Object.keys(header).map((key) => {
+    const [, name = '', layer] = MATRIX.exec(key) ?? []
+    const [a = [], b = []] = ['A', 'B'].map((side) => header[`base_model.model.${name}.lora_${side}.weight`]?.shape)
+    if (a[0] !== config.r || b[1] !== config.r)
+      throw new UsageError(
+        `--adapter: ${plain(name)} lacks the two matrices of rank ${config.r} that ${CONFIG} describes`
+      )
+    return { name, layer: Number(layer), inputs: a[1] ?? 0, outputs: b[0] ?? 0 }
+  })
+  return { dir, rank: config.r, base: String(config['base_model_name_or_path'] ?? ''), modules }
+}
+
+function findAdapter(dir: string): string {
+  if (statSync(dir, { throwIfNoEntry: false })?.isDirectory() !== true)
+    throw new UsageError(`--adapter: ${dir} is not a directory`, `specify the directory that contains ${CONFIG}`)
+  if (existsSync(join(dir, CONFIG))) return dir
+  const found = globSync([`adapter/${CONFIG}`, `*/adapter/${CONFIG}`], { cwd: dir }).map((file) =>
+    join(dir, dirname(file))
+  )
+  const [only] = found
+  if (only === undefined)
+    throw new UsageError(`--adapter: ${dir} has no ${CONFIG}`, '`swarm finetune` trains an adapter')
+  if (found.length > 1)
+    throw new UsageError(`--adapter: ${dir} has several adapters`, `choose one: ${plain(found.join(', '))}`)
+  return only
+}
+
+function readHeader(file: string): Header {
+  if (!existsSync(file)) throw new UsageError(`--adapter: ${file} does not exist`, "PEFT's save_pretrained() writes it")
+  const fd = openSync(file, 'r')
+  try {
+    const read = (at: number, length: number): Buffer => {
+      const bytes = Buffer.alloc(length)
+      readSync(fd, bytes, 0, length, at)
+      return bytes
+    }
+    const length = Math.min(MAX_HEADER_BYTES, Number(read(0, 8).readBigUInt64LE()))
+    const { __metadata__: _, ...tensors } = fieldsIn(read(8, length).toString()) ?? {}
+    const { data: header = {} } = HeaderSchema.safeParse(tensors)
+    const end = Object.values(header).reduce((most, { data_offsets }) => Math.max(most, data_offsets[1]), 0)
+    if (end > 0 && 8 + length + end === fstatSync(fd).size) return header
+    throw new UsageError(`--adapter: ${file} is empty, truncated or not safetensors`, 'download or save it again')
+  } finally {
+    closeSync(fd)
+  }
+}

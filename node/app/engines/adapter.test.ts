@@ -1,0 +1,88 @@
+import { cpSync, mkdirSync, mkdtempSync, rmSync, truncateSync, statSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import test from 'ava'
+import { knownModel } from './_models.ts'
+import { readService } from './service/submission.ts'
+
+const root = mkdtempSync(join(tmpdir(), 'swarm-adapter-'))
+test.after.always(() => rmSync(root, { recursive: true, force: true }))
+
+const SHAPE = { architectures: ['LlamaForCausalLM'], num_hidden_layers: 2, hidden_size: 8, intermediate_size: 16 }
+const MODULE = 'base_model.model.model.layers.1.mlp.down_proj'
+
+/** Returns the results of a job, with the adapter in `anna/adapter`. */
+function results(config: object = {}, more: Record<string, number[]> = {}): string {
+  const out = mkdtempSync(join(root, 'out-'))
+  const dir = join(out, 'anna', 'adapter')
+  mkdirSync(dir, { recursive: true })
+  const plain = {
+    peft_type: 'LORA',
+    r: 20,
+    lora_alpha: 8,
+    base_model_name_or_path: 'a/b',
+    use_dora: false,
+    rank_pattern: {}
+  }
+  writeFileSync(join(dir, 'adapter_config.json'), JSON.stringify({ ...plain, ...config }))
+  const shapes = { [`${MODULE}.lora_A.weight`]: [20, 16], [`${MODULE}.lora_B.weight`]: [8, 20], ...more }
+  const tensors = Object.entries(shapes).map(([name, shape]) => [name, { shape, data_offsets: [0, 4] }])
+  const header = JSON.stringify(Object.fromEntries(tensors))
+  const length = Buffer.from(BigUint64Array.of(BigInt(header.length)).buffer)
+  writeFileSync(join(dir, 'adapter_model.safetensors'), Buffer.concat([length, Buffer.from(`${header}data`)]))
+  return out
+}
+
+function serve(adapter: string, config: object = {}, args = ['hf:a/b'], warn?: (text: string) => void) {
+  const model = knownModel({ 'model.safetensors': 1 }, { 'config.json': { ...SHAPE, ...config } })
+  return readService({ adapter, gpus: '1' }, args, {}, model, warn)
+}
+
+test("vLLM's only model name is the adapter's", (t) => {
+  const out = results()
+  const { job } = serve(out)
+  t.regex(
+    job.command.join(' '),
+    /--served-model-name a\/b:adapter --.* --lora-modules a\/b:adapter=\/data\/adapter --max-lora-rank 32 /
+  )
+  t.deepEqual(job.data?.at(-1), { name: 'adapter', path: join(out, 'anna', 'adapter') })
+})
+
+test('an adapter of other dimensions is refused, and one of another name gets a warning', (t) => {
+  for (const config of [{ hidden_size: 4 }, { num_hidden_layers: 1 }, { intermediate_size: 32 }])
+    t.throws(() => serve(results(), config), { message: /the adapter does not match a\/b/ })
+  const warnings: string[] = []
+  for (const address of ['hf:a/b', 'hf:c/B-AWQ', 'hf:a/b-Instruct'])
+    serve(results(), {}, [address], (text) => warnings.push(text))
+  t.deepEqual(warnings, ['the adapter was trained on a/b; it answers well only if a/b-Instruct has the same weights'])
+})
+
+test('what would let the base model answer is refused', (t) => {
+  for (const args of [['service.yaml'], ['vllm', 'serve'], ['hf:a/b', 'vllm', 'serve', '--served-model-name', 'x']])
+    t.throws(() => serve(results(), {}, args), { message: /--adapter works only with a language model/ })
+  t.throws(() => serve(results(), {}, ['hf:a/b', '--served-model-name', 'x']), { message: /cannot be combined/ })
+  t.throws(() => serve(results(), { text_config: SHAPE }), { message: /would ignore model\.layers/ })
+  const embedder = knownModel(
+    { 'model.safetensors': 1 },
+    { 'config.json': { architectures: ['BertModel'] }, 'modules.json': [] }
+  )
+  t.throws(() => readService({ adapter: results() }, ['hf:a/b'], {}, embedder), {
+    message: /only with a language model/
+  })
+})
+
+test('variants of LoRA that engines would apply in part are refused', (t) => {
+  for (const config of [{ use_dora: true }, { alpha_pattern: { q_proj: 4 } }, { init_lora_weights: 'pissa' }])
+    t.throws(() => serve(results(config)), { message: /only plain LoRA/ })
+  t.throws(() => serve(results({}, { 'base_model.model.lm_head.weight': [9, 8] })), { message: /has .*lm_head/ })
+})
+
+test('a missing, truncated or ambiguous adapter is refused', (t) => {
+  const out = results()
+  t.throws(() => serve(join(out, 'ben')), { message: /is not a directory/ })
+  const file = join(out, 'anna/adapter/adapter_model.safetensors')
+  truncateSync(file, statSync(file).size - 1)
+  t.throws(() => serve(out), { message: /truncated/ })
+  cpSync(join(out, 'anna'), join(out, 'ben'), { recursive: true })
+  t.throws(() => serve(out), { message: /several adapters/ })
+})

@@ -1,0 +1,46 @@
+/** The dimensions of a language model, from its `config.json`. */
+import { type KnownModel, objectIn } from '../../files/models/known-model.ts'
+
+/** Gemma 3 omits its vocabulary size, which is the largest in common use. */
+const LARGEST_VOCABULARY = 262_208
+
+export interface ModelShape {
+  modelType: string
+  layers: number
+  hidden: number
+  intermediate: number
+  vocabulary: number
+  /** Over all attention heads. */
+  queryWidth: number
+  keyWidth: number
+  /** In the model's files. */
+  bytesPerWeight: number
+  /** Whether the output layer shares the embedding's weights. */
+  isTied: boolean
+  isQuantized: boolean
+  hasExperts: boolean
+}
+
+export function shapeOf(model: Pick<KnownModel, 'texts'>): ModelShape | undefined {
+  const outer = objectIn(model, 'config.json')
+  const config = { ...outer, ...(Object(outer['text_config']) as Record<string, unknown>) }
+  const size = (...names: string[]): number | undefined =>
+    names.map((name) => config[name]).find((value): value is number => Number.isInteger(value) && Number(value) > 0)
+  const [layers, hidden] = [size('num_hidden_layers', 'n_layer'), size('hidden_size', 'n_embd')]
+  if (layers === undefined || hidden === undefined) return undefined
+  const heads = size('num_attention_heads', 'n_head') ?? 1
+  const head = size('head_dim') ?? hidden / heads
+  return {
+    modelType: String(outer['model_type'] ?? 'unknown'),
+    layers,
+    hidden,
+    intermediate: size('intermediate_size', 'n_inner') ?? 4 * hidden,
+    vocabulary: size('vocab_size') ?? LARGEST_VOCABULARY,
+    queryWidth: heads * head,
+    keyWidth: (size('num_key_value_heads') ?? heads) * head,
+    bytesPerWeight: (config['dtype'] ?? config['torch_dtype']) === 'float32' ? 4 : 2,
+    isTied: config['tie_word_embeddings'] !== false,
+    isQuantized: config['quantization_config'] instanceof Object,
+    hasExperts: size('num_experts', 'num_local_experts', 'n_routed_experts') !== undefined
+  }
+}
