@@ -8,6 +8,7 @@ import { below, HELP_COMMAND } from '../command/command.ts'
 import { EXIT_CODES } from '../command/exit-codes.ts'
 import { COMMON_GROUP } from '../command/help.ts'
 import { addDevCommands } from './dev/commands.ts'
+import { addFinetuneCommand } from './finetune/command.ts'
 import { addJobCommands } from './job/commands.ts'
 import { addMaintainerCommands } from './maintainer/commands.ts'
 import { addSlurmCommands } from './slurm/commands.ts'
@@ -73,6 +74,7 @@ function addJobGroup(program: Command): void {
 
 function addWorkloadGroup(program: Command): void {
   addServeCommands(program)
+  addFinetuneCommand(program)
   addMapCommands(program)
   addTuneCommands(program)
   addStepsCommands(program)

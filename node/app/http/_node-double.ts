@@ -309,6 +309,7 @@ export function createNodeDouble(): NodeDouble {
       leftOut: async () => [],
       useBucketLogin: (urls, login) => void node.calls.push(['useBucketLogin', urls, login]),
       forgetBucketLogins: () => {},
+      describe: async () => undefined,
       pinUrl: async () => ({}),
       useLogin: (image, login) => void node.calls.push(['useLogin', image, login]),
       useToken: (token, hub) => void node.calls.push(['useToken', token, hub]),

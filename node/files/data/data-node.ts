@@ -3,6 +3,7 @@ import type * as z from 'zod'
 import type { BlobCache } from '../blob/cache.ts'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import type { Clock } from '../../core/clock.ts'
+import type { KnownModel } from '../models/known-model.ts'
 import type { Asking, Models } from '../models/models.ts'
 import { isPlace } from './address.ts'
 import type { DataLibrary, NamedData } from './library.ts'
@@ -32,6 +33,8 @@ export interface DataNode {
   leftOut(sets: readonly RequestedData[]): Promise<string[]>
   /** The address of a model with the commit that it means now. Rejects with `ModelError`. */
   pin(address: string, asking: Asking): Promise<string>
+  /** A model's config and file sizes. Undefined if the hub does not give them. */
+  describe(address: string, hub?: string): Promise<KnownModel | undefined>
   /** From now on, jobs of this node read models of a hub with this token. @throws ModelError */
   useToken(token: string, hub?: string): void
   /** From now on, jobs of this node read a container image with this login. @throws ImageError */
@@ -47,7 +50,7 @@ export function createDataNode(
   library: DataLibrary,
   clock: Clock,
   cache: BlobCache,
-  models: Pick<Models, 'list' | 'useToken'>,
+  models: Pick<Models, 'list' | 'describe' | 'useToken'>,
   images: Pick<DataNode, 'useLogin'>,
   buckets: Buckets
 ): DataNode {
@@ -61,6 +64,7 @@ export function createDataNode(
     digest: async (name, path, isResult) => (await library.hash(path ?? library.path(name), isResult)).sealed.digest,
     leftOut: async (sets) => await leftOutOf(library, sets),
     pin: async (address, asking) => (await models.list(address, asking)).address,
+    describe: async (address, hub) => await models.describe(address, undefined, hub),
     useBucketLogin: (urls, login) => buckets.logins.set(urls, login),
     forgetBucketLogins: () => buckets.logins.clear(),
     async pinUrl(url) {

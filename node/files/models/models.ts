@@ -70,13 +70,13 @@ export class Models {
   }
 
   /** What the model's own files say about it. Undefined if the hub does not tell it soon: `list` then says why. */
-  async describe(text: string, token?: string): Promise<KnownModel | undefined> {
+  async describe(text: string, token?: string, hub?: string): Promise<KnownModel | undefined> {
     const address = parseHubAddress(text)
     try {
-      if (token !== undefined) this.useToken(token)
+      if (token !== undefined) this.useToken(token, hub)
       const { silentMs = DESCRIBE_MS } = hubOptions(this.#env)
       const signal = AbortSignal.timeout(Math.min(MAX_DESCRIBE_MS, Math.max(DESCRIBE_MS, silentMs)))
-      return await readKnownModel(new Repository(this.#client(this.hubOf()), address.repository, signal), address)
+      return await readKnownModel(new Repository(this.#client(this.hubOf(hub)), address.repository, signal), address)
     } catch {
       return undefined
     }

@@ -42,7 +42,11 @@ export class FakeNode implements ReplicaNode {
   /** Its hub has one commit of each model. */
   readonly pinImage = async (asked: string): Promise<string> => `${asked}@sha256:${'c0'.repeat(32)}`
   readonly pinPackages = async (asked: string): Promise<string> => `${asked}@${'c0'.repeat(32)}`
-  readonly data = { pin: async (address: string) => `${address}@${'c0'.repeat(20)}`, pinUrl: async () => ({}) }
+  readonly data = {
+    pin: async (address: string) => `${address}@${'c0'.repeat(20)}`,
+    pinUrl: async () => ({}),
+    describe: async () => undefined
+  }
   /** What each provider asks for a GPU hour, in millionths of a credit. */
   priceMicro = 0
   /** How many providers its jobs find, and why these do not take them. */

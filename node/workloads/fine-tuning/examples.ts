@@ -17,8 +17,29 @@ export const checkUpload: Check = async (path, { filename, purpose }) => {
   if (typeof checked === 'string') throw new RefusedError(400, 'invalid_file', `${filename}: ${checked}`, 'file')
 }
 
+/** A line that has passed the checks of the format. */
+export interface Example {
+  messages?: Message[]
+  prompt?: string
+  completion?: string
+}
+
+/** Returns a further fault of an example. */
+type Rule = (example: Example) => string | undefined
+
+/** In bytes. */
+export function longestLine(bytes: Uint8Array): number {
+  let longest = 0
+  for (let start = 0; start < bytes.length; ) {
+    const next = bytes.indexOf(NEWLINE, start) + 1 || bytes.length
+    longest = Math.max(longest, next - start)
+    start = next
+  }
+  return longest
+}
+
 /** Resolves with the number of examples, or with what is wrong and in which line. */
-export async function checkExamples(bytes: Uint8Array): Promise<number | string> {
+export async function checkExamples(bytes: Uint8Array, rule: Rule = () => undefined): Promise<number | string> {
   // The training program gets the file as it is, and may be the user's own.
   const encoding = wideEncodingOf(bytes)
   if (encoding !== undefined) return `this is ${encoding}; save it as UTF-8`
@@ -28,7 +49,7 @@ export async function checkExamples(bytes: Uint8Array): Promise<number | string>
   for (let start = 0, line = 1; start < bytes.length; line++) {
     const newline = bytes.indexOf(NEWLINE, start)
     const end = newline === -1 ? bytes.length : newline
-    const wrong = faultOf(bytes.subarray(start, end), decoder)
+    const wrong = faultOf(bytes.subarray(start, end), decoder, rule)
     if (typeof wrong === 'string') return `line ${line} ${wrong}`
     if (wrong) examples += 1
     start = end + 1
@@ -40,7 +61,7 @@ export async function checkExamples(bytes: Uint8Array): Promise<number | string>
 }
 
 /** Returns what is wrong, or whether there is an example in the line. */
-function faultOf(bytes: Uint8Array, decoder: TextDecoder): string | boolean {
+function faultOf(bytes: Uint8Array, decoder: TextDecoder, rule: Rule): string | boolean {
   let text: string
   try {
     text = decoder.decode(bytes).trim()
@@ -56,7 +77,8 @@ function faultOf(bytes: Uint8Array, decoder: TextDecoder): string | boolean {
   }
   if (!isObject(example)) return `is not a JSON object: ${quoted(text)}`
   const { messages, prompt, completion } = example
-  if (messages === undefined && typeof prompt === 'string' && typeof completion === 'string') return true
+  if (messages === undefined && typeof prompt === 'string' && typeof completion === 'string')
+    return rule(example) ?? true
   if (!Array.isArray(messages) || messages.length === 0)
     return 'needs "messages", a list like [{"role": "user", "content": "…"}, {"role": "assistant", "content": "…"}]'
   for (const [at, message] of messages.entries()) {
@@ -64,11 +86,13 @@ function faultOf(bytes: Uint8Array, decoder: TextDecoder): string | boolean {
     if (fault !== undefined) return `has an invalid message ${at + 1}: ${fault}`
   }
   const isLearned = messages.some((message: Message) => message.role === 'assistant' && message.weight !== 0)
-  return isLearned || 'has no message with the role "assistant", so there is nothing to learn from it'
+  if (isLearned) return rule(example) ?? true
+  return 'has no message with the role "assistant", so there is nothing to learn from it'
 }
 
 interface Message {
   role?: unknown
+  content?: unknown
   weight?: unknown
 }
 

@@ -7,6 +7,7 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import OpenAI, { toFile } from 'openai'
+import { parseGpuRequest } from '../../../protocol/fit/gpu-grammar.ts'
 import { openAiRoutes } from '../openai/routes.ts'
 import type { Program } from '../base/_fake-node.ts'
 import { Services, type ServiceSubmission } from '../serving/services.ts'
@@ -375,4 +376,25 @@ test('training is as private as its service, and a replica that a rule excludes 
   t.is(checked[0], join(training?.origin?.results?.[0] ?? '', id))
   t.regex(JSON.stringify((await client.fineTuning.jobs.listEvents(id)).data), /the dataset patients forbids it/)
   t.false((await client.models.list()).data.some((model) => model.id.startsWith('ft:')))
+})
+
+test("a job on any GPU is sized by its model and may be split, unless the program is the user's own", async (t) => {
+  const { dir, node, begin, client: connect } = await setUp(t, engine('/v1/load_lora_adapter'))
+  await writeFile(
+    join(dir, 'config.json'),
+    JSON.stringify({ model_type: 'llama', num_hidden_layers: 80, hidden_size: 8192 })
+  )
+  await writeFile(join(dir, 'model.safetensors'), '')
+  const trains = { ...job, needs: { ...job.needs, gpus: parseGpuRequest('1') }, data: [{ name: 'base', path: dir }] }
+  const submit = async (program?: string) => {
+    await begin({ tuning: { model: 'base', engine: 'vllm', job: trains, program } })
+    const client = await connect()
+    const { id } = await client.fineTuning.jobs.create({ model: 'chat', training_file: (await upload(client)).id })
+    await ended(client, id)
+    return node.submitted.findLast(({ name }) => name === 'tune-chat')
+  }
+  const sized = await submit()
+  t.like(sized?.split, { layers: 80, data: 'base' })
+  t.true(Number(sized?.needs.gpus?.minMemoryGb) > 40 && Number(sized?.env['GPU_MIB_FOR_16_BITS']) > 140_000)
+  t.like(await submit(join(dir, 'main.py')), { split: undefined, needs: { gpus: { minMemoryGb: 0 } } })
 })

@@ -1,9 +1,11 @@
 /** Takes what a fine-tuning program has written. It comes from a provider, so nothing of it is believed or passed on unseen. */
+import { existsSync } from 'node:fs'
 import { copyFile, lstat, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { syncTree } from '../../core/disk/sync.ts'
+import type { JobResult } from '../../jobs/job.ts'
 
 const Loss = z.number().nullable()
 const ResultSchema = z.object({
@@ -21,6 +23,12 @@ const MAX_RESULT_BYTES = 64 * 1024 * 1024
 const OF_ADAPTERS = /^[A-Za-z0-9._-]+\.(?:json|safetensors|gguf)$/
 const WEIGHTS = /\.(?:safetensors|gguf)$/
 const MAX_CHECKPOINTS = 16
+
+/** The downloaded output that has the adapter. In a split, only rank 0 writes one. */
+export function adapterOutput({ providers }: Pick<JobResult, 'providers'>): string | undefined {
+  return providers.find(({ missing, folder }) => !missing && folder !== '' && existsSync(join(folder, 'adapter')))
+    ?.folder
+}
 
 /** @throws Error that says what is wrong */
 export async function readResult(output: string): Promise<TrainingResult> {

@@ -1,5 +1,5 @@
 /** Submits the Swarm job that trains an adapter. */
-import { copyFile } from 'node:fs/promises'
+import { copyFile, cp, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { JobId } from '../../../protocol/messages/messages.ts'
@@ -8,6 +8,12 @@ import type { SwarmNode } from '../../jobs/node.ts'
 import type { Adapters, TunedServices } from './adapters.ts'
 import { asPrivateAs } from '../base/privacy.ts'
 import { trainingName } from '../serving/training-privacy.ts'
+import type { JobSubmission } from '../../jobs/job.ts'
+import type { TuningPlan } from '../serving/setup.ts'
+import { describeBase } from './base-model.ts'
+import { longestLine } from './examples.ts'
+import { tokensAtOnce, trainingMemory } from './memory.ts'
+import { sized } from './sizing.ts'
 import type { JobFolder } from './job-folder.ts'
 import type { TuningRecord } from './tuning-job.ts'
 import type { ClientFiles } from '../client-files/client-files.ts'
@@ -17,7 +23,9 @@ export const PROGRAM_FOLDER = fileURLToPath(new URL('program', import.meta.url))
 /** How long a job looks for providers while all are busy. */
 const WAIT_MS = 86_400_000
 
-export type TrainingNode = Pick<SwarmNode, 'submit' | 'wait' | 'jobs' | 'events' | 'result' | 'stop'>
+export type TrainingNode = Pick<SwarmNode, 'submit' | 'wait' | 'jobs' | 'events' | 'result' | 'stop'> & {
+  data: Pick<SwarmNode['data'], 'describe'>
+}
 
 /** What all fine-tuning jobs of a node use. */
 export interface TuningParts {
@@ -41,11 +49,13 @@ export async function submitTraining(
   if (service === undefined || plan === undefined) throw new Error(`the service ${name} can no longer be fine-tuned`)
   const dir = join(folder.dir, 'program')
   await makeFolder(dir, 0o700)
-  await copyFile(plan.program ?? join(PROGRAM_FOLDER, 'finetune.py'), join(dir, 'finetune.py'))
+  // An edited copy of `finetune.py` imports the modules beside it.
+  await cp(PROGRAM_FOLDER, dir, { recursive: true })
+  if (plan.program !== undefined) await copyFile(plan.program, join(dir, 'finetune.py'))
   const isData = plan.job.data?.some(({ name }) => name === plan.model) === true
   const chosen = Object.entries(hyperparameters).filter(([, value]) => value !== 'auto')
   const job = asPrivateAs(service.setup.job, plan.job)
-  const submitted = await node.submit({
+  const submission: JobSubmission = {
     ...job,
     origin: { ...job.origin, pins: service.setup.job.origin?.pins, results: [folder.adapter('')] },
     requirements: plan.job.requirements ?? join(PROGRAM_FOLDER, 'requirements.txt'),
@@ -65,6 +75,23 @@ export async function submitTraining(
     source: { dir },
     output,
     waitMs: WAIT_MS
-  })
-  return submitted.job
+  }
+  const examples = [training_file, validation_file ?? []].flat().map((id) => files.path(id))
+  return (await node.submit(await sizedFor(node, plan, submission, examples))).job
+}
+
+/** The estimate holds only for Swarm's own program. */
+async function sizedFor(
+  node: TrainingNode,
+  plan: TuningPlan,
+  job: JobSubmission,
+  examples: string[]
+): Promise<JobSubmission> {
+  if (plan.program !== undefined || job.needs.gpus === undefined) return job
+  const model = await describeBase(node.data, plan)
+  if (model === undefined) return job
+  const longest = Math.max(...(await Promise.all(examples.map(async (file) => longestLine(await readFile(file))))))
+  const tokens = Number(job.env['MAX_TOKENS']) || tokensAtOnce(longest, Number(job.env['BATCH_SIZE']) || undefined)
+  const memory = trainingMemory(model, tokens)
+  return memory === undefined ? job : sized(job, memory)
 }

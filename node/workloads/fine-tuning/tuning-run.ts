@@ -14,7 +14,7 @@ import { endDetail } from '../../jobs/job-end.ts'
 import type { JobFolder } from './job-folder.ts'
 import { RefusedError } from '../base/api-errors.ts'
 import { submitTraining, type TuningParts } from './training.ts'
-import { csvOf, readResult, stepsOf, takeAdapter, type TrainingResult } from './training-result.ts'
+import { adapterOutput, csvOf, readResult, stepsOf, takeAdapter, type TrainingResult } from './training-result.ts'
 import { hasEnded, modelName, type TuningJob, type TuningRecord, TuningStatus } from './tuning-job.ts'
 import { newId, nowS } from '../client-files/client-files.ts'
 
@@ -87,7 +87,7 @@ export class TuningRun implements Workload {
     if (outcome?.cause !== 'succeeded')
       return await this.#fail('training_failed', outcome === undefined ? 'it has no result' : endDetail(outcome))
     const { providers } = await node.result(swarmJob)
-    const output = providers.find(({ missing }) => !missing)?.folder
+    const output = adapterOutput({ providers }) ?? providers.find(({ missing }) => !missing)?.folder
     if (output === undefined) return await this.#fail('result_lost', 'the provider did not return the adapter')
     await this.#take(output, signal)
   }

@@ -26,6 +26,11 @@ export async function runAgain(invocation: Invocation<RunFlags>): Promise<number
     )
   if (isDevSession(earlier.command))
     throw new UsageError(`${job} is a session of \`swarm dev\``, 'start a new one with `swarm dev` and the same flags')
+  if (earlier.typedCommand?.slice(0, 2).join(' ') === 'swarm finetune')
+    throw new UsageError(
+      `${job} is a fine-tuning, whose memory is estimated for each run`,
+      'repeat its `swarm finetune` command'
+    )
   const { flags: before, hasLostWebhook } = flagsAgain(earlier)
   if (hasLostWebhook && typed.notify === undefined)
     output.err.line(`the webhook URL of ${job} is not stored; pass it again with --notify`)

@@ -62,6 +62,11 @@ export interface Given extends JobOptions {
   isRawLog?: boolean
   /** Gets the program's stderr. Default: both of its streams are printed as one log. */
   stderr?: Sink | undefined
+  /** Changes the submission once its audience is chosen and the node has the user's tokens. */
+  revise?: (
+    job: Submission,
+    context: { client: ApiClient; note: (text: string) => void; left: AbortSignal }
+  ) => Promise<Submission>
   /** Follows the job instead of `watchJob`. */
   follow?: (options: WatchOptions) => Promise<number>
   /** Called once the working directory is packed. */
@@ -96,7 +101,6 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   const marks = given.stderr === undefined || flags.detach === true ? {} : { marksStderr: true }
   const place = await findNode(flags, env)
   const client = await ensureNode(place, invocation)
-  const { needs } = asked
   for (const warning of warnings) warn((given.terminal ?? output).err, warning)
   await waitForProviders(client, place, output.err)
   if (asks) {
@@ -113,19 +117,28 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
     )
   const chosen = await chooseAudience(client, { flags, output: given.terminal ?? output }, [outgoing])
   const recipe = { ...asked.recipe, flags: { ...asked.recipe?.flags, ...chosen } }
-  const submission = { ...asked, ...marks, ...chosen, recipe }
+  let submission: Submission = { ...asked, ...marks, ...chosen, recipe }
   const { out, err } = output
   const sinceAt = Date.now()
   const steps = createSteps(err, sinceAt)
   steps.now(firstStep(submission, dir))
   using interrupt = listenForInterrupt()
-  const send = async (): ReturnType<typeof submit> => await submit(client, submission, interrupt.signal)
+  const send = async (): ReturnType<typeof submit> => {
+    const left = interrupt.signal
+    try {
+      submission = (await given.revise?.(submission, { client, note: steps.note, left })) ?? submission
+    } catch (error) {
+      if (!left.aborted) throw error
+    }
+    return left.aborted ? undefined : await submit(client, submission, left)
+  }
   const submitted = await withHubNotices(client, submission, steps.note, send).finally(steps.close)
   if (submitted === undefined) {
     err.line('interrupted before the job was submitted; nothing was started')
     return INTERRUPT_EXIT_CODE
   }
   const { job, archive, image, apt } = submitted
+  const { needs } = submission
   warnOfAptModules(err, apt)
   // With `--quiet` and `--detach`, nobody sees the lines about packages.
   const leftOut = [...(archive.leftOut ?? []), ...notes]

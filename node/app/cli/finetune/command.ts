@@ -1,0 +1,34 @@
+/** Defines `swarm finetune`. */
+import { Command } from 'commander'
+import { below } from '../../command/command.ts'
+import { addFlags, addRunFlags } from '../../submit/job/flags.ts'
+import { TRAINING_FIELDS } from './flags.ts'
+
+/** Flags of `swarm run` that describe a program of the user's own. */
+const WITHHELD =
+  'nodes minNodes perNode sync replaceSlow workingDir data ray image extra group setup setupInputs'.split(' ')
+
+const REWORDED: Readonly<Record<string, string>> = {
+  name: 'job name (default: finetune)',
+  gpus: '1 finds a GPU that fits, or splits the model across providers; a size like 24GB.. never splits (default: train on CPUs)',
+  memory: 'memory per provider, like 16GB (default: estimated from the model)',
+  requirements: 'pip requirements file that replaces the tested versions of torch, transformers and PEFT',
+  restarts: 'fail after this many consecutive restarts without progress (default: 10)'
+}
+
+export function addFinetuneCommand(program: Command): void {
+  const finetune = below(program)('finetune', 'train a LoRA adapter for a language model')
+    .runs(() => import('./finetune.ts'), 'finetune')
+    .usage('hf:OWNER/MODEL EXAMPLES.jsonl [flags]')
+    .argument('<model>', 'base model, like hf:Qwen/Qwen3-0.6B')
+    .argument('<examples>', 'JSONL file with "messages", or "prompt" and "completion", in each line')
+    .addHelpText('after', '\nExample:\n  swarm finetune hf:Qwen/Qwen3-0.6B examples.jsonl --gpus 1')
+    .optionsGroup('Training:')
+    .option('--validation <FILE>', 'held-out examples, whose loss is reported after each epoch')
+  addFlags(finetune, TRAINING_FIELDS)
+  for (const option of addRunFlags(new Command()).options) {
+    const name = option.attributeName()
+    option.description = REWORDED[name] ?? option.description
+    if (!WITHHELD.includes(name)) finetune.addOption(option)
+  }
+}

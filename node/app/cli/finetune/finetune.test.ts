@@ -1,0 +1,123 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import test from 'ava'
+import { modelMib } from '../../../../protocol/fit/split.ts'
+import { RefusalCode } from '../../../../protocol/messages/messages.ts'
+import { knownModel } from '../../engines/_models.ts'
+import { readSubmission } from '../../submit/job/submission.ts'
+import type { FinetuneFlags } from './flags.ts'
+import { place, type Probe } from './placement.ts'
+import { readTraining } from './request.ts'
+
+const dir = mkdtempSync(join(tmpdir(), 'swarm-finetune-'))
+test.after.always(() => rmSync(dir, { recursive: true, force: true }))
+
+const CHAT = '{"messages": [{"role": "user", "content": "Grüß dich"}, {"role": "assistant", "content": "Arr"}]}'
+const LLAMA_8B = {
+  ...{ model_type: 'llama', num_hidden_layers: 32, hidden_size: 4096, intermediate_size: 14_336, vocab_size: 128_256 },
+  ...{ num_attention_heads: 32, num_key_value_heads: 8, tie_word_embeddings: false }
+}
+const modelWith = (config: object = {}, gb = 16.06, template = '{{ messages }}') =>
+  knownModel(
+    { 'model.safetensors': gb },
+    { 'config.json': { ...LLAMA_8B, ...config }, 'chat_template.jinja': template }
+  )
+
+let files = 0
+function saved(content: string | Buffer): string {
+  const file = join(dir, `${files++}.jsonl`)
+  writeFileSync(file, content)
+  return file
+}
+const read = async (flags: FinetuneFlags = {}, model = modelWith(), content: string | Buffer = CHAT) =>
+  await readTraining('hf:a/b', saved(content), flags, model)
+
+async function placed(
+  largestGb: number,
+  typed: FinetuneFlags = {},
+  model = modelWith(),
+  code: string = RefusalCode.gpuMemory
+) {
+  const { flags, variables, memory } = await read({ gpus: '1', ...typed }, model)
+  if (memory === undefined) throw new Error('no estimate')
+  const probe = async ({ needs }: Parameters<Probe>[0]) => ({
+    outcome: { cause: Number(needs.gpus?.minMemoryGb) <= largestGb ? 'succeeded' : 'no-provider' },
+    funnel: { refusals: [{ code }] }
+  })
+  const job = readSubmission(flags, ['python', 'finetune.py'], {}, false, { variables })
+  const { needs, env, split } = await place(job, memory, probe as Probe)
+  return { gb: Number(needs.gpus?.minMemoryGb), bits: env['BASE_BITS'], split }
+}
+
+test('an 8 B model takes a 24 GB GPU in 16 bits, and a 12 GB GPU in 4 bits', async (t) => {
+  const [large, small] = [await placed(24), await placed(12)]
+  t.true(large.bits === '16' && large.gb > 16 && large.gb <= 24, JSON.stringify(large))
+  t.true(small.bits === undefined && small.gb > 6 && small.gb <= 12, JSON.stringify(small))
+  t.like(small.split, { layers: 32, data: 'model', firstHasData: false })
+  t.is((await placed(24, { baseBits: '4' })).gb, small.gb)
+  t.true((await placed(12, { maxTokens: '4096' })).gb > small.gb)
+})
+
+test('a 70 B model in 4 bits needs about the 48 GB that QLoRA is known for', async (t) => {
+  const config = { num_hidden_layers: 80, hidden_size: 8192, intermediate_size: 28_672, num_attention_heads: 64 }
+  const { split } = await placed(24, { maxTokens: '512' }, modelWith(config, 141.1))
+  const gib = split === undefined ? 0 : modelMib(split) / 1024
+  t.true(gib > 40 && gib < 48, String(gib))
+})
+
+test('experts keep their 16 bits', async (t) => {
+  t.true((await placed(200, { baseBits: '4' }, modelWith({ num_local_experts: 8 }, 93.4))).gb > 85)
+})
+
+test('an explicit GPU size is kept and never split, with a warning if it is too small', async (t) => {
+  t.deepEqual(await placed(24, { gpus: '4GB..' }), { gb: 4, bits: undefined, split: undefined })
+  t.regex((await read({ gpus: '4GB..' })).warnings.join(), /needs about \d+ GB/)
+})
+
+test('an untested architecture is not split, and refused only if memory is what lacks', async (t) => {
+  const falcon = modelWith({ model_type: 'falcon' })
+  t.is((await placed(12, {}, falcon)).split, undefined)
+  await t.notThrowsAsync(placed(4, {}, falcon, RefusalCode.busy))
+  await t.throwsAsync(placed(4, {}, falcon), { message: /untested for the architecture falcon/ })
+})
+
+test('hyperparameters reach the program, and wrong ones are refused', async (t) => {
+  const { variables } = await read({ epochs: '2', batchSize: '4', learningRate: '1e-3', seed: '0' })
+  t.like(variables, { N_EPOCHS: '2', BATCH_SIZE: '4', LEARNING_RATE_MULTIPLIER: '5', SEED: '0', BASE_MODEL: 'a/b' })
+  for (const flags of [
+    { epochs: '0' },
+    { learningRate: '2e4' },
+    { learningRate: '0' },
+    { baseBits: '8' },
+    { gpus: '2' }
+  ])
+    await t.throwsAsync(read(flags as FinetuneFlags), { code: 'ERR_USAGE' })
+})
+
+test('examples may have byte-order marks, CRLF and UTF-16', async (t) => {
+  const text = `\uFEFF${CHAT}\r\n\r\n\uFEFF${CHAT}`
+  for (const content of [text, Buffer.from(text, 'utf16le')]) await t.notThrowsAsync(read({}, modelWith(), content))
+})
+
+test('examples that cannot be trained are refused with their line', async (t) => {
+  for (const [content, message] of [
+    ['', /no examples/],
+    [`[\n${CHAT}\n]`, /line 1 is not valid JSON/],
+    [`${CHAT}\n{"instruction": "a", "output": "b"}`, /line 2 needs "messages"/],
+    [Buffer.from(CHAT, 'latin1'), /line 1 is not UTF-8/],
+    [CHAT.replace('Arr', '\\ud83d'), /line 1 has half of a surrogate pair/],
+    [CHAT.replace('user', 'assistant'), /line 1 starts with the assistant/]
+  ] as const) {
+    await t.throwsAsync(read({}, modelWith(), content), { message })
+    await t.throwsAsync(read({ validation: saved(content) }), { message })
+  }
+  await t.throwsAsync(read({ validation: dir }), { message: /not a regular file/ })
+  await t.throwsAsync(read({}, modelWith({}, 16, '')), { message: /no chat template/ })
+})
+
+test('quantized models and other kinds of models are refused', async (t) => {
+  for (const model of [knownModel({ 'a.gguf': 1 }), modelWith({ quantization_config: { bits: 4 } })])
+    await t.throwsAsync(read({}, model), { message: /cannot be fine-tuned/ })
+  await t.throwsAsync(read({}, modelWith({ architectures: ['BertModel'] })), { message: /not a causal language model/ })
+})

@@ -1,0 +1,76 @@
+/** `swarm finetune`: trains a LoRA adapter in an ordinary job. */
+import { relative } from 'node:path'
+import { isHubAddress } from '../../../files/models/address.ts'
+import { gpuGb, type TrainingMemory } from '../../../workloads/fine-tuning/memory.ts'
+import { adapterOutput } from '../../../workloads/fine-tuning/training-result.ts'
+import type { Invocation } from '../../command/command.ts'
+import { UsageError } from '../../command/errors.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
+import { findNode } from '../../connection/connect.ts'
+import { postJob } from '../../connection/post-job.ts'
+import { knownModel } from '../../engines/service/model.ts'
+import { plain, shellWord } from '../../format/text.ts'
+import { answer, type ApiClient } from '../../http/client.ts'
+import type { Submission } from '../../submit/job/submission.ts'
+import { warn } from '../../terminal/output.ts'
+import { watchJob, type WatchOptions } from '../run/progress/watch.ts'
+import { submitAndFollow } from '../run/run.ts'
+import type { FinetuneFlags } from './flags.ts'
+import { place } from './placement.ts'
+import { readTraining } from './request.ts'
+
+/** @throws UsageError, CliError, and the node's errors */
+export async function finetune(invocation: Invocation<FinetuneFlags>): Promise<number> {
+  const { flags: typed, output, env } = invocation
+  const [address = '', file = ''] = invocation.args
+  if (!isHubAddress(address))
+    throw new UsageError(
+      `'${plain(address)}' is not the address of a model`,
+      'swarm finetune hf:OWNER/MODEL examples.jsonl'
+    )
+  const model = await knownModel([address], (await findNode(typed, env)).config, env)
+  const { flags, variables, memory, warnings } = await readTraining(address, file, typed, model)
+  for (const warning of warnings) warn(output.err, warning)
+  return await submitAndFollow(
+    { ...invocation, flags, args: ['python', 'finetune.py'] },
+    {
+      variables,
+      hasOwnVariables: true,
+      typedCommand: ['swarm', 'finetune', address, file],
+      revise: async (job, { client, note, left }) => {
+        if (memory === undefined || job.needs.gpus === undefined) return job
+        const placed = await place(job, memory, async (asked) => await dryRun(client, asked, left))
+        note(memoryLine(memory, placed))
+        return placed
+      },
+      follow: async (options) => await follow(options, address)
+    }
+  )
+}
+
+async function dryRun(client: ApiClient, asked: Submission, signal: AbortSignal) {
+  const { job } = await postJob(client, asked, signal)
+  return await answer(
+    client.jobs[':job'].wait.$get({ param: { job }, query: { until: 'ended' } }, { init: { signal } })
+  )
+}
+
+function memoryLine({ gpuMib }: TrainingMemory, { env }: Submission): string {
+  const bits = env['BASE_BITS'] ?? 'auto'
+  const choice = bits === 'auto' ? 'using 4 bits unless 16 fit on one GPU' : `using ${bits} bits`
+  return `estimated GPU memory: ${gpuGb(gpuMib[16])} GB with 16-bit weights, ${gpuGb(gpuMib[4])} GB with 4-bit weights; ${choice}`
+}
+
+async function follow(options: WatchOptions, address: string): Promise<number> {
+  const { client, job, needs, output } = options
+  const exitCode = await watchJob(options)
+  if (exitCode !== ExitCode.ok) return exitCode
+  const folder = adapterOutput(await answer(client.jobs[':job'].result.$post({ param: { job }, json: {} })))
+  if (folder === undefined) return exitCode
+  const near = relative('.', folder)
+  const adapter = shellWord(plain(`${near.startsWith('..') ? folder : near}/adapter`))
+  output.err.line(
+    `→ serve it: swarm serve ${shellWord(address)} --adapter ${adapter}${needs?.gpus === undefined ? '' : ' --gpus 1'}`
+  )
+  return exitCode
+}

@@ -1,0 +1,148 @@
+/** Checks a model, examples and flags, and turns them into a job of the fine-tuning program. */
+import { statSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
+import { NO_RAY } from '../../../../protocol/fit/versions.ts'
+import { isUtf16, decodeText, wideEncodingOf } from '../../../core/disk/text-file.ts'
+import { given } from '../../../core/given.ts'
+import { parseHubAddress } from '../../../files/models/address.ts'
+import { type KnownModel, objectIn } from '../../../files/models/known-model.ts'
+import type { Kind } from '../../../jobs/fields/kinds.ts'
+import { checkExamples, type Example, longestLine } from '../../../workloads/fine-tuning/examples.ts'
+import { gpuGb, tokensAtOnce, type TrainingMemory, trainingMemory } from '../../../workloads/fine-tuning/memory.ts'
+import { shapeOf } from '../../../workloads/fine-tuning/model-shape.ts'
+import { PROGRAM_FOLDER } from '../../../workloads/fine-tuning/training.ts'
+import { UsageError } from '../../command/errors.ts'
+import { readGivenBytes } from '../../command/given-file.ts'
+import { chatTemplateOf } from '../../engines/chat-template.ts'
+import { MODEL_SET } from '../../engines/engine.ts'
+import { plain } from '../../format/text.ts'
+import { flagLabel } from '../../submit/job/needs.ts'
+import type { RunFlags } from '../../submit/job/submission.ts'
+import { gpus, readAs } from '../../submit/job/values.ts'
+import { type FinetuneFlags, TRAINING_FIELDS } from './flags.ts'
+
+/** The program takes a multiple of this. */
+const LEARNING_RATE = 2e-4
+const MAX_LEARNING_RATE = 0.2
+const UNKNOWN_MODEL_MIB = 4096
+const EXAMPLE = '{"messages": [{"role": "user", "content": "Hi"}, {"role": "assistant", "content": "Ahoy!"}]}'
+
+export interface Training {
+  flags: RunFlags
+  variables: Record<string, string>
+  memory: TrainingMemory | undefined
+  warnings: string[]
+}
+
+/** @param model its metadata, if the hub responded @throws UsageError */
+export async function readTraining(
+  address: string,
+  file: string,
+  typed: FinetuneFlags,
+  model?: KnownModel
+): Promise<Training> {
+  const variables = { BASE_DATA: MODEL_SET, BASE_MODEL: parseHubAddress(address).repository, ...hyperparameters(typed) }
+  if (model !== undefined) refuseUntrainable(model)
+  const files = Object.entries({ training: file, ...given({ validation: typed.validation }) })
+  const longest = Math.max(...(await Promise.all(files.map(async ([, path]) => await checkFile(path, model)))))
+  const memory =
+    model &&
+    trainingMemory(model, Number(typed.maxTokens ?? tokensAtOnce(longest, Number(typed.batchSize) || undefined)))
+  const gpu = typed.gpus === undefined || isNoGpu(typed.gpus) ? undefined : gpus('--gpus', typed.gpus)
+  if (gpu !== undefined && gpu.count > 1)
+    throw new UsageError(
+      'fine-tuning uses one GPU per provider',
+      'use --gpus 1, which splits a large model across providers'
+    )
+  const ramMib = gpu === undefined ? memory?.cpuMib[typed.baseBits === '4' ? 4 : 16] : memory?.hostMib
+  const flags = {
+    name: 'finetune',
+    memory: `${ramMib ?? UNKNOWN_MODEL_MIB}MiB`,
+    requirements: join(PROGRAM_FOLDER, 'requirements.txt'),
+    ...typed,
+    data: [`${MODEL_SET}=${address}`, ...files.map(([name, path]) => `${name}=${resolve(path)}`)],
+    workingDir: PROGRAM_FOLDER,
+    ray: NO_RAY,
+    // After a loss, the job restarts elsewhere and resumes from its checkpoint.
+    minNodes: 1
+  }
+  return { flags, variables, memory, warnings: warningsOf(typed, gpu, memory) }
+}
+
+function warningsOf(typed: FinetuneFlags, gpu: ReturnType<typeof gpus> | undefined, memory?: TrainingMemory): string[] {
+  if (memory === undefined)
+    return ["the model's size is unknown, so it is not split; set --gpus and --memory to fit it"]
+  if (typed.gpus === undefined) return ['training on CPUs is slow; add --gpus 1 for a GPU']
+  const neededGb = gpuGb(memory.gpuMib[typed.baseBits === '16' ? 16 : 4])
+  const askedGb = gpu?.minMemoryGb || gpu?.maxMemoryGb || Infinity
+  return askedGb < neededGb
+    ? [`training needs about ${neededGb} GB, more than --gpus ${typed.gpus}; --gpus 1 finds enough memory`]
+    : []
+}
+
+function hyperparameters(flags: FinetuneFlags): Record<string, string> {
+  const read = (name: keyof typeof TRAINING_FIELDS): string | undefined =>
+    flags[name] === undefined
+      ? undefined
+      : String(readAs(TRAINING_FIELDS[name].kind as Kind<unknown, unknown>, flagLabel(name), flags[name]))
+  const rate = Number(read('learningRate') ?? LEARNING_RATE)
+  if (!(rate > 0 && rate <= MAX_LEARNING_RATE))
+    throw new UsageError(
+      `--learning-rate: '${flags.learningRate}' is not accepted; use a number above 0 and up to ${MAX_LEARNING_RATE}, like 2e-4`
+    )
+  return given({
+    N_EPOCHS: read('epochs'),
+    BATCH_SIZE: read('batchSize'),
+    LEARNING_RATE_MULTIPLIER: String(rate / LEARNING_RATE),
+    MAX_TOKENS: read('maxTokens'),
+    SEED: read('seed'),
+    BASE_BITS: read('baseBits'),
+    ACTIVATION_BITS: read('activationBits')
+  })
+}
+
+function refuseUntrainable(model: KnownModel): void {
+  const { repository, files } = model
+  const original = 'train the original model; `swarm serve --adapter` also takes the result with a quantized version'
+  if (shapeOf(model)?.isQuantized === true || files.some(({ path }) => /\.gguf$/i.test(path)))
+    throw new UsageError(`${repository} has quantized or GGUF weights, which cannot be fine-tuned`, original)
+  if (!files.some(({ path }) => path === 'config.json'))
+    throw new UsageError(`${repository} has no config.json, so transformers cannot load it`)
+  const { architectures, is_encoder_decoder } = objectIn(model, 'config.json')
+  const name = String(architectures ?? 'ForCausalLM')
+  if (is_encoder_decoder === true || !/ForCausalLM|LMHeadModel|ForConditionalGeneration/.test(name))
+    throw new UsageError(
+      `${repository} is a ${plain(name)}, not a causal language model`,
+      'train it with your own script and `swarm run`'
+    )
+}
+
+/** Resolves with the length of its longest example, in bytes. */
+async function checkFile(file: string, model: KnownModel | undefined): Promise<number> {
+  // The node reads it again, so a pipe would be empty by then.
+  if (statSync(file, { throwIfNoEntry: false })?.isFile() === false)
+    throw new UsageError(`${file} is not a regular file`, 'save the examples in one JSONL file')
+  const saved = readGivenBytes(file)
+  const bytes = isUtf16(wideEncodingOf(saved)) ? Buffer.from(decodeText(saved, file)) : saved
+  const canChat = model === undefined || chatTemplateOf(model) !== ''
+  const checked = await checkExamples(bytes, (example) => untrainable(example, canChat))
+  if (typeof checked === 'number') return longestLine(bytes)
+  const hint = /^\s*\[/.test(bytes.toString('utf8', 0, 64))
+    ? "convert the JSON array to one object per line: jq -c '.[]' OLD > NEW"
+    : `each line is like ${canChat ? `${EXAMPLE} or ` : ''}{"prompt": "2+2=", "completion": "4"}`
+  throw new UsageError(`${file}: ${plain(checked)}`, hint)
+}
+
+/** What the format allows, but would end Swarm's program after it has loaded the model. */
+function untrainable({ messages, prompt, completion }: Example, canChat: boolean): string | undefined {
+  const texts = messages?.map(({ content }) => content) ?? [prompt, completion]
+  if (texts.some((text) => typeof text === 'string' && !text.isWellFormed()))
+    return 'has half of a surrogate pair, such as a truncated emoji'
+  if (messages === undefined) return undefined
+  if (!canChat) return 'has "messages", but the model has no chat template; use its Instruct version'
+  const [first] = messages
+  return first?.role === 'assistant' && first.weight !== 0
+    ? 'starts with the assistant; put a system or user message first'
+    : undefined
+}

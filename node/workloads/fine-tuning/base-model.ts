@@ -1,0 +1,27 @@
+/** Describes the base model of a service's fine-tuning job, so that its memory can be estimated. */
+import { readdir, readFile, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import { isPlace } from '../../files/data/address.ts'
+import type { DataNode } from '../../files/data/data-node.ts'
+import { isHubAddress, isRepository } from '../../files/models/address.ts'
+import type { TuningPlan } from '../serving/setup.ts'
+import type { ModelFiles } from './memory.ts'
+
+/** Undefined unless a hub or a local directory has its config. */
+export async function describeBase(
+  data: Pick<DataNode, 'describe'>,
+  { model, job }: TuningPlan
+): Promise<ModelFiles | undefined> {
+  const set = job.data?.find(({ name }) => name === model)
+  const path = isRepository(model) ? `hf:${model}` : set?.path
+  if (path === undefined) return undefined
+  if (isHubAddress(path)) return await data.describe(path, set?.hub)
+  // The submission reports a directory that cannot be read.
+  return isPlace(path) ? await describeFolder(path).catch(() => undefined) : undefined
+}
+
+async function describeFolder(dir: string): Promise<ModelFiles> {
+  const texts = new Map([['config.json', await readFile(join(dir, 'config.json'), 'utf8')]])
+  const files = (await readdir(dir)).map(async (path) => ({ path, sizeBytes: (await stat(join(dir, path))).size }))
+  return { texts, files: await Promise.all(files) }
+}
