@@ -83,6 +83,12 @@ test('with a GPU size or placement flags, the rest of the model gets RAM on one 
   t.like(serve({ gpus: '1' }, '--cpu-moe').job, { split: undefined, needs: { gpus: { minMemoryGb: 0 } } })
 })
 
+test('a request for all layers on GPUs is still split, and an unknown size is refused', (t) => {
+  for (const layers of ['99', 'all', '-1']) t.truthy(serve({ gpus: '1' }, '-ngl', layers).job.split)
+  t.is(serve({ gpus: '1' }, '-ngl', '40').job.split, undefined)
+  t.throws(() => readService({ gpus: '1' }, ['hf:a/b-GGUF'], {}), { message: /how much GPU memory/ })
+})
+
 test('--nodes splits equally between isolated networks, and warns about strangers', (t) => {
   const needs = { nodes: 2, isolation: 'network', gpus: { minMemoryGb: 24 } }
   t.like(serve({ gpus: '1', nodes: '2' }).job, { split: undefined, trustsMembers: true, needs })
@@ -95,5 +101,6 @@ test("the user's archive replaces the default build, and --requirements still me
   const { requirements = '' } = serve({ gpus: '1', data: [`llama-cpp=${import.meta.filename}`] }).job
   t.notRegex(readFileSync(requirements, 'utf8'), /llama/)
   t.is(serve({ gpus: '1', requirements }, '--n_ctx=512').job.command[1], 'llama_server.py')
-  t.throws(() => serve({ gpus: '1' }, '--n_ctx=512'), { message: /not a flag of llama-server/ })
+  for (const flag of ['--n_ctx=512', '--ctx-size=512'])
+    t.throws(() => serve({ gpus: '1' }, flag), { message: /not a flag of llama-server/ })
 })

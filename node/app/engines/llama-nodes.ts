@@ -17,7 +17,7 @@ const SLOTS = 4
 /** The input embeddings, and a tensor on its way to the GPU, take RAM. */
 const MEMORY_BESIDE_GPU = '4GB'
 /** Flags with which the user decides what goes to the GPUs. */
-const PLACES_LAYERS = /^(-(ngl|ot|ts|n?cmoe)|--((n-)?(gpu-layers|cpu-moe)|override-tensor|tensor-split))$/
+const PLACES_LAYERS = /^(-(ot|ts|n?cmoe)|--((n-)?cpu-moe|override-tensor|tensor-split))$/
 
 export const LLAMA_NODES: Engine = {
   fits: (wanted) => {
@@ -28,9 +28,12 @@ export const LLAMA_NODES: Engine = {
   },
   service: (wanted) => {
     const { repository, flags, words } = wanted
-    const setting = words.find((word) => /^--\w+=/.test(word))
+    const setting = words.find((word) => /^--[\w-]+=/.test(word))
     if (setting !== undefined)
-      throw new UsageError(`${setting} is not a flag of llama-server`, 'use its flags here, like --ctx-size 16384')
+      throw new UsageError(
+        `${setting} is not a flag of llama-server`,
+        'use its flags, with a space before the value: --ctx-size 16384'
+      )
     const count = flags.gpus === undefined ? 1 : gpus(flagLabel('gpus'), String(flags.gpus)).count
     whole(flagLabel('nodes'), flags.nodes ?? '1', 1, Math.floor(MAX_DEVICES / count))
     const made = flags.gpus === undefined ? onCpus(wanted) : onGpus(wanted)
@@ -62,8 +65,16 @@ function onGpus(wanted: Wanted): Omit<Service, 'command'> {
   const devices = asked.count * Number(flags.nodes ?? 1)
   // A GPU has a little less than 1,024 MiB free for each marketed GB.
   const neededGb = Math.ceil((unsplitMib / devices + (devices > 1 ? (split?.memberMib ?? 0) : 0)) / 1000)
-  const isPlaced = words.some((word) => PLACES_LAYERS.test(word))
+  // `all`, -1 and the customary 99 leave no layers in RAM.
+  const gpuLayers = Number(flagValue(words, '-ngl', '--gpu-layers', '--n-gpu-layers'))
+  const isPlaced =
+    (gpuLayers >= 0 && gpuLayers <= (split?.layers ?? 0)) || words.some((word) => PLACES_LAYERS.test(word))
   const isAutomatic = !isPlaced && asked.minMemoryGb === 0 && asked.maxMemoryGb === 0
+  if (isAutomatic && split === undefined)
+    throw new UsageError(
+      `cannot read from the hub how much GPU memory ${wanted.repository} needs`,
+      "check the model's name and your access to it, or specify a size: --gpus 24GB.."
+    )
   const offloadedGb = isAutomatic ? 0 : isPlaced ? gb : Math.max(0, neededGb - asked.minMemoryGb) * asked.count
   if (isSpread(wanted) && !isPlaced && offloadedGb > 0)
     throw new UsageError(

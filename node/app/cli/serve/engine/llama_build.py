@@ -42,7 +42,7 @@ class Build:
         if len(names) != leased:
             sys.exit(
                 f"this build of llama.cpp finds {len(names)} GPUs, but the job has leased {leased}: "
-                f"pass a CUDA or ROCm build with {OWN_BUILD}, or remove --gpus"
+                f"pass a CUDA or ROCm build with {OWN_BUILD}; NVIDIA's Vulkan driver may need --apt libegl1,libxext6"
             )
         return names
 
