@@ -34,5 +34,14 @@ export const SERVE_BENCHES: Entry[] = [
   {
     names: ['thousand_streams_failed', 'thousand_streams_memory_growth'],
     load: async () => (await import('./streams.ts')).bench
+  },
+  {
+    names: [
+      'split_extra_round_trips',
+      'split_upload_over_weights',
+      'split_download_over_layers',
+      'split_four_requests_over_one'
+    ],
+    load: async () => (await import('./split.ts')).bench
   }
 ]

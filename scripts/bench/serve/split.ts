@@ -1,0 +1,87 @@
+/** llama.cpp split over three providers behind home links, with random models on CPUs. */
+import { once } from 'node:events'
+import { execa } from 'execa'
+import { layerBytes, WIDE } from '../../../node/app/engines/_gguf.ts'
+import { HOME_LINKS } from '../../../testnet/examples/slow-links/example.ts'
+import { processesOf } from '../../../testnet/local/_processes.ts'
+import { sentBytes } from '../../../testnet/local/_sent-bytes.ts'
+import { SplitStage } from '../../../testnet/local/_split-stage.ts'
+import type { NodePlan } from '../../../testnet/local/plan.ts'
+import type { Bench } from '../bench.ts'
+
+const TOKENS = 48
+const RUNS = 3
+
+export const bench: Bench = {
+  figures: [
+    { name: 'split_extra_round_trips', unit: 'round trips', goal: 10, better: 'less' },
+    { name: 'split_upload_over_weights', unit: 'x', goal: 0.05, better: 'less' },
+    { name: 'split_download_over_layers', unit: 'x', goal: 1.1, better: 'less', pick: (runs) => Math.max(...runs) },
+    { name: 'split_four_requests_over_one', unit: 'x', goal: 3, better: 'more' }
+  ],
+  missing: async () => {
+    if (process.getuid?.() !== 0) return 'root'
+    return (await execa('strace', ['-V'], { reject: false })).failed ? 'strace' : undefined
+  },
+  run: async (report) => {
+    await using stage = new SplitStage()
+    await stage.up({ providers: 3, homes: HOME_LINKS })
+    // Members measure their links in their first job together, so traffic is counted in the second.
+    return { ...(await requests(stage, report)), ...(await traffic(stage)) }
+  }
+}
+
+async function requests(stage: SplitStage, report: (line: string) => void): Promise<Record<string, number[]>> {
+  const service = await stage.serve('narrow')
+  const workers = stage.providers.slice(1)
+  const tokensPerSecond = async (...prompts: string[]): Promise<number> => {
+    const start = performance.now()
+    await Promise.all(prompts.map((prompt) => stage.complete(service, prompt, TOKENS)))
+    return (1000 * TOKENS * prompts.length) / (performance.now() - start)
+  }
+  const extra: number[] = []
+  const ratios: number[] = []
+  for (let run = 0; run < RUNS; run++) {
+    const counters = await Promise.all(workers.map((node) => countReplies(stage, node)))
+    await tokensPerSecond('sea'.repeat(run + 2))
+    const counts = await Promise.all(counters.map((stop) => stop()))
+    if (counts.some((count) => count < TOKENS)) throw new Error(`strace saw only ${counts} replies`)
+    extra.push(counts.reduce((sum, count) => sum + count - TOKENS, 0))
+    const one = await tokensPerSecond('sea')
+    const four = await tokensPerSecond('north', 'east', 'south', 'west')
+    report(`${counts.join(' + ')} round trips; ${one.toFixed(1)} tokens/s for one request, ${four.toFixed(1)} for four`)
+    ratios.push(four / one)
+  }
+  await stage.swarm(['serve', 'stop', 'narrow'])
+  return { split_extra_round_trips: extra, split_four_requests_over_one: ratios }
+}
+
+/** Counts how often a worker's RPC server sends after it has received, until the returned function is called. */
+async function countReplies(stage: SplitStage, node: NodePlan): Promise<() => Promise<number>> {
+  const { peer = '' } = (await stage.testnet.status(node)) ?? {}
+  const [server] = processesOf(peer, (words) => words[0]?.endsWith('rpc-server') === true)
+  const strace = execa('strace', ['-e', 'sendto,recvfrom', '-s', '0', '-p', String(server?.pid)], { reject: false })
+  await once(strace.stderr, 'data', { signal: AbortSignal.timeout(30_000) })
+  return async () => {
+    strace.kill()
+    return (await strace).stderr.match(/^recvfrom.*\nsendto/gm)?.length ?? 0
+  }
+}
+
+async function traffic(stage: SplitStage): Promise<Record<string, number[]>> {
+  const [first] = stage.providers as [NodePlan]
+  const sent = sentBytes(first)
+  const before = new Map<NodePlan, number>()
+  for (const node of stage.providers) before.set(node, await stage.receivedBytes(node))
+  await stage.serve('wide')
+  const [, ...workers] = await stage.members('wide')
+  const weights = layerBytes(WIDE) * workers.reduce((sum, { layers }) => sum + layers, 0)
+  const downloads = workers.map(
+    async ({ node, layers }) =>
+      ((await stage.receivedBytes(node)) - (before.get(node) ?? 0)) / layers / layerBytes(WIDE)
+  )
+  return {
+    split_upload_over_weights: [(sentBytes(first) - sent) / weights],
+    split_download_over_layers: await Promise.all(downloads)
+  }
+}
