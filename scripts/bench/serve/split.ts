@@ -45,7 +45,7 @@ async function requests(stage: SplitStage, report: (line: string) => void): Prom
     const counters = await Promise.all(workers.map((node) => countReplies(stage, node)))
     await tokensPerSecond('sea'.repeat(run + 2))
     const counts = await Promise.all(counters.map((stop) => stop()))
-    if (counts.some((count) => count < TOKENS)) throw new Error(`strace saw only ${counts} replies`)
+    if (counts.some((count) => count < TOKENS)) throw new Error(`strace saw only ${counts.join()} replies`)
     extra.push(counts.reduce((sum, count) => sum + count - TOKENS, 0))
     const one = await tokensPerSecond('sea')
     const four = await tokensPerSecond('north', 'east', 'south', 'west')
