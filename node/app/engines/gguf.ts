@@ -80,9 +80,10 @@ function parseHeader(bytes: Buffer, fileBytes: number): Header {
   const value = (type: number): number => {
     let largest = 0
     if (type === TEXT) skip(integer(8))
-    else if (type === LIST)
-      for (let [of, left] = [integer(4), integer(8)]; left > 0; left--) largest = Math.max(largest, value(of))
-    else if (VALUE_BYTES[type] === undefined) throw new Error('unknown type')
+    else if (type === LIST) {
+      const of = integer(4)
+      for (let left = integer(8); left > 0; left--) largest = Math.max(largest, value(of))
+    } else if (VALUE_BYTES[type] === undefined) throw new Error('unknown type')
     else return integer(VALUE_BYTES[type])
     return largest
   }
