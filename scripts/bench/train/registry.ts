@@ -54,6 +54,7 @@ export const TRAIN_BENCHES: Entry[] = [
     names: ['all_reduce_streams_over_wireguard_go', 'all_reduce_streams_ms'],
     load: async () => (await import('./streams.ts')).bench
   },
+  { names: ['split_tuning_memory_over_unsplit'], load: async () => (await import('./split-memory.ts')).bench },
   { names: ['saved_step_over_plain'], load: async () => (await import('./saved-steps.ts')).bench },
   {
     names: ['train_recovery_s', 'train_recovery_worst_s'],

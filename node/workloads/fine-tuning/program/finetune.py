@@ -55,7 +55,8 @@ def train(group: Group, pipeline: Pipeline, adapter: Adapter, rows: list[Row], u
         order = random.Random(f"{SEED} {epoch}").sample(rows, len(rows))
         batch = order[at * BATCH_SIZE : (at + 1) * BATCH_SIZE]
         own_loss = pipeline.train(batch)
-        own_norm = torch.nn.utils.get_total_norm([weight.grad for weight in weights if weight.grad is not None])
+        # Summed in 32 bits, the norm would depend on the partition, and bfloat16 amplifies the smallest difference.
+        own_norm = torch.stack([weight.grad.norm() for weight in weights if weight.grad is not None]).double().norm()
         losses, norms, due = group.exchange(own_loss, own_norm.item(), checkpoints.is_due())
         loss, norm = losses[-1], math.hypot(*norms)
         if not math.isfinite(loss + norm):
