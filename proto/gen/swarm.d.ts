@@ -1594,6 +1594,9 @@ export namespace swarm {
         /** Bid dataRoomMib. */
         dataRoomMib?: (number|null);
 
+        /** Bid largerGpuBusy. */
+        largerGpuBusy?: (boolean|null);
+
         /**
          * Encodes the specified Bid message. Does not implicitly {@link swarm.Bid.verify|verify} messages.
          * @param message Bid message or plain object to encode
@@ -1685,6 +1688,9 @@ export namespace swarm {
 
             /** Bid dataRoomMib */
             dataRoomMib?: (number|null);
+
+            /** Bid largerGpuBusy */
+            largerGpuBusy?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

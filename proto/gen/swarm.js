@@ -3154,6 +3154,7 @@ Bid.prototype.imageBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Bid.prototype.volumes = $util.emptyArray;
 Bid.prototype.heldArchiveBytes = null;
 Bid.prototype.dataRoomMib = null;
+Bid.prototype.largerGpuBusy = null;
 
 let $oneOfFields;
 
@@ -3166,6 +3167,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Bid.prototype, "_dataRoomMib", {
 get: $util.oneOfGetter($oneOfFields = ["dataRoomMib"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Bid.prototype, "_largerGpuBusy", {
+get: $util.oneOfGetter($oneOfFields = ["largerGpuBusy"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -3216,6 +3223,8 @@ for (let i = 0; i < message.volumes.length; ++i)
 $root.swarm.HeldVolume.encode(message.volumes[i], writer.uint32(602).fork(), _depth + 1).ldelim();
 if (message.dataRoomMib != null && $Object.hasOwnProperty.call(message, "dataRoomMib"))
 writer.uint32(880).uint64(message.dataRoomMib);
+if (message.largerGpuBusy != null && $Object.hasOwnProperty.call(message, "largerGpuBusy"))
+writer.uint32(888).bool(message.largerGpuBusy);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -3400,6 +3409,13 @@ message.dataRoomMib = reader.uint64();
 message._dataRoomMib = "dataRoomMib";
 continue;
 }
+case 111: {
+if (wireType !== 0)
+break;
+message.largerGpuBusy = reader.bool();
+message._largerGpuBusy = "largerGpuBusy";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -3548,6 +3564,8 @@ else if (typeof message.dataRoomMib === "number")
 object.dataRoomMib = options.longs === $String ? $String(message.dataRoomMib) : message.dataRoomMib;
 else
 object.dataRoomMib = options.longs === $String ? $util.Long.prototype.toString.call(message.dataRoomMib) : options.longs === $Number ? new $util.LongBits(message.dataRoomMib.low >>> 0, message.dataRoomMib.high >>> 0).toNumber(true) : message.dataRoomMib;
+if (message.largerGpuBusy != null && $Object.hasOwnProperty.call(message, "largerGpuBusy"))
+object.largerGpuBusy = message.largerGpuBusy;
 return object;
 };
 

@@ -36,7 +36,7 @@ export interface SplitMarket<Bid> {
   accepts?: (gang: Bid[]) => boolean
 }
 
-/** Refills the earlier split if it can. Otherwise takes the fewest providers, then the best connected ones. */
+/** Refills the earlier split if it can. Otherwise takes the fewest providers, then survivors, then good links. */
 export function chooseSplit<Bid extends ReceivedBid>(
   model: SplitModel,
   ranked: readonly Bid[],
@@ -46,8 +46,12 @@ export function chooseSplit<Bid extends ReceivedBid>(
   const kept = [...new Set([...survivors, ...largestFirst(ranked)])].slice(0, MAX_CANDIDATES)
   const candidates = ranked.filter((row) => kept.includes(row))
   const best = (nodes: number, arrange: (gang: Bid[]) => Layout<Bid> | undefined): Layout<Bid> | undefined => {
-    const gangs = subsets(candidates, nodes).map((gang) => ({ gang, ms: slowestMs(gang, links) }))
-    for (const { gang } of gangs.sort((a, b) => a.ms - b.ms)) {
+    const gangs = subsets(candidates, nodes).map((gang) => ({
+      gang,
+      newcomers: gang.filter((row) => !survivors.includes(row)).length,
+      ms: slowestMs(gang, links)
+    }))
+    for (const { gang } of gangs.sort((a, b) => a.newcomers - b.newcomers || a.ms - b.ms)) {
       const layout = arrange(gang)
       if (layout !== undefined && accepts(gang)) return layout
     }
@@ -56,13 +60,21 @@ export function chooseSplit<Bid extends ReceivedBid>(
   const refill = (gang: Bid[]) =>
     survivors.every((row) => gang.includes(row)) ? asEarlier(model, gang, earlier) : undefined
   let layout = survivors.length === 0 ? undefined : best(earlier.length, refill)
-  for (let nodes = 2; nodes <= MAX_SPLIT_NODES; nodes++) layout ??= best(nodes, (gang) => layoutOf(model, gang))
+  for (let nodes = 2; nodes <= MAX_SPLIT_NODES; nodes++)
+    layout ??= best(nodes, (gang) => layoutOf(model, gang, earlier))
   return layout
 }
 
-/** A new partition. The largest GPU gets rank 0, unless only another order fits. */
-export function layoutOf<Bid extends ReceivedBid>(model: SplitModel, gang: Bid[]): Layout<Bid> | undefined {
-  const members = orders(largestFirst(gang)).find((order) => canHold(model.layers, capacitiesOf(model, order)))
+/** A new partition. Survivors keep their ranks and larger GPUs come first, unless only another order fits. */
+export function layoutOf<Bid extends ReceivedBid>(
+  model: SplitModel,
+  gang: Bid[],
+  earlier: readonly Stage[] = []
+): Layout<Bid> | undefined {
+  const keptRanks = (order: Bid[]): number => order.filter(({ peer }, rank) => earlier[rank]?.peer === peer).length
+  const members = orders(largestFirst(gang))
+    .sort((a, b) => keptRanks(b) - keptRanks(a))
+    .find((order) => canHold(model.layers, capacitiesOf(model, order)))
   return members && { members, layers: partition(model.layers, capacitiesOf(model, members)) }
 }
 

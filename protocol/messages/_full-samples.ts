@@ -61,7 +61,8 @@ function full(body: Message): Message {
         versions: fullVersions(body.versions),
         volumes: [{ name: 'tokens', sizeBytes: 5_000_000_000 }],
         heldArchiveBytes: 12_000,
-        dataRoomMib: 20_480
+        dataRoomMib: 20_480,
+        largerGpuBusy: true
       }
     case 'jobOffer':
     case 'poolDemand':

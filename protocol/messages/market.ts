@@ -71,6 +71,8 @@ export interface Bid extends OfAttempt {
   heldArchiveBytes?: number
   /** For a split: the provider's space for datasets, which limits its part of the model. */
   dataRoomMib?: number
+  /** For a split: the provider has a larger GPU than it bids, which is worth waiting for. */
+  largerGpuBusy?: boolean
 }
 
 export const RefusalCode = {

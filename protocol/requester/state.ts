@@ -37,6 +37,10 @@ export interface Introducing {
 export interface JobLive extends ReturnType<typeof emptyLive> {
   /** The provider that sent Free. The offer went only to it. */
   calledBy?: PeerId
+  /** A split has just failed, so this offer queues for a provider that fits. */
+  hasTriedSplit?: true
+  /** This offer is split although a provider fits, because that one is busy. */
+  isWholeBusy?: boolean
   /** Set while all matching providers are busy. Kept across offers. */
   waits?: WaitForBusy | undefined
   /** What pools answered to the offer. */

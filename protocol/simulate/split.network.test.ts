@@ -71,7 +71,7 @@ function run(scenario: Scenario, seed = 1, faulty = false) {
       .map(({ peer }, rank) => `${peer}:${(layers as number[])[rank] ?? 'all'}`)
       .join(' ')
   )
-  const detail = String(log.findLast(({ event }) => event === 'job:ended')?.['detail'])
+  const detail = String(log.findLast(({ event, job }) => event === 'job:ended' && job === JOB)?.['detail'])
   return { outcome: outcomes[JOB], gangs, detail, commits }
 }
 
@@ -125,12 +125,42 @@ test('after a loss, survivors keep rank and layers if the replacement has room',
   }
   const { outcome, gangs } = run(withCrash(lab({ ...FRIENDS, d: 8, e: 8 }, { earlierStages }), 'b'))
   t.is(outcome, 'succeeded')
-  t.regex(gangs[1] ?? '', /^a:\d+ c:\d+ [de]:\d+ [de]:\d+$/)
+  t.regex(gangs[1] ?? '', /^a:\d+ d:\d+ c:\d+ e:\d+$/)
   t.deepEqual(run(withCrash(lab(FRIENDS), 'c')).gangs, [FIRST, FIRST], 'without a replacement, it awaits the return')
 })
 
 test('a job that loses its only provider continues split', (t) => {
   t.like(run(withCrash(lab({ ...FRIENDS, d: 48 }), 'd')), { outcome: 'succeeded', gangs: ['d:all', FIRST] })
+})
+
+/** Another job has the GPU of this size for the first 100 s. */
+function withBusy(scenario: Scenario, gb: number): Scenario {
+  const job = scenario.jobs[0] as JobPlan
+  const { split: _, needs, ...usual } = job.spec
+  const gpus = { models: [], minMemoryGb: gb, maxMemoryGb: gb, count: 1 }
+  const spec = { ...usual, command: ['100000', '0'], needs: { ...needs, gpus } }
+  return {
+    ...scenario,
+    jobs: [
+      { ...job, spec, trace: 'other', job: jobIdOf(hash, 'me', 'other') },
+      { ...job, atMs: 10_000 }
+    ]
+  }
+}
+
+test('a busy provider that fits is awaited only if friends cannot hold the model', (t) => {
+  for (const waitMs of [0, 300_000])
+    t.deepEqual(run(withBusy(lab({ ...FRIENDS, stranger: 48 }, { waitMs }), 48)).gangs, ['stranger:all', FIRST])
+  const few = { a: 24, stranger: 48 }
+  t.deepEqual(run(withBusy(lab(few, { waitMs: 300_000 }), 48)).gangs, ['stranger:all', 'stranger:all'])
+  t.regex(run(withBusy(lab(few), 48)).detail, /^1 needed.*busy 1/)
+})
+
+test("a friend's busy GPU is awaited, or named in the shortfall", (t) => {
+  for (const a of [[24], [24, 8]]) {
+    t.deepEqual(run(withBusy(lab({ ...FRIENDS, a }, { waitMs: 300_000 }), 24)).gangs, ['a:all', FIRST])
+    t.regex(run(withBusy(lab({ ...FRIENDS, a }), 24)).detail, /are missing.*not counted: .*busy/)
+  }
 })
 
 test('the checker reports missing layers and an overfull GPU', (t) => {

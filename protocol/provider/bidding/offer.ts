@@ -45,6 +45,7 @@ import {
   imageProblem,
   imageWaitMs
 } from '../demands.ts'
+import { gpuMib } from '../../fit/split.ts'
 
 /** Assumed download rate before any rate was measured (100 Mbit/s). */
 export const ASSUMED_BYTES_PER_SECOND = 12_500_000
@@ -115,7 +116,10 @@ function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'd
     addrs: settings.addrs,
     ...udpReport(settings),
     ...(volumes && { volumes }),
-    ...(needsSplit(body.needs) && { dataRoomMib: Math.max(0, Math.floor(settings.dataMib ?? settings.diskMib)) }),
+    ...(needsSplit(body.needs) && {
+      dataRoomMib: Math.max(0, Math.floor(settings.dataMib ?? settings.diskMib)),
+      largerGpuBusy: gpuMib(selectUnits(body.needs, settings.units) ?? []) > gpuMib(units)
+    }),
     ...(held === 0 ? {} : { heldArchiveBytes: held }),
     ...(speeds.length === 0 ? {} : { speeds }),
     ...(missing === 0 ? {} : { imageBytes: missing })

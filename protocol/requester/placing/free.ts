@@ -21,6 +21,8 @@ export function onFree(turn: Turn, { from, body }: MessageOf<'free'>): void {
     // Its answer to the Award is on its way.
     if (job.state === JobState.awarding && job.awards.includes(from)) return undefined
   }
+  // If the split fails, the job is offered whole again at once, and must not have lost its turn.
+  if (job?.state === JobState.offered && isSplit(job)) return
   turn.send(from, refusal('free', body, { code: RefusalCode.superseded, field: 'job' }))
   // The provider was ruled out while the job waited, and may have been the only one worth waiting for.
   if (job?.state === JobState.waiting && !job.stopAsked && job.attempt === body.attempt) openOffer(turn, job.job)

@@ -225,6 +225,10 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
     })
   if (arePoolsAway(turn, job))
     return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: SILENT_RETRY_MS, funnel })
+  const isSoonFree = busy.some((answer) => isCleaningUp(turn, job, answer))
+  if (busy.length > 0 && !isSoonFree && turn.live(id).hasTriedSplit !== true && maySplit(turn, job))
+    return offerSplit(turn, job, funnel, true)
+  if (isSplit(job) && turn.live(id).isWholeBusy === true) return queueWhole(turn, job)
   if (busy.length > 0 && mayWait(turn, job)) {
     waitForBusy(turn, job, { busy, counted: leftMs <= 0 && !isInRestartSearch(turn, job), funnel })
     const callers = busy
@@ -236,7 +240,7 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
       callers.map(([peer]) => peer)
     )
   }
-  if (busy.some((answer) => isCleaningUp(turn, job, answer)))
+  if (isSoonFree)
     return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: CLEANUP_RETRY_MS, funnel })
   const silent = silentPeers(turn, job).length
   if (job.attempt === 1 && silent > 0 && bids.length + silent >= fewestNodes(job))
@@ -246,18 +250,28 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
     return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: 1, funnel })
   if (busy.length === 0 && maySplit(turn, job)) return offerSplit(turn, job, funnel)
   const usable = bids.filter(({ peer }) => !isRuledOut(job, peer))
-  retryOrEnd(turn, job, busy.length === 0 ? withShortfall(job, usable, funnel) : funnel)
+  retryOrEnd(turn, job, busy.length === 0 || isSplit(job) ? withShortfall(job, usable, funnel) : funnel)
 }
 
-/** No single provider fits, so own machines and friends are asked for a part each. */
-function offerSplit(turn: Turn, { job: id, funnel: { shortfall } }: Job, funnel: Funnel): void {
+/** No single provider fits and is free, so own machines and friends are asked for a part each. */
+function offerSplit(turn: Turn, { job: id, funnel: { shortfall } }: Job, funnel: Funnel, isWholeBusy = false): void {
   retryAttempt(turn, id, {
     failure: undefined,
     counted: false,
     waitMs: 1,
     funnel: { ...funnel, ...(shortfall && { shortfall }) }
   })
-  if (turn.job(id).state === JobState.waiting) openOffer(turn, id, true)
+  if (turn.job(id).state !== JobState.waiting) return
+  openOffer(turn, id, true)
+  turn.updateLive(id, { isWholeBusy })
+}
+
+/** There is no split either, so the job returns to the busy providers that fit. */
+function queueWhole(turn: Turn, { job: id, funnel }: Job): void {
+  retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: 1, funnel })
+  if (turn.job(id).state !== JobState.waiting) return
+  openOffer(turn, id)
+  turn.updateLive(id, { hasTriedSplit: true })
 }
 
 /** Waits or begins another attempt if these bids may not give the best split. Returns whether it did. */
@@ -282,8 +296,9 @@ function retryOrEnd(turn: Turn, job: Job, funnel: Funnel): void {
   const { job: id } = job
   const none = noProvider(turn, job, funnel)
   const leftMs = waitLeftMs(turn, job)
+  const mayGrow = isSplit(job) && feasibleBids(turn, job).some(({ bid }) => bid.largerGpuBusy === true)
   // Providers that fit can be away for a while: one may be restarting, or testing its GPUs.
-  const isPatient = leftMs > 0 && (silentPeers(turn, job).length > 0 || hasFitting(job))
+  const isPatient = leftMs > 0 && (silentPeers(turn, job).length > 0 || hasFitting(job) || mayGrow)
   if (isPatient || isInRestartSearch(turn, job)) {
     const waitMs = backoffMs(job.attempt - lastStarted(job), turn.at.rng, MAX_BUSY_MS)
     return retryAttempt(turn, id, {

@@ -59,6 +59,8 @@ test('a busy survivor is awaited, although others could hold the model', (t) => 
   ]
   const busy = refusal(RefusalCode.busy, { attempt: 2, final: false })
   t.is(bid(offered({}, { earlierStages }).receive('a', busy), ['b', 'c']).job().state, 'waiting')
+  const smaller = bidOf({ attempt: 2, ...gpu(8), largerGpuBusy: true })
+  t.is(bid(offered({}, { earlierStages }).receive('a', smaller), ['b', 'c']).job().state, 'waiting')
   t.is(bid(offered().receive('a', busy), ['b', 'c']).job().state, 'awarding')
 })
 

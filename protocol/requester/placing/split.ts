@@ -45,8 +45,14 @@ export function fitsAlone({ unsplitNeeds: needs }: Job, { bid }: ReceivedBid): b
 /** Whether a member of the earlier split is probably still busy with it. */
 export function awaitsSurvivor(turn: Turn, job: Job): boolean {
   if (!isSplit(job) || Math.abs(turn.at.wallMs - (job.lostAt ?? job.submittedAt)) > SURVIVOR_WAIT_MS) return false
-  const { refused } = turn.live(job.job)
-  return earlierStages(job).some(({ peer }) => refused[peer]?.code === RefusalCode.busy && !hasFailed(job, peer))
+  const { refused, bids } = turn.live(job.job)
+  const { split } = job.spec
+  return earlierStages(job).some(({ peer, layers }, rank, { length }) => {
+    const { units = [], largerGpuBusy = false } = bids[peer]?.bid ?? {}
+    const lacksItsGpu =
+      largerGpuBusy && split !== undefined && layerCapacity(split, gpuMib(units), rank, length) < layers
+    return (lacksItsGpu || refused[peer]?.code === RefusalCode.busy) && !hasFailed(job, peer)
+  })
 }
 
 /** The disk space that a member's Award asks for. */
@@ -74,14 +80,21 @@ export function withShortfall(job: Job, bids: readonly ReceivedBid[], latest: Fu
   const accepts = (gang: ReceivedBid[]): boolean => isAffordable(job, gang)
   const isTooExpensive = chooseSplit(model, bids) !== undefined && chooseSplit(model, bids, { accepts }) === undefined
   const shortfall = shortfallOf(model, bids, isTooExpensive)
-  return { ...funnel, shortfall: { ...shortfall, why: `${shortfall.why}${isSplit(job) ? absentText(latest) : ''}` } }
+  return {
+    ...funnel,
+    shortfall: { ...shortfall, why: `${shortfall.why}${isSplit(job) ? absentText(latest, bids) : ''}` }
+  }
 }
 
-function absentText({ refused, examples = {}, asked, answered, excludedByFailure }: Funnel): string {
+function absentText(
+  { refused, examples = {}, asked, answered, excludedByFailure }: Funnel,
+  bids: readonly ReceivedBid[]
+): string {
   const absent = Object.entries(refused).map(([code, count]) => {
     const example = examples[code as RefusalCode]
     return `${count} × ${code}${example === undefined ? '' : ` (${example})`}`
   })
+  if (bids.some(({ bid }) => bid.largerGpuBusy === true)) absent.push('larger GPUs that are busy')
   if (asked > answered) absent.push(`${asked - answered} offline`)
   if (excludedByFailure > 0) absent.push(`${excludedByFailure} that failed this job`)
   return absent.length === 0 ? '' : `; not counted: ${absent.join(', ')}`
