@@ -30,7 +30,7 @@ const COPIED_FILES = [
   'node/app/cli/serve/engine/**/*.txt',
   'testnet/{experiment,sim,scenarios}/**/*.{json,yaml}',
   'testnet/scenarios/modules/*.ts',
-  'testnet/examples/**/*.{py,txt,yaml,md}',
+  'testnet/examples/**/*.{py,txt,yaml,md,jsonl}',
   'package-lock.json'
 ]
 

@@ -47,7 +47,7 @@ export interface Preparation {
 export interface Step {
   /** The step's name, which is also the name of its folder for results. */
   name: string
-  /** The arguments of `swarm`. If `run` and `tune` have no `--output`, it is `example-output/NAME/STEP`. */
+  /** The arguments of `swarm`. If `run`, `finetune` and `tune` have no `--output`, it is `example-output/NAME/STEP`. */
   args: readonly string[] | ((network: ExampleNetwork) => readonly string[] | Promise<readonly string[]>)
   /** Runs Python with these arguments instead of `swarm`, for a program that the user starts on the own machine. */
   program?: 'python'

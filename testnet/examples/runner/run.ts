@@ -295,6 +295,7 @@ export function withOutput(args: readonly string[], folder: string): readonly st
   const [verb = '', ...rest] = args
   const own = args.slice(0, args.includes('--') ? args.indexOf('--') : undefined)
   const says = own.some((arg) => arg === '-o' || arg === '--output' || arg.startsWith('--output='))
-  const isStart = verb === 'run' || (verb === 'tune' && !['show', 'list'].includes(rest[0] ?? ''))
+  const isStart =
+    verb === 'run' || verb === 'finetune' || (verb === 'tune' && !['show', 'list'].includes(rest[0] ?? ''))
   return isStart && !says ? [verb, '--output', folder, ...rest] : args
 }

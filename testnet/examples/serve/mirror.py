@@ -5,6 +5,7 @@
 It ends when its input does.
 """
 
+import contextlib
 import hashlib
 import http.server
 import json
@@ -34,6 +35,11 @@ about = {"id": name, "sha": "c0" * 20, "siblings": [describe(path, file) for pat
 
 class Mirror(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
+
+    def handle(self):
+        # A client that needs only a file's header hangs up early.
+        with contextlib.suppress(ConnectionError):
+            super().handle()
 
     def do_GET(self):
         if self.path.startswith(f"/api/models/{name}/revision/"):
