@@ -58,7 +58,8 @@ function splittableShape(wanted: Wanted): ModelShape | undefined {
   const config = configOf(wanted)
   const isText = String(config['architectures']).endsWith('ForCausalLM') && !('text_config' in config)
   // vLLM gets Mistral's own format if there is one, whose tensors have other names.
-  if (!isText || model === undefined || model.paths.includes('params.json')) return undefined
+  if (!isText || model === undefined || model.paths.some((path) => /^consolidated.*\.safetensors$/.test(path)))
+    return undefined
   return model.files.some(({ path }) => /^model[^/]*\.safetensors$/.test(path)) ? shapeOf(model) : undefined
 }
 
