@@ -378,7 +378,7 @@ test('training is as private as its service, and a replica that a rule excludes 
   t.false((await client.models.list()).data.some((model) => model.id.startsWith('ft:')))
 })
 
-test("a job on any GPU is sized by its model and may be split, unless the program is the user's own", async (t) => {
+test("a job on any GPU is sized by its model and may be split, unless its program or packages are the user's own", async (t) => {
   const { dir, node, begin, client: connect } = await setUp(t, engine('/v1/load_lora_adapter'))
   await writeFile(
     join(dir, 'config.json'),
@@ -386,8 +386,8 @@ test("a job on any GPU is sized by its model and may be split, unless the progra
   )
   await writeFile(join(dir, 'model.safetensors'), '')
   const trains = { ...job, needs: { ...job.needs, gpus: parseGpuRequest('1') }, data: [{ name: 'base', path: dir }] }
-  const submit = async (program?: string) => {
-    await begin({ tuning: { model: 'base', engine: 'vllm', job: trains, program } })
+  const submit = async (program?: string, requirements?: string) => {
+    await begin({ tuning: { model: 'base', engine: 'vllm', job: { ...trains, requirements }, program } })
     const client = await connect()
     const { id } = await client.fineTuning.jobs.create({ model: 'chat', training_file: (await upload(client)).id })
     await ended(client, id)
@@ -396,5 +396,7 @@ test("a job on any GPU is sized by its model and may be split, unless the progra
   const sized = await submit()
   t.like(sized?.split, { layers: 80, data: 'base' })
   t.true(Number(sized?.needs.gpus?.minMemoryGb) > 40 && Number(sized?.env['GPU_MIB_FOR_16_BITS']) > 140_000)
-  t.like(await submit(join(dir, 'main.py')), { split: undefined, needs: { gpus: { minMemoryGb: 0 } } })
+  const unsized = { split: undefined, needs: { gpus: { minMemoryGb: 0 } }, env: { GPU_MIB_FOR_16_BITS: undefined } }
+  t.like(await submit(join(dir, 'main.py')), unsized)
+  t.like(await submit(undefined, join(dir, 'requirements.txt')), unsized)
 })

@@ -8,6 +8,8 @@ const MIB = 2 ** 20
 /** The program's defaults. */
 const MAX_TOKENS = 4096
 const BATCH_SIZE = 8
+const MICRO_BATCH_ROWS = 4
+const SPLIT_MICRO_BATCH_TOKENS = 512
 const RANK = 16
 /** CUDA's context and workspaces; on the host, Python with torch. */
 const GPU_OVERHEAD_MIB = 1024
@@ -20,6 +22,7 @@ const BYTES_PER_LOGIT = 8
 
 export type ModelFiles = Pick<KnownModel, 'files' | 'texts'>
 export type BaseBits = 16 | 4
+type Variables = Readonly<Record<string, string>>
 type Stages = Pick<Split, 'layers' | 'layerMib' | 'memberMib' | 'firstMib' | 'lastMib'>
 
 export interface TrainingMemory {
@@ -33,13 +36,22 @@ export interface TrainingMemory {
   cpuMib: Record<BaseBits, number>
 }
 
-/** The tokens in flight. Most text has about four bytes per token, so this leaves room for the chat template. */
-export function tokensAtOnce(longestExampleBytes: number, batchSize = BATCH_SIZE): number {
-  return Math.min(MAX_TOKENS, batchSize * Math.ceil(longestExampleBytes / 2 + 64))
+/** The tokens of a micro-batch without and with a split, and of all that a stage has in flight. */
+function tokensOf(longestBytes: number, env: Variables): { unsplit: number; split: number; inFlight: number } {
+  const limit = Number(env['MAX_TOKENS'])
+  const batchSize = Number(env['BATCH_SIZE']) || BATCH_SIZE
+  // Most text has about four bytes per token, so this leaves room for denser text and the chat template.
+  const rows = (count: number): number => limit || Math.min(MAX_TOKENS, count * Math.ceil(longestBytes / 3 + 64))
+  const unsplit = rows(Math.min(batchSize, MICRO_BATCH_ROWS))
+  return { unsplit, split: Math.max(rows(1), Math.min(unsplit, SPLIT_MICRO_BATCH_TOKENS)), inFlight: rows(batchSize) }
 }
 
-/** Undefined if the config does not give the model's shape, or the weights are already quantized. */
-export function trainingMemory(model: ModelFiles, tokens: number): TrainingMemory | undefined {
+/**
+ * Undefined if the config does not give the model's shape, or the weights are already quantized.
+ * @param longestBytes the size of the longest example
+ * @param env the program's variables
+ */
+export function trainingMemory(model: ModelFiles, longestBytes: number, env: Variables): TrainingMemory | undefined {
   const shape = shapeOf(model)
   if (shape === undefined || shape.isQuantized) return undefined
   const { layers, hidden, intermediate, vocabulary, isTied } = shape
@@ -48,27 +60,28 @@ export function trainingMemory(model: ModelFiles, tokens: number): TrainingMemor
   const trained = RANK * (7 * hidden + 2 * (shape.queryWidth + shape.keyWidth) + 3 * intermediate) * BYTES_PER_TRAINED
   const layer = (bits: BaseBits | 32, wide: number): number =>
     linear * BYTES_PER_WEIGHT[bits] + experts * wide + trained
-  // With gradient checkpointing, only one layer has all its activations. The others keep their input.
-  const activations = tokens * (48 * hidden + 20 * intermediate)
-  const input = tokens * hidden * 2
-  const logits = tokens * vocabulary * BYTES_PER_LOGIT
-  const ends = (wide: number): number => embedding * wide * (isTied ? 1 : 2) + logits
-  const memberMib = GPU_OVERHEAD_MIB + mib(activations + 4 * hidden * intermediate)
+  // Bytes per token. With gradient checkpointing, one layer has all its activations, and the others their input.
+  const activations = 48 * hidden + 20 * intermediate
+  const input = 2 * hidden
+  const logits = vocabulary * BYTES_PER_LOGIT
+  const { unsplit, split, inFlight } = tokensOf(longestBytes, env)
+  const ends = (wide: number): number => embedding * wide * (isTied ? 1 : 2) + unsplit * logits
+  const memberMib = (tokens: number): number => GPU_OVERHEAD_MIB + mib(tokens * activations + 4 * hidden * intermediate)
   // Checkpoints and the last epochs' adapters are copied to RAM.
   const hostMib = HOST_OVERHEAD_MIB + mib(2 * embedding + 3 * layers * trained)
   return {
     unsplittable: whyUnsplittable(model, shape),
-    gpuMib: byBits((bits) => memberMib + mib(layers * (layer(bits, 2) + input) + ends(2))),
+    gpuMib: byBits((bits) => memberMib(unsplit) + mib(layers * (layer(bits, 2) + unsplit * input) + ends(2))),
     stages: byBits((bits) => ({
       layers,
-      layerMib: mib(layer(bits, 2) + input),
-      memberMib,
+      layerMib: mib(layer(bits, 2) + inFlight * input),
+      memberMib: memberMib(split),
       firstMib: mib(2 * embedding),
-      lastMib: mib(2 * embedding + logits)
+      lastMib: mib(2 * embedding + split * logits)
     })),
     hostMib,
     // CPUs compute in 32 bits, without gradient checkpointing.
-    cpuMib: byBits((bits) => hostMib + mib(layers * (layer(bits === 4 ? 4 : 32, 4) + activations) + ends(4)))
+    cpuMib: byBits((bits) => hostMib + mib(layers * (layer(bits === 4 ? 4 : 32, 4) + unsplit * activations) + ends(4)))
   }
 }
 

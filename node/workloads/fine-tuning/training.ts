@@ -12,7 +12,7 @@ import type { JobSubmission } from '../../jobs/job.ts'
 import type { TuningPlan } from '../serving/setup.ts'
 import { describeBase } from './base-model.ts'
 import { longestLine } from './examples.ts'
-import { tokensAtOnce, trainingMemory } from './memory.ts'
+import { trainingMemory } from './memory.ts'
 import { sized } from './sizing.ts'
 import type { JobFolder } from './job-folder.ts'
 import type { TuningRecord } from './tuning-job.ts'
@@ -80,18 +80,17 @@ export async function submitTraining(
   return (await node.submit(await sizedFor(node, plan, submission, examples))).job
 }
 
-/** The estimate holds only for Swarm's own program. */
+/** The estimate holds only for Swarm's own program, and other requirements may lack bitsandbytes. */
 async function sizedFor(
   node: TrainingNode,
   plan: TuningPlan,
   job: JobSubmission,
   examples: string[]
 ): Promise<JobSubmission> {
-  if (plan.program !== undefined || job.needs.gpus === undefined) return job
+  if (plan.program !== undefined || plan.job.requirements !== undefined || job.needs.gpus === undefined) return job
   const model = await describeBase(node.data, plan)
   if (model === undefined) return job
   const longest = Math.max(...(await Promise.all(examples.map(async (file) => longestLine(await readFile(file))))))
-  const tokens = Number(job.env['MAX_TOKENS']) || tokensAtOnce(longest, Number(job.env['BATCH_SIZE']) || undefined)
-  const memory = trainingMemory(model, tokens)
+  const memory = trainingMemory(model, longest, job.env)
   return memory === undefined ? job : sized(job, memory)
 }

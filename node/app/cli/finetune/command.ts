@@ -12,7 +12,7 @@ const REWORDED: Readonly<Record<string, string>> = {
   name: 'job name (default: finetune)',
   gpus: '1 finds a GPU that fits, or splits the model across providers; a size like 24GB.. never splits (default: train on CPUs)',
   memory: 'memory per provider, like 16GB (default: estimated from the model)',
-  requirements: 'pip requirements file that replaces the tested versions of torch, transformers and PEFT',
+  requirements: 'pip requirements file that replaces the tested versions of torch, transformers, PEFT and bitsandbytes',
   restarts: 'fail after this many consecutive restarts without progress (default: 10)'
 }
 

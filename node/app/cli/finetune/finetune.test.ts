@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { modelMib } from '../../../../protocol/fit/split.ts'
+import { layerCapacity, modelMib } from '../../../../protocol/fit/split.ts'
 import { RefusalCode } from '../../../../protocol/messages/messages.ts'
 import { knownModel } from '../../engines/_models.ts'
 import { readSubmission } from '../../submit/job/submission.ts'
@@ -64,6 +64,10 @@ test('a 70 B model in 4 bits needs about the 48 GB that QLoRA is known for', asy
   const { split } = await placed(24, { maxTokens: '512' }, modelWith(config, 141.1))
   const gib = split === undefined ? 0 : modelMib(split) / 1024
   t.true(gib > 40 && gib < 48, String(gib))
+  const { memory } = await read({}, modelWith(config, 141.1), CHAT.replace('Arr', 'r'.repeat(800)))
+  const stages = { ...split, ...memory?.stages[4] } as NonNullable<typeof split>
+  const room = [24, 16, 12].reduce((sum, gb, rank) => sum + layerCapacity(stages, gb * 1024, rank, 3), 0)
+  t.true(room >= 80, `24, 16 and 12 GB hold ${room} layers`)
 })
 
 test('experts keep their 16 bits', async (t) => {
@@ -120,4 +124,12 @@ test('quantized models and other kinds of models are refused', async (t) => {
   for (const model of [knownModel({ 'a.gguf': 1 }), modelWith({ quantization_config: { bits: 4 } })])
     await t.throwsAsync(read({}, model), { message: /cannot be fine-tuned/ })
   await t.throwsAsync(read({}, modelWith({ architectures: ['BertModel'] })), { message: /not a causal language model/ })
+})
+
+test('a multimodal model is refused if it cannot be loaded, and gets a warning if its adapter cannot be served', async (t) => {
+  const readType = async (model_type: string) =>
+    await read({ gpus: '1' }, modelWith({ model_type, architectures: ['XForConditionalGeneration'] }))
+  await t.throwsAsync(readType('mistral3'), { message: /not a causal language model/ })
+  t.regex((await readType('qwen3_5')).warnings.join(), /text part/)
+  t.deepEqual((await readType('gemma3')).warnings, [])
 })

@@ -1,5 +1,6 @@
 /** `swarm finetune`: trains a LoRA adapter in an ordinary job. */
 import { relative } from 'node:path'
+import { given } from '../../../core/given.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
 import { gpuGb, type TrainingMemory } from '../../../workloads/fine-tuning/memory.ts'
 import { adapterOutput } from '../../../workloads/fine-tuning/training-result.ts'
@@ -11,6 +12,7 @@ import { postJob } from '../../connection/post-job.ts'
 import { knownModel } from '../../engines/service/model.ts'
 import { plain, shellWord } from '../../format/text.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
+import { recipeText } from '../../submit/job/recipe.ts'
 import type { Submission } from '../../submit/job/submission.ts'
 import { warn } from '../../terminal/output.ts'
 import { watchJob, type WatchOptions } from '../run/progress/watch.ts'
@@ -29,7 +31,7 @@ export async function finetune(invocation: Invocation<FinetuneFlags>): Promise<n
       'swarm finetune hf:OWNER/MODEL examples.jsonl'
     )
   const model = await knownModel([address], (await findNode(typed, env)).config, env)
-  const { flags, variables, memory, warnings } = await readTraining(address, file, typed, model)
+  const { flags, variables, memory, isServable, warnings } = await readTraining(address, file, typed, model)
   for (const warning of warnings) warn(output.err, warning)
   return await submitAndFollow(
     { ...invocation, flags, args: ['python', 'finetune.py'] },
@@ -43,7 +45,7 @@ export async function finetune(invocation: Invocation<FinetuneFlags>): Promise<n
         note(memoryLine(memory, placed))
         return placed
       },
-      follow: async (options) => await follow(options, address)
+      follow: isServable ? async (options) => await follow(options, address, typed) : watchJob
     }
   )
 }
@@ -61,16 +63,16 @@ function memoryLine({ gpuMib }: TrainingMemory, { env }: Submission): string {
   return `estimated GPU memory: ${gpuGb(gpuMib[16])} GB with 16-bit weights, ${gpuGb(gpuMib[4])} GB with 4-bit weights; ${choice}`
 }
 
-async function follow(options: WatchOptions, address: string): Promise<number> {
+async function follow(options: WatchOptions, address: string, { only, forget }: FinetuneFlags): Promise<number> {
   const { client, job, needs, output } = options
   const exitCode = await watchJob(options)
   if (exitCode !== ExitCode.ok) return exitCode
   const folder = adapterOutput(await answer(client.jobs[':job'].result.$post({ param: { job }, json: {} })))
   if (folder === undefined) return exitCode
   const near = relative('.', folder)
-  const adapter = shellWord(plain(`${near.startsWith('..') ? folder : near}/adapter`))
-  output.err.line(
-    `→ serve it: swarm serve ${shellWord(address)} --adapter ${adapter}${needs?.gpus === undefined ? '' : ' --gpus 1'}`
-  )
+  const adapter = `${near.startsWith('..') ? folder : near}/adapter`
+  // An adapter can reveal its examples, so it is served as privately as it was trained.
+  const flags = { adapter, ...given({ gpus: needs?.gpus && '1', only, forget }) }
+  output.err.line(`→ serve it: swarm serve ${shellWord(address)} ${recipeText({ flags })}`)
   return exitCode
 }

@@ -9,7 +9,7 @@ import { parseHubAddress } from '../../../files/models/address.ts'
 import { type KnownModel, objectIn } from '../../../files/models/known-model.ts'
 import type { Kind } from '../../../jobs/fields/kinds.ts'
 import { checkExamples, type Example, longestLine } from '../../../workloads/fine-tuning/examples.ts'
-import { gpuGb, tokensAtOnce, type TrainingMemory, trainingMemory } from '../../../workloads/fine-tuning/memory.ts'
+import { gpuGb, type TrainingMemory, trainingMemory } from '../../../workloads/fine-tuning/memory.ts'
 import { shapeOf } from '../../../workloads/fine-tuning/model-shape.ts'
 import { PROGRAM_FOLDER } from '../../../workloads/fine-tuning/training.ts'
 import { UsageError } from '../../command/errors.ts'
@@ -26,12 +26,16 @@ import { type FinetuneFlags, TRAINING_FIELDS } from './flags.ts'
 const LEARNING_RATE = 2e-4
 const MAX_LEARNING_RATE = 0.2
 const UNKNOWN_MODEL_MIB = 4096
+/** The multimodal architectures that transformers loads as causal language models: whole, or only their text part. */
+const LOADED_WHOLE = ['gemma3', 'gemma3n', 'gemma4', 'gemma4_unified']
+const LOADED_AS_TEXT = ['llama4', 'mllama', 'qwen3_5', 'qwen3_5_moe']
 const EXAMPLE = '{"messages": [{"role": "user", "content": "Hi"}, {"role": "assistant", "content": "Ahoy!"}]}'
 
 export interface Training {
   flags: RunFlags
   variables: Record<string, string>
   memory: TrainingMemory | undefined
+  isServable: boolean
   warnings: string[]
 }
 
@@ -46,9 +50,7 @@ export async function readTraining(
   if (model !== undefined) refuseUntrainable(model)
   const files = Object.entries({ training: file, ...given({ validation: typed.validation }) })
   const longest = Math.max(...(await Promise.all(files.map(async ([, path]) => await checkFile(path, model)))))
-  const memory =
-    model &&
-    trainingMemory(model, Number(typed.maxTokens ?? tokensAtOnce(longest, Number(typed.batchSize) || undefined)))
+  const memory = model && trainingMemory(model, longest, variables)
   const gpu = typed.gpus === undefined || isNoGpu(typed.gpus) ? undefined : gpus('--gpus', typed.gpus)
   if (gpu !== undefined && gpu.count > 1)
     throw new UsageError(
@@ -67,7 +69,11 @@ export async function readTraining(
     // After a loss, the job restarts elsewhere and resumes from its checkpoint.
     minNodes: 1
   }
-  return { flags, variables, memory, warnings: warningsOf(typed, gpu, memory) }
+  const isServable = !LOADED_AS_TEXT.includes((model && shapeOf(model))?.modelType ?? '')
+  const warnings = warningsOf(typed, gpu, memory)
+  if (!isServable)
+    warnings.push("only the model's text part is trained: PEFT loads that adapter, but `swarm serve --adapter` cannot")
+  return { flags, variables, memory, isServable, warnings }
 }
 
 function warningsOf(typed: FinetuneFlags, gpu: ReturnType<typeof gpus> | undefined, memory?: TrainingMemory): string[] {
@@ -109,9 +115,9 @@ function refuseUntrainable(model: KnownModel): void {
     throw new UsageError(`${repository} has quantized or GGUF weights, which cannot be fine-tuned`, original)
   if (!files.some(({ path }) => path === 'config.json'))
     throw new UsageError(`${repository} has no config.json, so transformers cannot load it`)
-  const { architectures, is_encoder_decoder } = objectIn(model, 'config.json')
+  const { architectures, model_type } = objectIn(model, 'config.json')
   const name = String(architectures ?? 'ForCausalLM')
-  if (is_encoder_decoder === true || !/ForCausalLM|LMHeadModel|ForConditionalGeneration/.test(name))
+  if (!/ForCausalLM|LMHeadModel/.test(name) && ![...LOADED_WHOLE, ...LOADED_AS_TEXT].includes(String(model_type)))
     throw new UsageError(
       `${repository} is a ${plain(name)}, not a causal language model`,
       'train it with your own script and `swarm run`'
