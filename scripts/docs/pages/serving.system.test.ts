@@ -7,6 +7,7 @@ import test from 'ava'
 import { PROGRAMS } from '../../../node/app/engines/engine.ts'
 import { answer } from '../../../node/app/http/client.ts'
 import { whyAway } from '../../../node/files/models/_public-hub.ts'
+import { PROGRAM_FOLDER } from '../../../node/workloads/fine-tuning/training.ts'
 import { buildEnvironment } from '../../../testnet/examples/runner/environment.ts'
 import { fetchModel, HUB_ENV, type Python, pythonWith, startHubs } from '../../../testnet/examples/serve/hub.ts'
 import { NEEDS, type Stage } from '../../../testnet/local/_stage.ts'
@@ -22,6 +23,7 @@ let hubs: ChildProcess[] | undefined
 test.serial.before(async () => {
   if (NEEDS.includes(':') || missing !== '') return
   await buildEnvironment(join(PROGRAMS, 'llama-safetensors.txt'), undefined, undefined, true)
+  await buildEnvironment(join(PROGRAM_FOLDER, 'requirements.txt'), undefined, undefined, true)
   await fetchModel(MODEL, join(folder, 'model'))
   writeFileSync(join(folder, 'requirements.txt'), 'openai==3.74.1\n')
   python = await pythonWith(join(folder, 'requirements.txt'))
@@ -34,6 +36,7 @@ test.after.always(() => {
 const pageOnTestnet = pagesOn({
   providers: ['anna', 'ben'],
   requesters: ['laptop', 'carol'],
+  memoryMib: 8192,
   env: () => HUB_ENV,
   missing
 })
