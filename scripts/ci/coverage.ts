@@ -14,7 +14,11 @@ const PACKAGES = [
   ...local('environment', 'packages', 'project', 'python', 'conda', 'source-builds'),
   ...['packages', 'installers'].map(differential)
 ]
-const ENGINES = [...local('model-kinds', 'spread-model', 'vllm'), 'testnet/examples/serve']
+const ENGINES = [
+  ...local('model-kinds', 'spread-model', 'spread-model-split', 'vllm'),
+  'testnet/examples/serve',
+  'testnet/tuning/serving.system.test.ts'
+]
 const RAY = local('job', 'ray-libraries', 'launchers', 'world')
 
 /** From a directory or file to the tests, or directories of tests, that cover it besides those inside it. */
@@ -26,6 +30,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   proto: local('released'),
   protocol: [...local('job', 'released'), 'testnet/virtual', 'testnet/sim'],
   'protocol/map': [...local('map'), differential('map')],
+  'protocol/market': local('split-placement'),
   'protocol/network': [...local('closed-network'), ...cli('network/network', 'open-network', 'maintainer/maintainer')],
   'protocol/path': NAT,
   'protocol/pool': ['testnet/clusters'],
@@ -39,6 +44,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/app/cli/debug': local('debug'),
   'node/app/cli/dev': local('dev'),
   'node/app/cli/dev-sync': local('dev'),
+  'node/app/cli/finetune': [...local('finetune'), 'testnet/examples/large-model'],
   'node/app/cli/login-relay': ['testnet/clusters/relay.system.test.ts'],
   'node/app/cli/map': [...local('map'), differential('map')],
   'node/app/cli/notebook': local('notebook', 'jupyterlab'),
@@ -74,7 +80,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/files/archive': [...local('uploads'), differential('run')],
   'node/files/blob': local('data-files', 'uploads'),
   'node/files/buckets': cli('run/buckets', 'run/bucket-output'),
-  'node/files/data': [...local('data-files'), ...cli('run/buckets')],
+  'node/files/data': [...local('data-files', 'split-weights'), ...cli('run/buckets')],
   'node/files/debian': ['node/lease/image'],
   'node/files/images': [...local('images'), 'node/lease/image'],
   'node/files/job-api': [...local('storage', 'map'), ...rootless('features')],
@@ -128,10 +134,11 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/python/_swarm_slurm': ['testnet/clusters/slurm'],
   'node/python/_swarm_sync': [...local('sync'), 'testnet/sync', 'testnet/gpu/sync.system.test.ts'],
   'node/python/_swarm_timing': ['testnet/sync/step-times.system.test.ts', 'testnet/gpu/step-meter.system.test.ts'],
+  'node/python/_swarm_weights': local('split-weights'),
   'node/python/swarm': [...local('map', 'storage'), 'testnet/examples', 'node/app/client'],
 
   'node/workloads': local('released'),
-  'node/workloads/fine-tuning': [...local('vllm'), 'testnet/gpu/programs.system.test.ts'],
+  'node/workloads/fine-tuning': [...local('vllm', 'finetune'), 'testnet/tuning', 'testnet/gpu/programs.system.test.ts'],
   'node/workloads/maps': [...local('map'), differential('map')],
   'node/workloads/serving': ENGINES,
   'node/workloads/studies': cli('tune/tune'),
