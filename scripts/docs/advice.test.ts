@@ -13,6 +13,7 @@ const EXCEPTIONS: Record<string, RegExp> = {
   'lease/environment/': /^--(find-links|hash|pre)$/,
   _swarm_sync: /^--(standalone|nnodes|rdzv-backend)$/,
   'gpu/allocation.ts': /^--pids-limit$/,
+  'engines/llama-nodes.ts': /^--ctx-size$/,
   'dev/manage.ts': /^--remote$/,
   'fit/features.ts': /^--signal$/,
   'doctor/provider.ts': /^--egress says$/,
