@@ -61,12 +61,13 @@ for (const architecture of ARCHITECTURES)
     await adaptersLoad(t, lab, split)
   })
 
-test('an unsplit run has the losses of plain PEFT in 16 and 4 bits, and names its base model', async (t) => {
-  const lab = await labOf('qwen2')
+test('an unsplit run has the losses of plain PEFT in 16 and 4 bits, names its base, and skips the vision tower', async (t) => {
+  const lab = await labOf('gemma3')
   for (const bits of [16, 4]) {
     const tuned = await lab.tune({ env: { BASE_BITS: `${bits}`, BASE_MODEL: 'owner/model' } })
     sameLosses(t, tuned, await lab.reference(bits))
     await adaptersLoad(t, lab, tuned)
+    t.false(readFileSync(join(tuned.output, 'adapter/adapter_model.safetensors')).includes('vision'))
     t.regex(readFileSync(join(tuned.output, 'adapter/adapter_config.json'), 'utf8'), /_or_path": "owner\/model"/)
   }
 })

@@ -11,7 +11,7 @@ import torch
 from peft import LoraConfig, PeftModel, get_peft_model, get_peft_model_state_dict
 from torch.nn.utils.rnn import pad_sequence
 from transformers import AutoModelForCausalLM, BitsAndBytesConfig
-from tuning_data import EOS
+from tuning_data import BOS, EOS
 
 STEPS = 4
 LEARNING_RATE = 1e-3
@@ -24,10 +24,10 @@ def load(data: str, bits: int) -> Any:
 
 def loss_of(model: Any, file: Path, encoding: str) -> torch.Tensor:
     examples = [json.loads(line) for line in file.read_text(encoding).splitlines()]
-    rows = [torch.tensor([*map(int, each["prompt"] + each["completion"]), EOS]) for each in examples]
+    rows = [torch.tensor([BOS, *map(int, each["prompt"] + each["completion"]), EOS]) for each in examples]
     labels = pad_sequence(rows, batch_first=True, padding_value=-100)
     for at, each in enumerate(examples):
-        labels[at, : len(each["prompt"])] = -100
+        labels[at, : 1 + len(each["prompt"])] = -100
     # In eval mode, bitsandbytes rounds to bfloat16 on some CPUs.
     return model.train()(input_ids=pad_sequence(rows, batch_first=True), labels=labels).loss
 
@@ -39,7 +39,7 @@ def validate(data: str, bits: int, adapters: list[str]) -> list[float]:
 
 def train(data: str, bits: int) -> list[dict[str, float]]:
     """Also leaves the checkpoint of step 2 in `released-storage`, as Swarm 0.4.0 wrote it."""
-    model = get_peft_model(load(data, bits), LoraConfig(r=16, lora_alpha=32, target_modules="all-linear"))
+    model = get_peft_model(load(data, bits), LoraConfig(r=16, lora_alpha=32, target_modules=r"(?!.*vision).*_proj"))
     for name, weight in get_peft_model_state_dict(model).items():
         if "lora_A" in name:
             torch.manual_seed(zlib.crc32(f"0 {name}".encode()))

@@ -94,7 +94,7 @@ def main() -> None:
     stage = Stage(group, base_bits)
     adapter = Adapter(stage.model, SEED)
 
-    max_tokens = min(MAX_TOKENS, getattr(stage.model.config, "max_position_embeddings", MAX_TOKENS))
+    max_tokens = min(MAX_TOKENS, getattr(stage.config, "max_position_embeddings", MAX_TOKENS))
     # Only rank 0 tokenizes: some chat templates insert today's date, on which the members may disagree.
     rows, unseen = [], []
     if group.is_first:

@@ -15,12 +15,17 @@ from safetensors.torch import save_file
 from .group import Group, Tensors
 
 RANK = 16  # The largest that engines accept by default.
+# Text examples do not train these, and engines refuse adapters for them.
+ENCODERS = r".*(vision|visual|audio|multi_modal_projector).*"
 
 
 class Adapter:
     def __init__(self, model: Any, seed: int) -> None:
         """Adds LoRA layers to `model` in place."""
-        config = LoraConfig(r=RANK, lora_alpha=2 * RANK, target_modules="all-linear", task_type="CAUSAL_LM")
+        excluded = None if model.config.get_text_config() is model.config else ENCODERS
+        config = LoraConfig(
+            r=RANK, lora_alpha=2 * RANK, target_modules="all-linear", exclude_modules=excluded, task_type="CAUSAL_LM"
+        )
         self._peft = get_peft_model(model, config).train()
         # The names are those of PEFT's files, and the same in every partition.
         self.weights: Tensors = {

@@ -59,9 +59,13 @@ def questions_and_answers(example: dict[str, Any], tokenizer: Any) -> Iterator[t
 
 def rows_of(name: str, tokenizer: Any, max_tokens: int) -> list[Row]:
     rows, truncated, skipped = [], 0, 0
+    # Engines start a plain prompt with BOS if the tokenizer does. Chat templates have their own.
+    bos = [token for token in tokenizer("")["input_ids"][:1] if token == tokenizer.bos_token_id]
     for example in lines_of(name):
         for question, answer in questions_and_answers(example, tokenizer):
             asked, said = (tokenizer(text, add_special_tokens=False)["input_ids"] for text in (question, answer))
+            if "messages" not in example and asked[:1] != bos:
+                asked = bos + asked
             tokens, labels = asked + said, [IGNORED] * len(asked) + said
             if len(asked) < max_tokens and said:
                 rows.append((tokens[:max_tokens], labels[:max_tokens]))

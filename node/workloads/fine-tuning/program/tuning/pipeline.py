@@ -62,7 +62,7 @@ class Pipeline:
         batches = list(micro_batches(rows, self._micro_batch_tokens))
         for link in filter(None, sources):
             for batch in batches:
-                link.expect((*batch.tokens.shape, self._stage.model.config.hidden_size))
+                link.expect((*batch.tokens.shape, self._stage.config.hidden_size))
         return batches
 
     def _forward(self, batch: MicroBatch, targets: int) -> tuple[torch.Tensor | None, torch.Tensor]:

@@ -10,6 +10,7 @@ import torch
 from .group import Group
 
 SLOW_LINK_MBPS = 500
+PROBES = 3  # TCP slow start or a busy CPU can delay a single one.
 
 
 def choose_base_bits(group: Group) -> int:
@@ -25,7 +26,8 @@ def choose_base_bits(group: Group) -> int:
 def choose_activation_bits(group: Group) -> int:
     """All members must call this, and get the same answer."""
     setting = _setting("ACTIVATION_BITS", "8", "full")
-    if setting == "8" or (setting == "auto" and group.is_split and group.measure_mbps() < SLOW_LINK_MBPS):
+    is_slow = lambda: all(group.measure_mbps() < SLOW_LINK_MBPS for _ in range(PROBES))
+    if setting == "8" or (setting == "auto" and group.is_split and is_slow()):
         return 8
     [has_gpu] = group.exchange(torch.cuda.is_available())
     return 16 if all(has_gpu) else 32

@@ -41,7 +41,8 @@ class Stage:
         self._bits = bits
         self._received: torch.Tensor | None = None
         self.model, self.tokenizer = self._load_layers(group) if group.is_split else self._load_whole()
-        self.model.config.use_cache = False
+        self.config = self.model.config.get_text_config()
+        self.config.use_cache = False
         if has_gpu:
             self.model.gradient_checkpointing_enable({"use_reentrant": False})
         elif bits == 4:
@@ -81,10 +82,14 @@ class Stage:
         config = AutoConfig.from_pretrained(shards.folder, local_files_only=True)
         _check_split(config, group.partition)
         own = group.layers(group.rank)
-        print(f"loading layers {own.start + 1}-{own.stop} of {config.num_hidden_layers}", flush=True)
+        print(f"loading layers {own.start + 1}-{own.stop} of {sum(group.partition)}", flush=True)
         with init_empty_weights(include_buffers=False):
             model = AutoModelForCausalLM.from_config(config, dtype=self.dtype)
-        decoder = model.model
+        decoder = model.get_decoder()
+        if decoder is not model.model:
+            # Text never reaches the encoders of a multimodal model.
+            for module in set(model.model.children()) - {decoder}:
+                _stub(module, None)
         if not group.is_first:
             for module in (decoder.embed_tokens, *decoder.layers[: own.start]):
                 _stub(module, lambda *_, **__: self._received)
@@ -116,11 +121,12 @@ def _check_split(config: Any, partition: list[int]) -> None:
         sys.exit(f"the architecture {config.model_type} cannot be split; these can: {', '.join(tested)}")
     if getattr(config, "quantization_config", None):
         sys.exit("a model that is already quantized cannot be split; use its 16-bit original")
-    if sum(partition) != config.num_hidden_layers or min(partition) < 1:
-        sys.exit(f"the partition {partition} does not match the model's {config.num_hidden_layers} layers")
+    layers = config.get_text_config().num_hidden_layers
+    if sum(partition) != layers or min(partition) < 1:
+        sys.exit(f"the partition {partition} does not match the model's {layers} layers")
 
 
-def _stub(module: torch.nn.Module, forward: Callable[..., Any]) -> None:
+def _stub(module: torch.nn.Module, forward: Callable[..., Any] | None) -> None:
     """Keeps the plain attributes, which some models read in their loop over the layers."""
     for name, _ in [*module.named_children(), *module.named_parameters(recurse=False)]:
         delattr(module, name)
