@@ -27,6 +27,7 @@ const MATRIX = /^base_model\.model\.(.*?\.(\d+)\..+)\.lora_[AB]\.weight$/
 
 const ConfigSchema = z.looseObject({
   peft_type: z.literal('LORA'),
+  base_model_name_or_path: z.string().nullish(),
   r: z.int().positive(),
   lora_alpha: z.number().positive()
 })
@@ -68,7 +69,7 @@ export function readAdapter(typed: string): Adapter {
       )
     return { name, layer: Number(layer), inputs: a[1] ?? 0, outputs: b[0] ?? 0 }
   })
-  return { dir, rank: config.r, base: String(config['base_model_name_or_path'] ?? ''), modules }
+  return { dir, rank: config.r, base: config.base_model_name_or_path ?? '', modules }
 }
 
 function findAdapter(dir: string): string {

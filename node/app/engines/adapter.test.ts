@@ -38,12 +38,13 @@ function serve(adapter: string, config: object = {}, args = ['hf:a/b'], warn?: (
   return readService({ adapter, gpus: '1' }, args, {}, model, warn)
 }
 
-test("vLLM's only model name is the adapter's", (t) => {
+test('vLLM gets the adapter, and room for its rank', (t) => {
   const out = results()
-  const { job } = serve(out)
+  const { job, env } = serve(out)
+  t.like(env, { MODEL_ADAPTER: 'a/b:adapter', PYTHONPATH: '/work' })
   t.regex(
     job.command.join(' '),
-    /--served-model-name a\/b:adapter --.* --lora-modules a\/b:adapter=\/data\/adapter --max-lora-rank 32 /
+    /--served-model-name base --.* --lora-modules a\/b:adapter=\/data\/adapter --max-lora-rank 32 /
   )
   t.deepEqual(job.data?.at(-1), { name: 'adapter', path: join(out, 'anna', 'adapter') })
 })

@@ -33,15 +33,18 @@ export function withAdapter(service: Service, base: Base, warn?: (text: string) 
     warn?.(`the adapter was trained on ${adapter.base}; it answers well only if ${repository} has the same weights`)
   // Another service may serve the base model, whose name must stay unambiguous.
   const name = `${repository}:adapter`
+  // vLLM needs another name for the base model, which the middleware hides.
+  const alias = isVllm ? 'base' : name
   return {
     ...service,
     flags: { ...flags, data: [...(flags.data ?? []), `${ADAPTER_SET}=${adapter.dir}`] },
     command: [
-      ...own.map((word) => (word === repository ? name : word)),
+      ...own.map((word) => (word === repository ? alias : word)),
       ...(isVllm ? vllmFlags(adapter, base, name) : []),
       ...words
     ],
-    variables: { ...service.variables, MODEL_ADAPTER: name }
+    // The `vllm` command does not look for the middleware in the working directory.
+    variables: { ...service.variables, MODEL_ADAPTER: name, ...(isVllm && { PYTHONPATH: Inside.work }) }
   }
 }
 
@@ -57,7 +60,6 @@ function isOtherKind(base: Base): boolean {
   return configOf(base)['is_encoder_decoder'] === true || base.model?.paths.includes('modules.json') === true
 }
 
-/** The adapter gets the model's only name, since vLLM looks among adapters first. */
 function vllmFlags({ rank, modules }: Adapter, base: Base, name: string): string[] {
   // vLLM skips, without an error, the weights for which it finds no layer.
   if (base.model === undefined)
@@ -75,7 +77,7 @@ function vllmFlags({ rank, modules }: Adapter, base: Base, name: string): string
   const most = VLLM_RANKS.find((each) => each >= rank)
   if (most === undefined) throw new UsageError(`the adapter's rank of ${rank} is too high for vLLM`, MERGE)
   const lora = ['--enable-lora', '--lora-modules', `${name}=${ADAPTER_FOLDER}`, '--max-lora-rank', String(most)]
-  return [...lora, '--middleware', 'vllm_adapter.DefaultToAdapter']
+  return [...lora, '--middleware', 'vllm_adapter.OnlyAdapter']
 }
 
 /** GGUF repositories have no config. There, the provider compares the adapter with the file. */
