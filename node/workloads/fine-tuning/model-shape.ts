@@ -31,7 +31,7 @@ export function shapeOf(model: Pick<KnownModel, 'texts'>): ModelShape | undefine
   const heads = size('num_attention_heads', 'n_head') ?? 1
   const head = size('head_dim') ?? hidden / heads
   return {
-    modelType: String(outer['model_type'] ?? 'unknown'),
+    modelType: typeof outer['model_type'] === 'string' ? outer['model_type'] : 'unknown',
     layers,
     hidden,
     intermediate: size('intermediate_size', 'n_inner') ?? 4 * hidden,

@@ -116,7 +116,7 @@ function refuseUntrainable(model: KnownModel): void {
   if (!files.some(({ path }) => path === 'config.json'))
     throw new UsageError(`${repository} has no config.json, so transformers cannot load it`)
   const { architectures, model_type } = objectIn(model, 'config.json')
-  const name = String(architectures ?? 'ForCausalLM')
+  const name = Array.isArray(architectures) ? architectures.join() : 'ForCausalLM'
   if (!/ForCausalLM|LMHeadModel/.test(name) && ![...LOADED_WHOLE, ...LOADED_AS_TEXT].includes(String(model_type)))
     throw new UsageError(
       `${repository} is a ${plain(name)}, not a causal language model`,

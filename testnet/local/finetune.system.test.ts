@@ -1,0 +1,119 @@
+/** `swarm finetune` through real nodes whose fake GPUs have unequal memory. CPUs compute. */
+import type { ChildProcess } from 'node:child_process'
+import { cpSync, readFileSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
+import type { Ranks } from '../sync/ranks.ts'
+import { type Metrics, openRanks, TuningLab } from '../tuning/lab.ts'
+import { HUB_ENV, startHubs } from './_hubs.ts'
+import type { Running } from './_running.ts'
+import { startServers } from './_servers.ts'
+import { NEEDS, PATIENT_FLAGS, Stage, test as it } from './_stage.ts'
+import { until } from './process.ts'
+
+const GPUS_GB = [24, 16, 12, 8]
+const STEPS = 12
+/**
+ * The CLI sizes a job by what its hub says. These hubs widen the tiny model, which the nodes get from theirs.
+ * In 16 bits, the GPUs hold 10, 6, 4 and 2 of the 16 layers of `wide`.
+ */
+const WIDE = { hidden_size: 8192, intermediate_size: 42_500 }
+const HUBS = {
+  wide: { port: '8098', config: WIDE },
+  untested: { port: '8099', config: { ...WIDE, model_type: 'falcon' } },
+  medium: { port: '8100', config: { ...WIDE, intermediate_size: 20_000 } }
+}
+
+let ranks: Ranks | undefined
+let lab: TuningLab
+let stage: Stage
+const hubs: ChildProcess[] = []
+test.before(async (t) => {
+  if (NEEDS.includes(':')) return
+  t.timeout(DOWNLOAD_MS)
+  ranks = await openRanks()
+  lab = await TuningLab.create(ranks, 'llama', { num_hidden_layers: 16 })
+  const env = (index: number, role: string): Record<string, string> =>
+    role === 'provider' ? { ...HUB_ENV, SWARM_CLAIM_GPUS: `Fake:${GPUS_GB[index]}GB` } : HUB_ENV
+  stage = await Stage.up({ providers: GPUS_GB.length, requesters: 1, seed: 73, memoryMib: 4000, env })
+  const { requester } = stage
+  hubs.push(...(await startHubs(stage.testnet, join(lab.data, 'model'))))
+  for (const { port, config } of Object.values(HUBS)) {
+    const file = join(stage.dir, port, 'model', 'config.json')
+    cpSync(join(lab.data, 'model'), dirname(file), { recursive: true })
+    writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), ...config }))
+    hubs.push(...(await startServers({ nodes: [requester] }, '_hub-main.ts', port, dirname(file))))
+  }
+  for (const provider of stage.providers) {
+    const { stdout } = await stage.swarm(provider, 'invite', 'laptop')
+    t.is((await stage.swarm(requester, 'join', /swarm-friend-\w+/.exec(stdout)?.[0] ?? '')).code, 0)
+  }
+})
+test.after.always(async () => {
+  for (const hub of hubs) hub.kill()
+  await (stage as Stage | undefined)?.down()
+  ranks?.[Symbol.dispose]()
+})
+
+function finetune(hub: { port: string }, ...flags: string[]): Running {
+  const training = ['training', '--validation', 'validation', '--epochs', String(STEPS / 2), '--batch-size', '5']
+  const needs = ['--gpus', '1', '--accept-claimed', '--memory', '1500MB', '--only', 'friends', ...PATIENT_FLAGS]
+  const args = ['finetune', 'hf:owner/model', ...training, ...needs, ...flags]
+  return stage.start(stage.requester, args, lab.data, { SWARM_MODEL_HUB: `http://127.0.0.1:${hub.port}` })
+}
+
+async function resultOf(t: ExecutionContext, running: Running) {
+  const { code, stderr } = await running.ended
+  t.is(code, 0, stderr)
+  t.regex(stderr, /--adapter \S+ --gpus 1 --only friends$/m)
+  const adapter = join(lab.data, /swarm serve hf:owner\/model --adapter (\S+)/.exec(stderr)?.[1] ?? '')
+  const result = JSON.parse(readFileSync(join(adapter, '../result.json'), 'utf8'))
+  return { adapter, ...(result as { metrics: Metrics; base_bits: number; layers?: number[] }) }
+}
+
+it(`${NEEDS} an untested architecture that fits no GPU is refused, and 4 bits avoid a split`, async (t) => {
+  t.timeout(DOWNLOAD_MS)
+  const refused = await finetune(HUBS.untested, '--base-bits', '16', '--detach').ended
+  t.is(refused.code, 121, refused.stderr)
+  t.regex(refused.stderr, /untested for the architecture falcon/)
+  const planned = await finetune(HUBS.untested, '--dry-run', '--json').ended
+  t.is(planned.code, 0, planned.stderr)
+  t.is(
+    JSON.parse(planned.stdout).plan.filter(({ role }: { role: string }) => role === 'member').length,
+    1,
+    planned.stdout
+  )
+  t.false(stage.providers.flatMap((node) => stage.history(node)).some(({ event }) => event === 'hold:granted'))
+})
+
+it(`${NEEDS} a split has the losses of the unsplit run, also with another partition after a loss`, async (t) => {
+  t.timeout(DOWNLOAD_MS)
+  const { requester, providers, testnet } = stage
+  const unsplit = await resultOf(t, finetune(HUBS.medium))
+  t.like(unsplit, { base_bits: 16, layers: undefined })
+  t.true(unsplit.adapter.includes(providers[0]?.name ?? '?'), 'only the largest GPU fits 16 bits')
+  t.regex((await stage.swarm(requester, 'job', 'again', 'finetune')).stderr, /repeat its `swarm finetune` command/)
+
+  const exact = ['--base-bits', '16', '--activation-bits', 'full']
+  const running = finetune(HUBS.wide, ...exact, '--env', 'CHECKPOINT_SECONDS=0')
+  let hasEnded = false
+  void running.ended.then(() => (hasEnded = true))
+  await until('the third step', async () => hasEnded || running.stdout.includes('step 3/') || undefined, DOWNLOAD_MS)
+  const { members } = await stage.view(requester, /j-\w{16}/.exec(running.stderr)?.[0] ?? '')
+  t.is(members.length, 2, running.stderr)
+  await testnet.kill(testnet.node(1))
+  const split = await resultOf(t, running)
+
+  t.regex(running.stdout, /after step \d+ of/)
+  t.is(split.layers?.length, 3)
+  t.is(split.metrics.length, STEPS)
+  const worst = Math.max(
+    ...split.metrics.map(({ train_loss }, at) => Math.abs(train_loss - Number(unsplit.metrics[at]?.train_loss)))
+  )
+  t.log(`the losses differ by at most ${worst}; the last partition is ${split.layers?.join()}`)
+  t.true(worst < 1e-4)
+  const [loaded] = await lab.validate([split.adapter])
+  t.true(Math.abs(Number(loaded) - Number(unsplit.metrics.at(-1)?.valid_loss)) < 1e-4, 'plain PEFT loads the adapter')
+  stage.checkHistory(t, false)
+})
