@@ -117,7 +117,8 @@ function applyJob(job: Job, record: RequesterDurable): Job {
         waitMs: record.waitMs,
         funnel: record.funnel,
         ...(record.failure === undefined ? {} : withPair(job, pairOf(job, record.attempt, record.failure))),
-        ...withFitting(job, record.busy ?? []),
+        // Room for one layer does not mean that the model fits.
+        ...(isSplit(job) ? {} : withFitting(job, record.busy ?? [])),
         ...(record.restart === true ? afterRestart(job) : {})
       }
     case 'requester/relaxed':

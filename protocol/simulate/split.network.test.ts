@@ -198,3 +198,36 @@ test('under churn and competition, every split holds the model, and only friends
   t.log(`${exchanged} of ${seeds.length} jobs succeeded after an exchange of members`)
   t.true(exchanged >= Math.floor(seeds.length / 10))
 })
+
+/** Runs jobs for one GPU, of which only `model` may be split. The result lists the jobs in the order of an event. */
+function queue(gpus: Parameters<typeof lab>[0], plans: Record<string, [atMs: number, runMs: number, gb: number]>) {
+  const scenario = lab(gpus)
+  const { spec } = scenario.jobs[0] as JobPlan
+  const { split: _, ...plain } = spec
+  const jobs = Object.entries(plans).map(([trace, [atMs, runMs, minMemoryGb]]) => {
+    const needs = { ...spec.needs, termMs: runMs + 60_000, gpus: { ...spec.needs.gpus!, minMemoryGb } }
+    const own = { ...(trace === 'model' ? spec : plain), needs, waitMs: 900_000, command: [String(runMs), '0'] }
+    return { atMs, requester: 'me', job: jobIdOf(hash, 'me', trace), trace, spec: own, stopAtMs: undefined }
+  })
+  const { log } = simulate(1, { hash, faulty: false, scenario: { ...scenario, jobs }, keepLog: true })
+  return (kind: string) =>
+    log.filter(({ event }) => event === kind).map((line) => jobs.find(({ job }) => job === line.job)?.trace)
+}
+
+test('a queued model keeps its place at a provider that also has a small free GPU', (t) => {
+  const order = queue(
+    { a: [48, 8] },
+    { first: [100, 200_000, 46], model: [8_000, 9_000, 46], last: [20_000, 9_000, 46] }
+  )
+  t.deepEqual(order('job:committed'), ['first', 'model', 'last'])
+})
+
+test('a model that cannot fit waits only while busy GPUs might hold it', (t) => {
+  // `early` and `late` fit nowhere, so they end at once and mark the time.
+  const ended = (gpus: Record<string, number>) =>
+    queue(gpus, { busy: [100, 40_000, 4], model: [8_000, 1, 46], early: [25_000, 1, 99], late: [60_000, 1, 99] })(
+      'job:ended'
+    ).filter((name) => name !== 'busy')
+  t.deepEqual(ended({ a: 8 }), ['model', 'early', 'late'])
+  t.deepEqual(ended({ a: 8, b: 8 }), ['early', 'model', 'late'])
+})

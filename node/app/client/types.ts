@@ -2208,7 +2208,7 @@ export interface Operations {
       maxRequests?: number | undefined
       /** how many of those requests a replica processes in parallel; the rest are queued, and API keys take turns (default: all) */
       parallelRequests?: number | undefined
-      /** startup timeout: how long the program may take to become ready (default: 30m) */
+      /** startup timeout: how long the program may take to become ready (default: 30m, plus 7m per GB of a model that may be split) */
       loadTime?: string | undefined
     }
     answer: WorkloadState & {

@@ -402,9 +402,13 @@ export const SERVICE_FIELDS = {
       page: '../guides/service-scaling.md#concurrency-limits-and-queueing'
     }
   ),
-  loadTime: field(time('1s', '7d'), 'startup timeout: how long the program may take to become ready (default: 30m)', {
-    topic: 'server',
-    to: 'service.loadMs',
-    unset: 30 * 60_000
-  })
+  loadTime: field(
+    time('1s', '7d'),
+    'startup timeout: how long the program may take to become ready (default: 30m, plus 7m per GB of a model that may be split)',
+    {
+      topic: 'server',
+      to: 'service.loadMs',
+      unset: 30 * 60_000
+    }
+  )
 }

@@ -36,7 +36,7 @@ import { relax } from '../relax.ts'
 import { funnelOf, type JobLive, rulesOf } from '../state.ts'
 import type { Turn } from '../turn.ts'
 import { busyRefusals, isCleaningUp, mayWait, waitForBusy, waitLeftMs } from '../waiting.ts'
-import { asUnsplit, isSplit } from '../split.ts'
+import { asUnsplit, earlierStages, isSplit } from '../split.ts'
 import { awaitsSurvivor, fitsAlone, maySplit, withShortfall } from './split.ts'
 
 /** The delay before retrying unreachable providers. One behind NAT needs time after startup to find a relay. */
@@ -226,10 +226,10 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
   if (arePoolsAway(turn, job))
     return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: SILENT_RETRY_MS, funnel })
   const isSoonFree = busy.some((answer) => isCleaningUp(turn, job, answer))
-  if (busy.length > 0 && !isSoonFree && turn.live(id).hasTriedSplit !== true && maySplit(turn, job))
-    return offerSplit(turn, job, funnel, true)
+  if (busy.length > 0 && !isSoonFree && splitsBeforeQueueing(turn, job)) return offerSplit(turn, job, funnel, true)
   if (isSplit(job) && turn.live(id).isWholeBusy === true) return queueWhole(turn, job)
-  if (busy.length > 0 && mayWait(turn, job)) {
+  const isTooFew = isSplit(job) && bids.length + busy.length < 2
+  if (busy.length > 0 && !isTooFew && mayWait(turn, job)) {
     waitForBusy(turn, job, { busy, counted: leftMs <= 0 && !isInRestartSearch(turn, job), funnel })
     const callers = busy
       .filter(([, { line = 0 }]) => line > 0)
@@ -251,6 +251,12 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
   if (busy.length === 0 && maySplit(turn, job)) return offerSplit(turn, job, funnel)
   const usable = bids.filter(({ peer }) => !isRuledOut(job, peer))
   retryOrEnd(turn, job, busy.length === 0 || isSplit(job) ? withShortfall(job, usable, funnel) : funnel)
+}
+
+/** A split offer can cost a queued job its place, so only a job whose survivors have its layers tries more than once. */
+function splitsBeforeQueueing(turn: Turn, job: Job): boolean {
+  if (turn.live(job.job).hasTriedSplit === true || !maySplit(turn, job)) return false
+  return !hasFitting(job) || earlierStages(job).length > 0
 }
 
 /** No single provider fits and is free, so own machines and friends are asked for a part each. */

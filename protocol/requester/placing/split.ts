@@ -80,9 +80,10 @@ export function withShortfall(job: Job, bids: readonly ReceivedBid[], latest: Fu
   const accepts = (gang: ReceivedBid[]): boolean => isAffordable(job, gang)
   const isTooExpensive = chooseSplit(model, bids) !== undefined && chooseSplit(model, bids, { accepts }) === undefined
   const shortfall = shortfallOf(model, bids, isTooExpensive)
+  const when = isSplit(job) && RefusalCode.busy in latest.refused ? 'while some GPUs are busy, ' : ''
   return {
     ...funnel,
-    shortfall: { ...shortfall, why: `${shortfall.why}${isSplit(job) ? absentText(latest, bids) : ''}` }
+    shortfall: { ...shortfall, why: `${when}${shortfall.why}${isSplit(job) ? absentText(latest, bids) : ''}` }
   }
 }
 
