@@ -139,7 +139,7 @@ it(`${NEEDS} a checkpoint in the WORKDIR of an image is there after its provider
   const [lead] = (await stage.view(requester, job)).members
   const replaced = await stage.swarm(requester, 'job', 'replace', job, lead?.name ?? '', '--now')
   t.is(replaced.code, 0, replaced.stderr)
-  await running.waitFor('stdout', /found .*\n|from the beginning/)
+  await running.waitFor('stdout', /found .*\n|from the beginning|none of its files/)
   t.regex(running.stdout, /found '\d+ whole' in \/app\n/)
   t.is((await running.ended).code, 0)
 })

@@ -68,7 +68,7 @@ it(`${NEEDS} a file that is rewritten twice a second is whole and recent after a
   await run.waitFor('stdout', /step 8\n/)
   const replaced = await stage.swarm(requester, 'job', 'replace', job, lead.name, '--now')
   t.is(replaced.code, 0, replaced.stderr)
-  await run.waitFor('stdout', /found '.*'|from the beginning/)
+  await run.waitFor('stdout', /found '.*'|from the beginning|none of its files/)
   const [, step] = /found '(\d+) whole'/.exec(run.stdout) ?? []
   t.true(Number(step) >= 8, run.stdout)
   await stage.swarm(requester, 'job', 'stop', job)

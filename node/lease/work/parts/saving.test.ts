@@ -38,7 +38,7 @@ test('the log says so if the program is stopped before the saver is done', async
   t.regex((await problemsOfStop('\n', 1)).join('\n'), /^the newest files may not be saved for another attempt: .*$/)
 })
 
-test('only a program that has run before is said to start from the beginning', async (t) => {
+test('only a program that has run before is said to have no saved files', async (t) => {
   const said = async (holders: string[]): Promise<string> => {
     const stdout = new PassThrough().end('{"restored": ""}\n')
     const texts: string[] = []
@@ -51,5 +51,5 @@ test('only a program that has run before is said to start from the beginning', a
     return texts.join()
   }
   t.is(await said([]), '')
-  t.regex(await said(['lost']), /starts from the beginning/)
+  t.regex(await said(['lost']), /none of its files had been saved/)
 })

@@ -198,6 +198,6 @@ export class LeaseSaving {
 function openingFor(found: string | undefined): string {
   if (found === undefined)
     return 'the program starts from the beginning, because its saved files could not be downloaded'
-  if (found === '') return 'the program starts from the beginning, because none of its files had been saved'
+  if (found === '') return 'the program starts again; none of its files had been saved, except any in swarm.storage'
   return `the program resumes from its saved files: ${found}`
 }
