@@ -17,11 +17,11 @@ from transformers import AutoConfig, AutoModelForCausalLM, GPT2Tokenizer
 TOKENS = [*string.ascii_letters, "ZZ", "<|endoftext|>"]
 EOS = len(TOKENS) - 1
 SHAPE = {
-    **dict(vocab_size=len(TOKENS), hidden_size=128, intermediate_size=512, num_hidden_layers=2, num_attention_heads=4),
+    **dict(vocab_size=len(TOKENS), hidden_size=128, intermediate_size=512, num_hidden_layers=4, num_attention_heads=4),
     **dict(num_key_value_heads=2, head_dim=32, query_pre_attn_scalar=32, max_position_embeddings=256),
     **dict(bos_token_id=EOS, eos_token_id=EOS, pad_token_id=EOS, initializer_range=0.1),
 }
-FEATURES: dict[str, dict[str, Any]] = {"gemma3_text": {"layer_types": ["full_attention"] * 2}}
+FEATURES: dict[str, dict[str, Any]] = {"gemma3_text": {"layer_types": ["full_attention"] * 4}}
 # Engines round differently, so a prompt is used only if each greedy choice is this far ahead.
 MARGIN = 0.15
 NEW_TOKENS = 8
