@@ -28,7 +28,8 @@ export function pastedToken(text: string): string {
 
 /** A line's indentation, dashes of lists, and its key with `:` or `=`. */
 const HEAD = /^\s*(?:-\s+)*(?:(?:export\s+)?[\w.-]+\s*(?::(?:\s+|$)|=\s*))?/
-const QUOTED = /("(?:[^"\\]|\\.)*"|'[^']*')/
+/** An escaped quote opens nothing. Otherwise each one in an unclosed string would be read to the end of the line. */
+const QUOTED = /((?<!\\)"(?:[^"\\]|\\.)*"|'[^']*')/
 const SPACES = new RegExp(`[${NO_BREAK}]`, 'g')
 const BEFORE_COMMENT = new RegExp(`[${NO_BREAK}](?=\\s{0,64}#)`, 'g')
 const AT_END = new RegExp(`[ ${NO_BREAK}]{1,64}$`)
