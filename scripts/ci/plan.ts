@@ -7,7 +7,7 @@ import { coveringTests } from './coverage.ts'
 import type { History } from './history.ts'
 
 /** So many consecutive commit counts run every file. Raise it when plan.test.ts finds that a share no longer fits. */
-export const SHARES = 6
+export const SHARES = 8
 /** What a whole run should take. */
 export const PLANNED_MINUTES = 55
 /** Installation and `npm run check`. */
