@@ -24,9 +24,11 @@ import { cliMain, inNamespace, testnetEnvironment, until } from './process.ts'
 import { waitForProviders } from './providers.ts'
 import { Testnet } from './testnet.ts'
 
+/** Found here, because a test file cannot await anything once `_shared-stage.ts` has declared its hooks. */
+export const ENVIRONMENT = await findEnvironment()
 const missing =
   process.platform === 'linux' && process.getuid?.() === 0
-    ? [...(await findParts()).missing, ...((await findEnvironment()) === undefined ? ['Ray is not installed'] : [])]
+    ? [...(await findParts()).missing, ...(ENVIRONMENT === undefined ? ['Ray is not installed'] : [])]
     : ['not root on Linux']
 
 /** AVA's serial test, which is skipped if this host cannot run jobs. */

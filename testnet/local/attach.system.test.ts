@@ -4,17 +4,15 @@ import { randomBytes } from 'node:crypto'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { findEnvironment } from '../../node/lease/environment/environment.ts'
 import { hasSshPackage } from '../../node/lease/environment/ssh-package.ts'
 import { WAITING } from './_programs.ts'
 import { stage } from './_shared-stage.ts'
-import { NEEDS, test as it } from './_stage.ts'
+import { ENVIRONMENT, NEEDS, test as it } from './_stage.ts'
 import { inNamespace, testnetEnvironment } from './process.ts'
 
-const environment = await findEnvironment()
 const lacks = [
   ...(spawnSync('ssh', ['-V']).error === undefined ? [] : ['ssh']),
-  ...(environment !== undefined && hasSshPackage(environment) ? [] : ['the SSH server of `swarm setup`'])
+  ...(ENVIRONMENT !== undefined && hasSshPackage(ENVIRONMENT) ? [] : ['the SSH server of `swarm setup`'])
 ]
 const ssh = lacks.length === 0 ? it : test.skip
 const hasRsync = spawnSync('rsync', ['--version']).error === undefined
