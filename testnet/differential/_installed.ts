@@ -70,6 +70,7 @@ export async function swarmInstall(
       cpSync(from, workDir, { recursive: true })
     // The packages are this test's own, so their builds need no sandbox.
     const builder = new SourceBuilder({
+      root: '',
       workDir,
       scratchDir: join(job, 'scratch'),
       async run(_, script, args) {
