@@ -142,6 +142,16 @@ test('a split refuses models that it would train wrongly', async (t) => {
   }
 })
 
+test('an example whose tool calls the chat template loses is named, and not trained as an empty answer', async (t) => {
+  const lab = await labOf('llama')
+  writeFileSync(join(lab.data, 'model/chat_template.jinja'), "{% for m in messages %}{{ m.content + ' ' }}{% endfor %}")
+  for (const content of ['', null]) {
+    const call = { role: 'assistant', content, tool_calls: [{ function: { name: 'add', arguments: '{}' } }] }
+    writeFileSync(join(lab.data, 'training'), JSON.stringify({ messages: [{ role: 'user', content: '1' }, call] }))
+    t.regex(await failure(t, lab, {}), /training example 1 does not fit the model's chat template/)
+  }
+})
+
 test(
   'CUDA mock: stages have the losses of the unsplit run, which takes 4 bits if 16 do not fit',
   async (t) => {

@@ -111,6 +111,7 @@ test('examples that cannot be trained are refused with their line', async (t) =>
     [`${CHAT}\n{"instruction": "a", "output": "b"}`, /line 2 needs "messages"/],
     [Buffer.from(CHAT, 'latin1'), /line 1 is not UTF-8/],
     [CHAT.replace('Arr', '\\ud83d'), /line 1 has half of a surrogate pair/],
+    [CHAT.replace('"assistant"', '"assistant", "tool_calls": [{"function": {"name": "f"}}]'), /line 1 has tool calls/],
     [CHAT.replace('user', 'assistant'), /line 1 starts with the assistant/]
   ] as const) {
     await t.throwsAsync(read({}, modelWith(), content), { message })

@@ -131,22 +131,27 @@ async function checkFile(file: string, model: KnownModel | undefined): Promise<n
     throw new UsageError(`${file} is not a regular file`, 'save the examples in one JSONL file')
   const saved = readGivenBytes(file)
   const bytes = isUtf16(wideEncodingOf(saved)) ? Buffer.from(decodeText(saved, file)) : saved
-  const canChat = model === undefined || chatTemplateOf(model) !== ''
-  const checked = await checkExamples(bytes, (example) => untrainable(example, canChat))
+  const template = model && chatTemplateOf(model)
+  const checked = await checkExamples(bytes, (example) => untrainable(example, template))
   if (typeof checked === 'number') return longestLine(bytes)
   const hint = /^\s*\[/.test(bytes.toString('utf8', 0, 64))
     ? "convert the JSON array to one object per line: jq -c '.[]' OLD > NEW"
-    : `each line is like ${canChat ? `${EXAMPLE} or ` : ''}{"prompt": "2+2=", "completion": "4"}`
+    : `each line is like ${template === '' ? '' : `${EXAMPLE} or `}{"prompt": "2+2=", "completion": "4"}`
   throw new UsageError(`${file}: ${plain(checked)}`, hint)
 }
 
 /** What the format allows, but would end Swarm's program after it has loaded the model. */
-function untrainable({ messages, prompt, completion }: Example, canChat: boolean): string | undefined {
+function untrainable({ messages, prompt, completion }: Example, template: string | undefined): string | undefined {
   const texts = messages?.map(({ content }) => content) ?? [prompt, completion]
   if (texts.some((text) => typeof text === 'string' && !text.isWellFormed()))
     return 'has half of a surrogate pair, such as a truncated emoji'
   if (messages === undefined) return undefined
-  if (!canChat) return 'has "messages", but the model has no chat template; use its Instruct version'
+  if (template === '') return 'has "messages", but the model has no chat template; use its Instruct version'
+  if (
+    template?.includes('tool_calls') === false &&
+    messages.some(({ tool_calls }) => Array.isArray(tool_calls) && tool_calls.length > 0)
+  )
+    return "has tool calls, which the model's chat template leaves out; write them as text, or choose another model"
   const [first] = messages
   return first?.role === 'assistant' && first.weight !== 0
     ? 'starts with the assistant; put a system or user message first'

@@ -54,15 +54,22 @@ def questions_and_answers(example: dict[str, Any], tokenizer: Any) -> Iterator[t
             continue
         before, whole = render(messages[:at], add_generation_prompt=True), render(messages[: at + 1])
         isprefix = whole.startswith(before)
-        yield before, whole[len(before) :] if isprefix else (message["content"] or "") + tokenizer.eos_token
+        answer = whole[len(before) :] if isprefix else (message.get("content") or "") + tokenizer.eos_token
+        if any(call.get("function", call)["name"] not in answer for call in message.get("tool_calls") or []):
+            raise ValueError("its tool calls are lost; write them as text, or choose a model that supports tools")
+        yield before, answer
 
 
 def rows_of(name: str, tokenizer: Any, max_tokens: int) -> list[Row]:
     rows, truncated, skipped = [], 0, 0
     # Engines start a plain prompt with BOS if the tokenizer does. Chat templates have their own.
     bos = [token for token in tokenizer("")["input_ids"][:1] if token == tokenizer.bos_token_id]
-    for example in lines_of(name):
-        for question, answer in questions_and_answers(example, tokenizer):
+    for number, example in enumerate(lines_of(name), 1):
+        try:
+            pairs = list(questions_and_answers(example, tokenizer))
+        except Exception as error:  # A template can raise anything.
+            sys.exit(f"{name} example {number} does not fit the model's chat template: {error}")
+        for question, answer in pairs:
             asked, said = (tokenizer(text, add_special_tokens=False)["input_ids"] for text in (question, answer))
             if "messages" not in example and asked[:1] != bos:
                 asked = bos + asked
