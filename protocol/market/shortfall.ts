@@ -26,7 +26,7 @@ export function shortfallOf(model: SplitModel, bids: readonly ReceivedBid[], isT
   const add =
     sizes.length === MAX_SPLIT_NODES
       ? `a split has at most ${MAX_SPLIT_NODES} providers`
-      : 'add a friend with a GPU, or choose a smaller model'
+      : 'strangers take no part, so add a friend with a GPU, or choose a smaller model'
   const why = `${gb(lackingMib)} GB of GPU memory are missing to split the model: you and your friends offer ${have}`
   return {
     lackingMib,
