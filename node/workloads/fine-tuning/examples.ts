@@ -94,6 +94,7 @@ interface Message {
   role?: unknown
   content?: unknown
   weight?: unknown
+  tool_calls?: unknown
 }
 
 function messageFault(message: unknown): string | undefined {
