@@ -1,0 +1,44 @@
+/** What a confined node knows of its confinement. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+
+/** Set by the monitor. It is no setting, so it does not begin with SWARM_. */
+export const CONFINED = 'CONFINED_OF_SWARM'
+
+/** Exists only in the node's mount namespace. */
+export const HANDOVER_FILE = '/run/swarm-node.json'
+
+/** The exit code with which a node asks its monitor for a restart: EX_TEMPFAIL. */
+export const RESTART_CODE = 75
+
+/** What root has found out for the node. */
+export interface Handover {
+  monitorPid: number
+  dataDir: string
+  /** The descriptor of the API's socket, which is bound and does not listen yet. */
+  apiFd: number
+  /** The same for TCP ports that only root may bind. */
+  ports: Array<{ host: string; port: number; fd: number }>
+  /** The development tool that has started the node, whose files the node cannot see. */
+  tool?: string | undefined
+  /** What `swarm start` passes on to itself. The monitor does not read it. */
+  start: string
+}
+
+let known: Handover | undefined
+
+/** Whether this is a confined node, or a program that one has started. */
+export function isConfined(): boolean {
+  return process.env[CONFINED] !== undefined
+}
+
+/** Undefined outside the confinement. */
+export function handover(): Handover | undefined {
+  if (isConfined()) known ??= JSON.parse(readFileSync(HANDOVER_FILE, 'utf8')) as Handover
+  return known
+}
+
+/** Holds a confined node's `tmp`, its `cache`, and the `environments` that it builds. Root runs nothing from there. */
+export function confinedFolder(dataDir: string): string {
+  return join(dataDir, 'confined')
+}
