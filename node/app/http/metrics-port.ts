@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { SwarmError } from '../../../protocol/errors.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
+import { takeSocket } from '../../machine/privileged/monitor/inherited.ts'
 
 /** The port has no authentication, so it reads nothing else and changes nothing. */
 export async function serveMetrics(node: SwarmNode, port: number, signal: AbortSignal): Promise<void> {
@@ -11,7 +12,8 @@ export async function serveMetrics(node: SwarmNode, port: number, signal: AbortS
       void response.writeHead(status, { 'content-type': 'text/plain; version=0.0.4' }).end(text)
     answer(node, url.replace(/\?.*/, '')).then(send, () => send([503, 'unavailable\n']))
   })
-  await once(server.listen({ port, signal }).unref(), 'listening').catch((cause: NodeJS.ErrnoException) => {
+  const where = takeSocket('tcp', '', port) ?? { port }
+  await once(server.listen({ ...where, signal }).unref(), 'listening').catch((cause: NodeJS.ErrnoException) => {
     const message = `cannot serve metrics on port ${port} (${cause.code}); choose another one with --metrics-port`
     throw new SwarmError('MetricsError', 'ERR_METRICS_PORT', message, { cause })
   })

@@ -3,6 +3,7 @@ import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { isIPv4 } from 'node:net'
 import type { Endpoint } from '../../../protocol/messages/messages.ts'
+import { takeSocket } from '../../machine/privileged/monitor/inherited.ts'
 
 export interface DatagramPort {
   send: (bytes: Uint8Array, to: Endpoint) => void
@@ -35,10 +36,14 @@ export function datagramPort(socket: Socket): DatagramPort {
 
 /** Binds a port for IPv4 and IPv6, or for IPv4 alone on hosts without IPv6. Undefined if it is in use. */
 export async function bindUdp(port: number): Promise<Socket | undefined> {
-  for (const type of ['udp6', 'udp4'] as const) {
+  for (const [type, host] of [
+    ['udp6', '::'],
+    ['udp4', '0.0.0.0']
+  ] as const) {
     const socket = createSocket(type)
     try {
-      await once(socket.bind(port), 'listening')
+      // An inherited socket emits the event during `bind`.
+      await Promise.all([once(socket, 'listening'), socket.bind(takeSocket('udp', host, port) ?? { port })])
       return socket
     } catch (error) {
       socket.close()

@@ -3,9 +3,11 @@
  * separately. Each write became a packet that woke the receiver, which cost more than the encryption.
  */
 import type { Socket } from 'node:net'
-import type { MultiaddrConnection, Upgrader } from '@libp2p/interface'
+import type { Listener, MultiaddrConnection, Upgrader } from '@libp2p/interface'
 import { tcp, type TCPOptions } from '@libp2p/tcp'
 import type { TransportFactory } from '../swarm-libp2p.ts'
+import { takeSocket } from '../../../machine/privileged/monitor/inherited.ts'
+import { hostOf } from '../addresses.ts'
 
 export function packedTcp(options: TCPOptions): TransportFactory {
   const create = tcp(options)
@@ -15,9 +17,20 @@ export function packedTcp(options: TCPOptions): TransportFactory {
     transport.dial = async (address, { upgrader, ...more }) =>
       await dial.call(transport, address, { ...more, upgrader: packing(upgrader) })
     transport.createListener = ({ upgrader, ...more }) =>
-      createListener.call(transport, { ...more, upgrader: packing(upgrader) })
+      inheriting(createListener.call(transport, { ...more, upgrader: packing(upgrader) }))
     return transport
   }
+}
+
+/** libp2p passes a listener's options on to `server.listen`, but takes them before the address is known. */
+function inheriting(listener: Listener): Listener {
+  const { listen, context } = listener as Listener & { context: object }
+  listener.listen = async (address) => {
+    const { host = '', port = 0 } = hostOf(address) ?? {}
+    Object.assign(context, takeSocket('tcp', host, port))
+    await listen.call(listener, address)
+  }
+  return listener
 }
 
 function packing(upgrader: Upgrader): Upgrader {

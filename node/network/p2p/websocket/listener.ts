@@ -1,6 +1,5 @@
 /** Accepts WebSockets, with its own certificate or behind a reverse proxy. */
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
 import { type AddressInfo, isIP, type Socket } from 'node:net'
@@ -14,6 +13,7 @@ import { ipKind } from '../../ip-kinds.ts'
 import { hasTls, hostOf } from '../addresses.ts'
 import { AddressError, reasonOf } from '../errors.ts'
 import { SOCKET_OPTIONS, WebSocketConnection } from './connection.ts'
+import { readInherited, takeSocket } from '../../../machine/privileged/monitor/inherited.ts'
 
 /** Timeout for the TLS handshake, and for the HTTP request. */
 const OPEN_MS = 10_000
@@ -50,7 +50,7 @@ function readCertificate({ tlsCert, tlsKey }: CertificateFiles): { cert: Buffer;
   if (tlsCert === undefined || tlsKey === undefined)
     throw new AddressError('listening on /tls/ws needs --tls-cert and --tls-key; behind a reverse proxy, listen on /ws')
   try {
-    const pem = (file: string): Buffer => Buffer.from(searchableText(readFileSync(file)))
+    const pem = (file: string): Buffer => Buffer.from(searchableText(readInherited(file)))
     const pair = { cert: pem(tlsCert), key: pem(tlsKey) }
     createSecureContext(pair)
     return pair
@@ -95,7 +95,7 @@ export class WebSocketListener extends TypedEventEmitter<ListenerEvents> impleme
       })
     )
     server.on('error', (error) => this.#options.log.error('%e', error))
-    await once(server.listen({ host, port, ipv6Only: isIP(host) === 6 }), 'listening')
+    await once(server.listen(takeSocket('tcp', host, port) ?? { host, port, ipv6Only: isIP(host) === 6 }), 'listening')
     this.safeDispatchEvent('listening')
   }
 

@@ -1,0 +1,96 @@
+/**
+ * Lists what a confined node needs from outside its confinement. Logins for Docker, AWS and Hugging Face stay hidden:
+ * the commands send them with the jobs that need them.
+ */
+import { existsSync, globSync, realpathSync } from 'node:fs'
+import { devNull } from 'node:os'
+import { isAbsolute, join } from 'node:path'
+import { multiaddr } from '@multiformats/multiaddr'
+import type { Config } from '../../core/config/index.ts'
+import { homeFolder } from '../../core/disk/user-folders.ts'
+import { parseTarget } from '../../core/notify/target.ts'
+import { environmentOfNode } from '../../lease/environment/environment.ts'
+import { pipSettings } from '../../lease/environment/packages/pip-settings.ts'
+import type { Handover } from '../../machine/privileged/monitor/handover.ts'
+import { hasTls, hostOf, isWebSocket } from '../../network/p2p/addresses.ts'
+import { UsageError } from '../command/errors.ts'
+
+export interface OwnerInputs {
+  /** Files and directories that the node sees at their own paths. */
+  readOnly: string[]
+  handover: Handover
+}
+
+const FIRST_UNPRIVILEGED_PORT = 1024
+const CA_VARIABLES = ['NODE_EXTRA_CA_CERTS', 'REQUESTS_CA_BUNDLE', 'SSL_CERT_FILE', 'SSL_CERT_DIR', 'CURL_CA_BUNDLE']
+
+/** Why a node with these settings cannot be confined, on any machine. */
+export function settingsProblem({ pool, loginRelay, notify }: Config): string | undefined {
+  if (pool !== undefined) return "--pool needs your cluster's credentials and programs"
+  if (loginRelay !== undefined) return '--login-relay needs your home directory'
+  if (notify.includes('desktop')) return '--notify desktop needs your desktop session, unlike a webhook'
+  return undefined
+}
+
+/** @throws UsageError if a setting cannot work in the confinement */
+export async function ownerInputs(config: Config, env: NodeJS.ProcessEnv): Promise<OwnerInputs> {
+  const problem = settingsProblem(config)
+  if (problem !== undefined)
+    throw new UsageError(
+      `this node cannot be confined: ${problem}`,
+      'remove that setting, or run: sudo swarm config set confine false'
+    )
+  const programs = config.notify.map(parseTarget).map((target) => (target?.type === 'command' ? target.words[0] : ''))
+  const paths = [config.networkFile, ...programs, ...certificates(env), ...(await pipFiles(config, env))]
+  const tls = config.listen.some((address) => hasTls(multiaddr(address))) ? [config.tlsCert, config.tlsKey] : []
+  return {
+    readOnly: outside(config.dataDir, paths),
+    handover: { sockets: lowPorts(config), files: outside(config.dataDir, tls) }
+  }
+}
+
+/** The node reads its data directory itself. Root must not, since the node can put a link there. */
+function outside(dataDir: string, paths: ReadonlyArray<string | undefined>): string[] {
+  const names = (path: string): string[] => (existsSync(path) ? [path, realpathSync(path)] : [])
+  const isInside = (path: string): boolean => names(dataDir).some((folder) => `${path}/`.startsWith(`${folder}/`))
+  return [...new Set(paths)].flatMap((path = '') =>
+    isAbsolute(path) && existsSync(path) && !names(path).some(isInside) ? [path] : []
+  )
+}
+
+function lowPorts({ listen, metricsPort = 0 }: Config): Handover['sockets'] {
+  const sockets: Handover['sockets'] = [{ protocol: 'tcp', host: '', port: metricsPort }]
+  for (const address of listen.map((text) => multiaddr(text))) {
+    const { host = '', port = 0 } = hostOf(address) ?? {}
+    sockets.push({ protocol: 'tcp', host, port })
+    // A public node answers STUN requests on the number of its TCP port.
+    if (!isWebSocket(address)) for (const host of ['::', '0.0.0.0']) sockets.push({ protocol: 'udp', host, port })
+  }
+  return sockets.filter(({ port }) => port > 0 && port < FIRST_UNPRIVILEGED_PORT)
+}
+
+function configFolder(env: NodeJS.ProcessEnv): string {
+  return env['XDG_CONFIG_HOME'] || join(homeFolder(env), '.config')
+}
+
+/** Docker keeps client keys beside a registry's certificates, so only the `.crt` files are listed. */
+function certificates(env: NodeJS.ProcessEnv): Array<string | undefined> {
+  const folders = [
+    '/etc/docker',
+    '/etc/containers',
+    join(homeFolder(env), '.docker'),
+    `${configFolder(env)}/containers`
+  ]
+  const ofRegistries = folders.flatMap((cwd) => globSync('certs.d/*/*.crt', { cwd }).map((file) => join(cwd, file)))
+  return [...CA_VARIABLES.map((name) => env[name]), ...ofRegistries]
+}
+
+/** pip skips a file that it cannot read, and would then install from PyPI instead of the owner's index. */
+async function pipFiles(config: Config, env: NodeJS.ProcessEnv): Promise<Array<string | undefined>> {
+  const shared = [...(env['XDG_CONFIG_DIRS'] || '/etc/xdg').split(':'), configFolder(env)]
+  const folders = ['/etc', join(homeFolder(env), '.pip'), ...shared.map((folder) => join(folder, 'pip'))]
+  const named = env['PIP_CONFIG_FILE'] === devNull ? undefined : env['PIP_CONFIG_FILE']
+  const environment = config.offer ? await environmentOfNode(config) : undefined
+  const paths = environment === undefined ? [] : (await pipSettings(environment, env)).readOnly
+  return [named, ...folders.map((folder) => join(folder, 'pip.conf')), ...paths]
+}

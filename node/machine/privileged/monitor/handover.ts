@@ -1,0 +1,40 @@
+/** What only root can open, and a confined node inherits as descriptors: low ports, and the TLS certificate and key. */
+import { closeSync, ftruncateSync, openSync, readFileSync, unlinkSync, writeSync } from 'node:fs'
+import { join } from 'node:path'
+
+export interface Handover {
+  /** `handover.py` binds them, since Node.js cannot bind without accepting. An empty host means all addresses. */
+  sockets: Array<{ protocol: 'tcp' | 'udp'; host: string; port: number }>
+  /** They are copied, not mounted, because a renewal replaces the file or the link to it. */
+  files: string[]
+}
+
+const REFRESH_MS = 60_000
+
+/**
+ * Keeps a current copy of a file. The copy has no name, so it ends with the processes that hold it.
+ * @param folder one that only root can enter
+ * @returns a read-only descriptor
+ */
+export function liveCopy(path: string, folder: string, refreshMs = REFRESH_MS): { fd: number; close: () => void } {
+  let content = readFileSync(path)
+  const name = join(folder, 'handover')
+  const [writer, fd] = [openSync(name, 'w', 0o600), openSync(name, 'r')]
+  unlinkSync(name)
+  const write = (bytes: Buffer): void => ftruncateSync(writer, writeSync(writer, bytes, 0, bytes.length, 0))
+  write(content)
+  const timer = setInterval(() => {
+    try {
+      const current = readFileSync(path)
+      if (!current.equals(content)) write(current)
+      content = current
+    } catch {
+      // A renewal may be under way. The node keeps the old certificate.
+    }
+  }, refreshMs).unref()
+  const close = (): void => {
+    clearInterval(timer)
+    for (const each of [writer, fd]) closeSync(each)
+  }
+  return { fd, close }
+}
