@@ -8,6 +8,7 @@ import { pastedJson } from '../text/pasted.ts'
 import { valueIn } from '../text/json.ts'
 import { goodCopyPath, readStateText, saveState } from '../disk/last-good.ts'
 import { checkDisk } from '../disk/unwritable.ts'
+import { hasRootSettings, readRootSettings, saveRootSettings, withRootSettings } from './root-settings.ts'
 
 /**
  * Reads config.json. A missing file counts as an empty object, and a damaged one as its last good copy.
@@ -32,6 +33,11 @@ export function readConfigFile(path: string): Record<string, unknown> {
   throw new ConfigError(path, text.slice(0, 40), adviceFor(path))
 }
 
+/** Like `readConfigFile`, without what a confined node wrote about root's settings. */
+export function readSavedSettings(path: string): Record<string, unknown> {
+  return withRootSettings(readConfigFile(path), readRootSettings(dirname(path)))
+}
+
 /** An edited file that was then cut off looks like a typo, so only its owner can choose the copy. */
 function adviceFor(path: string): string {
   const copy = goodCopyPath(path)
@@ -45,13 +51,14 @@ function adviceFor(path: string): string {
  * @throws ConfigError for a value that is not accepted, before anything is written
  */
 export function patchConfigFile(path: string, patch: Partial<Config>): void {
-  const next = { ...readConfigFile(path) }
+  const next = readSavedSettings(path)
   for (const [key, value] of Object.entries(patch) as [ConfigKey, unknown][]) {
     delete next[key]
     if (value !== undefined) next[key] = toJson(key, value)
   }
   try {
     makeFolderSync(dirname(path), 0o700)
+    if (hasRootSettings(dirname(path))) saveRootSettings(dirname(path), next)
     saveState(path, `${JSON.stringify(next, null, 2)}\n`)
   } catch (error) {
     checkDisk(dirname(path))

@@ -1,5 +1,6 @@
 /** Combines the sources of settings. Flags take precedence over variables, these over config.json, and that over defaults. */
 import { existsSync } from 'node:fs'
+import { isDeepStrictEqual } from 'node:util'
 import { ConfigError, nearestName } from './errors.ts'
 import { readConfigFile } from './file.ts'
 import { membershipFile, readMembership, TOKEN_FILE_VARIABLE, TOKEN_VARIABLE } from './membership.ts'
@@ -9,6 +10,8 @@ import { defaultOf, parseSetting } from './setting.ts'
 import { CONFIG_KEYS, type Config, type ConfigKey, flagOf, variableOf } from './table.ts'
 import { damageOf } from '../disk/last-good.ts'
 import { stricterOf } from '../text/only.ts'
+import { refusePlanted } from '../disk/planted.ts'
+import { isRootSetting, readRootSettings, withRootSettings } from './root-settings.ts'
 
 /** Where a value comes from. */
 export type ConfigSource = 'default' | 'file' | 'environment' | 'flag'
@@ -103,10 +106,14 @@ function keepSavedRule({ config, sources, warnings }: LoadedConfig, inputs: Conf
 export function loadConfig(flags: Record<string, unknown> = {}, env: NodeJS.ProcessEnv = process.env): LoadedConfig {
   const { config } = resolveConfig({ env, flags })
   const fileName = configFileOf(config.dataDir)
-  const file = readConfigFile(fileName)
+  const roots = readRootSettings(config.dataDir)
+  if (roots !== undefined) refusePlanted(config.dataDir)
+  const written = readConfigFile(fileName)
+  const file = withRootSettings(written, roots)
   // The file lies in the data folder, so it cannot choose another one.
   delete file['dataDir']
   const loaded = resolveConfig({ env, flags, file, fileName })
+  if (roots !== undefined) keepConfined(loaded, written, roots)
   enterOwnersNetwork(loaded)
   const damage = damageOf(fileName)
   if (damage !== undefined)
@@ -114,6 +121,24 @@ export function loadConfig(flags: Record<string, unknown> = {}, env: NodeJS.Proc
       `${fileName} is damaged: using ${damage.copy === undefined ? 'default settings' : 'its last good copy'}`
     )
   return loaded
+}
+
+/** A node with root would trust what the confined one wrote, so only one command goes back. */
+function keepConfined(
+  { config, file, warnings }: LoadedConfig,
+  written: Record<string, unknown>,
+  roots: Record<string, unknown>
+): void {
+  if (!config.confine)
+    throw new ConfigError(variableOf('confine'), 'false', '`swarm config set confine false` without it', {
+      problem: `it cannot turn off the confinement of ${config.dataDir}`
+    })
+  for (const key of CONFIG_KEYS.filter((each) => isRootSetting(each) && each !== 'dataDir')) {
+    if (isDeepStrictEqual(written[key], roots[key]) || (key === 'confine' && !(key in written))) continue
+    warnings.push(
+      `${file}: ignoring the change to '${key}', because the confined node can write this file; use \`swarm config set ${key} VALUE\` or \`swarm config unset ${key}\``
+    )
+  }
 }
 
 /** A key says in which network its project is, and where to enter it. */

@@ -1,0 +1,58 @@
+/** Hands a data directory over to a confined node, and takes it back. */
+import { existsSync, readFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { errorsWith } from '../../../protocol/errors.ts'
+import { readConfigFile } from '../../core/config/file.ts'
+import { configFileOf } from '../../core/config/paths.ts'
+import { hasRootSettings, saveRootSettings } from '../../core/config/root-settings.ts'
+import { makeFolderSync } from '../../core/disk/folder.ts'
+import { refusePlanted } from '../../core/disk/planted.ts'
+import { replaceFileSync } from '../../core/disk/replace-file.ts'
+import { takeOwnership } from '../../core/store/ownership.ts'
+import { readText } from '../../machine/privileged/host/read.ts'
+
+class MonitorRunsError extends errorsWith('MonitorRunsError', 'ERR_NODE_RUNS') {}
+
+const monitorFile = (dataDir: string): string => join(dataDir, 'host', 'monitor-process')
+
+/** For each start, in the process that becomes the monitor. Only the first one imports anything. */
+export function importRootSettings(dataDir: string): void {
+  refuseWhileConfinedNodeRuns(dataDir)
+  takeOwnership(dataDir)
+  refusePlanted(dataDir)
+  makeFolderSync(join(dataDir, 'host'), 0o700)
+  if (!hasRootSettings(dataDir)) {
+    copySetupNote(dataDir, join(dataDir, 'host'))
+    saveRootSettings(dataDir, readConfigFile(configFileOf(dataDir)))
+  }
+  replaceFileSync(monitorFile(dataDir), identityOf(process.pid) ?? '', { isDurable: false })
+}
+
+/** The pid of the running monitor. Unlike the API socket and the store's lock, the node can neither hide nor fake it. */
+export function monitorOf(dataDir: string): number | undefined {
+  const noted = readText(monitorFile(dataDir)).trim()
+  const pid = Number.parseInt(noted, 10)
+  return identityOf(pid) === noted ? pid : undefined
+}
+
+export function refuseWhileConfinedNodeRuns(dataDir: string): void {
+  const pid = monitorOf(dataDir)
+  // A restart keeps the pid.
+  if (pid === undefined || pid === process.pid) return
+  throw new MonitorRunsError(
+    `the data directory ${dataDir} is in use by a confined node; stop it with \`swarm stop\`, or with \`kill ${pid}\``
+  )
+}
+
+/** Pids are reused, but not with the same start time and boot. Undefined if the process has ended. */
+function identityOf(pid: number): string | undefined {
+  const fields = readText(`/proc/${pid}/stat`).split(') ').at(-1)?.split(' ') ?? []
+  if (fields[19] === undefined || fields[0] === 'Z') return undefined
+  return `${pid} ${fields[19]} ${readText('/proc/sys/kernel/random/boot_id')}`.trim()
+}
+
+function copySetupNote(from: string, to: string): void {
+  const [source, target] = [join(from, 'setup.json'), join(to, 'setup.json')]
+  rmSync(target, { force: true, recursive: true })
+  if (existsSync(source)) replaceFileSync(target, readFileSync(source))
+}

@@ -1,0 +1,26 @@
+/** Finds links and special files where root's commands expect the plain files of a node. */
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { errorsWith } from '../../../protocol/errors.ts'
+
+class PlantedError extends errorsWith('PlantedError', 'ERR_DATA_DIR_LINK') {}
+
+/** The directories whose files are opened by name. Others hold files of jobs, which may be links. */
+const PLAIN_FOLDERS = ['last-good', 'store', 'restoring']
+
+function plantedIn(folder: string, below: readonly string[]): string[] {
+  return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
+    const path = join(folder, entry.name)
+    if (entry.isDirectory()) return below.includes(entry.name) ? plantedIn(path, []) : []
+    return entry.isFile() || entry.isSocket() ? [] : [path]
+  })
+}
+
+/** A running node can add one right afterwards, which `app/command/no-links.ts` makes harmless. @throws PlantedError */
+export function refusePlanted(dataDir: string): void {
+  const paths = plantedIn(dataDir, PLAIN_FOLDERS).map((path) => path.replaceAll(/[^\p{L}\p{N} ./@_-]/gu, '?'))
+  if (paths.length === 0) return
+  throw new PlantedError(
+    `the data directory of a confined node must not contain links or special files: remove ${paths.slice(0, 20).join(', ')}. A bind mount can replace a link; if you did not make them, the node may be compromised`
+  )
+}
