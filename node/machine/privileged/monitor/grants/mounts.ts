@@ -1,0 +1,53 @@
+/** The mounts of grants in a node's namespace. `mounts.py` makes them, since Node cannot make these system calls. */
+import { execFile } from 'node:child_process'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { TOOL_ENVIRONMENT } from '../../host/command.ts'
+import { identify, isAlive, type ProcessId, signalProcess } from '../../host/process-table.ts'
+import type { Grant } from './grant.ts'
+
+export const MOUNT_PROGRAM = fileURLToPath(new URL('./mounts.py', import.meta.url))
+const TIMEOUT_MS = 120_000
+
+export interface MountOptions {
+  /** The node's process, in its final mount namespace. */
+  nodePid: number
+  /** The host's uid and gid behind the node's 0. */
+  nodeUid: number
+  /** One that root trusts. */
+  python: string
+}
+
+export class Mounts {
+  readonly #options: MountOptions
+  readonly #node: ProcessId | undefined
+  /** What `mounts.py` remembers between its runs. */
+  #mounted: unknown = {}
+
+  constructor(options: MountOptions) {
+    this.#options = options
+    this.#node = identify(options.nodePid)
+  }
+
+  /**
+   * Makes the namespace show exactly these grants. Resolves with the problems by path.
+   * @param create directories to make on the host first
+   */
+  async show(grants: readonly Grant[], create: string[]): Promise<Record<string, string>> {
+    const { nodePid: pid, nodeUid: uid, python } = this.#options
+    if (this.#node === undefined || !isAlive(this.#node)) throw new Error('the node has ended: start it again')
+    const options = { cwd: '/', env: TOOL_ENVIRONMENT, timeout: TIMEOUT_MS, maxBuffer: Infinity }
+    const running = promisify(execFile)(python, ['-I', '-S', MOUNT_PROGRAM], options)
+    const input = JSON.stringify({ pid, uid, grants, create, mounted: this.#mounted })
+    running.child.stdin?.on('error', () => {}).end(input)
+    try {
+      const answer = JSON.parse((await running).stdout) as { mounted: unknown; problems: Record<string, string> }
+      this.#mounted = answer.mounted
+      return answer.problems
+    } catch (error) {
+      // It may have ended while the node was paused.
+      signalProcess(this.#node, 'SIGCONT')
+      throw error
+    }
+  }
+}

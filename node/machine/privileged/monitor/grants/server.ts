@@ -1,0 +1,63 @@
+/** Takes requests for grants from root's commands: one JSON text in each direction per connection. */
+import { once } from 'node:events'
+import { chown, open, rm } from 'node:fs/promises'
+import { createServer, type Socket } from 'node:net'
+import { type GrantAnswer, type GrantRequest, SOCKET_NAME } from './grant.ts'
+import { type GrantOptions, GrantTable } from './table.ts'
+
+const SWEEP_MS = 10_000
+const REQUEST_MS = 30_000
+/** No grant maps this uid, so the socket stays out of reach of another node that is granted a directory above it. */
+const SOCKET_UID = 0x7ffffffe
+
+/** Restores the saved grants, and then listens. The mounts end with the node's namespace. */
+export async function serveGrants(options: GrantOptions): Promise<{ close: () => Promise<void> }> {
+  const table = new GrantTable(options)
+  await table.restore()
+  let queue: Promise<unknown> = Promise.resolve()
+  const inTurn = <T>(work: () => Promise<T>): Promise<T> => {
+    const done = queue.then(work)
+    queue = done.catch(() => {})
+    return done
+  }
+  const sockets = new Set<Socket>()
+  const server = createServer({ allowHalfOpen: true }, (socket) => {
+    let text = ''
+    sockets.add(socket)
+    socket.setEncoding('utf8').setTimeout(REQUEST_MS, () => socket.destroy())
+    socket.on('error', () => {}).on('close', () => sockets.delete(socket))
+    socket.on('data', (chunk: string) => {
+      text += chunk
+    })
+    socket.on('end', () => {
+      socket.setTimeout(0)
+      void inTurn(async () => ({ grants: await table.handle(JSON.parse(text) as GrantRequest) }))
+        .catch((error: Error) => ({ problem: error.message }))
+        .then((answer: GrantAnswer) => socket.end(JSON.stringify(answer)))
+    })
+  })
+  // The directory's own path may be too long for a socket.
+  const folder = await open(options.stateDir)
+  const path = `/proc/self/fd/${folder.fd}/${SOCKET_NAME}`
+  const sweeper = setInterval(() => void inTurn(async () => await table.sweep()).catch(() => {}), SWEEP_MS).unref()
+  const close = async (): Promise<void> => {
+    clearInterval(sweeper)
+    server.close()
+    for (const socket of sockets) socket.destroy()
+    await queue
+    await folder.close()
+  }
+  try {
+    await rm(path, { force: true })
+    // Binding is synchronous, so there is no moment in which other users could connect.
+    const mask = process.umask(0o077)
+    server.listen(path)
+    process.umask(mask)
+    await once(server, 'listening')
+    await chown(path, SOCKET_UID, SOCKET_UID)
+  } catch (error) {
+    await close()
+    throw error
+  }
+  return { close }
+}
