@@ -1,4 +1,5 @@
 /** The jobs of one node on this host, from the making of their networks to the teardown. */
+import type { Policy } from './arguments/policy.ts'
 import type { Smi } from './gpu/power.ts'
 import { Attacher } from './mounts/attach.ts'
 import { type Cgroups, ownCgroups } from './cgroup.ts'
@@ -23,6 +24,8 @@ export interface PrivilegedOptions {
   owner: string
   /** A folder of this node's own for records and the folders of jobs. Made with mode 0700 if it is missing. */
   stateDir: string
+  /** Limits the paths and ports of the full sandbox. Only root's own trials and tests have none. */
+  policy?: Policy
   /** What makes WireGuard devices. By default the kernel if it can, and wireguard-go otherwise. */
   device?: DeviceKind
   /** Runs `nvidia-smi` to change power limits; for tests. */
