@@ -22,6 +22,7 @@ import { logWriters } from '../views.ts'
 import { LiveLog } from '../../../files/transfer/live-log.ts'
 import type { Local } from '../../../files/transfer/local.ts'
 import { NodeBlobs } from '../../../files/transfer/node-blobs.ts'
+import { trashFolder } from '../host/host.ts'
 import { UploadCache } from '../../../files/transfer/upload/cache.ts'
 import { Uploader } from '../../../files/transfer/upload/uploader.ts'
 import type { WorkRuntime } from '../../../lease/work/work.ts'
@@ -96,7 +97,7 @@ export function openExchange(
   const uploader = stopOnClose(new Uploader({ ...parts, access, mayKeep }))
   const uploadCache = new UploadCache({
     dir: join(config.dataDir, 'upload-cache'),
-    trash: join(config.dataDir, 'host', 'removed'),
+    trash: trashFolder(config.dataDir),
     maxBytes: config.uploadCacheMib * 2 ** 20,
     client,
     now: () => parts.clock.wallMs(),

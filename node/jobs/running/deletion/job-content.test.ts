@@ -16,10 +16,11 @@ test('no deletion is confirmed while a sandbox without root has files of the job
   const traces = new Traces(join(dir, 'host', 'process'))
   traces.write(inProcess, { root: traces.rootOf(inProcess) })
   renameSync(traces.folderOf(inProcess), traces.folderOf(spareName()))
-  t.deepEqual(
-    [inUserns, inProcess, gone].map((name) => hasSandboxFiles(dir, name)),
-    [true, true, false]
-  )
+  t.deepEqual(await Promise.all([inUserns, inProcess, gone].map((name) => hasSandboxFiles(dir, name))), [
+    true,
+    true,
+    false
+  ])
 
   await t.notThrowsAsync(confirmOnDisk(dir))
   mkdirSync(join(trashOf(userns), 'large'), { recursive: true })

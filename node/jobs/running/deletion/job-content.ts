@@ -7,9 +7,10 @@ import { isPresent, unlessMissing } from '../../../core/disk/missing.ts'
 import { syncAll } from '../../../core/disk/sync.ts'
 import { redactFile } from '../../../core/events/redact.ts'
 import { jobName } from '../../../lease/work/names.ts'
-import { LEVELS } from '../../../machine/privileged/isolation.ts'
 import { emptyTrash } from '../../../machine/privileged/host/remove-folder.ts'
-import { hasTrace } from '../../../machine/privileged/process/traces.ts'
+import { hasJobFiles, stateDirs } from '../../../machine/privileged/sandbox/job-files.ts'
+import { isConfined } from '../../../machine/privileged/monitor/confined.ts'
+import { monitorConnection } from '../../../machine/privileged/monitor/rpc/connection.ts'
 import type { JobClaim } from '../../hosted/claims.ts'
 import { workFolder } from '../host/host.ts'
 import { type DeletionParts, notYet } from './parts.ts'
@@ -25,7 +26,10 @@ export async function deleteFiles(
     const { leases, gangs, copies } = interpreter.state.provider.table
     if ([leases[lease], gangs[lease], copies[lease]].some((one) => one && one.requester !== requester)) continue
     const attempt = Number(lease.split('/')[1])
-    if (hosting.work.lease(job, attempt) !== undefined || hasSandboxFiles(config.dataDir, jobName(self, job, attempt)))
+    if (
+      hosting.work.lease(job, attempt) !== undefined ||
+      (await hasSandboxFiles(config.dataDir, jobName(self, job, attempt)))
+    )
       throw notYet('its sandbox has not been removed')
     await resultHolder.drop(job, attempt)
     if (resultHolder.isFetching(job, attempt)) throw notYet('its result is still being copied')
@@ -36,14 +40,10 @@ export async function deleteFiles(
     if (!(await stores.erase(job, requester))) throw notYet('its checkpoints are in use')
 }
 
-/** Whether the job has files left at any sandbox level. The `sandbox` setting may have changed since it ran. */
-export function hasSandboxFiles(dataDir: string, name: string): boolean {
+export async function hasSandboxFiles(dataDir: string, name: string): Promise<boolean> {
   if (isPresent(join(workFolder(dataDir), name))) return true
-  return stateDirs(dataDir).some((dir) => isPresent(join(dir, 'jobs', name)) || hasTrace(dir, name))
-}
-
-function stateDirs(dataDir: string): string[] {
-  return Object.values(LEVELS).map(({ stateDir }) => join(dataDir, 'host', stateDir))
+  if (isConfined()) return await monitorConnection().call<boolean>('hasJobFiles', name)
+  return hasJobFiles(join(dataDir, 'host'), name)
 }
 
 /**
@@ -68,9 +68,11 @@ export async function deleteLogLines(parts: DeletionParts, { job, requester }: R
  * since large folders are deleted in the background.
  */
 export async function confirmOnDisk(dataDir: string): Promise<void> {
+  if (isConfined() && !(await monitorConnection().call<boolean>('syncDeletions')))
+    throw notYet('files are still being removed')
   const withTrash = [
     workFolder(dataDir),
-    ...stateDirs(dataDir),
+    ...(isConfined() ? [] : stateDirs(join(dataDir, 'host'))),
     join(dataDir, 'image-layers'),
     join(dataDir, 'volumes')
   ]

@@ -12,6 +12,7 @@ import type { Resources } from '../../../machine/gpu/resources.ts'
 import { TYPED } from '../../../core/installation.ts'
 import { has } from '../../../machine/privileged/abilities.ts'
 import { type Isolation, levelHas } from '../../../machine/privileged/isolation.ts'
+import { isConfined } from '../../../machine/privileged/monitor/confined.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { ownerName } from '../../../lease/work/names.ts'
 import { JobDisks } from './disks.ts'
@@ -138,6 +139,11 @@ export function workFolder(dataDir: string): string {
   return join(dataDir, 'work')
 }
 
+/** Where the node's large directories wait for their deletion. A confined node cannot reach `host`. */
+export function trashFolder(dataDir: string): string {
+  return join(isConfined() ? workFolder(dataDir) : join(dataDir, 'host'), 'removed')
+}
+
 /**
  * Removes the files, processes and networks that an earlier run of this node left of its jobs.
  * Returns the names of the jobs that were found.
@@ -148,12 +154,12 @@ export async function sweepLeftovers(levels: Levels, dataDir: string): Promise<s
   // Without any sandbox state, the files in `work` are not Swarm's, whatever their names.
   if (!isRoot && !existsSync(join(dataDir, 'host'))) return swept
   const { emptyTrash, removeFolder } = await import('../../../machine/privileged/host/remove-folder.ts')
-  const trash = join(dataDir, 'host', 'removed')
-  // The sweep of the full sandbox empties it.
-  if (!isRoot) await emptyTrash(trash)
+  const trash = trashFolder(dataDir)
+  // The sweep of the full sandbox empties the one in `host`.
+  if (!isRoot || isConfined()) await emptyTrash(trash)
   const work = workFolder(dataDir)
   const left = (await readdir(work).catch(() => [])).filter((name) => OWN_WORK.test(name))
-  for (const name of left) await removeFolder(join(work, name), trash)
+  for (const name of left) if (join(work, name) !== trash) await removeFolder(join(work, name), trash)
   await rmdir(work).catch(() => {})
   return swept
 }

@@ -6,6 +6,7 @@ import type { SandboxSetting } from '../../../core/offering/sandbox.ts'
 import type { PrivilegedAt } from '../../../machine/privileged/abilities.ts'
 import { type Isolation, LEVEL_NAMES, levelHas, type LevelName, LEVELS } from '../../../machine/privileged/isolation.ts'
 import type { PrivilegedOptions } from '../../../machine/privileged/jobs.ts'
+import { isConfined } from '../../../machine/privileged/monitor/confined.ts'
 import { coveredProblem } from '../../../machine/privileged/userns/covered.ts'
 import type { Capabilities, Privileged } from '../../../machine/privileged/verbs.ts'
 
@@ -18,13 +19,16 @@ export interface Level {
 
 /** Not in `LEVELS`, because the implementations import that table. */
 const LOADERS: { [L in LevelName]: () => Promise<(options: PrivilegedOptions) => PrivilegedAt<L>> } = {
-  full: async () => (await import('../../../machine/privileged/privileged.ts')).createPrivileged,
+  full: async () =>
+    isConfined()
+      ? (await import('../../../machine/privileged/monitor/rpc/client.ts')).connectMonitor
+      : (await import('../../../machine/privileged/privileged.ts')).createPrivileged,
   userns: async () => (await import('../../../machine/privileged/userns/userns.ts')).createUserNamespaceSandboxes,
   process: async () => (await import('../../../machine/privileged/process/process.ts')).createProcessSandboxes
 }
 
-/** The best one first. A level with tunnels is tried again without WireGuard. */
-const CANDIDATES = LEVEL_NAMES.flatMap((sandbox): Level[] => {
+/** The best one first. A level with tunnels is tried again without WireGuard. A monitor serves only `full`. */
+const CANDIDATES = LEVEL_NAMES.filter((sandbox) => sandbox === 'full' || !isConfined()).flatMap((sandbox): Level[] => {
   const level = { sandbox, load: LOADERS[sandbox] }
   return levelHas(sandbox, 'tunnels') ? [level, { ...level, device: 'none' }] : [level]
 })

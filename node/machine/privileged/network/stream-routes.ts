@@ -7,7 +7,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import type { AddressInfo, Server, Socket } from 'node:net'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import type { Duplex, Readable } from 'node:stream'
+import { Duplex, type Readable } from 'node:stream'
 import { PrivilegedError } from '../error.ts'
 import { AwakeTimer, HELPER_MS } from '../host/awake.ts'
 import { lastLines, tool, TOOL_ENVIRONMENT } from '../host/command.ts'
@@ -27,6 +27,16 @@ interface Attempt {
   sequence: number
   /** Set while its stream waits for it. */
   accept?: (socket: Socket) => void
+}
+
+/** Stands for a stream of another process, which takes the connection and joins the two itself. */
+export class RemoteStream extends Duplex {
+  readonly take: (socket: Socket) => void
+
+  constructor(take: (socket: Socket) => void) {
+    super()
+    this.take = take
+  }
 }
 
 export class StreamRoutes {
@@ -126,7 +136,9 @@ function awaitConnection(attempt: Attempt, stream: Duplex, forget: () => void): 
   attempt.accept = (socket) => {
     attempt.accept = undefined
     clearTimeout(timer)
-    splice(socket.once('close', forget), stream)
+    socket.once('close', forget)
+    if (stream instanceof RemoteStream) stream.take(socket)
+    else splice(socket, stream)
   }
 }
 

@@ -20,6 +20,12 @@ export function isSandboxed(pid: number): boolean {
   return false
 }
 
+/** For a program that the monitor has spawned for this node. */
+export function trackSandboxed(pid: number, exited: Promise<unknown>): void {
+  running.add(pid)
+  void exited.then(() => running.delete(pid))
+}
+
 function track(child: ChildProcess): ChildProcess {
   const { pid } = child
   if (pid === undefined) return child

@@ -1,0 +1,86 @@
+/**
+ * Node's IPC channel in one direction only, from the monitor to the node. Nothing else can pass sockets, but its reader
+ * trusts the child: it buffers lines of any length, throws on bad JSON, obeys `NODE_` messages and accepts descriptors. So
+ * that reader never runs here. Node has no public way to stop it; this file holds all that relies on its internals.
+ */
+import type { ChildProcess } from 'node:child_process'
+import { readSync } from 'node:fs'
+import { type Server, Socket } from 'node:net'
+import type { Readable, Writable } from 'node:stream'
+import { type Answer, pack, type SentSocket } from './wire.ts'
+
+interface Handle {
+  fd: number
+  readStop(): void
+  close(): void
+  onconnection?: (status: number, client?: Handle) => void
+}
+
+const DISCARDED = Buffer.alloc(4096)
+
+export class Answers {
+  readonly #child: ChildProcess
+  readonly #channel: Handle
+  #lastHandle = 0
+
+  /** @param child spawned in this turn of the event loop, so that nothing has been read from it */
+  constructor(child: ChildProcess) {
+    const key = Object.getOwnPropertySymbols(child).find(({ description }) => description === 'kChannelHandle')
+    if (key === undefined) {
+      child.kill('SIGKILL')
+      throw new Error(`the monitor does not work with Node.js ${process.version}; use Node.js 24`)
+    }
+    this.#child = child
+    this.#channel = Reflect.get(child, key) as Handle
+    this.#channel.readStop()
+  }
+
+  /** Resolves once the kernel has the answer, or the node is gone. */
+  send(answer: Answer, handle?: Handle): Promise<void> {
+    return new Promise((resolve) => {
+      if (!this.#child.connected) return resolve()
+      this.#child.send(pack(answer) as object, handle as Socket | undefined, () => resolve())
+      // Node holds further messages back until the child has acknowledged a descriptor.
+      if (Reflect.get(this.#child, '_handleQueue')) this.#child.emit('internalMessage', { cmd: 'NODE_HANDLE_ACK' })
+    })
+  }
+
+  /** Moves a socket to the node. The caller destroys the empty object that is left. */
+  moveSocket(stream: Readable | Writable): SentSocket {
+    if (!(stream instanceof Socket)) return { handle: undefined, head: Buffer.alloc(0) }
+    const head = stream.readableLength > 0 ? (stream.read(stream.readableLength) as Buffer) : Buffer.alloc(0)
+    return { handle: this.#move(stream), head }
+  }
+
+  moveServer(server: Server): number | undefined {
+    const id = this.#move(server)
+    server.close()
+    return id
+  }
+
+  close(): void {
+    if (this.#child.connected) this.#child.disconnect()
+  }
+
+  #move(owner: Socket | Server): number | undefined {
+    const handle = Reflect.get(owner, '_handle') as Handle | null
+    if (handle === null) return undefined
+    // Nobody else may close it while it waits to be sent.
+    Reflect.set(owner, '_handle', null)
+    handle.readStop()
+    handle.onconnection = (_, client) => client?.close()
+    const id = ++this.#lastHandle
+    void this.send({ type: 'handle', id }, handle).then(() => handle.close())
+    this.#discardInput()
+    return id
+  }
+
+  /** The real acknowledgements would pile up in the node. A plain read also drops descriptors that were sent along. */
+  #discardInput(): void {
+    try {
+      if (this.#child.connected) readSync(this.#channel.fd, DISCARDED)
+    } catch {
+      // Nothing has arrived.
+    }
+  }
+}

@@ -1,0 +1,165 @@
+/** The monitor's side of the verbs that take callbacks, or return more than data. `client.ts` has the other side. */
+import type { Server, Socket } from 'node:net'
+import type { Duplex, Readable, Writable } from 'node:stream'
+import { PrivilegedError } from '../../error.ts'
+import { AwakeTimer, HELPER_MS } from '../../host/awake.ts'
+import { hasJobFiles, syncDeletions } from '../../sandbox/job-files.ts'
+import type { PrivilegedOptions } from '../../jobs.ts'
+import type { FileGate } from '../../mounts/gate.ts'
+import { RemoteStream } from '../../network/stream-routes.ts'
+import type { SandboxProcess } from '../../verbs.ts'
+import type { Answers } from './answers.ts'
+import type { Variants } from './variants.ts'
+import type { Request, SentProcess, SentSocket } from './wire.ts'
+
+/** A SYN that was repeated before a connection moved is recognised for as long as the connection seems open. */
+const REMEMBER_MS = 5_000
+
+interface GateEntry {
+  job: unknown
+  sandbox: PromiseWithResolvers<void>
+  gate?: FileGate
+}
+
+export class Calls {
+  readonly #variants: Variants
+  readonly #answers: Answers
+  readonly #options: PrivilegedOptions
+  /** By the id of the request that made them. */
+  readonly #processes = new Map<unknown, SandboxProcess>()
+  readonly #gates = new Map<unknown, GateEntry>()
+  /** Streams that the node has been asked to open. */
+  readonly #opening = new Map<unknown, (isOpen: boolean) => void>()
+  #lastStream = 0
+
+  constructor(variants: Variants, answers: Answers, options: PrivilegedOptions) {
+    this.#variants = variants
+    this.#answers = answers
+    this.#options = options
+  }
+
+  /** The casts of arguments are safe because the verbs, and the objects that they return, check them. */
+  async run(request: Request): Promise<unknown> {
+    const { id, verb, args } = request
+    const [first, second] = args
+    const call = (given = args): Promise<unknown> => this.#variants.call({ ...request, args: given })
+    switch (verb) {
+      case 'createSandbox':
+      case 'exec':
+      case 'build':
+        return this.#moveProcess(id, (await call()) as SandboxProcess)
+      case 'kill':
+        return this.#processes.get(first)?.kill(second as NodeJS.Signals)
+      case 'connect':
+        return this.#move((await call()) as Socket)
+      case 'listen':
+        return this.#answers.moveServer((await call()) as Server)
+      case 'routeStreams':
+        return await call([first, second, (address: string, port: number) => this.#openStream(id, address, port)])
+      case 'streamOpened':
+        return this.#opening.get(first)?.(second === true)
+      case 'guardMemory': {
+        const onEvicted = (usedMib: number): void => this.#emit(id, 'evicted', usedMib)
+        return await call([first, { reservedMib: second, unitMib: args[2], onEvicted }])
+      }
+      case 'makeGate':
+        return await this.#makeGate(request)
+      case 'gateBegin':
+        return second === true ? this.#gates.get(first)?.sandbox.resolve() : this.#dropGate(first)
+      case 'gateHold':
+        return await this.#gate(first).hold(second as string[])
+      case 'gateRelease':
+        return this.#gate(first).release(second as string)
+      case 'gateRefuse':
+        return this.#gate(first).refuse()
+      case 'gateOpen':
+        return this.#gate(first).open()
+      case 'destroy':
+        await call()
+        for (const [key, { job }] of this.#gates) if (job === first) this.#dropGate(key)
+        return undefined
+      case 'hasJobFiles':
+        return hasJobFiles(this.#options.stateDir, first)
+      case 'syncDeletions':
+        return await syncDeletions(this.#options.stateDir)
+      default:
+        return await call()
+    }
+  }
+
+  /** Ends all waiting for the node. */
+  close(): void {
+    for (const id of this.#gates.keys()) this.#dropGate(id)
+    for (const settle of this.#opening.values()) settle(false)
+  }
+
+  #emit(id: number, event: string, ...args: unknown[]): void {
+    void this.#answers.send({ type: 'event', id, event, args })
+  }
+
+  #move(stream: Readable | Writable): SentSocket {
+    const sent = this.#answers.moveSocket(stream)
+    stream.destroy()
+    return sent
+  }
+
+  #moveProcess(id: number, started: SandboxProcess): SentProcess {
+    const { pid, stdin, stdout, exited } = started
+    this.#processes.set(id, started)
+    void exited.then((ending) => {
+      this.#processes.delete(id)
+      this.#emit(id, 'exit', ending)
+    })
+    return { pid, stdin: this.#move(stdin), stdout: stdout && this.#move(stdout) }
+  }
+
+  /** The node keeps its stream, and gets the job's connection. So root copies none of their bytes. */
+  async #openStream(id: number, address: string, port: number): Promise<Duplex> {
+    const stream = ++this.#lastStream
+    const { promise, resolve } = Promise.withResolvers<boolean>()
+    using _ = new AwakeTimer(() => resolve(false), HELPER_MS)
+    this.#opening.set(stream, resolve)
+    this.#emit(id, 'open', stream, address, port)
+    const isOpen = await promise
+    this.#opening.delete(stream)
+    const drop = (): void => this.#emit(id, 'accept', stream, undefined)
+    if (!isOpen) {
+      drop()
+      throw new PrivilegedError('connect-failed', `the node has opened no stream to ${address} port ${port}`)
+    }
+    return new RemoteStream((socket) => {
+      this.#emit(id, 'accept', stream, this.#answers.moveSocket(socket))
+      setTimeout(() => socket.destroy(), REMEMBER_MS).unref()
+    }).once('close', drop)
+  }
+
+  async #makeGate(request: Request): Promise<void> {
+    const { id, args } = request
+    const entry: GateEntry = { job: args[0], sandbox: Promise.withResolvers() }
+    entry.sandbox.promise.catch(() => {})
+    this.#gates.set(id, entry)
+    const events = {
+      onWanted: (path: string) => this.#emit(id, 'wanted', path),
+      onBroken: () => this.#emit(id, 'broken')
+    }
+    try {
+      const made = await this.#variants.call({ ...request, args: [entry.job, entry.sandbox.promise, events] })
+      entry.gate = made as FileGate
+    } catch (error) {
+      this.#dropGate(id)
+      throw error
+    }
+  }
+
+  #gate(id: unknown): FileGate {
+    const gate = this.#gates.get(id)?.gate
+    if (gate === undefined)
+      throw new PrivilegedError('gate-failed', 'programs cannot wait for files: the job has ended')
+    return gate
+  }
+
+  #dropGate(id: unknown): void {
+    this.#gates.get(id)?.sandbox.reject(new PrivilegedError('no-sandbox', 'the job has no sandbox'))
+    this.#gates.delete(id)
+  }
+}

@@ -1,0 +1,76 @@
+/** Serves the verbs to a confined node, and trusts nothing that it sends. */
+import type { ChildProcess } from 'node:child_process'
+import type { Socket } from 'node:net'
+import { PrivilegedError } from '../../error.ts'
+import { until } from '../../host/wait.ts'
+import type { PrivilegedOptions } from '../../jobs.ts'
+import { Answers } from './answers.ts'
+import { Calls } from './calls.ts'
+import { Variants } from './variants.ts'
+import { type Answer, MAX_REQUEST_BYTES, type Request, REQUEST_FD, RequestReader } from './wire.ts'
+
+/** Descriptors 3 and 4 of the node. Node.js marks both close-on-exec when it starts. */
+export const NODE_STDIO = ['ipc', 'pipe'] as const
+
+/** While unanswered requests weigh more than this, no further ones are read. */
+const MAX_PENDING_BYTES = 4 * MAX_REQUEST_BYTES
+/** What a request weighs besides its text. */
+const CALL_BYTES = 1024
+/** How long calls that are under way may delay the clean-up. */
+const SETTLE_MS = 10_000
+
+export interface VerbServer {
+  /** Removes all that the node has made. Does nothing if it called no verb: another node may own the directory. */
+  close(): Promise<void>
+}
+
+/**
+ * Kills a node that sends anything but requests.
+ * @param child spawned with `NODE_STDIO` in this turn of the event loop
+ */
+export function serveVerbs(child: ChildProcess, options: PrivilegedOptions): VerbServer {
+  const answers = new Answers(child)
+  const variants = new Variants(options)
+  const calls = new Calls(variants, answers, options)
+  const requests = child.stdio[REQUEST_FD] as Socket
+  const reader = new RequestReader()
+  let pendingBytes = 0
+
+  const serve = async (request: Request, bytes: number): Promise<void> => {
+    const { id } = request
+    pendingBytes += bytes + CALL_BYTES
+    if (pendingBytes > MAX_PENDING_BYTES) requests.pause()
+    const answer = await calls.run(request).then(
+      (value): Answer => ({ type: 'result', id, value }),
+      (error: Error): Answer => {
+        const code = error instanceof PrivilegedError ? error.code : 'tool-failed'
+        return { type: 'error', id, code, message: error.message }
+      }
+    )
+    await answers.send(answer)
+    pendingBytes -= bytes + CALL_BYTES
+    if (pendingBytes <= MAX_PENDING_BYTES) requests.resume()
+  }
+  requests.on('error', () => {})
+  requests.on('data', (chunk: Buffer) => {
+    try {
+      if (!requests.destroyed) reader.read(chunk, (request, bytes) => void serve(request, bytes))
+    } catch (error) {
+      process.stderr.write(`swarm: the monitor has killed the node: ${(error as Error).message}\n`)
+      child.kill('SIGKILL')
+      requests.destroy()
+    }
+  })
+
+  const close = async (): Promise<void> => {
+    requests.destroy()
+    answers.close()
+    calls.close()
+    // Jobs end at once. What calls make meanwhile goes in the second round.
+    await variants.destroyJobs()
+    await until(() => pendingBytes === 0, SETTLE_MS)
+    await variants.close()
+  }
+  let closed: Promise<void> | undefined
+  return { close: () => (closed ??= close()) }
+}
