@@ -31,6 +31,28 @@ test('no layer of the node imports a later one, except in tests', (t) => {
   )
 })
 
+test('the monitor, which keeps root, reaches only machine/privileged and modules of Node, and stays small', (t) => {
+  const folder = 'node/machine/privileged/'
+  const reached = new Set(
+    [...repository.keys()].filter((file) => file.startsWith(`${folder}monitor/`) && !isTestFile(file))
+  )
+  for (const each of reached)
+    for (const { file, target } of edges) if (file === each && !target.startsWith('node:')) reached.add(target)
+  t.true(reached.has(`${folder}privileged.ts`))
+  t.deepEqual(
+    [...reached].filter((file) => !file.startsWith(folder) || isTestFile(file)),
+    []
+  )
+  const texts = [...reached].map((file) => repository.get(file) ?? '')
+  t.false(
+    texts.some((text) => /\bcreateRequire\b|\bimport\(\s*[^'\s]/.test(text)),
+    'no import is computed'
+  )
+  const lines = texts.join('').split('\n').length
+  t.log(`${lines} lines of TypeScript in ${reached.size} files`)
+  t.true(lines < 13_000)
+})
+
 test('maps, pipelines and the base of the workloads import nothing of serving', (t) => {
   const independent = edges.filter(({ file }) => /^node\/workloads\/(base|maps|pipelines)\//.test(file))
   t.not(independent.length, 0)

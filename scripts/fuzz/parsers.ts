@@ -1,7 +1,8 @@
 import type { Parser } from './fuzz.ts'
 import { IMAGE_PARSERS } from './image-parsers.ts'
+import { MONITOR_PARSERS } from './monitor-parsers.ts'
 import { TEXT_PARSERS } from './text-parsers.ts'
 import { WIRE_PARSERS } from './wire-parsers.ts'
 
 /** All parsers that `npm run fuzz` and the unit test try. */
-export const PARSERS: readonly Parser[] = [...TEXT_PARSERS, ...IMAGE_PARSERS, ...WIRE_PARSERS]
+export const PARSERS: readonly Parser[] = [...TEXT_PARSERS, ...IMAGE_PARSERS, ...WIRE_PARSERS, ...MONITOR_PARSERS]

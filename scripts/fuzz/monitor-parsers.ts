@@ -1,0 +1,35 @@
+/** What root parses of a confined node's messages. */
+import {
+  decodeRequest,
+  encodeRequest,
+  RequestReader,
+  WireError
+} from '../../node/machine/privileged/monitor/rpc/wire.ts'
+import type { Parser } from './fuzz.ts'
+
+const name = '0123456789'
+const frames = [
+  encodeRequest({ id: 1, verb: 'createNetwork', args: [{ name, privateKey: new Uint8Array(32), listenPort: 51820 }] }),
+  encodeRequest({ id: 2, verb: 'exec', device: 'none', args: [name, { argv: ['sh', '"[\\'], env: { A: 'ä' } }] }),
+  encodeRequest({ id: 3, verb: 'attachVenv', args: [name, undefined, true, null, Infinity] })
+]
+
+const shared = {
+  words: [...'[]{},:\\', '["array",', '["bytes",', '["number",', '["undefined"]', '{"toString":', '"id":', 'null'],
+  // Less than a request may have: a long one delays only the node that has sent it.
+  maxBytes: 2 ** 17,
+  refuses: [WireError]
+}
+
+export const MONITOR_PARSERS: readonly Parser[] = [
+  { ...shared, name: 'monitor request', samples: frames.map((frame) => frame.subarray(4)), parse: decodeRequest },
+  {
+    ...shared,
+    name: 'monitor request stream',
+    samples: [Buffer.concat(frames), ...frames],
+    parse: (input) => {
+      const reader = new RequestReader()
+      for (const chunk of [input.subarray(0, 3), input.subarray(3)]) reader.read(chunk, () => {})
+    }
+  }
+]
