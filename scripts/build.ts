@@ -8,7 +8,7 @@ import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFi
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { sourceOf } from '../node/core/installation.ts'
-import { bundle, bundleClient } from './bundle.ts'
+import { bundle, bundleClient, bundleMonitor } from './bundle.ts'
 import { importsOf } from './imports.ts'
 import { bundleDashboard } from './bundle-dashboard.ts'
 import { prebuildNative } from './native.ts'
@@ -109,6 +109,7 @@ for (const file of globSync(COPIED_FILES, { cwd: ROOT, exclude: ['**/__pycache__
 }
 await prebuildNative(DIST)
 await bundle(DIST, 'node/app/cli/entry.js')
+await bundleMonitor(DIST)
 await bundleClient(DIST, 'node/app/client/index.js')
 writeClientTypes()
 await bundleDashboard(ROOT, join(DIST, 'bundle', 'page'))

@@ -32,6 +32,16 @@ export async function bundle(folder: string, entry: string, to = join(folder, 'b
   return parts.metafile
 }
 
+/** Writes `monitor.js`. From its sources, a monitor would also hold Node's TypeScript parser in memory. */
+export async function bundleMonitor(folder: string): Promise<void> {
+  await build({
+    ...common(folder, join(folder, 'bundle')),
+    entryPoints: { monitor: join(folder, 'node/machine/privileged/monitor/main') },
+    target: 'node24',
+    banner: { js: BEGINNING }
+  })
+}
+
 /** Writes `client.js`, which programs import as `swarm/client`. They may run on an older Node than Swarm itself. */
 export async function bundleClient(folder: string, entry: string, to = join(folder, 'bundle')): Promise<void> {
   const withResolvers =
@@ -91,4 +101,5 @@ const [folder, entry] = process.argv.slice(2)
 if (import.meta.main && folder !== undefined && entry !== undefined) {
   await bundle(folder, entry)
   await bundleDashboard(folder)
+  await bundleMonitor(folder)
 }

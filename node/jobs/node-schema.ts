@@ -80,6 +80,7 @@ export const StatusSchema = z.object({
     .string()
     .describe('the command to join through this node; empty if it cannot be dialed or the network is private'),
   ...all(Count, 'pid', 'startedAt', 'connectedPeers'),
+  confined: z.boolean().optional().describe('whether the node has given up root; `pid` is then that of its monitor'),
   addrs: z.array(z.string()).describe('addresses at which peers can dial this node, best first'),
   activeJobs: z.array(z.string()).describe("this node's own jobs that have not ended"),
   warnings: z.array(z.string()).describe('what failed at startup, most important first'),

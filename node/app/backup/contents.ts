@@ -11,7 +11,7 @@ import { PROGRAM_ROOM, SAVED_ROOM } from '../../files/storage/room.ts'
 import type { StoreNote } from '../../files/storage/store-registry.ts'
 import { isResultOwner } from '../../files/transfer/output-fetcher.ts'
 
-const CACHES = /^(?:blob-cache|image-layers|volumes|environments|uploads|upload-cache|peers(?:-[^.]+)?)$/
+const CACHES = /^(?:blob-cache|confined|image-layers|volumes|environments|uploads|upload-cache|peers(?:-[^.]+)?)$/
 /** What describes the old machine or its processes, and would mislead a node on another one. */
 const OF_MACHINE =
   /^(?:work|host|page|dev-sync|slurm|offered|store\.pid|node\.log.*|lost\+found|(?:setup|usage|forwarded-ports|failed-start)\.json)$/

@@ -4,7 +4,7 @@ import { join, relative } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { GIVEN_COPY, useCopy } from '../../core/code/copies.ts'
 import { stateDir } from '../../core/config/paths.ts'
-import { CODE_FOLDER, INSTALLED_IN, IS_PACKAGE, versionLine } from '../../core/installation.ts'
+import { CODE_FOLDER, INSTALLED_IN, IS_PACKAGE, ROOT, versionLine } from '../../core/installation.ts'
 
 const ENTRY = new URL('entry.ts', import.meta.url)
 
@@ -14,8 +14,8 @@ export async function importFromCopy(): Promise<typeof import('./entry.ts')> {
   try {
     const copy =
       process.env[GIVEN_COPY] ?? (await useCopy({ root: INSTALLED_IN, isPackage: IS_PACKAGE }, home, versionLine))
-    const bundled = join(copy, relative(INSTALLED_IN, CODE_FOLDER), 'bundle', 'entry.js')
-    const entry = existsSync(bundled) ? bundled : join(copy, relative(INSTALLED_IN, fileURLToPath(ENTRY)))
+    const bundled = join(copy, relative(ROOT, CODE_FOLDER), 'bundle', 'entry.js')
+    const entry = existsSync(bundled) ? bundled : join(copy, relative(ROOT, fileURLToPath(ENTRY)))
     return (await import(pathToFileURL(entry).href)) as typeof import('./entry.ts')
   } catch (error) {
     process.stderr.write(

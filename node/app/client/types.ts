@@ -1367,6 +1367,8 @@ export interface NodeStatus {
   pid: number
   startedAt: number
   connectedPeers: number
+  /** whether the node has given up root; `pid` is then that of its monitor */
+  confined?: boolean | undefined
   /** addresses at which peers can dial this node, best first */
   addrs: Array<string>
   /** this node's own jobs that have not ended */

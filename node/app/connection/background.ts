@@ -32,6 +32,8 @@ const UNSEEN_START_MS = 5000
  * repeat new adverts every 5 s.
  */
 const JOIN_MS = 8000
+/** A start can include the removal of large jobs. */
+const CONFINED_START_MS = 30 * 60_000
 const POLL_MS = 100
 
 /** This command line's main file, in the clone or in the built package. */
@@ -70,12 +72,25 @@ export async function startInBackground(
   })
   // The child can end while the log is being closed, so the listeners come first.
   const { promise, resolve, reject } = Promise.withResolvers<void>()
-  child.on('message', () => resolve())
+  child.on('message', ({ socket }: { socket?: string }) => {
+    if (socket === undefined) return resolve()
+    const isOver = async (): Promise<boolean> =>
+      (child.exitCode ?? child.signalCode) !== null || (await isAlive(socket))
+    const late = internalError(
+      'ERR_NODE_START',
+      `the node (pid ${child.pid}) is not responding`,
+      `see its log: ${logFile}`
+    )
+    until(isOver, CONFINED_START_MS, POLL_MS).then((isInTime) => {
+      child.unref()
+      return isInTime ? resolve() : reject(late)
+    }, reject)
+  })
   child.on('error', reject)
   child.on('exit', (code, signal) => reject(startError(logFile, earlierBytes, signal ?? code)))
   await Promise.all([promise, log.close()])
   child.removeAllListeners('exit')
-  child.disconnect()
+  if (child.connected) child.disconnect()
   child.unref()
   return { pid: child.pid ?? 0, logFile }
 }
@@ -94,9 +109,14 @@ function startError(logFile: string, earlierBytes: number, end: string | number 
   return internalError('ERR_NODE_START', message, `full log: ${logFile}`)
 }
 
-/** Signals readiness to the parent process, if it has an IPC channel. The message's content is ignored. */
+/** Signals readiness to the parent process, if it has an IPC channel. */
 export function notifyReady(): void {
   process.send?.('ready', () => {})
+}
+
+/** The channel does not survive the execve into the monitor, so the parent is told to wait for the socket instead. */
+export async function notifyStarting(socket: string): Promise<void> {
+  if (process.connected) await new Promise((resolve) => process.send?.({ socket }, resolve))
 }
 
 /** Connects to the node. If none runs, starts one in the background, which offers this machine only if the caller wants that. */

@@ -13,11 +13,12 @@ import type { ApiContext } from '../http/context.ts'
 import type { Sink } from '../terminal/output.ts'
 import { startAgain } from './again.ts'
 import { exitOnStopSignal, lifecycle } from './lifecycle.ts'
-import { nodeOutput } from './log-file.ts'
+import { nodeOutput, type StderrKind } from './log-file.ts'
 import { createNodeLog } from './log.ts'
 import { collectWhenIdle, trackIdle } from './memory.ts'
 import { logNewerVersions } from './newer.ts'
 import { logNotices } from './notices.ts'
+import { isConfined } from '../../machine/privileged/monitor/confined.ts'
 
 /** How long the API may take to close, and the process to end by itself after that. */
 const API_CLOSE_MS = 5000
@@ -26,14 +27,19 @@ const LAST_EXIT_MS = 1000
 interface DaemonOptions {
   socket: string
   stderr: Sink
+  /** For a confined node, where its monitor's stderr goes. */
+  stderrIs?: StderrKind
   /** Called once the API listens, with the sink of the node's log. */
   onReady: (node: SwarmNode, err: Sink) => Promise<void>
 }
 
 /** Resolves with the exit code when the node has ended. */
-export async function runDaemon(loaded: LoadedConfig, { socket, stderr, onReady }: DaemonOptions): Promise<number> {
+export async function runDaemon(
+  loaded: LoadedConfig,
+  { socket, stderr, onReady, ...kind }: DaemonOptions
+): Promise<number> {
   const { config } = loaded
-  const err = nodeOutput(stderr, backgroundLog(config.dataDir))
+  const err = nodeOutput(stderr, backgroundLog(config.dataDir), kind)
   const starting = exitOnStopSignal()
   const wayOut =
     config.loginRelay === undefined ? undefined : new (await import('./way-out.ts')).WayOut(config.loginRelay, err)
@@ -69,6 +75,11 @@ export async function runDaemon(loaded: LoadedConfig, { socket, stderr, onReady 
   const { serveApi } = await import('../http/server.ts')
   const onFault = (error: unknown): void =>
     log.write('error', `fault: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`)
+  // The API comes last, since `--detach` takes a confined node for ready when its socket listens.
+  if (config.metricsPort !== undefined) {
+    const { serveMetrics } = await import('../http/metrics-port.ts')
+    await closeOnFailure(node, serveMetrics(node, config.metricsPort, ending.signal))
+  }
   const api = await closeOnFailure(
     node,
     serveApi(node, {
@@ -79,21 +90,20 @@ export async function runDaemon(loaded: LoadedConfig, { socket, stderr, onReady 
       explain: async (view, self) => (await import('../job-text/summary.ts')).explain(view, self),
       modelHub: config.modelHub,
       python: config.python,
-      needsToken: config.sandbox !== 'full',
+      needsToken: config.sandbox !== 'full' && !isConfined(),
       webOrigins: config.webOrigins,
       settings: listConfig(loaded)
     })
-  )
+  ).catch((error: unknown) => {
+    ending.abort()
+    throw error
+  })
   try {
-    if (config.metricsPort !== undefined) {
-      const { serveMetrics } = await import('../http/metrics-port.ts')
-      await closeOnFailure(node, serveMetrics(node, config.metricsPort, ending.signal))
-    }
     await onReady(node, err)
     void logNotices(node, () => log, ending.signal).catch(onFault)
     void logNewerVersions(node, () => log, ending.signal).catch(onFault)
     void wayOut?.watch(node, ending.signal).then(life.giveUp, () => {})
-    notifyReady()
+    if (!isConfined()) notifyReady()
     const idle = trackIdle(node.events({ signal: ending.signal }), () => isAtWork(node))
     void idle.ended.catch(onFault)
     collectWhenIdle(idle.isIdle, ending.signal)

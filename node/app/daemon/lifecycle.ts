@@ -10,7 +10,7 @@ import { formatDuration } from '../../core/text/duration.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import { JobPhase } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
-import { readText } from '../../machine/privileged/host/read.ts'
+import { isSigusr1Pending } from '../../machine/privileged/monitor/signals.ts'
 import { printLeases } from '../format/node.ts'
 import { ExitCode } from '../command/exit-codes.ts'
 import { listed } from '../format/units.ts'
@@ -142,12 +142,6 @@ export function lifecycle(
       setImmediate(onTerminate)
     }
   }
-}
-
-/** `--disable-sigusr1` keeps Node's inspector closed by blocking the signal, so no handler runs. Linux shows it as pending. */
-function isSigusr1Pending(): boolean {
-  const mask = /^ShdPnd:\s*([0-9a-f]+)$/m.exec(readText('/proc/self/status'))?.[1] ?? '0'
-  return (BigInt(`0x${mask}`) & (1n << BigInt(constants.signals.SIGUSR1 - 1))) !== 0n
 }
 
 function exitLate(sink: Sink): never {

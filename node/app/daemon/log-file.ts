@@ -20,15 +20,23 @@ export interface NodeOutput extends Sink {
   moveToFile: () => void
 }
 
+export type StderrKind = 'log' | 'file' | 'other'
+
+/** Whether stderr is the node's log, another file, or something like a terminal. */
+export function stderrKind(logFile: string): StderrKind {
+  if (isSameFile(2, logFile)) return 'log'
+  return isFile(2) ? 'file' : 'other'
+}
+
 /** @param file the node's log file, which is rotated if the output goes there */
 export function nodeOutput(
   err: Sink,
   file: string,
-  { maxBytes = MAX_BYTES, checkBytes = CHECK_BYTES } = {}
+  { maxBytes = MAX_BYTES, checkBytes = CHECK_BYTES, stderrIs = stderrKind(file) } = {}
 ): NodeOutput {
   let target = err
   // If the user redirected stderr to another file, that file is not ours to rotate.
-  let isOwnFile = isSameFile(2, file)
+  let isOwnFile = stderrIs === 'log'
   let hasMoved = false
   let unchecked = 0
   const write = (text: string | Uint8Array): void => {
@@ -51,7 +59,7 @@ export function nodeOutput(
     get width() {
       return target.width
     },
-    isFile: isFile(2),
+    isFile: stderrIs !== 'other',
     get hasMoved() {
       return hasMoved
     },

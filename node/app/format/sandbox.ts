@@ -4,7 +4,7 @@ import { FULL_SANDBOX, type Guarantee, GUARANTEES } from '../../../protocol/fit/
 import type { Versions } from '../../../protocol/messages/messages.ts'
 import { hasUnfilteredEgress, levelHas, type Isolation } from '../../machine/privileged/isolation.ts'
 import { plain } from './text.ts'
-import type { ProviderView } from '../../jobs/node.ts'
+import type { NodeStatus, ProviderView } from '../../jobs/node.ts'
 import { isolationText } from '../../core/offering/sandbox.ts'
 
 const GUARANTEE_NAMES: Record<Guarantee, string> = {
@@ -64,4 +64,11 @@ export function sandboxLines(providers: ReadonlyArray<{ name: string; versions: 
   return [...Map.groupBy(providers, ({ versions }) => sandboxText(versions))]
     .filter(([text]) => text !== '')
     .map(([text, rows]) => `${rows.map(({ name }) => plain(name)).join(', ')}: ${text}`)
+}
+
+/** Empty for an unconfined node without the full sandbox, which may not have root at all. */
+export function confinedText({ confined, provider }: Pick<NodeStatus, 'confined' | 'provider'>): string {
+  if (confined === true) return 'yes; only a small monitor keeps root'
+  const hasRoot = provider.pool === undefined && provider.isolation?.sandbox === 'full'
+  return hasRoot ? 'no; the whole node runs as root' : ''
 }

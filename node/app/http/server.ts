@@ -21,6 +21,7 @@ import { createDashboards } from './dashboards.ts'
 import { describeError } from '../schema/errors.ts'
 import { listenOn } from './socket.ts'
 import { WorkloadHold } from './workload-hold.ts'
+import { isConfined } from '../../machine/privileged/monitor/confined.ts'
 
 /** What `serveApi` needs besides the node. */
 export interface ServeOptions {
@@ -124,7 +125,8 @@ async function makeApi(parts: ApiContext, version: string) {
 
 async function close(server: Server, socket: string, closeParts: () => Promise<void>): Promise<void> {
   const closed = new Promise((resolve) => server.close(resolve))
-  await rm(socket, { force: true })
+  // A monitor removes the socket that it has bound.
+  if (!isConfined()) await rm(socket, { force: true })
   await closeParts()
   server.closeAllConnections()
   await closed

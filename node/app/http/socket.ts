@@ -1,5 +1,6 @@
 /** The path of a node's API socket, and how a node listens there so that other users can never connect. */
 import { createHash } from 'node:crypto'
+import { once } from 'node:events'
 import { chmod, lstat, rename, rm } from 'node:fs/promises'
 import type { Server } from 'node:http'
 import { connect } from 'node:net'
@@ -7,6 +8,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { SwarmError } from '../../../protocol/errors.ts'
+import { handover } from '../../machine/privileged/monitor/confined.ts'
 
 /** Longest path of a unix socket that all systems accept. With the closing zero, macOS has 104 bytes and Linux 108. */
 const MAX_PATH_BYTES = 103
@@ -64,6 +66,9 @@ export async function isAlive(path: string): Promise<boolean> {
  * @throws SocketTakenError if a node answers there; SocketFolderError if the folder belongs to another user
  */
 export async function listenOn(server: Server, path: string, prepare?: () => void): Promise<void> {
+  const fd = handover()?.apiFd
+  // Root has bound the socket of a confined node, which needs no token.
+  if (fd !== undefined) return void (await once(server.listen({ fd }), 'listening'))
   await makeOwnFolder(dirname(path))
   if (await isAlive(path)) throw new SocketTakenError(`a node is already running at ${path}`)
   prepare?.()
@@ -78,7 +83,7 @@ export async function listenOn(server: Server, path: string, prepare?: () => voi
   await rename(fresh, path)
 }
 
-async function makeOwnFolder(folder: string): Promise<void> {
+export async function makeOwnFolder(folder: string): Promise<void> {
   await makeFolder(folder, 0o700)
   await checkOwner(folder)
 }

@@ -2,6 +2,7 @@
 import { lstatSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import { isWritable } from '../../machine/privileged/host/read.ts'
 import type { Listing } from './files.ts'
 import { readNote, readStamps, type Source, type Stamps, writeStamps } from './note.ts'
 
@@ -21,7 +22,8 @@ export function isUpToDate(
   if (!isThorough) return false
   const now = look(source.root, list(source), note.isLinked)
   const isEqual = areEqual(list, source, { ...source, root: copy })
-  if (isEqual) writeStamps(copy, now)
+  // A confined node cannot write to its copy.
+  if (isEqual && isWritable(copy)) writeStamps(copy, now)
   return isEqual
 }
 

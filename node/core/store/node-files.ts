@@ -16,7 +16,7 @@ const PRIVATE = `
 
 /** Models, results, caches and statistics, which jobs may need or which do no harm. */
 const OTHERS = `
-  fine-tuning replicas batches uploads images image-layers packages environments managed-by-swarm\\.txt
+  confined fine-tuning replicas batches uploads images image-layers packages environments managed-by-swarm\\.txt
   usage\\.json agents\\.json setup\\.json broken-promises\\.json measured-providers\\.json
   peers-[a-z0-9-]+(?:@[0-9a-f]+)? [a-z0-9-]+-\\d+\\.network [a-z0-9-]+-exclusions\\.json`
 

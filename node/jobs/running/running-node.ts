@@ -29,6 +29,7 @@ import { ProviderSide } from './provider-side.ts'
 import { RequesterSide } from './requester/requester-side.ts'
 import { recoveryWarnings } from '../../core/disk/recoveries.ts'
 import { ownPools } from '../pool-listing.ts'
+import { handover, isConfined } from '../../machine/privileged/monitor/confined.ts'
 
 const HOSTED_DAYS = 7
 const MOST_JOBS = 200
@@ -83,7 +84,8 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
       name: provider.settings.name,
       network: config.network,
       version,
-      pid: process.pid,
+      pid: handover()?.monitorPid ?? process.pid,
+      confined: isConfined(),
       dataDir: config.dataDir,
       startedAt,
       addrs: p2p.addrs(),

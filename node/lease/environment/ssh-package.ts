@@ -5,6 +5,7 @@
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { PythonEnvironment } from './python.ts'
+import { handover } from '../../machine/privileged/monitor/confined.ts'
 
 const VERSION = '2.24.1'
 
@@ -13,7 +14,7 @@ export const SSH_REQUIREMENT = `asyncssh==${VERSION} --hash=sha256:fc560b4f43be0
 
 /** The folder on the host, which all environments of a user share. */
 export function sshPackageFolder({ path }: Pick<PythonEnvironment, 'path'>): string {
-  return join(dirname(path), `asyncssh-${VERSION}`)
+  return join(handover()?.environments ?? dirname(path), `asyncssh-${VERSION}`)
 }
 
 export function hasSshPackage(environment: Pick<PythonEnvironment, 'path'>): boolean {

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, readlinkSync, realpathSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { commandLine, parentOf } from '../../machine/privileged/host/process-table.ts'
+import { handover, isConfined } from '../../machine/privileged/monitor/confined.ts'
 
 /** The user-facing entry points, relative to a clone or the npm package. Any other script in there counts as a tool. */
 const USER_ENTRY_POINTS = /^((dist\/)?node\/app\/cli\/main\.[jt]s|scripts\/bootstrap\.mjs)$/
@@ -32,13 +33,18 @@ export function toolAmong(ancestors: Iterable<Ancestor>): string | undefined {
   return undefined
 }
 
+/** The tool that has started this process. Fails closed: if the ancestors cannot be read, it assumes one. */
+export function startingTool(ancestors: Iterable<Ancestor> = ownAncestors()): string | undefined {
+  try {
+    return isConfined() ? handover()?.tool : toolAmong(ancestors)
+  } catch (error) {
+    return `an unknown program (${(error as Error).message})`
+  }
+}
+
 /** Whether one of Swarm's tools has started this process. True if that cannot be found out. */
 export function mayBeTest(): boolean {
-  try {
-    return toolAmong(ownAncestors()) !== undefined
-  } catch {
-    return true
-  }
+  return startingTool() !== undefined
 }
 
 /** The script that a command line runs. Symlinks are resolved first, since `node_modules/.bin/ava` has no extension. */

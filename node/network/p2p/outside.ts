@@ -8,8 +8,9 @@ import { isIP } from 'node:net'
 import { tmpdir } from 'node:os'
 import { resolve, sep } from 'node:path'
 import { ipKind } from '../ip-kinds.ts'
-import { type Ancestor, ownAncestors, toolAmong } from './outside-starter.ts'
+import { type Ancestor, ownAncestors, startingTool } from './outside-starter.ts'
 import type { ProfileName } from './profile.ts'
+import { handover } from '../../machine/privileged/monitor/confined.ts'
 
 /** Bootstrap nodes of the BitTorrent DHT, run by three independent projects. */
 const DHT_NODES = ['dht.libtorrent.org:25401', 'dht.transmissionbt.com:6881', 'router.bt.ouinet.work:6881']
@@ -61,7 +62,7 @@ export interface Start {
 export function openOutside({ profile, dataDir, env = process.env, ancestors = ownAncestors() }: Start): Outside {
   if (profile !== 'public') return closed('this node uses the testnet profile')
   if (isTemporary(dataDir)) return closed(`the data directory ${dataDir} is temporary; choose another with --data-dir`)
-  const tool = env[MARK] ?? starterAmong(ancestors)
+  const tool = env[MARK] ?? startingTool(ancestors)
   if (tool !== undefined) {
     env[MARK] = tool
     return closed(`this node was started by ${tool}; start it from a terminal or as a service`)
@@ -69,17 +70,8 @@ export function openOutside({ profile, dataDir, env = process.env, ancestors = o
   return { closed: undefined, dhtNodes: DHT_NODES, mayReach: (ip) => isIP(ip) !== 0 && ipKind(ip) === 'public' }
 }
 
-/** Fails closed: if the ancestors cannot be read, assume a tool. */
-function starterAmong(ancestors: Iterable<Ancestor>): string | undefined {
-  try {
-    return toolAmong(ancestors)
-  } catch (error) {
-    return `an unknown program (${(error as Error).message})`
-  }
-}
-
 function isTemporary(folder: string): boolean {
-  return [tmpdir(), ...TEMPORARY_FOLDERS].some((place) =>
+  return [handover()?.ownersTmp ?? tmpdir(), ...TEMPORARY_FOLDERS].some((place) =>
     `${resolve(folder)}${sep}`.startsWith(`${resolve(place)}${sep}`)
   )
 }

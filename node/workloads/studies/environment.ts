@@ -12,6 +12,7 @@ import { withFileLock } from '../../core/disk/file-lock.ts'
 import { findPython } from '../../lease/environment/python.ts'
 import { NUMPY_VERSION } from '../../lease/environment/versions.ts'
 import { moveIntoPlace } from '../../core/disk/sync.ts'
+import { buildsIn } from '../../machine/privileged/monitor/confined.ts'
 
 /** The version for which `npm run bench:tune` was measured. */
 export const OPTUNA_VERSION = '5.0.0'
@@ -41,8 +42,8 @@ export async function ensureOptuna({
   onProgress,
   signal
 }: TuneEnvironmentOptions): Promise<string> {
-  const root = join(dataDir, 'environments')
-  const ready = await findOptuna(root)
+  const root = join(buildsIn(dataDir), 'environments')
+  const ready = (await findOptuna(join(dataDir, 'environments'))) ?? (await findOptuna(root))
   if (ready !== undefined) return ready
   const found = await findPython(python)
   const key = `${PREFIX}${found.minor}-${found.arch}`

@@ -29,7 +29,7 @@ export function Home({ status }: { status: NodeStatus }): JSX.Element {
       <Guests status={status} />
       <div class="columns">
         <Exchange />
-        <Terms provider={status.provider} />
+        <Terms status={status} />
       </div>
       <People />
     </>

@@ -1,15 +1,16 @@
 /** On which terms jobs of others run here. Changes also hold after a restart of the node. */
 import type { JSX } from 'preact'
 import { credits } from '../../format/units.ts'
-import type { ProviderView } from '../../../jobs/node.ts'
+import type { NodeStatus } from '../../../jobs/node.ts'
 import { ask, Failure } from '../api.tsx'
 import { Ask, Field, type FieldProps, textIn } from '../parts/controls.tsx'
 import { Card, OnlyHere } from '../parts/layout.tsx'
-import { sandboxFields } from '../../format/sandbox.ts'
+import { confinedText, sandboxFields } from '../../format/sandbox.ts'
 
 const MICRO = 1e6
 
-export function Terms({ provider }: { provider: ProviderView }): JSX.Element {
+export function Terms({ status }: { status: NodeStatus }): JSX.Element {
+  const { provider } = status
   const { settings, hours = '' } = provider
   const { priceMicroPerGpuHour, powerLimit = '' } = settings
   const save = async (patch: object): Promise<unknown> => await ask('PATCH', 'provider', { ...patch, save: true })
@@ -52,7 +53,7 @@ export function Terms({ provider }: { provider: ProviderView }): JSX.Element {
             hint="For example 250W. Leave empty for the GPU's default."
           />
         )}
-        {Object.entries(sandboxFields(provider)).map(
+        {Object.entries({ ...sandboxFields(provider), confined: confinedText(status) }).map(
           ([title, text]) =>
             text !== '' && (
               <div>

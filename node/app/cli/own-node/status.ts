@@ -18,7 +18,7 @@ import { type Sink, warn } from '../../terminal/output.ts'
 import { CONFIRM } from '../../../core/disk/recoveries.ts'
 import { sandboxAudience } from '../../../core/offering/sandbox.ts'
 import type { Isolation } from '../../../machine/privileged/isolation.ts'
-import { sandboxFields } from '../../format/sandbox.ts'
+import { confinedText, sandboxFields } from '../../format/sandbox.ts'
 import { poolLine } from '../../format/pools.ts'
 import { dataHostsText } from '../../../core/offering/data-hosts.ts'
 import { ReachKind } from '../../../network/reach-kind.ts'
@@ -44,6 +44,7 @@ export function identity(sink: Sink, status: NodeStatus): Fields {
     version: `swarm ${status.installed?.running ?? status.version}, network ${status.network}${status.networkMark === undefined ? '' : ', private'}`,
     'newer version': newerVersion(status),
     process: `pid ${status.pid}, up ${duration(Math.max(0, Date.now() - status.startedAt))}, data in ${status.dataDir}`,
+    confined: confinedText(status),
     addresses: addresses(status),
     reachable: reachability(sink, status),
     peers: `${status.connectedPeers} connected`,

@@ -2,6 +2,7 @@
 import { type Config, givenFlags, loadConfig } from '../../../core/config/index.ts'
 import { membershipIn } from '../../../core/config/membership.ts'
 import { FIRST_START, firstStartAt } from '../../../core/offering/lifetime.ts'
+import { resumeStart, type Start } from '../../daemon/confined-start.ts'
 import { runDaemon } from '../../daemon/daemon.ts'
 import { answer, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
@@ -16,7 +17,7 @@ import { canAsk } from '../../terminal/question.ts'
 import { OPEN_NETWORK } from '../../../../protocol/network/names.ts'
 import { printFields } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
-import { type Output, printJson, warn } from '../../terminal/output.ts'
+import { type Output, printJson, processOutput, warn } from '../../terminal/output.ts'
 import { identity, offer } from '../own-node/status.ts'
 import { TYPED } from '../../../core/installation.ts'
 import { isStartedAgain } from '../../daemon/again.ts'
@@ -24,6 +25,7 @@ import { setUpIfFresh, takeJoinToken } from '../../connection/join-token.ts'
 import { withFreePort } from '../../daemon/shared-port.ts'
 import { checkOwnership } from '../../../core/store/ownership.ts'
 import { ReachKind } from '../../../network/reach-kind.ts'
+import { handover } from '../../../machine/privileged/monitor/confined.ts'
 
 /** The flags of `start` that are not settings. */
 export interface StartFlags {
@@ -34,6 +36,8 @@ export interface StartFlags {
 /** Resolves when the node has ended or, with `--detach`, when it is ready. @throws CliError if it runs already */
 export async function start(invocation: Invocation<StartFlags>): Promise<number> {
   const { flags, output, env, command } = invocation
+  const handed = handover()
+  if (handed !== undefined) return await runNode(resumeStart(handed), processOutput(output.json, env), flags)
   const given = { ...givenFlags(command), dataDir: flags.dataDir, apiSocket: flags.apiSocket }
   let loaded = loadConfig(given, env)
   const { config, warnings } = loaded
@@ -46,6 +50,7 @@ export async function start(invocation: Invocation<StartFlags>): Promise<number>
   const socket = configuredSocket(config)
   if (await isAlive(socket)) throw await alreadyRunningError(socket, config.dataDir)
   checkOwnership(config.dataDir)
+  if (config.confine) await (await import('../../daemon/confine.ts')).checkConfinable(config)
   if (await takeJoinToken(loaded, env, output.err)) loaded = loadConfig(given, env)
   if (membershipIn(loaded.config) !== undefined) await setUpIfFresh(config, output.err)
   else if (canAsk(output) && !isStartedAgain(env)) {
@@ -53,8 +58,17 @@ export async function start(invocation: Invocation<StartFlags>): Promise<number>
     if (await askBeforeStart(output.err, loaded)) loaded = loadConfig(given, env)
   }
   if (flags.detach === true) return await startDetached(invocation, config, socket)
-  return await runDaemon(await withFreePort(loaded, output.err), {
-    socket,
+  loaded = await withFreePort(loaded, output.err)
+  if (!loaded.config.confine) return await runNode({ loaded, socket }, output, flags)
+  const { becomeMonitor, checkConfinable } = await import('../../daemon/confine.ts')
+  // An answer has just turned it on.
+  if (!config.confine) await checkConfinable(loaded.config)
+  return await becomeMonitor(loaded, socket, env)
+}
+
+async function runNode({ loaded, ...place }: Start, output: Output, flags: CommonFlags): Promise<number> {
+  return await runDaemon(loaded, {
+    ...place,
     stderr: output.err,
     onReady: (node, err) => printStarted({ ...output, err }, node, flags)
   })

@@ -13,6 +13,7 @@ import { NO_MIRROR } from '../../../lease/environment/standalone.ts'
 import type { OtherPython, PythonSource } from '../../../lease/work/parts/python.ts'
 import { mayBeTest } from '../../../network/p2p/outside-starter.ts'
 import type { Environments } from './environments.ts'
+import { buildsIn } from '../../../machine/privileged/monitor/confined.ts'
 
 /** The installation timeout. Shorter than the 30 minutes that a job waits, so that its requester learns the reason. */
 const LIMIT_MS = 25 * 60_000
@@ -54,14 +55,16 @@ export class Pythons implements PythonSource {
 
   private constructor(options: PythonsOptions) {
     this.#options = options
-    this.#dataDir = dirname(dirname(options.own.path))
+    this.#dataDir = buildsIn(dirname(dirname(options.own.path)))
     this.#others = LOCKED_PYTHONS.filter((minor) => minor !== options.own.pythonMinor)
   }
 
   static async open(options: PythonsOptions): Promise<Pythons> {
     const pythons = new Pythons(options)
     for (const python of pythons.#others) {
-      const found = await findEnvironment({ dataDir: pythons.#dataDir, python })
+      const found =
+        (await findEnvironment({ dataDir: dirname(dirname(options.own.path)), python })) ??
+        (await findEnvironment({ dataDir: pythons.#dataDir, python }))
       if (found !== undefined) await pythons.#add(found)
     }
     return pythons

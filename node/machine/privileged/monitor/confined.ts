@@ -15,10 +15,14 @@ export const RESTART_CODE = 75
 export interface Handover {
   monitorPid: number
   dataDir: string
+  /** The owner's temporary directory, which is not the node's. */
+  ownersTmp: string
+  /** The directory of the environments from `swarm setup`. */
+  environments: string
   /** The descriptor of the API's socket, which is bound and does not listen yet. */
   apiFd: number
-  /** The same for TCP ports that only root may bind. */
-  ports: Array<{ host: string; port: number; fd: number }>
+  /** The descriptor of /dev/kmsg, on a machine with NVIDIA's driver. */
+  kernelLogFd?: number
   /** The development tool that has started the node, whose files the node cannot see. */
   tool?: string | undefined
   /** What `swarm start` passes on to itself. The monitor does not read it. */
@@ -41,4 +45,10 @@ export function handover(): Handover | undefined {
 /** Holds a confined node's `tmp`, its `cache`, and the `environments` that it builds. Root runs nothing from there. */
 export function confinedFolder(dataDir: string): string {
   return join(dataDir, 'confined')
+}
+
+/** The directory in whose `environments` this process can build. Those in `shared` are read-only to a confined node. */
+export function buildsIn(shared: string): string {
+  const dataDir = handover()?.dataDir
+  return dataDir === undefined ? shared : confinedFolder(dataDir)
 }
