@@ -57,7 +57,7 @@ export interface LayerStoreOptions {
   dir: string
   maxBytes: number
   /** Without it, layers can only be deleted. */
-  privileged: Pick<Privileged, 'build' | 'adopt' | 'destroy'> | undefined
+  privileged: Pick<Privileged, 'build' | 'destroy'> | undefined
   /** Called when an image has become complete, or no longer is. */
   onChange?: () => void
 }

@@ -11,14 +11,12 @@ test('root takes over no link that was made in the place of a layer', async (t) 
   t.teardown(() => rmSync(dir, { recursive: true }))
   const file = join(dir, 'layer.tar')
   writeFileSync(file, 'anything')
-  const adopted: string[] = []
   const privileged = {
     build: async ({ folder }: { folder: string }) => {
       symlinkSync(tmpdir(), join(folder, 'layer'))
       const exited = Promise.resolve({ code: 0, signal: null, oomKilled: false })
       return { pid: 0, stdin: new PassThrough().resume(), stdout: Readable.from(['done\n']), exited, kill: () => {} }
     },
-    adopt: async (folder: string) => void adopted.push(folder),
     destroy: async () => {}
   }
   const [folder, target] = [join(dir, 'new'), join(dir, 'target')]
@@ -27,7 +25,6 @@ test('root takes over no link that was made in the place of a layer', async (t) 
     unpackLayer({ name: 'layers/000.tar', file }, { privileged, folder, target, maxBytes: 100, signal }),
     { code: ImageUseErrorCode.broken }
   )
-  t.deepEqual(adopted, [])
   t.false(existsSync(target) || existsSync(folder))
 })
 
@@ -45,7 +42,6 @@ test('a program that is still busy with a layer is ended when nobody needs the l
       stdin.once('end', () => stopping.abort(new Error('nobody waits')))
       return { pid: 0, stdin, stdout, exited: exited.promise, kill: () => {} }
     },
-    adopt: async () => {},
     destroy: async () => {
       stdout.end()
       exited.resolve({ code: null, signal: 'SIGKILL', oomKilled: false })

@@ -10,6 +10,8 @@ import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
 import { decompressZstd } from '../../files/archive/zstd.ts'
 import { AwakeTimer } from '../../machine/privileged/host/awake.ts'
+import { run } from '../../machine/privileged/host/command.ts'
+import { isRoot } from '../../machine/privileged/host/user.ts'
 import type { Privileged } from '../../machine/privileged/verbs.ts'
 import { ImageUseError, ImageUseErrorCode } from './errors.ts'
 import { type LinkTargets, MissingTargets, offerTargets } from './hard-links.ts'
@@ -53,7 +55,7 @@ export interface PackedPackages {
 }
 
 export interface Unpacking {
-  privileged: Pick<Privileged, 'build' | 'adopt' | 'destroy'>
+  privileged: Pick<Privileged, 'build' | 'destroy'>
   /** A new folder for it, on the disk of `target`. */
   folder: string
   /** The folder that it becomes. It appears when it is complete. */
@@ -131,7 +133,8 @@ export async function unpackLayer(
     // A stranger's file may have got hold of the program. A link would lead root to files of this host.
     if (!(await lstat(made)).isDirectory())
       throw new ImageUseError(ImageUseErrorCode.broken, `${name} cannot be unpacked: it produced no directory`)
-    await privileged.adopt(made)
+    // Without root, the files are the node's already. -h changes links themselves, and -R follows none.
+    if (isRoot()) await run(['chown', '-hR', '0:0', '--', made])
     await moveIntoPlace(made, target)
     return 'file' in layer ? bytes : Number(output)
   } finally {

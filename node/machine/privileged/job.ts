@@ -1,6 +1,7 @@
 /** What this process holds of one job that it made: network, connection to the internet, sandbox and open sockets. */
 import { statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { type HostPaths, OpenPaths } from './arguments/host-paths.ts'
 import { ATTACHABLE, type Attacher, IMAGE_ROOT } from './mounts/attach.ts'
 import type { ProcessGroups } from './cgroup.ts'
 import { runAny } from './host/command.ts'
@@ -41,6 +42,8 @@ export interface JobHost {
   attacher: Attacher
   hostShell: HostShell
   records: Records
+  /** Absent without root. */
+  paths?: HostPaths
   /** Links to the internet are made and removed one at a time, since all jobs share addresses and the guard table. */
   egressQueue: Queue
 }
@@ -86,13 +89,20 @@ export class Job {
   /** Makes the job's sandbox and returns its first program. */
   async createSandbox(spec: SandboxSpec): Promise<SandboxProcess> {
     this.#checkNoSandbox()
-    this.#sandbox = await createSandbox(this.names, this.record.uid, spec, this.#host.cgroups, this.#egress?.host)
+    using open = this.#openPaths()
+    this.#sandbox = await createSandbox(this.names, this.record.uid, spec, this.#host.cgroups, open, this.#egress?.host)
     return this.#sandbox.process
   }
 
   /** Starts another program in the sandbox. */
   async exec(spec: ExecSpec): Promise<SandboxProcess> {
-    return await execIn(this.names, this.record.uid, this.#requireSandbox(), spec, this.#host.cgroups)
+    const sandbox = this.#requireSandbox()
+    if (spec.task === 'serve') this.#host.paths?.checkServed(spec.argv)
+    using open = this.#openPaths()
+    const output = (file: string): string => (file === 'pipe' || file === 'ignore' ? file : open.log(file))
+    const opened = { ...spec, stdout: output(spec.stdout) }
+    if (spec.stderr !== undefined) opened.stderr = spec.stderr === spec.stdout ? opened.stdout : open.log(spec.stderr)
+    return await execIn(this.names, this.record.uid, sandbox, opened, this.#host.cgroups)
   }
 
   /** The shell of a network that this job took and never used, so that another job can have it. */
@@ -142,9 +152,11 @@ export class Job {
   async attach(hostDir: string, inside: string): Promise<void> {
     if (!ATTACHABLE.includes(inside))
       throw new PrivilegedError('bad-argument', `${JSON.stringify(inside)} is no directory that can be attached to`)
-    if (!hostDir.startsWith('/') || statSync(hostDir, { throwIfNoEntry: false })?.isDirectory() !== true)
+    using open = this.#openPaths()
+    const source = open.directory('layer', hostDir)
+    if (!source.startsWith('/') || statSync(source, { throwIfNoEntry: false })?.isDirectory() !== true)
       throw new PrivilegedError('bad-argument', `${JSON.stringify(hostDir)} is not the absolute path of a directory`)
-    await this.#once(inside, async ({ init }) => await this.#host.attacher.call('attach', init, hostDir, inside))
+    await this.#once(inside, async ({ init }) => await this.#host.attacher.call('attach', init, source, inside))
   }
 
   async attachVenv(layer?: VenvLayer, onlyOverlay = false): Promise<void> {
@@ -155,7 +167,9 @@ export class Job {
     if (layer !== undefined) await this.attach(layer.path, '/layer')
     await this.#once('/env', async ({ init, spec: { venv } }) => {
       if (venv === undefined) throw new PrivilegedError('bad-argument', `job ${this.names.name} has no venv`)
-      const args = [this.names.folder, venv, layer?.path ?? '', replaced, this.record.uid]
+      using open = this.#openPaths()
+      const sources = [open.directory('venv', venv), layer === undefined ? '' : open.directory('layer', layer.path)]
+      const args = [this.names.folder, venv, ...sources, replaced, this.record.uid]
       await attacher.call('attach_venv', init, ...args).catch(async (error: unknown) => {
         if (onlyOverlay) throw error
         await attacher.call('attach_linked_venv', init, ...args)
@@ -166,14 +180,16 @@ export class Job {
   /** Makes what holds programs of the sandbox when they open certain files. */
   async makeGate(sandbox: Promise<void>, events: GateEvents): Promise<FileGate> {
     const init = sandbox.then(() => this.#requireSandbox().init)
-    return await makeGate(init, events)
+    return await makeGate(init, events, (path) => this.#host.paths?.locate('gate', path) ?? path)
   }
 
   /** Gives the job its files at `/work`, once. */
   async attachWork(): Promise<void> {
     const { attacher } = this.#host
     const exec = (spec: ExecSpec): Promise<SandboxProcess> => this.exec(spec)
-    await this.#once('/work', async ({ init, spec: { workDir: sent } }) => {
+    await this.#once('/work', async ({ init, spec: { workDir } }) => {
+      using open = this.#openPaths()
+      const sent = open.directory('workDir', workDir)
       await fillWork({ names: this.names, uid: this.record.uid, init, sent, attacher, exec })
     })
   }
@@ -185,10 +201,16 @@ export class Job {
       throw new PrivilegedError('bad-argument', `job ${this.names.name} needs its files before its image`)
     const { uid } = this.record
     await this.#once(IMAGE_ROOT, async ({ init, spec }) => {
+      using open = this.#openPaths()
+      const [source, sent] = [open.directory('store', store), open.directory('workDir', spec.workDir)]
+      const binds = (spec.binds ?? []).map(({ hostDir, inside }) => ({
+        hostDir: open.directory('bind', hostDir),
+        inside
+      }))
       const texts = { ...driverTexts(spec), ...files }
       const named = Object.entries(texts).map(([path, text]) => [path, text.replaceAll(OWN_ID, String(uid))])
-      const rest = [highestFirst(layers), uid, await sharedPlaces(spec, kept), Object.fromEntries(named)]
-      await this.#host.attacher.call('attach_image', init, this.names.folder, store, ...rest, spec.workDir, belowWork)
+      const rest = [highestFirst(layers), uid, await sharedPlaces({ ...spec, binds }, kept), Object.fromEntries(named)]
+      await this.#host.attacher.call('attach_image', init, this.names.folder, source, ...rest, sent, belowWork)
     })
   }
 
@@ -196,13 +218,16 @@ export class Job {
     if (path === '/' || path !== resolve('/', path))
       throw new PrivilegedError('bad-argument', `${JSON.stringify(path)} is not a normalized absolute path`)
     const root = this.#attached.has(IMAGE_ROOT) ? IMAGE_ROOT : '/'
-    await this.#host.attacher.call('attach_volume', this.#requireSandbox().init, hostDir, root, path, this.record.uid)
+    using open = this.#openPaths()
+    const source = open.directory('volume', hostDir)
+    await this.#host.attacher.call('attach_volume', this.#requireSandbox().init, source, root, path, this.record.uid)
   }
 
   /** Adds packages to the system files that the job sees, once. */
   async attachPackages({ store, layer }: PackagesSpec): Promise<void> {
     await this.#once('/usr', async ({ init }) => {
-      await this.#host.attacher.call('attach_packages', init, store, layer)
+      using open = this.#openPaths()
+      await this.#host.attacher.call('attach_packages', init, open.directory('store', store), layer)
       const cache = join(this.names.folder, 'etc', 'ld.so.cache')
       await writeLibraryCache(cache, async (spec) => await this.exec(spec))
       await this.#host.attacher.call('attach_library_cache', init, cache)
@@ -266,6 +291,10 @@ export class Job {
   /** Resolves once the sandbox has ended, if there was one. */
   async sandboxEnd(): Promise<void> {
     await this.#sandbox?.process.exited
+  }
+
+  #openPaths(): OpenPaths {
+    return new OpenPaths(this.#host.paths)
   }
 
   #requireSandbox(): Sandbox {

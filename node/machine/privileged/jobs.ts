@@ -1,4 +1,5 @@
 /** The jobs of one node on this host, from the making of their networks to the teardown. */
+import { HostPaths } from './arguments/host-paths.ts'
 import type { Policy } from './arguments/policy.ts'
 import type { Smi } from './gpu/power.ts'
 import { Attacher } from './mounts/attach.ts'
@@ -39,6 +40,7 @@ export class Jobs implements JobHost {
   readonly hostShell = new HostShell()
   readonly egressQueue = new Queue()
   readonly records: Records
+  readonly paths: HostPaths
   readonly #owner: string
   readonly #stateDir: string
   readonly #jobs = new Map<JobName, Job>()
@@ -48,10 +50,11 @@ export class Jobs implements JobHost {
   #cgroups: Cgroups | undefined
   #device: Promise<DeviceKind> | undefined
 
-  constructor({ owner, stateDir, device, refillMs }: PrivilegedOptions) {
+  constructor({ owner, stateDir, device, refillMs, policy }: PrivilegedOptions) {
     this.#owner = owner
     this.#stateDir = stateDir
     this.records = new Records(stateDir)
+    this.paths = new HostPaths(stateDir, policy)
     if (device !== undefined) this.#device = Promise.resolve(device)
     this.#ready = new ReadyNetworks({
       owner,
@@ -126,9 +129,10 @@ export class Jobs implements JobHost {
   /** Starts a build, which is removed like a job. */
   build(spec: BuildSpec): Promise<SandboxProcess> {
     return this.#turn(spec.name, async (names) => {
+      if (this.#jobs.has(spec.name)) throw new PrivilegedError('bad-argument', `${spec.name} is the name of a job`)
       const uid = uidOf(this.#owner, spec.name, this.records.uids())
       await this.records.write({ owner: this.#owner, name: spec.name, uid, listenPort: 0, device: 'kernel' })
-      return await startBuild(names, uid, spec, this.cgroups)
+      return await startBuild(names, uid, spec, this.cgroups, this.paths)
     })
   }
 

@@ -1,9 +1,10 @@
 /** Implements the verbs of `verbs.ts`, as root on Linux. */
 import type { PrivilegedAt } from './abilities.ts'
+import { checkBoundPort, checkMeshPort, checkProbePort } from './arguments/ports.ts'
+import { withParsedArguments } from './arguments/signatures.ts'
 import { jobMemory, MemoryGuard } from './eviction.ts'
 import { probe } from './capabilities.ts'
-import { checkCidr, checkHost, checkMtu, checkNetwork, checkPath, checkPeers, checkPort, checkRelay } from './check.ts'
-import { run } from './host/command.ts'
+import { checkCidr, checkHost, checkMtu, checkNetwork, checkPath, checkPeers, checkRelay } from './check.ts'
 import { EgressCheck } from './egress/check.ts'
 import { gpuProblem } from './gpu/gpu.ts'
 import { PowerLimits } from './gpu/power.ts'
@@ -20,15 +21,14 @@ const REPEAT_ENDPOINT_MS = [500, 2_000, 8_000]
 
 /** Makes the verbs of one node. They touch nothing on the host before the first call. */
 export function createPrivileged(options: PrivilegedOptions): PrivilegedAt<'full'> {
-  const { owner, stateDir, smi } = options
+  const { owner, stateDir, smi, policy } = options
   checkOwner(owner)
   const jobs = new Jobs(options)
   const relays = new Relays(owner, jobs.hostShell)
   const guard = new MemoryGuard(jobMemory(jobs.cgroups))
   const power = new PowerLimits(stateDir, smi)
   const egress = new EgressCheck()
-  return {
-    level: 'full',
+  return withParsedArguments({
     async capabilities() {
       const found = await probe(jobs.cgroups.layout, stateDir, options.device)
       if (options.device === undefined && found.wireguard !== 'none') jobs.useDevice(found.wireguard)
@@ -37,6 +37,7 @@ export function createPrivileged(options: PrivilegedOptions): PrivilegedAt<'full
 
     createNetwork(spec) {
       checkNetwork(spec)
+      checkBoundPort(policy, spec.listenPort)
       return jobs.createNetwork(spec)
     },
     keepReady: (count) => jobs.keepReady(count),
@@ -53,8 +54,11 @@ export function createPrivileged(options: PrivilegedOptions): PrivilegedAt<'full
     },
     peerStats: async (name) => await jobs.get(name).tunnel.stats(),
     openPaths(name, probePort) {
-      checkPort(probePort)
-      return jobs.inTurn(name, (job) => job.tunnel.openPaths(probePort))
+      checkProbePort(policy, probePort)
+      return jobs.inTurn(name, (job) => {
+        checkMeshPort(policy, job.record.listenPort)
+        return job.tunnel.openPaths(probePort)
+      })
     },
     async switchPath(name, publicKey, path) {
       checkPath(path)
@@ -74,6 +78,7 @@ export function createPrivileged(options: PrivilegedOptions): PrivilegedAt<'full
 
     relay(pair, totalBytesPerSecond) {
       checkRelay(pair, totalBytesPerSecond)
+      for (const { port } of pair.sides) checkMeshPort(policy, port)
       return relays.open(pair, totalBytesPerSecond)
     },
     relayedBytes: () => relays.bytes(),
@@ -98,13 +103,11 @@ export function createPrivileged(options: PrivilegedOptions): PrivilegedAt<'full
     createSandbox: (spec) => jobs.inTurn(spec.name, (job) => job.createSandbox(spec)),
     exec: async (name, spec) => await jobs.get(name).exec(spec),
     async connect(name, port, host = '127.0.0.1', from) {
-      checkPort(port)
       checkHost(host)
       if (from !== undefined) checkHost(from)
       return await jobs.get(name).connector().connect(port, host, from)
     },
     async listen(name, host, port) {
-      checkPort(port)
       checkHost(host)
       return await jobs.get(name).connector().listen(host, port)
     },
@@ -116,8 +119,6 @@ export function createPrivileged(options: PrivilegedOptions): PrivilegedAt<'full
     attachImage: (name, image) => jobs.inTurn(name, (job) => job.attachImage(image)),
     attachVolume: (name, hostDir, path) => jobs.inTurn(name, (job) => job.attachVolume(hostDir, path)),
     attachPackages: (name, packages) => jobs.inTurn(name, (job) => job.attachPackages(packages)),
-    // -h changes links themselves, and -R follows none.
-    adopt: async (folder) => void (await run(['chown', '-hR', '0:0', '--', folder])),
     build: (spec) => jobs.build(spec),
 
     nameHosts: (name, hosts) => jobs.inTurn(name, async ({ names }) => writeHosts(names, hosts)),
@@ -139,5 +140,5 @@ export function createPrivileged(options: PrivilegedOptions): PrivilegedAt<'full
         await power.sweep(keep)
       }
     }
-  }
+  })
 }

@@ -93,6 +93,11 @@ export function etcFiles(hostname: string, uid: number, nameServer?: string): Re
  * out, since the sandbox sees them anyway.
  */
 export function bindArguments(option: '--bind' | '--ro-bind' | '--dev-bind', paths: string[]): string[] {
+  return atOwnPaths(paths, (path) => [option, path, path])
+}
+
+/** The same with other arguments for each mount. As none is made inside another, no link in one leads bwrap elsewhere. */
+export function atOwnPaths(paths: string[], mount: (path: string) => string[]): string[] {
   const args: string[] = []
   const existing = new Set([...EXISTING_FOLDERS, ...SYSTEM_FOLDERS.map((name) => `/${name}`)])
   const mounted = ['/usr']
@@ -104,7 +109,7 @@ export function bindArguments(option: '--bind' | '--ro-bind' | '--dev-bind', pat
       args.push(...folderArguments(parent))
     }
     mounted.push(path)
-    args.push(option, path, path)
+    args.push(...mount(path))
   }
   return args
 }

@@ -1,7 +1,8 @@
 /**
  * The interface to everything on a host that needs root: namespaces, WireGuard, nftables, cgroups and bubblewrap. It is
  * a small closed set of verbs with typed, serialisable arguments. This folder imports no npm package, so that it can
- * become a process of its own later, while everything that parses strangers' bytes runs unprivileged.
+ * be a process of its own, while everything that parses strangers' bytes runs unprivileged. The full sandbox therefore
+ * trusts no argument: `arguments/` checks their forms, and paths and ports against the node's `Policy`.
  *
  * Every verb is idempotent where that is possible, and every resource is recorded in `stateDir` before it is made. All
  * names on the host derive from `JobName`, so a sweep touches only what its own node made.
@@ -169,7 +170,7 @@ export interface SandboxSpec {
   gpus: GpuDevice[]
   /** Host paths bound read-only at their own path (managed Python environment, its base prefix, the launcher). */
   readOnly: string[]
-  /** Host folders bound writable at their own path. */
+  /** Host folders bound writable at their own path. A `Policy` allows none. */
   writable?: string[]
   /**
    * Host folders bound read-only at another path inside. The path is one word below the root, such as `/swarm` or
@@ -220,8 +221,8 @@ export interface ExecSpec {
   inImage?: boolean
   /**
    * What is done instead of running the program. `find` only looks for it: exit code 0, 126 if it cannot be executed, 127 if it is
-   * not there. With `serve`, `argv` is a Python of the host, a file of Swarm's whose function `main` runs, and further folders
-   * with modules. All of it is loaded outside, so an image needs no Python.
+   * not there. With `serve`, `argv` is a managed Python, and Swarm's `image_shell.py`, or its `ssh.py` and the folder
+   * of the SSH package. All of it is loaded outside, so an image needs no Python.
    */
   task?: 'find' | 'serve'
   /** With 'ignore' it reads /dev/null. By default it reads a socket, which cannot be opened as /dev/stdin. */
@@ -335,8 +336,6 @@ export interface Privileged {
    * change and delete them all. Programs that were started with `exec` before this do not see them.
    */
   attachWork(name: JobName): Promise<void>
-  /** Gives a folder that a build has made to root, with everything in it. The build has to be destroyed before. */
-  adopt(folder: string): Promise<void>
   /** Starts a build. Unlike `exec` it needs no network and no sandbox. */
   build(spec: BuildSpec): Promise<SandboxProcess>
 

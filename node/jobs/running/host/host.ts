@@ -19,6 +19,8 @@ import { JobDisks } from './disks.ts'
 import { limitWarnings } from './limits.ts'
 import { layersFolder } from '../../../lease/environment/layer-names.ts'
 import { Levels, pythonFolders, type Rejected } from './levels.ts'
+import { policyOf } from './policy.ts'
+import type { Policy } from '../../../machine/privileged/arguments/policy.ts'
 import { CONSENT_HINT } from '../../../core/offering/sandbox.ts'
 
 const WITH_LESS = `with --sandbox auto (${CONSENT_HINT})`
@@ -69,7 +71,8 @@ export async function probeHost(config: Config, self: string, before?: Host): Pr
       `jobs run on Linux only, and this is ${process.platform}; this node can request jobs but not run them`
     )
   if (host.missing.length > 0) return host
-  const levels = before?.levels ?? levelsOf(config.dataDir, self)
+  // This policy is for verbs in this process. A monitor has its own.
+  const levels = before?.levels ?? levelsOf(config.dataDir, self, await policyOf({ ...config, confine: false }))
   host.levels = levels
   try {
     host.privileged = await levels.full()
@@ -118,8 +121,8 @@ export async function probeHost(config: Config, self: string, before?: Host): Pr
   return { ...capabilities, ...found, privileged, isolation, disks, ...given({ egressMissing }) }
 }
 
-export function levelsOf(dataDir: string, self: string): Levels {
-  return new Levels({ owner: ownerName(self), stateDir: join(dataDir, 'host') })
+export function levelsOf(dataDir: string, self: string, policy?: Policy): Levels {
+  return new Levels({ owner: ownerName(self), stateDir: join(dataDir, 'host'), ...given({ policy }) })
 }
 
 function noEnvironment({ python }: Config): string {

@@ -6,20 +6,20 @@ import { errorsWith } from '../../../../protocol/errors.ts'
 import type { Config } from '../../../core/config/index.ts'
 import { defaultDataDir } from '../../../core/config/paths.ts'
 import { isWithin, type Place, type Policy } from '../../../machine/privileged/arguments/policy.ts'
+import { namesIn } from '../../../machine/privileged/host/read.ts'
 
 /** The directories of these settings cannot be given to a confined node. */
 export class PolicyError extends errorsWith('PolicyError', 'ERR_CANNOT_CONFINE') {}
 
-type Settings = Pick<Config, 'dataDir' | 'environmentsDir' | 'meshPorts' | 'python'> & { confine?: boolean }
+type Settings = Pick<Config, 'dataDir' | 'environmentsDir' | 'meshPorts' | 'python' | 'confine'>
 
 const CODE = fileURLToPath(new URL('../../../python', import.meta.url))
 /** As in Linux. */
 const MAX_LINKS = 40
 
-/** With `confine`, root calls this outside the confinement, and it runs the owner's Pythons. @throws PolicyError */
+/** With `confine`, root calls this outside the confinement, and it runs the managed Python. @throws PolicyError */
 export async function policyOf(config: Settings): Promise<Policy> {
-  const isConfined = config.confine === true
-  const { dataDir, environmentsDir } = config
+  const { dataDir, environmentsDir, confine: isConfined } = config
   const roots = [...new Set([defaultDataDir(), dataDir].map((dir) => resolve(dir, 'environments')))]
   const layers = environmentsDir === undefined ? roots.map((root) => join(root, 'layers')) : [environmentsDir]
   // An earlier run of a confined node may have left links wherever it could write.
@@ -65,7 +65,6 @@ function checkLayout({ directories, environments }: Policy, stateDir: string): v
 async function ownersPaths(config: Settings): Promise<string[]> {
   const { environmentOfNode, findEnvironment } = await import('../../../lease/environment/environment.ts')
   const { pipSettings } = await import('../../../lease/environment/packages/pip-settings.ts')
-  const { findOwnPython } = await import('../../../lease/environment/python.ts')
   const { LOCKED_PYTHONS } = await import('../../../lease/environment/python-lock.ts')
   const own = await environmentOfNode(config)
   if (own === undefined) return []
@@ -73,9 +72,20 @@ async function ownersPaths(config: Settings): Promise<string[]> {
   const [pip, ...others] = await Promise.all([
     // The node reports a pip that does not work when it builds something.
     pipSettings(own, process.env).catch(() => undefined),
-    ...LOCKED_PYTHONS.map(async (python) => (await findEnvironment({ dataDir, python })) ?? findOwnPython(python))
+    ...LOCKED_PYTHONS.map((python) => findEnvironment({ dataDir, python }))
   ])
-  return [...new Set([...[own, ...others].flatMap((each) => each?.basePrefix ?? []), ...(pip?.readOnly ?? [])])]
+  const installed = [own, ...others].flatMap((each) => each?.basePrefix ?? [])
+  return [...new Set([...installed, ...pythonsInOpt(), ...(pip?.readOnly ?? [])])]
+}
+
+/** A confined node builds further environments with the Pythons that it sees: those of /usr, which jobs have anyway, and these. */
+function pythonsInOpt(): string[] {
+  return (process.env['PATH'] ?? '')
+    .split(':')
+    .flatMap((dir) =>
+      namesIn(dir).flatMap((name) => (/^python3[.\d]*$/.test(name) ? realPath(resolve(dir, name)) : []))
+    )
+    .flatMap((python) => /^(\/opt\/.+)\/bin\/[^/]+$/.exec(python)?.[1] ?? [])
 }
 
 /** Resolves the links of a path that need not exist, except for those below `untrusted`. */

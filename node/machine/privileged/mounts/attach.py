@@ -8,6 +8,9 @@ A mount is made here, and then moved into the sandbox's mount namespace. A pidfd
 so that a reused pid is noticed. The program runs, reads and follows nothing that belongs to the job or to an image: a folder
 inside has to belong to root, except for a volume's, and none on the way to it may be a link.
 
+As root it gets the node's folders as /proc/PID/fd/N, and follows no link in them either. The kernel clones only mounts of the
+caller's namespace, so they are cloned before this process leaves the host's.
+
 Without root, each request runs in the sandbox's user namespace. Its only user owns the node's files and the job's alike, so no
 ids are mapped, and read-only mounts keep the job from changing what would be root's.
 """
@@ -25,7 +28,7 @@ PIDFD_OPEN = 434
 AT_FDCWD, AT_EMPTY_PATH, AT_RECURSIVE = -100, 0x1000, 0x8000
 OPEN_TREE_CLONE, MOVE_FROM_FD, MOVE_TO_FD = 1, 0x4, 0x40
 CLOSE_ON_EXEC, SET_FLAG, SET_STRING, CREATE = 1, 0, 1, 6
-READ_ONLY, NO_SUID, NO_DEVICES, MAPPED_IDS = 1, 2, 4, 0x100000
+READ_ONLY, NO_SUID, NO_DEVICES, MAPPED_IDS, NO_LINKS = 1, 2, 4, 0x100000, 0x200000
 CLONE_NEWNS, CLONE_NEWUSER = 0x20000, 0x10000000
 PRIVATE = 1 << 18
 END_WITH_PARENT = 1
@@ -120,9 +123,9 @@ def give(path, uid):
 
 
 def clone_as(uid, source, owner=(0, 0)):
-    """A lower layer whose files belong to the user."""
+    """A lower layer whose files belong to the user. Its links can be followed only through the overlay."""
     if IS_ROOT:
-        return clone_read_only(source, MAPPED_IDS, root_as(uid, owner))
+        return clone_read_only(source, MAPPED_IDS | NO_LINKS, root_as(uid, owner))
     # An overlay cannot copy up a file whose ids the user namespace lacks.
     if any(info.st_uid != 0 or info.st_gid != 0 for info in map(os.stat, (source, "."))):
         raise PermissionError("without root, an overlay needs files of your own user and primary group")
@@ -134,10 +137,11 @@ def prepare_overlay(folder, names, lower, uid):
     os.chdir(folder)
     for name in names:
         os.makedirs(name, 0o755, exist_ok=True)
+    tree = clone_as(uid, lower)
     # The kernel takes only mounts of the caller's namespace as layers. This one ends with this process.
     check("unshare", libc.unshare(CLONE_NEWNS))
     set_attributes(AT_FDCWD, b"/", AT_RECURSIVE)
-    move_mount(clone_as(uid, lower), os.open(names[-1], os.O_PATH | os.O_CLOEXEC))
+    move_mount(tree, os.open(names[-1], os.O_PATH | os.O_CLOEXEC))
 
 
 def make_overlay(folder, lower, uid):
@@ -170,7 +174,9 @@ def make_image(folder, store, layers, uid, places, files):
     `layers` are folders of the store, the highest first. At `places` something is mounted later. They become real files and
     folders of the job's own layer, so that no link of the image leads a mount elsewhere. `files` are texts by their paths.
     """
-    prepare_overlay(folder, ("root", "root-scratch", "root-image", "root-layers"), store, uid)
+    # It has to be new. After an attempt that failed halfway, the job may have put links there.
+    os.mkdir(f"{folder}/root", 0o755)
+    prepare_overlay(folder, ("root-scratch", "root-image", "root-layers"), store, uid)
     os.makedirs("root/tmp", exist_ok=True)
     for path, is_folder in places:
         os.makedirs("root" + (path if is_folder else os.path.dirname(path)), 0o755, exist_ok=True)
@@ -200,11 +206,11 @@ def mount_layers(target, layers, upper=""):
 
 
 def make_work_over_image(layers, uid, sent, folders):
-    """Mounts /work, /sent and /changes anew, with these folders of the image below the upload. Call it after `make_image`."""
+    """Mounts /work, /sent and /changes anew, with these folders of the image below the mount `sent`, after `make_image`."""
     for name in ("root-empty", "root-original", "over-changes", "over-scratch"):
         os.makedirs(name, 0o755, exist_ok=True)
     mount_layers("root-original", layers)
-    trees = [clone_as(uid, sent)]
+    trees = [sent]
     for path in folders:
         place = open_below("root-original", path)
         trees.append(call("open_tree", OPEN_TREE, place, b"", OPEN_TREE_CLONE | os.O_CLOEXEC | AT_EMPTY_PATH))
@@ -258,6 +264,8 @@ def writable(folder):
 def move_into(sandbox, mounts):
     """Moves each mount to its folder in the sandbox, or none of them."""
     join(sandbox, CLONE_NEWNS)
+    # Modules would now come from the sandbox, and Python imports some by itself, as for a traceback.
+    sys.meta_path.clear()
     folders = [os.open(target, os.O_PATH | os.O_NOFOLLOW | os.O_DIRECTORY | os.O_CLOEXEC) for target in mounts]
     for target, folder in zip(mounts, folders):
         if IS_ROOT and os.fstat(folder).st_uid != 0:
@@ -279,7 +287,7 @@ def attach_work(sandbox, folder, lower, uid):
     move_into(sandbox, {"/work": work, "/changes": clone_read_only("changes")})
 
 
-def attach_venv(sandbox, folder, managed, layer, hidden, uid):
+def attach_venv(sandbox, folder, target, managed, layer, hidden, uid):
     """Covers the managed environment with a writable overlay: the layer, if any, over its files except the hidden ones."""
     os.chdir(folder)
     os.umask(0o022)
@@ -290,31 +298,33 @@ def attach_venv(sandbox, folder, managed, layer, hidden, uid):
         os.mknod(f"env-whiteouts/{path}", stat.S_IFCHR, 0)
     for parent, _, _ in os.walk("env-whiteouts"):
         give(parent, uid)
-    check("unshare", libc.unshare(CLONE_NEWNS))
-    set_attributes(AT_FDCWD, b"/", AT_RECURSIVE)
+    trees = {}
     for name, source in (("env-layer", layer), ("env-managed", managed)):
         if source:
             os.makedirs(name, exist_ok=True)
             info = os.stat(source)
-            tree = clone_as(uid, source, (info.st_uid, info.st_gid))
-            move_mount(tree, os.open(name, os.O_PATH | os.O_CLOEXEC))
+            trees[name] = clone_as(uid, source, (info.st_uid, info.st_gid))
+    check("unshare", libc.unshare(CLONE_NEWNS))
+    set_attributes(AT_FDCWD, b"/", AT_RECURSIVE)
+    for name, tree in trees.items():
+        move_mount(tree, os.open(name, os.O_PATH | os.O_CLOEXEC))
     lower = "env-layer:env-whiteouts:env-managed" if layer else "env-managed"
     # Unless it is volatile, the end of the job waits for a sync of the whole disk.
     venv = work_overlay(lower, "env-changes", "env-scratch", uid, volatile=True)
     move_into(sandbox, {"/env-changes": clone_read_only("env-changes")})
-    move_mount(venv, open_below("/", managed))
+    move_mount(venv, open_below("/", target))
 
 
-def attach_linked_venv(sandbox, folder, managed, layer, hidden, uid):
+def attach_linked_venv(sandbox, folder, target, managed, layer, hidden, uid):
     """The same without overlays: directories of the user, with a link for each file. Installers replace such links."""
     os.chdir(folder)
     os.umask(0o022)
-    sources = ([(layer, "/layer")] if layer else []) + [(managed, "/runtime")]
+    sources = ([(f"{layer}/.", "/layer")] if layer else []) + [(f"{managed}/.", "/runtime")]
     link_files("env-links", sources, {f"/runtime/{path}" for path in hidden}, uid)
     venv = clone("env-links")
     set_attributes(venv, b"", AT_EMPTY_PATH, NO_SUID | NO_DEVICES)
     move_into(sandbox, {})
-    move_mount(venv, open_below("/", managed))
+    move_mount(venv, open_below("/", target))
 
 
 def link_files(target, sources, hidden, uid):
@@ -322,8 +332,9 @@ def link_files(target, sources, hidden, uid):
     os.mkdir(target)
     give(target, uid)
     by_name = {}
-    for source, inside in sources:
-        for entry in os.scandir(source):
+    opened = [(os.open(source, os.O_PATH | os.O_DIRECTORY | os.O_NOFOLLOW), inside) for source, inside in sources]
+    for source, inside in opened:
+        for entry in os.scandir(f"/proc/self/fd/{source}"):
             if f"{inside}/{entry.name}" not in hidden:
                 by_name.setdefault(entry.name, []).append((entry, f"{inside}/{entry.name}"))
     for name, found in by_name.items():
@@ -333,6 +344,8 @@ def link_files(target, sources, hidden, uid):
             link_files(f"{target}/{name}", below, hidden, uid)
         else:
             os.symlink(os.readlink(highest) if highest.is_symlink() else inside, f"{target}/{name}")
+    for source, _ in opened:
+        os.close(source)
 
 
 def open_below(root, path):
@@ -360,8 +373,10 @@ def attach_image(sandbox, folder, store, layers, uid, shared, files, sent, below
     `shared` is what it has of the sandbox: the path there, that in the image, and whether it is a folder. `below_work` are
     folders of the image whose files /work gets too. No program has used /work yet.
     """
+    os.chdir(folder)
+    upload = clone_as(uid, sent) if below_work else None
     tree = make_image(folder, store, layers, uid, [place for _, *place in shared], files)
-    work = make_work_over_image(layers, uid, sent, below_work) if below_work else {}
+    work = make_work_over_image(layers, uid, upload, below_work) if below_work else {}
     move_into(sandbox, {"/image": tree, "/image-changes": clone_read_only("root")})
     for target, mount in work.items():
         move_mount(mount, open_below("/", target))
@@ -412,8 +427,8 @@ def mounts_below(folder):
 def make_system(store, layer):
     """Mounts the host's /usr with what a layer adds to it. If both have a file, the host's counts."""
     # A relative name keeps the host's paths out of the job's /proc/mounts.
-    os.chdir(store)
-    system = overlay(lowerdir=f"/usr:{layer}/usr")
+    os.chdir(open_below(f"{store}/.", f"{layer}/usr"))
+    system = overlay(lowerdir="/usr:.")
     set_attributes(system, b"", AT_EMPTY_PATH, READ_ONLY)
     return system
 
@@ -423,7 +438,7 @@ def attach_packages(sandbox, store, layer):
     inner = [(clone_read_only(place), place.removeprefix("/usr")) for place in mounts_below("/usr")]
     system = make_system(store, layer)
     # Single files stay out: `ld.so.preload` would change every program.
-    folders = folders_below(layer, SETTINGS)
+    folders = folders_below(f"{store}/{layer}", SETTINGS)
     move_into(sandbox, {"/usr": system})
     for tree, place in inner:
         move_mount(tree, open_below("/usr", place))

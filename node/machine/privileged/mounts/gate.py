@@ -6,7 +6,7 @@ finds out whether this kernel can do it.
 The first line of its input has the pid and the start time of the sandbox's first process. Python starts while the sandbox
 is still being made. Then there are these lines:
 - `+PATH` for each file that is not complete, as the host sees it, and `-PATH` once it is
-- `ready?` is answered with an empty line when all lines before it have been read
+- `ready?` is answered with an empty line when all lines before it have been read, or with why a file is not held
 - `refuse` fails all calls that wait, and all that come later for files that are not complete. So does the node's death
 - `open` ends it: all files are complete
 
@@ -18,7 +18,7 @@ above all the node that fills the file, gets through at once. If nobody listened
 read files with holes. So two processes hold the same group of events: one answers, and the other waits for its death,
 and then refuses.
 
-It runs and reads nothing that belongs to the job, and follows no link of a sandbox.
+It runs and reads nothing that belongs to the job, and follows no link.
 """
 
 import contextlib
@@ -28,8 +28,10 @@ import os
 import resource
 import select
 import signal
+import stat
 import struct
 import sys
+from collections.abc import Iterator
 
 PRE_CONTENT, CLOEXEC, UNLIMITED_QUEUE, UNLIMITED_MARKS = 0x8, 0x1, 0x10, 0x20
 ADD, REMOVE = 0x1, 0x2
@@ -65,6 +67,14 @@ def mark(group, change, path):
     checked(libc.fanotify_mark(group, ctypes.c_uint(change), ctypes.c_uint64(OPEN_PERM), AT_FDCWD, path))
 
 
+def open_folder(path: bytes) -> int:
+    folder = os.open("/", os.O_PATH)
+    for name in filter(None, path.split(b"/")):
+        parent, folder = folder, os.open(name, os.O_PATH | os.O_NOFOLLOW | os.O_DIRECTORY, dir_fd=folder)
+        os.close(parent)
+    return folder
+
+
 def start_time(pid):
     with open(f"/proc/{pid}/stat", encoding="latin1") as file:
         return file.read().rpartition(")")[2].split()[19]
@@ -92,6 +102,9 @@ class Gate:
         self.paths = {}
         # Descriptors of the calls that wait, by inode number.
         self.waiting = {}
+        # Open while one piece of the input is read, because thousands of files share a folder.
+        self.folders: dict[bytes, int] = {}
+        self.problem = b""
         self.refuses = False
         self.has_taken_over = False
 
@@ -137,15 +150,34 @@ class Gate:
         for event in EVENT.iter_unpack(events):
             self.on_open(*event[5:])
 
+    @contextlib.contextmanager
+    def opened(self, path: bytes) -> "Iterator[tuple[int, bytes]]":
+        """Gives the inode number of a file, and a name for it that nobody can lead elsewhere."""
+        folder, _, name = path.rpartition(b"/")
+        if folder not in self.folders:
+            self.folders[folder] = open_folder(folder)
+        file = os.open(name, os.O_PATH | os.O_NOFOLLOW, dir_fd=self.folders[folder])
+        try:
+            info = os.fstat(file)
+            if not stat.S_ISREG(info.st_mode):
+                raise PermissionError("it is a link or no regular file")
+            yield info.st_ino, b"/proc/self/fd/%d" % file
+        finally:
+            os.close(file)
+
     def hold(self, path):
-        self.paths[os.stat(path).st_ino] = path
-        mark(self.group, ADD, path)
+        try:
+            with self.opened(path) as (inode, name):
+                mark(self.group, ADD, name)
+                self.paths[inode] = path
+        except OSError as error:
+            self.problem = f"a file cannot be held: {error.strerror or error}".encode()
 
     def release(self, path):
-        inode = os.stat(path).st_ino
-        if self.paths.pop(inode, None) is not None:
-            mark(self.group, REMOVE, path)
-            self.end_wait(inode, ALLOW)
+        with self.opened(path) as (inode, name):
+            if self.paths.pop(inode, None) is not None:
+                mark(self.group, REMOVE, name)
+                self.end_wait(inode, ALLOW)
 
     def end_wait(self, inode, decision):
         for descriptor in self.waiting.pop(inode, ()):
@@ -163,7 +195,8 @@ class Gate:
         elif line.startswith(b"-"):
             self.release(line[1:])
         elif line == b"ready?":
-            say(b"")
+            say(self.problem)
+            self.problem = b""
         elif line == b"refuse":
             self.refuse()
         elif line == b"open":
@@ -186,6 +219,8 @@ class Gate:
                 *lines, rest = (rest + data).split(b"\n")
                 for line in lines:
                     self.on_line(line)
+                while self.folders:
+                    os.close(self.folders.popitem()[1])
                 if not data:
                     sources.unregister(0)
                     self.refuse()

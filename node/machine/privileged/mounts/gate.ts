@@ -3,11 +3,15 @@
  * start. `gate.py` does it, since Node cannot make these system calls, and says how.
  */
 import { fileURLToPath } from 'node:url'
+import { matching, pattern } from '../arguments/schema.ts'
 import { PrivilegedError } from '../error.ts'
 import { Helper, helperProblem } from '../host/helper.ts'
 import type { ProcessId } from '../host/process-table.ts'
 
 const PROGRAM: [string, ...string[]] = ['python3', '-I', '-S', fileURLToPath(new URL('./gate.py', import.meta.url))]
+
+const parsePath = pattern('an absolute path in one line', /^\/[^\r\n]*$/)
+const parseList = matching<Iterable<unknown>>('a list', (value) => value instanceof Object && Symbol.iterator in value)
 
 /** What a gate tells its owner. */
 export interface GateEvents {
@@ -35,12 +39,25 @@ export interface FileGate {
 /**
  * Makes the gate of a sandbox. Rejects with `gate-failed` if the kernel refuses, and as `init` does.
  * @param init the sandbox's first process, once there is one
+ * @param locate returns an allowed path without its links, since `gate.py` follows none
  */
-export async function makeGate(init: Promise<ProcessId>, { onWanted, onBroken }: GateEvents): Promise<FileGate> {
+export async function makeGate(
+  init: Promise<ProcessId>,
+  { onWanted, onBroken }: GateEvents,
+  locate: (path: string) => string
+): Promise<FileGate> {
+  /** The caller's names of files, where they differ from the real ones. */
+  const names = new Map<string, string>()
+  const realOf = (given: unknown): string => {
+    const path = parsePath(given, 'a file of a gate')
+    const real = locate(path)
+    if (real !== path) names.set(real, path)
+    return real
+  }
   const broken = Promise.withResolvers<void>()
   const helper = new Helper(PROGRAM, (line) => {
     if (line === 'broken') broken.resolve()
-    else if (line.startsWith('/')) onWanted(line)
+    else if (line.startsWith('/')) onWanted(names.get(line) ?? line)
     else return false
     return true
   })
@@ -58,8 +75,11 @@ export async function makeGate(init: Promise<ProcessId>, { onWanted, onBroken }:
   void helper.ended.then((isOrderly) => isOrderly || broken.resolve())
   void broken.promise.then(onBroken)
   return {
-    hold: async (paths) => await ask([...[...paths].map((path) => `+${path}`), 'ready?'].join('\n')),
-    release: (path) => helper.tell(`-${path}`),
+    hold: async (paths) =>
+      await ask(
+        [...Array.from(parseList(paths, 'the argument of hold'), (path) => `+${realOf(path)}`), 'ready?'].join('\n')
+      ),
+    release: (path) => helper.tell(`-${realOf(path)}`),
     refuse: () => helper.tell('refuse'),
     open: () => helper.tell('open')
   }

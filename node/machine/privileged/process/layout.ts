@@ -180,6 +180,6 @@ export class Layout {
 }
 
 /** Gives a folder to the node's user. -h changes links themselves, and -R follows none. */
-export async function adopt(folder: string): Promise<void> {
+async function adopt(folder: string): Promise<void> {
   await run(['chown', '-hR', `${process.getuid?.()}:${process.getgid?.()}`, '--', folder])
 }

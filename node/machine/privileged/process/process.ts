@@ -13,7 +13,6 @@ import { SharedNetwork } from '../shared-network/shared-network.ts'
 import { Turns } from '../turns.ts'
 import { processCapabilities } from './capabilities.ts'
 import { isBelow, type ProcessHost, type ProcessOptions, probeProcessHost } from './host.ts'
-import { adopt } from './layout.ts'
 import { PythonMirrors } from './mirrors.ts'
 import { ProcessSandbox } from './sandbox.ts'
 import { isSpare, Traces } from './traces.ts'
@@ -60,7 +59,6 @@ export function createProcessSandboxes(options: ProcessOptions): PrivilegedAt<'p
     refreshBind: (name, inside) => all.inTurn(name, ({ layout }) => layout.refresh(inside.slice(1))),
     build: (spec) => all.add(spec.name, (sandbox) => sandbox.build(spec)),
     movedFolders: (below) => all.movedFolders(below),
-    adopt,
 
     oomKills: async (name) => all.get(name).supervisor.oomKills,
     guardMemory: (name, reservation) => all.guard.watch(name, name, reservation),

@@ -5,12 +5,12 @@
  */
 import { existsSync, realpathSync } from 'node:fs'
 import type { ProcessGroups } from '../cgroup.ts'
-import { checkExists } from '../check.ts'
+import { type Bind, type HostPaths, OpenPaths } from '../arguments/host-paths.ts'
 import { tool } from '../host/command.ts'
 import { giveToJob } from '../host/user.ts'
 import { asRoot, type Names } from '../names.ts'
 import { launch } from './launch.ts'
-import { APART, bindArguments, folderArguments, systemArguments } from '../system-files.ts'
+import { APART, atOwnPaths, bindArguments, folderArguments, systemArguments } from '../system-files.ts'
 import { bwrapTakesSize, tmpfs } from './tmpfs.ts'
 import type { BuildSpec, SandboxProcess } from '../verbs.ts'
 
@@ -25,19 +25,23 @@ export async function startBuild(
   names: Names,
   uid: number,
   spec: BuildSpec,
-  cgroups: ProcessGroups
+  cgroups: ProcessGroups,
+  paths?: HostPaths
 ): Promise<SandboxProcess> {
-  for (const path of [...spec.readOnly, spec.folder]) checkExists(path)
-  giveToJob(spec.folder, uid)
+  using open = new OpenPaths(paths)
+  const readOnly = spec.readOnly.map((path) => path.replace(/(?<=[^/])\/+$/, ''))
+  for (const path of readOnly) open.check('readOnly', path)
+  const logFile = open.log(spec.logFile)
+  giveToJob(open.directory('build', spec.folder), uid)
   cgroups.create(names.cgroup, spec.limits, [])
-  const { argv, env, logFile } = spec
-  const args = bwrapArguments(spec, await bwrapTakesSize())
+  const { argv, env } = spec
+  const args = bwrapArguments({ ...spec, readOnly }, await bwrapTakesSize(), await open.binder())
   const first = { argv, env, cwd: BUILD_FOLDER, uid, stdout: 'pipe', stderr: logFile }
   const before = names.userNamespaces === undefined ? [] : [tool('nsenter'), ...asRoot(names), '--']
-  return (await launch(cgroups, names, { before, args, logFile }, first)).process
+  return (await launch(cgroups, names, { before, args, logFile, bound: open.bound }, first)).process
 }
 
-function bwrapArguments(spec: BuildSpec, isSized: boolean): string[] {
+function bwrapArguments(spec: BuildSpec, isSized: boolean, bind: Bind): string[] {
   return [
     ...APART,
     ...(spec.isOffline === true ? ['--unshare-net'] : []),
@@ -45,14 +49,16 @@ function bwrapArguments(spec: BuildSpec, isSized: boolean): string[] {
     ...['--ro-bind', '/etc', '/etc'],
     ...folderArguments('/run', '/var', '/tmp'),
     ...bindArguments('--ro-bind', resolverFiles()),
-    ...bindArguments(
-      '--ro-bind',
-      spec.readOnly.map((path) => path.replace(/(?<=.)\/+$/, ''))
+    // What is in /etc is there already, and bwrap would follow links on the way to it.
+    ...atOwnPaths(
+      spec.readOnly.filter((path) => !path.startsWith('/etc/')),
+      (path) => bind('readOnly', path)
     ),
     ...['--proc', '/proc', '--dev', '/dev'],
     // Python's locks between processes are files in /dev/shm.
     ...tmpfs('/dev/shm', spec.limits.shmMib, isSized),
-    ...['--bind', realpathSync(spec.folder), BUILD_FOLDER, '--chdir', '/']
+    ...bind('build', spec.folder, BUILD_FOLDER),
+    ...['--chdir', '/']
   ]
 }
 

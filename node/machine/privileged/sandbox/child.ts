@@ -3,10 +3,12 @@
  * ends.
  */
 import type { ChildProcess } from 'node:child_process'
-import { closeSync, constants as files, openSync } from 'node:fs'
+import { closeSync, constants as files, fstatSync, openSync } from 'node:fs'
 import { constants } from 'node:os'
+import { basename } from 'node:path'
 import { type Duplex, PassThrough } from 'node:stream'
 import { fileURLToPath } from 'node:url'
+import { parseSignal } from '../arguments/signatures.ts'
 import { AwakeTimer, HELPER_MS } from '../host/awake.ts'
 import type { ProcessGroups } from '../cgroup.ts'
 import { tool } from '../host/command.ts'
@@ -92,7 +94,7 @@ export function enter(cgroups: ProcessGroups, names: Names, init: ProcessId, pro
     stdout,
     stderr,
     more: [seccompProgram() ?? ''],
-    last: inner
+    last: inner === undefined ? [] : [inner]
   })
 }
 
@@ -111,10 +113,19 @@ export function variableBlock(env: Record<string, string>): string {
   return variables.map(([name, value]) => `${name}=${value}\0`).join('')
 }
 
-/** Opens a host file for a program's output. It is append-only with mode 0600, and must not be a link. */
+/** Opens a host file for a program's output. It is append-only with mode 0600, and must be no link of either kind. */
 export function openLog(path: string): number {
-  const { O_WRONLY, O_APPEND, O_CREAT, O_NOFOLLOW } = files
-  return openSync(path, O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW, 0o600)
+  const { O_WRONLY, O_APPEND, O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_NOCTTY } = files
+  try {
+    // Without O_NONBLOCK, a FIFO would hold up this process.
+    const log = openSync(path, O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0o600)
+    const stats = fstatSync(log)
+    if (stats.isFile() && stats.nlink === 1) return log
+    closeSync(log)
+  } catch (error) {
+    if (!['ELOOP', 'ENXIO', 'EISDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error
+  }
+  throw new PrivilegedError('bad-argument', `the log ${JSON.stringify(basename(path))} is a link or no regular file`)
 }
 
 /** A program to start in the cgroups of a job. */
@@ -128,8 +139,8 @@ export interface Start {
   stderr: string | number
   /** Descriptors 4 and up: the content that bwrap reads, or undefined for a pipe that this process reads. */
   more?: (string | Buffer | undefined)[]
-  /** A descriptor that stays the caller's, and comes after those of `more`. */
-  last?: number | undefined
+  /** Descriptors that stay the caller's, and come after those of `more`. */
+  last?: number[]
 }
 
 /** The exit code of a program, or the signal that ended it. */
@@ -171,7 +182,7 @@ export async function start(cgroups: ProcessGroups, path: string, what: Start): 
       ...outputs,
       'pipe',
       ...more.map(() => 'pipe' as const),
-      ...(what.last === undefined ? [] : [what.last])
+      ...(what.last ?? [])
     ])
     child.stdin?.on('error', () => {})
     const ended = new Promise<Ending>((resolve) => {
@@ -236,7 +247,8 @@ export function sandboxProcess(
     stdin: child.stdin ?? new PassThrough().resume(),
     ...(child.stdout === null ? {} : { stdout: child.stdout }),
     exited,
-    kill(signal) {
+    kill(given) {
+      const signal = parseSignal(given, 'the argument of kill')
       const target = signal === 'SIGKILL' ? killTarget : program
       if (target === undefined || !signalProcess(target, signal)) child.kill(signal)
       // The parent may have been stopped with its program, and would not notice the end.

@@ -53,8 +53,8 @@ def prctl(what, option, *args):
 
 
 def start_time(pid):
-    with open(f"/proc/{pid}/stat", encoding="latin1") as file:
-        return file.read().rpartition(")")[2].split()[19]
+    with open(f"/proc/{pid}/stat", "rb") as file:
+        return file.read().rpartition(b")")[2].split()[19].decode()
 
 
 def is_shared(pid, name):
@@ -218,11 +218,14 @@ def main(level, task, pid, started, root, user, groups, folder, *argv):
             protect_python()
         is_exposed = level == "userns" and is_shared(pid, "net")
         take_profile(pid)
+        # Modules would come from the sandbox, and Python imports some by itself, as for a traceback.
+        finders, sys.meta_path = sys.meta_path, []
         join(int(pid), started)
         if root != "/":
             os.chroot(root)
         os.chdir("/")
         give_up_rights(int(user), [int(group) for group in groups.split(",") if group], level == "userns")
+        sys.meta_path = finders
         if is_exposed:
             hide_abstract_sockets()
     except OSError as error:

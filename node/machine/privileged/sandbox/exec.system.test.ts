@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import test from 'ava'
 import { jobName, whyNot } from '../_lab.ts'
@@ -71,7 +72,10 @@ real(`${NEEDS} a program can open its output by name, and its log is whole and i
   t.is(await run('echo e > /dev/stderr; echo f > /dev/stdout', { stderr: errors }), 0)
   t.true(readFileSync(log, 'utf8') === `${expected}f\n`)
   t.is(readFileSync(errors, 'utf8'), 'e\n')
-  t.not(await run('echo lost', { stdout: '/dev/full' }), 0)
+  const small = sandboxes.newFolder()
+  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=4k', 'tmpfs', small])
+  t.teardown(() => void execFileSync('umount', ['--lazy', small]))
+  t.not(await run('seq 100000', { stdout: `${small}/log` }), 0)
   await destroy()
 })
 

@@ -41,6 +41,8 @@ export interface Bubblewrap {
   args: string[]
   /** Host file for its errors. */
   logFile: string
+  /** The descriptors that `args` mount, which follow `INFO_FD`. bwrap closes each once it is mounted. */
+  bound: number[]
 }
 
 /** Makes a sandbox in the job's cgroup, and resolves once the first program has its environment. */
@@ -70,7 +72,11 @@ export async function launch(
   }
 }
 
-function startBwrap(cgroups: ProcessGroups, names: Names, { before, args, logFile }: Bubblewrap): Promise<Started> {
+function startBwrap(
+  cgroups: ProcessGroups,
+  names: Names,
+  { before, args, logFile, bound }: Bubblewrap
+): Promise<Started> {
   const filter = seccompProgram()
   const all = [...args, '--cap-drop', 'ALL', '--info-fd', String(INFO_FD)]
   // With one uid, what bwrap makes belongs to the job.
@@ -81,7 +87,8 @@ function startBwrap(cgroups: ProcessGroups, names: Names, { before, args, logFil
     env: '',
     stdout: 'ignore',
     stderr: logFile,
-    more: [all.map((arg) => `${arg}\0`).join(''), filter ?? '', undefined]
+    more: [all.map((arg) => `${arg}\0`).join(''), filter ?? '', undefined],
+    last: bound
   })
 }
 

@@ -5,20 +5,20 @@
  */
 import { ATTACHABLE, IMAGE_CHANGES, IMAGE_ROOT } from '../mounts/attach.ts'
 import type { ProcessGroups } from '../cgroup.ts'
-import { checkExists } from '../check.ts'
+import type { Bind, OpenPaths } from '../arguments/host-paths.ts'
 import { tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import { gpuAccess } from '../gpu/gpu.ts'
 import { inNetwork, type Names, TUNNEL_LINK } from '../names.ts'
 import { launch, type Launched } from './launch.ts'
-import { APART, bindArguments, etcArguments, folderArguments, makeRayFolder, systemArguments } from '../system-files.ts'
+import { APART, atOwnPaths, etcArguments, folderArguments, makeRayFolder, systemArguments } from '../system-files.ts'
 import { newClocks, unnamedArguments } from './unnamed.ts'
 import { bwrapTakesSize, tmpfs } from './tmpfs.ts'
 import type { SandboxSpec } from '../verbs.ts'
 import { workArguments } from './work-folder.ts'
 
 /** Folders that every sandbox has below its root. */
-const OWN_FOLDERS = /^\/(bin|changes|dev|env|etc|lib|proc|ray|run|runtime|sbin|sent|tmp|usr|var|work)$/
+const OWN_FOLDERS = /^\/(bin|changes|dev|env|etc|lib|proc|ray|run|runtime|sbin|sent|sys|tmp|usr|var|work)$/
 
 /** A running sandbox. */
 export interface Sandbox extends Launched {
@@ -33,16 +33,23 @@ export async function createSandbox(
   uid: number,
   spec: SandboxSpec,
   cgroups: ProcessGroups,
+  open: OpenPaths,
   nameServer?: string
 ): Promise<Sandbox> {
+  for (const use of ['readOnly', 'writable'] as const) for (const path of spec[use] ?? []) open.check(use, path)
+  const logFile = open.log(spec.logFile)
   const gpu = await gpuAccess(spec.gpus, names.folder)
   cgroups.create(names.cgroup, spec.limits, gpu.devices)
   const inSys = [...gpu.args, ...limitArguments(cgroups, names)]
-  const args = bwrapArguments(names, uid, spec, inSys, await bwrapTakesSize(), nameServer)
-  const { argv, env, logFile } = spec
+  const args = bwrapArguments(names, uid, spec, inSys, await bwrapTakesSize(), await open.binder(), nameServer)
+  const { argv, env } = spec
   const before = [tool('nsenter'), ...inNetwork(names), ...newClocks()]
   const first = { argv, env, cwd: '/ray', uid, groups: gpu.groups, stdout: logFile, stderr: logFile }
-  return { ...(await launch(cgroups, names, { before, args, logFile }, first)), groups: gpu.groups, spec }
+  return {
+    ...(await launch(cgroups, names, { before, args, logFile, bound: open.bound }, first)),
+    groups: gpu.groups,
+    spec
+  }
 }
 
 /** Shows a job its own cgroup, read-only. */
@@ -71,10 +78,10 @@ function bwrapArguments(
   spec: SandboxSpec,
   inSys: string[],
   isSized: boolean,
+  bind: Bind,
   nameServer: string | undefined
 ): string[] {
   const { binds = [] } = spec
-  for (const path of [...spec.readOnly, ...binds.map(({ hostDir }) => hostDir), spec.workDir]) checkExists(path)
   for (const { inside } of binds) checkInside(inside)
   // Nothing can be mounted through a link.
   const usesVarTmp = [...spec.readOnly, ...(spec.writable ?? [])].some((path) => path.startsWith('/var/tmp/'))
@@ -86,22 +93,23 @@ function bwrapArguments(
     ...folderArguments('/var', '/run'),
     ...(usesVarTmp ? tmpfs('/var/tmp', spec.limits.tmpMib, isSized) : ['--symlink', '/tmp', '/var/tmp']),
     ...etcArguments(names, uid, nameServer),
-    ...bindArguments('--ro-bind', spec.readOnly),
-    ...bindArguments('--bind', spec.writable ?? []),
+    ...atOwnPaths(spec.readOnly, (path) => bind('readOnly', path)),
+    ...atOwnPaths(spec.writable ?? [], (path) => bind('writable', path)),
     ...['--proc', '/proc', ...unnamedArguments(names), '--dev', '/dev'],
     ...tmpfs('/dev/shm', spec.limits.shmMib, isSized),
     ...inSys,
     ...interfaceArguments(),
     ...folderArguments(...ATTACHABLE, IMAGE_ROOT, IMAGE_CHANGES),
-    ...binds.flatMap(({ hostDir, inside }) => ['--ro-bind', hostDir, inside]),
-    ...(spec.venv === undefined ? [] : venvArguments(spec.venv)),
-    ...workArguments(names, spec.workDir),
+    ...binds.flatMap(({ hostDir, inside }) => bind('bind', hostDir, inside)),
+    ...(spec.venv === undefined ? [] : venvArguments(spec.venv, bind)),
+    ...bind('workDir', spec.workDir, '/sent'),
+    ...workArguments(names),
     ...['--bind', makeRayFolder(names, uid), '/ray', '--chdir', '/']
   ]
 }
 
-function venvArguments(venv: string): string[] {
-  return ['--ro-bind', venv, '/runtime', '--symlink', venv, '/env', ...folderArguments('/env-changes')]
+function venvArguments(venv: string, bind: Bind): string[] {
+  return [...bind('venv', venv, '/runtime'), '--symlink', venv, '/env', ...folderArguments('/env-changes')]
 }
 
 /** Throws `bad-argument` if a mount at `inside` would hide something that the sandbox has already. */

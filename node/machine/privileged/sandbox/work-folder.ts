@@ -19,12 +19,12 @@ const NOT_READY = 0o1755
 
 const COPY = 'exec 2>&1; cp -a /sent/. /work && chmod 0755 /work'
 
-/** Arguments of bwrap for an empty `/work` that belongs to root, and for the files that were sent. */
-export function workArguments(names: Names, sent: string): string[] {
+/** Arguments of bwrap for an empty `/work` that belongs to root. */
+export function workArguments(names: Names): string[] {
   const place = copyOf(names)
   mkdirSync(place, { recursive: true })
   chmodSync(place, NOT_READY)
-  return ['--ro-bind', sent, '/sent', '--perms', '0755', '--dir', '/changes', '--bind', place, '/work']
+  return ['--perms', '0755', '--dir', '/changes', '--bind', place, '/work']
 }
 
 /** What `fillWork` needs of a job. */

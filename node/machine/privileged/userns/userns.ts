@@ -123,7 +123,6 @@ export function createUserNamespaceSandboxes({ owner, stateDir }: PrivilegedOpti
     attachVolume: (name, ...rest) => inTurn(name, ({ job }) => job.attachVolume(...rest)),
     attachPackages: (name, packages) => inTurn(name, ({ job }) => job.attachPackages(packages)),
     // What a build makes belongs to the node's user already.
-    adopt: async () => {},
     build: (spec) =>
       turns.take(spec.name, async () => {
         // Where network namespaces are forbidden, a build reaches what the jobs reach anyway.

@@ -17,7 +17,7 @@ const PLAIN = [
   ...(['setPeers', 'peerStats', 'openPaths', 'switchPath', 'setMtu', 'relay', 'relayedBytes', 'closeRelay'] as const),
   ...(['egressMissing', 'openEgress', 'forbidAddresses', 'egressUsage'] as const),
   ...(['prepareGpu', 'powerProblem', 'limitPower', 'oomKills', 'usage', 'diskUsageMib'] as const),
-  ...(['attach', 'attachVenv', 'attachWork', 'attachImage', 'attachVolume', 'attachPackages', 'adopt'] as const)
+  ...(['attach', 'attachVenv', 'attachWork', 'attachImage', 'attachVolume', 'attachPackages'] as const)
 ]
 
 /** So many of the longest paths fit into a request. */
