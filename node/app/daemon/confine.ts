@@ -98,6 +98,7 @@ async function planOf(loaded: LoadedConfig, socket: string, env: NodeJS.ProcessE
       argv: [process.execPath, '--disable-sigusr1', '--preserve-symlinks', '--', MAIN, ...process.argv.slice(2)],
       env: nodeVariables(dataDir),
       socket,
+      ports: inputs.ports,
       handover: {
         monitorPid: process.pid,
         dataDir,
@@ -107,6 +108,7 @@ async function planOf(loaded: LoadedConfig, socket: string, env: NodeJS.ProcessE
         start: packStart({ ...loaded, config }, socket)
       }
     },
+    copied: inputs.copied,
     restart: { ...restartCommand(), logFile: backgroundLog(dataDir) }
   }
 }

@@ -11,14 +11,17 @@ import { homeFolder } from '../../core/disk/user-folders.ts'
 import { parseTarget } from '../../core/notify/target.ts'
 import { environmentOfNode } from '../../lease/environment/environment.ts'
 import { pipSettings } from '../../lease/environment/packages/pip-settings.ts'
-import type { Handover } from '../../machine/privileged/monitor/handover.ts'
+import type { LowPort } from '../../machine/privileged/monitor/confined.ts'
 import { hasTls, hostOf, isWebSocket } from '../../network/p2p/addresses.ts'
 import { UsageError } from '../command/errors.ts'
+import { isWithin, resolveLinks } from '../../machine/privileged/monitor/view.ts'
 
 export interface OwnerInputs {
   /** Files and directories that the node sees at their own paths. */
   readOnly: string[]
-  handover: Handover
+  /** The TLS certificate and key. */
+  copied: string[]
+  ports: LowPort[]
 }
 
 const FIRST_UNPRIVILEGED_PORT = 1024
@@ -45,21 +48,24 @@ export async function ownerInputs(config: Config, env: NodeJS.ProcessEnv): Promi
   const tls = config.listen.some((address) => hasTls(multiaddr(address))) ? [config.tlsCert, config.tlsKey] : []
   return {
     readOnly: outside(config.dataDir, paths),
-    handover: { sockets: lowPorts(config), files: outside(config.dataDir, tls) }
+    copied: outside(config.dataDir, tls),
+    ports: lowPorts(config)
   }
 }
 
 /** The node reads its data directory itself. Root must not, since the node can put a link there. */
 function outside(dataDir: string, paths: ReadonlyArray<string | undefined>): string[] {
-  const names = (path: string): string[] => (existsSync(path) ? [path, realpathSync(path)] : [])
-  const isInside = (path: string): boolean => names(dataDir).some((folder) => `${path}/`.startsWith(`${folder}/`))
-  return [...new Set(paths)].flatMap((path = '') =>
-    isAbsolute(path) && existsSync(path) && !names(path).some(isInside) ? [path] : []
-  )
+  const real = existsSync(dataDir) ? realpathSync(dataDir) : dataDir
+  return [...new Set(paths)].flatMap((path = '') => {
+    if (!isAbsolute(path) || !existsSync(path)) return []
+    const way: string[] = []
+    way.push(resolveLinks(path, (link) => way.push(link.path)))
+    return way.some((step) => isWithin(step, real)) ? [] : [path]
+  })
 }
 
-function lowPorts({ listen, metricsPort = 0 }: Config): Handover['sockets'] {
-  const sockets: Handover['sockets'] = [{ protocol: 'tcp', host: '', port: metricsPort }]
+function lowPorts({ listen, metricsPort = 0 }: Config): LowPort[] {
+  const sockets: LowPort[] = [{ protocol: 'tcp', host: '', port: metricsPort }]
   for (const address of listen.map((text) => multiaddr(text))) {
     const { host = '', port = 0 } = hostOf(address) ?? {}
     sockets.push({ protocol: 'tcp', host, port })

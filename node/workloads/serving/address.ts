@@ -15,6 +15,7 @@ import type { Callers } from './gateway/callers.ts'
 import { type ApiRoute, Gateway } from './gateway/gateway.ts'
 import { Keys } from './keys.ts'
 import type { Served } from './gateway/target.ts'
+import { isConfined } from '../../machine/privileged/monitor/confined.ts'
 
 /** An address of this machine. */
 export interface Listener {
@@ -170,7 +171,11 @@ async function openNetwork(gateway: Gateway, { host, port }: Listener): Promise<
   try {
     return { host, port: await gateway.listenOnNetwork(host, port) }
   } catch (cause) {
-    const message = `cannot listen on ${host}:${port} (${(cause as Error).message}): choose another address of this machine`
+    const fix =
+      isConfined() && port < 1024
+        ? 'a confined node needs a port from 1024 on'
+        : 'choose another address of this machine'
+    const message = `cannot listen on ${host}:${port} (${(cause as Error).message}): ${fix}`
     throw new WorkloadError('service', 'ADDRESS', message, { cause })
   }
 }

@@ -11,6 +11,13 @@ export const HANDOVER_FILE = '/run/swarm-node.json'
 /** The exit code with which a node asks its monitor for a restart: EX_TEMPFAIL. */
 export const RESTART_CODE = 75
 
+/** A port that only root may bind. An empty host means all addresses of IPv4 and IPv6. */
+export interface LowPort {
+  protocol: 'tcp' | 'udp'
+  host: string
+  port: number
+}
+
 /** What root has found out for the node. */
 export interface Handover {
   monitorPid: number
@@ -21,6 +28,9 @@ export interface Handover {
   environments: string
   /** The descriptor of the API's socket, which is bound and does not listen yet. */
   apiFd: number
+  ports: Array<LowPort & { fd: number }>
+  /** Descriptors of the monitor's copies of files, by the path of the original. */
+  fileFds: Record<string, number>
   /** The descriptor of /dev/kmsg, on a machine with NVIDIA's driver. */
   kernelLogFd?: number
   /** The development tool that has started the node, whose files the node cannot see. */

@@ -170,9 +170,32 @@ def bind_api(path: str) -> int:
     return inherited(api.detach())
 
 
+def bind_port(protocol: str, host: str, port: int) -> int:
+    has_ipv6 = ":" in host if host else socket.has_dualstack_ipv6()
+    kind = socket.SOCK_STREAM if protocol == "tcp" else socket.SOCK_DGRAM
+    with socket.socket(socket.AF_INET6 if has_ipv6 else socket.AF_INET, kind) as server:
+        server.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, protocol == "tcp")
+        if has_ipv6:
+            server.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, protocol == "tcp" and host != "")
+        server.bind((host, port))
+        return inherited(server.detach())
+
+
+def bind_ports(ports: list[dict[str, Any]]) -> list[dict[str, Any]]:
+    bound = []
+    for each in ports:
+        try:
+            bound.append({**each, "fd": bind_port(**each)})
+        except OSError as error:
+            # Any node does without its STUN server if that port is in use.
+            if each["protocol"] == "tcp":
+                raise OSError(f"cannot listen on port {each['port']}: {error.strerror}; choose another") from None
+    return bound
+
+
 def open_descriptors(plan: dict[str, Any]) -> dict[str, Any]:
     """They come first and without gaps, so that Node.js finds them all when it sets close-on-exec."""
-    opened = {"apiFd": bind_api(plan["socket"])}
+    opened = {"apiFd": bind_api(plan["socket"]), "ports": bind_ports(plan.get("ports", [])), "fileFds": plan["fileFds"]}
     # NVIDIA's driver reports faults only there.
     if os.path.exists("/proc/driver/nvidia"):
         with contextlib.suppress(OSError):

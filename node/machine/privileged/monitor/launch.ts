@@ -4,7 +4,7 @@ import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import { PrivilegedError } from '../error.ts'
 import { tool } from '../host/command.ts'
-import { CONFINED, HANDOVER_FILE, type Handover } from './confined.ts'
+import { CONFINED, HANDOVER_FILE, type Handover, type LowPort } from './confined.ts'
 import { nodeFilter } from './seccomp.ts'
 import { idMapOf } from './user.ts'
 import { deviceGroups, type ViewEntry } from './view.ts'
@@ -21,7 +21,10 @@ export interface LaunchSpec {
   env: NodeJS.ProcessEnv
   /** The path of the API's socket. */
   socket: string
-  handover: Omit<Handover, 'apiFd' | 'kernelLogFd'>
+  ports?: LowPort[]
+  /** Open files that the program inherits, by path. */
+  files?: Record<string, number>
+  handover: Omit<Handover, 'apiFd' | 'ports' | 'fileFds' | 'kernelLogFd'>
 }
 
 export interface Launched {
@@ -38,13 +41,15 @@ export function confinementOf(uid: number, view: ViewEntry[]): object {
 
 /** @param channels the program's descriptors from 3 on */
 export function launch(spec: LaunchSpec, channels: ReadonlyArray<IOType | 'ipc'> = []): Launched {
-  const controlFd = 3 + channels.length
+  const files = Object.entries(spec.files ?? {})
+  const fileFds = Object.fromEntries(files.map(([path], at) => [path, 3 + channels.length + at]))
+  const controlFd = 3 + channels.length + files.length
   // With pipes and a session of its own, the node cannot read what its owner types into the terminal.
   const child = spawn(tool('python3'), [...LAUNCHER, String(controlFd)], {
     cwd: '/',
     env: {},
     detached: true,
-    stdio: ['ignore', 'pipe', 'pipe', ...channels, 'pipe']
+    stdio: ['ignore', 'pipe', 'pipe', ...channels, ...files.map(([, fd]) => fd), 'pipe']
   })
   const { promise, resolve, reject } = Promise.withResolvers<void>()
   const fail = (why: string): void =>
@@ -56,7 +61,7 @@ export function launch(spec: LaunchSpec, channels: ReadonlyArray<IOType | 'ipc'>
   control.setEncoding('utf8').once('data', (line: string) => (line === '\n' ? resolve() : fail(line.trim())))
   const env = { ...spec.env, [CONFINED]: 'true' }
   control.write(
-    `${JSON.stringify({ ...spec, ...confinementOf(spec.uid, spec.view), env, handoverFile: HANDOVER_FILE })}\n`
+    `${JSON.stringify({ ...spec, ...confinementOf(spec.uid, spec.view), env, fileFds, handoverFile: HANDOVER_FILE })}\n`
   )
   return { child, confined: promise.finally(() => clearTimeout(late)), run: () => void control.end('\n') }
 }

@@ -17,17 +17,20 @@ import { PLAN, type Plan } from './plan.ts'
 import { NODE_STDIO, serveVerbs } from './rpc/server.ts'
 import { forwardSignals } from './signals.ts'
 import { killLeftovers } from './user.ts'
+import { liveCopy } from './live-copy.ts'
 
 /** The exit code of `swarm` for a failure of its own. */
 const INTERNAL = 120
 const LAST_OUTPUT_MS = 2000
 
 /** Resolves when the node has ended, and nothing is left of it. */
-async function runNode({ node, owner, stateDir, policy }: Plan) {
+async function runNode({ node, owner, stateDir, policy, copied: originals }: Plan) {
   lock(stateDir)
   await killLeftovers(node.uid)
   await using cleanup = new AsyncDisposableStack()
-  const { child, confined, run } = launch({ ...node, env: { ...process.env, ...node.env } }, NODE_STDIO)
+  const copy = (path: string): number => cleanup.adopt(liveCopy(path, stateDir), ({ close }) => close()).fd
+  const files = Object.fromEntries(originals.map((path) => [path, copy(path)]))
+  const { child, confined, run } = launch({ ...node, files, env: { ...process.env, ...node.env } }, NODE_STDIO)
   const verbs = serveVerbs(child, { owner, stateDir, policy })
   const exited = new Promise((resolve) => child.once('exit', resolve))
   const signals = forwardSignals(child)

@@ -11,6 +11,8 @@ export interface Plan {
   policy: Policy
   /** Its `env` is added to the monitor's. */
   node: LaunchSpec
+  /** Files of which the node gets a current copy. */
+  copied: string[]
   /** How `swarm start` runs again. `logFile` gets its output if the terminal has been closed. */
   restart: { argv: string[]; env: Record<string, string>; logFile: string }
 }

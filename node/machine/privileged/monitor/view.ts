@@ -94,7 +94,7 @@ function refusal(message: string): PrivilegedError {
 }
 
 /** Like realpath, and reports each link on the way, so that the path works in the view as it was given. */
-function resolveLinks(given: string, onLink: (entry: ViewEntry) => void): string {
+export function resolveLinks(given: string, onLink: (entry: ViewEntry) => void): string {
   const names = given.split('/')
   let [real, links] = ['/', 0]
   for (let name = names.shift(); name !== undefined; name = names.shift()) {

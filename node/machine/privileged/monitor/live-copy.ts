@@ -1,13 +1,6 @@
-/** What only root can open, and a confined node inherits as descriptors: low ports, and the TLS certificate and key. */
+/** A confined node gets its TLS key as a copy. A mount would miss a renewal, which replaces the file or a link to it. */
 import { closeSync, ftruncateSync, openSync, readFileSync, unlinkSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
-
-export interface Handover {
-  /** `handover.py` binds them, since Node.js cannot bind without accepting. An empty host means all addresses. */
-  sockets: Array<{ protocol: 'tcp' | 'udp'; host: string; port: number }>
-  /** They are copied, not mounted, because a renewal replaces the file or the link to it. */
-  files: string[]
-}
 
 const REFRESH_MS = 60_000
 
@@ -18,7 +11,7 @@ const REFRESH_MS = 60_000
  */
 export function liveCopy(path: string, folder: string, refreshMs = REFRESH_MS): { fd: number; close: () => void } {
   let content = readFileSync(path)
-  const name = join(folder, 'handover')
+  const name = join(folder, 'live-copy')
   const [writer, fd] = [openSync(name, 'w', 0o600), openSync(name, 'r')]
   unlinkSync(name)
   const write = (bytes: Buffer): void => ftruncateSync(writer, writeSync(writer, bytes, 0, bytes.length, 0))
