@@ -5,6 +5,7 @@ import type { EventLog, LogEvent } from '../events/events.ts'
 import type { Notification } from './send.ts'
 import { parseTarget, targetName } from './target.ts'
 import { within } from '../waiting.ts'
+import { refuseHiddenTargets } from './confined.ts'
 
 /** Pauses before the second, third and fourth try. */
 const PAUSES_MS = [2000, 15_000, 60_000]
@@ -45,6 +46,7 @@ export class Notifier {
   #closing = new AbortController()
 
   constructor(options: NotifierOptions) {
+    refuseHiddenTargets(options.targets)
     this.#options = options
     this.#unsubscribe = options.events.subscribe((event) => this.#onEvent(event))
   }

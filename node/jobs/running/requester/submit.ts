@@ -41,6 +41,7 @@ import { withSentSources } from './sent-sources.ts'
 import { syncProblem, withSync } from '../../fields/sync.ts'
 import { pendingUpload } from '../result-uploads.ts'
 import { isolationOf } from '../../fields/isolation.ts'
+import { refuseHiddenTargets } from '../../../core/notify/confined.ts'
 
 const MIB = 1024 * 1024
 
@@ -71,6 +72,7 @@ export async function packJob(
   options: SubmitOptions,
   signal?: AbortSignal
 ): Promise<PackedJob> {
+  refuseHiddenTargets(submission.notify)
   const problem = syncProblem(submission)
   if (problem !== undefined) throw new NodeError(NodeErrorCode.syncRefused, problem.join(': '))
   try {
