@@ -25,6 +25,10 @@ const MAIN_BENCHES: Entry[] = [
   { names: ['start_ready_ms'], load: async () => (await import('./node/start.ts')).bench },
   { names: ['idle_rss_mib', 'idle_cpu_pct'], load: async () => (await import('./node/idle.ts')).bench },
   {
+    names: ['confined_idle_more_mib', 'confined_start_over_root'],
+    load: async () => (await import('./node/confined.ts')).bench
+  },
+  {
     names: ['offer_to_commit_ms_p50', 'offer_to_commit_ms_p99', 'grant_to_packet_ms_p99'],
     load: async () => (await import('./job/leases.ts')).bench
   },

@@ -6,6 +6,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { FakeGpu, UUID } from '../../node/lease/gpus/_cuda.ts'
+import { confineSetting } from './plan.ts'
 
 /** What `nvidia-smi` says of the GPU. */
 export interface GpuState {
@@ -89,7 +90,7 @@ export class GpuMachine {
 
   /** Settings of a node on this machine. */
   get env(): Record<string, string> {
-    return { GPU_MACHINE: String(this.#gpu.host.pid) }
+    return { GPU_MACHINE: String(this.#gpu.host.pid), ...confineSetting('provider') }
   }
 
   /** Sets what `nvidia-smi` says from now on. */

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { createRng } from '../../protocol/rng.ts'
 import { type NatMix, natsOf, planHomes } from './homes-plan.ts'
 import { type NetworkPlan, planNetwork } from './network.ts'
+import { TestnetError } from './command.ts'
 
 /** What a testnet should have. */
 export interface TestnetOptions {
@@ -131,6 +132,7 @@ export function planTestnet(options: TestnetOptions): TestnetPlan {
             SWARM_REGION: region
           }
         : { SWARM_OFFER: 'false' }
+    const main = options.main?.(index, role)
     const env = {
       SWARM_DATA_DIR: dataDir,
       SWARM_NAME: name,
@@ -139,13 +141,22 @@ export function planTestnet(options: TestnetOptions): TestnetPlan {
       // The bridge would carry mDNS from one public node to another, which the internet does not.
       ...(place.router === undefined ? { SWARM_MDNS: 'false' } : {}),
       ...offered,
+      // Releases lack the setting.
+      ...(main === undefined ? confineSetting(role) : {}),
       ...options.env?.(index, role)
     }
-    const main = options.main?.(index, role)
     const node: NodePlan = { index, role, name, namespace: place.namespace, address: place.address, dataDir, env }
     return main === undefined ? node : { ...node, main }
   })
   return { id, network, nodes }
+}
+
+/** `TESTNET_CONFINE` runs any test or bench with confined nodes. `providers` includes the relays. */
+export function confineSetting(role: Role): Record<string, string> {
+  const which = process.env['TESTNET_CONFINE'] ?? ''
+  if (!['', 'providers', 'all'].includes(which))
+    throw new TestnetError('ERR_TESTNET_START', `TESTNET_CONFINE: '${which}' is not accepted; use providers or all`)
+  return which === 'all' || (which === 'providers' && role !== 'requester') ? { SWARM_CONFINE: 'true' } : {}
 }
 
 function planLines(id: string, providers: number, requesters: number, options: HomeOptions): NetworkPlan {

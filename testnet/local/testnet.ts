@@ -25,6 +25,7 @@ import { inNamespace, killProcess, stopProcess, testnetEnvironment, until } from
 import { changeAddress, type Router, setPower, setReachable } from './router.ts'
 import { removeState, readState, type TestnetState, writeState } from './state.ts'
 import { Watchdog } from './watchdog.ts'
+import { holderOf } from '../../node/core/store/holder.ts'
 
 const TESTNET_MAIN = fileURLToPath(new URL('../cli/main.ts', import.meta.url))
 const SWEEP_MAIN = fileURLToPath(new URL('sweep-main.ts', import.meta.url))
@@ -126,7 +127,7 @@ export class Testnet {
    */
   async status(node: NodePlan): Promise<NodeStatus | undefined> {
     const id = await this.#processOf(node)
-    if (id === undefined || isStopped(id)) return undefined
+    if (id === undefined || isStopped(this.#withoutMonitor(node) ?? id)) return undefined
     try {
       return (await answer(this.client(node).status.$get())) as NodeStatus
     } catch {
@@ -177,6 +178,12 @@ export class Testnet {
     return found
   }
 
+  /** The process that talks to peers. For a confined node, that is a child of the one that was started. */
+  #withoutMonitor({ index, env, dataDir }: NodePlan): ProcessId | undefined {
+    const pid = env['SWARM_CONFINE'] === 'true' ? holderOf(dataDir) : undefined
+    return pid === undefined ? this.#state.processes[index] : identify(pid)
+  }
+
   async stop(node: NodePlan): Promise<void> {
     const id = await this.#processOf(node)
     if (id !== undefined) await stopProcess(id)
@@ -206,13 +213,13 @@ export class Testnet {
 
   /** Sends a signal to a node. SIGSTOP makes it hang, and SIGCONT ends that. */
   signal(node: NodePlan, signal: 'SIGSTOP' | 'SIGCONT' | 'SIGINT'): void {
-    const id = this.#state.processes[node.index]
+    const id = signal === 'SIGINT' ? this.#state.processes[node.index] : this.#withoutMonitor(node)
     if (id !== undefined) signalProcess(id, signal)
   }
 
   /** Makes a node hang, and resolves when it does. */
   async hang(node: NodePlan): Promise<void> {
-    const id = this.#state.processes[node.index]
+    const id = this.#withoutMonitor(node)
     if (id === undefined || !signalProcess(id, 'SIGSTOP'))
       throw new TestnetError('ERR_TESTNET_NODE', `${node.name} is not running, so it cannot be suspended`)
     await until(`${node.name} to stop`, () => isStopped(id) || !isAlive(id) || undefined)
@@ -271,7 +278,7 @@ export class Testnet {
   async down(): Promise<void> {
     if (readState(this.dir) === undefined) return
     await Promise.all(this.nodes.map(async (node) => await this.#processOf(node)))
-    for (const id of Object.values(this.#state.processes)) signalProcess(id, 'SIGCONT')
+    for (const node of this.nodes) this.signal(node, 'SIGCONT')
     const endedInOrder = await Promise.all(
       this.nodes.map(async ({ index }) => {
         const id = this.#state.processes[index]

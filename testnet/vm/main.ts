@@ -24,6 +24,7 @@ const TOOLS = {
 interface Flags {
   suite?: Suite
   package?: string
+  confine?: true
   buildOnly?: true
   json?: true
 }
@@ -34,6 +35,7 @@ const command: Command = new Command('npm run test:vm --')
   .addArgument(new Argument('[scenario...]', 'default: all').choices(SCENARIOS.map(({ name }) => name)))
   .addOption(new Option('--suite <SUITE>', 'default: all, or trixie for named scenarios').choices(Object.keys(SUITES)))
   .option('--package <FILE>', 'test this package file (default: npm pack of the files that git tracks)')
+  .option('--confine', "confine the guest's node")
   .option('--build-only', 'build the disks, and boot nothing')
   .option('--json', 'print the results as JSON')
   .addHelpText('after', `\nScenarios:\n${list}\n\nDisks are kept in ${CACHE}. Delete it to get the newest Debian.`)
@@ -64,7 +66,7 @@ const shell = new Shell(join(logs, 'commands.log'), interrupt.signal)
 const results: Result[] = []
 try {
   say(`all commands and their output: ${shell.log}`)
-  const run = { shell, scratch, logs, file: given ?? (await packCheckout(shell)) }
+  const run = { shell, scratch, logs, isConfined: flags.confine === true, file: given ?? (await packCheckout(shell)) }
   for (const suite of Object.keys(SUITES) as Suite[]) {
     if (flags.buildOnly) for (const scenario of scenariosOf(suite)) await diskFor(run, suite, scenario)
     else
@@ -85,6 +87,7 @@ try {
 const failed = results.filter(({ error }) => error !== undefined)
 if (process.exitCode === 0) rmSync(logs, { recursive: true })
 else say(`the logs are in ${logs}`)
-for (const { suite, scenario } of failed) say(`to repeat: npm run test:vm -- --suite ${suite} ${scenario}`)
+const again = `npm run test:vm --${flags.confine ? ' --confine' : ''}`
+for (const { suite, scenario } of failed) say(`to repeat: ${again} --suite ${suite} ${scenario}`)
 if (flags.json) console.log(JSON.stringify({ results }))
 else if (!flags.buildOnly) console.log(`${results.length - failed.length} passed, ${failed.length} failed`)

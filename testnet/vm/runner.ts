@@ -14,6 +14,7 @@ export interface Run {
   /** For the copies of disks. */
   scratch: string
   logs: string
+  isConfined: boolean
 }
 
 export interface Result {
@@ -51,8 +52,9 @@ export async function* runSuite(run: Run, suite: Suite, scenarios: readonly Scen
           await close()
           if (isBroken && !fromRelease) throw new Error('the guest did not come up; see above')
           logs = join(run.logs, `${suite}-${name}`)
-          site = await Site.open(shell, await diskFor(run, suite, scenario), run.scratch, logs)
-          await site.installService()
+          site = await Site.open(shell, await diskFor(run, suite, scenario), run.scratch, logs, run.isConfined)
+          // The release has no such setting.
+          await site.installService(run.isConfined && !fromRelease)
           isUp = true
           start = performance.now()
         }

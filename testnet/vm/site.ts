@@ -21,17 +21,20 @@ export class Site {
   readonly shell: Shell
   readonly guest: Guest
   readonly host: Host
+  /** Whether the package under test is to run confined. */
+  readonly isConfined: boolean
   readonly #resources: AsyncDisposableStack
 
-  private constructor(shell: Shell, guest: Guest, host: Host, resources: AsyncDisposableStack) {
+  private constructor(shell: Shell, guest: Guest, host: Host, isConfined: boolean, resources: AsyncDisposableStack) {
     this.shell = shell
     this.guest = guest
     this.host = host
+    this.isConfined = isConfined
     this.#resources = resources
   }
 
   /** Boots a copy of the disk. It lies in a new folder in `parent`. */
-  static async open(shell: Shell, disk: Disk, parent: string, logs: string): Promise<Site> {
+  static async open(shell: Shell, disk: Disk, parent: string, logs: string, isConfined: boolean): Promise<Site> {
     await using resources = new AsyncDisposableStack()
     mkdirSync(logs, { recursive: true })
     const folder = mkdtempSync(join(parent, 'site-'))
@@ -43,14 +46,14 @@ export class Site {
     const host = resources.adopt(new Host(shell, lan, folder, logs), (host) => host.close())
     const guest = resources.adopt(new Guest(shell, lan, { ...disk, image }, logs), (guest) => guest.cutPower())
     await guest.boot()
-    return new Site(shell, guest, host, resources.move())
+    return new Site(shell, guest, host, isConfined, resources.move())
   }
 
   async close(): Promise<void> {
     await this.#resources.disposeAsync()
   }
 
-  async installService(): Promise<void> {
+  async installService(confines: boolean): Promise<void> {
     say('  sudo swarm service install')
     await this.guest.run(`printf %s ${shellWord(PIP_CONF)} > /etc/pip.conf`)
     const { peer } = await this.host.status()
@@ -58,8 +61,10 @@ export class Site {
       ...[...NODE_FLAGS, '--name', 'guest', ...ON_GUEST, '--bootstrap', `/ip4/${HOST}/tcp/4101/p2p/${peer}`],
       ...['--allow', peer, '--egress', 'internet', '--memory-mib', MEMORY_MIB, '--deadline', '10s']
     ]
+    if (confines) await this.guest.asOwner('sudo swarm config set confine true')
     await this.guest.asOwner(`sudo swarm service install ${flags.join(' ')}`)
     await this.offered()
+    if (confines) assert.equal((await this.status()).confined, true)
   }
 
   /** Waits until the service's node runs, and the host can place a job with these flags on it. */

@@ -7,6 +7,7 @@ import { memory, ray, sharedJob } from './jobs.ts'
 import { egress, firewall } from './network.ts'
 import { bugReport, doctor, ownJobs, service, setup } from './owner.ts'
 import { powerCut, reboot } from './restarts.ts'
+import { confinement } from './confinement.ts'
 
 export const SCENARIOS: readonly Scenario[] = [
   setup,
@@ -24,6 +25,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ownJobs,
   bugReport,
   ubuntuProfiles,
+  confinement,
   reboot,
   powerCut,
   removal,

@@ -28,6 +28,11 @@ export const update: Scenario = {
     await site.offered()
     const source = await shell.run(['tar', '-xOf', file, 'package/dist/source.json'])
     assert.match(await running(), new RegExp((JSON.parse(source) as { commit: string }).commit.slice(0, 12)))
+    if (site.isConfined) {
+      await guest.asOwner('sudo swarm config set confine true && sudo systemctl restart swarm')
+      await site.offered()
+      assert.equal((await site.status()).confined, true)
+    }
     await expectMarks()
     await expectTunnel(site)
   }
