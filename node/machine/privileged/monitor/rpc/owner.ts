@@ -1,21 +1,39 @@
-/** The name of a confined node in all that it has on the host. */
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+/** The name of a confined node in all that it has on the host, which keeps it from the jobs of other nodes. */
+import { existsSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { checkOwner } from '../../names.ts'
+import { Cgroups } from '../../cgroup.ts'
+import { detectLayout } from '../../host/cgroup-layout.ts'
+import { namesIn, readText } from '../../host/read.ts'
+import { checkOwner, namespacePrefix, NETNS_FOLDER } from '../../names.ts'
 
 /**
  * The name derives from the node's key, which a confined node can replace. With another node's name it could destroy that
- * node's jobs, so root keeps the name from the first confined start.
+ * node's jobs, so root keeps the name from the first confined start. A copy of the directory can be another node.
  */
 export function pinnedOwner(stateDir: string, derive: () => string): string {
+  mkdirSync(stateDir, { recursive: true, mode: 0o700 })
   const file = join(stateDir, 'owner')
-  if (!existsSync(file)) {
-    const derived = derive()
-    mkdirSync(stateDir, { recursive: true, mode: 0o700 })
-    writeFileSync(`${file}.new`, derived, { mode: 0o600, flush: true })
-    renameSync(`${file}.new`, file)
-  }
-  const owner = readFileSync(file, 'utf8')
+  const inode = String(statSync(stateDir, { bigint: true }).ino)
+  if (existsSync(file) && readText(`${file}.inode`) === inode) return readFileSync(file, 'utf8')
+  const owner = derive()
   checkOwner(owner)
+  writeFileSync(`${file}.new`, owner, { mode: 0o600, flush: true })
+  renameSync(`${file}.new`, file)
+  writeFileSync(`${file}.inode`, inode, { mode: 0o600, flush: true })
   return owner
+}
+
+/**
+ * Whether a name is that of another node's job, as far as namespaces and cgroups tell. A job's link, its nftables table and
+ * its wireguard-go are named without the owner, so a teardown of that name would remove them.
+ */
+export function isForeignJob(owner: string, name: string): boolean {
+  const namespaces = namesIn(NETNS_FOLDER)
+  const owners = new Set(namespaces.flatMap((each) => /^swarm-([0-9a-z]+)-/.exec(each)?.[1] ?? []))
+  owners.delete(owner)
+  if (owners.size === 0) return false
+  const cgroups = new Cgroups(detectLayout())
+  const has = (one: string): boolean =>
+    namespaces.includes(namespacePrefix(one) + name) || cgroups.jobs(one).includes(name)
+  return [...owners].some(has) && !has(owner)
 }

@@ -1,7 +1,8 @@
-import { existsSync, mkdirSync, readdirSync, readlinkSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readdirSync, readlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { tempFolder, whyNot } from '../../_lab.ts'
+import { Sandboxes } from '../../_sandboxes.ts'
 import { Traces } from '../../process/traces.ts'
 import { monitorOf } from './_monitor.ts'
 import { pinnedOwner } from './owner.ts'
@@ -82,8 +83,28 @@ real(`${NEEDS} no deletion is confirmed while files are left where the node cann
   t.deepEqual(await ended, FINE)
 })
 
-test('a node keeps its name on the host when its key changes', (t) => {
-  const { path, remove } = tempFolder()
+real(`${NEEDS} a node cannot use the name of another node's job`, async (t) => {
+  const other = new Sandboxes('f')
+  t.teardown(() => other.close())
+  const { name } = await other.create()
+  const { ended, close } = await standIn(
+    t,
+    `await assert.rejects(monitor.call('destroy', '${name}'), /another node/)
+    await assert.rejects(monitor.call('createNetwork', { name: '${name}' }), /another node/)`
+  )
+  t.deepEqual(await ended, FINE)
+  await close()
+  t.deepEqual(await other.privileged.peerStats(name), [])
+})
+
+test('a node keeps its name on the host when its key changes, and a copy of its directory does not', (t) => {
+  const { path: root, remove } = tempFolder()
+  const [path, copy] = [join(root, 'host'), join(root, 'copy')]
   t.teardown(remove)
   t.deepEqual([pinnedOwner(path, () => 'first'), pinnedOwner(path, () => 'second')], ['first', 'first'])
+  cpSync(path, copy, { recursive: true })
+  t.is(
+    pinnedOwner(copy, () => 'second'),
+    'second'
+  )
 })

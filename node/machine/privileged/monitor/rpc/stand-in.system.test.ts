@@ -13,7 +13,9 @@ const SCENARIOS = [
   ['_good-node.ts', 'programs', 'programs have their input, output, signals and exit codes'],
   ['_good-node.ts', 'streams', 'connections, listeners and streams work, with their resets, and end with the job'],
   ['_good-node.ts', 'gate', 'a program waits for a file until the node releases it'],
-  ['_good-node.ts', 'crash', 'nothing is left of a node that is killed during its calls']
+  ['_good-node.ts', 'crash', 'nothing is left of a node that is killed during its calls'],
+  ['_bad-node.ts', 'badArguments', 'each bad argument is refused, and the job still works'],
+  ['_bad-node.ts', 'swaps', 'a link that replaces a directory during or between calls is not followed']
 ] as const
 
 for (const [file, scenario, title] of SCENARIOS)

@@ -6,6 +6,7 @@ import { LEVELS } from '../../isolation.ts'
 import type { PrivilegedOptions } from '../../jobs.ts'
 import { createPrivileged } from '../../privileged.ts'
 import { Traces } from '../../process/traces.ts'
+import { isForeignJob } from './owner.ts'
 import type { Request } from './wire.ts'
 
 type Verbs = PrivilegedAt<'full'>
@@ -23,7 +24,11 @@ export class Variants {
   /** Calls a verb, which checks its own arguments. */
   async call({ verb, device, args }: Request): Promise<unknown> {
     let verbs = this.#get(device)
-    if (verb === 'createNetwork' || verb === 'build' || (verb === 'keepReady' && args[0] !== 0)) {
+    const isNew = verb === 'createNetwork' || verb === 'build'
+    const name: unknown = isNew ? Object(args[0]).name : verb === 'destroy' && args[0]
+    if (typeof name === 'string' && isForeignJob(this.#options.owner, name))
+      throw new PrivilegedError('bad-argument', `job ${name} belongs to another node on this machine`)
+    if (isNew || (verb === 'keepReady' && args[0] !== 0)) {
       this.#withJobs ??= verbs
       if (this.#withJobs !== verbs)
         throw new PrivilegedError('bad-argument', 'earlier jobs had another kind of network; restart the node')
