@@ -43,13 +43,28 @@ export async function policyOf(config: Settings): Promise<Policy> {
   }
   if (!isConfined) return policy
   checkLayout(policy, place(join(dataDir, 'host')).real)
-  return { ...policy, readOnly: (await ownersPaths(config)).map(place) }
+  const checkPython = (prefix: string): void => {
+    const { real } = place(prefix)
+    const isManaged = policy.environments.some((root) => isWithin(real, root.real))
+    const writable = (isManaged ? untrusted.slice(1) : untrusted).find((dir) => isWithin(real, dir))
+    if (writable !== undefined)
+      throw new PolicyError(
+        `root runs the Python in ${prefix}, which a confined node could change: set up a Python outside ${writable}`
+      )
+  }
+  return { ...policy, readOnly: (await ownersPaths(config, checkPython)).map(place) }
 }
 
 function checkLayout({ directories, environments }: Policy, stateDir: string): void {
   for (const { path, real } of [...environments, ...Object.values(directories).flat()])
     if (realPath(real) !== real)
       throw new PolicyError(`a confined node cannot use ${path}, which is a link: replace it with a bind mount`)
+  const dataDir = dirname(stateDir)
+  for (const { path, real } of environments)
+    if (isWithin(dirname(dirname(real)), dataDir))
+      throw new PolicyError(
+        `a confined node could rename the parent of ${path}: give --data-dir a directory of its own`
+      )
   const rootsOwn = [stateDir, realPath(CODE), ...environments.map(({ real }) => real)]
   for (const { path, real } of directories.layers) {
     if (environments.some((root) => isWithin(real, join(root.real, 'layers')))) continue
@@ -62,19 +77,21 @@ function checkLayout({ directories, environments }: Policy, stateDir: string): v
 }
 
 /** The installations of all Pythons that jobs can ask for, and the paths in pip's settings. */
-async function ownersPaths(config: Settings): Promise<string[]> {
+async function ownersPaths(config: Settings, checkPython: (prefix: string) => void): Promise<string[]> {
   const { environmentOfNode, findEnvironment } = await import('../../../lease/environment/environment.ts')
   const { pipSettings } = await import('../../../lease/environment/packages/pip-settings.ts')
   const { LOCKED_PYTHONS } = await import('../../../lease/environment/python-lock.ts')
   const own = await environmentOfNode(config)
   if (own === undefined) return []
-  const dataDir = dirname(dirname(own.path))
-  const [pip, ...others] = await Promise.all([
-    // The node reports a pip that does not work when it builds something.
-    pipSettings(own, process.env).catch(() => undefined),
-    ...LOCKED_PYTHONS.map((python) => findEnvironment({ dataDir, python }))
-  ])
+  const others = await Promise.all(
+    [defaultDataDir(), config.dataDir].flatMap((dataDir) =>
+      LOCKED_PYTHONS.map((python) => findEnvironment({ dataDir, python }))
+    )
+  )
   const installed = [own, ...others].flatMap((each) => each?.basePrefix ?? [])
+  installed.forEach(checkPython)
+  // The node reports a pip that does not work when it builds something.
+  const pip = await pipSettings(own, process.env).catch(() => undefined)
   return [...new Set([...installed, ...pythonsInOpt(), ...(pip?.readOnly ?? [])])]
 }
 
