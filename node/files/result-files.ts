@@ -6,6 +6,7 @@ import { constants } from 'node:fs'
 import { type FileHandle, lstat, open, readdir, realpath } from 'node:fs/promises'
 import { join, sep } from 'node:path'
 import { SwarmError } from '../../protocol/errors.ts'
+import { checkGranted } from '../core/disk/granted.ts'
 
 export interface ResultFile {
   /** Below the folder, with slashes. */
@@ -21,6 +22,7 @@ export async function listFiles(folder: string, most = MOST_FILES): Promise<{ fi
   const files: ResultFile[] = []
   // A result that is not here has the folder '', which would mean the working directory.
   const folders = folder === '' ? [] : ['']
+  if (folder !== '') checkGranted(folder)
   for (const below of folders) {
     const entries = await readdir(join(folder, below), { withFileTypes: true }).catch(() => [])
     for (const entry of entries.sort((a, b) => (a.name < b.name ? -1 : 1))) {

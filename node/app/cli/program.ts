@@ -21,6 +21,7 @@ import { addShortcuts } from './shortcuts/commands.ts'
 import { addSettings, addStartCommand, swarm } from './start/command.ts'
 import { addStepsCommands } from './step-runs/commands.ts'
 import { addTuneCommands } from './tune/commands.ts'
+import { addGrantCommands } from './grant/commands.ts'
 
 const DEADLINE = ['--deadline <TIME>', 'stop jobs that are still running after this time, like 10m'] as const
 
@@ -67,6 +68,7 @@ function addJobGroup(program: Command): void {
     .option('--measure', 'benchmark providers whose speed this node does not know yet (takes a few seconds)')
   addDataCommands(program)
   addVolumeCommands(program)
+  addGrantCommands(program)
   add('ssh-config', 'print ~/.ssh/config entries for scp, rsync and editors')
     .runs(() => import('./job/ssh-config.ts'), 'printSshConfig')
     .argument('[job]', 'print entries for this job (default: one entry for all jobs)')

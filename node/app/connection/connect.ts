@@ -5,7 +5,7 @@ import { LEVELS, ROOTLESS_LEVELS } from '../../machine/privileged/isolation.ts'
 import type { Config, LoadedConfig } from '../../core/config/index.ts'
 import type { Command } from 'commander'
 import type { ClientResponse } from 'hono/client'
-import { answer, type ApiClient, apiClient } from '../http/client.ts'
+import { answer, type ApiClient, apiClient, noteDataDir } from '../http/client.ts'
 import { isAlive, socketPath } from '../http/socket.ts'
 import type { Action, CommonFlags, Invocation } from '../command/command.ts'
 import { type CliError, internalError } from '../command/errors.ts'
@@ -27,7 +27,9 @@ export interface NodePlace {
 }
 
 export function configuredSocket({ dataDir, apiSocket }: Pick<Config, 'dataDir' | 'apiSocket'>): string {
-  return apiSocket ?? socketPath(dataDir)
+  const socket = apiSocket ?? socketPath(dataDir)
+  noteDataDir(socket, dataDir)
+  return socket
 }
 
 /** Finds the node by flags, variables and config.json. @throws ConfigError */

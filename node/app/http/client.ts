@@ -1,10 +1,12 @@
 /** The command line's client for the API: hono's typed client over the node's unix socket, which throws on errors. */
+import { dirname } from 'node:path'
 import { type ClientResponse, hc } from 'hono/client'
 import { SwarmError } from '../../../protocol/errors.ts'
 import type { Api } from './app.ts'
 import type { ErrorBody } from '../schema/errors.ts'
 import { unixFetch } from './unix-fetch.ts'
 import { VERSION_HEADER, versionHint } from './version.ts'
+import { hasRootSettings } from '../../core/config/root-settings.ts'
 
 /** The node responded with an error, whose `code`, `message` and `hint` are kept. */
 export class NodeAnswerError extends SwarmError {
@@ -18,12 +20,30 @@ export class NodeAnswerError extends SwarmError {
   }
 }
 
+const dataDirs = new Map<string, string>()
+
+/** Tells clients where the monitor of a socket's node would be. The node itself must not say so. */
+export function noteDataDir(socket: string, dataDir: string): void {
+  dataDirs.set(socket, dataDir)
+}
+
+/** Like `unixFetch`, and grants a confined node the paths that a request names. */
+export function nodeFetch(socket: string): typeof fetch {
+  const send = unixFetch(socket)
+  return async (input, init) => {
+    const dataDir = dataDirs.get(socket) ?? dirname(socket)
+    if ((init?.method ?? 'GET') === 'GET' || !hasRootSettings(dataDir)) return await send(input, init)
+    const { sendGranting } = await import('./grants/send.ts')
+    return await sendGranting(dataDir, send, new Request(input, init))
+  }
+}
+
 /** Typed calls below `/v1`, such as `client.jobs.$get()`. Pass each to `answer`, `bytes` or `serverEvents`. */
 export type ApiClient = ReturnType<typeof apiClient>
 
 /** A client for the node with this socket. Each call opens a connection. `onResponse` sees the head of each answer. */
 export function apiClient(socketPath: string, onResponse: (response: Response) => void = () => {}) {
-  const send = unixFetch(socketPath)
+  const send = nodeFetch(socketPath)
   const fetch: typeof send = async (input, init) => {
     const response = await send(input, init)
     onResponse(response)
@@ -63,7 +83,7 @@ export async function callOperation(
   const given = Object.entries(query).flatMap(([key, value]) => (value === undefined ? [] : [[key, value]]))
   const isBytes = body instanceof Uint8Array
   const place = path.replaceAll(/:(\w+)/g, (_, key: string) => encodeURIComponent(params[key] ?? ''))
-  const response = await unixFetch(socketPath)(`http://localhost${place}?${new URLSearchParams(given).toString()}`, {
+  const response = await nodeFetch(socketPath)(`http://localhost${place}?${new URLSearchParams(given).toString()}`, {
     method,
     ...(body === undefined ? {} : { body: isBytes ? (body as Uint8Array<ArrayBuffer>) : JSON.stringify(body) })
   })

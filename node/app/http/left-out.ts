@@ -9,6 +9,7 @@ import { SubmitSchema } from '../schema/jobs.ts'
 import { check } from './validate.ts'
 import type { Described } from '../submit/describe.ts'
 import type { Submission } from '../submit/job/submission.ts'
+import { checkGranted } from '../../core/disk/granted.ts'
 
 type Uploading = Pick<JobSubmission, 'data' | 'image'>
 
@@ -31,6 +32,8 @@ export async function submitJob(
   signal?: AbortSignal,
   notes: readonly string[] = []
 ): Promise<SubmittedJob & { output: string }> {
+  const source = 'dir' in asked.source ? asked.source.dir : asked.source.archive
+  if (source !== '') checkGranted(source)
   const more = [...notes, ...(await leftOutOf(node, asked))]
   const warnings = await imageWarnings([asked])
   const submit = async (output: string) => ({ ...(await node.submit({ ...asked, output }, signal)), output })
@@ -75,6 +78,7 @@ function partsOf(asked: Workload): ReadonlyArray<{ job: Uploading; map?: Inputs 
 async function leftOutOf(node: SwarmNode, { data = [], image = '' }: Uploading): Promise<string[]> {
   const notes = data.length === 0 ? [] : await node.data.leftOut(data)
   if (!isAbsolute(image)) return notes
+  checkGranted(image)
   const { leftOutOfImage } = await import('../../files/images/file/build.ts')
   return [...notes, ...(await leftOutOfImage(image)).map((note) => `of the image: ${note}`)]
 }

@@ -14,6 +14,7 @@ import type { RunFlags } from './job/submission.ts'
 import type { Conversion } from './task-files/conversion.ts'
 import { convert } from './task-files/convert.ts'
 import { toolOf } from './task-files/detect.ts'
+import { checkGranted } from '../../core/disk/granted.ts'
 
 /** The content of a job file. */
 export interface JobFileParts {
@@ -91,6 +92,7 @@ export function jobParts(
     )
   const pairs = Object.entries(env).map(([name, set]) => (set === null ? name : `${name}=${String(set)}`))
   const files = [envFile].flat().map((path) => resolve(folder, path))
+  for (const path of files) checkGranted(path)
   return {
     flags,
     command: commandWords(value.command, at(['command'])),

@@ -4,6 +4,7 @@ import { access, constants, mkdir, rmdir, stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { NodeError, NodeErrorCode } from '../errors.ts'
 import { syncToDisk, syncToDiskSync } from './sync.ts'
+import { checkGranted } from './granted.ts'
 
 /** How often a folder is tried that vanishes each time, or whose parent does. */
 const MAX_TRIES = 20
@@ -47,6 +48,7 @@ export function makeFolderSync(path: string, mode: number): void {
  * @throws NodeError outputBlocked
  */
 export async function makeResultFolder(path: string): Promise<void> {
+  checkGranted(path, 'write')
   for (let tries = 1; ; tries++)
     try {
       await makeFolder(path)

@@ -1,10 +1,12 @@
 /** Asks git where a repository's ignore rules are, and which files it tracks. */
 import { execFile, spawnSync } from 'node:child_process'
-import { existsSync, statSync } from 'node:fs'
+import { existsSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { callerEnv } from '../../core/caller-env.ts'
 import { nameOf } from './byte-names.ts'
+import { isConfined } from '../../machine/privileged/monitor/confined.ts'
+import { UID_SHIFT } from '../../machine/privileged/monitor/grants/grant.ts'
 
 const TIMEOUT_MS = 30_000
 const MAX_LIST_BYTES = 256 << 20
@@ -41,8 +43,6 @@ export async function gitSettings(top: string): Promise<GitSettings> {
   const users = await usersOf(top)
   const ask = async (env: NodeJS.ProcessEnv, ...args: string[]): Promise<string> =>
     nameOf(await git(top, [...named(top), ...args], env)).replace(/\n$/, '')
-  const globalFile = (env: NodeJS.ProcessEnv): string =>
-    join(env['XDG_CONFIG_HOME'] || `${env['HOME']}/.config`, 'git/ignore')
   try {
     const [ignoresCase, ...files] = await Promise.all([
       ask(users[0], 'config', '--type=bool', '--default=false', 'core.ignoreCase'),
@@ -59,13 +59,51 @@ export async function gitSettings(top: string): Promise<GitSettings> {
   }
 }
 
+function globalFile(env: NodeJS.ProcessEnv): string {
+  return join(env['XDG_CONFIG_HOME'] || `${env['HOME']}/.config`, 'git/ignore')
+}
+
+/** All that is read to apply git's rules to a folder. `namedIn` is set for paths that its repository chooses. */
+export async function gitFilesOf(folder: string): Promise<Array<{ path: string; namedIn?: string }>> {
+  if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true) return []
+  const dir = realpathSync(folder)
+  const top = repositoryOf(dir)
+  const users = await usersOf(top ?? dir)
+  const ask = async (args: string[], env?: NodeJS.ProcessEnv): Promise<string> =>
+    await git('/', args, env).then(String, () => '')
+  const settingsOf = async (...flags: string[]): Promise<string[]> => {
+    const lists = users.map(async (env) => {
+      const [origins, ignore] = await Promise.all([
+        ask([...flags, 'config', '-z', '--list', '--name-only', '--show-origin'], env),
+        ask([...flags, 'config', '--type=path', 'core.excludesFile'], env)
+      ])
+      return [...(origins.match(/(?<=(?:^|\0)file:)[^\0]+/g) ?? []), ignore.trimEnd() || globalFile(env)]
+    })
+    return (await Promise.all(lists)).flat().map((path) => resolve(top ?? dir, path))
+  }
+  // Repositories inside the folder use the global settings too.
+  const fixed = new Set(await settingsOf())
+  if (top === undefined) return [...fixed].map((path) => ({ path }))
+  const namedIn = join(top, '.git')
+  fixed.add(namedIn)
+  for (let at = dir; at !== top; at = dirname(at)) fixed.add(join(dirname(at), '.gitignore'))
+  const gitDirs = (await ask([...named(top), 'rev-parse', '--git-dir', '--git-common-dir'])).match(/^\/.*/gm) ?? []
+  const all = new Set([...fixed, ...gitDirs, ...(await settingsOf(...named(top)))])
+  return [...all].map((path) => (fixed.has(path) ? { path } : { path, namedIn }))
+}
+
+function ownerOf(path: string): number {
+  const { uid } = statSync(path)
+  return isConfined() && uid > UID_SHIFT ? uid - UID_SHIFT : uid
+}
+
 /** The environments in which git finds the user's settings. Root works for whoever typed sudo, or owns the repository. */
 async function usersOf(top: string): Promise<[NodeJS.ProcessEnv, ...NodeJS.ProcessEnv[]]> {
   const env = callerEnv()
   const self = process.getuid?.() ?? 0
   // systemd gives root's services no HOME.
   const caller = { ...env, HOME: env['HOME'] || (await homeOf(self)) }
-  const uid = self === 0 ? Number(env['SUDO_UID']) || statSync(top).uid : 0
+  const uid = self === 0 ? Number(env['SUDO_UID']) || ownerOf(top) : 0
   const home = uid === 0 ? undefined : await homeOf(uid)
   if (home === undefined) return [caller]
   return [{ HOME: home, XDG_CONFIG_HOME: undefined, GIT_CONFIG_GLOBAL: undefined }, caller]
@@ -104,10 +142,12 @@ export async function trackedPaths(dir: string, which: 'all' | 'unmodified'): Pr
 /** Flags that turn off the filters of another user's repository. A comparison runs them, and under sudo git allows that. */
 async function withoutFilters(top: string): Promise<string[]> {
   if (statSync(join(top, '.git')).uid === process.getuid?.()) return []
-  const keys = (await git(top, ['config', '-z', '--list', '--name-only'])).toString().split('\0')
+  // In a grant, the owner has another uid than the one that git expects under sudo.
+  const place = isConfined() ? named(top) : []
+  const keys = (await git(top, [...place, 'config', '-z', '--list', '--name-only'])).toString().split('\0')
   const filters = keys.filter((key) => key.startsWith('filter.'))
   if (filters.some((key) => /[=\uFFFD]/.test(key))) throw new Error('-c cannot name this filter')
-  return filters.flatMap((key) => ['-c', `${key}=`])
+  return [...place, ...filters.flatMap((key) => ['-c', `${key}=`])]
 }
 
 /** The tracked files of a folder, and of the repositories inside it. Git is asked only when needed. */

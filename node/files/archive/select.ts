@@ -13,6 +13,7 @@ import { readRules } from './ignore-files.ts'
 import { ENVIRONMENT_FILE, type GitRule, type IgnoreRules } from './ignore-rules.ts'
 import { pathProblem, targetProblem } from './names.ts'
 import { isNodeFolder, KEY_FILE, NODE_STAYS, nodeFolderProblem } from './node-folder.ts'
+import { checkGranted } from '../../core/disk/granted.ts'
 
 /** `entries` are relative to the folder, parents first. `leftOut` has a sentence for everything else. */
 export interface Selection {
@@ -46,6 +47,7 @@ export async function selectEntries(
   dir: string,
   { maxEntries, without = [], isOwn = true, signal }: SelectOptions
 ): Promise<Selection> {
+  if (isOwn) checkGranted(dir)
   const info = await stat(dir).catch((cause: unknown) => {
     throw new ArchiveError(
       ArchiveErrorCode.source,

@@ -8,6 +8,7 @@ import { bytesOf } from '../archive/byte-names.ts'
 import { CHUNK_BYTES } from '../blob/manifest.ts'
 import { type DiskFile, filesAt, realPathOf, skipUnreachable, withParents } from './disk-files.ts'
 import type { DataLibrary, NamedData } from './library.ts'
+import { checkGranted } from '../../core/disk/granted.ts'
 
 /** Shorter contents, such as `0` or `{}`, occur by chance. They count only under the same file name. */
 const MIN_UNIQUE_BYTES = 16
@@ -58,6 +59,8 @@ export class Recognizer {
   }
 
   async recognize({ paths, archive, dirs = [] }: Upload): Promise<Recognized> {
+    // The rule of a hidden dataset would miss its newer files.
+    for (const { path, only } of this.#library.names()) if (only !== undefined) checkGranted(path)
     const sets = await Promise.all(this.#library.names().map(async (named) => await this.#list(named)))
     const packed = archive === undefined ? [] : await filesIn(archive, new Set(sets.flatMap(sizesOf)))
     // A packed file may have been edited or deleted since, so the place that it came from counts too.

@@ -9,6 +9,7 @@ import { pathProblem } from '../archive/names.ts'
 import { KEY_FILE, nodeFolderProblem } from '../archive/node-folder.ts'
 import type { Manifest } from '../blob/manifest.ts'
 import { DataError, DataErrorCode } from './errors.ts'
+import { checkGranted } from '../../core/disk/granted.ts'
 
 /** In a job this file stands beside those of a set once all of them are there. */
 export const COMPLETE_MARK = '.complete'
@@ -51,6 +52,7 @@ export function sameStamp(a: FileStamp, b: FileStamp): boolean {
  * @param isResult whether a job has written these files. They have been at a provider, so all of them belong to the set
  */
 export async function scan(root: string, isOwn = false, isResult = isOwn): Promise<FoundFile[]> {
+  checkGranted(root)
   const found = await statOf(root)
   if (found === undefined)
     throw new DataError(DataErrorCode.missing, `${root} does not exist: specify a file or directory on this machine`)
@@ -98,6 +100,7 @@ async function walk(folder: string, path: string, { above, files, refuse, filter
     const found = await statOf(file)
     if (found?.isDirectory() !== true && (await filter?.leavesOut(inside, await realPathOf(entry, realFolder))))
       continue
+    if (entry.isSymbolicLink()) checkGranted(file)
     if (found === undefined)
       throw new DataError(DataErrorCode.missing, `${file} is a broken symlink: remove it from the dataset`)
     if (found.isFile()) files.push(foundFile(inside, file, found))

@@ -7,6 +7,7 @@ import { LOG_NAME } from './job-files.ts'
 import { copyLogFile } from './log-marks.ts'
 import { moveIntoPlace, syncAll } from '../../core/disk/sync.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
+import { checkGranted } from '../../core/disk/granted.ts'
 
 /**
  * Files in a result that name what is missing from it. The packer (`pack.py`) writes them, or the provider if packing
@@ -190,6 +191,7 @@ export async function fillFresh<T extends object>(
   first: number,
   fill: (partial: string) => Promise<T>
 ): Promise<T & { folder: string }> {
+  checkGranted(parent, 'write')
   const partial = join(parent, `.${name}.unpacking`)
   return await turns.take(partial, async () => {
     await makeFolder(parent)

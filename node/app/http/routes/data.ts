@@ -12,6 +12,7 @@ import {
 import { accept } from '../validate.ts'
 import { parseRule } from '../../../jobs/people/audience-rules.ts'
 import { memberAt } from '../../../jobs/running/requester/ports.ts'
+import { checkGranted } from '../../../core/disk/granted.ts'
 
 export function dataRoutes({ node }: ApiContext) {
   return new Hono()
@@ -31,6 +32,7 @@ export function dataRoutes({ node }: ApiContext) {
       const { job, path, morePaths = [], rank } = c.req.valid('json')
       // Throws if nothing can be copied there. An admission cannot be taken back.
       memberAt(await node.findJob(job), rank)
+      for (const one of [path, ...morePaths]) checkGranted(one)
       await node.datasetRules.admit(job, [path, ...morePaths])
       return c.json({ admitted: true, paths: 1 + morePaths.length })
     })

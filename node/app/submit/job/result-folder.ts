@@ -58,7 +58,7 @@ export async function keepOutOfArchives(output: string, packed: string, from = '
   if (folder !== shared && !isBelow(folder, packed)) return
   try {
     await makeFolder(folder)
-    if (readdirSync(folder).length === 0) writeFileSync(join(folder, '.gitignore'), '*\n')
+    if (readdirSync(folder).length === 0) writeFileSync(join(folder, '.gitignore'), '*\n', { flag: 'wx' })
   } catch {
     // If the folder cannot be written, the node refuses the job and says what to do.
   }

@@ -6,6 +6,7 @@ import { withShipped } from '../../../core/installation.ts'
 import { isMpiLauncher } from '../../../lease/mpi/command.ts'
 import { Inside } from '../../../lease/sandbox/spec.ts'
 import { UsageError } from '../../command/errors.ts'
+import { checkGranted } from '../../../core/disk/granted.ts'
 
 /** Interpreters that are usually given a file of the working directory. */
 const INTERPRETERS = /^(python|python3|python3\.\d+|bash|sh)$/
@@ -19,6 +20,7 @@ const SHELL_OPTIONS = { elsewhere: /^-[^-]*c/, withValue: /^([-+][^-]*[oO]|--rcf
 /** The absolute path of the working directory. @throws UsageError if it is not a folder */
 export function workingFolder(given: string | undefined, flag = '--working-dir'): string {
   const folder = resolve(withShipped(given ?? '.'))
+  checkGranted(folder)
   if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() === true) return folder
   const why = existsSync(folder) ? 'is not a directory' : 'does not exist'
   throw new UsageError(

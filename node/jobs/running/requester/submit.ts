@@ -42,6 +42,7 @@ import { syncProblem, withSync } from '../../fields/sync.ts'
 import { pendingUpload } from '../result-uploads.ts'
 import { isolationOf } from '../../fields/isolation.ts'
 import { refuseHiddenTargets } from '../../../core/notify/confined.ts'
+import { isConfined } from '../../../machine/privileged/monitor/confined.ts'
 
 const MIB = 1024 * 1024
 
@@ -92,7 +93,8 @@ async function packAndKeep(
   { self, secret, blobs, files, clock, config, ownSets, ownImages, rulesOf, library, lineage, uploader }: SubmitOptions,
   signal: AbortSignal | undefined
 ): Promise<PackedJob> {
-  await checkResultFolder(asked.output)
+  // A grant would create the directory.
+  if (!(asked.dryRun && isConfined())) await checkResultFolder(asked.output)
   rejectImageWithApt(asked)
   const image = asked.image === undefined ? undefined : await ownImages.resolve(asked.image, signal)
   if (image !== undefined && asked.needs.gpus !== undefined) rejectAlpineForGpuJob(image)

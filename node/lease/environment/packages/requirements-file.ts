@@ -8,6 +8,7 @@ import { decodeText, TextFileError } from '../../../core/disk/text-file.ts'
 import { LayerError, refusal } from '../errors.ts'
 import { type LogicalLine, logicalLines, sectionHead } from './requirements.ts'
 import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts'
+import { checkGranted } from '../../../core/disk/granted.ts'
 
 /** Files of other tools, and the command that makes a requirements file of each. */
 const OTHER_TOOLS: ReadonlyArray<readonly [file: RegExp, command: string]> = [
@@ -31,9 +32,13 @@ interface Included {
 
 /**
  * The text that providers get. Each file is in it once, however often it is named.
+ * @param onInclude is told each file that another one names
  * @throws LayerError requirements
  */
-export async function readRequirementsFile(path: string): Promise<string> {
+export async function readRequirementsFile(
+  path: string,
+  onInclude?: (path: string, namedIn: string) => void
+): Promise<string> {
   const queue: Included[] = [{ path: resolve(path), name: 'requirements', isConstraint: false }]
   const known = new Set<string>()
   const texts: string[] = []
@@ -47,9 +52,11 @@ export async function readRequirementsFile(path: string): Promise<string> {
     const id = `${file.isConstraint} ${await realpath(file.path).catch(() => file.path)}`
     if (known.has(id)) continue
     known.add(id)
+    checkGranted(file.path)
     const text = await readText(file.path, path)
     const lines = logicalLines(text)
     const included = lines.flatMap((line) => includedBy(line, file, dirname(resolve(path))))
+    for (const one of included) onInclude?.(one.path, file.path)
     queue.push(...included)
     const own = included.length === 0 && !file.isConstraint ? text : rewrite(text, lines, file.isConstraint)
     texts.push(texts.length === 0 ? own : `${sectionHead(file.name)}\n${own}`)

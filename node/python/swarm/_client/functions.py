@@ -18,7 +18,7 @@ from collections.abc import Coroutine, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar, overload
 
 from _swarm_call.__main__ import RAISED, RESULT
-from swarm._client import node, notices, submission
+from swarm._client import node, notices, place, submission
 from swarm._client.errors import JobError, RemoteTraceback
 from swarm._client.job import Job, in_thread, result_or_stop
 
@@ -215,7 +215,8 @@ def result_of(job: Job[Any], computed: Mapping[str, str] | None = None) -> Any:
     notices.say(notices.after(ended, job.name, computed or {}))
     value = read(ended, paths[0] if paths else None)
     job._outcome = ended
-    if job._is_awaited:
+    # A confined node must not choose what root deletes.
+    if job._is_awaited and not place.is_confined():
         _tidy(result, paths)
     for path in paths:
         notices.say(notices.of_files(os.path.dirname(path), job.name))

@@ -266,7 +266,7 @@ def start_map(
         more = {"inputs": [os.path.abspath(item) for item in given]}
     else:
         notices.say(_files_left_behind(given))
-        with open(_items_file(output, name), "wb") as file:
+        with open(_items_file(output, name), "xb") as file:
             file.writelines(base64.b64encode(each) + b"\n" for each in pickled.pickles)
             # The node reads it for as long as the map runs, also after a power cut.
             file.flush()

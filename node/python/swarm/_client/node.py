@@ -42,6 +42,14 @@ def ask(method: str, path: str, body: Any = None, timeout: float | None = None, 
     Raises ValueError for what the node does not accept, LookupError for what it does not know, ConnectionError if it is away, and
     RuntimeError for all else.
     """
+    if _changes_grants(method, path, body) and place.is_confined():
+        from swarm._client import program
+
+        text = "" if body is None else json.dumps(body, default=_plain)
+        status, answer = program.send_granting(method, f"/v1/{path}", text, timeout)
+        if status >= 400:
+            raise _error(status, answer.encode())
+        return json.loads(answer)
     connection, response = _send(method, path, body, query, timeout)
     try:
         return json.loads(response.read())
@@ -131,6 +139,10 @@ def part(text: str) -> str:
     return quote(text, safe="")
 
 
+def _changes_grants(method: str, path: str, body: Any) -> bool:
+    return method == "DELETE" or path.startswith(("run/", "privacy/check")) or (path.endswith("/result") and bool(body))
+
+
 def _send(
     method: str, path: str, body: Any, query: dict[str, Any], timeout: float | None = None
 ) -> tuple[_Connection, http.client.HTTPResponse]:
@@ -174,7 +186,9 @@ def _error(status: int, data: bytes) -> Exception:
         message, hint = error["message"], error.get("hint")
     except (ValueError, KeyError, TypeError):
         message, hint = f"the node returned HTTP {status}", None
-    text = python_words(f"{message}; {hint}" if hint else message)
+    text = f"{message}; {hint}" if hint else message
+    if "swarm grant add" not in text:
+        text = python_words(text)
     if status == 404:
         return LookupError(text)
     if status == 503:

@@ -10,6 +10,7 @@ from typing import Any
 
 # The longest path of a socket that all systems accept, less room for what a node adds while it starts.
 _MAX_SOCKET_BYTES = 103 - 12
+_ROOT_SETTINGS = "host/settings.json"
 
 
 def data_folder() -> str:
@@ -20,11 +21,16 @@ def data_folder() -> str:
     return os.path.join(base if os.path.isabs(base) else os.path.expanduser("~/.local/share"), "swarm")
 
 
+def is_confined() -> bool:
+    """Whether the node is confined. Then only `host/` in its data directory can be trusted."""
+    return os.path.exists(os.path.join(data_folder(), _ROOT_SETTINGS))
+
+
 def settings() -> dict[str, Any]:
     """What `config.json` says. A broken one is reported by the node when it starts."""
     try:
         # In bytes, json detects UTF-16 and byte-order marks.
-        with open(os.path.join(data_folder(), "config.json"), "rb") as file:
+        with open(os.path.join(data_folder(), _ROOT_SETTINGS if is_confined() else "config.json"), "rb") as file:
             found = json.load(file)
     except (OSError, ValueError):
         return {}
@@ -32,6 +38,13 @@ def settings() -> dict[str, Any]:
 
 
 def socket_path() -> str:
+    path = _configured_socket()
+    if os.path.islink(path) and is_confined():
+        raise PermissionError(f"{path} is a symlink, which the confined node may have planted: remove it, and restart the node")
+    return path
+
+
+def _configured_socket() -> str:
     given = os.environ.get("SWARM_API_SOCKET") or settings().get("apiSocket")
     if given:
         return os.path.abspath(os.path.expanduser(str(given)))
@@ -49,6 +62,8 @@ def socket_path() -> str:
 
 def token_headers() -> dict[str, str]:
     """A node whose sandbox is not `full` demands the token that lies beside its socket. Each start makes a new one."""
+    if is_confined():
+        return {}
     try:
         with open(f"{socket_path()}.token", encoding="ascii") as file:
             token = file.read().strip()

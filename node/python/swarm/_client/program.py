@@ -43,6 +43,20 @@ def log_in(urls: list[str]) -> None:
         raise ValueError(done.stderr.strip())
 
 
+def send_granting(method: str, path: str, body: str, timeout: float | None) -> tuple[int, str]:
+    """Sends a request through the CLI, which grants a confined node the paths in it. Returns the status and the answer."""
+    node = ["--data-dir", place.data_folder(), "--api-socket", place.socket_path()]
+    command = [*_program(), "grant", "add", *node, "--request", method, path]
+    try:
+        done = subprocess.run(command, input=body, capture_output=True, timeout=timeout, encoding="utf-8")
+    except subprocess.TimeoutExpired:
+        raise TimeoutError from None
+    if done.returncode != 0:
+        raise ConnectionError(done.stderr.strip())
+    answer = json.loads(done.stdout)
+    return answer["status"], answer["body"]
+
+
 def _program() -> list[str]:
     """The command `swarm`, or that of the clone from which this package was installed."""
     found = shutil.which("swarm")

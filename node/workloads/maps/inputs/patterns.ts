@@ -7,7 +7,7 @@ import { CredentialFilter } from '../../../files/archive/credential-files.ts'
 export const PATTERN = /[*?[{]/
 /** `{train,test}.csv` and `data/{a,b}/*` name files or folders, unlike `*.{jpg,png}`. */
 const NAMES_IN_BRACES = /^([^*?[{]*)\{([^*?[{}]*,[^*?[{}]*)\}([^*?[{/]*)(?:\/|$)/
-const SLASH_OUTSIDE_BRACES = /\/+(?![^{]*\})/
+export const SLASH_OUTSIDE_BRACES = /\/+(?![^{]*\})/
 
 export interface PatternPlace {
   /** Absolute path of the folder in which the words were typed. */

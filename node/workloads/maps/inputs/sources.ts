@@ -7,6 +7,8 @@ import { shownName } from '../../../files/archive/byte-names.ts'
 import { pathProblem } from '../../../files/archive/names.ts'
 import { WorkloadError } from '../../base/errors.ts'
 import { matches, PATTERN, type PatternPlace } from './patterns.ts'
+import { checkGranted } from '../../../core/disk/granted.ts'
+import { checkPatternGranted } from './grants.ts'
 
 /** A file as it was when the map began. */
 export interface InputFile {
@@ -32,9 +34,9 @@ export type Source =
   /** A piece is so many lines of a file. With `header`, the first line comes before those of each piece. */
   | { type: 'lines'; file: InputFile; each: number; header?: true }
 
-const NUMBERS = /^(-?\d{1,15})\.\.(-?\d{1,15})$/
+export const NUMBERS = /^(-?\d{1,15})\.\.(-?\d{1,15})$/
 /** Standard input, and what a shell makes of `<(…)`. The node would open a file descriptor of its own. */
-const STREAM = /^(?:\/dev\/(?:stdin$|fd\/)|\/proc\/self\/)/
+export const STREAM = /^(?:\/dev\/(?:stdin$|fd\/)|\/proc\/self\/)/
 /** More would be a typing error. */
 const MAX_PIECES = 10_000_000
 /** How the files begin in which tables and lines often come, in hexadecimal. */
@@ -119,6 +121,8 @@ async function sourceOf(word: string, place: SourceOptions): Promise<Source> {
     throw wrong(`a map cannot read its inputs from a pipe ('${word}'): save them to a file and pass that`)
   const path = resolve(from, word)
   const found = await stat(path).catch(() => undefined)
+  if (found === undefined) await checkPatternGranted(word, from)
+  else checkGranted(path)
   if (found?.isFile() === true) return { type: 'files', files: [await inputFile(word, from)] }
   if (found?.isDirectory() === true)
     throw wrong(`'${word}' is a directory: pass its files, like '${word.replace(/\/+$/, '')}/*'`)

@@ -8,7 +8,7 @@ const MAX_LINKS = 40
 const NEVER = /^\/(?:(?:tmp|var|var\/tmp)?$|(?:proc|sys|dev(?!\/shm\/)|run(?!\/media\/))(?:\/|$))/
 /** Root runs what is in these. */
 const NEVER_WRITTEN =
-  /^\/(?:usr(?:\/local)?$|(?:etc|boot|var\/spool|(?:usr\/(?:local\/)?)?(?:s?bin|lib\w*|share))(?:\/|$))/
+  /^\/(?:usr(?:\/local)?$|(?:etc|boot|var\/spool|(?:usr\/(?:local\/)?)?(?:s?bin|lib(?:32|64|exec)?)|usr\/share)(?:\/|$))/
 
 /**
  * Like `realpath`, also for a path that does not exist.

@@ -71,7 +71,7 @@ export class GrantTable {
       const { path, links } = resolveLinks(one.path, untrusted)
       // The node has its data directory already, and reports missing inputs in its own words.
       if (isWithin(path, this.#dataDir) || (access === 'read' && !existsSync(path))) return []
-      const real = { ...one, path }
+      const real = { ...one, path, ...(one.namedIn && { namedIn: resolveLinks(one.namedIn, untrusted).path }) }
       const isAllowed = owner === BY_HAND || before.grants.some((old) => old.owner === BY_HAND && covers(old, real))
       const problem =
         neverGranted(real, this.#dataDir, this.#programs) ?? (isAllowed ? undefined : onlyByHand(real, untrusted))
@@ -99,13 +99,13 @@ export class GrantTable {
   /** Saves first, so that no crash leaves a directory trusted that the node could write. */
   async #set(all: readonly Grant[], create: string[] = []): Promise<Record<string, string>> {
     const keyOf = ({ endsAt: _, ...one }: Grant): string => JSON.stringify(one)
-    const latest = new Map(all.map((one) => [keyOf(one), one]))
+    const latest = new Map(all.toSorted((a, b) => (a.endsAt ?? 0) - (b.endsAt ?? 0)).map((one) => [keyOf(one), one]))
     const grants = all.filter((one) => latest.get(keyOf(one)) === one && !hasEnded(one))
     const written = [...new Set([...this.#saved.written.filter(existsSync), ...outputsOf(grants)])]
     await writeFile(`${this.#file}.new`, JSON.stringify({ grants, written }), { mode: 0o600, flush: true })
     await rename(`${this.#file}.new`, this.#file)
-    const folder = await open(dirname(this.#file))
-    await folder.sync().finally(async () => await folder.close())
+    await using folder = await open(dirname(this.#file))
+    await folder.sync()
     this.#saved = { grants, written }
     return await this.#mounts.show(grants, create)
   }

@@ -1,0 +1,35 @@
+/**
+ * For a confined node, the client does the work of `/v1/run/`, as the CLI always does. Describing a job reads env files,
+ * virtual environments, credentials and project files anywhere, and a hidden one would silently change the job.
+ */
+import { requestedJob, requestedMap, requestedStudy } from '../../submit/requests.ts'
+import type { Described } from '../../submit/describe.ts'
+import { RunJobSchema, RunMapSchema, RunServiceSchema, RunStudySchema } from '../../schema/run.ts'
+import { check } from '../validate.ts'
+
+type Describe = (body: unknown, dataDir: string) => Promise<Described<object>>
+
+/** With the route that takes the description. */
+export const DESCRIBED: Readonly<Record<string, [path: string, describe: Describe]>> = {
+  '/v1/run/job': ['/v1/jobs', async (body) => await requestedJob(check(RunJobSchema, body), process.env)],
+  '/v1/run/map': ['/v1/maps', async (body) => await requestedMap(check(RunMapSchema, body), process.env)],
+  '/v1/run/study': ['/v1/studies', async (body) => await requestedStudy(check(RunStudySchema, body), process.env)],
+  '/v1/run/service': [
+    '/v1/services',
+    async (body, dataDir) => {
+      const { requestedService } = await import('../../engines/service/describe.ts')
+      const { loadConfig } = await import('../../../core/config/load.ts')
+      const { config } = loadConfig({ dataDir }, process.env)
+      return await requestedService(check(RunServiceSchema, body), config, process.env)
+    }
+  ]
+}
+
+/** Adds what the node would have said of its own description. */
+export async function withNotes(response: Response, { notes, warnings }: Described<object>): Promise<Response> {
+  if (!response.ok) return response
+  const view = (await response.json()) as { archive?: { leftOut?: string[] }; leftOut?: string[]; warnings?: string[] }
+  const upload = view.archive ?? view
+  if (notes.length > 0) upload.leftOut = [...(upload.leftOut ?? []), ...notes]
+  return Response.json({ ...view, warnings: [...warnings, ...(view.warnings ?? [])] }, { status: response.status })
+}

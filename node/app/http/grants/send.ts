@@ -1,0 +1,58 @@
+/** Sends a request to a confined node, with the grants that it needs. */
+import { randomBytes } from 'node:crypto'
+import { SwarmError } from '../../../../protocol/errors.ts'
+import { describeError } from '../../schema/errors.ts'
+import { NodeUnreachableError } from '../unix-fetch.ts'
+import { askMonitor } from './monitor.ts'
+import { AFTER_JOB_MS, NEEDS, ownerAt } from './needs.ts'
+
+/** A refusal comes as a response, like those of the node. */
+export async function sendGranting(dataDir: string, send: typeof fetch, request: Request): Promise<Response> {
+  try {
+    return await route(dataDir, send, request)
+  } catch (error) {
+    if (!(error instanceof SwarmError) || error instanceof NodeUnreachableError) throw error
+    const { status, body } = describeError(error)
+    return Response.json(body, { status })
+  }
+}
+
+async function route(dataDir: string, send: typeof fetch, request: Request): Promise<Response> {
+  const { method, signal, url } = request
+  const { pathname } = new URL(url)
+  if (method === 'DELETE') {
+    const [owner, response] = [ownerAt(pathname), await send(request)]
+    if (owner !== undefined && (response.ok || response.status === 404))
+      await askMonitor(dataDir, { type: 'release', owner })
+    return response
+  }
+  if (pathname.startsWith('/v1/run/')) {
+    const { DESCRIBED, withNotes } = await import('./described.ts')
+    const [path = '', describe] = DESCRIBED[pathname] ?? []
+    if (describe === undefined) return await send(request)
+    const described = await describe(await request.json(), dataDir)
+    const next = new Request(new URL(path, url), { method, signal, body: JSON.stringify(described.body) })
+    return await withNotes(await route(dataDir, send, next), described)
+  }
+  const needsOf = NEEDS[`${method} ${pathname.replace(/^\/v1\/jobs\/[^/]+\//, '/v1/jobs/:job/')}`]
+  if (needsOf === undefined) return await send(request)
+  const body: unknown = await request
+    .clone()
+    .json()
+    .catch(() => undefined)
+  const { wanted, heir } = await needsOf(body)
+  if (wanted.length === 0) return await send(request)
+  // If this process dies, the node may have accepted the request all the same.
+  const owner = `request ${randomBytes(6).toString('hex')}`
+  await askMonitor(dataDir, { type: 'add', owner, wanted, pid: process.pid, endsAt: Date.now() + AFTER_JOB_MS })
+  let response: Response | undefined
+  try {
+    response = await send(request)
+    return response
+  } finally {
+    // The answer matters more: the grants end by themselves too.
+    await askMonitor(dataDir, { type: 'release', owner, heir: response?.ok === false ? undefined : heir }).catch(
+      () => {}
+    )
+  }
+}
