@@ -204,6 +204,19 @@ it(`${NEEDS} a model comes from the hubs of the providers, complete before the p
   stage.checkHistory(t)
 })
 
+// Before the steps, whose kept results take space in the caches.
+it(`${NEEDS} a data set that is too large for every provider’s cache is refused before the job starts, with both sizes`, async (t) => {
+  const root = makeSet('large', { 'all.bin': Buffer.alloc((CACHE_MIB + 6) * MIB) })
+  const args = ['run', ...flags, '--data', `large=${root}`, '--output', stage.output(), '--', 'python', '-c', 'pass']
+  const { code, stderr } = await stage.swarm(stage.requester, ...args)
+  t.is(code, 121, stderr)
+  t.regex(
+    stderr,
+    /2 × disk: has too little free disk space for the datasets.*asked 30 MiB of data, have 24 MiB for data/
+  )
+  await stage.expectNothingLeft(t)
+})
+
 it(`${NEEDS} steps hand on their results from provider to provider, and those that are done do not run again`, async (t) => {
   const file = join(stage.folder(''), 'steps.yaml')
   writeFileSync(file, STEPS)
@@ -226,18 +239,6 @@ it(`${NEEDS} steps hand on their results from provider to provider, and those th
   )
   await stage.expectNothingLeft(t)
   stage.checkHistory(t)
-})
-
-it(`${NEEDS} a data set that is too large for every provider’s cache is refused before the job starts, with both sizes`, async (t) => {
-  const root = makeSet('large', { 'all.bin': Buffer.alloc((CACHE_MIB + 6) * MIB) })
-  const args = ['run', ...flags, '--data', `large=${root}`, '--output', stage.output(), '--', 'python', '-c', 'pass']
-  const { code, stderr } = await stage.swarm(stage.requester, ...args)
-  t.is(code, 121, stderr)
-  t.regex(
-    stderr,
-    /2 × disk: has too little free disk space for the datasets.*asked 30 MiB of data, have 24 MiB for data/
-  )
-  await stage.expectNothingLeft(t)
 })
 
 it(`${NEEDS} a data set that changes while it is read ends the job, with the name of the changed file`, async (t) => {
