@@ -63,6 +63,8 @@ export async function startHubs(nodes: readonly NodePlan[], model: string, folde
       const [file = '', ...args] = inNamespace(namespace, command)
       const hub = spawn(file, args, { stdio: ['pipe', 'pipe', 'inherit'] })
       await once(hub.stdout, 'data')
+      hub.stdout.destroy()
+      hub.unref()
       return hub
     })
   )

@@ -70,5 +70,5 @@ class Mirror(http.server.BaseHTTPRequestHandler):
 
 server = http.server.ThreadingHTTPServer(("127.0.0.1", int(port)), Mirror)
 threading.Thread(target=lambda: (sys.stdin.read(), os._exit(0)), daemon=True).start()
-print("ready", flush=True)
+os.write(1, b"ready\n")  # One write, since the reader closes the pipe after the first.
 server.serve_forever()
