@@ -23,7 +23,7 @@ import { SwarmError } from '../../../protocol/errors.ts'
 import { isDiskFull } from '../../core/disk/disk-space.ts'
 import { isAlive } from '../../core/disk/file-lock.ts'
 import { isNoLink } from '../../core/disk/hard-link.ts'
-import { checkNotRestoring } from '../../core/disk/restored.ts'
+import { checkNotRestoring, restoringFolder } from '../../core/disk/restored.ts'
 import { syncToDisk } from '../../core/disk/sync.ts'
 import { swarmVersion } from '../../core/installation.ts'
 import { entryOfLine } from '../../core/store/dump.ts'
@@ -42,6 +42,9 @@ import { BackupError, FORMAT_VERSION, type Manifest, MANIFEST_PATH, type OnProgr
 import { Redaction } from './redaction.ts'
 import { unsavedSettings } from './settings.ts'
 import { type BackupSource, dumpParts } from './source.ts'
+import { hasRootSettings } from '../../core/config/root-settings.ts'
+import { readSavedSettings } from '../../core/config/file.ts'
+import { configFileOf } from '../../core/config/paths.ts'
 
 export interface BackupOptions {
   source: BackupSource
@@ -160,6 +163,12 @@ async function* archiveOf(
   const without = source.settings
     .filter(({ key }) => key === 'environmentsDir' || key === 'eventLog')
     .map(({ value }) => value)
+  if (hasRootSettings(dataDir)) {
+    // The restored node's first start imports config.json, so it must not be the one that the confined node wrote.
+    const file = configFileOf(dataDir)
+    without.push(file, join(dataDir, 'last-good', basename(file)), restoringFolder(dataDir))
+    yield tarEntry(basename(file), Buffer.from(`${JSON.stringify(readSavedSettings(file), null, 2)}\n`))
+  }
   const entries = await selectFiles({ dataDir, peer, ownBlobs, without, warnings })
   const programs = await programStamps(dataDir, entries)
   const totalBytes = entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, doneBytes)

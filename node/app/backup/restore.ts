@@ -35,6 +35,7 @@ import {
 import { isStateFile, type Move, relocateJson, relocateKey } from './relocation.ts'
 import { restoreSettings } from './settings.ts'
 import { checkVacant, withStaging } from './staging.ts'
+import { hasRootSettings } from '../../core/config/root-settings.ts'
 
 const WORKLOAD_FILE = /^(?:services|studies|maps|steps)\/([^/]+)\/(service|study|map|steps)\.json$/
 
@@ -56,6 +57,12 @@ export interface RestoreReport extends Pick<Manifest, 'peer' | 'host' | 'created
 /** Checks what can be known without the passphrase. @throws BackupError */
 export async function checkRestore(dataDir: string, file: string): Promise<void> {
   await checkEncrypted(file)
+  // A confined node could fake an interrupted restore, whose list says what to delete.
+  if (hasRootSettings(dataDir))
+    throw new BackupError(
+      'ERR_BACKUP_OCCUPIED',
+      `${dataDir} already has a confined node, so nothing was restored: choose another directory with --data-dir`
+    )
   // What an interrupted restore has left is removed first, and may be what fills the disk.
   if (existsSync(restoringFolder(dataDir))) return
   await checkVacant(dataDir)

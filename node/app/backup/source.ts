@@ -7,6 +7,8 @@ import { answer, apiClient, bytes, NodeAnswerError } from '../http/client.ts'
 import { isAlive, socketPath } from '../http/socket.ts'
 import { BackupError } from './format.ts'
 import { checkOwnership } from '../../core/store/ownership.ts'
+import { hasRootSettings } from '../../core/config/root-settings.ts'
+import { trustedSettings } from '../setup/confinement.ts'
 
 const SILENCE_MS = 60_000
 const PART_BYTES = 1024 * 1024
@@ -25,7 +27,11 @@ export async function findSource(loaded: LoadedConfig): Promise<BackupSource> {
   // With --api-socket, the node's directory can differ from the command's.
   const status = await answer(client.status.$get({}, { init })).catch(nodeFailed)
   const { settings } = await answer(client.settings.$get({}, { init })).catch(nodeFailed)
-  return { dataDir: status.dataDir, settings, dump: (signal) => dumpRunning(socket, signal) }
+  return {
+    dataDir: hasRootSettings(dataDir) ? dataDir : status.dataDir,
+    settings: trustedSettings(dataDir, settings),
+    dump: (signal) => dumpRunning(socket, signal)
+  }
 }
 
 async function* dumpStopped(dir: string): AsyncGenerator<Uint8Array> {

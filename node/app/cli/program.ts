@@ -138,10 +138,17 @@ function addSetupGroup(program: Command): void {
     .runs(() => import('./own-node/doctor.ts'), 'showDoctor')
     .option('--gpu', 'test each GPU in a sandbox and print a report that you can share')
     .option('--report [FILE]', 'write versions, checks and recent events to a file for a bug report')
-  add('config', 'list all settings with their values and sources').runs(
+  const config = add('config', 'list all settings with their values and sources').runs(
     () => import('./own-node/config.ts'),
     'showConfig'
   )
+  below(config)('set', 'save a setting for later starts')
+    .runs(() => import('./own-node/config-set.ts'), 'saveSetting')
+    .argument('<setting>', 'name of the setting, as `swarm config` lists it')
+    .argument('<value>', 'its new value')
+  below(config)('unset', 'reset a saved setting to its default')
+    .runs(() => import('./own-node/config-set.ts'), 'saveSetting')
+    .argument('<setting>', 'name of the setting, as `swarm config` lists it')
   add('update', 'update Swarm and show what changed')
     .runs(() => import('./update/update.ts'), 'update')
     .argument('[file]', 'new package file, if Swarm was installed from one')

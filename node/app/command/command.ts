@@ -65,8 +65,9 @@ class LazyCommand extends Command {
   runs<Name extends string>(load: () => Promise<Record<Name, Action<never>>>, name: Name): this {
     return this.helpCommand(false).action(async () => {
       this.#refuseIgnoredPrivacy()
-      const { [name]: action } = await load()
       const flags = cleanFlags(this, this.optsWithGlobals<CommonFlags>())
+      if (process.getuid?.() === 0) (await import('./no-links.ts')).stopFollowingLinks(pathOf(this), this.args, flags)
+      const { [name]: action } = await load()
       const output = processOutput(flags.json === true)
       const common = { args: cleanArguments(this), output, env: process.env, command: this }
       process.exitCode = (await action({ ...common, flags: flags as never })) ?? ExitCode.ok

@@ -1,7 +1,7 @@
 /** Starts a node in the background, for `swarm start --detach` and for commands that need a node when none runs. */
 import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import { open } from 'node:fs/promises'
+import { constants, open } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
 import { NO_REQUIREMENTS } from '../../../protocol/messages/messages.ts'
 import { OPEN_NETWORK } from '../../../protocol/network/names.ts'
@@ -20,6 +20,8 @@ import { createSteps } from '../format/steps.ts'
 import { checkDisk } from '../../core/disk/unwritable.ts'
 import { checkOwnership } from '../../core/store/ownership.ts'
 import { ReachKind } from '../../network/reach-kind.ts'
+import { hasRootSettings } from '../../core/config/root-settings.ts'
+import { withHostMounts } from '../command/no-links.ts'
 
 /** How many of the log's last lines are shown if the start fails. */
 const SHOWN_LINES = 50
@@ -47,15 +49,16 @@ export interface BackgroundNode {
 
 /**
  * Runs `swarm start` with these flags as a process of its own, with its output in a log file, and waits until it is ready.
- * @param program the command `swarm`. Default: this one
+ * @param command the command `swarm`. Default: this one
  * @throws CliError with the end of the log if the process ends before that
  */
 export async function startInBackground(
   dataDir: string,
   flags: readonly string[],
   env: NodeJS.ProcessEnv,
-  [program = '', ...words]: readonly string[] = PROGRAM
+  command: readonly string[] = PROGRAM
 ): Promise<BackgroundNode> {
+  const [program = '', ...words] = withHostMounts(command)
   const logFile = backgroundLog(dataDir)
   const fail = (what: string, cause: Error): never => {
     const message = `the data directory ${dataDir} cannot be ${what} (${cause.message})`
@@ -63,7 +66,10 @@ export async function startInBackground(
   }
   checkDisk(dataDir)
   await makeFolder(dataDir, 0o700).catch((cause: Error) => fail('created', cause))
-  const log = await open(logFile, 'a', 0o600).catch((cause: Error) => fail('written', cause))
+  // The TypeScript client comes here without the protection of `no-links.ts`.
+  const { O_APPEND, O_CREAT, O_NOFOLLOW, O_WRONLY } = constants
+  const how = O_WRONLY | O_APPEND | O_CREAT | (hasRootSettings(dataDir) ? O_NOFOLLOW : 0)
+  const log = await open(logFile, how, 0o600).catch((cause: Error) => fail('written', cause))
   const { size: earlierBytes } = await log.stat()
   const child = spawn(program, [...words, 'start', '--data-dir', dataDir, ...flags], {
     detached: true,

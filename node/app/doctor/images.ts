@@ -6,6 +6,7 @@ import { RELEASE } from '../../files/debian/release.ts'
 import { nearestFolder } from './basics.ts'
 import { checkOf, fine, warn } from './check.ts'
 import { weakerSandbox } from './sandboxes.ts'
+import { commandsPath } from '../../core/config/root-settings.ts'
 
 export const images = checkOf('images', 'container images', 'provider', async ({ config }) => {
   const { images: allowed, imageMib, dataDir } = config
@@ -17,7 +18,7 @@ export const images = checkOf('images', 'container images', 'provider', async ({
   const { mountProblem } = await import('../../machine/privileged/mounts/attach.ts')
   const why = weaker
     ? undefined
-    : await mountProblem('image', await nearestFolder(dataDir)).catch(({ message }: Error) => message)
+    : await mountProblem('image', await nearestFolder(commandsPath(dataDir))).catch(({ message }: Error) => message)
   if (why !== undefined) {
     const fix = why.includes('apt-get') ? why.split(': ')[1] : undefined
     return warn(
@@ -27,7 +28,9 @@ export const images = checkOf('images', 'container images', 'provider', async ({
   }
   const from = allowed.includes(ANY_IMAGE) ? 'from well-known registries and data hosts' : `from ${allowed.join(', ')}`
   const { libcForPackages } = await import('../../machine/privileged/capabilities.ts')
-  const libc = weaker ? weaker.libc : await libcForPackages(await nearestFolder(dataDir)).catch(() => undefined)
+  const libc = weaker
+    ? weaker.libc
+    : await libcForPackages(await nearestFolder(commandsPath(dataDir))).catch(() => undefined)
   const packages = reaches(libc, RELEASE.libc)
     ? `${RELEASE.title} packages can be installed`
     : `jobs with --apt are refused because this OS is older than ${RELEASE.title} or a different distribution`

@@ -8,6 +8,7 @@ import { checkOf, fail, type Finding, fine, warn } from './check.ts'
 import type { Config } from '../../core/config/index.ts'
 import { CONSENT_HINT, isolationText } from '../../core/offering/sandbox.ts'
 import { trySandbox, weakerSandbox } from './sandboxes.ts'
+import { commandsPath } from '../../core/config/root-settings.ts'
 
 export const system = checkOf('system', 'system', 'provider', async ({ config }) => {
   if (process.platform !== 'linux') {
@@ -66,7 +67,7 @@ async function chosenSandbox(config: Config): Promise<Finding[]> {
 async function whyCopied(dataDir: string): Promise<string> {
   const { mountProblem } = await import('../../machine/privileged/mounts/attach.ts')
   // Before the first start there is no data folder.
-  const problem = await mountProblem('overlay', dataDir).catch(() => undefined)
+  const problem = await mountProblem('overlay', commandsPath(dataDir)).catch(() => undefined)
   return problem === undefined ? '' : `; each job copies its files, because overlayfs is unavailable (${problem})`
 }
 

@@ -1,22 +1,33 @@
 /** Hands a data directory over to a confined node, and takes it back. */
-import { existsSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { errorsWith } from '../../../protocol/errors.ts'
-import { readConfigFile } from '../../core/config/file.ts'
+import { patchConfigFile, readConfigFile } from '../../core/config/file.ts'
 import { configFileOf } from '../../core/config/paths.ts'
-import { hasRootSettings, saveRootSettings } from '../../core/config/root-settings.ts'
+import {
+  hasRootSettings,
+  isRootSetting,
+  markSocket,
+  rootSettingsFile,
+  saveRootSettings
+} from '../../core/config/root-settings.ts'
 import { makeFolderSync } from '../../core/disk/folder.ts'
 import { refusePlanted } from '../../core/disk/planted.ts'
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
 import { takeOwnership } from '../../core/store/ownership.ts'
 import { readText } from '../../machine/privileged/host/read.ts'
+import type { LoadedConfig } from '../../core/config/load.ts'
+import { type ConfigRow, listConfig } from '../../core/config/options.ts'
+import { syncToDiskSync } from '../../core/disk/sync.ts'
+import { readJsonSync } from '../../core/text/json.ts'
 
 class MonitorRunsError extends errorsWith('MonitorRunsError', 'ERR_NODE_RUNS') {}
 
 const monitorFile = (dataDir: string): string => join(dataDir, 'host', 'monitor-process')
+const startFile = (dataDir: string): string => join(dataDir, 'host', 'start-settings.json')
 
 /** For each start, in the process that becomes the monitor. Only the first one imports anything. */
-export function importRootSettings(dataDir: string): void {
+export function importRootSettings(dataDir: string, loaded: LoadedConfig): void {
   refuseWhileConfinedNodeRuns(dataDir)
   takeOwnership(dataDir)
   refusePlanted(dataDir)
@@ -26,6 +37,32 @@ export function importRootSettings(dataDir: string): void {
     saveRootSettings(dataDir, readConfigFile(configFileOf(dataDir)))
   }
   replaceFileSync(monitorFile(dataDir), identityOf(process.pid) ?? '', { isDurable: false })
+  replaceFileSync(startFile(dataDir), JSON.stringify(listConfig(loaded)), { isDurable: false })
+  if (loaded.config.apiSocket !== undefined) markSocket(loaded.config.apiSocket, dataDir)
+}
+
+/** Replaces what commands and a node with root would act on. The mark goes last, so that this can be repeated after a crash. */
+export function endConfinement(dataDir: string): void {
+  refuseWhileConfinedNodeRuns(dataDir)
+  refusePlanted(dataDir)
+  patchConfigFile(configFileOf(dataDir), { confine: undefined })
+  copySetupNote(join(dataDir, 'host'), dataDir)
+  for (const name of ['dev-sync', 'slurm', 'restoring'])
+    if (existsSync(join(dataDir, name)))
+      renameSync(join(dataDir, name), join(dataDir, 'host', `untrusted-${name}-${Date.now()}`))
+  syncToDiskSync(dataDir)
+  rmSync(rootSettingsFile(dataDir))
+  syncToDiskSync(join(dataDir, 'host'))
+  // Only now, or a repetition would take root's own sessions for the node's.
+  const sessions = join(dataDir, 'host', 'dev-sync')
+  if (existsSync(sessions)) renameSync(sessions, join(dataDir, 'dev-sync'))
+}
+
+/** The settings of a running node. For a confined one, root's come from root's note of the start and not from its answer. */
+export function trustedSettings(dataDir: string, answered: readonly ConfigRow[]): readonly ConfigRow[] {
+  if (!hasRootSettings(dataDir)) return answered
+  const started = readJsonSync<ConfigRow[]>(startFile(dataDir)) ?? []
+  return [...started.filter(({ key }) => isRootSetting(key)), ...answered.filter(({ key }) => !isRootSetting(key))]
 }
 
 /** The pid of the running monitor. Unlike the API socket and the store's lock, the node can neither hide nor fake it. */

@@ -5,6 +5,7 @@ import { CONFIG_KEYS, configFileOf, readConfigFile } from '../../core/config/ind
 import { defaultDataDir, stateDir } from '../../core/config/paths.ts'
 import { isOfNode, MARKER_FILE, OWN_WORK } from '../../core/store/node-files.ts'
 import { foreignNames, hasNodeStarted, namesOlderThanNode } from '../../core/store/ownership.ts'
+import { hasRootSettings } from '../../core/config/root-settings.ts'
 
 /**
  * Removes what nodes make there, and the data folder too if it is then empty.
@@ -13,12 +14,15 @@ import { foreignNames, hasNodeStarted, namesOlderThanNode } from '../../core/sto
 export async function removeData(dataDir: string): Promise<{ removed: string[]; kept: string[] }> {
   const names = await readdir(dataDir).catch((): string[] => [])
   // After a mistyped --data-dir, even config.json is the user's.
-  const isOwnDir = hasNodeStarted(dataDir) || (dataDir === defaultDataDir() && foreignNames(dataDir).length === 0)
-  const users = isOwnDir ? namesOlderThanNode(dataDir) : names
-  if (isOwnDir && isOthersConfig(dataDir)) users.push('config.json')
+  const isConfined = hasRootSettings(dataDir)
+  const isOwnDir =
+    isConfined || hasNodeStarted(dataDir) || (dataDir === defaultDataDir() && foreignNames(dataDir).length === 0)
+  // A confined node could make its config.json look like the user's, which would then outlast the mark in `host`.
+  const users = isConfined ? [] : isOwnDir ? namesOlderThanNode(dataDir) : names
+  if (isOwnDir && !isConfined && isOthersConfig(dataDir)) users.push('config.json')
   const removed: string[] = []
   const kept: string[] = []
-  const last = ['events.ndjson', 'store', 'identity.key', MARKER_FILE]
+  const last = ['events.ndjson', 'store', 'identity.key', MARKER_FILE, ...(isConfined ? ['host'] : [])]
   // The signs of a node go last, so that an interrupted removal can be repeated.
   for (const name of names.toSorted((a, b) => last.indexOf(a) - last.indexOf(b))) {
     const path = join(dataDir, name)

@@ -17,6 +17,8 @@ import type { Config } from '../../core/config/index.ts'
 import { USE_LOCAL_DISK } from '../../core/disk/shared-folder.ts'
 import { canWriteOrCreate } from '../../core/disk/unwritable.ts'
 import { takeOwnership } from '../../core/store/ownership.ts'
+import { commandsPath } from '../../core/config/root-settings.ts'
+import { refuseWhileConfinedNodeRuns } from './confinement.ts'
 
 /** The result of a set-up. */
 export interface SetUp {
@@ -33,7 +35,7 @@ export interface Removed {
 }
 
 /** Lists the Debian packages that Swarm installed. Only these are removed again. */
-const noteFile = (): string => join(defaultDataDir(), 'setup.json')
+const noteFile = (): string => commandsPath(defaultDataDir(), 'setup.json')
 
 /** @throws PeopleError if the file is damaged: without it, nobody would know what to remove */
 const installedPackages = (): string[] => readLists(noteFile(), { packages: [] as string[] }).packages
@@ -81,6 +83,7 @@ export async function setUp({
 
 /** Removes what `setUp` installed, and the environments of jobs, which need it. */
 export async function removeSetUp(): Promise<Removed> {
+  refuseWhileConfinedNodeRuns(defaultDataDir())
   const packages = installedPackages()
   if (packages.length > 0 && process.getuid?.() !== 0)
     throw new SetupError(`${packages.join(', ')} were installed by swarm setup, and only root can remove them`)

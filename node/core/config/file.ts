@@ -51,6 +51,10 @@ function adviceFor(path: string): string {
  * @throws ConfigError for a value that is not accepted, before anything is written
  */
 export function patchConfigFile(path: string, patch: Partial<Config>): void {
+  if ((patch.sandbox ?? 'full') !== 'full' && hasRootSettings(dirname(path)))
+    throw new ConfigError('sandbox', '', '`swarm config set confine false` first', {
+      problem: 'a confined node needs the full sandbox'
+    })
   const next = readSavedSettings(path)
   for (const [key, value] of Object.entries(patch) as [ConfigKey, unknown][]) {
     delete next[key]

@@ -11,7 +11,7 @@ import { CONFIG_KEYS, type Config, type ConfigKey, flagOf, variableOf } from './
 import { damageOf } from '../disk/last-good.ts'
 import { stricterOf } from '../text/only.ts'
 import { refusePlanted } from '../disk/planted.ts'
-import { isRootSetting, readRootSettings, withRootSettings } from './root-settings.ts'
+import { checkSocket, isRootSetting, readRootSettings, withRootSettings } from './root-settings.ts'
 
 /** Where a value comes from. */
 export type ConfigSource = 'default' | 'file' | 'environment' | 'flag'
@@ -114,6 +114,7 @@ export function loadConfig(flags: Record<string, unknown> = {}, env: NodeJS.Proc
   delete file['dataDir']
   const loaded = resolveConfig({ env, flags, file, fileName })
   if (roots !== undefined) keepConfined(loaded, written, roots)
+  if (config.apiSocket !== undefined) checkSocket(config.apiSocket, config.dataDir)
   enterOwnersNetwork(loaded)
   const damage = damageOf(fileName)
   if (damage !== undefined)

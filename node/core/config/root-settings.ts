@@ -2,12 +2,13 @@
  * A confined node can write config.json, so root keeps the settings that it acts on in `host/`, which the node cannot reach.
  * That file also marks the data directory as confined.
  */
-import { existsSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, readFileSync, realpathSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { replaceFileSync } from '../disk/replace-file.ts'
-import { fieldsIn } from '../text/json.ts'
+import { fieldsIn, readJsonSync, textIn } from '../text/json.ts'
 import { ConfigError } from './errors.ts'
 import type { ConfigKey } from './table.ts'
+import { makeFolderSync } from '../disk/folder.ts'
 
 type Saved = Record<string, unknown>
 
@@ -30,8 +31,32 @@ export function hasRootSettings(dataDir: string): boolean {
   return existsSync(rootSettingsFile(dataDir))
 }
 
-/** Where commands keep a file that they act on and that the node does not need. */
-export function commandsPath(dataDir: string, name: 'setup.json' | 'dev-sync'): string {
+/** Notes whose socket this is, for commands that are given only `--api-socket`. */
+export function markSocket(socket: string, dataDir: string): void {
+  if (confinedDirAbove(socket) !== undefined) return
+  makeFolderSync(dirname(socket), 0o700)
+  replaceFileSync(`${socket}.confined`, JSON.stringify(dataDir))
+}
+
+/** The outermost one, because the node can make its subdirectories look confined. */
+function confinedDirAbove(path: string): string | undefined {
+  const parent = dirname(path)
+  if (parent === path || parent === '/') return undefined
+  return confinedDirAbove(parent) ?? (hasRootSettings(parent) ? parent : undefined)
+}
+
+/** With another data directory, a command would not know that it must distrust the node. @throws ConfigError */
+export function checkSocket(socket: string, dataDir: string): void {
+  const its = confinedDirAbove(socket) ?? textIn(readJsonSync(`${socket}.confined`))
+  if (its === '' || !hasRootSettings(its)) return
+  if (hasRootSettings(dataDir) && realpathSync(its) === realpathSync(dataDir)) return
+  throw new ConfigError('--api-socket', socket, `it with --data-dir ${its}`, {
+    problem: `${socket} belongs to a confined node`
+  })
+}
+
+/** Where commands keep files that they act on and that the node does not need. */
+export function commandsPath(dataDir: string, name: 'setup.json' | 'dev-sync' | '' = ''): string {
   return join(dataDir, hasRootSettings(dataDir) ? 'host' : '', name)
 }
 

@@ -8,6 +8,7 @@ import { bashScript } from './bash.ts'
 import { fishScript } from './fish.ts'
 import { placesOf } from './places.ts'
 import { zshScript } from './zsh.ts'
+import { isJobId } from '../../connection/resolve-job.ts'
 
 const SCRIPTS = { bash: bashScript, zsh: zshScript, fish: fishScript } as const
 /** Where the scripts belong, so that the shell finds them by itself. */
@@ -42,8 +43,10 @@ async function printJobs({ flags, env, output }: Invocation<{ state?: string }>)
     const init = { signal: AbortSignal.timeout(JOBS_TIMEOUT_MS) }
     const { jobs } = await answer(apiClient(socket).jobs.$get({ query }, { init }))
     for (const { job, name, phase, outcome, dryRun } of jobs) {
+      // Bash expands the words that it completes.
+      if (!isJobId(job)) continue
       const state = phase === 'ended' ? (outcome?.cause ?? phase) : phase
-      output.out.line(`${job}\t${plain(name)}, ${dryRun === true ? 'dry run' : state}`)
+      output.out.line(`${job}\t${plain(`${name}, ${dryRun === true ? 'dry run' : state}`).replaceAll('\n', ' ')}`)
     }
   } catch {
     // An error message would stand in the middle of what the user types.

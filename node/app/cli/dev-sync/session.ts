@@ -8,6 +8,7 @@ import type { JobView } from '../../../jobs/job.ts'
 import { Inside, RUNTIME_PYTHON } from '../../../lease/sandbox/spec.ts'
 import { answer, type ApiClient, NodeAnswerError } from '../../http/client.ts'
 import type { NodePlace } from '../../connection/connect.ts'
+import { commandsPath } from '../../../core/config/root-settings.ts'
 
 export type Place = Pick<NodePlace, 'dataDir' | 'socket'>
 
@@ -26,7 +27,9 @@ export interface Session {
 }
 
 export function sessionFolder({ dataDir }: Place, job = ''): string {
-  return join(dataDir, 'dev-sync', job)
+  // The id comes from the node.
+  if (job === '..' || job.includes('/')) throw new Error('the node answered with an invalid job ID')
+  return join(commandsPath(dataDir, 'dev-sync'), job)
 }
 
 export function readSession(place: Place, job: string): Session | undefined {

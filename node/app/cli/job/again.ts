@@ -12,6 +12,8 @@ import { submitAndFollow } from '../run/run.ts'
 import type { RunFlags } from '../../submit/job/submission.ts'
 import { connectToJob } from '../../connection/resolve-job.ts'
 import { flagsAgain, lostVariables, variablesAgain } from '../../submit/again.ts'
+import { findNode } from '../../connection/connect.ts'
+import { checkRecipe } from '../../connection/own-recipes.ts'
 
 /** Flags and a program on the command line take precedence over those of the earlier job. */
 export async function runAgain(invocation: Invocation<RunFlags>): Promise<number> {
@@ -31,6 +33,7 @@ export async function runAgain(invocation: Invocation<RunFlags>): Promise<number
       `${job} is a fine-tuning, whose memory is estimated for each run`,
       'repeat its `swarm finetune` command'
     )
+  checkRecipe((await findNode(typed, invocation.env)).dataDir, job, earlier)
   const { flags: before, hasLostWebhook } = flagsAgain(earlier)
   if (hasLostWebhook && typed.notify === undefined)
     output.err.line(`the webhook URL of ${job} is not stored; pass it again with --notify`)

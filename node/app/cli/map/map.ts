@@ -1,5 +1,5 @@
 /** `swarm map INPUT… -- PROGRAM`, `resume` and `watch`: start or continue a map, and follow it to its end. */
-import { createReadStream } from 'node:fs'
+import { constants, open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { credits, plainName } from '../../../jobs/fields/kinds.ts'
 import type { CheckPlan, MapView } from '../../../workloads/maps/setup.ts'
@@ -154,7 +154,9 @@ async function follow(client: ApiClient, output: Output, first: MapView, isDetac
 }
 
 async function printResults({ out }: Output, { output }: MapView): Promise<void> {
-  for await (const part of createReadStream(join(output, RESULTS_FILE)) as AsyncIterable<Buffer>) out.write(part)
+  // A confined node could leave a link to one of root's files.
+  const file = await open(join(output, RESULTS_FILE), constants.O_RDONLY | constants.O_NOFOLLOW)
+  for await (const part of file.createReadStream() as AsyncIterable<Buffer>) out.write(part)
 }
 
 /** 0 if all pieces are done, and 1 if some have failed. */

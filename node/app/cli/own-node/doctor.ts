@@ -11,6 +11,7 @@ import type { Invocation } from '../../command/command.ts'
 import { ANSWER_MS, configuredSocket } from '../../connection/connect.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { type Output, printJson, type Sink, warn } from '../../terminal/output.ts'
+import { trustedSettings } from '../../setup/confinement.ts'
 
 export interface DoctorFlags {
   gpu?: true
@@ -42,7 +43,7 @@ async function contextOf(loaded: LoadedConfig, env: NodeJS.ProcessEnv): Promise<
   const init = { signal: AbortSignal.timeout(ANSWER_MS) }
   // A node of version 0.2.0 does not know this request.
   const { settings } = await answer(apiClient(socket).settings.$get({}, { init })).catch(() => ({ settings: [] }))
-  return { ...asRunning(loaded, settings), env, nodeRuns, status }
+  return { ...asRunning(loaded, trustedSettings(loaded.config.dataDir, settings)), env, nodeRuns, status }
 }
 
 /** `--report`: the exit code is 0 if the file was written, whatever the checks have found. */

@@ -12,6 +12,7 @@ import { END_MS, isRunning } from '../../connection/node-process.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { plain } from '../../format/text.ts'
 import { printJson } from '../../terminal/output.ts'
+import { monitorOf } from '../../setup/confinement.ts'
 
 export interface StopFlags extends DrainFlags {
   force?: true
@@ -26,12 +27,17 @@ export async function stopNode({ flags, env, output }: Invocation<StopFlags>): P
   const deadlineMs = deadlineOf(flags)
   const askedAt = Date.now()
   const place = await findNode(flags, env)
-  if (!(await isAlive(place.socket))) throw notRunning(place, flags)
+  const monitor = monitorOf(place.dataDir)
+  if (!(await isAlive(place.socket)))
+    throw monitor === undefined ? notRunning(place, flags) : hangs(place.dataDir, 'does not answer', monitor)
   const client = apiClient(place.socket)
   const init = { signal: AbortSignal.timeout(ANSWER_MS) }
-  const { pid, activeJobs, warnings } = await answer(client.status.$get({}, { init })).catch((error: unknown) => {
-    throw init.signal.aborted ? hangs(place.dataDir, 'does not answer', holderOf(place.dataDir)) : error
+  const status = await answer(client.status.$get({}, { init })).catch((error: unknown) => {
+    throw init.signal.aborted ? hangs(place.dataDir, 'does not answer', monitor ?? holderOf(place.dataDir)) : error
   })
+  const { activeJobs, warnings } = status
+  // A confined node could name a process that has ended, and go on.
+  const pid = monitor ?? status.pid
   const unwritten = new Set(warnings.filter((warning) => warning.includes('cannot be written')))
   const leaving = new AbortController()
   const told = collectFailures(client, unwritten, askedAt, leaving.signal)

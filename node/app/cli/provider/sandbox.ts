@@ -1,5 +1,5 @@
 /** `swarm provider set --sandbox`. A node chooses its sandbox and protects its API when it starts, so it has to restart. */
-import { configFileOf, patchConfigFile, readConfigFile } from '../../../core/config/index.ts'
+import { configFileOf, patchConfigFile } from '../../../core/config/index.ts'
 import { CONSENT, SANDBOX_SETTINGS } from '../../../core/offering/sandbox.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
 import { internalError, UsageError } from '../../command/errors.ts'
@@ -11,6 +11,7 @@ import { plain } from '../../format/text.ts'
 import { type Sink, warn } from '../../terminal/output.ts'
 import { USE_LOCAL_DISK } from '../../../core/disk/shared-folder.ts'
 import { canWriteOrCreate } from '../../../core/disk/unwritable.ts'
+import { readSavedSettings } from '../../../core/config/file.ts'
 
 /** @throws CliError if the running node cannot restart with it. Nothing has changed then. */
 export async function setSandbox(
@@ -35,7 +36,7 @@ export async function setSandbox(
       'stop it with `swarm stop`, repeat this command, and start it without that'
     )
   const file = configFileOf(place.dataDir)
-  const saved = readConfigFile(file)['sandbox'] as typeof sandbox | undefined
+  const saved = readSavedSettings(file)['sandbox'] as typeof sandbox | undefined
   patchConfigFile(file, { sandbox })
   if (sandbox !== 'full') for (const line of CONSENT) err.line(line)
   if (!restarts) return

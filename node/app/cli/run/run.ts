@@ -35,6 +35,7 @@ import { watchJob, type WatchOptions } from './progress/watch.ts'
 import { chooseAudience, confirmSecrets, warnOfUpload } from '../../connection/strangers.ts'
 import { describeJob, type JobOptions, workingDirOf } from '../../submit/describe.ts'
 import { postJob } from '../../connection/post-job.ts'
+import { noteRecipe } from '../../connection/own-recipes.ts'
 
 /** After Ctrl+C during a submission, the command waits this long for the job's id. The job may already be on its way. */
 const ID_TIMEOUT_MS = 500
@@ -138,6 +139,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
     return INTERRUPT_EXIT_CODE
   }
   const { job, archive, image, apt } = submitted
+  noteRecipe(place.dataDir, job, { ...recipe, command: recipe.command ?? submission.command })
   const { needs } = submission
   warnOfAptModules(err, apt)
   // With `--quiet` and `--detach`, nobody sees the lines about packages.

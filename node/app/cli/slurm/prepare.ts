@@ -21,6 +21,7 @@ import type { Request } from './request.ts'
 import { providerSettings } from './settings.ts'
 import { tokenFile } from './token.ts'
 import { takeOwnership } from '../../../core/store/ownership.ts'
+import { hasRootSettings } from '../../../core/config/root-settings.ts'
 
 const MAIN = 'node/app/cli/slurm/allocation/main.ts'
 
@@ -45,6 +46,12 @@ export interface Prepared {
 }
 
 export function allocationsOf(dataDir: string): Allocations {
+  // The directory holds programs that allocations run.
+  if (hasRootSettings(dataDir))
+    throw new UsageError(
+      `a confined node can write to ${dataDir}`,
+      'run `swarm slurm` without sudo, or with another --data-dir'
+    )
   const real = (path: string): string =>
     existsSync(path) ? realpathSync(path) : join(real(dirname(path)), basename(path))
   return new Allocations(real(join(dataDir, 'slurm')))

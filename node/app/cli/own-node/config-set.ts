@@ -1,0 +1,52 @@
+/** `swarm config set` and `unset`: change a saved setting for later starts. */
+import { nearestName } from '../../../core/config/errors.ts'
+import {
+  CONFIG_KEYS,
+  type ConfigKey,
+  configFileOf,
+  patchConfigFile,
+  resolveConfig,
+  variableOf
+} from '../../../core/config/index.ts'
+import { hasRootSettings } from '../../../core/config/root-settings.ts'
+import { parseSetting } from '../../../core/config/setting.ts'
+import { CONSENT } from '../../../core/offering/sandbox.ts'
+import { checkOwnership } from '../../../core/store/ownership.ts'
+import type { Invocation } from '../../command/command.ts'
+import { UsageError } from '../../command/errors.ts'
+import { endConfinement } from '../../setup/confinement.ts'
+import { printJson, warn } from '../../terminal/output.ts'
+
+/** Without a value, the setting gets its default again. */
+export async function saveSetting({ args: [name = '', text], flags, env, output }: Invocation<unknown>): Promise<void> {
+  const key = keyOf(name)
+  const value = text === undefined ? undefined : parseSetting(key, text, key)
+  // The saved settings are not loaded, so that a bad one can be corrected.
+  const { config, sources } = resolveConfig({ flags: { dataDir: flags.dataDir }, env })
+  const file = configFileOf(config.dataDir)
+  const { err } = output
+  checkOwnership(config.dataDir)
+  if (key === 'confine' && value !== true && hasRootSettings(config.dataDir)) {
+    endConfinement(config.dataDir)
+    warn(
+      err,
+      'the node will run as root again, and trust the jobs and caches that it has saved; if it may have been compromised, use a new data directory'
+    )
+  }
+  patchConfigFile(file, { [key]: value })
+  if (key === 'sandbox' && value !== undefined && value !== 'full') for (const line of CONSENT) err.line(line)
+  if (sources[key] === 'environment') warn(err, `${variableOf(key)} is set, and takes precedence`)
+  if (output.json) return printJson(output, { key, file })
+  err.line(`${text === undefined ? 'reset' : 'saved'} ${key} for the next start; a running node keeps its settings`)
+}
+
+function keyOf(name: string): ConfigKey {
+  if (name === 'dataDir') throw new UsageError('dataDir cannot be saved', 'use --data-dir or SWARM_DATA_DIR')
+  const key = CONFIG_KEYS.find((each) => each === name)
+  if (key !== undefined) return key
+  const nearest = nearestName(name, CONFIG_KEYS)
+  throw new UsageError(
+    `there is no setting '${name}'`,
+    nearest === undefined ? '`swarm config` lists them' : `did you mean ${nearest}?`
+  )
+}

@@ -1,0 +1,67 @@
+"""`no_links.py DATA_DIR VARIABLE PROGRAM…` becomes PROGRAM, in a mount namespace that follows no link in DATA_DIR.
+
+VARIABLE gets a path of the namespace that was left.
+"""
+
+from __future__ import annotations
+
+import ctypes
+import os
+import struct
+import sys
+
+CLONE_NEWNS = 0x20000
+MS_REC_SLAVE = 0x4000 | 0x80000
+MS_REC_BIND = 0x4000 | 0x1000
+SYS_MOUNT_SETATTR = 442
+AT_FDCWD = -100
+AT_RECURSIVE = 0x8000
+MOUNT_ATTR_NOSYMFOLLOW = 0x200000
+EXIT_INTERNAL = 120
+
+libc = ctypes.CDLL(None, use_errno=True)
+
+
+def check(result: int) -> None:
+    if result < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+
+
+def bind(path: bytes, *, follows_links: bool) -> None:
+    check(libc.mount(path, path, None, ctypes.c_ulong(MS_REC_BIND), None))
+    set_and_clear = (0, MOUNT_ATTR_NOSYMFOLLOW) if follows_links else (MOUNT_ATTR_NOSYMFOLLOW, 0)
+    attributes = struct.pack("4Q", *set_and_clear, 0, 0)
+    long = ctypes.c_long
+    size = long(len(attributes))
+    check(libc.syscall(long(SYS_MOUNT_SETATTR), long(AT_FDCWD), path, long(AT_RECURSIVE), attributes, size))
+
+
+def main(data_dir: bytes, variable: bytes, *command: bytes) -> None:
+    # Python has changed the locale in its own copy of the environment.
+    with open("/proc/self/environ", "rb") as file:
+        pairs = [entry.partition(b"=") for entry in file.read().split(b"\0")]
+    env = {name: value for name, _, value in pairs if name}
+    outside = os.open("/proc/self/ns/mnt", os.O_RDONLY)
+    os.set_inheritable(outside, True)
+    env.setdefault(variable, b"/proc/%d/fd/%d" % (os.getpid(), outside))
+    check(libc.unshare(CLONE_NEWNS))
+    check(libc.mount(None, b"/", None, ctypes.c_ulong(MS_REC_SLAVE), None))
+    bind(data_dir, follows_links=False)
+    # Pythons and sandboxes need links. Of these directories, the node can write only to the last.
+    for name, follows_links in ((b"host", True), (b"environments", True), (b"environments/layers", False)):
+        path = os.path.join(data_dir, name)
+        if os.path.isdir(path):
+            bind(path, follows_links=follows_links)
+    os.execve(command[0], command, env)
+
+
+if __name__ == "__main__":
+    try:
+        main(*map(os.fsencode, sys.argv[1:]))
+    except OSError as error:
+        sys.stderr.write(
+            f"error: this command cannot be protected from links in {sys.argv[1]} ({error.strerror}). "
+            "It needs Linux 5.14 and the right to mount; "
+            "otherwise end the node with `kill`, and run `swarm config set confine false`\n"
+        )
+        sys.exit(EXIT_INTERNAL)

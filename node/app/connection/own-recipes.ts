@@ -1,0 +1,43 @@
+/**
+ * `swarm job again` reads the files and variables that a job's recipe names, and gets that recipe from the node. A confined
+ * node could name any of root's, so root keeps a digest of each recipe that it has sent.
+ */
+import { createHash } from 'node:crypto'
+import { appendFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { hasRootSettings } from '../../core/config/root-settings.ts'
+import { readText } from '../../machine/privileged/host/read.ts'
+import { UsageError } from '../command/errors.ts'
+
+interface Recipe {
+  flags: object
+  command: readonly string[]
+  jobFile?: string | undefined
+}
+
+const digestsFile = (dataDir: string): string => join(dataDir, 'host', 'recipes.txt')
+
+function digestOf(job: string, { flags, command, jobFile }: Recipe): string {
+  const given = Object.entries(flags).filter(([, value]) => value !== undefined)
+  return createHash('sha256')
+    .update(JSON.stringify([job, given.sort(), command, jobFile]))
+    .digest('base64url')
+}
+
+export function noteRecipe(dataDir: string, job: string, recipe: Recipe): void {
+  if (!hasRootSettings(dataDir)) return
+  try {
+    appendFileSync(digestsFile(dataDir), `${digestOf(job, recipe)}\n`, { mode: 0o600 })
+  } catch {
+    // The job runs already. Repeating it is refused, with the next step.
+  }
+}
+
+/** @throws UsageError */
+export function checkRecipe(dataDir: string, job: string, recipe: Recipe): void {
+  if (!hasRootSettings(dataDir) || readText(digestsFile(dataDir)).includes(digestOf(job, recipe))) return
+  throw new UsageError(
+    `only the confined node says which files ${job} used, so they are not read`,
+    `check its flags with \`swarm job show ${job}\`, and submit it with \`swarm run\``
+  )
+}
