@@ -54,7 +54,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/app/cli/start': [...cli('node'), ...rootless('levels', 'tokens'), ...local('leaving')],
   'node/app/cli/volume': local('volumes'),
   'node/app/client': ['scripts/package.system.test.ts'],
-  'node/app/command': cli('commands', 'usage'),
+  'node/app/command': cli('commands', 'usage', 'own-node/distrust'),
   'node/app/connection': [...cli('node'), ...local('users'), ...rootless('tokens')],
   'node/app/daemon': ['node/app/cli/start', ...cli('node'), ...local('leaving')],
   'node/app/daemon/slurm': ['testnet/clusters/slurm'],
@@ -67,7 +67,11 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/app/mcp': [...cli('commands'), 'node/app/client'],
   'node/app/schema': [...cli('commands'), 'node/app/client'],
   'node/app/service': cli('own-node/start-to-removal'),
-  'node/app/setup': [...cli('own-node/start-to-removal'), ...rootless('userns'), 'scripts/bootstrap.system.test.ts'],
+  'node/app/setup': [
+    ...cli('own-node/start-to-removal', 'own-node/distrust'),
+    ...rootless('userns'),
+    'scripts/bootstrap.system.test.ts'
+  ],
   'node/app/submit': [...cli('run', 'strangers'), differential('run'), 'testnet/examples', 'node/app/client'],
   'node/app/terminal': cli('strangers', 'network/questions'),
 

@@ -1,9 +1,12 @@
 /** `fetch` over a unix socket. Node's own `fetch` would need the package undici for that, which every command would load. */
 import type { IncomingMessage } from 'node:http'
+import { lstatSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { Readable } from 'node:stream'
 import { SwarmError } from '../../../protocol/errors.ts'
 import { tokenHeaders } from './api-token.ts'
 import { callerHeaders } from '../../core/caller-env.ts'
+import { hasRootSettings } from '../../core/config/root-settings.ts'
 
 /** An `import` of `node:http` would also load Node's `fetch`, which costs every command 70 ms of CPU time. */
 export const { request } = process.getBuiltinModule('node:http')
@@ -24,6 +27,9 @@ export function unixFetch(socketPath: string): typeof fetch {
   return async (input, init) => {
     const asked = new Request(input, init)
     const body = asked.body === null ? undefined : Buffer.from(await asked.arrayBuffer())
+    // The TypeScript client lacks the protection of `command/no-links.ts`.
+    if (hasRootSettings(dirname(socketPath)) && lstatSync(socketPath, { throwIfNoEntry: false })?.isSymbolicLink())
+      throw new NodeUnreachableError(`${socketPath} is a link, which the confined node may have made: remove it`)
     const response = await send(socketPath, asked, body)
     return new Response(
       hasBody(asked.method, response) ? (Readable.toWeb(response) as ReadableStream<Uint8Array>) : null,

@@ -16,7 +16,7 @@ import { refusePlanted } from '../../core/disk/planted.ts'
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
 import { takeOwnership } from '../../core/store/ownership.ts'
 import { readText } from '../../machine/privileged/host/read.ts'
-import type { LoadedConfig } from '../../core/config/load.ts'
+import { loadConfig } from '../../core/config/load.ts'
 import { type ConfigRow, listConfig } from '../../core/config/options.ts'
 import { syncToDiskSync } from '../../core/disk/sync.ts'
 import { readJsonSync } from '../../core/text/json.ts'
@@ -27,7 +27,7 @@ const monitorFile = (dataDir: string): string => join(dataDir, 'host', 'monitor-
 const startFile = (dataDir: string): string => join(dataDir, 'host', 'start-settings.json')
 
 /** For each start, in the process that becomes the monitor. Only the first one imports anything. */
-export function importRootSettings(dataDir: string, loaded: LoadedConfig): void {
+export function importRootSettings(dataDir: string, loaded = loadConfig({ dataDir })): void {
   refuseWhileConfinedNodeRuns(dataDir)
   takeOwnership(dataDir)
   refusePlanted(dataDir)
@@ -52,10 +52,16 @@ export function endConfinement(dataDir: string): void {
       renameSync(join(dataDir, name), join(dataDir, 'host', `untrusted-${name}-${Date.now()}`))
   syncToDiskSync(dataDir)
   rmSync(rootSettingsFile(dataDir))
+  forgetOwnerName(dataDir)
   syncToDiskSync(join(dataDir, 'host'))
   // Only now, or a repetition would take root's own sessions for the node's.
   const sessions = join(dataDir, 'host', 'dev-sync')
   if (existsSync(sessions)) renameSync(sessions, join(dataDir, 'dev-sync'))
+}
+
+/** Lets the next confined start name the node's parts of the host after its key again. */
+export function forgetOwnerName(dataDir: string): void {
+  rmSync(join(dataDir, 'host', 'owner'), { force: true })
 }
 
 /** The settings of a running node. For a confined one, root's come from root's note of the start and not from its answer. */

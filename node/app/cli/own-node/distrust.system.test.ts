@@ -21,6 +21,8 @@ import { createNodeDouble } from '../../http/_node-double.ts'
 import { listenOn, socketPath } from '../../http/socket.ts'
 import { importRootSettings } from '../../setup/confinement.ts'
 import { makePlace, swarm } from '../_harness.ts'
+import { apiClient } from '../../http/client.ts'
+import { tool } from '../../../machine/privileged/host/command.ts'
 
 const canMount = process.getuid?.() === 0 && spawnSync('unshare', ['--mount', 'true']).status === 0
 const test = (title: string, body: (t: ExecutionContext) => Promise<void>): void =>
@@ -131,15 +133,26 @@ test('planted links are refused by name', async (t) => {
 
 test('a link that appears while a command runs is not followed', async (t) => {
   const { dir, dataDir, run } = confined(t)
-  const [socket, other] = [socketPath(dataDir), join(dir, 'other.sock')]
-  await serve(t, other, {}, () => t.fail('the command reached another socket'))
-  await serve(t, socket, { jobs: { jobs: [{ job: JOB, name: 'train' }] } }, () => {
-    rmSync(socket)
-    symlinkSync(other, socket)
+  const [key, other] = [join(dataDir, 'identity.key'), join(dir, 'other.key')]
+  loadOrCreateIdentity(other)
+  await serve(t, socketPath(dataDir), { status: {}, settings: { settings: [] }, store: `${DUMP_END}\n` }, () => {
+    rmSync(key)
+    symlinkSync(other, key)
   })
-  t.not((await run('job show train')).code, 0)
-  t.is(readlinkSync(socket), other)
+  t.regex((await run('backup saved --passphrase-file -')).stderr, /there is no node/)
+  t.is(readlinkSync(key), other)
   t.false(readFileSync('/proc/self/mountinfo', 'utf8').includes(dataDir))
+})
+
+test('the clients take neither a planted socket setting nor a link to another socket', async (t) => {
+  const { dir, dataDir, env, plant } = confined(t)
+  const [socket, other] = [socketPath(dataDir), join(dir, 'other.sock')]
+  plant('config.json', { apiSocket: other })
+  symlinkSync(other, socket)
+  await t.throwsAsync(async () => await apiClient(socket).status.$get(), { message: /is a link/ })
+  const place = join(import.meta.dirname, '../../../python/swarm/_client/place.py')
+  const words = ['-c', 'import runpy, sys; runpy.run_path(sys.argv[1])["socket_path"]()', place]
+  t.regex(spawnSync(tool('python3'), words, { env, encoding: 'utf8' }).stderr, /is a link/)
 })
 
 test("the node's answers choose no program, file or page", async (t) => {

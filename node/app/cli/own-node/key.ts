@@ -10,7 +10,7 @@ import { internalError } from '../../command/errors.ts'
 import { printJson } from '../../terminal/output.ts'
 import { damageOf, keepCopy, recoverAll } from '../../../core/disk/last-good.ts'
 import { checkOwnership } from '../../../core/store/ownership.ts'
-import { refuseWhileConfinedNodeRuns } from '../../setup/confinement.ts'
+import { forgetOwnerName, refuseWhileConfinedNodeRuns } from '../../setup/confinement.ts'
 
 /** The file of the key in the data folder. */
 const KEY_FILE = 'identity.key'
@@ -49,6 +49,7 @@ export async function newKey({ flags, env, output }: Invocation<unknown>): Promi
   if (kept !== undefined) renameSync(file, kept)
   const { peer } = loadOrCreateIdentity(file)
   keepCopy(file)
+  forgetOwnerName(dataDir)
   if (output.json) return printJson(output, { peer, before, kept })
   output.out.line(`this node is now ${peer}`)
   if (kept === undefined) return

@@ -4,12 +4,18 @@ import { join } from 'node:path'
 import { loadOrCreateIdentity } from '../../../network/p2p/identity.ts'
 import { levelsOf, sweepLeftovers } from './host.ts'
 import { hasNodeStarted } from '../../../core/store/ownership.ts'
+import { readText } from '../../../machine/privileged/host/read.ts'
+import { Levels } from './levels.ts'
 
 /**
  * Must run in the node's own network namespace, while the node does not run.
  * Returns the names of the jobs that were removed, which are none if the folder never had a node.
  */
 export async function sweepHost(dataDir: string): Promise<string[]> {
+  const stateDir = join(dataDir, 'host')
+  // A confined node may have replaced or removed its key.
+  const owner = readText(join(stateDir, 'owner'))
+  if (owner !== '') return await sweepLeftovers(new Levels({ owner, stateDir }), dataDir)
   const key = join(dataDir, 'identity.key')
   if (!existsSync(key) || !hasNodeStarted(dataDir)) return []
   const { peer } = loadOrCreateIdentity(key)
