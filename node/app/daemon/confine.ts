@@ -84,7 +84,7 @@ async function planOf(loaded: LoadedConfig, socket: string, env: NodeJS.ProcessE
   const config = { ...loaded.config, environmentsDir: loaded.config.environmentsDir ?? layers }
   const view = checkedView(makePaths(config, policy, inputs.readOnly, env))
   await makeOwnFolder(dirname(socket))
-  importRootSettings(dataDir)
+  importRootSettings(dataDir, loaded)
   const host = join(dataDir, 'host')
   const uid = nodeUidOf(dataDir)
   if (environment !== undefined) await prepareEnvironments(environment)

@@ -16,7 +16,7 @@ import { refusePlanted } from '../../core/disk/planted.ts'
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
 import { takeOwnership } from '../../core/store/ownership.ts'
 import { readText } from '../../machine/privileged/host/read.ts'
-import { loadConfig } from '../../core/config/load.ts'
+import type { LoadedConfig } from '../../core/config/load.ts'
 import { type ConfigRow, listConfig } from '../../core/config/options.ts'
 import { syncToDiskSync } from '../../core/disk/sync.ts'
 import { readJsonSync } from '../../core/text/json.ts'
@@ -27,7 +27,7 @@ const monitorFile = (dataDir: string): string => join(dataDir, 'host', 'monitor-
 const startFile = (dataDir: string): string => join(dataDir, 'host', 'start-settings.json')
 
 /** For each start, in the process that becomes the monitor. Only the first one imports anything. */
-export function importRootSettings(dataDir: string, loaded = loadConfig({ dataDir })): void {
+export function importRootSettings(dataDir: string, loaded: LoadedConfig): void {
   refuseWhileConfinedNodeRuns(dataDir)
   takeOwnership(dataDir)
   refusePlanted(dataDir)

@@ -152,7 +152,7 @@ test('the clients take neither a planted socket setting nor a link to another so
   await t.throwsAsync(async () => await apiClient(socket).status.$get(), { message: /is a link/ })
   const place = join(import.meta.dirname, '../../../python/swarm/_client/place.py')
   const words = ['-c', 'import runpy, sys; runpy.run_path(sys.argv[1])["socket_path"]()', place]
-  t.regex(spawnSync(tool('python3'), words, { env, encoding: 'utf8' }).stderr, /is a link/)
+  t.regex(spawnSync(tool('python3'), words, { env, encoding: 'utf8' }).stderr, /is a symlink/)
 })
 
 test("the node's answers choose no program, file or page", async (t) => {
