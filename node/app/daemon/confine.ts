@@ -48,12 +48,14 @@ const BUNDLED_MONITOR = join(CODE_FOLDER, 'bundle', 'monitor.js')
 const MONITOR_FLAGS = ['--disable-sigusr1', '--no-opt', '--no-maglev', '--no-sparkplug', '--max-semi-space-size=1']
 
 /** Changes nothing. @throws CliError if this node cannot be confined */
-export async function checkConfinable({ dataDir, sandbox, eventLog }: Config): Promise<void> {
+export async function checkConfinable({ dataDir, sandbox, eventLog, apiSocket = '/' }: Config): Promise<void> {
   const problem = await confinementProblem(dataDir, sandbox)
   if (problem !== undefined) throw refusal(problem)
   // Rotation would need all of the log's directory.
   if (eventLog !== undefined && !isWithin(eventLog, dataDir))
     throw refusal(`--event-log is outside the data directory; choose a file in ${dataDir}`)
+  if (isWithin(dirname(dirname(apiSocket)), dataDir))
+    throw refusal(`it could redirect ${dirname(apiSocket)}; put --api-socket directly into ${dataDir}, or outside`)
   for (const folder of [homeFolder(), stateDir(), INSTALLED_IN])
     if (isWithin(folder, dataDir))
       throw refusal(`its data directory contains ${folder}; choose another with --data-dir`)
