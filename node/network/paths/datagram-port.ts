@@ -43,7 +43,9 @@ export async function bindUdp(port: number): Promise<Socket | undefined> {
     const socket = createSocket(type)
     try {
       // An inherited socket emits the event during `bind`.
-      await Promise.all([once(socket, 'listening'), socket.bind(takeSocket('udp', host, port) ?? { port })])
+      const listening = once(socket, 'listening')
+      socket.bind(takeSocket('udp', host, port) ?? { port })
+      await listening
       return socket
     } catch (error) {
       socket.close()
