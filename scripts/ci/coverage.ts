@@ -118,6 +118,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/machine/egress': rootless('features'),
   'node/machine/gpu': [...local('gpu'), ...cli('start/gpus'), 'node/app/doctor', 'node/lease/gpus'],
   'node/machine/privileged': [...local('job'), 'testnet/rootless', 'node/lease'],
+  'node/machine/privileged/monitor': local('confined-offer'),
 
   'node/network': [...NAT, ...local('released')],
   'node/network/login-relay': ['testnet/clusters/relay.system.test.ts'],

@@ -21,6 +21,8 @@ export const QUICK: readonly string[] = [
   'testnet/local/data.system.test.ts',
   'testnet/local/indexes.system.test.ts',
   'testnet/local/images-ray.system.test.ts',
+  // Nodes that have given up root.
+  'testnet/local/confined.system.test.ts',
   // Services, the OpenAI API and studies.
   'testnet/local/serve.system.test.ts',
   'node/workloads/openai/python-client.system.test.ts',

@@ -12,6 +12,7 @@ import { gpus, internet, python, system } from './provider.ts'
 import { service } from './service.ts'
 import { savedState } from './saved-state.ts'
 import { pools } from './pools.ts'
+import { confinement } from './confinement.ts'
 
 /** All checks, in the order in which they are shown. */
 export const CHECKS: readonly Check[] = [
@@ -29,6 +30,7 @@ export const CHECKS: readonly Check[] = [
   offer,
   pools,
   system,
+  confinement,
   python,
   compiler,
   environments,

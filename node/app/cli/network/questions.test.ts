@@ -7,19 +7,20 @@ import { processOutput } from '../../terminal/output.ts'
 import { askBeforeStart } from './questions.ts'
 
 /** Starts a node again and again, with answers of its owner. An undefined answer stands for none. */
-function setUp(t: ExecutionContext) {
+function setUp(t: ExecutionContext, passesTrial = false) {
   const dataDir = mkdtempSync(join(tmpdir(), 'swarm-questions-'))
   t.teardown(() => rmSync(dataDir, { recursive: true }))
   const err = { ...processOutput(false).err, line: () => {} }
   const load = (flags: object = {}) => loadConfig({ dataDir, ...flags }, { HOME: dataDir })
   const start = async (answers: Array<string | undefined>, flags: object = {}, canOffer = true) => {
     const asked: string[] = []
-    const ask = async <T>(_err: unknown, question: string, words: Readonly<Record<string, T>>) => {
+    const ask = async <T>(_err: unknown, question: string, words: Readonly<Record<string, T>>, fallback: T) => {
       asked.push(question)
       const word = answers.shift()
-      return word === undefined ? undefined : words[word]
+      return word === undefined ? undefined : (words[word] ?? fallback)
     }
-    const isAnswered = await askBeforeStart(err, load(flags), { ask, canOffer })
+    const tryConfined = async () => (passesTrial ? undefined : 'no ID-mapped mounts')
+    const isAnswered = await askBeforeStart(err, load(flags), { ask, canOffer, tryConfined })
     return { asked: asked.length, isAnswered }
   }
   return { dataDir, load, start }
@@ -58,4 +59,22 @@ test('only what is not known is asked', async (t) => {
   t.is((await start([undefined], {}, false)).asked, 1, 'a machine that cannot run jobs')
   mkdirSync(join(dataDir, 'peers'))
   t.is((await start([])).asked, 0, 'a node that has run before goes on as it did')
+})
+
+test('after a trial has passed, Enter confines a new provider, and silence does not', async (t) => {
+  for (const [word, confine] of [
+    ['', true],
+    ['n', false],
+    [undefined, false]
+  ] as const) {
+    const { load, start } = setUp(t, true)
+    t.is((await start(['2', 'n', word])).asked, 3)
+    t.like(load(), { config: { confine }, sources: { confine: word === undefined ? 'default' : 'file' } })
+  }
+})
+
+test('confinement is not offered to scripts, to requesters, or if it is set', async (t) => {
+  t.is((await setUp(t, true).start([], { allow: '*', network: 'lab' })).asked, 0)
+  t.is((await setUp(t, true).start(['n'], { offer: false })).asked, 1)
+  t.is((await setUp(t, true).start(['2', 'n'], { confine: true })).asked, 2)
 })

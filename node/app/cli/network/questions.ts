@@ -1,9 +1,9 @@
 /**
- * What a person is asked once: whom the machine serves, and whether the node enters the open network. Only answers are kept.
- * Without one, everything stays as it was.
+ * What a person is asked once: whom the machine serves, and whether the node enters the open network and gives up root.
+ * Only answers are kept. Without one, everything stays as it was.
  */
 import { existsSync } from 'node:fs'
-import { configFileOf, type LoadedConfig, patchConfigFile } from '../../../core/config/index.ts'
+import { type Config, configFileOf, type LoadedConfig, patchConfigFile } from '../../../core/config/index.ts'
 import { chooseNetwork, peersFolder } from '../../../core/networks/networks.ts'
 import { EVERYBODY, FRIENDS, ME } from '../../../core/offering/allowed.ts'
 import { OPEN_NETWORK, DEFAULT_NETWORK } from '../../../../protocol/network/names.ts'
@@ -27,24 +27,37 @@ interface World {
   ask: typeof askConsent
   /** Whether this machine can run jobs of others at all. */
   canOffer: boolean
+  /** Resolves with what failed. */
+  tryConfined: (config: Config) => Promise<string | undefined>
 }
-const REAL: World = { ask: askConsent, canOffer: process.platform === 'linux' && process.getuid?.() === 0 }
+const REAL: World = {
+  ask: askConsent,
+  canOffer: process.platform === 'linux' && process.getuid?.() === 0,
+  tryConfined: async (config) => await (await import('../../doctor/confined-trial.ts')).tryConfined(config)
+}
 
 /** Asks before the first start of a node. True if there is an answer, which is in config.json then. */
 export async function askBeforeStart(
   err: Sink,
   { config, sources }: LoadedConfig,
-  { ask, canOffer }: World = REAL
+  world: World = REAL
 ): Promise<boolean> {
+  const { ask, canOffer } = world
   // What has run before goes on as it did, also in a terminal where nobody answers.
   if (existsSync(peersFolder(config.dataDir, config.network))) return false
-  const asksWhom = canOffer && config.offer && config.sandbox === 'full' && sources.allow === 'default'
+  const isProvider = canOffer && config.offer && config.sandbox === 'full'
+  const asksWhom = isProvider && sources.allow === 'default'
   const whom = asksWhom ? await askWhom(err, ask) : undefined
   // An empty list means friends too, and older versions of Swarm know no words.
   if (whom !== undefined) patchConfigFile(configFileOf(config.dataDir), { allow: whom === FRIENDS ? [] : [whom] })
-  if (!wasNeverTold({ config, sources }) || (asksWhom && whom === undefined)) return whom !== undefined
-  const network = await askOpen(err, ask, canOffer && (whom ?? config.allow).includes(EVERYBODY))
+  if (asksWhom && whom === undefined) return false
+  const asksNetwork = wasNeverTold({ config, sources })
+  const servesEverybody = canOffer && (whom ?? config.allow).includes(EVERYBODY)
+  const network = asksNetwork ? await askOpen(err, ask, servesEverybody) : undefined
   if (network !== undefined) chooseNetwork(config.dataDir, network)
+  // A script that has answered the other questions with flags must not wait for a new one.
+  const isAttended = (asksNetwork ? network : whom) !== undefined
+  if (isAttended && isProvider && sources.confine === 'default') await offerConfinement(err, config, world)
   return whom !== undefined || network !== undefined
 }
 
@@ -100,6 +113,19 @@ async function askWhom(err: Sink, ask: typeof askConsent): Promise<string | unde
   const toChange = 'to change that later: swarm provider set --allow me, friends or everyone'
   err.line(whom === undefined ? `no answer: using the default, friends; ${toChange}` : toChange)
   return whom
+}
+
+async function offerConfinement(err: Sink, config: Config, { ask, tryConfined }: World): Promise<void> {
+  err.line()
+  err.line('testing whether jobs and GPUs work if the node gives up root …')
+  const problem = await tryConfined(config)
+  if (problem !== undefined) return err.line(`the node keeps root: ${problem}`)
+  err.line(err.colors.bold('Confine the node?'))
+  err.line('  It then runs without root, and sees only those of your directories that your own jobs name.')
+  const confine = await ask(err, 'Yes or no? [Y/n]', YES_NO, true, AbortSignal.timeout(PATIENCE_MS))
+  if (confine !== undefined) patchConfigFile(configFileOf(config.dataDir), { confine })
+  const toChange = `to change that later: swarm config set confine ${confine !== true}`
+  err.line(confine === undefined ? `no answer: the node keeps root; ${toChange}` : toChange)
 }
 
 /** Returns the network that was chosen. */

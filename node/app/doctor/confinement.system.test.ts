@@ -1,0 +1,38 @@
+/** The trial, as `swarm doctor` and a first start use it. */
+import { existsSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import test from 'ava'
+import { loadConfig } from '../../core/config/index.ts'
+import { stateDir } from '../../core/config/paths.ts'
+import { findEnvironment } from '../../lease/environment/environment.ts'
+import { whyNot } from '../../machine/privileged/_lab.ts'
+import { confinementProblem } from '../../machine/privileged/monitor/support.ts'
+import { confinement } from './confinement.ts'
+
+const dataDir = join(tmpdir(), `swarm-never-started-${process.pid}`)
+const missing =
+  (await whyNot()) || (await confinementProblem(dataDir)) || ((await findEnvironment()) ? '' : 'no Python')
+const it = missing === '' ? test.serial : test.serial.skip
+const NEEDS = `[needs confinement${missing && `: ${missing}`}]`
+
+const check = async (flags: object, env = process.env) =>
+  await confinement.run({ ...loadConfig({ dataDir, ...flags }, process.env), env, nodeRuns: false })
+
+it(`${NEEDS} it is recommended to providers for strangers and to relays, and the trial leaves nothing`, async (t) => {
+  t.deepEqual(await check({}), [])
+  for (const flags of [{ allow: '*' }, { offer: false, announce: '/ip4/127.0.0.1/tcp/4101' }]) {
+    const [{ text = '', fix = '' } = {}] = await check(flags)
+    t.regex(text, /a trial without root passed/)
+    t.regex(fix, /config set confine true/)
+  }
+  t.deepEqual([dataDir, join(stateDir(), 'trials', String(process.pid))].filter(existsSync), [])
+})
+
+it(`${NEEDS} it is not recommended if the node does not start, and is an error if it is set in vain`, async (t) => {
+  // A node is never shown a directory that contains the homes.
+  const [found] = await check({ allow: '*' }, { ...process.env, SSL_CERT_DIR: '/' })
+  t.regex(found?.text ?? '', /a trial without root failed: .*would expose/)
+  t.is(found?.fix, '')
+  t.like(await check({ confine: true, notify: 'desktop' }), [{ severity: 'error' }])
+})
