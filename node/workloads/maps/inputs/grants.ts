@@ -26,6 +26,7 @@ export async function checkPatternGranted(word: string, from: string): Promise<v
     for await (const entry of glob(start, { cwd: from, withFileTypes: true })) {
       if (!entry.isSymbolicLink()) continue
       const link = resolve(from, entry.parentPath, entry.name)
+      checkGranted(link)
       await checkPatternGranted(parts.slice(at + 1).join('/'), link)
     }
   }

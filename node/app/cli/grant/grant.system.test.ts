@@ -1,0 +1,167 @@
+/** Grants on a real confined node, which also runs the jobs. */
+import {
+  chmodSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { execa } from 'execa'
+import { defaultDataDir } from '../../../core/config/paths.ts'
+import { COMMANDS_FOLDER } from '../../../core/installation.ts'
+import { findEnvironment } from '../../../lease/environment/environment.ts'
+import { confinementProblem } from '../../../machine/privileged/monitor/support.ts'
+import { clientPath } from '../../../python/_client-path.ts'
+import { answer, apiClient } from '../../http/client.ts'
+import { askMonitor } from '../../http/grants/monitor.ts'
+import { unixFetch } from '../../http/unix-fetch.ts'
+import { makePlace, start } from '../_harness.ts'
+
+const START = 'start --confine --no-mdns --no-public-dht --no-map-ports --listen /ip4/127.0.0.1/tcp/0'.split(' ')
+const NEEDS = '[needs root, ID-mapped mounts, Ray]'
+const canConfine = (await confinementProblem(tmpdir())) === undefined && (await findEnvironment()) !== undefined
+const confinable = canConfine ? test.serial : test.skip
+
+function placeOf(t: ExecutionContext) {
+  const { dir, dataDir, workDir: cwd, env: plain } = makePlace(t)
+  const env = { ...plain, XDG_DATA_HOME: dirname(defaultDataDir()), PATH: `${COMMANDS_FOLDER}:${plain['PATH']}` }
+  const socket = join(dataDir, 'swarm.sock')
+  const client = apiClient(socket)
+  return {
+    ...{ dir, cwd, env, socket, client },
+    startNode: async (flags: string[] = [], within: string[] = []) => {
+      const monitor = start([...START, ...flags], { cwd, env, within })
+      const stop = async (): Promise<void> => {
+        monitor.kill('SIGTERM')
+        await monitor.ended
+      }
+      t.teardown(stop)
+      await monitor.printed('stderr', /running;/)
+      return stop
+    },
+    swarm: async (...words: string[]) => {
+      const { code, stdout, stderr } = await start(words, { cwd, env }).ended
+      t.is(code, 0, stderr)
+      return stdout
+    },
+    write: (files: Record<string, string>) => {
+      for (const [name, text] of Object.entries(files)) {
+        mkdirSync(dirname(join(dir, name)), { recursive: true, mode: 0o700 })
+        writeFileSync(join(dir, name), text, { mode: 0o600 })
+      }
+    },
+    /** A path as the node sees it. */
+    inside: (name: string) => `/proc/${Number(readFileSync(join(dataDir, 'store.pid'), 'utf8'))}/root${dir}/${name}`,
+    addData: async (name: string) => await answer(client.data.$post({ json: { name: 'set', path: join(dir, name) } })),
+    grants: async () =>
+      (await askMonitor(dataDir, { type: 'list' })).map(
+        ({ path, access, owner }) => `${owner}: ${access} ${path.replace(`${dir}/`, '')}`
+      )
+  }
+}
+
+confinable(`${NEEDS} a job gets a user's private project as git sees it, and nothing beside it`, async (t) => {
+  const { dir, cwd, env, startNode, swarm, write, inside, grants } = placeOf(t)
+  write({
+    ...{ '.config/git/ignore': 'global\n', 'repo/.gitignore': 'outer\n', 'repo/sibling': '', 'sets/a b/x': 'data\n' },
+    ...{ 'repo/app/global': '', 'repo/app/outer': '', 'repo/app/.gitignore': 'tracked\n', 'repo/app/tracked': '' }
+  })
+  await execa('sh', ['-ec', 'git init -q; git add -f app/tracked; chown -R 4001:4001 .; chown -R 1500000000 ../sets'], {
+    cwd: join(dir, 'repo'),
+    env
+  })
+  write({ 'repo/app/of-root': '' })
+  symlinkSync('sets/a b', join(dir, 'linked'))
+  await startNode()
+  const flags = ['--ray', 'none', '--working-dir', '../repo/app', '--data', 'd=../linked']
+  await swarm('run', ...flags, '--', 'sh', '-c', 'names=$(ls); echo $names $(cat $SWARM_DATA/d/x) > seen')
+  const [seen = ''] = globSync(`${cwd}/swarm-results/**/seen`)
+  t.is(readFileSync(seen, 'utf8'), 'of-root tracked data\n')
+  t.like(statSync(seen), { uid: 0, gid: 0 })
+  t.deepEqual(await grants(), ['jobs: read sets/a b', 'jobs: write work/swarm-results'])
+  t.deepEqual(['repo/sibling', 'repo/app/tracked', 'repo/.git/HEAD'].map(inside).filter(existsSync), [])
+  t.throws(() => writeFileSync(inside('sets/a b/x'), ''), { code: 'EROFS' })
+
+  rmSync(join(cwd, 'swarm-results'), { recursive: true })
+  await swarm('map', '--name', 'm', '../sets/*/x', 'train.py', '--', 'cat', '{}')
+  t.is(readFileSync(join(cwd, 'swarm-results/m/results.txt'), 'utf8'), 'data\nprint(1)\n')
+  await swarm('map', 'remove', 'm')
+  t.is((await grants()).length, 2)
+})
+
+confinable(`${NEEDS} both clients grant what their jobs name`, async (t) => {
+  const { cwd, env, startNode, write, grants } = placeOf(t)
+  write({ 'secret.env': 'WORD=hello\n' })
+  await startNode()
+  const options = { cwd, env: { ...env, PYTHONPATH: await clientPath() }, extendEnv: false }
+  const python = `import swarm
+job = swarm.start("sh", "-c", "echo $WORD > out", env_file="../secret.env", ray="none").check()
+print(job.files()[0].read_text(), end="")`
+  t.is((await execa('python3', ['-c', python], options)).stdout, 'hello')
+  const script = `const swarm = await (await import('${import.meta.resolve('../../client/index.ts')}')).connect({ start: false })
+const job = await swarm.run({ command: 'cp train.py copy', output: '../out', ray: 'none' })
+await job.wait()
+console.log((await job.files())[0].name)`
+  t.is((await execa(process.execPath, ['-e', script], options)).stdout, 'copy')
+  t.deepEqual(await grants(), ['jobs: write work/swarm-results', 'jobs: write out'])
+})
+
+confinable(`${NEEDS} what is hidden is refused with the fix, and grants outlast a restart`, async (t) => {
+  const { dir, cwd, socket, client, startNode, swarm, write, inside, addData, grants } = placeOf(t)
+  write({ 'set/one/in/a': 'a', 'set/two/b': 'b', 'other/c': 'c', 'canary/c': '' })
+  const stop = await startNode(['--no-offer'])
+  const job = { command: 'true', ray: 'none' }
+  const post = async (): Promise<string> => {
+    const body = JSON.stringify({ folder: cwd, job })
+    return await (await unixFetch(socket)('http://localhost/v1/run/job', { method: 'POST', body })).text()
+  }
+  t.regex(await post(), /ERR_NOT_GRANTED.*swarm grant add \S+\/work`/)
+  await swarm('grant', 'add', '.')
+  t.regex(await post(), /swarm grant add --write \S+\/work\/swarm-results`/)
+  await swarm('grant', 'add', '--write', 'swarm-results')
+  t.regex(await post(), /"files":1/)
+
+  symlinkSync(join(dir, 'other'), join(dir, 'set/two/in'))
+  const leaves = { code: 'ERR_NOT_GRANTED', message: /two\/in leads to .*swarm grant add \S+\/other`/ }
+  await t.throwsAsync(addData('set'), leaves)
+  for (const pattern of ['../set/*/in/*', '../set/*/*/c', '../set/**/in/*'])
+    await t.throwsAsync(answer(client.run.map.$post({ json: { folder: cwd, job, inputs: [pattern] } })), leaves)
+  t.false(existsSync(inside('set')))
+  await swarm('grant', 'add', '../other')
+  t.like(await addData('set'), { files: 3 })
+  await t.throwsAsync(addData('.'), { message: /contains its data directory/ })
+
+  await swarm('grant', 'remove', '.')
+  t.false(existsSync(inside('work/train.py')))
+  await stop()
+  await startNode(['--no-offer'])
+  t.like((await answer(client.data.$get())).sets, [{ state: 'ready' }])
+  symlinkSync(join(dir, 'canary'), join(cwd, 'swarm-results/planted'))
+  const json = { folder: cwd, job: { ...job, output: 'swarm-results/planted/new' } }
+  await t.throwsAsync(answer(client.run.job.$post({ json })), { message: /could have planted/ })
+  await t.throwsAsync(addData('work/swarm-results/planted'), { message: /could have planted/ })
+  t.deepEqual(globSync('**/*', { cwd: join(dir, 'canary') }), ['c'])
+  await swarm('data', 'remove', 'set')
+  await swarm('grant', 'remove', '../other')
+  t.deepEqual(await grants(), [])
+})
+
+confinable(`${NEEDS} sub-mounts are granted, and without ID mapping only public inputs are`, async (t) => {
+  const { dir, cwd, client, startNode, write, addData } = placeOf(t)
+  write({ 'set/a': 'a', 'set/ram/covered': '' })
+  const mount = 'mount -t ramfs none "$0" && echo b > "$0/b" && echo c > "$0/c" && exec "$@"'
+  await startNode(['--no-offer'], ['unshare', '--mount', 'sh', '-c', mount, join(dir, 'set/ram')])
+  chmodSync(join(dir, 'set'), 0o755)
+  await t.throwsAsync(addData('set'), { message: /no ID-mapped mounts, and not everybody can read \S+\/set\/a/ })
+  chmodSync(join(dir, 'set/a'), 0o644)
+  t.like(await addData('set'), { files: 3 })
+  const json = { folder: cwd, job: { command: 'true', output: '../set/ram/out' } }
+  await t.throwsAsync(answer(client.run.job.$post({ json })), { message: /no ID-mapped mounts/ })
+})
