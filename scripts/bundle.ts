@@ -42,6 +42,16 @@ export async function bundleMonitor(folder: string): Promise<void> {
   })
 }
 
+/** What finds a request's grants imports names that Node 20 lacks, so the client would not even load there. */
+const GRANTS_THROUGH_CLI: Plugin = {
+  name: 'grants through the CLI',
+  setup({ onResolve }) {
+    onResolve({ filter: /^\.\/grants\/send\.[jt]s$/ }, ({ path, resolveDir }) => ({
+      path: join(resolveDir, path.replace('send', 'through-cli'))
+    }))
+  }
+}
+
 /** Writes `client.js`, which programs import as `swarm/client`. They may run on an older Node than Swarm itself. */
 export async function bundleClient(folder: string, entry: string, to = join(folder, 'bundle')): Promise<void> {
   const withResolvers =
@@ -50,6 +60,7 @@ export async function bundleClient(folder: string, entry: string, to = join(fold
     ...common(folder, to),
     entryPoints: { client: join(folder, entry) },
     target: 'node20',
+    plugins: [GRANTS_THROUGH_CLI, ownPlaces(folder, to)],
     banner: { js: `${BEGINNING}${withResolvers}` },
     define: { 'Promise.withResolvers': '__withResolvers' },
     // Node shows the line of an error that nobody handles.

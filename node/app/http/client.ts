@@ -20,6 +20,10 @@ export class NodeAnswerError extends SwarmError {
   }
 }
 
+/** The requests for which `grants/` is loaded. */
+export const CHANGES_GRANTS =
+  /^(?:POST|PUT|DELETE) \/v1\/(?:jobs|jobs\/[^/]+\/result|privacy\/check|data\/buckets\/login|(?:run|data|maps|studies|steps|services)(?:\/[^/]+)?)$/
+
 const dataDirs = new Map<string, string>()
 
 /** Tells clients where the monitor of a socket's node would be. The node itself must not say so. */
@@ -32,9 +36,10 @@ export function nodeFetch(socket: string): typeof fetch {
   const send = unixFetch(socket)
   return async (input, init) => {
     const dataDir = dataDirs.get(socket) ?? dirname(socket)
-    if ((init?.method ?? 'GET') === 'GET' || !hasRootSettings(dataDir)) return await send(input, init)
+    const { pathname } = new URL(input instanceof Request ? input.url : input)
+    if (!CHANGES_GRANTS.test(`${init?.method} ${pathname}`) || !hasRootSettings(dataDir)) return await send(input, init)
     const { sendGranting } = await import('./grants/send.ts')
-    return await sendGranting(dataDir, send, new Request(input, init))
+    return await sendGranting(dataDir, socket, new Request(input, init))
   }
 }
 

@@ -23,6 +23,7 @@ import { answer, apiClient } from '../../http/client.ts'
 import { askMonitor } from '../../http/grants/monitor.ts'
 import { unixFetch } from '../../http/unix-fetch.ts'
 import { makePlace, start } from '../_harness.ts'
+import { startAgent } from '../../mcp/_agent.ts'
 
 const START = 'start --confine --no-mdns --no-public-dht --no-map-ports --listen /ip4/127.0.0.1/tcp/0'.split(' ')
 const NEEDS = '[needs root, ID-mapped mounts, Ray]'
@@ -96,7 +97,7 @@ confinable(`${NEEDS} a job gets a user's private project as git sees it, and not
   t.is((await grants()).length, 2)
 })
 
-confinable(`${NEEDS} both clients grant what their jobs name`, async (t) => {
+confinable(`${NEEDS} MCP and both clients grant what their jobs name`, async (t) => {
   const { cwd, env, startNode, write, grants } = placeOf(t)
   write({ 'secret.env': 'WORD=hello\n' })
   await startNode()
@@ -111,6 +112,8 @@ await job.wait()
 console.log((await job.files())[0].name)`
   t.is((await execa(process.execPath, ['-e', script], options)).stdout, 'copy')
   t.deepEqual(await grants(), ['jobs: write work/swarm-results', 'jobs: write out'])
+  const agent = await startAgent(t, cwd, env)
+  t.regex(await agent.call('run', { command: 'cat train.py', ray: 'none', minutes: 5 }), /uploaded 1 file from/)
 })
 
 confinable(`${NEEDS} what is hidden is refused with the fix, and grants outlast a restart`, async (t) => {

@@ -3,12 +3,14 @@ import test from 'ava'
 import { neverGranted, onlyByHand } from '../../../machine/privileged/monitor/grants/paths.ts'
 import { DESCRIBED } from './described.ts'
 import { NEEDS } from './needs.ts'
+import { CHANGES_GRANTS } from '../client.ts'
 
 test('every route that takes a path has its grants', (t) => {
   const api = readFileSync(new URL('../api.golden.txt', import.meta.url), 'utf8')
   const routes = new Set(
     api.replaceAll('{job}', ':job').match(/^\w+ \S+(?= body\S*\.(?:path|dir|folder|output|caBundle)\b)/gm)
   )
+  for (const route of routes) t.regex(route, CHANGES_GRANTS)
   t.deepEqual(
     [...routes].sort(),
     [...Object.keys(NEEDS), ...Object.keys(DESCRIBED).map((path) => `POST ${path}`)].sort()

@@ -2,14 +2,14 @@
 import { randomBytes } from 'node:crypto'
 import { SwarmError } from '../../../../protocol/errors.ts'
 import { describeError } from '../../schema/errors.ts'
-import { NodeUnreachableError } from '../unix-fetch.ts'
+import { NodeUnreachableError, unixFetch } from '../unix-fetch.ts'
 import { askMonitor } from './monitor.ts'
 import { AFTER_JOB_MS, NEEDS, ownerAt } from './needs.ts'
 
 /** A refusal comes as a response, like those of the node. */
-export async function sendGranting(dataDir: string, send: typeof fetch, request: Request): Promise<Response> {
+export async function sendGranting(dataDir: string, socket: string, request: Request): Promise<Response> {
   try {
-    return await route(dataDir, send, request)
+    return await route(dataDir, unixFetch(socket), request)
   } catch (error) {
     if (!(error instanceof SwarmError) || error instanceof NodeUnreachableError) throw error
     const { status, body } = describeError(error)

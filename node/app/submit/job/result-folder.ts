@@ -4,6 +4,7 @@ import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { makeFolder } from '../../../core/disk/folder.ts'
 import { UsageError } from '../../command/errors.ts'
 import { isUrl, parseBucketUrl, shownUrl } from '../../../files/buckets/address.ts'
+import { realPathOf } from '../../../files/data/disk-files.ts'
 
 /** The default parent of result directories, relative to the current directory. */
 const RESULTS_FOLDER = 'swarm-results'
@@ -55,7 +56,9 @@ export function jobOutput(
 export async function keepOutOfArchives(output: string, packed: string, from = '.'): Promise<void> {
   const shared = resolve(from, RESULTS_FOLDER)
   const folder = dirname(output) === shared ? shared : output
-  if (folder !== shared && !isBelow(folder, packed)) return
+  // A link that leads out may be one that a confined node has planted.
+  if (folder !== shared && !(isBelow(folder, packed) && isBelow(await realPathOf(folder), await realPathOf(packed))))
+    return
   try {
     await makeFolder(folder)
     if (readdirSync(folder).length === 0) writeFileSync(join(folder, '.gitignore'), '*\n', { flag: 'wx' })
