@@ -20,6 +20,7 @@ import type { LoadedConfig } from '../../core/config/load.ts'
 import { type ConfigRow, listConfig } from '../../core/config/options.ts'
 import { syncToDiskSync } from '../../core/disk/sync.ts'
 import { readJsonSync } from '../../core/text/json.ts'
+import { killLeftovers, nodeUidOf } from '../../machine/privileged/monitor/user.ts'
 
 class MonitorRunsError extends errorsWith('MonitorRunsError', 'ERR_NODE_RUNS') {}
 
@@ -42,9 +43,8 @@ export function importRootSettings(dataDir: string, loaded: LoadedConfig): void 
 }
 
 /** Replaces what commands and a node with root would act on. The mark goes last, so that this can be repeated after a crash. */
-export function endConfinement(dataDir: string): void {
-  refuseWhileConfinedNodeRuns(dataDir)
-  refusePlanted(dataDir)
+export async function endConfinement(dataDir: string): Promise<void> {
+  await excludeConfinedNode(dataDir)
   patchConfigFile(configFileOf(dataDir), { confine: undefined })
   copySetupNote(join(dataDir, 'host'), dataDir)
   for (const name of ['dev-sync', 'slurm', 'restoring'])
@@ -78,7 +78,15 @@ export function monitorOf(dataDir: string): number | undefined {
   return identityOf(pid) === noted ? pid : undefined
 }
 
-export function refuseWhileConfinedNodeRuns(dataDir: string): void {
+/** For commands that follow links. Afterwards no confined process can plant one, not even after its monitor was killed. */
+export async function excludeConfinedNode(dataDir: string): Promise<void> {
+  if (!hasRootSettings(dataDir)) return
+  refuseWhileConfinedNodeRuns(dataDir)
+  await killLeftovers(nodeUidOf(dataDir))
+  refusePlanted(dataDir)
+}
+
+function refuseWhileConfinedNodeRuns(dataDir: string): void {
   const pid = monitorOf(dataDir)
   // A restart keeps the pid.
   if (pid === undefined || pid === process.pid) return

@@ -18,7 +18,7 @@ import { USE_LOCAL_DISK } from '../../core/disk/shared-folder.ts'
 import { canWriteOrCreate } from '../../core/disk/unwritable.ts'
 import { takeOwnership } from '../../core/store/ownership.ts'
 import { commandsPath } from '../../core/config/root-settings.ts'
-import { refuseWhileConfinedNodeRuns } from './confinement.ts'
+import { excludeConfinedNode } from './confinement.ts'
 
 /** The result of a set-up. */
 export interface SetUp {
@@ -83,7 +83,7 @@ export async function setUp({
 
 /** Removes what `setUp` installed, and the environments of jobs, which need it. */
 export async function removeSetUp(): Promise<Removed> {
-  refuseWhileConfinedNodeRuns(defaultDataDir())
+  await excludeConfinedNode(defaultDataDir())
   const packages = installedPackages()
   if (packages.length > 0 && process.getuid?.() !== 0)
     throw new SetupError(`${packages.join(', ')} were installed by swarm setup, and only root can remove them`)

@@ -27,7 +27,7 @@ export async function saveSetting({ args: [name = '', text], flags, env, output 
   const { err } = output
   checkOwnership(config.dataDir)
   if (key === 'confine' && value !== true && hasRootSettings(config.dataDir)) {
-    endConfinement(config.dataDir)
+    await endConfinement(config.dataDir)
     warn(
       err,
       'the node will run as root again, and trust the jobs and caches that it has saved; if it may have been compromised, use a new data directory'

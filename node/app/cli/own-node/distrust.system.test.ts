@@ -9,7 +9,7 @@ import {
   symlinkSync,
   writeFileSync
 } from 'node:fs'
-import { spawnSync } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { createServer } from 'node:http'
 import { dirname, join } from 'node:path'
 import ava, { type ExecutionContext } from 'ava'
@@ -23,6 +23,7 @@ import { importRootSettings } from '../../setup/confinement.ts'
 import { makePlace, swarm } from '../_harness.ts'
 import { apiClient } from '../../http/client.ts'
 import { tool } from '../../../machine/privileged/host/command.ts'
+import { nodeUidOf } from '../../../machine/privileged/monitor/user.ts'
 
 const canMount = process.getuid?.() === 0 && spawnSync('unshare', ['--mount', 'true']).status === 0
 const test = (title: string, body: (t: ExecutionContext) => Promise<void>): void =>
@@ -101,7 +102,10 @@ test('planted settings count neither while confined nor after going back', async
   for (const line of ['config set confine false', 'setup --remove', 'key new', 'stop'])
     t.regex((await run(line)).stderr, new RegExp(`kill (-9 )?${process.pid}`), line)
   endMonitor()
+  const leftover = spawn(tool('sleep'), ['600'], { uid: nodeUidOf(dataDir), cwd: '/' })
+  t.teardown(() => void leftover.kill())
   await succeed('config set confine false')
+  t.is(leftover.signalCode, 'SIGKILL')
   t.like(loadConfig({}, env).config, { ...expected, confine: false })
   t.false(readFileSync(join(dataDir, 'last-good/config.json'), 'utf8').includes(program))
   t.deepEqual(files.filter(existsSync), [])

@@ -10,7 +10,7 @@ import { internalError } from '../../command/errors.ts'
 import { printJson } from '../../terminal/output.ts'
 import { damageOf, keepCopy, recoverAll } from '../../../core/disk/last-good.ts'
 import { checkOwnership } from '../../../core/store/ownership.ts'
-import { forgetOwnerName, refuseWhileConfinedNodeRuns } from '../../setup/confinement.ts'
+import { forgetOwnerName, excludeConfinedNode } from '../../setup/confinement.ts'
 
 /** The file of the key in the data folder. */
 const KEY_FILE = 'identity.key'
@@ -29,7 +29,7 @@ export async function showKey({ flags, env, output }: Invocation<unknown>): Prom
 /** Jobs, data sets, settings and receipts stay. Others know this node by its key, so its owner may have to tell them. */
 export async function newKey({ flags, env, output }: Invocation<unknown>): Promise<void> {
   const { dataDir, socket } = await findNode(flags, env)
-  refuseWhileConfinedNodeRuns(dataDir)
+  await excludeConfinedNode(dataDir)
   if (await isAlive(socket))
     throw internalError(
       'ERR_NODE_RUNNING',

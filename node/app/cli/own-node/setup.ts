@@ -12,7 +12,7 @@ import { findNode } from '../../connection/connect.ts'
 import { internalError, UsageError } from '../../command/errors.ts'
 import { printJson } from '../../terminal/output.ts'
 import { hasNodeStarted } from '../../../core/store/ownership.ts'
-import { refuseWhileConfinedNodeRuns } from '../../setup/confinement.ts'
+import { excludeConfinedNode } from '../../setup/confinement.ts'
 
 export interface SetupFlags {
   remove?: true
@@ -43,7 +43,7 @@ async function stillMissing(config: Config): Promise<string[]> {
 
 async function remove({ flags, env, output }: Invocation<SetupFlags>): Promise<void> {
   const { dataDir, socket } = await findNode(flags, env)
-  refuseWhileConfinedNodeRuns(dataDir)
+  await excludeConfinedNode(dataDir)
   if (await isAlive(socket))
     throw internalError('ERR_NODE_RUNNING', 'the node is running and uses what would be removed', 'swarm stop')
   const { paths, packages, staying } = await removeSetUp()

@@ -49,6 +49,7 @@ export async function start(invocation: Invocation<StartFlags>): Promise<number>
   }
   const socket = configuredSocket(config)
   if (await isAlive(socket)) throw await alreadyRunningError(socket, config.dataDir)
+  if (config.confine) await (await import('../../setup/confinement.ts')).excludeConfinedNode(config.dataDir)
   checkOwnership(config.dataDir)
   if (config.confine) await (await import('../../daemon/confine.ts')).checkConfinable(config)
   if (await takeJoinToken(loaded, env, output.err)) loaded = loadConfig(given, env)
