@@ -40,7 +40,9 @@ test('the data directory may be a link, and a directory in it only without confi
   symlinkSync(dataDir, link)
   t.is((await pathsOf(link, true)).locate('volume', `${link}/volumes/a`), `${dataDir}/volumes/a`)
   symlinkSync(disk, join(dataDir, 'volumes'))
-  t.is((await pathsOf(link, false)).locate('volume', `${link}/volumes/a`), `${disk}/a`)
+  const moved = newDataDir()
+  symlinkSync(moved, join(disk, 'a'))
+  t.is((await pathsOf(link, false)).locate('volume', `${link}/volumes/a`), moved)
   await t.throwsAsync(pathsOf(link, true), { ...CANNOT, message: /bind mount/ })
 })
 

@@ -38,6 +38,9 @@ export type Use = keyof typeof DIRECTORIES
 /** The uses that can also name the owner's files. Nothing changes those. */
 const SHOWN: readonly Use[] = ['readOnly', 'venv', 'bind']
 
+/** The owner of an unconfined node may have moved these to another disk, and left a link. */
+const MOVABLE: readonly Use[] = ['readOnly', 'layer', 'store', 'volume']
+
 /** Paths below a directory of `Policy.environments`. */
 const MANAGED = { venv: /^ray-[^/]+$/, python: /^ray-[^/]+\/bin\/python$/, ssh: /^asyncssh-[^/]+$/ }
 
@@ -58,11 +61,12 @@ export class HostPaths {
     if (policy === undefined) return followLinks(use, path)
     const isShown = SHOWN.includes(use)
     const places = DIRECTORIES[use].flatMap((kind: DirectoryKind) => policy.directories[kind])
-    const real = below(places, path) ?? (isShown ? ownersPath(policy, use, path) : undefined)
+    let real = below(places, path) ?? (isShown ? ownersPath(policy, use, path) : undefined)
     if (real === undefined) {
       const hint = isShown ? "; if a Python or pip's settings have changed, restart the node" : ''
       throw refusal(path, `is outside the directories that are allowed as ${use}${hint}`)
     }
+    if (!policy.isConfined && MOVABLE.includes(use)) real = followLinks(use, real)
     // A path is used only for a job, whose record is in this directory.
     this.#realStateDir ??= realpathSync(this.#stateDir)
     if (isWithin(real, this.#realStateDir) || (!isShown && isWithin(this.#realStateDir, real)))
@@ -144,7 +148,10 @@ export class OpenPaths implements Disposable {
         closeSync(parent)
       }
     } catch (error) {
-      throw refusal(real, `cannot be opened without following a link (${(error as NodeJS.ErrnoException).code})`)
+      throw refusal(
+        real,
+        `cannot be opened without following a link (${(error as NodeJS.ErrnoException).code}); use a bind mount in place of a link`
+      )
     } finally {
       this.#opened.adopt(at, closeSync)
     }
