@@ -98,15 +98,16 @@ class Client {
       for (const stream of streams.values()) stream?.destroy()
       streams.clear()
     })
+    const onOpen = async (id: number, address: string, port: number): Promise<void> => {
+      streams.set(id, undefined)
+      const stream = await open(address, port).catch(() => undefined)
+      stream?.on('error', () => {})
+      if (!streams.has(id)) return void stream?.destroy()
+      streams.set(id, stream)
+      this.#tell('streamOpened', id, stream !== undefined)
+    }
     await this.#subscribe(name, 'routeStreams', [addresses], {
-      open: async (id: number, address: string, port: number) => {
-        streams.set(id, undefined)
-        const stream = await open(address, port).catch(() => undefined)
-        stream?.on('error', () => {})
-        if (!streams.has(id)) return void stream?.destroy()
-        streams.set(id, stream)
-        this.#tell('streamOpened', id, stream !== undefined)
-      },
+      open: (id: number, address: string, port: number) => void onOpen(id, address, port),
       accept: (id: number, sent: SentSocket | undefined) => {
         const stream = streams.get(id)
         streams.delete(id)
