@@ -15,7 +15,16 @@ const frames = [
 ]
 
 const shared = {
-  words: [...'[]{},:\\', '["array",', '["bytes",', '["number",', '["undefined"]', '{"toString":', '"id":', 'null'],
+  words: [
+    ...'[ ] { } , : \\'.split(' '),
+    '["array",',
+    '["bytes",',
+    '["number",',
+    '["undefined"]',
+    '{"toString":',
+    '"id":',
+    'null'
+  ],
   // Less than a request may have: a long one delays only the node that has sent it.
   maxBytes: 2 ** 17,
   refuses: [WireError]

@@ -9,6 +9,7 @@ import { defaultDataDir, stateDir } from '../../core/config/paths.ts'
 import { makeFolderSync } from '../../core/disk/folder.ts'
 import { recoverAll } from '../../core/disk/last-good.ts'
 import { checkNotRestoring } from '../../core/disk/restored.ts'
+import { isOnNetwork } from '../../core/disk/shared-folder.ts'
 import { checkDisk } from '../../core/disk/unwritable.ts'
 import { homeFolder } from '../../core/disk/user-folders.ts'
 import { CODE_FOLDER, COPY, INSTALLED_IN, ROOT } from '../../core/installation.ts'
@@ -85,6 +86,9 @@ async function planOf(loaded: LoadedConfig, socket: string, env: NodeJS.ProcessE
     environment === undefined ? join(defaultDataDir(), 'environments', 'layers') : layersFolder(environment)
   const config = { ...loaded.config, environmentsDir: loaded.config.environmentsDir ?? layers }
   const view = checkedView(makePaths(config, policy, inputs.readOnly, env))
+  // The node could neither see nor renew the claim in `host` that keeps other machines out.
+  if (await isOnNetwork(dataDir))
+    throw refusal('its data directory is on a network file system; choose a local one with --data-dir')
   await makeOwnFolder(dirname(socket))
   importRootSettings(dataDir, loaded)
   const host = join(dataDir, 'host')

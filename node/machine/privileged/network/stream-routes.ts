@@ -31,11 +31,11 @@ interface Attempt {
 
 /** Stands for a stream of another process, which takes the connection and joins the two itself. */
 export class RemoteStream extends Duplex {
-  readonly take: (socket: Socket) => void
+  readonly handOver: (socket: Socket) => void
 
-  constructor(take: (socket: Socket) => void) {
+  constructor(handOver: (socket: Socket) => void) {
     super()
-    this.take = take
+    this.handOver = handOver
   }
 }
 
@@ -137,7 +137,7 @@ function awaitConnection(attempt: Attempt, stream: Duplex, forget: () => void): 
     attempt.accept = undefined
     clearTimeout(timer)
     socket.once('close', forget)
-    if (stream instanceof RemoteStream) stream.take(socket)
+    if (stream instanceof RemoteStream) stream.handOver(socket)
     else splice(socket, stream)
   }
 }

@@ -25,5 +25,14 @@ test('size, depth and ids are checked, and a sender learns of the limits before 
   t.throws(read(Buffer.concat([request(1), request(1)].map(encodeRequest))), REFUSED)
   t.throws(() => decodeRequest(Buffer.from(`${'{"a":'.repeat(20_000)}1${'}'.repeat(20_000)}`)), REFUSED)
   t.throws(() => encodeRequest(request(1, 'x'.repeat(MAX_REQUEST_BYTES))), REFUSED)
-  t.throws(() => encodeRequest(request(1, Array(60_000).fill({}))), REFUSED)
+  t.throws(
+    () =>
+      encodeRequest(
+        request(
+          1,
+          Array.from({ length: 60_000 }, () => ({}))
+        )
+      ),
+    REFUSED
+  )
 })
