@@ -30,7 +30,7 @@ import { PLAN, type Plan } from '../../machine/privileged/monitor/plan.ts'
 import { pinnedOwner } from '../../machine/privileged/monitor/rpc/owner.ts'
 import { confinementProblem } from '../../machine/privileged/monitor/support.ts'
 import { nodeUidOf } from '../../machine/privileged/monitor/user.ts'
-import { isWithin, type Paths, type ViewEntry, viewOf } from '../../machine/privileged/monitor/view.ts'
+import { exposureWarning, isWithin, type Paths, type ViewEntry, viewOf } from '../../machine/privileged/monitor/view.ts'
 import { loadOrCreateIdentity } from '../../network/p2p/identity.ts'
 import { startingTool } from '../../network/p2p/outside-starter.ts'
 import { type CliError, internalError } from '../command/errors.ts'
@@ -110,6 +110,7 @@ async function planOf(loaded: LoadedConfig, socket: string, env: NodeJS.ProcessE
         dataDir,
         ownersTmp: tmpdir(),
         environments: dirname(layers),
+        warnings: [exposureWarning(dataDir)].filter((warning) => warning !== undefined),
         tool: startingTool(),
         start: packStart({ ...loaded, config }, socket)
       }

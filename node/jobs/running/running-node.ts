@@ -29,7 +29,7 @@ import { ProviderSide } from './provider-side.ts'
 import { RequesterSide } from './requester/requester-side.ts'
 import { recoveryWarnings } from '../../core/disk/recoveries.ts'
 import { ownPools } from '../pool-listing.ts'
-import { handover, isConfined } from '../../machine/privileged/monitor/confined.ts'
+import { handover, isConfined, lateDriverWarnings } from '../../machine/privileged/monitor/confined.ts'
 
 const HOSTED_DAYS = 7
 const MOST_JOBS = 200
@@ -104,6 +104,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
         ...recoveryWarnings(config.dataDir),
         ...(twin === undefined ? [] : [twinWarning(this.peer, twin)]),
         ...clockWarnings(clock),
+        ...(isConfined() ? [...(handover()?.warnings ?? []), ...lateDriverWarnings()] : []),
         ...this.parts.promises.warnings,
         ...maintainers.warnings,
         ...this.projects.warnings,

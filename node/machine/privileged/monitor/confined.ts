@@ -1,5 +1,5 @@
 /** What a confined node knows of its confinement. */
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 /** Set by the monitor. It is no setting, so it does not begin with SWARM_. */
@@ -33,6 +33,7 @@ export interface Handover {
   fileFds: Record<string, number>
   /** The descriptor of /dev/kmsg, on a machine with NVIDIA's driver. */
   kernelLogFd?: number
+  warnings?: string[]
   /** The development tool that has started the node, whose files the node cannot see. */
   tool?: string | undefined
   /** What `swarm start` passes on to itself. The monitor does not read it. */
@@ -61,4 +62,11 @@ export function confinedFolder(dataDir: string): string {
 export function buildsIn(shared: string): string {
   const dataDir = handover()?.dataDir
   return dataDir === undefined ? shared : confinedFolder(dataDir)
+}
+
+/** The node has the devices that existed at its start, but sees drivers that are loaded later. */
+export function lateDriverWarnings(exists: (path: string) => boolean = existsSync): string[] {
+  return Object.entries({ '/proc/driver/nvidia': '/dev/nvidiactl', '/sys/class/kfd/kfd': '/dev/kfd' })
+    .filter(([driver, device]) => exists(driver) && !exists(device))
+    .map(([, device]) => `${device} did not exist when this confined node started; restart the node to use its GPUs`)
 }

@@ -1,6 +1,7 @@
 /**
  * A confined node's filter: that of jobs, and rules for its files. On disk these belong to root, so none may be setuid
  * or setgid, or a FIFO that blocks root's commands. File capabilities need CAP_SETFCAP, which the node lacks.
+ * Jobs and builds can still make FIFOs for the node, and files that are setuid to a job's uid; chown clears that bit.
  */
 import {
   ARG0,

@@ -2,7 +2,9 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync } from 'node:
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { type Paths, viewOf } from './view.ts'
+import { isRoot } from '../host/user.ts'
+import { lateDriverWarnings } from './confined.ts'
+import { exposureWarning, type Paths, viewOf } from './view.ts'
 
 const onLinux = process.platform === 'linux' ? test : test.skip
 const dir = realpathSync(mkdtempSync(join(tmpdir(), 'swarm-view-')))
@@ -35,4 +37,14 @@ for (const [what, paths, message] of REFUSED)
 
 onLinux("[needs Linux] a system directory is never shown with root's rights", (t) => {
   t.is(viewOf({ ...usual, readOnly: ['/etc'] }).find(({ path }) => path === '/etc')?.kind, 'public')
+})
+
+test('a data directory is exposed unless only root can enter one of its parents', (t) => {
+  t.regex(exposureWarning('/tmp') ?? '', /other users can reach/)
+  t.is(exposureWarning(at('home/data')) === undefined, isRoot())
+})
+
+test('a GPU driver whose device is not in the view asks for a restart', (t) => {
+  t.regex(lateDriverWarnings((path) => path === '/proc/driver/nvidia').join(), /nvidiactl.*restart the node/)
+  for (const exists of [true, false]) t.is(lateDriverWarnings(() => exists).length, 0)
 })

@@ -75,6 +75,13 @@ export function deviceGroups(view: readonly ViewEntry[]): number[] {
   return [...new Set(groups)].filter((gid) => gid !== 0)
 }
 
+/** The node can open its directory to other users. They are not held by its mount points, and could replace `host`. */
+export function exposureWarning(dataDir: string): string | undefined {
+  const parents = parentsOf(realpathSync(dataDir)).map((path) => statSync(path))
+  if (parents.some(({ uid, gid, mode }) => uid === 0 && (mode & (gid === 0 ? 0o001 : 0o011)) === 0)) return undefined
+  return `other users can reach ${dataDir}, so one of them could help a compromised node to become root; move it below a directory that only root can enter`
+}
+
 function checkApart(path: string, others: readonly string[]): void {
   const inside = others.find((other) => isWithin(other, path))
   if (inside !== undefined)
