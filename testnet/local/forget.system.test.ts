@@ -14,6 +14,7 @@ import { forgotten, markers, search } from '../../node/jobs/running/deletion/_ma
 import { sweepHost } from '../../node/jobs/running/host/sweep.ts'
 import { NEEDS, test } from './_stage.ts'
 import { makeIndex } from './_wheels.ts'
+import { confineSetting } from './plan.ts'
 import { cliMain, testnetEnvironment, until } from './process.ts'
 
 const WAIT_MS = 90_000
@@ -57,6 +58,7 @@ async function setUp(t: ExecutionContext) {
   writeFileSync(requirements, planted.package)
   const env = testnetEnvironment({
     ...makeIndex(join(network.dir, 'wheels'), [{ name: planted.package, version: '1.0', text: 'value = 1\n' }]),
+    ...confineSetting('provider'),
     ...{ TMPDIR: temporary, SWARM_DATA_DIR: dataDir, SWARM_ENVIRONMENTS_DIR: join(disk, 'environments') },
     ...{ SWARM_NETWORK: network.name, SWARM_PROFILE: 'testnet', SWARM_MDNS: 'false', SWARM_ALLOW: '*' },
     ...{ SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0', SWARM_BOOTSTRAP: anna.provider.view().settings.addrs[0]! },
