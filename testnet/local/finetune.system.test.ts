@@ -1,7 +1,7 @@
 /** `swarm finetune` through real nodes whose fake GPUs have unequal memory. CPUs compute. */
 import type { ChildProcess } from 'node:child_process'
-import { cpSync, readFileSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { cpSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
 import type { Ranks } from '../sync/ranks.ts'
@@ -24,6 +24,7 @@ const HUBS = {
   untested: { port: '8099', config: { ...WIDE, model_type: 'falcon' } },
   medium: { port: '8100', config: { ...WIDE, intermediate_size: 20_000 } }
 }
+const OTHER_ARCHITECTURES = ['qwen3', 'gemma3_text']
 
 let ranks: Ranks | undefined
 let lab: TuningLab
@@ -38,12 +39,22 @@ test.before(async (t) => {
     role === 'provider' ? { ...HUB_ENV, SWARM_CLAIM_GPUS: `Fake:${GPUS_GB[index]}GB` } : HUB_ENV
   stage = await Stage.up({ providers: GPUS_GB.length, requesters: 1, seed: 73, memoryMib: 4000, env })
   const { requester } = stage
-  hubs.push(...(await startHubs(stage.testnet, join(lab.data, 'model'))))
+  const models = [join(lab.data, 'model')]
+  for (const architecture of OTHER_ARCHITECTURES) {
+    const layer_types = Array.from({ length: 16 }, (_, at) => (at % 2 === 0 ? 'sliding_attention' : 'full_attention'))
+    const { data } = await TuningLab.create(ranks, architecture, { num_hidden_layers: 16, layer_types })
+    renameSync(join(data, 'model'), join(data, architecture))
+    models.push(join(data, architecture))
+  }
+  hubs.push(...(await startHubs(stage.testnet, ...models)))
   for (const { port, config } of Object.values(HUBS)) {
-    const file = join(stage.dir, port, 'model', 'config.json')
-    cpSync(join(lab.data, 'model'), dirname(file), { recursive: true })
-    writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), ...config }))
-    hubs.push(...(await startServers({ nodes: [requester] }, '_hub-main.ts', port, dirname(file))))
+    const widened = models.map((model) => {
+      const file = join(stage.dir, port, basename(model), 'config.json')
+      cpSync(model, dirname(file), { recursive: true })
+      writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), ...config }))
+      return dirname(file)
+    })
+    hubs.push(...(await startServers({ nodes: [requester] }, '_hub-main.ts', port, ...widened)))
   }
   for (const provider of stage.providers) {
     const { stdout } = await stage.swarm(provider, 'invite', 'laptop')
@@ -56,10 +67,10 @@ test.after.always(async () => {
   ranks?.[Symbol.dispose]()
 })
 
-function finetune(hub: { port: string }, ...flags: string[]): Running {
+function finetune(hub: { port: string; model?: string }, ...flags: string[]): Running {
   const training = ['training', '--validation', 'validation', '--epochs', String(STEPS / 2), '--batch-size', '5']
   const needs = ['--gpus', '1', '--accept-claimed', '--memory', '1500MB', '--only', 'friends', ...PATIENT_FLAGS]
-  const args = ['finetune', 'hf:owner/model', ...training, ...needs, ...flags]
+  const args = ['finetune', `hf:owner/${hub.model ?? 'model'}`, ...training, ...needs, ...flags]
   return stage.start(stage.requester, args, lab.data, { SWARM_MODEL_HUB: `http://127.0.0.1:${hub.port}` })
 }
 
@@ -67,9 +78,13 @@ async function resultOf(t: ExecutionContext, running: Running) {
   const { code, stderr } = await running.ended
   t.is(code, 0, stderr)
   t.regex(stderr, /--adapter \S+ --gpus 1 --only friends$/m)
-  const adapter = join(lab.data, /swarm serve hf:owner\/model --adapter (\S+)/.exec(stderr)?.[1] ?? '')
+  const adapter = join(lab.data, /swarm serve hf:owner\/\w+ --adapter (\S+)/.exec(stderr)?.[1] ?? '')
   const result = JSON.parse(readFileSync(join(adapter, '../result.json'), 'utf8'))
   return { adapter, ...(result as { metrics: Metrics; base_bits: number; layers?: number[] }) }
+}
+
+function largestDifference(expected: Metrics, actual: Metrics): number {
+  return Math.max(...expected.map(({ train_loss }, at) => Math.abs(train_loss - Number(actual[at]?.train_loss))))
 }
 
 it(`${NEEDS} an untested architecture that fits no GPU is refused, and 4 bits avoid a split`, async (t) => {
@@ -86,6 +101,21 @@ it(`${NEEDS} an untested architecture that fits no GPU is refused, and 4 bits av
   )
   t.false(stage.providers.flatMap((node) => stage.history(node)).some(({ event }) => event === 'hold:granted'))
 })
+
+for (const model of OTHER_ARCHITECTURES)
+  it(`${NEEDS} ${model}: a split has the losses of the unsplit run, and nearly so with 8-bit activations`, async (t) => {
+    t.timeout(DOWNLOAD_MS)
+    const unsplit = await resultOf(t, finetune({ ...HUBS.medium, model }))
+    t.like(unsplit, { base_bits: 16, layers: undefined })
+    t.is(unsplit.metrics.length, STEPS)
+    for (const [bits, tolerance] of Object.entries({ full: 1e-4, 8: 0.02 })) {
+      const split = await resultOf(t, finetune({ ...HUBS.wide, model }, '--base-bits', '16', '--activation-bits', bits))
+      const worst = largestDifference(unsplit.metrics, split.metrics)
+      t.log(`--activation-bits ${bits}: the losses differ by at most ${worst}`)
+      t.true(Number(split.layers?.length) > 1)
+      t.true(worst < tolerance)
+    }
+  })
 
 it(`${NEEDS} a split has the losses of the unsplit run, also with another partition after a loss`, async (t) => {
   t.timeout(DOWNLOAD_MS)
@@ -108,9 +138,7 @@ it(`${NEEDS} a split has the losses of the unsplit run, also with another partit
   t.regex(running.stdout, /after step \d+ of/)
   t.is(split.layers?.length, 3)
   t.is(split.metrics.length, STEPS)
-  const worst = Math.max(
-    ...split.metrics.map(({ train_loss }, at) => Math.abs(train_loss - Number(unsplit.metrics[at]?.train_loss)))
-  )
+  const worst = largestDifference(unsplit.metrics, split.metrics)
   t.log(`the losses differ by at most ${worst}; the last partition is ${split.layers?.join()}`)
   t.true(worst < 1e-4)
   const [loaded] = await lab.validate([split.adapter])
