@@ -15,9 +15,9 @@ import { homeFolder } from '../../core/disk/user-folders.ts'
 import { CODE_FOLDER, COPY, INSTALLED_IN, ROOT } from '../../core/installation.ts'
 import { FIRST_START, firstStartAt } from '../../core/offering/lifetime.ts'
 import { holderOf } from '../../core/store/holder.ts'
+import { takeOwnership } from '../../core/store/ownership.ts'
 import { policyOf } from '../../jobs/running/host/policy.ts'
 import { environmentOfNode, findEnvironment } from '../../lease/environment/environment.ts'
-import { layersFolder } from '../../lease/environment/layer-names.ts'
 import type { PythonEnvironment } from '../../lease/environment/python.ts'
 import { LOCKED_PYTHONS } from '../../lease/environment/python-lock.ts'
 import { addStartupFiles } from '../../lease/environment/startup-files.ts'
@@ -82,9 +82,10 @@ async function planOf(loaded: LoadedConfig, socket: string, env: NodeJS.ProcessE
     runSmi('nvidia-smi', ['-L'])
   ])
   // Pythons that the node builds lie elsewhere, and share these layers.
-  const layers =
-    environment === undefined ? join(defaultDataDir(), 'environments', 'layers') : layersFolder(environment)
+  const layers = join(dataDir, 'environments', 'layers')
   const config = { ...loaded.config, environmentsDir: loaded.config.environmentsDir ?? layers }
+  // Otherwise the new directories would look like the user's own.
+  takeOwnership(dataDir)
   const view = checkedView(makePaths(config, policy, inputs.readOnly, env))
   // The node could neither see nor renew the claim in `host` that keeps other machines out.
   if (await isOnNetwork(dataDir))
@@ -111,6 +112,7 @@ async function planOf(loaded: LoadedConfig, socket: string, env: NodeJS.ProcessE
         ownersTmp: tmpdir(),
         environments: dirname(layers),
         warnings: [exposureWarning(dataDir)].filter((warning) => warning !== undefined),
+        environments: environment === undefined ? join(defaultDataDir(), 'environments') : dirname(environment.path),
         tool: startingTool(),
         start: packStart({ ...loaded, config }, socket)
       }

@@ -65,7 +65,8 @@ test("a confined node may show the owner's Python and pip's paths, and give only
   for (const path of [venv, built]) t.is(paths.locate('venv', path), path)
   for (const path of [base, root]) t.throws(() => paths.locate('venv', path), REFUSED)
   t.throws(() => paths.locate('readOnly', dataDir), REFUSED)
-  t.throws(() => paths.locate('build', venv), REFUSED)
+  for (const path of [venv, `${root}/share/swarm/environments/layers/new`])
+    t.throws(() => paths.locate('build', path), REFUSED)
 })
 
 test('root runs no Python that a confined node can change', async (t) => {

@@ -21,7 +21,9 @@ const MAX_LINKS = 40
 export async function policyOf(config: Settings): Promise<Policy> {
   const { dataDir, environmentsDir, confine: isConfined } = config
   const roots = [...new Set([defaultDataDir(), dataDir].map((dir) => resolve(dir, 'environments')))]
-  const layers = environmentsDir === undefined ? roots.map((root) => join(root, 'layers')) : [environmentsDir]
+  // Other nodes trust the layers that they share, so a confined one has its own.
+  const withLayers = isConfined ? [resolve(dataDir, 'environments')] : roots
+  const layers = environmentsDir === undefined ? withLayers.map((root) => join(root, 'layers')) : [environmentsDir]
   // An earlier run of a confined node may have left links wherever it could write.
   const untrusted: string[] = []
   if (isConfined) for (const dir of [dataDir, ...layers]) untrusted.push(realPath(resolve(dir), untrusted))
