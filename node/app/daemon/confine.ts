@@ -110,7 +110,6 @@ async function planOf(loaded: LoadedConfig, socket: string, env: NodeJS.ProcessE
         monitorPid: process.pid,
         dataDir,
         ownersTmp: tmpdir(),
-        environments: dirname(layers),
         warnings: [exposureWarning(dataDir)].filter((warning) => warning !== undefined),
         environments: environment === undefined ? join(defaultDataDir(), 'environments') : dirname(environment.path),
         tool: startingTool(),
