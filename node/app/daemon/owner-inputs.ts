@@ -97,6 +97,8 @@ async function pipFiles(config: Config, env: NodeJS.ProcessEnv): Promise<Array<s
   const folders = ['/etc', join(homeFolder(env), '.pip'), ...shared.map((folder) => join(folder, 'pip'))]
   const named = env['PIP_CONFIG_FILE'] === devNull ? undefined : env['PIP_CONFIG_FILE']
   const environment = config.offer ? await environmentOfNode(config) : undefined
-  const paths = environment === undefined ? [] : (await pipSettings(environment, env)).readOnly
+  // With a damaged pip.conf, the node starts and its builds report the error, as without confinement.
+  const settings = environment && (await pipSettings(environment, env).catch(() => undefined))
+  const paths = settings?.readOnly ?? []
   return [named, ...folders.map((folder) => join(folder, 'pip.conf')), ...paths]
 }

@@ -1,5 +1,5 @@
 /** The trial, as `swarm doctor` and a first start use it. */
-import { existsSync } from 'node:fs'
+import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
@@ -9,6 +9,7 @@ import { findEnvironment } from '../../lease/environment/environment.ts'
 import { whyNot } from '../../machine/privileged/_lab.ts'
 import { confinementProblem } from '../../machine/privileged/monitor/support.ts'
 import { confinement } from './confinement.ts'
+import { ownerInputs } from '../daemon/owner-inputs.ts'
 
 const dataDir = join(tmpdir(), `swarm-never-started-${process.pid}`)
 const missing =
@@ -35,4 +36,12 @@ it(`${NEEDS} it is not recommended if the node does not start, and is an error i
   t.regex(found?.text ?? '', /a trial without root failed: .*would expose/)
   t.is(found?.fix, '')
   t.like(await check({ confine: true, notify: 'desktop' }), [{ severity: 'error' }])
+})
+
+it(`${NEEDS} a damaged pip.conf is shown to the node, and does not stop its start`, async (t) => {
+  const file = `${dataDir}.conf`
+  writeFileSync(file, 'no section')
+  t.teardown(() => rmSync(file))
+  const { readOnly } = await ownerInputs(loadConfig({ dataDir }, process.env).config, { PIP_CONFIG_FILE: file })
+  t.true(readOnly.includes(file))
 })
