@@ -25,7 +25,7 @@ const MAIN_BENCHES: Entry[] = [
   { names: ['start_ready_ms'], load: async () => (await import('./node/start.ts')).bench },
   { names: ['idle_rss_mib', 'idle_cpu_pct'], load: async () => (await import('./node/idle.ts')).bench },
   {
-    names: ['confined_idle_more_mib', 'confined_start_over_root'],
+    names: ['confined_idle_more_mib', 'confined_start_over_root', 'confined_own_start_over_root'],
     load: async () => (await import('./node/confined.ts')).bench
   },
   {
