@@ -23,7 +23,7 @@ export interface GpuState {
 const NVIDIA_SMI = `#!/bin/sh
 query() {
   utilisation=0 memory=1
-  [ ! -e FOLDER/libraries/state ] || . FOLDER/libraries/state
+  [ ! -e /usr/local/nvidia/lib64/state ] || . /usr/local/nvidia/lib64/state
   row=
   for field in $(echo "$1" | tr , ' '); do
     case $field in
@@ -48,7 +48,7 @@ query() {
 }
 processes() {
   program=
-  [ ! -e FOLDER/libraries/state ] || . FOLDER/libraries/state
+  [ ! -e /usr/local/nvidia/lib64/state ] || . /usr/local/nvidia/lib64/state
   echo "GPU 00000000:65:00.0"
   if [ -z "$program" ]; then echo "    Processes                             : None"
   else printf '    Processes\\n        Process ID                        : %s\\n            Type                          : C\\n            Name                          : /usr/bin/blender\\n            Used GPU Memory               : 9000 MiB\\n' $program
