@@ -129,3 +129,9 @@ it(`${TITLE} a notification that could not be sent is refused with its job`, asy
   for (const target of ['desktop', program])
     await t.throwsAsync(run(['--notify', target], ''), { message: /a confined node cannot .* use a webhook/ })
 })
+
+it(`${TITLE} a Dockerfile is refused with the commands that build it`, async (t) => {
+  const context = stage.folder('')
+  writeFileSync(join(context, 'Dockerfile'), 'FROM scratch\n')
+  await t.throwsAsync(run(['--image', context], ''), { message: /a confined node cannot build .*docker save/ })
+})

@@ -12,6 +12,7 @@ import type { LocalImage, StoredImages } from '../stored-images.ts'
 import { passwordWarnings } from '../../archive/passwords.ts'
 import { copyContext, DOCKERFILES, hasBindMount, readContext, swarmignoreWarnings } from './build-context.ts'
 import { archivePlaces, hashImage } from './image-file.ts'
+import { isConfined } from '../../../machine/privileged/monitor/confined.ts'
 
 /** A program that builds, and how it writes what it has built. */
 interface Builder {
@@ -134,6 +135,11 @@ async function checkFolder(folder: string): Promise<void> {
 
 /** The first that works: a docker client may have no engine. If none does, the build of the first reports why. */
 async function findBuilder({ env, folder, signal, onLine }: BuildOptions): Promise<Builder> {
+  // Docker's socket would give it root again, and the other builders need namespaces.
+  if (isConfined())
+    throw problem(
+      `a confined node cannot build ${folder}: run \`docker build -t NAME .\` there and \`docker save -o FILE NAME\`, then use --image FILE`
+    )
   const installed = new Set<Builder>()
   for (const builder of BUILDERS)
     for (const dir of (env['PATH'] ?? '').split(delimiter))
