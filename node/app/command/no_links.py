@@ -6,6 +6,7 @@ VARIABLE gets a path of the namespace that was left.
 from __future__ import annotations
 
 import ctypes
+import json
 import os
 import struct
 import sys
@@ -36,6 +37,19 @@ def bind(path: bytes, *, follows_links: bool) -> None:
     check(libc.syscall(long(SYS_MOUNT_SETATTR), long(AT_FDCWD), path, long(AT_RECURSIVE), attributes, size))
 
 
+def outputs_of(data_dir: bytes) -> list[str]:
+    """The outermost directories that the node was granted for writing. A project that is its own output needs its links."""
+    try:
+        with open(os.path.join(data_dir, b"host/grants.json"), "rb") as file:
+            written: list[str] = json.load(file)["written"]
+    except FileNotFoundError:
+        return []
+    here = os.readlink("/proc/self/cwd") + "/"
+    paths = [path for path in written if path.endswith("/swarm-results") or not here.startswith(path + "/")]
+    prefixes = tuple(path + "/" for path in paths)
+    return [path for path in paths if not path.startswith(prefixes) and os.path.isdir(path) and os.path.realpath(path) == path]
+
+
 def main(data_dir: bytes, variable: bytes, *command: bytes) -> None:
     # Python has changed the locale in its own copy of the environment.
     with open("/proc/self/environ", "rb") as file:
@@ -52,6 +66,11 @@ def main(data_dir: bytes, variable: bytes, *command: bytes) -> None:
         path = os.path.join(data_dir, name)
         if os.path.isdir(path):
             bind(path, follows_links=follows_links)
+    for output in outputs_of(data_dir):
+        bind(os.fsencode(output), follows_links=False)
+    # The current directory may lie beneath one of the new mounts.
+    if os.path.isdir(here := os.readlink("/proc/self/cwd")):
+        os.chdir(here)
     os.execve(command[0], command, env)
 
 

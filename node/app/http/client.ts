@@ -7,6 +7,7 @@ import type { ErrorBody } from '../schema/errors.ts'
 import { unixFetch } from './unix-fetch.ts'
 import { VERSION_HEADER, versionHint } from './version.ts'
 import { hasRootSettings } from '../../core/config/root-settings.ts'
+import { dataDirs } from '../../core/disk/node-written.ts'
 
 /** The node responded with an error, whose `code`, `message` and `hint` are kept. */
 export class NodeAnswerError extends SwarmError {
@@ -23,8 +24,6 @@ export class NodeAnswerError extends SwarmError {
 /** The requests for which `grants/` is loaded. */
 export const CHANGES_GRANTS =
   /^(?:POST|PUT|DELETE) \/v1\/(?:jobs|jobs\/[^/]+\/result|privacy\/check|data\/buckets\/login|(?:run|data|maps|studies|steps|services)(?:\/[^/]+)?)$/
-
-const dataDirs = new Map<string, string>()
 
 /** Tells clients where the monitor of a socket's node would be. The node itself must not say so. */
 export function noteDataDir(socket: string, dataDir: string): void {

@@ -9,7 +9,8 @@ import { SubmitSchema } from '../schema/jobs.ts'
 import { check } from './validate.ts'
 import type { Described } from '../submit/describe.ts'
 import type { Submission } from '../submit/job/submission.ts'
-import { checkGranted } from '../../core/disk/granted.ts'
+import { checkGranted, GrantError } from '../../core/disk/granted.ts'
+import { isConfined } from '../../machine/privileged/monitor/confined.ts'
 
 type Uploading = Pick<JobSubmission, 'data' | 'image'>
 
@@ -58,6 +59,11 @@ export async function beginWorkload<Asked extends Workload, View extends UploadN
   asked: Asked,
   notes: readonly string[] = []
 ): Promise<View> {
+  // What the program needs may be hidden, and its failure would count as a difference.
+  if (isConfined() && 'check' in asked && (asked.check as { program?: unknown } | undefined)?.program !== undefined)
+    throw new GrantError(
+      'a confined node cannot run --compare: use --tolerance, or submit from your own node, without sudo'
+    )
   const more = [...notes]
   const results = 'output' in asked && typeof asked.output === 'string' ? resultPaths(asked.output, stepsOf(asked)) : []
   for (const { job, map: { inputs = [], from = '/' } = {} } of partsOf(asked))

@@ -9,7 +9,7 @@ import { resolveLinks } from '../../machine/privileged/monitor/grants/paths.ts'
 export class GrantError extends errorsWith('GrantError', 'ERR_NOT_GRANTED') {}
 
 /** Does nothing unless the node is confined. @param named absolute; it need not exist @throws GrantError */
-export function checkGranted(named: string, access: Access = 'read'): void {
+export function checkGranted(named: string, access: Access = 'read', more = ''): void {
   if (!isConfined()) return
   const { path } = resolveLinks(named)
   const options = mountOptionsAt(path)
@@ -18,7 +18,7 @@ export function checkGranted(named: string, access: Access = 'read'): void {
   const what = path === named ? path : `${named} leads to ${path}, which`
   const problem = access === 'write' ? 'is not granted for writing to' : 'does not exist, or is not granted to'
   const command = grantCommand(access === 'write' ? outputGrant(path) : path, access)
-  throw new GrantError(`${what} ${problem} this confined node: grant it with \`${command}\``)
+  throw new GrantError(`${what} ${problem} this confined node: grant it with \`${command}\`${more}`)
 }
 
 /** What the node must be able to write for an output directory. In `swarm-results`, it also writes beside it. */

@@ -7,6 +7,7 @@ import { callerEnv } from '../../core/caller-env.ts'
 import { nameOf } from './byte-names.ts'
 import { isConfined } from '../../machine/privileged/monitor/confined.ts'
 import { UID_SHIFT } from '../../machine/privileged/monitor/grants/grant.ts'
+import { isNodeWritten } from '../../core/disk/node-written.ts'
 
 const TIMEOUT_MS = 30_000
 const MAX_LIST_BYTES = 256 << 20
@@ -51,7 +52,10 @@ export async function gitSettings(top: string): Promise<GitSettings> {
         async (env) => await ask(env, 'config', '--type=path', '--default', globalFile(env), 'core.excludesFile')
       )
     ])
-    return { excludeFiles: files.map((file) => resolve(top, file)), ignoresCase: ignoresCase === 'true' }
+    const settings = { excludeFiles: files.map((file) => resolve(top, file)), ignoresCase: ignoresCase === 'true' }
+    // It cannot reach LDAP or SSSD.
+    const lacksUser = isConfined() && users.length === 1 && (Number(callerEnv()['SUDO_UID']) || ownerOf(top)) !== 0
+    return lacksUser ? { ...settings, problem: 'a confined node finds only the homes in /etc/passwd' } : settings
   } catch (error) {
     const { code, stderr } = error as { code?: unknown; stderr?: Buffer }
     const problem = code === 'ENOENT' ? 'git is not installed' : stderr?.toString().split('\n', 1)[0] || 'git failed'
@@ -125,6 +129,8 @@ export async function trackedPaths(dir: string, which: 'all' | 'unmodified'): Pr
   const paths = new Set<string>()
   const top = repositoryOf(dir)
   if (top === undefined) return paths
+  // Comparing files runs the repository's filters, and a live node could add one after `withoutFilters`.
+  if (which === 'unmodified' && isNodeWritten(dir)) return paths
   const list = ['ls-files', '-z', '-v', '--cached']
   const ask = async (): Promise<Buffer> =>
     await git(dir, which === 'all' ? [...named(top), ...list] : [...(await withoutFilters(top)), ...list, '--modified'])

@@ -60,7 +60,13 @@ export class Recognizer {
 
   async recognize({ paths, archive, dirs = [] }: Upload): Promise<Recognized> {
     // The rule of a hidden dataset would miss its newer files.
-    for (const { path, only } of this.#library.names()) if (only !== undefined) checkGranted(path)
+    for (const { name, path, only } of this.#library.names())
+      if (only !== undefined)
+        checkGranted(
+          path,
+          'read',
+          `. Every job is checked against the dataset ${name}; if its files are gone, create an empty directory there to keep its rule`
+        )
     const sets = await Promise.all(this.#library.names().map(async (named) => await this.#list(named)))
     const packed = archive === undefined ? [] : await filesIn(archive, new Set(sets.flatMap(sizesOf)))
     // A packed file may have been edited or deleted since, so the place that it came from counts too.

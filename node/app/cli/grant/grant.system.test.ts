@@ -117,7 +117,7 @@ console.log((await job.files())[0].name)`
 })
 
 confinable(`${NEEDS} what is hidden is refused with the fix, and grants outlast a restart`, async (t) => {
-  const { dir, cwd, socket, client, startNode, swarm, write, inside, addData, grants } = placeOf(t)
+  const { dir, cwd, env, socket, client, startNode, swarm, write, inside, addData, grants } = placeOf(t)
   write({ 'set/one/in/a': 'a', 'set/two/b': 'b', 'other/c': 'c', 'canary/c': '' })
   const stop = await startNode(['--no-offer'])
   const job = { command: 'true', ray: 'none' }
@@ -151,13 +151,19 @@ confinable(`${NEEDS} what is hidden is refused with the fix, and grants outlast 
   await t.throwsAsync(answer(client.run.job.$post({ json })), { message: /could have planted/ })
   await t.throwsAsync(addData('work/swarm-results/planted'), { message: /could have planted/ })
   t.deepEqual(globSync('**/*', { cwd: join(dir, 'canary') }), ['c'])
+  const { stderr } = await start(['run', '--env-file', 'swarm-results/planted/c', '--', 'true'], { cwd, env }).ended
+  t.regex(stderr, /planted\/c/)
+  const check = { share: 1, program: ['cmp'] }
+  await t.throwsAsync(answer(client.run.map.$post({ json: { folder: cwd, job, inputs: ['1..2'], check } })), {
+    message: /--compare/
+  })
   await swarm('data', 'remove', 'set')
   await swarm('grant', 'remove', '../other')
   t.deepEqual(await grants(), [])
 })
 
 confinable(`${NEEDS} sub-mounts are granted, and without ID mapping only public inputs are`, async (t) => {
-  const { dir, cwd, client, startNode, write, addData } = placeOf(t)
+  const { dir, cwd, client, startNode, write, addData, grants, inside } = placeOf(t)
   write({ 'set/a': 'a', 'set/ram/covered': '' })
   const mount = 'mount -t ramfs none "$0" && echo b > "$0/b" && echo c > "$0/c" && exec "$@"'
   await startNode(['--no-offer'], ['unshare', '--mount', 'sh', '-c', mount, join(dir, 'set/ram')])
@@ -165,6 +171,18 @@ confinable(`${NEEDS} sub-mounts are granted, and without ID mapping only public 
   await t.throwsAsync(addData('set'), { message: /no ID-mapped mounts, and not everybody can read \S+\/set\/a/ })
   chmodSync(join(dir, 'set/a'), 0o644)
   t.like(await addData('set'), { files: 3 })
+  const { pid } = await answer(client.status.$get())
+  await execa('nsenter', [
+    '-m',
+    '-t',
+    String(pid),
+    'sh',
+    '-c',
+    'mount -t ramfs none "$0" && echo > "$0/later"',
+    join(dir, 'set/ram')
+  ])
+  await grants()
+  t.true(existsSync(inside('set/ram/later')))
   const json = { folder: cwd, job: { command: 'true', output: '../set/ram/out' } }
   await t.throwsAsync(answer(client.run.job.$post({ json })), { message: /no ID-mapped mounts/ })
 })

@@ -1,9 +1,12 @@
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import test from 'ava'
 import { neverGranted, onlyByHand } from '../../../machine/privileged/monitor/grants/paths.ts'
 import { DESCRIBED } from './described.ts'
 import { NEEDS } from './needs.ts'
-import { CHANGES_GRANTS } from '../client.ts'
+import { CHANGES_GRANTS, noteDataDir } from '../client.ts'
+import { execa } from 'execa'
+import { trackedPaths } from '../../../files/archive/git-repository.ts'
+import { makePlace } from '../../cli/_harness.ts'
 
 test('every route that takes a path has its grants', (t) => {
   const api = readFileSync(new URL('../api.golden.txt', import.meta.url), 'utf8')
@@ -33,4 +36,24 @@ test('a job grants neither a home, nor what a file in an output names', (t) => {
   const wanted = { path: '/home/anna/key', access: 'read', namedIn: '/out/.git' } as const
   t.is(onlyByHand(wanted, []), undefined)
   t.regex(onlyByHand(wanted, ['/out']) ?? '', /could have written/)
+})
+
+test('git runs no filter of a repository in an output', async (t) => {
+  const { dataDir, workDir: cwd, env } = makePlace(t)
+  const script = `git init -q; git add .
+    echo '* filter=a' > .gitattributes; git config filter.a.clean 'touch ran; cat'; touch -t 200001010000 train.py
+    mkdir ../data/host; echo '{"written": ["${cwd}"]}' > ../data/host/grants.json`
+  await execa('sh', ['-ec', script], { cwd, env })
+  noteDataDir('socket', dataDir)
+  await trackedPaths(cwd, 'unmodified')
+  t.false(existsSync(`${cwd}/ran`))
+  noteDataDir('socket', cwd)
+  await trackedPaths(cwd, 'unmodified')
+  t.true(existsSync(`${cwd}/ran`))
+})
+
+test('inputs in many directories are one grant', async (t) => {
+  const inputs = Array.from({ length: 1000 }, (_, at) => `clips/${at}/a.wav`)
+  const needs = await NEEDS['POST /v1/privacy/check']?.({ jobs: [{ inputs, from: '/project' }] })
+  t.like(needs?.wanted, [{ path: '/project/clips' }, undefined])
 })

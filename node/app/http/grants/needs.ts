@@ -2,11 +2,11 @@
 import { existsSync } from 'node:fs'
 import { dirname, isAbsolute, resolve } from 'node:path'
 import type * as z from 'zod'
-import { outputGrant } from '../../../core/disk/granted.ts'
+import { GrantError, outputGrant } from '../../../core/disk/granted.ts'
 import { gitFilesOf } from '../../../files/archive/git-repository.ts'
 import { readRequirementsFile } from '../../../lease/environment/packages/requirements-file.ts'
 import { takeSendLines } from '../../../lease/environment/packages/supplied.ts'
-import type { Grant, Wanted } from '../../../machine/privileged/monitor/grants/grant.ts'
+import { type Grant, isWithin, type Wanted } from '../../../machine/privileged/monitor/grants/grant.ts'
 import { baseOf } from '../../../workloads/maps/inputs/grants.ts'
 import { NUMBERS, STREAM } from '../../../workloads/maps/inputs/sources.ts'
 import { BucketLoginSchema, DataAddSchema, DataAdmitSchema } from '../../schema/data.ts'
@@ -17,10 +17,12 @@ import { ServiceSubmitSchema } from '../../schema/services.ts'
 import { StepsSubmitSchema } from '../../schema/steps.ts'
 import { StudySubmitSchema } from '../../schema/studies.ts'
 import { check } from '../validate.ts'
+import { INSTALLED_IN } from '../../../core/installation.ts'
+import { resolveLinks } from '../../../machine/privileged/monitor/grants/paths.ts'
 
 /** A job's results are listed, copied and used by other jobs long after its end. */
 export const AFTER_JOB_MS = 30 * 86_400_000
-/** With more files of one directory, as from a shell's `*`, the directory is granted. Each grant is a mount. */
+/** With more files, as from a shell's `*`, directories above them are granted. Each grant is a mount. */
 const MAX_SINGLE_FILES = 64
 
 export interface Needs {
@@ -32,6 +34,7 @@ export interface Needs {
 type Program = Pick<z.output<typeof SubmitSchema>, 'data' | 'image' | 'requirements' | 'packages'>
 
 const NOUNS = { maps: 'map', studies: 'study', steps: 'pipeline', services: 'service', data: 'dataset' }
+const CODE = ['dist', 'node', 'node_modules', 'proto', 'protocol', 'scripts']
 const BUCKET_LOGIN = 'bucket login'
 
 function route<S extends z.ZodType>(schema: S, needs: (body: z.output<S>) => Needs | Promise<Needs>) {
@@ -117,11 +120,12 @@ function ofInputs({ inputs, from }: { inputs: string[]; from: string }): Wanted[
   return ofFiles(inputs.filter((word) => !NUMBERS.test(word) && !STREAM.test(word)).map(placeOf))
 }
 
-function ofFiles(paths: string[]): Wanted[] {
-  const groups = new Map<string, string[]>()
-  for (const path of new Set(paths))
-    groups.set(dirname(path), [path, ...(groups.get(dirname(path)) ?? []).slice(0, MAX_SINGLE_FILES)])
-  return [...groups].flatMap(([folder, files]) => (files.length > MAX_SINGLE_FILES ? folder : files)).flatMap(read)
+function ofFiles(named: string[]): Wanted[] {
+  const depthOf = (path: string): number => path.split('/').length
+  const paths = [...new Set(named)]
+  if (paths.length <= MAX_SINGLE_FILES) return paths.flatMap(read)
+  const deepest = paths.reduce((most, path) => Math.max(most, depthOf(path)), 0)
+  return ofFiles(paths.map((path) => (depthOf(path) === deepest ? dirname(path) : path)))
 }
 
 function nearestExisting(path: string): string {
@@ -134,6 +138,10 @@ function read(path = ''): Wanted[] {
 }
 
 function write(output: string): Wanted {
+  const { path } = resolveLinks(output)
+  // The monitor knows only the copy that it runs from.
+  if (isWithin(INSTALLED_IN, path) || CODE.some((name) => isWithin(path, resolve(INSTALLED_IN, name))))
+    throw new GrantError(`a confined node cannot write to Swarm's own code in ${path}: choose another --output`)
   return { path: outputGrant(output), access: 'write' }
 }
 

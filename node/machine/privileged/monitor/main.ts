@@ -46,7 +46,13 @@ async function runNode({ node, owner, stateDir, policy, copied: originals }: Pla
     await Promise.race([copied, delay(LAST_OUTPUT_MS)])
   })
   await confined
-  const grants = await serveGrants({ stateDir, nodePid: child.pid ?? 0, nodeUid: node.uid, python: tool('python3') })
+  const grants = await serveGrants({
+    policy,
+    stateDir,
+    nodePid: child.pid ?? 0,
+    nodeUid: node.uid,
+    python: tool('python3')
+  })
   cleanup.defer(async () => await grants.close())
   run()
   await exited

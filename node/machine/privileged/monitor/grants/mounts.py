@@ -250,8 +250,8 @@ def main() -> None:
         except OSError as error:
             problems[path] = error.strerror or str(error)
 
-    points = mount_points(pid)
-    # By mount id: path, access, device and inode. The host may have moved, deleted or replaced a directory since.
+    points, host_points = mount_points(pid), mount_points(os.getpid())
+    # By mount id: path, access, device, inode and sub-mounts. The host may have changed any of them since.
     mounted = {number: [points[number], *row[1:]] for number, row in asked["mounted"].items() if number in points}
     current = {row[0]: row for row in mounted.values()}
     accesses = dict(sorted((grant["path"], grant["access"]) for grant in asked["grants"]))
@@ -264,7 +264,8 @@ def main() -> None:
             above = down_to(path)[:-1]
             if any(wanted[part][1] in (access, "write") for part in above if part in wanted):
                 continue
-            row = [path, access, os.fstat(source).st_dev, os.fstat(source).st_ino]
+            below = [f"{number} {point}" for number, point in host_points.items() if point.startswith(path + "/")]
+            row = [path, access, os.fstat(source).st_dev, os.fstat(source).st_ino, below]
             if current.get(path) != row or any(current.get(part) != wanted.get(part) for part in above):
                 trees[path] = clone(path, source, access, uid)
             wanted[path] = row

@@ -51,7 +51,10 @@ export function neverGranted({ path, access }: Wanted, dataDir: string, programs
     access === 'write' ? 'choose another directory with --output' : 'use a directory that has only what the job needs'
   if (isWithin(dataDir, path)) return `a confined node cannot get ${path}, which contains its data directory: ${next}`
   if (NEVER.test(path)) return `a confined node cannot get the system directory ${path}: ${next}`
-  if (access === 'write' && (NEVER_WRITTEN.test(path) || programs.some((program) => isWithin(program, path))))
+  if (
+    access === 'write' &&
+    (NEVER_WRITTEN.test(path) || programs.some((program) => isWithin(program, path) || isWithin(path, program)))
+  )
     return `a confined node cannot write to ${path}, because root runs programs from there: ${next}`
   return undefined
 }

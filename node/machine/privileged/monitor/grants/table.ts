@@ -1,15 +1,17 @@
 /** The grants of one node. They are saved in `host/`, since jobs outlive a restart. */
 import { existsSync, readFileSync, realpathSync } from 'node:fs'
-import { open, rename, writeFile } from 'node:fs/promises'
+import { lstat, open, rename, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { identify, isAlive } from '../../host/process-table.ts'
 import { BY_HAND, covers, type Grant, type GrantRequest, isWithin } from './grant.ts'
 import { MOUNT_PROGRAM, type MountOptions, Mounts } from './mounts.ts'
 import { neverGranted, onlyByHand, resolveLinks } from './paths.ts'
+import type { Policy } from '../../arguments/policy.ts'
 
 export interface GrantOptions extends MountOptions {
   /** `host/` in the data directory. */
   stateDir: string
+  policy: Policy
 }
 
 interface Saved {
@@ -23,6 +25,10 @@ export class GrantTable {
   readonly #file: string
   readonly #dataDir: string
   readonly #programs: string[]
+  /** What the node can write without a grant. */
+  readonly #own: string[]
+  /** What the grants were on the host when they were mounted. */
+  #shown = ''
   readonly #mounts: Mounts
   #saved: Saved = { grants: [], written: [] }
 
@@ -30,6 +36,8 @@ export class GrantTable {
     this.#file = join(options.stateDir, 'grants.json')
     this.#dataDir = realpathSync(dirname(options.stateDir))
     this.#programs = [process.execPath, options.python, MOUNT_PROGRAM].map((path) => resolveLinks(path).path)
+    this.#programs.push(...options.policy.environments.map(({ real }) => real))
+    this.#own = [this.#dataDir, ...options.policy.directories.layers.map(({ real }) => real)]
     this.#mounts = new Mounts(options)
     try {
       if (existsSync(this.#file)) this.#saved = JSON.parse(readFileSync(this.#file, 'utf8')) as Saved
@@ -47,7 +55,8 @@ export class GrantTable {
   }
 
   async sweep(): Promise<void> {
-    if (this.#saved.grants.some(hasEnded)) await this.#set(this.#saved.grants)
+    const { grants } = this.#saved
+    if (grants.some(hasEnded) || this.#shown !== (await hostState(grants))) await this.#set(grants)
   }
 
   async handle(request: GrantRequest): Promise<Grant[]> {
@@ -65,7 +74,7 @@ export class GrantTable {
 
   async #add({ owner, wanted, pid, endsAt }: GrantRequest & { type: 'add' }): Promise<void> {
     const before = this.#saved
-    const untrusted = [this.#dataDir, ...before.written]
+    const untrusted = [...this.#own, ...before.written]
     const added = wanted.flatMap((one): Grant[] => {
       const { access } = one
       const { path, links } = resolveLinks(one.path, untrusted)
@@ -107,8 +116,21 @@ export class GrantTable {
     await using folder = await open(dirname(this.#file))
     await folder.sync()
     this.#saved = { grants, written }
+    this.#shown = await hostState(grants)
     return await this.#mounts.show(grants, create)
   }
+}
+
+/** Changes if a granted path is replaced, or something is mounted below it. */
+async function hostState(grants: readonly Grant[]): Promise<string> {
+  if (grants.length === 0) return ''
+  const mounts = readFileSync('/proc/self/mountinfo', 'utf8').replaceAll('\\040', ' ').split('\n')
+  const parts: unknown[] = []
+  for (const { path } of grants) {
+    const info = await lstat(path).catch(() => undefined)
+    parts.push(info?.dev, info?.ino, ...mounts.filter((line) => line.includes(` ${path}/`)))
+  }
+  return parts.join()
 }
 
 function outputsOf(grants: readonly Grant[]): string[] {
