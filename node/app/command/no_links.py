@@ -50,6 +50,16 @@ def outputs_of(data_dir: bytes) -> list[str]:
     return [path for path in paths if not path.startswith(prefixes) and os.path.isdir(path) and os.path.realpath(path) == path]
 
 
+def layers_of(data_dir: bytes) -> list[str]:
+    """The `--environments-dir` of the last start, if it had one."""
+    try:
+        with open(os.path.join(data_dir, b"host/start-settings.json"), "rb") as file:
+            rows = json.load(file)
+    except (FileNotFoundError, ValueError):
+        return []
+    return [row["value"] for row in rows if row["key"] == "environmentsDir" and os.path.isdir(row["value"])]
+
+
 def main(data_dir: bytes, variable: bytes, *command: bytes) -> None:
     # Python has changed the locale in its own copy of the environment.
     with open("/proc/self/environ", "rb") as file:
@@ -66,8 +76,8 @@ def main(data_dir: bytes, variable: bytes, *command: bytes) -> None:
         path = os.path.join(data_dir, name)
         if os.path.isdir(path):
             bind(path, follows_links=follows_links)
-    for output in outputs_of(data_dir):
-        bind(os.fsencode(output), follows_links=False)
+    for written in outputs_of(data_dir) + layers_of(data_dir):
+        bind(os.fsencode(written), follows_links=False)
     # The current directory may lie beneath one of the new mounts.
     if os.path.isdir(here := os.readlink("/proc/self/cwd")):
         os.chdir(here)

@@ -8,6 +8,9 @@ import { join } from 'node:path'
 import { hasRootSettings } from '../../core/config/root-settings.ts'
 import { readText } from '../../machine/privileged/host/read.ts'
 import { UsageError } from '../command/errors.ts'
+import { dataDirs } from '../../core/disk/node-written.ts'
+import type { EarlierSubmission } from '../../jobs/job.ts'
+import { answer, type ApiClient } from '../http/client.ts'
 
 interface Recipe {
   flags: object
@@ -33,8 +36,14 @@ export function noteRecipe(dataDir: string, job: string, recipe: Recipe): void {
   }
 }
 
-/** @throws UsageError */
-export function checkRecipe(dataDir: string, job: string, recipe: Recipe): void {
+/** A job's recipe, for callers that read what it names. @throws UsageError if a confined node may have made it up */
+export async function ownRecipe(client: ApiClient, job: string): Promise<EarlierSubmission> {
+  const recipe = await answer(client.jobs[':job'].submission.$get({ param: { job } }))
+  for (const dataDir of dataDirs.values()) checkRecipe(dataDir, job, recipe)
+  return recipe
+}
+
+function checkRecipe(dataDir: string, job: string, recipe: Recipe): void {
   if (!hasRootSettings(dataDir) || readText(digestsFile(dataDir)).includes(digestOf(job, recipe))) return
   throw new UsageError(
     `only the confined node says which files ${job} used, so they are not read`,

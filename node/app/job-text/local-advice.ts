@@ -13,6 +13,7 @@ import { KNOWN_MODULES, packageOf, provides } from '../../lease/environment/proj
 import { answer, type ApiClient } from '../http/client.ts'
 import { shellWord } from '../format/text.ts'
 import { type LocalFiles, missingFileAdvice } from './missing-file.ts'
+import { ownRecipe } from '../connection/own-recipes.ts'
 
 const UNSET = /^KeyError: '\w+'$|unbound variable|not set|environment variable/i
 const PACKAGE_FILES = ['pyproject.toml', 'setup.py']
@@ -30,7 +31,7 @@ export interface LocalRun extends LocalFiles {
 
 export async function localAdviceFor(client: ApiClient, view: JobView): Promise<string | undefined> {
   const { job, command, outcome } = view
-  const { flags, variables } = await answer(client.jobs[':job'].submission.$get({ param: { job } }))
+  const { flags, variables } = await ownRecipe(client, job)
   const { workingDir: dir, data } = flags
   if (typeof dir !== 'string') return undefined
   const { jobs } = await answer(client.jobs.$get({ query: { limit: '50' } }))

@@ -1,7 +1,6 @@
 /** `swarm job again JOB`: submits a job with the flags and the program of an earlier one. */
 import { resolve } from 'node:path'
 import { isDevSession } from '../../../../protocol/fit/features.ts'
-import { answer } from '../../http/client.ts'
 import { NOTEBOOK_TOKEN } from '../../../jobs/running/requester/notebook.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
@@ -12,15 +11,14 @@ import { submitAndFollow } from '../run/run.ts'
 import type { RunFlags } from '../../submit/job/submission.ts'
 import { connectToJob } from '../../connection/resolve-job.ts'
 import { flagsAgain, lostVariables, variablesAgain } from '../../submit/again.ts'
-import { findNode } from '../../connection/connect.ts'
-import { checkRecipe } from '../../connection/own-recipes.ts'
+import { ownRecipe } from '../../connection/own-recipes.ts'
 
 /** Flags and a program on the command line take precedence over those of the earlier job. */
 export async function runAgain(invocation: Invocation<RunFlags>): Promise<number> {
   const { flags: typed, args, output } = invocation
   const [word, ...program] = args
   const { client, job } = await connectToJob(invocation)
-  const earlier = await answer(client.jobs[':job'].submission.$get({ param: { job } }))
+  const earlier = await ownRecipe(client, job)
   if (earlier.variables.includes(NOTEBOOK_TOKEN))
     throw new UsageError(
       `${job} is a notebook, and \`swarm job again\` repeats only programs`,
@@ -33,7 +31,6 @@ export async function runAgain(invocation: Invocation<RunFlags>): Promise<number
       `${job} is a fine-tuning, whose memory is estimated for each run`,
       'repeat its `swarm finetune` command'
     )
-  checkRecipe((await findNode(typed, invocation.env)).dataDir, job, earlier)
   const { flags: before, hasLostWebhook } = flagsAgain(earlier)
   if (hasLostWebhook && typed.notify === undefined)
     output.err.line(`the webhook URL of ${job} is not stored; pass it again with --notify`)

@@ -3,11 +3,12 @@ import { join } from 'node:path'
 import { answer } from '../../http/client.ts'
 import { COMMANDS_FOLDER } from '../../../core/installation.ts'
 import { type CommonFlags, type Invocation } from '../../command/command.ts'
-import { placeFlags } from '../../connection/connect.ts'
+import { findNode, placeFlags } from '../../connection/connect.ts'
 import { shellWord } from '../../format/text.ts'
 import { connectToJob } from '../../connection/resolve-job.ts'
 import { printJson } from '../../terminal/output.ts'
 import { sshHost } from '../attach/ssh-host.ts'
+import { hasRootSettings } from '../../../core/config/root-settings.ts'
 
 /** A host that `ssh` reaches through `swarm job pipe`. */
 interface Host {
@@ -39,9 +40,12 @@ async function hostsOf(invocation: Invocation<unknown>): Promise<Host[]> {
   const { name, members } = await answer(client.jobs[':job'].$get({ param: { job } }))
   // Others would be patterns, options or several names.
   const jobNames = [...(/^\w[\w.-]*$/.test(name) ? [name] : []), job]
+  // A confined node could answer with the name of a real host, and get its connections.
+  const isConfined = hasRootSettings((await findNode(invocation.flags, invocation.env)).dataDir)
+  const bare = isConfined && name !== invocation.args[0] ? [job] : jobNames
   const ranks = members.length > 1 ? members.map((_, rank) => rank) : []
   return [
-    { names: [...jobNames, ...jobNames.map((each) => sshHost(each))], target: job },
+    { names: [...bare, ...jobNames.map((each) => sshHost(each))], target: job },
     ...ranks.map((rank) => ({ names: jobNames.map((each) => sshHost(each, rank)), target: `--rank ${rank} ${job}` }))
   ]
 }

@@ -24,6 +24,9 @@ import { makePlace, swarm } from '../_harness.ts'
 import { apiClient } from '../../http/client.ts'
 import { tool } from '../../../machine/privileged/host/command.ts'
 import { nodeUidOf } from '../../../machine/privileged/monitor/user.ts'
+import type { JobView } from '../../../jobs/job.ts'
+import { configuredSocket } from '../../connection/connect.ts'
+import { localAdviceFor } from '../../job-text/local-advice.ts'
 
 const canMount = process.getuid?.() === 0 && spawnSync('unshare', ['--mount', 'true']).status === 0
 const test = (title: string, body: (t: ExecutionContext) => Promise<void>): void =>
@@ -201,6 +204,17 @@ test("a confined node's socket needs its data directory", async (t) => {
     t.true(loadConfig({ apiSocket }, env).config.confine)
     t.throws(() => loadConfig({ apiSocket, dataDir: join(dir, 'other') }, env), { message: /with --data-dir/ })
   }
+})
+
+test('the node names no ssh host, and no directory for advice', async (t) => {
+  const { dataDir, canaries, succeed } = confined(t)
+  const socket = configuredSocket({ dataDir, apiSocket: undefined })
+  await serve(t, socket, {
+    [`jobs/${JOB}`]: { name: 'git.example', members: [] },
+    [`jobs/${JOB}/submission`]: { command: [], variables: [], flags: { workingDir: canaries } }
+  })
+  t.notRegex(await succeed(`ssh-config ${JOB}`), / git\.example\s/)
+  await t.throwsAsync(localAdviceFor(apiClient(socket), { job: JOB } as JobView), { message: /only the confined node/ })
 })
 
 test('removal uninstalls no planted package, follows no link and leaves no planted setting', async (t) => {

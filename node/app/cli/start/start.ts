@@ -26,6 +26,7 @@ import { withFreePort } from '../../daemon/shared-port.ts'
 import { checkOwnership } from '../../../core/store/ownership.ts'
 import { ReachKind } from '../../../network/reach-kind.ts'
 import { handover } from '../../../machine/privileged/monitor/confined.ts'
+import { hasRootSettings } from '../../../core/config/root-settings.ts'
 
 /** The flags of `start` that are not settings. */
 export interface StartFlags {
@@ -52,9 +53,12 @@ export async function start(invocation: Invocation<StartFlags>): Promise<number>
   if (config.confine) await (await import('../../setup/confinement.ts')).excludeConfinedNode(config.dataDir)
   checkOwnership(config.dataDir)
   if (config.confine) await (await import('../../daemon/confine.ts')).checkConfinable(config)
-  if (await takeJoinToken(loaded, env, output.err)) loaded = loadConfig(given, env)
-  if (membershipIn(loaded.config) !== undefined) await setUpIfFresh(config, output.err)
-  else if (canAsk(output) && !isStartedAgain(env)) {
+  const hasNewToken = await takeJoinToken(loaded, env, output.err)
+  if (hasNewToken) loaded = loadConfig(given, env)
+  if (membershipIn(loaded.config) !== undefined) {
+    // A confined node can write its own membership.
+    if (hasNewToken || !hasRootSettings(config.dataDir)) await setUpIfFresh(config, output.err)
+  } else if (canAsk(output) && !isStartedAgain(env)) {
     const { askBeforeStart } = await import('../network/questions.ts')
     if (await askBeforeStart(output.err, loaded)) loaded = loadConfig(given, env)
   }
