@@ -1,10 +1,10 @@
 /** Implements the verbs of `verbs.ts`, as root on Linux. */
 import type { PrivilegedAt } from './abilities.ts'
 import { checkBoundPort, checkMeshPort, checkProbePort } from './arguments/ports.ts'
-import { withParsedArguments } from './arguments/signatures.ts'
+import { withParsedArguments } from './signatures.ts'
 import { jobMemory, MemoryGuard } from './eviction.ts'
 import { probe } from './capabilities.ts'
-import { checkCidr, checkHost, checkMtu, checkNetwork, checkPath, checkPeers, checkRelay } from './check.ts'
+import { checkCidr, checkHost, checkMtu, checkNetwork, checkPath, checkPeers, checkRelay } from './arguments/check.ts'
 import { EgressCheck } from './egress/check.ts'
 import { gpuProblem } from './gpu/gpu.ts'
 import { PowerLimits } from './gpu/power.ts'

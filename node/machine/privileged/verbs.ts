@@ -2,7 +2,7 @@
  * The interface to everything on a host that needs root: namespaces, WireGuard, nftables, cgroups and bubblewrap. It is
  * a small closed set of verbs with typed, serialisable arguments. This folder imports no npm package, so that it can
  * be a process of its own, while everything that parses strangers' bytes runs unprivileged. The full sandbox therefore
- * trusts no argument: `arguments/` checks their forms, and paths and ports against the node's `Policy`.
+ * trusts no argument: `signatures.ts` checks their forms, and `arguments/` paths and ports against the node's `Policy`.
  *
  * Every verb is idempotent where that is possible, and every resource is recorded in `stateDir` before it is made. All
  * names on the host derive from `JobName`, so a sweep touches only what its own node made.

@@ -5,9 +5,9 @@
 import { closeSync, constants, fstatSync, openSync, readlinkSync, realpathSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { checkExists } from '../check.ts'
+import { checkExists } from './check.ts'
 import { PrivilegedError } from '../error.ts'
-import { bindFdProblem } from '../sandbox/bind-fd.ts'
+import { bindFdProblem } from '../host/bind-fd.ts'
 import { type DirectoryKind, isWithin, type Place, type Policy } from './policy.ts'
 
 /** Linux's flag for a descriptor that only names a file. Opening a FIFO or a device with it has no effect. */

@@ -1,4 +1,5 @@
 /** Parsers for values of unknown origin. Each returns a copy that has only the known fields, or throws `bad-argument`. */
+import { constants } from 'node:os'
 import { PrivilegedError } from '../error.ts'
 
 /** @param at names the value in the error, which never has the value itself: it may be a key or a job's variable */
@@ -81,3 +82,8 @@ export function object<T>(parsers: Parsers<T>): Parser<T> {
     return Object.fromEntries(parsed.filter(([, each]) => each !== undefined)) as T
   }
 }
+
+export const parseSignal: Parser<NodeJS.Signals> = matching(
+  'the name of a signal',
+  (value) => typeof value === 'string' && Object.hasOwn(constants.signals, value)
+)

@@ -1,7 +1,7 @@
 /** The folder of a process sandbox. It has what the full sandbox has below `/`, as folders, links and mirrors. */
 import { chmodSync, chownSync, existsSync, mkdirSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { checkExists } from '../check.ts'
+import { checkExists } from '../arguments/check.ts'
 import { PrivilegedError } from '../error.ts'
 import { run, runAny } from '../host/command.ts'
 import type { JobName } from '../names.ts'

@@ -4,7 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { PrivilegedAt } from '../abilities.ts'
-import { checkCidr, checkHost, checkPort } from '../check.ts'
+import { checkCidr, checkHost, checkPort } from '../arguments/check.ts'
 import { PrivilegedError } from '../error.ts'
 import { MemoryGuard } from '../eviction.ts'
 import { gpuProblem } from '../gpu/gpu.ts'

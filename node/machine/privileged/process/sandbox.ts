@@ -2,7 +2,7 @@
 import { appendFileSync, chmodSync, closeSync, readFileSync, writeFileSync } from 'node:fs'
 import type { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import { checkExists } from '../check.ts'
+import { checkExists } from '../arguments/check.ts'
 import { PrivilegedError } from '../error.ts'
 import { driverLibraries } from '../gpu/gpu-libraries.ts'
 import { areAllGpus, prepareNodes } from '../gpu/gpu-nodes.ts'

@@ -6,7 +6,7 @@
 import * as fs from 'node:fs'
 import { type AddressInfo, isIPv4, type Server, type Socket } from 'node:net'
 import { join } from 'node:path'
-import { checkCidr, checkHost, checkPort } from '../check.ts'
+import { checkCidr, checkHost, checkPort } from '../arguments/check.ts'
 import { PrivilegedError } from '../error.ts'
 import { checkHostNames, type HostNames } from '../hosts.ts'
 import type { JobName } from '../names.ts'

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import type { PrivilegedAt } from '../abilities.ts'
-import { checkCidr, checkHost, checkPort } from '../check.ts'
+import { checkCidr, checkHost, checkPort } from '../arguments/check.ts'
 import { PrivilegedError } from '../error.ts'
 import { gpuProblem } from '../gpu/gpu.ts'
 import { runAny } from '../host/command.ts'

@@ -1,19 +1,13 @@
 /** The form of each verb's arguments. The type checker demands a parser for every verb, argument and field. */
-import { constants } from 'node:os'
 import { resolve } from 'node:path'
-import type { PrivilegedAt } from '../abilities.ts'
-import type { HostNames } from '../hosts.ts'
-import type { GateEvents } from '../mounts/gate.ts'
-import type * as Spec from '../verbs.ts'
-import * as is from './schema.ts'
+import type { PrivilegedAt } from './abilities.ts'
+import type { HostNames } from './hosts.ts'
+import type { GateEvents } from './mounts/gate.ts'
+import type * as Spec from './verbs.ts'
+import * as is from './arguments/schema.ts'
 
 type Verbs = Omit<PrivilegedAt<'full'>, 'level'>
 type Signature<Args extends unknown[]> = { [K in keyof Args]-?: is.Parser<Args[K]> }
-
-export const parseSignal: is.Parser<NodeJS.Signals> = is.matching(
-  'the name of a signal',
-  (value) => typeof value === 'string' && Object.hasOwn(constants.signals, value)
-)
 
 const word = is.text('a string without NUL')
 const words = is.list(word)

@@ -1,5 +1,5 @@
 /** Whether bubblewrap can mount a descriptor. It can from 0.10 on, and distributions have added that to older versions. */
-import { runAny } from '../host/command.ts'
+import { runAny } from './command.ts'
 
 let help: Promise<string> | undefined
 

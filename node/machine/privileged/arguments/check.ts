@@ -1,8 +1,8 @@
 /** Checks arguments that end up in scripts of ip and nft. Whatever is not plainly an address or a number is refused. */
 import { statSync } from 'node:fs'
 import { isIP, isIPv4 } from 'node:net'
-import { PrivilegedError } from './error.ts'
-import type { NetworkSpec, RelayPair, TunnelPath, TunnelPeer } from './verbs.ts'
+import { PrivilegedError } from '../error.ts'
+import type { NetworkSpec, RelayPair, TunnelPath, TunnelPeer } from '../verbs.ts'
 
 /** Throws `bad-argument` with this message unless something is right. */
 function check(isRight: boolean, message: string): void {
