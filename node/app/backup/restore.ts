@@ -3,6 +3,9 @@ import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { readConfigFile } from '../../core/config/file.ts'
+import { configFileOf } from '../../core/config/paths.ts'
+import { hasRootSettings } from '../../core/config/root-settings.ts'
 import { isDiskFull } from '../../core/disk/disk-space.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { recoverAll } from '../../core/disk/last-good.ts'
@@ -21,6 +24,8 @@ import { decompressZstd } from '../../files/archive/zstd.ts'
 import { realPathOf } from '../../files/data/disk-files.ts'
 import { DataLibrary } from '../../files/data/library.ts'
 import { noteGap } from '../../jobs/audit/trail.ts'
+import { isRoot } from '../../machine/privileged/host/user.ts'
+import { markConfined } from '../setup/confinement.ts'
 import { checkEncrypted, decrypt } from './encryption.ts'
 import {
   BackupError,
@@ -35,7 +40,6 @@ import {
 import { isStateFile, type Move, relocateJson, relocateKey } from './relocation.ts'
 import { restoreSettings } from './settings.ts'
 import { checkVacant, withStaging } from './staging.ts'
-import { hasRootSettings } from '../../core/config/root-settings.ts'
 
 const WORKLOAD_FILE = /^(?:services|studies|maps|steps)\/([^/]+)\/(service|study|map|steps)\.json$/
 
@@ -74,7 +78,10 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoreRep
   const { file, dataDir, signal } = options
   await checkRestore(dataDir, file)
   try {
-    return await withStaging(dataDir, async (dir) => await fill(dir, options))
+    const report = await withStaging(dataDir, async (dir) => await fill(dir, options))
+    // A confined node wrote these files.
+    if (isRoot() && readConfigFile(configFileOf(dataDir))['confine'] === true) markConfined(dataDir)
+    return report
   } catch (cause) {
     signal.throwIfAborted()
     if (!isDiskFull(cause)) throw cause

@@ -23,7 +23,7 @@ const digestsFile = (dataDir: string): string => join(dataDir, 'host', 'recipes.
 function digestOf(job: string, { flags, command, jobFile }: Recipe): string {
   const given = Object.entries(flags).filter(([, value]) => value !== undefined)
   return createHash('sha256')
-    .update(JSON.stringify([job, given.sort(), command, jobFile]))
+    .update(JSON.stringify([job, given.sort(([a], [b]) => (a < b ? -1 : 1)), command, jobFile]))
     .digest('base64url')
 }
 

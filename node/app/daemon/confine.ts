@@ -5,11 +5,10 @@ import { basename, dirname, isAbsolute, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { GIVEN_COPY } from '../../core/code/copies.ts'
 import type { Config, LoadedConfig } from '../../core/config/index.ts'
-import { defaultDataDir, stateDir } from '../../core/config/paths.ts'
+import { defaultDataDir } from '../../core/config/paths.ts'
 import { makeFolderSync } from '../../core/disk/folder.ts'
 import { recoverAll } from '../../core/disk/last-good.ts'
 import { checkNotRestoring } from '../../core/disk/restored.ts'
-import { isOnNetwork } from '../../core/disk/shared-folder.ts'
 import { checkDisk } from '../../core/disk/unwritable.ts'
 import { homeFolder } from '../../core/disk/user-folders.ts'
 import { CODE_FOLDER, COPY, INSTALLED_IN, ROOT } from '../../core/installation.ts'
@@ -28,7 +27,6 @@ import { runSmi } from '../../machine/privileged/gpu/smi.ts'
 import { confinedFolder } from '../../machine/privileged/monitor/confined.ts'
 import { PLAN, type Plan } from '../../machine/privileged/monitor/plan.ts'
 import { pinnedOwner } from '../../machine/privileged/monitor/rpc/owner.ts'
-import { confinementProblem } from '../../machine/privileged/monitor/support.ts'
 import { nodeUidOf } from '../../machine/privileged/monitor/user.ts'
 import { exposureWarning, isWithin, type Paths, type ViewEntry, viewOf } from '../../machine/privileged/monitor/view.ts'
 import { loadOrCreateIdentity } from '../../network/p2p/identity.ts'
@@ -39,7 +37,9 @@ import { backgroundLog } from '../connection/connect.ts'
 import { makeOwnFolder } from '../http/socket.ts'
 import { importRootSettings } from '../setup/confinement.ts'
 import { restartCommand } from './again.ts'
+import { whyNotConfined } from './confinable.ts'
 import { packStart } from './confined-start.ts'
+import { withOwnLayers } from './own-layers.ts'
 import { ownerInputs } from './owner-inputs.ts'
 
 const MAIN = fileURLToPath(new URL('../cli/main.ts', import.meta.url))
@@ -49,17 +49,9 @@ const BUNDLED_MONITOR = join(CODE_FOLDER, 'bundle', 'monitor.js')
 const MONITOR_FLAGS = ['--disable-sigusr1', '--no-opt', '--no-maglev', '--no-sparkplug', '--max-semi-space-size=1']
 
 /** Changes nothing. @throws CliError if this node cannot be confined */
-export async function checkConfinable({ dataDir, sandbox, eventLog, apiSocket = '/' }: Config): Promise<void> {
-  const problem = await confinementProblem(dataDir, sandbox)
+export async function checkConfinable(config: Config): Promise<void> {
+  const problem = await whyNotConfined(config)
   if (problem !== undefined) throw refusal(problem)
-  // Rotation would need all of the log's directory.
-  if (eventLog !== undefined && !isWithin(eventLog, dataDir))
-    throw refusal(`--event-log is outside the data directory; choose a file in ${dataDir}`)
-  if (isWithin(dirname(dirname(apiSocket)), dataDir))
-    throw refusal(`it could redirect ${dirname(apiSocket)}; put --api-socket directly into ${dataDir}, or outside`)
-  for (const folder of [homeFolder(), stateDir(), INSTALLED_IN])
-    if (isWithin(folder, dataDir))
-      throw refusal(`its data directory contains ${folder}; choose another with --data-dir`)
 }
 
 /** Replaces this program, so that no npm package stays in root's process. */
@@ -81,15 +73,10 @@ async function planOf(loaded: LoadedConfig, socket: string, env: NodeJS.ProcessE
     // NVIDIA's device nodes appear only when root asks for them.
     runSmi('nvidia-smi', ['-L'])
   ])
-  // Pythons that the node builds lie elsewhere, and share these layers.
-  const layers = join(dataDir, 'environments', 'layers')
-  const config = { ...loaded.config, environmentsDir: loaded.config.environmentsDir ?? layers }
+  const config = withOwnLayers(loaded.config)
   // Otherwise the new directories would look like the user's own.
   takeOwnership(dataDir)
   const view = checkedView(makePaths(config, policy, inputs.readOnly, env))
-  // The node could neither see nor renew the claim in `host` that keeps other machines out.
-  if (await isOnNetwork(dataDir))
-    throw refusal('its data directory is on a network file system; choose a local one with --data-dir')
   await makeOwnFolder(dirname(socket))
   importRootSettings(dataDir, loaded)
   const host = join(dataDir, 'host')

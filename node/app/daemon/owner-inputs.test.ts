@@ -37,9 +37,3 @@ test('root copies no file that the node can replace with a link', async (t) => {
   for (const tlsKey of [planted, indirect])
     t.deepEqual((await inputs({ listen: '/ip4/127.0.0.1/tcp/443/tls/ws', tlsCert, tlsKey })).copied, [tlsCert])
 })
-
-test('a setting that cannot work is refused', async (t) => {
-  const { file, inputs } = setUp(t)
-  await t.throwsAsync(inputs({ notify: 'desktop' }), { message: /cannot be confined: --notify desktop/ })
-  await t.throwsAsync(inputs({ pool: file('pool.json') }), { message: /cannot be confined: --pool/ })
-})

@@ -13,7 +13,6 @@ import { environmentOfNode } from '../../lease/environment/environment.ts'
 import { pipSettings } from '../../lease/environment/packages/pip-settings.ts'
 import type { LowPort } from '../../machine/privileged/monitor/confined.ts'
 import { hasTls, hostOf, isWebSocket } from '../../network/p2p/addresses.ts'
-import { UsageError } from '../command/errors.ts'
 import { isWithin, resolveLinks } from '../../machine/privileged/monitor/view.ts'
 
 export interface OwnerInputs {
@@ -27,22 +26,7 @@ export interface OwnerInputs {
 const FIRST_UNPRIVILEGED_PORT = 1024
 const CA_VARIABLES = ['NODE_EXTRA_CA_CERTS', 'REQUESTS_CA_BUNDLE', 'SSL_CERT_FILE', 'SSL_CERT_DIR', 'CURL_CA_BUNDLE']
 
-/** Why a node with these settings cannot be confined, on any machine. */
-export function settingsProblem({ pool, loginRelay, notify }: Config): string | undefined {
-  if (pool !== undefined) return "--pool needs your cluster's credentials and programs"
-  if (loginRelay !== undefined) return '--login-relay needs your home directory'
-  if (notify.includes('desktop')) return '--notify desktop needs your desktop session, unlike a webhook'
-  return undefined
-}
-
-/** @throws UsageError if a setting cannot work in the confinement */
 export async function ownerInputs(config: Config, env: NodeJS.ProcessEnv): Promise<OwnerInputs> {
-  const problem = settingsProblem(config)
-  if (problem !== undefined)
-    throw new UsageError(
-      `this node cannot be confined: ${problem}`,
-      'remove that setting, or run: sudo swarm config set confine false'
-    )
   const programs = config.notify.map(parseTarget).map((target) => (target?.type === 'command' ? target.words[0] : ''))
   const paths = [config.networkFile, ...programs, ...certificates(env), ...(await pipFiles(config, env))]
   const tls = config.listen.some((address) => hasTls(multiaddr(address))) ? [config.tlsCert, config.tlsKey] : []

@@ -14,9 +14,8 @@ import { withheldText } from '../../lease/gpus/withheld.ts'
 import { detectResources } from '../../machine/gpu/resources.ts'
 import { readText } from '../../machine/privileged/host/read.ts'
 import { until } from '../../machine/privileged/host/wait.ts'
-import { confinementProblem } from '../../machine/privileged/monitor/support.ts'
 import { PROGRAM } from '../connection/background.ts'
-import { settingsProblem } from '../daemon/owner-inputs.ts'
+import { whyNotConfined } from '../daemon/confinable.ts'
 import { answer, apiClient } from '../http/client.ts'
 import { isAlive, socketPath } from '../http/socket.ts'
 
@@ -35,11 +34,6 @@ const JOB = [
   ...['run', '--yes', '--ray', 'none', '--memory', '150MB', '--wait', '1m', '--timeout', 'bids=50s'],
   ...['--', 'python', '-c', 'print(6 * 7)']
 ]
-
-/** Why a node with these settings would refuse to start confined. */
-export async function whyNotConfined(config: Config): Promise<string | undefined> {
-  return settingsProblem(config) ?? (await confinementProblem(config.dataDir, config.sandbox))
-}
 
 /** Resolves with what failed, or with undefined if confinement works here. */
 export async function tryConfined(config: Config, env: NodeJS.ProcessEnv = process.env): Promise<string | undefined> {

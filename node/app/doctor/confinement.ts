@@ -2,12 +2,12 @@
 import { asRoot } from '../../core/installation.ts'
 import { EVERYBODY } from '../../core/offering/allowed.ts'
 import { ReachKind } from '../../network/reach-kind.ts'
+import { whyNotConfined } from '../daemon/confinable.ts'
 import { type CheckContext, checkOf, fail, fine, warn } from './check.ts'
 
 export const confinement = checkOf('confinement', 'confinement', 'provider', async (context) => {
   const { config, sources, status, env } = context
   if (status?.confined === true) return fine('the node runs without root, and cannot see home directories')
-  const { tryConfined, whyNotConfined } = await import('./confined-trial.ts')
   if (config.confine) {
     const problem = await whyNotConfined(config)
     if (problem !== undefined)
@@ -21,6 +21,7 @@ export const confinement = checkOf('confinement', 'confinement', 'provider', asy
   if (sources.confine !== 'default') return fine(`${text}, as you chose`)
   // The GPU test would disturb them.
   if ((status?.provider.leases.length ?? 0) > 0) return fine(`${text}; confinement is not tried while jobs run`)
+  const { tryConfined } = await import('./confined-trial.ts')
   const problem = await tryConfined(config, env)
   if (problem !== undefined) return fine(`${text}; a trial without root failed: ${problem}`)
   return warn(`${text}; a trial without root passed`, `${asRoot('config set confine true')}   (then restart the node)`)

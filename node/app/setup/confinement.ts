@@ -32,14 +32,18 @@ export function importRootSettings(dataDir: string, loaded: LoadedConfig): void 
   refuseWhileConfinedNodeRuns(dataDir)
   takeOwnership(dataDir)
   refusePlanted(dataDir)
-  makeFolderSync(join(dataDir, 'host'), 0o700)
-  if (!hasRootSettings(dataDir)) {
-    copySetupNote(dataDir, join(dataDir, 'host'))
-    saveRootSettings(dataDir, readConfigFile(configFileOf(dataDir)))
-  }
+  markConfined(dataDir)
   replaceFileSync(monitorFile(dataDir), identityOf(process.pid) ?? '', { isDurable: false })
   replaceFileSync(startFile(dataDir), JSON.stringify(listConfig(loaded)), { isDurable: false })
   if (loaded.config.apiSocket !== undefined) markSocket(loaded.config.apiSocket, dataDir)
+}
+
+/** From now on, root's commands distrust this directory. */
+export function markConfined(dataDir: string): void {
+  if (hasRootSettings(dataDir)) return
+  makeFolderSync(join(dataDir, 'host'), 0o700)
+  copySetupNote(dataDir, join(dataDir, 'host'))
+  saveRootSettings(dataDir, readConfigFile(configFileOf(dataDir)))
 }
 
 /** Replaces what commands and a node with root would act on. The mark goes last, so that this can be repeated after a crash. */

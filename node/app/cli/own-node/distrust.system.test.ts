@@ -192,6 +192,7 @@ test("the node's answers choose no program, file or page", async (t) => {
   await succeed('backup saved --passphrase-file -')
   const restored = join(dir, 'restored')
   await succeed(`restore saved --passphrase-file - --data-dir ${restored}`)
+  t.true(existsSync(join(restored, 'host', 'settings.json')), 'it is distrusted before its first start')
   t.like(loadConfig({ dataDir: restored }, env).config, { confine: true, python: undefined })
   t.false(existsSync(join(restored, 'secret')))
   plant('restoring/moving.json', ['../canaries'])

@@ -22,6 +22,7 @@ import { identity, offer } from '../own-node/status.ts'
 import { TYPED } from '../../../core/installation.ts'
 import { isStartedAgain } from '../../daemon/again.ts'
 import { setUpIfFresh, takeJoinToken } from '../../connection/join-token.ts'
+import { withSafeLayers } from '../../daemon/own-layers.ts'
 import { withFreePort } from '../../daemon/shared-port.ts'
 import { checkOwnership } from '../../../core/store/ownership.ts'
 import { ReachKind } from '../../../network/reach-kind.ts'
@@ -64,7 +65,8 @@ export async function start(invocation: Invocation<StartFlags>): Promise<number>
   }
   if (flags.detach === true) return await startDetached(invocation, config, socket)
   loaded = await withFreePort(loaded, output.err)
-  if (!loaded.config.confine) return await runNode({ loaded, socket }, output, flags)
+  if (!loaded.config.confine)
+    return await runNode({ loaded: { ...loaded, config: withSafeLayers(loaded.config) }, socket }, output, flags)
   const { becomeMonitor, checkConfinable } = await import('../../daemon/confine.ts')
   // An answer has just turned it on.
   if (!config.confine) await checkConfinable(loaded.config)
