@@ -14,6 +14,7 @@ const EXCEPTIONS: Record<string, RegExp> = {
   _swarm_sync: /^--(standalone|nnodes|rdzv-backend)$/,
   'gpu/allocation.ts': /^--pids-limit$/,
   'engines/llama-nodes.ts': /^--ctx-size$/,
+  'host/bind-fd.ts': /^--bind-fd$/,
   'dev/manage.ts': /^--remote$/,
   'fit/features.ts': /^--signal$/,
   'doctor/provider.ts': /^--egress says$/,

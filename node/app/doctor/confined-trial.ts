@@ -68,7 +68,7 @@ async function trial(config: Config, outer: NodeJS.ProcessEnv, dir: string): Pro
     SWARM_DATA_DIR: dataDir,
     SWARM_API_SOCKET: socketPath(dataDir),
     SWARM_EVENT_LOG: join(dataDir, 'events.ndjson'),
-    SWARM_ENVIRONMENTS_DIR: join(dataDir, 'layers'),
+    SWARM_ENVIRONMENTS_DIR: join(dataDir, 'environments', 'layers'),
     SWARM_OFFER: String(config.offer),
     SWARM_PYTHON: config.python,
     SWARM_GPU_IDS: config.gpuIds?.join(',')

@@ -57,6 +57,8 @@ page('docs/providers/offer-a-machine.md', {
   }
 })
 
+page('docs/providers/confinement.md', { machine })
+
 page('docs/providers/without-root.md', {
   machine,
   prepare: reset,

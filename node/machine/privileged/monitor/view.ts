@@ -79,7 +79,7 @@ export function deviceGroups(view: readonly ViewEntry[]): number[] {
 export function exposureWarning(dataDir: string): string | undefined {
   const parents = parentsOf(realpathSync(dataDir)).map((path) => statSync(path))
   if (parents.some(({ uid, gid, mode }) => uid === 0 && (mode & (gid === 0 ? 0o001 : 0o011)) === 0)) return undefined
-  return `other users can reach ${dataDir}, so one of them could help a compromised node to become root; move it below a directory that only root can enter`
+  return `other users can enter the parent of ${dataDir}, so one of them could help a compromised node to become root; move it below a directory that only root can enter`
 }
 
 function checkApart(path: string, others: readonly string[]): void {
