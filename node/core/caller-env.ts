@@ -4,13 +4,15 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 /** Its value is encoded like a query string. */
 export const CALLER_HEADER = 'swarm-caller-env'
 
-/** The Python client has the same list. */
-const NAMES = ['HOME', 'XDG_CONFIG_HOME', 'GIT_CONFIG_GLOBAL', 'SUDO_UID', 'HF_ENDPOINT']
+/** The Python client has the same list, except for SUDO_HOME, which only a confined node needs. */
+const NAMES = ['HOME', 'XDG_CONFIG_HOME', 'GIT_CONFIG_GLOBAL', 'SUDO_UID', 'SUDO_HOME', 'HF_ENDPOINT']
 
 const caller = new AsyncLocalStorage<URLSearchParams | undefined>()
 
-export function callerHeaders(): Record<string, string> {
-  const set = Object.entries(callerEnv()).filter((pair): pair is [string, string] => pair[1] !== undefined)
+export function callerHeaders(more: NodeJS.ProcessEnv = {}): Record<string, string> {
+  const set = Object.entries({ ...callerEnv(), ...more }).filter(
+    (pair): pair is [string, string] => pair[1] !== undefined
+  )
   return { [CALLER_HEADER]: new URLSearchParams(set).toString() }
 }
 

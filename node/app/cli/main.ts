@@ -20,5 +20,9 @@ const command = argv.find((word, at) => !word.startsWith('-') && !WITH_VALUE.has
 const needsCopy = (command === 'start' || command === 'update') && !argv.some((word) => NO_NODE.has(word))
 // Jobs run as other users, who have to read what a provider writes for them. systemd gives a service the same umask.
 if (needsCopy && process.getuid?.() === 0) process.umask(0o022)
+// Beside a confined node, root's commands start twice. `run` spares the first start its modules, unless it needs the parser,
+// which also repeats this call and reports its errors.
+if (command === 'run' && process.getuid?.() === 0 && !argv.some((word) => /^(?:--data-dir|--help$|-h$)/.test(word)))
+  await (await import('../command/no-links.ts')).stopFollowingLinks('swarm run', [], {}).catch(() => {})
 const { runCommand } = needsCopy ? await (await import('./own-copy.ts')).importFromCopy() : await import('./entry.ts')
 await runCommand(argv, command === 'start')

@@ -66,7 +66,8 @@ class LazyCommand extends Command {
     return this.helpCommand(false).action(async () => {
       this.#refuseIgnoredPrivacy()
       const flags = cleanFlags(this, this.optsWithGlobals<CommonFlags>())
-      if (process.getuid?.() === 0) (await import('./no-links.ts')).stopFollowingLinks(pathOf(this), this.args, flags)
+      if (process.getuid?.() === 0)
+        await (await import('./no-links.ts')).stopFollowingLinks(pathOf(this), this.args, flags)
       const { [name]: action } = await load()
       const output = processOutput(flags.json === true)
       const common = { args: cleanArguments(this), output, env: process.env, command: this }

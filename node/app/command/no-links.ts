@@ -6,9 +6,9 @@ import { readFileSync, realpathSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { defaultDataDir, expandPath } from '../../core/config/paths.ts'
 import { hasRootSettings } from '../../core/config/root-settings.ts'
+import { commandsDataDirs } from '../../core/disk/node-written.ts'
 import { pastedValue } from '../../core/text/pasted.ts'
 import { tool } from '../../machine/privileged/host/command.ts'
-import { internalError } from './errors.ts'
 
 const PROGRAM = fileURLToPath(new URL('no_links.py', import.meta.url))
 /** A path of the mount namespace in which the command was typed. */
@@ -29,23 +29,25 @@ function staysOutside(command: string, args: readonly string[], flags: Flags): b
 }
 
 /** Starts this command again in that namespace, with the same pid. Returns if it is there already, or needs none. */
-export function stopFollowingLinks(command: string, args: readonly string[], flags: Flags): void {
+export async function stopFollowingLinks(command: string, args: readonly string[], flags: Flags): Promise<void> {
   const { env, execPath, execArgv, argv } = process
   // Loading the table of settings would slow down every command.
   const typed = flags.dataDir ?? env['SWARM_DATA_DIR']
   const dataDir = typed ? expandPath(pastedValue(typed)) : defaultDataDir()
+  commandsDataDirs.add(dataDir)
   if (!hasRootSettings(dataDir) || staysOutside(command, args, flags)) return
   const real = realpathSync(dataDir)
   if (env[OUTSIDE] !== undefined && followsNoLinks(real)) return
   if (process.execve === undefined || env[OUTSIDE]?.startsWith(`/proc/${process.pid}/`))
-    throw internalError(
+    throw (await import('./errors.ts')).internalError(
       'ERR_DATA_DIR_LINK',
       `this command cannot be protected from links in ${dataDir}`,
       'end the node with `kill`, and run `swarm config set confine false`'
     )
   const python = tool('python3')
   const again = [execPath, ...execArgv.filter((word) => word !== '--'), '--', ...argv.slice(1)]
-  process.execve(python, [python, '-I', '-S', PROGRAM, real, OUTSIDE, ...again], env)
+  const cwd = command.endsWith(' copy') ? 'plain' : 'project'
+  process.execve(python, [python, '-I', '-S', PROGRAM, real, OUTSIDE, cwd, ...again], env)
 }
 
 function followsNoLinks(path: string): boolean {

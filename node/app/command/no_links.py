@@ -1,6 +1,6 @@
-"""`no_links.py DATA_DIR VARIABLE PROGRAM…` becomes PROGRAM, in a mount namespace that follows no link in DATA_DIR.
+"""`no_links.py DATA_DIR VARIABLE CWD PROGRAM…` becomes PROGRAM, in a mount namespace that follows no link in DATA_DIR.
 
-VARIABLE gets a path of the namespace that was left.
+VARIABLE gets a path of the namespace that was left. CWD is `project` if the current directory may be one, else `plain`.
 """
 
 from __future__ import annotations
@@ -37,14 +37,14 @@ def bind(path: bytes, *, follows_links: bool) -> None:
     check(libc.syscall(long(SYS_MOUNT_SETATTR), long(AT_FDCWD), path, long(AT_RECURSIVE), attributes, size))
 
 
-def outputs_of(data_dir: bytes) -> list[str]:
+def outputs_of(data_dir: bytes, *, in_project: bool) -> list[str]:
     """The outermost directories that the node was granted for writing. A project that is its own output needs its links."""
     try:
         with open(os.path.join(data_dir, b"host/grants.json"), "rb") as file:
             written: list[str] = json.load(file)["written"]
     except FileNotFoundError:
         return []
-    here = os.readlink("/proc/self/cwd") + "/"
+    here = os.readlink("/proc/self/cwd") + "/" if in_project else ""
     paths = [path for path in written if path.endswith("/swarm-results") or not here.startswith(path + "/")]
     prefixes = tuple(path + "/" for path in paths)
     return [path for path in paths if not path.startswith(prefixes) and os.path.isdir(path) and os.path.realpath(path) == path]
@@ -60,7 +60,7 @@ def layers_of(data_dir: bytes) -> list[str]:
     return [row["value"] for row in rows if row["key"] == "environmentsDir" and os.path.isdir(row["value"])]
 
 
-def main(data_dir: bytes, variable: bytes, *command: bytes) -> None:
+def main(data_dir: bytes, variable: bytes, cwd: bytes, *command: bytes) -> None:
     # Python has changed the locale in its own copy of the environment.
     with open("/proc/self/environ", "rb") as file:
         pairs = [entry.partition(b"=") for entry in file.read().split(b"\0")]
@@ -76,7 +76,7 @@ def main(data_dir: bytes, variable: bytes, *command: bytes) -> None:
         path = os.path.join(data_dir, name)
         if os.path.isdir(path):
             bind(path, follows_links=follows_links)
-    for written in outputs_of(data_dir) + layers_of(data_dir):
+    for written in outputs_of(data_dir, in_project=cwd == b"project") + layers_of(data_dir):
         bind(os.fsencode(written), follows_links=False)
     # The current directory may lie beneath one of the new mounts.
     if os.path.isdir(here := os.readlink("/proc/self/cwd")):

@@ -86,13 +86,17 @@ export async function gitFilesOf(folder: string): Promise<Array<{ path: string; 
     return (await Promise.all(lists)).flat().map((path) => resolve(top ?? dir, path))
   }
   // Repositories inside the folder use the global settings too.
-  const fixed = new Set(await settingsOf())
+  const [global, local, dirs] = await Promise.all([
+    settingsOf(),
+    top === undefined ? [] : settingsOf(...named(top)),
+    top === undefined ? '' : ask([...named(top), 'rev-parse', '--git-dir', '--git-common-dir'])
+  ])
+  const fixed = new Set(global)
   if (top === undefined) return [...fixed].map((path) => ({ path }))
   const namedIn = join(top, '.git')
   fixed.add(namedIn)
   for (let at = dir; at !== top; at = dirname(at)) fixed.add(join(dirname(at), '.gitignore'))
-  const gitDirs = (await ask([...named(top), 'rev-parse', '--git-dir', '--git-common-dir'])).match(/^\/.*/gm) ?? []
-  const all = new Set([...fixed, ...gitDirs, ...(await settingsOf(...named(top)))])
+  const all = new Set([...fixed, ...(dirs.match(/^\/.*/gm) ?? []), ...local])
   return [...all].map((path) => (fixed.has(path) ? { path } : { path, namedIn }))
 }
 
@@ -108,12 +112,13 @@ async function usersOf(top: string): Promise<[NodeJS.ProcessEnv, ...NodeJS.Proce
   // systemd gives root's services no HOME.
   const caller = { ...env, HOME: env['HOME'] || (await homeOf(self)) }
   const uid = self === 0 ? Number(env['SUDO_UID']) || ownerOf(top) : 0
-  const home = uid === 0 ? undefined : await homeOf(uid)
+  const sent = isConfined() && uid === Number(env['SUDO_UID']) ? env['SUDO_HOME'] : undefined
+  const home = uid === 0 ? undefined : sent || (await homeOf(uid))
   if (home === undefined) return [caller]
   return [{ HOME: home, XDG_CONFIG_HOME: undefined, GIT_CONFIG_GLOBAL: undefined }, caller]
 }
 
-async function homeOf(uid: number): Promise<string | undefined> {
+export async function homeOf(uid: number): Promise<string | undefined> {
   const found = await promisify(execFile)('getent', ['passwd', String(uid)], { timeout: TIMEOUT_MS }).catch(
     () => undefined
   )
@@ -158,6 +163,8 @@ async function withoutFilters(top: string): Promise<string[]> {
 
 /** The tracked files of a folder, and of the repositories inside it. Git is asked only when needed. */
 export class TrackedFiles {
+  /** Tracked paths that were not exempted, because git may not compare them. */
+  readonly unchecked: string[] = []
   readonly #dir: string
   readonly #lists = new Map<string, Set<string>>()
 
@@ -176,6 +183,13 @@ export class TrackedFiles {
     const which = isOuter ? 'all' : 'unmodified'
     const list = this.#lists.get(`${which} ${folder}`) ?? (await trackedPaths(join(this.#dir, folder), which))
     this.#lists.set(`${which} ${folder}`, list)
+    if (
+      !isOuter &&
+      list.size === 0 &&
+      (await this.exempts(path, { isOuter: true })) &&
+      isNodeWritten(join(this.#dir, folder))
+    )
+      this.unchecked.push(path)
     return list.has(folder === '.' ? path : path.slice(folder.length + 1))
   }
 }

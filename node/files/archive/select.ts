@@ -3,6 +3,7 @@ import { type Dirent, lstatSync } from 'node:fs'
 import { readdir, readlink, realpath, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pacer } from '../../core/disk/file-calls.ts'
+import { someNames } from '../../core/text/some-names.ts'
 import { nameOf, pathIn, shownName } from './byte-names.ts'
 import { credentialNotes, isCredentialFile } from './credential-files.ts'
 import { isCredentialPath } from './credentials.ts'
@@ -125,6 +126,10 @@ export async function selectEntries(
   }
   await walk('', await readRules(dir, undefined, isOwn))
   selection.leftOut.unshift(...credentialNotes([...credentials, ...ignored.credentials]), ...ignored.notes())
+  if (tracked.unchecked.length > 0)
+    selection.leftOut.push(
+      `${someNames(tracked.unchecked.map(shownName), 10)}: tracked but ignored, in a repository that a confined node could have changed; if the program needs one, add !NAME to .swarmignore`
+    )
   return selection
 }
 

@@ -1,5 +1,7 @@
 /** Gives copied files their place, once all of them are there. */
-import { lstat, readdir, rename } from 'node:fs/promises'
+import { randomUUID } from 'node:crypto'
+import { constants, copyFile, lstat, lutimes, mkdir, readdir, readlink, rename, rm, symlink } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
 import { nameOf, pathIn, shownName } from '../../../files/archive/byte-names.ts'
 import { CliError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
@@ -37,8 +39,31 @@ async function check(from: string, name: string, to: string, as: string): Promis
 
 async function move(from: string, name: string, to: string, as: string): Promise<void> {
   const [source, target] = [pathIn(from, name), pathIn(to, as)]
-  if (!(await isFolder(source)) || !(await isFolder(target))) return await rename(source, target)
+  if (!(await isFolder(source)) || !(await isFolder(target))) {
+    try {
+      return await rename(source, target)
+    } catch (error) {
+      // The target may contain mounts. For root's commands, each output of a confined node is one.
+      if ((error as NodeJS.ErrnoException).code !== 'EXDEV') throw error
+    }
+    if (!(await isFolder(source))) return await replaceWithCopy(source, to, as)
+    await mkdir(target, (await lstat(source)).mode)
+  }
   await forChildren(from, name, async (child) => await move(from, `${name}/${child}`, to, `${as}/${child}`))
+}
+
+async function replaceWithCopy(source: string | Buffer, to: string, as: string): Promise<void> {
+  const fresh = pathIn(to, join(dirname(as), `.swarm-copy-${randomUUID()}`))
+  const info = await lstat(source)
+  try {
+    if (info.isSymbolicLink()) await symlink(await readlink(source, 'buffer'), fresh)
+    else await copyFile(source, fresh, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE)
+    await lutimes(fresh, info.atime, info.mtime)
+    await rename(fresh, pathIn(to, as))
+  } finally {
+    await rm(fresh, { force: true })
+  }
+  await rm(source)
 }
 
 async function forChildren(from: string, name: string, work: (child: string) => Promise<void>): Promise<void> {

@@ -1,6 +1,9 @@
 /** Grants on a real confined node, which also runs the jobs. */
+import { execFileSync } from 'node:child_process'
 import {
   chmodSync,
+  closeSync,
+  openSync,
   existsSync,
   globSync,
   mkdirSync,
@@ -113,7 +116,62 @@ console.log((await job.files())[0].name)`
   t.is((await execa(process.execPath, ['-e', script], options)).stdout, 'copy')
   t.deepEqual(await grants(), ['jobs: write work/swarm-results', 'jobs: write out'])
   const agent = await startAgent(t, cwd, env)
-  t.regex(await agent.call('run', { command: 'cat train.py', ray: 'none', minutes: 5 }), /uploaded 1 file from/)
+  let said = await agent.call('run', { command: 'cp train.py of-agent', ray: 'none', minutes: 5 })
+  const [id] = said.split(' ')
+  while (/^next: wait/m.test(said)) said = await agent.call('wait', { id })
+  t.regex(said, /has ended: .*\(exit code 0\)/)
+  t.regex(await agent.call('files', { id, file: 'of-agent' }), /^\| print\(1\)$/m)
+})
+
+confinable(
+  `${NEEDS} an LDAP user's ignore rules apply, and job cp writes into an output but not through its links`,
+  async (t) => {
+    const { dir, cwd, env, client, startNode, swarm, write } = placeOf(t)
+    write({ 'anna/.config/git/ignore': 'private\n', 'work/private': '', 'canary/c': '', 'work/made/deep/a': 'a' })
+    write({ 'bin/getent': `#!/bin/sh\necho anna:x:4001:4001::${dir}/anna:/bin/sh` })
+    chmodSync(join(dir, 'bin/getent'), 0o755)
+    symlinkSync('deep/a', join(cwd, 'made/link'))
+    await execa('git', ['init', '-q'], { cwd, env })
+    await startNode()
+    const program = 'mkdir -p out; mv made out; ls > out/seen; echo ready; sleep 300'
+    const run = start(['run', '--ray', 'none', '--output', 'out', '--', 'sh', '-c', program], {
+      cwd,
+      env: { ...env, SUDO_UID: '4001', PATH: `${dir}/bin:${env.PATH}` }
+    })
+    t.teardown(() => run.kill('SIGKILL'))
+    await run.printed('stdout', /ready/)
+    const [job] = JSON.stringify(await answer(client.jobs.$get({ query: {} }))).match(/(?<=")j-\w+/) ?? []
+    await swarm('job', 'cp', `${job}:out`, '.')
+    t.is(readFileSync(join(cwd, 'out/seen'), 'utf8'), 'out\ntrain.py\n')
+    t.is(readFileSync(join(cwd, 'out/made/link'), 'utf8'), 'a')
+    symlinkSync(join(dir, 'canary'), join(cwd, 'out/sub'))
+    await start(['job', 'cp', `${job}:train.py`, 'sub'], { cwd: join(cwd, 'out'), env }).ended
+    t.deepEqual(globSync('*', { cwd: join(dir, 'canary') }), ['c'])
+    t.is(readFileSync(join(cwd, 'out/sub'), 'utf8'), 'print(1)\n')
+  }
+)
+
+const withFuse = existsSync('/dev/fuse') ? confinable : test.skip
+
+withFuse(`${NEEDS} [needs FUSE] a stalled grant can be removed, and does not hold up the node's end`, async (t) => {
+  const { dir, client, startNode, swarm, write, grants, inside } = placeOf(t)
+  write({ 'one/a': '', 'two/a': '' })
+  const stop = await startNode(['--no-offer'], ['unshare', '--mount'])
+  const { pid } = await answer(client.status.$get())
+  const grantAndStall = async (name: string): Promise<void> => {
+    await swarm('grant', 'add', '--write', join(dir, name))
+    // Nobody answers on this descriptor.
+    const fd = openSync('/dev/fuse', 'r+')
+    t.teardown(() => closeSync(fd))
+    const mount = `-m -t ${pid} mount -cin -t fuse -o fd=0,rootmode=40000,user_id=0,group_id=0 none`.split(' ')
+    execFileSync('nsenter', [...mount, join(dir, name)], { stdio: [fd], timeout: 30_000 })
+    t.true((await grants()).includes(`swarm grant: write ${name}`))
+  }
+  await grantAndStall('one')
+  await swarm('grant', 'remove', '../one')
+  t.false(existsSync(inside('one/a')))
+  await grantAndStall('two')
+  await stop()
 })
 
 confinable(`${NEEDS} what is hidden is refused with the fix, and grants outlast a restart`, async (t) => {
@@ -178,9 +236,12 @@ confinable(`${NEEDS} sub-mounts are granted, and without ID mapping only public 
     String(pid),
     'sh',
     '-c',
-    'mount -t ramfs none "$0" && echo > "$0/later"',
+    'mount -t ramfs none "$0" && umask 077 && echo > "$0/later"',
     join(dir, 'set/ram')
   ])
+  await grants()
+  t.false(existsSync(inside('set/ram/later')))
+  chmodSync(`/proc/${pid}/root${dir}/set/ram/later`, 0o644)
   await grants()
   t.true(existsSync(inside('set/ram/later')))
   const json = { folder: cwd, job: { command: 'true', output: '../set/ram/out' } }

@@ -6,6 +6,7 @@ import { NEEDS } from './needs.ts'
 import { CHANGES_GRANTS, noteDataDir } from '../client.ts'
 import { execa } from 'execa'
 import { trackedPaths } from '../../../files/archive/git-repository.ts'
+import { selectEntries } from '../../../files/archive/select.ts'
 import { makePlace } from '../../cli/_harness.ts'
 
 test('every route that takes a path has its grants', (t) => {
@@ -50,6 +51,28 @@ test('git runs no filter of a repository in an output', async (t) => {
   noteDataDir('socket', cwd)
   await trackedPaths(cwd, 'unmodified')
   t.true(existsSync(`${cwd}/ran`))
+})
+
+test.serial('tracked files below swarm-results are left out only beside a confined node, and named', async (t) => {
+  const { dir, dataDir, env } = makePlace(t)
+  const sh = async (script: string) => await execa('sh', ['-ec', script], { cwd: dir, env })
+  await sh('git init -q swarm-results/a; cd swarm-results/a; touch .kept; git add .; echo .kept > .gitignore')
+  const select = async () => await selectEntries(`${dir}/swarm-results/a`, { maxEntries: 9 })
+  noteDataDir('socket', dataDir)
+  t.like((await select()).entries, [{ path: '.gitignore' }, { path: '.kept' }])
+  await sh(`mkdir data/host; echo '{"written": []}' > data/host/grants.json`)
+  t.regex((await select()).leftOut.join(), /^\.kept: tracked but ignored/)
+})
+
+test('many inputs do not widen the grant of another', async (t) => {
+  const clips = Array.from({ length: 65 }, (_, at) => `/mnt/d/clips/${at}/a.wav`)
+  const others = ['/home/u/private/a', '/home/u/private/b', '/srv/a/b/c/d/e']
+  const inputs = [...others.map((path) => `${path}/*`), ...clips]
+  const needs = await NEEDS['POST /v1/privacy/check']?.({ jobs: [{ inputs, from: '/project' }] })
+  t.deepEqual(
+    needs?.wanted.map(({ path }) => path),
+    [...others, '/mnt/d/clips']
+  )
 })
 
 test('inputs in many directories are one grant', async (t) => {

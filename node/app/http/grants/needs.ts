@@ -120,12 +120,18 @@ function ofInputs({ inputs, from }: { inputs: string[]; from: string }): Wanted[
   return ofFiles(inputs.filter((word) => !NUMBERS.test(word) && !STREAM.test(word)).map(placeOf))
 }
 
+/** While there are too many, the deepest directory that covers several paths takes their place. */
 function ofFiles(named: string[]): Wanted[] {
-  const depthOf = (path: string): number => path.split('/').length
-  const paths = [...new Set(named)]
-  if (paths.length <= MAX_SINGLE_FILES) return paths.flatMap(read)
-  const deepest = paths.reduce((most, path) => Math.max(most, depthOf(path)), 0)
-  return ofFiles(paths.map((path) => (depthOf(path) === deepest ? dirname(path) : path)))
+  const paths = new Set(named)
+  for (let depth = named.reduce((most, path) => Math.max(most, path.split('/').length), 0); depth > 1; depth--) {
+    const groups = Map.groupBy(paths, (path) => path.split('/', depth).join('/'))
+    for (const [folder, covered] of [...groups].sort((a, b) => b[1].length - a[1].length)) {
+      if (paths.size <= MAX_SINGLE_FILES || covered.length === 1) break
+      for (const path of covered) paths.delete(path)
+      paths.add(folder)
+    }
+  }
+  return [...paths].flatMap(read)
 }
 
 function nearestExisting(path: string): string {

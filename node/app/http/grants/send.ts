@@ -1,6 +1,8 @@
 /** Sends a request to a confined node, with the grants that it needs. */
 import { randomBytes } from 'node:crypto'
 import { SwarmError } from '../../../../protocol/errors.ts'
+import { asCaller, CALLER_HEADER, callerHeaders } from '../../../core/caller-env.ts'
+import { homeOf } from '../../../files/archive/git-repository.ts'
 import { describeError } from '../../schema/errors.ts'
 import { NodeUnreachableError, unixFetch } from '../unix-fetch.ts'
 import { askMonitor } from './monitor.ts'
@@ -9,7 +11,10 @@ import { AFTER_JOB_MS, NEEDS, ownerAt } from './needs.ts'
 /** A refusal comes as a response, like those of the node. */
 export async function sendGranting(dataDir: string, socket: string, request: Request): Promise<Response> {
   try {
-    return await route(dataDir, unixFetch(socket), request)
+    // The node cannot ask LDAP or SSSD where the user's git settings are.
+    const uid = Number(process.env['SUDO_UID'])
+    const header = callerHeaders({ SUDO_HOME: uid ? await homeOf(uid) : undefined })[CALLER_HEADER]
+    return await asCaller(header, async () => await route(dataDir, unixFetch(socket), request))
   } catch (error) {
     if (!(error instanceof SwarmError) || error instanceof NodeUnreachableError) throw error
     const { status, body } = describeError(error)
@@ -51,8 +56,9 @@ async function route(dataDir: string, send: typeof fetch, request: Request): Pro
     return response
   } finally {
     // The answer matters more: the grants end by themselves too.
-    await askMonitor(dataDir, { type: 'release', owner, heir: response?.ok === false ? undefined : heir }).catch(
-      () => {}
-    )
+    const kept = response?.ok === false ? undefined : heir
+    const released = askMonitor(dataDir, { type: 'release', owner, heir: kept }).catch(() => {})
+    // A workload must own its grants before it can be removed. Nothing depends on those of a job.
+    if (response?.ok !== true || (heir !== undefined && heir.endsAt === undefined)) await released
   }
 }

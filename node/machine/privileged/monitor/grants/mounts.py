@@ -153,7 +153,8 @@ class Namespace:
 
     def unmount(self, number: str, path: str) -> None:
         parent = walk(os.path.dirname(path))
-        if mount_id(step(parent, path)) != number:
+        # Without `fstat`, which would wait for stalled NFS.
+        if mount_id(os.open(os.path.basename(path), os.O_PATH | os.O_NOFOLLOW, dir_fd=parent)) != number:
             raise OSError(errno.EBUSY, "another mount covers it. Restart the node")
         os.fchdir(parent)
         check(libc.umount2(os.fsencode(os.path.basename(path)), DETACH | NO_FOLLOW))

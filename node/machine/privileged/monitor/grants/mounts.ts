@@ -21,12 +21,17 @@ export interface MountOptions {
 export class Mounts {
   readonly #options: MountOptions
   readonly #node: ProcessId | undefined
+  readonly #closed = new AbortController()
   /** What `mounts.py` remembers between its runs. */
   #mounted: unknown = {}
 
   constructor(options: MountOptions) {
     this.#options = options
     this.#node = identify(options.nodePid)
+  }
+
+  close(): void {
+    this.#closed.abort()
   }
 
   /**
@@ -37,7 +42,10 @@ export class Mounts {
     const { nodePid: pid, nodeUid: uid, python } = this.#options
     if (this.#node === undefined || !isAlive(this.#node)) throw new Error('the node has ended: start it again')
     const options = { cwd: '/', env: TOOL_ENVIRONMENT, timeout: TIMEOUT_MS, maxBuffer: Infinity }
-    const running = promisify(execFile)(python, ['-I', '-S', MOUNT_PROGRAM], options)
+    const running = promisify(execFile)(python, ['-I', '-S', MOUNT_PROGRAM], {
+      ...options,
+      signal: this.#closed.signal
+    })
     const input = JSON.stringify({ pid, uid, grants, create, mounted: this.#mounted })
     running.child.stdin?.on('error', () => {}).end(input)
     try {

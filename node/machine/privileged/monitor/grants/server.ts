@@ -39,9 +39,13 @@ export async function serveGrants(options: GrantOptions): Promise<{ close: () =>
   // The directory's own path may be too long for a socket.
   const folder = await open(options.stateDir)
   const path = `/proc/self/fd/${folder.fd}/${SOCKET_NAME}`
-  const sweeper = setInterval(() => void inTurn(async () => await table.sweep()).catch(() => {}), SWEEP_MS).unref()
+  // Slow sweeps must not pile up in front of a request.
+  const sweeper: NodeJS.Timeout = setTimeout(() => {
+    void inTurn(async () => await table.sweep().finally(() => sweeper.refresh())).catch(() => {})
+  }, SWEEP_MS).unref()
   const close = async (): Promise<void> => {
-    clearInterval(sweeper)
+    clearTimeout(sweeper)
+    table.close()
     server.close()
     for (const socket of sockets) socket.destroy()
     await queue

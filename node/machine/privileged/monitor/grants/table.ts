@@ -1,9 +1,10 @@
 /** The grants of one node. They are saved in `host/`, since jobs outlive a restart. */
 import { existsSync, readFileSync, realpathSync } from 'node:fs'
-import { lstat, open, rename, writeFile } from 'node:fs/promises'
+import { open, rename, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { identify, isAlive } from '../../host/process-table.ts'
 import { BY_HAND, covers, type Grant, type GrantRequest, isWithin } from './grant.ts'
+import { hostState } from './host-state.ts'
 import { MOUNT_PROGRAM, type MountOptions, Mounts } from './mounts.ts'
 import { neverGranted, onlyByHand, resolveLinks } from './paths.ts'
 import type { Policy } from '../../arguments/policy.ts'
@@ -27,8 +28,8 @@ export class GrantTable {
   readonly #programs: string[]
   /** What the node can write without a grant. */
   readonly #own: string[]
-  /** What the grants were on the host when they were mounted. */
-  #shown = ''
+  /** What the grants were on the host when they were mounted. Undefined if that has to be tried again. */
+  #shown: Map<string, string> | undefined = new Map()
   readonly #mounts: Mounts
   #saved: Saved = { grants: [], written: [] }
 
@@ -46,7 +47,7 @@ export class GrantTable {
     }
   }
 
-  /** What cannot be mounted, such as an unplugged disk, is tried again with each request. */
+  /** What cannot be mounted, such as an unplugged disk, is tried again later. */
   async restore(): Promise<void> {
     const { grants } = this.#saved
     if (grants.length === 0) return
@@ -56,7 +57,17 @@ export class GrantTable {
 
   async sweep(): Promise<void> {
     const { grants } = this.#saved
-    if (grants.some(hasEnded) || this.#shown !== (await hostState(grants))) await this.#set(grants)
+    const state = await hostState(grants.map(({ path }) => path))
+    // Mounting would stall too, and hold up the request that removes the grant.
+    if (state === undefined) return
+    const shown = this.#shown
+    if (shown === undefined || grants.some((one) => hasEnded(one) || shown.get(one.path) !== state.get(one.path)))
+      await this.#set(grants)
+  }
+
+  /** Makes the current call and all later ones fail instead of mounting. */
+  close(): void {
+    this.#mounts.close()
   }
 
   async handle(request: GrantRequest): Promise<Grant[]> {
@@ -110,27 +121,22 @@ export class GrantTable {
     const keyOf = ({ endsAt: _, ...one }: Grant): string => JSON.stringify(one)
     const latest = new Map(all.toSorted((a, b) => (a.endsAt ?? 0) - (b.endsAt ?? 0)).map((one) => [keyOf(one), one]))
     const grants = all.filter((one) => latest.get(keyOf(one)) === one && !hasEnded(one))
-    const written = [...new Set([...this.#saved.written.filter(existsSync), ...outputsOf(grants)])]
+    const [state, outputs] = await Promise.all([grants.map(({ path }) => path), this.#saved.written].map(hostState))
+    const written = [
+      ...new Set([...this.#saved.written.filter((path) => outputs?.has(path) ?? true), ...outputsOf(grants)])
+    ]
     await writeFile(`${this.#file}.new`, JSON.stringify({ grants, written }), { mode: 0o600, flush: true })
     await rename(`${this.#file}.new`, this.#file)
     await using folder = await open(dirname(this.#file))
     await folder.sync()
     this.#saved = { grants, written }
-    this.#shown = await hostState(grants)
-    return await this.#mounts.show(grants, create)
+    this.#shown = undefined
+    const problems = await this.#mounts.show(grants, create)
+    // The state changes when a missing path is back.
+    const isMissing = (path: string): boolean => !state?.has(path) && grants.some((one) => one.path === path)
+    if (Object.keys(problems).every(isMissing)) this.#shown = state
+    return problems
   }
-}
-
-/** Changes if a granted path is replaced, or something is mounted below it. */
-async function hostState(grants: readonly Grant[]): Promise<string> {
-  if (grants.length === 0) return ''
-  const mounts = readFileSync('/proc/self/mountinfo', 'utf8').replaceAll('\\040', ' ').split('\n')
-  const parts: unknown[] = []
-  for (const { path } of grants) {
-    const info = await lstat(path).catch(() => undefined)
-    parts.push(info?.dev, info?.ino, ...mounts.filter((line) => line.includes(` ${path}/`)))
-  }
-  return parts.join()
 }
 
 function outputsOf(grants: readonly Grant[]): string[] {
