@@ -46,7 +46,7 @@ export async function ownRecipe(client: ApiClient, job: string): Promise<Earlier
 function checkRecipe(dataDir: string, job: string, recipe: Recipe): void {
   if (!hasRootSettings(dataDir) || readText(digestsFile(dataDir)).includes(digestOf(job, recipe))) return
   throw new UsageError(
-    `only the confined node says which files ${job} used, so they are not read`,
+    `${job} was not submitted with \`swarm run\` since this node was confined, so its saved paths are not trusted`,
     `check its flags with \`swarm job show ${job}\`, and submit it with \`swarm run\``
   )
 }

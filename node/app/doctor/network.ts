@@ -87,7 +87,8 @@ export function congestionFindings(isBbrAvailable: boolean): Finding[] {
 }
 
 export const bootstrap = checkOf('bootstrap', 'bootstrap', 'requester', async ({ config }) => {
-  if (config.bootstrap.length === 0) return fine('none set: the node joins through known peers and mDNS')
+  if (config.bootstrap.length === 0)
+    return fine(`none set: the node joins through known peers${config.mdns ? ' and mDNS' : ''}`)
   const findings = (await Promise.all(config.bootstrap.map(tryBootstrap))).flat()
   return findings.length > 0 ? findings : fine(`${config.bootstrap.length} responding`)
 })

@@ -191,7 +191,7 @@ export async function fillFresh<T extends object>(
   first: number,
   fill: (partial: string) => Promise<T>
 ): Promise<T & { folder: string }> {
-  checkGranted(parent, 'write')
+  checkGranted(parent, 'write', '; if it was deleted, run `swarm job result JOB --output DIR`')
   const partial = join(parent, `.${name}.unpacking`)
   return await turns.take(partial, async () => {
     await makeFolder(parent)

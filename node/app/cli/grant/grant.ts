@@ -79,6 +79,6 @@ function printGrants(output: Output, all: readonly Grant[]): void {
       { head: 'PATH', cell: ({ path }) => plain(path) },
       { head: 'ACCESS', cell: ({ access }) => access },
       { head: 'OWNER', cell: ({ owner }) => plain(owner) },
-      { head: 'ENDS', cell: ({ endsAt }) => (endsAt === undefined ? 'with its owner' : dateTime(endsAt)) }
+      { head: 'ENDS', cell: ({ endsAt }) => (endsAt === undefined ? 'when removed' : dateTime(endsAt)) }
     ])
 }

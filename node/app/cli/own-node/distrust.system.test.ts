@@ -187,7 +187,7 @@ test("the node's answers choose no program, file or page", async (t) => {
   t.is((await run('dashboard', { DISPLAY: 'none', PATH: `${dirname(program)}:${process.env['PATH']}` })).code, 0)
   t.regex((await run(`job again ${JOB}`)).stderr, /not stored: LOST/)
   recipe.flags = { envFile: [secret] }
-  t.regex((await run(`job again ${JOB}`)).stderr, /only the confined node says/)
+  t.regex((await run(`job again ${JOB}`)).stderr, /paths are not trusted/)
 
   await succeed('backup saved --passphrase-file -')
   const restored = join(dir, 'restored')
@@ -215,7 +215,7 @@ test('the node names no ssh host, and no directory for advice', async (t) => {
     [`jobs/${JOB}/submission`]: { command: [], variables: [], flags: { workingDir: canaries } }
   })
   t.notRegex(await succeed(`ssh-config ${JOB}`), / git\.example\s/)
-  await t.throwsAsync(localAdviceFor(apiClient(socket), { job: JOB } as JobView), { message: /only the confined node/ })
+  await t.throwsAsync(localAdviceFor(apiClient(socket), { job: JOB } as JobView), { message: /paths are not trusted/ })
 })
 
 test('removal uninstalls no planted package, follows no link and leaves no planted setting', async (t) => {

@@ -40,7 +40,7 @@ onLinux("[needs Linux] a system directory is never shown with root's rights", (t
 })
 
 test('a data directory is exposed unless only root can enter one of its parents', (t) => {
-  t.regex(exposureWarning('/tmp') ?? '', /other users can reach/)
+  t.regex(exposureWarning('/tmp') ?? '', /other users can enter/)
   t.is(exposureWarning(at('home/data')) === undefined, isRoot())
 })
 
