@@ -207,7 +207,7 @@ it(`${NEEDS} a model comes from the hubs of the providers, complete before the p
 // Before the steps, whose kept results take space in the caches.
 it(`${NEEDS} a data set that is too large for every provider’s cache is refused before the job starts, with both sizes`, async (t) => {
   const root = makeSet('large', { 'all.bin': Buffer.alloc((CACHE_MIB + 6) * MIB) })
-  const args = ['run', ...flags, '--data', `large=${root}`, '--output', stage.output(), '--', 'python', '-c', 'pass']
+  const args = stage.program('', ['-y', '--data', `large=${root}`])
   const { code, stderr } = await stage.swarm(stage.requester, ...args)
   t.is(code, 121, stderr)
   t.regex(
@@ -274,7 +274,7 @@ it(`${NEEDS} a data set that changes while it is read ends the job, with the nam
   } finally {
     await shape('del')
   }
-  const missing = await stage.swarm(stage.requester, 'run', ...flags, '--data', 'corpse', '--', 'python', '-c', 'pass')
+  const missing = await stage.swarm(stage.requester, ...stage.program('', ['-y', '--data', 'corpse']))
   t.is(missing.code, 2)
   t.regex(missing.stderr, /no dataset named corpse/)
   await stage.expectNothingLeft(t)
