@@ -7,7 +7,7 @@ import { isOnNetwork } from '../../core/disk/shared-folder.ts'
 import { homeFolder } from '../../core/disk/user-folders.ts'
 import { INSTALLED_IN } from '../../core/installation.ts'
 import { confinementProblem } from '../../machine/privileged/monitor/support.ts'
-import { isWithin } from '../../machine/privileged/monitor/view.ts'
+import { isWithin } from '../../machine/privileged/host/within.ts'
 
 /** Undefined if a node with these settings can start confined. Changes nothing. */
 export async function whyNotConfined(config: Config): Promise<string | undefined> {

@@ -13,7 +13,8 @@ import { environmentOfNode } from '../../lease/environment/environment.ts'
 import { pipSettings } from '../../lease/environment/packages/pip-settings.ts'
 import type { LowPort } from '../../machine/privileged/monitor/confined.ts'
 import { hasTls, hostOf, isWebSocket } from '../../network/p2p/addresses.ts'
-import { isWithin, resolveLinks } from '../../machine/privileged/monitor/view.ts'
+import { isWithin } from '../../machine/privileged/host/within.ts'
+import { resolveLinks } from '../../machine/privileged/monitor/view.ts'
 
 export interface OwnerInputs {
   /** Files and directories that the node sees at their own paths. */

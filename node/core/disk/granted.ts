@@ -3,7 +3,8 @@ import { readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { errorsWith } from '../../../protocol/errors.ts'
 import { isConfined } from '../../machine/privileged/monitor/confined.ts'
-import { type Access, grantCommand, isWithin } from '../../machine/privileged/monitor/grants/grant.ts'
+import { isWithin } from '../../machine/privileged/host/within.ts'
+import { type Access, grantCommand } from '../../machine/privileged/monitor/grants/grant.ts'
 import { resolveLinks } from '../../machine/privileged/monitor/grants/paths.ts'
 
 export class GrantError extends errorsWith('GrantError', 'ERR_NOT_GRANTED') {}

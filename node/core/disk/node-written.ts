@@ -1,7 +1,7 @@
 /** Where a confined node can write, or once could. Its files belong to root, so their owner says nothing. */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { isWithin } from '../../machine/privileged/monitor/grants/grant.ts'
+import { isWithin } from '../../machine/privileged/host/within.ts'
 import { resolveLinks } from '../../machine/privileged/monitor/grants/paths.ts'
 
 /** The data directories of the nodes that this process talks to, by their sockets. */

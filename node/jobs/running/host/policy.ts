@@ -5,7 +5,8 @@ import { fileURLToPath } from 'node:url'
 import { errorsWith } from '../../../../protocol/errors.ts'
 import type { Config } from '../../../core/config/index.ts'
 import { defaultDataDir } from '../../../core/config/paths.ts'
-import { isWithin, type Place, type Policy } from '../../../machine/privileged/arguments/policy.ts'
+import { isWithin } from '../../../machine/privileged/host/within.ts'
+import type { Place, Policy } from '../../../machine/privileged/arguments/policy.ts'
 import { namesIn } from '../../../machine/privileged/host/read.ts'
 
 /** The directories of these settings cannot be given to a confined node. */

@@ -8,7 +8,8 @@ import { fileURLToPath } from 'node:url'
 import { checkExists } from './check.ts'
 import { PrivilegedError } from '../error.ts'
 import { bindFdProblem } from '../host/bind-fd.ts'
-import { type DirectoryKind, isWithin, type Place, type Policy } from './policy.ts'
+import { isWithin } from '../host/within.ts'
+import type { DirectoryKind, Place, Policy } from './policy.ts'
 
 /** Linux's flag for a descriptor that only names a file. Opening a FIFO or a device with it has no effect. */
 const O_PATH = 0o10000000

@@ -30,8 +30,3 @@ export interface Policy {
   /** The host uid of a confined node. Path probes go only to its sockets. */
   nodeUid?: number
 }
-
-/** Whether a normalized path is a directory or lies below it. */
-export function isWithin(path: string, directory: string): boolean {
-  return path === directory || path.startsWith(directory === '/' ? '/' : `${directory}/`)
-}

@@ -3,6 +3,7 @@ import { existsSync, lstatSync, readlinkSync, realpathSync, statSync } from 'nod
 import { dirname, isAbsolute, join } from 'node:path'
 import { PrivilegedError } from '../error.ts'
 import { namesIn, readText } from '../host/read.ts'
+import { isWithin } from '../host/within.ts'
 
 /** Absolute paths, which the node sees at the same place. Those that do not exist are left out. */
 export interface Paths {
@@ -32,10 +33,6 @@ const SYSTEM = [
 const DEVICES = /^(?:null|zero|full|u?random|kfd|dxg|nvidia.*|renderD\d+)$/
 const DESCRIPTOR_LINKS = { fd: '', stdin: '/0', stdout: '/1', stderr: '/2' }
 const MAX_LINKS = 40
-
-export function isWithin(path: string, folder: string): boolean {
-  return join(path, '/').startsWith(join(folder, '/'))
-}
 
 /** Parents come first. Throws if the node could reach a home, or replace what has to stay as it is. */
 export function viewOf(paths: Paths): ViewEntry[] {

@@ -1,5 +1,6 @@
 /** A grant shows a file or directory of the host to a confined node, at its own path. */
 import type { ProcessId } from '../../host/process-table.ts'
+import { isWithin } from '../../host/within.ts'
 
 export type Access = 'read' | 'write'
 
@@ -45,10 +46,6 @@ export type GrantRequest =
   | { type: 'remove'; path: string }
 
 export type GrantAnswer = { grants: Grant[] } | { problem: string }
-
-export function isWithin(path: string, folder: string): boolean {
-  return folder === '/' || path === folder || path.startsWith(`${folder}/`)
-}
 
 export function covers(outer: Wanted, inner: Wanted): boolean {
   return isWithin(inner.path, outer.path) && (outer.access === 'write' || inner.access === 'read')

@@ -1,7 +1,8 @@
 /** Which paths may be granted, and where their links lead. */
 import { readFileSync, readlinkSync } from 'node:fs'
 import { dirname, isAbsolute, join } from 'node:path'
-import { type Grant, grantCommand, isWithin, type Wanted } from './grant.ts'
+import { isWithin } from '../../host/within.ts'
+import { type Grant, grantCommand, type Wanted } from './grant.ts'
 
 const MAX_LINKS = 40
 /** A read-only mount does not keep the node from connecting to the sockets in these. */
