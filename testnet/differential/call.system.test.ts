@@ -1,6 +1,7 @@
 /** `@swarm.job` and `swarm.map` on generated functions and values equal the local calls, with real nodes. */
 import { join } from 'node:path'
 import { execa } from 'execa'
+import { COMMANDS_FOLDER } from '../../node/core/installation.ts'
 import { writeFiles } from '../../node/python/_call-node.ts'
 import { clientPath } from '../../node/python/_client-path.ts'
 import { stage } from '../local/_shared-stage.ts'
@@ -13,6 +14,8 @@ async function python(cwd: string, ...args: string[]) {
   const [file = '', ...rest] = inNamespace(stage.requester.namespace, ['python3', ...args])
   const env = testnetEnvironment({
     ...stage.requester.env,
+    // With a confined node, the client grants directories through the CLI.
+    PATH: `${COMMANDS_FOLDER}:${process.env['PATH']}`,
     PYTHONPATH: await clientPath(),
     PYTHONDONTWRITEBYTECODE: '1'
   })
