@@ -15,6 +15,7 @@ import { makeFolderSync } from '../../core/disk/folder.ts'
 import { refusePlanted } from '../../core/disk/planted.ts'
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
 import { takeOwnership } from '../../core/store/ownership.ts'
+import { identify } from '../../machine/privileged/host/process-table.ts'
 import { readText } from '../../machine/privileged/host/read.ts'
 import type { LoadedConfig } from '../../core/config/load.ts'
 import { type ConfigRow, listConfig } from '../../core/config/options.ts'
@@ -101,9 +102,9 @@ function refuseWhileConfinedNodeRuns(dataDir: string): void {
 
 /** Pids are reused, but not with the same start time and boot. Undefined if the process has ended. */
 function identityOf(pid: number): string | undefined {
-  const fields = readText(`/proc/${pid}/stat`).split(') ').at(-1)?.split(' ') ?? []
-  if (fields[19] === undefined || fields[0] === 'Z') return undefined
-  return `${pid} ${fields[19]} ${readText('/proc/sys/kernel/random/boot_id')}`.trim()
+  const running = identify(pid)
+  if (running === undefined) return undefined
+  return `${pid} ${running.startTime} ${readText('/proc/sys/kernel/random/boot_id')}`.trim()
 }
 
 function copySetupNote(from: string, to: string): void {
