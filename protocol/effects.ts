@@ -14,6 +14,7 @@ import type {
   UnitOffer
 } from './messages/messages.ts'
 import type { PoolAction } from './pool/types.ts'
+import type { ChannelEffect } from './payment/channel.ts'
 
 /** Names a lease on its provider: `${job}/${attempt}`. Effects and reports about a lease also carry its epoch. */
 export type LeaseKey = string
@@ -114,6 +115,7 @@ export type Effect =
   | { type: 'followLogs'; job: JobId; attempt: number; from: PeerId }
   /** At the requester: fetches outputs and the rest of the log from the first holder that has them. Idempotent. */
   | { type: 'fetchResult'; job: JobId; attempt: number; outputs: Output[]; log: Blob; holders: PeerId[] }
+  | ChannelEffect
   | { type: 'emit'; event: SwarmEvent }
 
 /** One line of the event log without its time stamps, which the interpreter adds. `event` has the form `noun:verb`. */

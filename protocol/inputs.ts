@@ -25,6 +25,8 @@ import type { SyncEvent } from './messages/sync.ts'
 import type { PoolInput } from './pool/types.ts'
 import type { ProviderSettings } from './provider-settings.ts'
 import type { Ledger } from './reputation/ledger.ts'
+import type { ChannelReport } from './payment/channel.ts'
+import type { PolicyReport } from './payment/policy.ts'
 
 export type Input =
   /** `origin` is the network that the sender is in, such as `203.0.113.0/24`. Absent if it is not known. */
@@ -57,6 +59,8 @@ export type Command =
  * What the interpreter reports about effects. Reports about a lease carry its key and epoch; outdated ones are dropped.
  */
 export type Report =
+  | PolicyReport
+  | ChannelReport
   /** The approximate number of nodes in the network. 0: not known. */
   | { type: 'networkSize'; nodes: number }
   /** This host has slept, or its wall clock was set ahead. Its network may need a while to come back. */

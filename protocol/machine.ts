@@ -7,6 +7,7 @@ import type { Input } from './inputs.ts'
 import type { Hash } from './messages/envelope.ts'
 import type { Commit, Digest, PeerId, Signed } from './messages/messages.ts'
 import type { Rng } from './rng.ts'
+import type { VoucherSigner } from './payment/channel.ts'
 
 /** The time of a turn. `monoMs` only grows while the process lives; `wallMs` may jump. Both are integers. */
 export interface Moment {
@@ -47,6 +48,8 @@ export interface PeerOptions {
    * Edition 1 behaves like release 0.2, so that older scenarios keep their traces. Default: 1.
    */
   edition?: Edition
+  /** Absent: this peer uses no payment channels. */
+  vouchers?: VoucherSigner
 }
 
 /** See `PeerOptions`. Nodes always follow the latest one. */

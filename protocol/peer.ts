@@ -89,7 +89,17 @@ const REQUESTERS_REPORTS: ReadonlySet<Report['type']> = new Set([
   'pastLinks',
   'candidates',
   'stepsMeasured',
-  'resultFetched'
+  'resultFetched',
+  'trust'
+])
+
+const SHARED_REPORTS: ReadonlySet<Report['type']> = new Set([
+  'unreachable',
+  'peerSlow',
+  'paymentPolicy',
+  'wallet',
+  'channelRead',
+  'channelFailed'
 ])
 
 /** A peer's state machine, with `applyAll` for a fast replay. */
@@ -227,7 +237,7 @@ function messageTarget(state: PeerState, body: Message): Target {
 }
 
 function reportTarget(report: Report): Target {
-  if (report.type === 'unreachable' || report.type === 'peerSlow') return 'both'
+  if (SHARED_REPORTS.has(report.type)) return 'both'
   return REQUESTERS_REPORTS.has(report.type) ? 'requester' : 'provider'
 }
 

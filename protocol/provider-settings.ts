@@ -1,12 +1,13 @@
 import type { ReusableEnvironment } from './fit/package-sketch.ts'
 import type { Egress, PeerId, UdpReach, UnitId, UnitOffer, Versions } from './messages/messages.ts'
 import type { PoolPolicy } from './pool/types.ts'
+import type { ChargeSettings } from './payment/policy.ts'
 
 /**
  * What this node offers and to whom. `allow` has peer ids, or `*` for everybody. `runtimeMissing` says why no job can
  * run here, or is empty.
  */
-export interface ProviderSettings {
+export interface ProviderSettings extends ChargeSettings {
   offering: boolean
   units: UnitOffer[]
   /** How many packed jobs may share the CPU unit. Default: every job gets the whole unit. */

@@ -611,6 +611,237 @@ export namespace swarm {
     }
 
     /**
+     * Properties of a Payment.
+     * @deprecated Use swarm.Payment.$Properties instead.
+     */
+    interface IPayment extends swarm.Payment.$Properties {
+    }
+
+    /** Represents a Payment. */
+    class Payment {
+
+        /**
+         * Constructs a new Payment.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.Payment.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** Payment currency. */
+        currency: string;
+
+        /** Payment chain. */
+        chain?: (string|null);
+
+        /**
+         * Encodes the specified Payment message. Does not implicitly {@link swarm.Payment.verify|verify} messages.
+         * @param message Payment message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.Payment.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a Payment message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.Payment & swarm.Payment.$Shape} Payment
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Payment & swarm.Payment.$Shape;
+
+        /**
+         * Creates a plain object from a Payment message. Also converts values to other types if specified.
+         * @param message Payment
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.Payment, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this Payment to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace Payment {
+
+        /** Properties of a Payment. */
+        interface $Properties {
+
+            /** Payment currency */
+            currency?: (string|null);
+
+            /** Payment chain */
+            chain?: (string|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a Payment. */
+        type $Shape = swarm.Payment.$Properties;
+    }
+
+    /**
+     * Properties of a Payee.
+     * @deprecated Use swarm.Payee.$Properties instead.
+     */
+    interface IPayee extends swarm.Payee.$Properties {
+    }
+
+    /** Represents a Payee. */
+    class Payee {
+
+        /**
+         * Constructs a new Payee.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.Payee.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** Payee receiver. */
+        receiver: string;
+
+        /** Payee authorizer. */
+        authorizer: string;
+
+        /**
+         * Encodes the specified Payee message. Does not implicitly {@link swarm.Payee.verify|verify} messages.
+         * @param message Payee message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.Payee.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a Payee message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.Payee & swarm.Payee.$Shape} Payee
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Payee & swarm.Payee.$Shape;
+
+        /**
+         * Creates a plain object from a Payee message. Also converts values to other types if specified.
+         * @param message Payee
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.Payee, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this Payee to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace Payee {
+
+        /** Properties of a Payee. */
+        interface $Properties {
+
+            /** Payee receiver */
+            receiver?: (string|null);
+
+            /** Payee authorizer */
+            authorizer?: (string|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a Payee. */
+        type $Shape = swarm.Payee.$Properties;
+    }
+
+    /**
+     * Properties of a Voucher.
+     * @deprecated Use swarm.Voucher.$Properties instead.
+     */
+    interface IVoucher extends swarm.Voucher.$Properties {
+    }
+
+    /** Represents a Voucher. */
+    class Voucher {
+
+        /**
+         * Constructs a new Voucher.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.Voucher.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** Voucher totalMicro. */
+        totalMicro: number;
+
+        /** Voucher signature. */
+        signature: string;
+
+        /**
+         * Encodes the specified Voucher message. Does not implicitly {@link swarm.Voucher.verify|verify} messages.
+         * @param message Voucher message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.Voucher.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a Voucher message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.Voucher & swarm.Voucher.$Shape} Voucher
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Voucher & swarm.Voucher.$Shape;
+
+        /**
+         * Creates a plain object from a Voucher message. Also converts values to other types if specified.
+         * @param message Voucher
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.Voucher, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this Voucher to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace Voucher {
+
+        /** Properties of a Voucher. */
+        interface $Properties {
+
+            /** Voucher totalMicro */
+            totalMicro?: (number|null);
+
+            /** Voucher signature */
+            signature?: (string|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a Voucher. */
+        type $Shape = swarm.Voucher.$Properties;
+    }
+
+    /**
      * Properties of a Requirements.
      * @deprecated Use swarm.Requirements.$Properties instead.
      */
@@ -718,6 +949,12 @@ export namespace swarm {
 
         /** Requirements archiveSketch. */
         archiveSketch?: (string|null);
+
+        /** Requirements pays. */
+        pays?: (swarm.Payment.$Properties|null);
+
+        /** Requirements limitUnit. */
+        limitUnit?: (string|null);
 
         /**
          * Encodes the specified Requirements message. Does not implicitly {@link swarm.Requirements.verify|verify} messages.
@@ -846,6 +1083,12 @@ export namespace swarm {
 
             /** Requirements archiveSketch */
             archiveSketch?: (string|null);
+
+            /** Requirements pays */
+            pays?: (swarm.Payment.$Properties|null);
+
+            /** Requirements limitUnit */
+            limitUnit?: (string|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -1246,6 +1489,9 @@ export namespace swarm {
         /** ResourceAdvert notes. */
         notes: { [k: string]: string };
 
+        /** ResourceAdvert payment. */
+        payment?: (swarm.Payment.$Properties|null);
+
         /**
          * Encodes the specified ResourceAdvert message. Does not implicitly {@link swarm.ResourceAdvert.verify|verify} messages.
          * @param message ResourceAdvert message or plain object to encode
@@ -1316,6 +1562,9 @@ export namespace swarm {
 
             /** ResourceAdvert notes */
             notes?: ({ [k: string]: string }|null);
+
+            /** ResourceAdvert payment */
+            payment?: (swarm.Payment.$Properties|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -1597,6 +1846,9 @@ export namespace swarm {
         /** Bid largerGpuBusy. */
         largerGpuBusy?: (boolean|null);
 
+        /** Bid payment. */
+        payment?: (swarm.Payment.$Properties|null);
+
         /**
          * Encodes the specified Bid message. Does not implicitly {@link swarm.Bid.verify|verify} messages.
          * @param message Bid message or plain object to encode
@@ -1691,6 +1943,9 @@ export namespace swarm {
 
             /** Bid largerGpuBusy */
             largerGpuBusy?: (boolean|null);
+
+            /** Bid payment */
+            payment?: (swarm.Payment.$Properties|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -2444,6 +2699,12 @@ export namespace swarm {
         /** Award round. */
         round?: (number|null);
 
+        /** Award payment. */
+        payment?: (swarm.Payment.$Properties|null);
+
+        /** Award payer. */
+        payer?: (string|null);
+
         /**
          * Encodes the specified Award message. Does not implicitly {@link swarm.Award.verify|verify} messages.
          * @param message Award message or plain object to encode
@@ -2506,6 +2767,12 @@ export namespace swarm {
             /** Award round */
             round?: (number|null);
 
+            /** Award payment */
+            payment?: (swarm.Payment.$Properties|null);
+
+            /** Award payer */
+            payer?: (string|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
@@ -2562,6 +2829,15 @@ export namespace swarm {
 
         /** LeaseGrant introducedBy. */
         introducedBy: string;
+
+        /** LeaseGrant payment. */
+        payment?: (swarm.Payment.$Properties|null);
+
+        /** LeaseGrant payee. */
+        payee?: (swarm.Payee.$Properties|null);
+
+        /** LeaseGrant voucher. */
+        voucher?: (swarm.Voucher.$Properties|null);
 
         /**
          * Encodes the specified LeaseGrant message. Does not implicitly {@link swarm.LeaseGrant.verify|verify} messages.
@@ -2630,6 +2906,15 @@ export namespace swarm {
 
             /** LeaseGrant introducedBy */
             introducedBy?: (string|null);
+
+            /** LeaseGrant payment */
+            payment?: (swarm.Payment.$Properties|null);
+
+            /** LeaseGrant payee */
+            payee?: (swarm.Payee.$Properties|null);
+
+            /** LeaseGrant voucher */
+            voucher?: (swarm.Voucher.$Properties|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -4473,6 +4758,9 @@ export namespace swarm {
         /** LeaseRenew unitMs. */
         unitMs: number;
 
+        /** LeaseRenew voucher. */
+        voucher?: (swarm.Voucher.$Properties|null);
+
         /**
          * Encodes the specified LeaseRenew message. Does not implicitly {@link swarm.LeaseRenew.verify|verify} messages.
          * @param message LeaseRenew message or plain object to encode
@@ -4525,6 +4813,9 @@ export namespace swarm {
 
             /** LeaseRenew unitMs */
             unitMs?: (number|null);
+
+            /** LeaseRenew voucher */
+            voucher?: (swarm.Voucher.$Properties|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -5770,6 +6061,9 @@ export namespace swarm {
         /** UsageReceipt unitTime. */
         unitTime: Uint8Array;
 
+        /** UsageReceipt payment. */
+        payment?: (swarm.Payment.$Properties|null);
+
         /**
          * Encodes the specified UsageReceipt message. Does not implicitly {@link swarm.UsageReceipt.verify|verify} messages.
          * @param message UsageReceipt message or plain object to encode
@@ -5849,6 +6143,9 @@ export namespace swarm {
 
             /** UsageReceipt unitTime */
             unitTime?: (Uint8Array|null);
+
+            /** UsageReceipt payment */
+            payment?: (swarm.Payment.$Properties|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -6349,6 +6646,9 @@ export namespace swarm {
         /** LeaseEndAck dispute. */
         dispute: string;
 
+        /** LeaseEndAck voucher. */
+        voucher?: (swarm.Voucher.$Properties|null);
+
         /**
          * Encodes the specified LeaseEndAck message. Does not implicitly {@link swarm.LeaseEndAck.verify|verify} messages.
          * @param message LeaseEndAck message or plain object to encode
@@ -6401,6 +6701,9 @@ export namespace swarm {
 
             /** LeaseEndAck dispute */
             dispute?: (string|null);
+
+            /** LeaseEndAck voucher */
+            voucher?: (swarm.Voucher.$Properties|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

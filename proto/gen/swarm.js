@@ -1158,6 +1158,370 @@ return ImageNeed.toObject(this, $protobuf.util.toJSONOptions);
 return ImageNeed;
 })();
 
+swarm.Payment = (function() {
+
+const Payment = function (properties) {
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+Payment.prototype.currency = "";
+Payment.prototype.chain = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Payment.prototype, "_chain", {
+get: $util.oneOfGetter($oneOfFields = ["chain"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+Payment.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.currency != null && $Object.hasOwnProperty.call(message, "currency") && message.currency !== "")
+writer.uint32(10).string(message.currency);
+if (message.chain != null && $Object.hasOwnProperty.call(message, "chain"))
+writer.uint32(18).string(message.chain);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+Payment.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.Payment();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.currency = value;
+else
+delete message.currency;
+continue;
+}
+case 2: {
+if (wireType !== 2)
+break;
+message.chain = reader.stringVerify();
+message._chain = "chain";
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+Payment.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.defaults)
+object.currency = "";
+if (message.currency != null && $Object.hasOwnProperty.call(message, "currency"))
+object.currency = message.currency;
+if (message.chain != null && $Object.hasOwnProperty.call(message, "chain"))
+object.chain = message.chain;
+return object;
+};
+
+Payment.prototype.toJSON = function() {
+return Payment.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return Payment;
+})();
+
+swarm.Payee = (function() {
+
+const Payee = function (properties) {
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+Payee.prototype.receiver = "";
+Payee.prototype.authorizer = "";
+
+Payee.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.receiver != null && $Object.hasOwnProperty.call(message, "receiver") && message.receiver !== "")
+writer.uint32(10).string(message.receiver);
+if (message.authorizer != null && $Object.hasOwnProperty.call(message, "authorizer") && message.authorizer !== "")
+writer.uint32(18).string(message.authorizer);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+Payee.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.Payee();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.receiver = value;
+else
+delete message.receiver;
+continue;
+}
+case 2: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.authorizer = value;
+else
+delete message.authorizer;
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+Payee.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.defaults) {
+object.receiver = "";
+object.authorizer = "";
+}
+if (message.receiver != null && $Object.hasOwnProperty.call(message, "receiver"))
+object.receiver = message.receiver;
+if (message.authorizer != null && $Object.hasOwnProperty.call(message, "authorizer"))
+object.authorizer = message.authorizer;
+return object;
+};
+
+Payee.prototype.toJSON = function() {
+return Payee.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return Payee;
+})();
+
+swarm.Voucher = (function() {
+
+const Voucher = function (properties) {
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+Voucher.prototype.totalMicro = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+Voucher.prototype.signature = "";
+
+Voucher.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.totalMicro != null && $Object.hasOwnProperty.call(message, "totalMicro") && (typeof message.totalMicro === "object" ? message.totalMicro.low || message.totalMicro.high : message.totalMicro !== 0))
+writer.uint32(8).uint64(message.totalMicro);
+if (message.signature != null && $Object.hasOwnProperty.call(message, "signature") && message.signature !== "")
+writer.uint32(18).string(message.signature);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+Voucher.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.Voucher();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 0)
+break;
+if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+message.totalMicro = value;
+else
+delete message.totalMicro;
+continue;
+}
+case 2: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.signature = value;
+else
+delete message.signature;
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+Voucher.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.defaults) {
+if ($util.Long) {
+let long = new $util.Long(0, 0, true);
+object.totalMicro = options.longs === $String ? long.toString() : options.longs === $Number ? long.toNumber() : typeof $BigInt !== "undefined" && options.longs === $BigInt ? long.toBigInt() : long;
+} else
+object.totalMicro = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
+object.signature = "";
+}
+if (message.totalMicro != null && $Object.hasOwnProperty.call(message, "totalMicro"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.totalMicro = typeof message.totalMicro === "number" ? $BigInt(message.totalMicro) : $util.Long.fromBits(message.totalMicro.low >>> 0, message.totalMicro.high >>> 0, true).toBigInt();
+else if (typeof message.totalMicro === "number")
+object.totalMicro = options.longs === $String ? $String(message.totalMicro) : message.totalMicro;
+else
+object.totalMicro = options.longs === $String ? $util.Long.prototype.toString.call(message.totalMicro) : options.longs === $Number ? new $util.LongBits(message.totalMicro.low >>> 0, message.totalMicro.high >>> 0).toNumber(true) : message.totalMicro;
+if (message.signature != null && $Object.hasOwnProperty.call(message, "signature"))
+object.signature = message.signature;
+return object;
+};
+
+Voucher.prototype.toJSON = function() {
+return Voucher.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return Voucher;
+})();
+
 swarm.Requirements = (function() {
 
 const Requirements = function (properties) {
@@ -1199,6 +1563,8 @@ Requirements.prototype.packed = null;
 Requirements.prototype.sync = null;
 Requirements.prototype.isolation = null;
 Requirements.prototype.archiveSketch = null;
+Requirements.prototype.pays = null;
+Requirements.prototype.limitUnit = null;
 
 let $oneOfFields;
 
@@ -1241,6 +1607,18 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Requirements.prototype, "_archiveSketch", {
 get: $util.oneOfGetter($oneOfFields = ["archiveSketch"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Requirements.prototype, "_pays", {
+get: $util.oneOfGetter($oneOfFields = ["pays"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Requirements.prototype, "_limitUnit", {
+get: $util.oneOfGetter($oneOfFields = ["limitUnit"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -1313,6 +1691,10 @@ if (message.packageSketch != null && $Object.hasOwnProperty.call(message, "packa
 writer.uint32(578).string(message.packageSketch);
 if (message.isolation != null && $Object.hasOwnProperty.call(message, "isolation"))
 writer.uint32(858).string(message.isolation);
+if (message.pays != null && $Object.hasOwnProperty.call(message, "pays"))
+$root.swarm.Payment.encode(message.pays, writer.uint32(962).fork(), _depth + 1).ldelim();
+if (message.limitUnit != null && $Object.hasOwnProperty.call(message, "limitUnit"))
+writer.uint32(970).string(message.limitUnit);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -1594,6 +1976,20 @@ message.archiveSketch = reader.stringVerify();
 message._archiveSketch = "archiveSketch";
 continue;
 }
+case 120: {
+if (wireType !== 2)
+break;
+message.pays = $root.swarm.Payment.decode(reader, reader.size(), $undefined, _depth + 1, message.pays);
+message._pays = "pays";
+continue;
+}
+case 121: {
+if (wireType !== 2)
+break;
+message.limitUnit = reader.stringVerify();
+message._limitUnit = "limitUnit";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -1766,6 +2162,10 @@ if (message.packageSketch != null && $Object.hasOwnProperty.call(message, "packa
 object.packageSketch = message.packageSketch;
 if (message.isolation != null && $Object.hasOwnProperty.call(message, "isolation"))
 object.isolation = message.isolation;
+if (message.pays != null && $Object.hasOwnProperty.call(message, "pays"))
+object.pays = $root.swarm.Payment.toObject(message.pays, options, _depth + 1);
+if (message.limitUnit != null && $Object.hasOwnProperty.call(message, "limitUnit"))
+object.limitUnit = message.limitUnit;
 return object;
 };
 
@@ -2459,6 +2859,15 @@ ResourceAdvert.prototype.versions = null;
 ResourceAdvert.prototype.addrs = $util.emptyArray;
 ResourceAdvert.prototype.ttlMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 ResourceAdvert.prototype.notes = $util.emptyObject;
+ResourceAdvert.prototype.payment = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(ResourceAdvert.prototype, "_payment", {
+get: $util.oneOfGetter($oneOfFields = ["payment"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 ResourceAdvert.encode = function (message, writer, _depth) {
 if (!writer)
@@ -2492,6 +2901,8 @@ writer.uint32(80).uint64(message.ttlMs);
 if (message.notes != null && $Object.hasOwnProperty.call(message, "notes"))
 for (let keys = $Object.keys(message.notes), i = 0; i < keys.length; ++i)
 writer.uint32(90).fork().uint32(10).string(keys[i]).uint32(18).string(message.notes[keys[i]]).ldelim();
+if (message.payment != null && $Object.hasOwnProperty.call(message, "payment"))
+$root.swarm.Payment.encode(message.payment, writer.uint32(962).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -2646,6 +3057,13 @@ $util.makeProp(message.notes, key);
 message.notes[key] = value;
 continue;
 }
+case 120: {
+if (wireType !== 2)
+break;
+message.payment = $root.swarm.Payment.decode(reader, reader.size(), $undefined, _depth + 1, message.payment);
+message._payment = "payment";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -2758,6 +3176,8 @@ $util.makeProp(object.notes, keys2[j]);
 object.notes[keys2[j]] = message.notes[keys2[j]];
 }
 }
+if (message.payment != null && $Object.hasOwnProperty.call(message, "payment"))
+object.payment = $root.swarm.Payment.toObject(message.payment, options, _depth + 1);
 return object;
 };
 
@@ -3155,6 +3575,7 @@ Bid.prototype.volumes = $util.emptyArray;
 Bid.prototype.heldArchiveBytes = null;
 Bid.prototype.dataRoomMib = null;
 Bid.prototype.largerGpuBusy = null;
+Bid.prototype.payment = null;
 
 let $oneOfFields;
 
@@ -3173,6 +3594,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Bid.prototype, "_largerGpuBusy", {
 get: $util.oneOfGetter($oneOfFields = ["largerGpuBusy"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Bid.prototype, "_payment", {
+get: $util.oneOfGetter($oneOfFields = ["payment"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -3225,6 +3652,8 @@ if (message.dataRoomMib != null && $Object.hasOwnProperty.call(message, "dataRoo
 writer.uint32(880).uint64(message.dataRoomMib);
 if (message.largerGpuBusy != null && $Object.hasOwnProperty.call(message, "largerGpuBusy"))
 writer.uint32(888).bool(message.largerGpuBusy);
+if (message.payment != null && $Object.hasOwnProperty.call(message, "payment"))
+$root.swarm.Payment.encode(message.payment, writer.uint32(962).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -3416,6 +3845,13 @@ message.largerGpuBusy = reader.bool();
 message._largerGpuBusy = "largerGpuBusy";
 continue;
 }
+case 120: {
+if (wireType !== 2)
+break;
+message.payment = $root.swarm.Payment.decode(reader, reader.size(), $undefined, _depth + 1, message.payment);
+message._payment = "payment";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -3566,6 +4002,8 @@ else
 object.dataRoomMib = options.longs === $String ? $util.Long.prototype.toString.call(message.dataRoomMib) : options.longs === $Number ? new $util.LongBits(message.dataRoomMib.low >>> 0, message.dataRoomMib.high >>> 0).toNumber(true) : message.dataRoomMib;
 if (message.largerGpuBusy != null && $Object.hasOwnProperty.call(message, "largerGpuBusy"))
 object.largerGpuBusy = message.largerGpuBusy;
+if (message.payment != null && $Object.hasOwnProperty.call(message, "payment"))
+object.payment = $root.swarm.Payment.toObject(message.payment, options, _depth + 1);
 return object;
 };
 
@@ -4895,12 +5333,26 @@ Award.prototype.priceMicroPerGpuHour = $util.Long ? $util.Long.fromBits(0,0,true
 Award.prototype.archive = null;
 Award.prototype.trace = "";
 Award.prototype.round = null;
+Award.prototype.payment = null;
+Award.prototype.payer = null;
 
 let $oneOfFields;
 
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Award.prototype, "_round", {
 get: $util.oneOfGetter($oneOfFields = ["round"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Award.prototype, "_payment", {
+get: $util.oneOfGetter($oneOfFields = ["payment"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Award.prototype, "_payer", {
+get: $util.oneOfGetter($oneOfFields = ["payer"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -4927,6 +5379,10 @@ if (message.trace != null && $Object.hasOwnProperty.call(message, "trace") && me
 writer.uint32(58).string(message.trace);
 if (message.round != null && $Object.hasOwnProperty.call(message, "round"))
 writer.uint32(480).uint32(message.round);
+if (message.payment != null && $Object.hasOwnProperty.call(message, "payment"))
+$root.swarm.Payment.encode(message.payment, writer.uint32(962).fork(), _depth + 1).ldelim();
+if (message.payer != null && $Object.hasOwnProperty.call(message, "payer"))
+writer.uint32(970).string(message.payer);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -5024,6 +5480,20 @@ message.round = reader.uint32();
 message._round = "round";
 continue;
 }
+case 120: {
+if (wireType !== 2)
+break;
+message.payment = $root.swarm.Payment.decode(reader, reader.size(), $undefined, _depth + 1, message.payment);
+message._payment = "payment";
+continue;
+}
+case 121: {
+if (wireType !== 2)
+break;
+message.payer = reader.stringVerify();
+message._payer = "payer";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -5083,6 +5553,10 @@ if (message.trace != null && $Object.hasOwnProperty.call(message, "trace"))
 object.trace = message.trace;
 if (message.round != null && $Object.hasOwnProperty.call(message, "round"))
 object.round = message.round;
+if (message.payment != null && $Object.hasOwnProperty.call(message, "payment"))
+object.payment = $root.swarm.Payment.toObject(message.payment, options, _depth + 1);
+if (message.payer != null && $Object.hasOwnProperty.call(message, "payer"))
+object.payer = message.payer;
 return object;
 };
 
@@ -5114,6 +5588,29 @@ LeaseGrant.prototype.priceMicroPerGpuHour = $util.Long ? $util.Long.fromBits(0,0
 LeaseGrant.prototype.versions = null;
 LeaseGrant.prototype.addrs = $util.emptyArray;
 LeaseGrant.prototype.introducedBy = "";
+LeaseGrant.prototype.payment = null;
+LeaseGrant.prototype.payee = null;
+LeaseGrant.prototype.voucher = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(LeaseGrant.prototype, "_payment", {
+get: $util.oneOfGetter($oneOfFields = ["payment"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(LeaseGrant.prototype, "_payee", {
+get: $util.oneOfGetter($oneOfFields = ["payee"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(LeaseGrant.prototype, "_voucher", {
+get: $util.oneOfGetter($oneOfFields = ["voucher"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 LeaseGrant.encode = function (message, writer, _depth) {
 if (!writer)
@@ -5144,6 +5641,12 @@ for (let i = 0; i < message.addrs.length; ++i)
 writer.uint32(74).string(message.addrs[i]);
 if (message.introducedBy != null && $Object.hasOwnProperty.call(message, "introducedBy") && message.introducedBy !== "")
 writer.uint32(82).string(message.introducedBy);
+if (message.payment != null && $Object.hasOwnProperty.call(message, "payment"))
+$root.swarm.Payment.encode(message.payment, writer.uint32(962).fork(), _depth + 1).ldelim();
+if (message.payee != null && $Object.hasOwnProperty.call(message, "payee"))
+$root.swarm.Payee.encode(message.payee, writer.uint32(970).fork(), _depth + 1).ldelim();
+if (message.voucher != null && $Object.hasOwnProperty.call(message, "voucher"))
+$root.swarm.Voucher.encode(message.voucher, writer.uint32(978).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -5262,6 +5765,27 @@ else
 delete message.introducedBy;
 continue;
 }
+case 120: {
+if (wireType !== 2)
+break;
+message.payment = $root.swarm.Payment.decode(reader, reader.size(), $undefined, _depth + 1, message.payment);
+message._payment = "payment";
+continue;
+}
+case 121: {
+if (wireType !== 2)
+break;
+message.payee = $root.swarm.Payee.decode(reader, reader.size(), $undefined, _depth + 1, message.payee);
+message._payee = "payee";
+continue;
+}
+case 122: {
+if (wireType !== 2)
+break;
+message.voucher = $root.swarm.Voucher.decode(reader, reader.size(), $undefined, _depth + 1, message.voucher);
+message._voucher = "voucher";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -5354,6 +5878,12 @@ object.addrs[j] = message.addrs[j];
 }
 if (message.introducedBy != null && $Object.hasOwnProperty.call(message, "introducedBy"))
 object.introducedBy = message.introducedBy;
+if (message.payment != null && $Object.hasOwnProperty.call(message, "payment"))
+object.payment = $root.swarm.Payment.toObject(message.payment, options, _depth + 1);
+if (message.payee != null && $Object.hasOwnProperty.call(message, "payee"))
+object.payee = $root.swarm.Payee.toObject(message.payee, options, _depth + 1);
+if (message.voucher != null && $Object.hasOwnProperty.call(message, "voucher"))
+object.voucher = $root.swarm.Voucher.toObject(message.voucher, options, _depth + 1);
 return object;
 };
 
@@ -8878,6 +9408,15 @@ LeaseRenew.prototype.attempt = 0;
 LeaseRenew.prototype.epoch = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 LeaseRenew.prototype.number = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 LeaseRenew.prototype.unitMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+LeaseRenew.prototype.voucher = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(LeaseRenew.prototype, "_voucher", {
+get: $util.oneOfGetter($oneOfFields = ["voucher"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 LeaseRenew.encode = function (message, writer, _depth) {
 if (!writer)
@@ -8896,6 +9435,8 @@ if (message.number != null && $Object.hasOwnProperty.call(message, "number") && 
 writer.uint32(32).uint64(message.number);
 if (message.unitMs != null && $Object.hasOwnProperty.call(message, "unitMs") && (typeof message.unitMs === "object" ? message.unitMs.low || message.unitMs.high : message.unitMs !== 0))
 writer.uint32(40).uint64(message.unitMs);
+if (message.voucher != null && $Object.hasOwnProperty.call(message, "voucher"))
+$root.swarm.Voucher.encode(message.voucher, writer.uint32(962).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -8974,6 +9515,13 @@ else
 delete message.unitMs;
 continue;
 }
+case 120: {
+if (wireType !== 2)
+break;
+message.voucher = $root.swarm.Voucher.decode(reader, reader.size(), $undefined, _depth + 1, message.voucher);
+message._voucher = "voucher";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -9043,6 +9591,8 @@ else if (typeof message.unitMs === "number")
 object.unitMs = options.longs === $String ? $String(message.unitMs) : message.unitMs;
 else
 object.unitMs = options.longs === $String ? $util.Long.prototype.toString.call(message.unitMs) : options.longs === $Number ? new $util.LongBits(message.unitMs.low >>> 0, message.unitMs.high >>> 0).toNumber(true) : message.unitMs;
+if (message.voucher != null && $Object.hasOwnProperty.call(message, "voucher"))
+object.voucher = $root.swarm.Voucher.toObject(message.voucher, options, _depth + 1);
 return object;
 };
 
@@ -11247,6 +11797,15 @@ UsageReceipt.prototype.priceMicroPerGpuHour = $util.Long ? $util.Long.fromBits(0
 UsageReceipt.prototype.amountMicro = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 UsageReceipt.prototype.cause = "";
 UsageReceipt.prototype.unitTime = $util.newBuffer([]);
+UsageReceipt.prototype.payment = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(UsageReceipt.prototype, "_payment", {
+get: $util.oneOfGetter($oneOfFields = ["payment"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 UsageReceipt.encode = function (message, writer, _depth) {
 if (!writer)
@@ -11284,6 +11843,8 @@ if (message.cause != null && $Object.hasOwnProperty.call(message, "cause") && me
 writer.uint32(106).string(message.cause);
 if (message.unitTime != null && $Object.hasOwnProperty.call(message, "unitTime") && message.unitTime.length)
 writer.uint32(114).bytes(message.unitTime);
+if (message.payment != null && $Object.hasOwnProperty.call(message, "payment"))
+$root.swarm.Payment.encode(message.payment, writer.uint32(962).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -11442,6 +12003,13 @@ else
 delete message.unitTime;
 continue;
 }
+case 120: {
+if (wireType !== 2)
+break;
+message.payment = $root.swarm.Payment.decode(reader, reader.size(), $undefined, _depth + 1, message.payment);
+message._payment = "payment";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -11584,6 +12152,8 @@ if (message.cause != null && $Object.hasOwnProperty.call(message, "cause"))
 object.cause = message.cause;
 if (message.unitTime != null && $Object.hasOwnProperty.call(message, "unitTime"))
 object.unitTime = options.bytes === $String ? $util.base64.encode(message.unitTime, 0, message.unitTime.length) : options.bytes === $Array ? $Array.prototype.slice.call(message.unitTime) : message.unitTime;
+if (message.payment != null && $Object.hasOwnProperty.call(message, "payment"))
+object.payment = $root.swarm.Payment.toObject(message.payment, options, _depth + 1);
 return object;
 };
 
@@ -12432,6 +13002,15 @@ LeaseEndAck.prototype.attempt = 0;
 LeaseEndAck.prototype.epoch = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 LeaseEndAck.prototype.signature = $util.newBuffer([]);
 LeaseEndAck.prototype.dispute = "";
+LeaseEndAck.prototype.voucher = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(LeaseEndAck.prototype, "_voucher", {
+get: $util.oneOfGetter($oneOfFields = ["voucher"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 LeaseEndAck.encode = function (message, writer, _depth) {
 if (!writer)
@@ -12450,6 +13029,8 @@ if (message.signature != null && $Object.hasOwnProperty.call(message, "signature
 writer.uint32(34).bytes(message.signature);
 if (message.dispute != null && $Object.hasOwnProperty.call(message, "dispute") && message.dispute !== "")
 writer.uint32(42).string(message.dispute);
+if (message.voucher != null && $Object.hasOwnProperty.call(message, "voucher"))
+$root.swarm.Voucher.encode(message.voucher, writer.uint32(962).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -12528,6 +13109,13 @@ else
 delete message.dispute;
 continue;
 }
+case 120: {
+if (wireType !== 2)
+break;
+message.voucher = $root.swarm.Voucher.decode(reader, reader.size(), $undefined, _depth + 1, message.voucher);
+message._voucher = "voucher";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -12585,6 +13173,8 @@ if (message.signature != null && $Object.hasOwnProperty.call(message, "signature
 object.signature = options.bytes === $String ? $util.base64.encode(message.signature, 0, message.signature.length) : options.bytes === $Array ? $Array.prototype.slice.call(message.signature) : message.signature;
 if (message.dispute != null && $Object.hasOwnProperty.call(message, "dispute"))
 object.dispute = message.dispute;
+if (message.voucher != null && $Object.hasOwnProperty.call(message, "voucher"))
+object.voucher = $root.swarm.Voucher.toObject(message.voucher, options, _depth + 1);
 return object;
 };
 

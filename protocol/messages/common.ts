@@ -1,4 +1,5 @@
 /** Basic types of messages: ids of peers and jobs, what a job needs, what a provider has. */
+import type { Payment } from './payment.ts'
 
 /** A libp2p peer id as text (`12D3KooW…`). */
 export type PeerId = string
@@ -166,6 +167,13 @@ export interface Requirements {
   family?: string
   /** Absent: the program runs in the provider's own system. */
   image?: ImageNeed | undefined
+  /** The currency that the requester accepts, and its wallet's chain. Absent: it takes no paid lease. */
+  pays?: Payment
+  /**
+   * The unit of the job's price limit or budget: a currency or `credits`. The job then takes only bids in that unit, and
+   * free ones. Default: `credits` if there is a price limit.
+   */
+  limitUnit?: string
 }
 
 /** The requirements of a program that needs only Ray and numpy, all of its nodes, and no network. */

@@ -2,6 +2,7 @@
 import type { Blob, Digest, OfAttempt, OfLease, PeerId, Signed, UnitId } from './common.ts'
 import type { SyncState } from './sync.ts'
 import type { ScalarBatch } from './scalars.ts'
+import type { Payment, Voucher } from './payment.ts'
 
 export const EndCause = {
   succeeded: 'succeeded',
@@ -70,6 +71,8 @@ export interface UsageReceipt extends OfLease {
   cause: EndCause
   /** Absent in receipts of older versions. */
   unitTime?: Signed<UnitTime>
+  /** Absent: the price is in credits. */
+  payment?: Payment
 }
 
 /**
@@ -126,6 +129,8 @@ export interface LeaseEndAck extends OfLease {
   type: 'leaseEndAck'
   signature: Signed<ReceiptSignature> | undefined
   dispute: string
+  /** Pays the rest of the receipt. */
+  voucher?: Voucher
 }
 
 export interface Output {

@@ -1,6 +1,7 @@
 /** Messages up to a hold: adverts, offers, bids, awards, grants and refusals. */
 import type { Blob, OfAttempt, OfLease, PeerId, Requirements, Signed, UdpReach, UnitOffer, Versions } from './common.ts'
 import type { SpeedNote, ReceiptSignature } from './end.ts'
+import type { Address, Payee, Payment, Voucher } from './payment.ts'
 
 /** A signed and numbered description of a provider that expires. DHT nodes store it (`/swarm/advert/1.0.0`). */
 export interface ResourceAdvert {
@@ -20,6 +21,8 @@ export interface ResourceAdvert {
    * Free-form attributes for display, such as the driver version. Requesters also interpret some (README, section 4).
    */
   notes: Record<string, string>
+  /** Absent: the price is in credits. */
+  payment?: Payment
 }
 
 /**
@@ -73,6 +76,8 @@ export interface Bid extends OfAttempt {
   dataRoomMib?: number
   /** For a split: the provider has a larger GPU than it bids, which is worth waiting for. */
   largerGpuBusy?: boolean
+  /** Absent: the price is in credits. */
+  payment?: Payment
 }
 
 export const RefusalCode = {
@@ -149,6 +154,10 @@ export interface Award extends OfAttempt {
   priceMicroPerGpuHour: number
   archive: Blob
   trace: string
+  /** Absent: the price is in credits. */
+  payment?: Payment
+  /** The requester's wallet, if the lease is paid through a channel. */
+  payer?: Address
 }
 
 /**
@@ -165,6 +174,12 @@ export interface LeaseGrant extends OfLease {
   addrs: string[]
   /** Who has introduced the requester, if that is why it got the units. */
   introducedBy?: PeerId
+  /** Absent: the price is in credits. */
+  payment?: Payment
+  /** Set if the lease is paid through a channel. */
+  payee?: Payee
+  /** The channel's highest voucher, for a requester that was restored from a backup. */
+  voucher?: Voucher
 }
 
 /**

@@ -2,6 +2,7 @@
 import type { OfAttempt, OfLease, PeerId } from './common.ts'
 import type { EndCause, Outcome, ProgramReport } from './end.ts'
 import type { SyncState } from './sync.ts'
+import type { Voucher } from './payment.ts'
 
 /**
  * Every second between the lead and each member, and every 2 s from each member to the requester. `count` is 0 before
@@ -45,6 +46,8 @@ export interface LeaseRenew extends OfLease {
   type: 'leaseRenew'
   number: number
   unitMs: number
+  /** Only from the requester of a lease that is paid through a channel. */
+  voucher?: Voucher
 }
 
 /** With `perNode`, to the lead: this member's own process has ended. Repeated until Finish. */

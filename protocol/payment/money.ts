@@ -1,0 +1,23 @@
+/** Amounts of money, and the months in which they count. */
+import type { Currency } from '../messages/payment.ts'
+
+/** The currency of test chains. It has no value, and is paid only through a channel. */
+export const TEST_CURRENCY: Currency = 'TEST'
+
+/** The `limitUnit` of a job whose limits are in credits. */
+export const CREDITS = 'credits'
+
+export interface Money {
+  micro: number
+  currency: Currency
+}
+
+/** The cost of some usage, rounded down. */
+export function costMicro(priceMicroPerGpuHour: number, unitMs: number): number {
+  return Number((BigInt(priceMicroPerGpuHour) * BigInt(unitMs)) / 3_600_000n)
+}
+
+/** `2026-12`. Months are in UTC, so that both sides of a statement agree. */
+export function monthOf(wallMs: number): string {
+  return new Date(wallMs).toISOString().slice(0, 7)
+}
