@@ -339,8 +339,15 @@ export class Stage {
     }
   }
 
-  /** Asserts that the event logs of all nodes break no invariant. @param complete every job has ended */
-  checkHistory(t: ExecutionContext, complete = true): void {
+  /** Asserts that the event logs of all nodes break no invariant. @param complete every job has to end */
+  async checkHistory(t: ExecutionContext, complete = true): Promise<void> {
+    // A stopped job outlives its leases while its requester downloads the result.
+    for (const node of complete ? this.testnet.nodes.filter((each) => this.testnet.running(each)) : [])
+      await until(
+        `all jobs of ${node.name} to end`,
+        async () => ((await this.testnet.status(node))?.activeJobs.length ?? 0) === 0 || undefined,
+        TIMEOUT_MS
+      )
     const lines = this.testnet.nodes.flatMap((node) => this.history(node))
     const violations = checkHistory(lines, { complete, slackMs: 5_000 }).map(describeViolation)
     t.deepEqual(violations, [], 'no invariant is broken in the event logs')

@@ -120,7 +120,7 @@ it(`${TITLE} a job runs in an image, and the next one finds its volume`, async (
   t.regex((await run(volume, "print(open('/mnt/notes/a').read())")).stdout, /hello from the registry/)
   t.is((await stage.swarm(stage.requester, 'volume', 'remove', 'notes')).code, 0)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${TITLE} a notification that could not be sent is refused with its job`, async (t) => {

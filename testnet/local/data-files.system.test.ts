@@ -77,7 +77,7 @@ it(`${NEEDS} a program that lists its folder of ${FILES} photos sees all of them
   t.true(stdout.includes(`last ${createHash('sha256').update(last).digest('hex')} all False`), stdout)
   t.true(stdout.includes(`read ${all.digest('hex')}`), stdout)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} a program that waits for a file can still save its work when its job is stopped`, async (t) => {
@@ -92,5 +92,5 @@ it(`${NEEDS} a program that waits for a file can still save its work when its jo
   const { stdout } = await withTimeout(running.ended, () => `the job to end; the output was:\n${running.stderr}`)
   t.regex(stdout, /saves/)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })

@@ -145,7 +145,7 @@ it(`${NEEDS} two members read a data set as files and by ranges while it arrives
   t.true((fetched[0] ?? 0) >= 2 * (5 * MIB + 1), String(fetched))
   t.is(fetched[1], 0, 'everything is in the cache')
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} two members load a model by name, and --forget deletes it from their caches`, async (t) => {
@@ -201,7 +201,7 @@ it(`${NEEDS} a model comes from the hubs of the providers, complete before the p
   }
   for (const hub of hubs.splice(0)) hub.kill()
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 // Before the steps, whose kept results take space in the caches.
@@ -238,7 +238,7 @@ it(`${NEEDS} steps hand on their results from provider to provider, and those th
     steps.map(({ job }) => job)
   )
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} a data set that changes while it is read ends the job, with the name of the changed file`, async (t) => {
@@ -278,5 +278,5 @@ it(`${NEEDS} a data set that changes while it is read ends the job, with the nam
   t.is(missing.code, 2)
   t.regex(missing.stderr, /no dataset named corpse/)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })

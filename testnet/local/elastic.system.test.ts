@@ -134,5 +134,5 @@ async function checkRecovery(t: Parameters<Stage['expectNothingLeft']>[0], kille
   await stage.testnet.start(killed)
   await stage.waitForProviders()
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 }

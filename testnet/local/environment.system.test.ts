@@ -134,7 +134,7 @@ it(`${NEEDS} packages and their scripts are available in the program and in acto
   t.is(eventsOf(own.job, 'environment:resolving').length, 0, 'a file with pinned versions needs no resolving')
   t.is(eventsOf(own.job, 'environment:building').length, 0, 'and leads to the same environment')
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} one more package is installed alone, bids expect that, and no job changes the shared files`, async (t) => {
@@ -222,7 +222,7 @@ it(`${NEEDS} requirements that cannot be installed end the job in its first atte
     await stage.expectNothingLeft(t)
   }
   t.false(existsSync('/tmp/swarm-source-package-ran'), 'no code of a source package ran on the host')
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} wrong lines are refused before a job is offered, and the refusal counts providers that build none or have another Python`, async (t) => {

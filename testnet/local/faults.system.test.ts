@@ -201,7 +201,7 @@ it(`${NEEDS} the killed requester's job was renewed by its providers, and its re
   t.is(readFileSync(join(view.output, 'log.txt'), 'utf8'), 'ready\nreleased\n')
   await stage.waitForReceipts(vanished, job, 2)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 /** Checks that nothing is left of other jobs, and that the bystander still runs. */
@@ -209,7 +209,7 @@ async function settled(t: Parameters<typeof stage.expectNothingLeft>[0]): Promis
   await stage.waitForProviders([stage.requester])
   await stage.expectNothingLeft(t, [bystander.lead, ...bystander.others, ...stage.requesters.slice(1)])
   t.true(isAlive(bystander.program), 'the other job on this machine still runs')
-  stage.checkHistory(t, false)
+  await stage.checkHistory(t, false)
 }
 
 /**

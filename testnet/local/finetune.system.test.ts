@@ -143,5 +143,5 @@ it(`${NEEDS} a split has the losses of the unsplit run, also with another partit
   t.true(worst < 1e-4)
   const [loaded] = await lab.validate([split.adapter])
   t.true(Math.abs(Number(loaded) - Number(unsplit.metrics.at(-1)?.valid_loss)) < 1e-4, 'plain PEFT loads the adapter')
-  stage.checkHistory(t, false)
+  await stage.checkHistory(t, false)
 })

@@ -45,5 +45,5 @@ it(`${NEEDS} [needs gcc, git history] GPUs are leased only together, also to a r
   const whole = await stage.swarm(requester, ...stage.program(PROGRAM, ['--gpus', '2']))
   t.is(whole.code, 0, whole.stderr)
   t.regex(whole.stdout, /sees 2/)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })

@@ -97,6 +97,6 @@ onStage(
     )
     t.regex(status, /^offers +CPU /m)
     t.regex(status, /^not offered +rtx4090: the CUDA test failed: /m)
-    stage.checkHistory(t)
+    await stage.checkHistory(t)
   }
 )

@@ -26,5 +26,5 @@ it(`${NEEDS} a program that failed is held and shown as held; a stop brings its 
   t.regex(stderr, /1 of 1 receipts are signed by both sides/)
   t.is(readFileSync(join(output, provider.name, 'partial.txt'), 'utf8'), 'as far as it came')
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })

@@ -72,7 +72,7 @@ it(`${NEEDS} homes reach each other directly or over a relay, and another relay 
   t.is(outcome?.cause, 'succeeded', outcome?.detail)
   await testnet.setConnected(relay, true)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} a job goes on while the public addresses of its members change`, async (t) => {
@@ -93,5 +93,5 @@ it(`${NEEDS} a job goes on while the public addresses of its members change`, as
   const { outcome } = await stage.waitForEnd(requester, job)
   t.is(outcome?.cause, 'succeeded', outcome?.detail)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })

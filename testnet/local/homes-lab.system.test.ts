@@ -32,5 +32,5 @@ it(`${NEEDS} providers behind one address are all found, and reach each other in
   const { outcome } = await stage.waitForEnd(requester, job)
   t.is(outcome?.cause, 'succeeded', outcome?.detail)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })

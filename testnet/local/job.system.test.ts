@@ -92,7 +92,7 @@ it(`${NEEDS} a Ray program runs on two providers; results, log, receipts and tim
   t.log(`${unownedMs} of ${totalMs} ms have no owner`)
   t.true(unownedMs < totalMs * 0.05, `${unownedMs} of ${totalMs} ms have no owner`)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} a failed program's exit code, last lines, provider and output come back`, async (t) => {
@@ -120,7 +120,7 @@ it(`${NEEDS} a failed program's exit code, last lines, provider and output come 
   t.regex(stderr, /ValueError: the last line/)
   t.is(readFileSync(join(output, folder, 'partial.txt'), 'utf8'), 'as far as it came')
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} a program has no open files of its provider, and an empty stdin`, async (t) => {
@@ -166,7 +166,7 @@ it(`${NEEDS} files that are too large, sockets and links to nothing are named at
   t.is(readFileSync(join(output, folder, 'best'), 'utf8'), 'weights', 'what a link leads to comes back')
   t.regex(stderr, /sock: neither a file, a folder nor a link; gone: a link to \/tmp\/gone, which does not exist/)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} what a program saves in its working directory comes back, and a data set that it left there costs nothing`, async (t) => {
@@ -242,7 +242,7 @@ it(`${NEEDS} after a lost connection the log goes on without gaps or repeats, an
   t.is(readFileSync(join(view.output, running.lead.name, 'made.txt'), 'utf8'), 'made before the end')
   t.is((await stage.swarm(requester, 'job', 'wait', second)).code, 124)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 const SAVING = `
@@ -288,7 +288,7 @@ it(`${NEEDS} Ctrl+C leaves a job running and says how to return to it, which wai
   t.is(result.code, 0, result.stderr)
   t.true(existsSync(join(again, lead.name, 'made.txt')))
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} Ctrl+C at a provider names its running jobs, and a second one ends them, with their output coming back`, async (t) => {
@@ -311,7 +311,7 @@ it(`${NEEDS} Ctrl+C at a provider names its running jobs, and a second one ends 
   await testnet.start(lead)
   await stage.waitForProviders()
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 function debounce(): () => true | undefined {

@@ -54,5 +54,5 @@ it(`${NEEDS} a provider and the map’s own node are killed at once, and each pi
   for (const number of numbers) t.is(readFileSync(join(output, 'files', `piece-${number}.txt`), 'utf8'), String(number))
   await testnet.start(lost)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })

@@ -98,5 +98,5 @@ it(`${NEEDS} uploads, downloads and WebSockets reach a web server in a job, also
   t.regex(stderr, /the job has ended, and its ports are closed/)
   await stage.testnet.start(lead)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })

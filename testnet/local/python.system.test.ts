@@ -76,7 +76,7 @@ it(`${NEEDS} a job for Python ${NEW} gets it on all members, with an environment
   t.regex(log, /^driver 3\.12\.\d+ 7$/m)
   t.is(log.match(/^member 3\.12\.\d+ 7$/gm)?.length, 3, log)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} a job that asks for no Python gets one version on all members`, async (t) => {

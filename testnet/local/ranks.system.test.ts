@@ -110,7 +110,7 @@ it(`${NEEDS} every provider runs a rank; ranks reach each other by name, and the
   t.regex(readFileSync(join(output, 'log.txt'), 'utf8'), /^\(rank 0, ip=100\.64\.0\.1\) met as 0/m)
   t.regex(stderr, /exited with 0 on all 2 members/)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} the first rank that fails decides the exit code, and the others are stopped`, async (t) => {
@@ -120,7 +120,7 @@ it(`${NEEDS} the first rank that fails decides the exit code, and the others are
   t.regex(stderr, /the program exited with 5 on \S+  after/)
   t.regex(stderr, /last lines:\n +met as 1 of 2/)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} if ranks do not find each other, the one that gave up is named with its last lines, and the waiting one is stopped`, async (t) => {
@@ -129,7 +129,7 @@ it(`${NEEDS} if ranks do not find each other, the one that gave up is named with
   t.regex(stderr, /the program exited with 1 on \S+  after/)
   t.regex(stderr, /last lines:[^]*TimeoutError: no rank 0 at 100\.64\.0\.\d+:\d+: Connection refused/)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} a Slurm script for one node gets no message about --per-node`, async (t) => {
@@ -146,7 +146,7 @@ it(`${NEEDS} with one node the program is rank 0 of 1, and a message says so bef
   t.regex(stderr, /--per-node with one node: the program is started once, as rank 0 of 1/)
   t.regex(stdout, /rank 0 of 1$/m)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} if a rank's provider is killed, the job ends with the provider's name and the last lines`, async (t) => {
@@ -164,7 +164,7 @@ it(`${NEEDS} if a rank's provider is killed, the job ends with the provider's na
   await stage.testnet.start(lost)
   await stage.waitForProviders()
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} out of memory is reported as the cause, both for a child process and for an actor on another provider`, async (t) => {
@@ -180,7 +180,7 @@ it(`${NEEDS} out of memory is reported as the cause, both for a child process an
   const starved = view.members.find(({ peer }) => peer === outcome.peer)
   t.deepEqual(starved?.roles, ['head'], 'the provider of the actor is named')
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 const TWO_STREAMS = `

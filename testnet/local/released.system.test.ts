@@ -97,7 +97,7 @@ it(`${TITLE} nodes of 0.1.0 run jobs with new ones, whoever asks and whoever ini
   await run(released, 4)
   // Nodes at homes still ask their routers for ports when the inventory is taken.
   await stage.expectNothingLeft(t, [testnet.node(home), testnet.node(requester)])
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${TITLE} a node at home that only meets 0.1.0 says that it has no relay, and not that UDP is blocked`, async (t) => {
@@ -139,7 +139,7 @@ it(`${TITLE} nodes of 0.2.0 run jobs with new ones, over relays too, whoever ask
     t.is([...stdout.matchAll(/heard 1 others/g)].length, 2, stdout)
   }
   await stage.expectNothingLeft(t, [requester])
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 /** A requester and the provider that it uses. One of them runs a release. */
@@ -170,7 +170,7 @@ async function bothWays(t: ExecutionContext, release: Release, checks: readonly 
     await stage.waitForProviders([from])
     for (const check of checks) await check(t, { stage, from, to })
   }
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 }
 
 const smallJobAt = ({ index }: NodePlan): string[] => [

@@ -101,5 +101,5 @@ it(`${NEEDS} a service answers at one address, goes on without a lost provider a
 
   t.is((await stage.swarm(requester, 'serve', 'stop', 'chat')).code, 0)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })

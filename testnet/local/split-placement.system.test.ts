@@ -97,5 +97,5 @@ it(`${NEEDS} a service is split by memory, and its next replica keeps the surviv
   const isExplained = async () =>
     JSON.stringify(await answer(client.services.$get())).includes('14 GB of GPU memory are missing') || undefined
   await until('the shortfall', isExplained, TIMEOUT_MS)
-  stage.checkHistory(t, false)
+  await stage.checkHistory(t, false)
 })

@@ -68,5 +68,5 @@ it(`${NEEDS} a model answers from two providers, each of which has a part of its
   t.is((await stage.swarm(requester, 'serve', 'stop', view.name)).code, 0)
   for (const hub of hubs.splice(0)) hub.kill()
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })

@@ -63,7 +63,7 @@ it(`${NEEDS} files in the storage are still there after the head was killed`, as
   // The next test needs both.
   await stage.waitForProviders()
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 /** Stores a file only when it is asked to end, and takes its time for it. */

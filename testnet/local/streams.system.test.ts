@@ -105,14 +105,14 @@ it(`${NEEDS} streams and WireGuard share a job, and streams take over where Wire
   t.deepEqual(await run(t, stage, RING, RANKS), { tls: 6 })
   await runIn(`/run/netns/${stage.testnet.node(2).namespace}`, ['nft', 'delete', 'table', 'inet', 'silent'])
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} providers behind NATs that block UDP share a job through a relay`, async (t) => {
   const stage = await up(t, BLOCKED)
   t.deepEqual(await run(t, stage, RING, RANKS), { 'libp2p relay': 2 })
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} without streams, a job whose providers cannot be joined names UDP`, async (t) => {

@@ -80,7 +80,7 @@ it(`${NEEDS} the lead is killed and a member is taken back, while a replacement 
   await testnet.start(at(0))
   await stage.waitForProviders()
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} the summary says if --sync had no effect`, async (t) => {

@@ -80,7 +80,7 @@ it(`${NEEDS} a provider and the study’s own node are killed at once, and every
   t.regex(shown.stdout, /study +both, completed\nbest +trial \d: loss /)
   await testnet.start(lost)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} the reports of a trial that ran while the study’s own node was down are not lost`, async (t) => {
@@ -106,5 +106,5 @@ it(`${NEEDS} the reports of a trial that ran while the study’s own node was do
   const { trials } = JSON.parse(stdout) as StudyView
   t.like(trials[0], { phase: 'completed', step: 9, losses: 0, redone: 0 }, JSON.stringify(trials))
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })

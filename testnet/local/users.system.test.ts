@@ -79,7 +79,7 @@ it(`${NEEDS} a user without root and with only Node on the path runs a job, and 
   t.is((await swarm('stop')).code, 0)
   if (node !== undefined) await waitForExit(node)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} if no provider fits or allows the user, the exit code is 121, with how many were seen, matched and asked, and why they refused`, async (t) => {
@@ -148,7 +148,7 @@ it(`${NEEDS} if all providers are busy, the exit code is 121; with --wait the pr
     ['waiting:called', 'job:leased']
   )
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 const HOLDING = `
@@ -184,7 +184,7 @@ it(`${NEEDS} jobs with --memory share a machine, and one that exceeds it is evic
   await large.waitFor('stdout', /holding/)
   await finish(large)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} two jobs on one provider cannot reach each other or the host, and the host cannot reach them`, async (t) => {
@@ -225,7 +225,7 @@ it(`${NEEDS} two jobs on one provider cannot reach each other or the host, and t
   signalProgram(first.program)
   t.is((await stage.waitForEnd(requester, first.view.job)).outcome?.cause, 'succeeded')
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} the dashboard starts on request, needs its cookie, accepts only its own Host and Origin, and ends with the job`, async (t) => {
@@ -255,7 +255,7 @@ it(`${NEEDS} the dashboard starts on request, needs its cookie, accepts only its
   await stage.waitForEnd(requester, job)
   await t.throwsAsync(get('/api/version', mine), { message: /ECONNREFUSED/ })
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 /**

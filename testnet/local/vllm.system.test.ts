@@ -105,6 +105,6 @@ withTorch(
     t.is((await stage.swarm(requester, 'serve', 'stop', 'tiny')).code, 0)
     for (const hub of hubs.splice(0)) hub.kill()
     await stage.expectNothingLeft(t)
-    stage.checkHistory(t)
+    await stage.checkHistory(t)
   }
 )

@@ -82,5 +82,5 @@ it(`${NEEDS} a log goes on within seconds after new addresses, a lost relay and 
   const lines = Array.from({ length: count }, (_, i) => `line ${i}\n`).join('')
   t.is(readFileSync(join(output, 'log.txt'), 'utf8'), `${lines}last ${count}\n`)
   await stage.expectNothingLeft(t)
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })

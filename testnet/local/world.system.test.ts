@@ -125,7 +125,7 @@ it(`${NEEDS} a job reaches the internet but no network of its hosts, and only it
     t.true((closed?.['refusedNames'] ?? 0) >= 1)
   }
   t.is(readFileSync(join(view.output, lead.name, 'made.txt'), 'utf8'), 'made')
-  stage.checkHistory(t)
+  await stage.checkHistory(t)
 })
 
 it(`${NEEDS} a job with egress is refused with the reason if too few providers allow it`, async (t) => {
