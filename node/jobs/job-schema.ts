@@ -8,11 +8,12 @@ import { JobDataSchema } from '../files/data/schema.ts'
 import { LogPartSchema, ResultUploadSchema } from '../files/output-schema.ts'
 import { PairSchema } from '../network/paths/schema.ts'
 import { JobPhase } from './phase.ts'
-import { AwaitedPoolSchema, EndCauseSchema, OutcomeSchema, Unit } from './protocol-schema.ts'
+import { AwaitedPoolSchema, EndCauseSchema, OutcomeSchema, PaymentSchema, Unit } from './protocol-schema.ts'
 
 export const MemberSchema = z.object({
   ...all(z.string(), 'peer', 'name', 'region'),
   ...all(Count, 'index', 'priceMicroPerGpuHour', 'epoch'),
+  payment: PaymentSchema.optional(),
   relation: z
     .enum(['mine', 'friend', 'stranger'])
     .optional()
@@ -161,6 +162,7 @@ export const ReceiptSchema = z.object({
   role: z.enum(['requester', 'provider', 'both']),
   ...all(Count, 'attempt', 'epoch', 'startedAt', 'endedAt'),
   ...all(Count, 'unitMs', 'signedUnitMs', 'priceMicroPerGpuHour', 'amountMicro'),
+  payment: PaymentSchema.optional(),
   units: z.array(z.string()),
   cause: EndCauseSchema,
   signed: z.enum(['both', 'provider']),

@@ -14,7 +14,7 @@ import {
   DuplicateIdentitySchema
 } from '../network/schema.ts'
 import { KnownProviderSchema } from './history/schema.ts'
-import { AdvertSchema, ListedPoolSchema, PoolSchema, Settings, Unit } from './protocol-schema.ts'
+import { AdvertSchema, ListedPoolSchema, PoolSchema, Settings, Unit, PaymentSchema } from './protocol-schema.ts'
 import { ReputationSchema } from './receipts/schema.ts'
 import { OwnerSchema } from './tokens/schema.ts'
 
@@ -23,6 +23,7 @@ export const LeaseSchema = z.object({
   requester: z.string(),
   name: z.string().describe("the job's name"),
   ...all(Count, 'attempt', 'epoch', 'priceMicroPerGpuHour'),
+  payment: PaymentSchema.optional(),
   friend: z.string().optional().describe("the requester's name, if a friend"),
   phase: z.enum(['held', 'leased', 'started', 'ending']),
   units: z.array(Unit),

@@ -17,6 +17,13 @@ export const Unit: z.ZodType<UnitOffer> = z.object({
   compute: z.string().optional()
 })
 
+export const PaymentSchema = z
+  .object({
+    currency: z.string().describe('such as `USD`; `TEST` for test tokens'),
+    chain: z.string().optional().describe('the chain of the payment channel; absent if a statement bills it')
+  })
+  .describe('how the price is paid; absent if it is in credits')
+
 /** What is installed at a provider. */
 export const VersionsSchema = z.object({
   ...all(z.string(), 'swarm', 'ray', 'python', 'arch'),
@@ -44,6 +51,8 @@ export const Settings: z.ZodType<ProviderSettings> = z.object({
   allow: z.array(z.string()),
   ...all(z.array(z.string()).optional(), 'friends', 'banned', 'images', 'heldImages', 'environments'),
   heldVolumes: z.record(z.string(), z.array(z.object({ name: z.string(), sizeBytes: Count }))).optional(),
+  currency: z.string().optional().describe('of the price; absent for credits'),
+  chargeFriends: z.boolean().optional(),
   strangersPart: z.number().optional(),
   ...all(z.boolean().optional(), 'attach', 'builds', 'leaving'),
   powerLimit: z.string().optional(),
@@ -62,6 +71,7 @@ export const Settings: z.ZodType<ProviderSettings> = z.object({
 export const AdvertSchema: z.ZodType<ResourceAdvert> = z.object({
   type: z.literal('resourceAdvert'),
   ...all(Count, 'seq', 'freeUnits', 'diskMib', 'priceMicroPerGpuHour', 'ttlMs'),
+  payment: PaymentSchema.optional(),
   name: z.string(),
   region: z.string(),
   units: z.array(Unit),

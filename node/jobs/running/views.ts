@@ -139,12 +139,12 @@ export function jobViews(state: PeerState, recordOf: (job: JobId) => JobRecord |
 function plannedMembers(job: Job): JobMember[] {
   return job.plan
     .filter(({ role }) => role === 'member')
-    .map(({ peer, name, region, relation, layers, units, model, priceMicroPerGpuHour }) => ({
+    .map(({ peer, name, region, relation, layers, units, model, priceMicroPerGpuHour, payment }) => ({
       peer,
       name,
       index: 0,
       region,
-      ...given({ relation, layers }),
+      ...given({ relation, layers, payment }),
       roles: [],
       units: units.map((unit) => partialUnit(unit, model)),
       priceMicroPerGpuHour,
@@ -153,7 +153,7 @@ function plannedMembers(job: Job): JobMember[] {
 }
 
 function gangMembers(job: Job, gang: Gang, { leaving }: JobLive): JobMember[] {
-  return gang.members.map(({ peer, name, index, epoch, units, priceMicroPerGpuHour, replaces }) => {
+  return gang.members.map(({ peer, name, index, epoch, units, priceMicroPerGpuHour, payment, replaces }) => {
     const row = job.plan.find((each) => each.peer === peer)
     const grant = job.commit?.members.find((each) => each.peer === peer)?.grant.body
     const { lost: unkept } = job.ends[endKey(gang.attempt, peer)]?.end ?? {}
@@ -170,6 +170,7 @@ function gangMembers(job: Job, gang: Gang, { leaving }: JobLive): JobMember[] {
         relation: row?.relation,
         layers: row?.layers,
         lost: gang.lost?.[peer],
+        payment,
         replaces,
         replaceableInPlace:
           (job.state === JobState.running && !gang.lost?.[peer] && canReplaceInPlace(job, peer)) || undefined,
@@ -247,9 +248,9 @@ function udpRefusals({ excludedByUdp: count = 0 }: Funnel): JobFunnel['refusals'
 export function leaseViews(state: PeerState): LeaseView[] {
   return Object.values(state.provider.table.leases)
     .filter(({ phase }) => takesUnits(phase))
-    .map(({ job, attempt, epoch, requester, name, phase, grant: { units, priceMicroPerGpuHour } }) => {
+    .map(({ job, attempt, epoch, requester, name, phase, grant: { units, priceMicroPerGpuHour, payment } }) => {
       const shown = { job, attempt, epoch, requester, phase: leasePhase(phase) }
-      return { ...shown, units, priceMicroPerGpuHour, name }
+      return { ...shown, units, priceMicroPerGpuHour, name, ...given({ payment }) }
     })
 }
 
