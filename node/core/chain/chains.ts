@@ -1,0 +1,68 @@
+/**
+ * The fixed list of chains, contracts and tokens. A peer names only a chain, never an address from this file.
+ *
+ * Source: coinbase/x402 at 84ffb641. Contracts are in `contracts/evm/README.md`, and tokens in `defaultAssets.ts` of
+ * `typescript/packages/mechanisms/evm`.
+ */
+import type { Address, Currency } from '../../../protocol/messages/payment.ts'
+import { TEST_CURRENCY } from '../../../protocol/payment/money.ts'
+
+/** `x402BatchSettlement`, at the same address on every chain. */
+export const SETTLEMENT: Address = '0x4020074e9df2ce1dee5a9c1b5c3f541d02a10003'
+
+/** `ERC3009DepositCollector`, which moves a deposit from the payer to the contract. */
+export const COLLECTOR: Address = '0x4020806089470a89826cb9fb1f4059150b550004'
+
+export const CHAIN_NAMES = ['base', 'arbitrum', 'base-sepolia', 'local'] as const
+export type ChainName = (typeof CHAIN_NAMES)[number]
+
+/** Fees are paid in ETH on all of them. */
+export interface Chain {
+  name: ChainName
+  id: number
+  currency: Currency
+  /** USDC, which counts in millionths. Name and version are those of its EIP-712 domain. */
+  token: { address: Address; name: string; version: string }
+  /** The most that the gas of one transaction may cost, whatever the RPC endpoint suggests. */
+  maxFeeWei: bigint
+}
+
+/** 0.0005 ETH. */
+const MAX_FEE_WEI = 5n * 10n ** 14n
+const TEST_USDC = { address: '0x036cbd53842c5426634e7929541ec2318f3dcf7e', name: 'USDC', version: '2' }
+
+export const CHAINS: Readonly<Record<ChainName, Chain>> = {
+  base: {
+    name: 'base',
+    id: 8453,
+    currency: 'USD',
+    token: { address: '0x833589fcd6edb6e08f4c7c32d4f71b54bda02913', name: 'USD Coin', version: '2' },
+    maxFeeWei: MAX_FEE_WEI
+  },
+  arbitrum: {
+    name: 'arbitrum',
+    id: 42_161,
+    currency: 'USD',
+    token: { address: '0xaf88d065e77c8cc2239327c5edb3a432268e5831', name: 'USD Coin', version: '2' },
+    maxFeeWei: MAX_FEE_WEI
+  },
+  'base-sepolia': {
+    name: 'base-sepolia',
+    id: 84_532,
+    currency: TEST_CURRENCY,
+    token: TEST_USDC,
+    maxFeeWei: MAX_FEE_WEI
+  },
+  // anvil, whose gas costs more.
+  local: { name: 'local', id: 31_337, currency: TEST_CURRENCY, token: TEST_USDC, maxFeeWei: 20n * MAX_FEE_WEI }
+}
+
+export function chainNamed(name: string): Chain | undefined {
+  return Object.values(CHAINS).find((chain) => chain.name === name)
+}
+
+/** `0.0005 ETH`, rounded down to nine places. */
+export function formatEther(wei: bigint): string {
+  const digits = String(wei / 10n ** 9n).padStart(10, '0')
+  return `${`${digits.slice(0, -9)}.${digits.slice(-9)}`.replace(/\.?0+$/, '')} ETH`
+}
