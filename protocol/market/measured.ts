@@ -2,6 +2,9 @@
  * Checks a GPU's measured speed against its claimed model. The benchmark is a simple matrix multiplication, which
  * reaches a model-dependent fraction of the published speed. So only implausibly slow results count against a provider.
  */
+import { isGpu } from '../fit/units.ts'
+import type { PeerId, UnitOffer } from '../messages/messages.ts'
+import type { TrustLimits } from '../payment/policy.ts'
 import { publishedTeraflops } from './gpu-speeds.ts'
 
 /**
@@ -24,4 +27,19 @@ export function judgeSpeed(model: string, teraflops: readonly number[]): SpeedVe
   const [best, worst] = [Math.max(...teraflops), Math.min(...teraflops)]
   if (best >= published * MIN_SHARE) return 'fits'
   return best >= worst * STEADY ? 'busy' : 'slow'
+}
+
+/** Whether these units may be paid for through a channel. `pending`: the node has to measure them first. */
+export function gpuCheck(
+  limits: TrustLimits,
+  peer: PeerId,
+  units: readonly UnitOffer[]
+): 'passed' | 'pending' | 'failed' {
+  const gpus = units.filter(isGpu)
+  const benchmark = limits.gpus === undefined ? 'waived' : limits.gpus[peer]
+  if (gpus.length === 0 || benchmark === 'waived') return 'passed'
+  if (benchmark === 'failed') return 'failed'
+  // A benchmark does not cover more GPUs, or a faster model, that the provider names later.
+  if (benchmark === undefined || benchmark.count < gpus.length) return 'pending'
+  return gpus.some(({ model }) => judgeSpeed(model, [benchmark.teraflops]) === 'slow') ? 'pending' : 'passed'
 }

@@ -27,7 +27,12 @@ export interface TrustLimits {
   ceilingsMicro: Readonly<Record<PeerId, number>>
   /** The ceiling of all others. */
   newcomerMicro: number
+  /** The benchmarks that still count. Absent: GPUs are paid for without one. */
+  gpus?: Readonly<Record<PeerId, GpuBenchmark>>
 }
+
+/** How many GPUs worked at once, and the speed of the slowest. `failed` includes a provider that refused it. */
+export type GpuBenchmark = { count: number; teraflops: number } | 'failed' | 'waived'
 
 /** Reported right after `restarted`, and when they change. Until then, no new lease costs money. */
 export type PolicyReport =
