@@ -171,17 +171,23 @@ export function applyAllPeer(state: PeerState, records: readonly PeerRecord[]): 
 }
 
 /** The part of the state that a replay of the journal restores. */
-export function durableState(state: PeerState): { jobs: RequesterState['jobs']; table: ProviderState['table'] } {
-  return { jobs: state.requester.jobs, table: state.provider.table }
+export function durableState(
+  state: PeerState
+): Pick<RequesterState, 'jobs' | 'accounts'> & Pick<ProviderState, 'table'> {
+  return { ...durableRequester(state.requester), table: state.provider.table }
 }
 
 /** The state as a replay of the journal restores it, for a snapshot. */
 export function withoutVolatile({ requester, provider, standing }: PeerState): PeerState {
   return {
-    requester: { ...initialRequester(), jobs: requester.jobs },
+    requester: { ...initialRequester(), ...durableRequester(requester) },
     provider: { ...initialState(), table: provider.table },
     standing: isComplete(standing) ? { accounts: standing.accounts } : unreadLedger()
   }
+}
+
+function durableRequester({ jobs, accounts }: RequesterState): Pick<RequesterState, 'jobs' | 'accounts'> {
+  return { jobs, ...(accounts && { accounts }) }
 }
 
 function withReputation(state: PeerState, records: readonly PeerRecord[]): PeerState {

@@ -23,6 +23,8 @@ import type {
   Versions
 } from '../messages/messages.ts'
 import type { JobState } from './job-states.ts'
+import type { Payment, Voucher } from '../messages/payment.ts'
+import type { Channel } from '../payment/channel.ts'
 
 /**
  * A provider in a plan. `member`: it is wanted and gets an Award. `spare`: it gets an Award in case a member fails.
@@ -40,6 +42,12 @@ export interface PlanRow {
   units: UnitId[]
   model: string
   priceMicroPerGpuHour: number
+  /** Absent: the price is in credits. */
+  payment?: Payment
+  /** With `payment`: the most that may be spent there, and what bounds it. */
+  allowance?: Allowance
+  /** With a channel: about how much is deposited at the start. 0 if an earlier deposit suffices. */
+  depositMicro?: number
   startWaitMs: number
   /** What the provider has to fetch of the job's image. Absent if it has all of it. */
   imageBytes?: number
@@ -64,6 +72,12 @@ export interface PlanRow {
   layers?: number
 }
 
+/** `deposits`: the rest of the monthly limit is deposited for other providers. */
+export interface Allowance {
+  micro: number
+  by: 'limit' | 'trust' | 'deposits'
+}
+
 /** A committed member. Its receipts are checked against these values. */
 export interface GangMember {
   peer: PeerId
@@ -72,6 +86,9 @@ export interface GangMember {
   epoch: number
   units: UnitId[]
   priceMicroPerGpuHour: number
+  /** Absent: the price is in credits. */
+  payment?: Payment
+  channel?: Channel
   /** Who introduced this requester to the member, and the credit granted, in ms of the reference GPU. */
   introduced?: { by: PeerId; unitMs: number }
   /** Its units' speed relative to the reference GPU (`reputation/worth.ts`). Absent in jobs from older versions. */
@@ -149,6 +166,8 @@ export interface EndedLease {
    * The receipt is not countersigned yet, because this peer has not heard that the attempt started. It asks the lead.
    */
   pending: boolean
+  /** Pays the countersigned receipt, which is also pending while the wallet cannot sign this. */
+  voucher?: Voucher
 }
 
 /** A peer's failures in this job. `hard`: its preparation or runtime failed, so it is not asked again. */
@@ -199,6 +218,8 @@ export interface Job {
   /** Set while the job is split, when `spec.needs` are those of each member. */
   unsplitNeeds?: Requirements
   stopAsked: boolean
+  /** Why the job could not be paid any longer, if this node stopped it for that. */
+  unpaid?: string
   /** How long the state `waiting` lasts, in ms. */
   waitMs: number
   excluded: Record<PeerId, Exclusion>

@@ -1,4 +1,4 @@
-/** The requester's state. `jobs` is the fold of the journal; everything else is volatile. */
+/** The requester's state. `jobs` and `accounts` are the fold of the journal; everything else is volatile. */
 import { emptyFunnel, type Funnel, NO_PROVIDER_FIELD } from '../market/funnel.ts'
 import type { PastLinks } from '../market/links.ts'
 import type { PastFailures } from '../market/past-failures.ts'
@@ -22,6 +22,9 @@ import type { Job } from './job.ts'
 import type { AudienceRule } from '../job-spec.ts'
 import type { LatestScalar } from '../messages/scalars.ts'
 import { SPLIT_RULE } from './split.ts'
+import type { Money } from '../payment/money.ts'
+import type { TrustLimits, WalletInfo } from '../payment/policy.ts'
+import type { Accounts } from './payment/accounts.ts'
 
 export interface Introducing {
   /** The busy providers for which introductions were requested. */
@@ -111,6 +114,14 @@ export interface JobProgress {
 export type RequesterState = ReturnType<typeof initialRequester> & {
   /** The monotonic time at which this host last woke from a sleep. */
   wokeMonoMs?: number
+  /** Absent until the first paid lease. */
+  accounts?: Accounts
+  /** These three are absent until the node has reported them. */
+  policy?: { monthlyLimit: Money | undefined; isPrivate: boolean }
+  wallet?: WalletInfo | undefined
+  trust?: TrustLimits
+  /** By channel: the balance that the wallet was last asked for, and why it failed. */
+  funding?: Readonly<Record<string, { balanceMicro: number; monoMs: number; failure?: string }>>
 }
 
 /** What one member has reported in this attempt. Times count from Started. */

@@ -1,0 +1,114 @@
+/** What a requester has spent, and what its leases may still cost. */
+import type { PeerId } from '../../messages/messages.ts'
+import type { Currency, Payment } from '../../messages/payment.ts'
+import { type Channel, channelKey, MAX_UNPAID_MS, type OutgoingChannel } from '../../payment/channel.ts'
+import { costMicro } from '../../payment/money.ts'
+import { endKey, type Gang, type GangMember, type Job } from '../job.ts'
+import { JobState } from '../job-states.ts'
+
+export interface ChannelAccount extends OutgoingChannel {
+  currency: Currency
+  /** These two are as last read from the chain. */
+  balanceMicro: number
+  isWithdrawing: boolean
+}
+
+/** They are journaled, and outlive the jobs. */
+export interface Accounts {
+  /** By `spentKey`. */
+  spent: Readonly<Record<string, number>>
+  /** By `channelKey`. */
+  channels: Readonly<Record<string, ChannelAccount>>
+}
+
+interface Books {
+  jobs: Readonly<Record<string, Job>>
+  accounts?: Accounts
+}
+
+export type PaidMember = GangMember & { payment: Payment }
+
+export interface PaidLease {
+  job: Job
+  gang: Gang
+  member: PaidMember
+}
+
+export function isPaid<T extends { payment?: Payment }>(priced: T): priced is T & { payment: Payment } {
+  return priced.payment !== undefined
+}
+
+export function outgoingChannels({ accounts }: Books): ChannelAccount[] {
+  return Object.values(accounts?.channels ?? {})
+}
+
+export function accountOf({ accounts }: Books, channel: Channel | undefined): ChannelAccount | undefined {
+  return channel && accounts?.channels[channelKey(channel)]
+}
+
+export function spentKey(month: string, currency: Currency): string {
+  return `${month}/${currency}`
+}
+
+/** A voucher counts in full, since its provider can claim it whatever the receipt says. */
+export function spentMicro({ accounts }: Books, month: string, currency: Currency): number {
+  return accounts?.spent[spentKey(month, currency)] ?? 0
+}
+
+/** All that a provider has ever got in vouchers. */
+export function paidMicro(state: Books, peer: PeerId, currency: Currency): number {
+  return outgoingChannels(state)
+    .filter((account) => account.channel.provider === peer && account.currency === currency)
+    .reduce((sum, { signedMicro }) => sum + signedMicro, 0)
+}
+
+/** The paid leases whose receipts are still to be judged, also those of earlier attempts and ended jobs. */
+export function openLeases({ jobs }: Books): PaidLease[] {
+  return Object.values(jobs).flatMap((job) =>
+    Object.values(job.gangs).flatMap((gang) =>
+      gang.members
+        .filter(isPaid)
+        .filter(({ peer }) => job.ends[endKey(gang.attempt, peer)]?.pending !== false)
+        .map((member) => ({ job, gang, member }))
+    )
+  )
+}
+
+export function leasesOn(state: Books, channel: Channel): PaidLease[] {
+  const key = channelKey(channel)
+  return openLeases(state).filter(({ member }) => member.channel !== undefined && channelKey(member.channel) === key)
+}
+
+/** Whether a job that has not ended may still need the deposit. */
+export function isChannelInUse(state: Books, channel: Channel): boolean {
+  return leasesOn(state, channel).some(({ job }) => job.state !== JobState.ended)
+}
+
+const ACTIVE: readonly JobState[] = [JobState.committing, JobState.forming, JobState.running]
+
+/** Whether an open lease is meant to go on. */
+export function isActive({ job, gang, member: { peer } }: PaidLease): boolean {
+  const isPresent = gang.lost?.[peer] === undefined && job.ends[endKey(gang.attempt, peer)] === undefined
+  return isPresent && gang.attempt === job.attempt && ACTIVE.includes(job.state) && !job.stopAsked
+}
+
+/** The amount of a lease's last renewal. */
+export function renewedMicro({ gang, member }: PaidLease): number {
+  return costMicro(member.priceMicroPerGpuHour, gang.unitMs[member.peer] ?? 0)
+}
+
+/** The most that `ms` more of these leases cost. Amounts are rounded down, so each may gain a millionth. */
+export function costOfMs(
+  leases: ReadonlyArray<{ priceMicroPerGpuHour: number; units: unknown[] }>,
+  ms: number
+): number {
+  return leases.reduce((sum, each) => sum + costMicro(each.priceMicroPerGpuHour, each.units.length * ms) + 1, 0)
+}
+
+/** What the receipts of these leases may claim beyond their renewals. */
+export function reserveMicro(leases: readonly PaidLease[]): number {
+  return costOfMs(
+    leases.map(({ member }) => member),
+    MAX_UNPAID_MS
+  )
+}
