@@ -3,7 +3,7 @@ import type { ReceiptSignature, Signed } from './messages/messages.ts'
 import type { ProviderRecord } from './provider/record.ts'
 import type { RequesterRecord } from './requester/records.ts'
 import { bookIntroduction, type Ledger, unreadLedger, withPast } from './reputation/ledger.ts'
-import { bookReceipt, isOwn, receiptId, receiptOf, type SignedReceipt } from './reputation/receipts.ts'
+import { bookReceipt, earnsReputation, receiptId, receiptOf, type SignedReceipt } from './reputation/receipts.ts'
 
 /** Receipts that predate the ledger have been imported. `accounts` has their totals per peer. */
 export interface ReputationRead {
@@ -49,6 +49,6 @@ function betweenPeers(
   signature: Signed<ReceiptSignature> | undefined,
   { worthMs, introduced }: Pick<SignedReceipt, 'worthMs' | 'introduced'>
 ): SignedReceipt | undefined {
-  if (signature === undefined || isOwn(receiptOf(signature))) return undefined
+  if (signature === undefined || !earnsReputation(receiptOf(signature))) return undefined
   return { role, signature, worthMs, introduced }
 }

@@ -119,6 +119,8 @@ export const VERDICT_MS = 15_000
 
 // Renewals of leases
 
+/** A paid lease ends after this much unpaid work. The rest of `MAX_UNPAID_MS` is left for saving a checkpoint. */
+export const PAID_LEASE_TTL_MS = 45_000
 /** A member requests a renewal once it is this overdue. */
 export const RENEWAL_LATE_MS = 10_000
 /** The delay before asking the next peer for a renewal. */

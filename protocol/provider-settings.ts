@@ -18,6 +18,8 @@ export interface ProviderSettings extends ChargeSettings {
   allow: string[]
   /** Peers whose owner is a friend. Their jobs run here too. Default: none. */
   friends?: PeerId[]
+  /** The owner's other machines, which never pay a price in a currency. Default: none. */
+  owners?: PeerId[]
   /** Peers whose jobs never run here, whatever else allows them. Default: none. */
   banned?: PeerId[]
   /** The fraction of time that strangers get while other requesters are queued. Default: 0.03. */

@@ -10,6 +10,7 @@ import { Egress, RefusalCode, type Requirements, type ResourceAdvert } from '../
 import { pythonMismatch, satisfiesMinor } from './versions.ts'
 import { isolationMismatch } from './isolation.ts'
 import { POOL_NOTE } from '../pool/types.ts'
+import { priceMismatch } from './price.ts'
 
 /** The region in keys and topics that stands for all regions. */
 export const ANY_REGION = 'any'
@@ -46,9 +47,9 @@ export function advertMismatch(asked: Requirements, advert: ResourceAdvert): Mis
   if (needs.region !== '' && regionName(needs.region) !== regionName(advert.region)) {
     return mismatch(RefusalCode.region, 'region', needs.region, advert.region || 'none')
   }
-  const { maxPriceMicroPerGpuHour: most } = needs
-  if (most !== 0 && advert.priceMicroPerGpuHour > most)
-    return mismatch(RefusalCode.price, 'maxPriceMicroPerGpuHour', most, advert.priceMicroPerGpuHour)
+  // Only the provider knows whether this requester pays a price in a currency, or is a friend.
+  const price = advert.payment === undefined ? priceMismatch(needs, advert, 'maxPriceMicroPerGpuHour') : undefined
+  if (price !== undefined) return price
   if (!advertHasEgress(needs, advert)) return mismatch(RefusalCode.egress, 'egress', needs.egress, 'none')
   return (
     versionMismatch(needs, advert) ??

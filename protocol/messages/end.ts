@@ -15,6 +15,7 @@ export const EndCause = {
   withdrawn: 'withdrawn',
   termOver: 'term-over',
   lapsed: 'lapsed',
+  unpaid: 'unpaid',
   restarted: 'restarted',
   released: 'released',
   notStarted: 'not-started',

@@ -6,6 +6,7 @@ import type { Malformed } from '../errors.ts'
 import type { Blob, Commit, Message, Outcome, ProgramReport, Requirements, Loss } from './messages.ts'
 import { MAX_POOL_PROVIDERS, type PoolStatus } from './pool.ts'
 import { isCurve, MAX_BATCH_CURVES, type ScalarBatch } from './scalars.ts'
+import type { Address, Payee, Payment, Voucher } from './payment.ts'
 
 /** A job's id: `j-` and 16 lower-case hex digits. */
 export const JOB_PATTERN = /^j-[0-9a-f]{16}$/
@@ -28,6 +29,12 @@ export const FAMILY_PATTERN = /^[!-~]{1,64}$/
 export const REGISTRY_PATTERN = /^([a-z0-9][a-z0-9.-]{0,252}|\[[0-9a-f:.]{2,45}\])(:\d{1,5})?$/
 /** Names of images are printed. */
 const IMAGE_NAME_PATTERN = /^[^\0-\x1f\x7f-\x9f]{1,512}$/
+const CURRENCY_PATTERN = /^[A-Z]{3,8}$/
+const LIMIT_UNIT_PATTERN = /^(credits|[A-Z]{3,8})$/
+const CHAIN_PATTERN = /^[a-z][a-z0-9-]{0,31}$/
+/** Lower case only, or one channel on the chain would have several accounts here. */
+const ADDRESS_PATTERN = /^0x[0-9a-f]{40}$/
+const VOUCHER_SIGNATURE_PATTERN = /^0x[0-9a-f]{130}$/
 /** Speed notes in a bid beyond this many are ignored. */
 export const MAX_SPEED_NOTES = 4
 /** The length of an X25519 key, a preshared key and a Ray token. */
@@ -40,7 +47,10 @@ export function shapeProblem(body: Message): Malformed | undefined {
     return malformed(body, 'units', 'is not plain ASCII')
   if ('cause' in body && !WORD_PATTERN.test(body.cause)) return malformed(body, 'cause', 'is not a cause')
   const wrongOutcome = 'outcome' in body ? outcomeProblem(body, 'outcome', body.outcome) : undefined
-  if (wrongOutcome !== undefined) return wrongOutcome
+  return wrongOutcome ?? paymentProblem(body) ?? ownFieldsProblem(body)
+}
+
+function ownFieldsProblem(body: Message): Malformed | undefined {
   switch (body.type) {
     case 'refusal':
       return WORD_PATTERN.test(body.code) ? undefined : malformed(body, 'code', 'is not a code')
@@ -106,6 +116,25 @@ export function shapeProblem(body: Message): Malformed | undefined {
 
 function malformed({ type }: Message, field: string, reason: string): Malformed {
   return { field: `${type}.${field}`, reason }
+}
+
+type PaymentFields = Partial<{ needs: Requirements; payment: Payment; payer: Address; payee: Payee; voucher: Voucher }>
+
+function paymentProblem(body: Message): Malformed | undefined {
+  const { needs, payment, payer, payee, voucher } = body as PaymentFields
+  const check = (field: string, value: string | undefined, pattern: RegExp): Malformed | undefined =>
+    value === undefined || pattern.test(value) ? undefined : malformed(body, field, `does not match ${pattern.source}`)
+  return (
+    check('needs.pays.currency', needs?.pays?.currency, CURRENCY_PATTERN) ??
+    check('needs.pays.chain', needs?.pays?.chain, CHAIN_PATTERN) ??
+    check('needs.limitUnit', needs?.limitUnit, LIMIT_UNIT_PATTERN) ??
+    check('payment.currency', payment?.currency, CURRENCY_PATTERN) ??
+    check('payment.chain', payment?.chain, CHAIN_PATTERN) ??
+    check('payer', payer, ADDRESS_PATTERN) ??
+    check('payee.receiver', payee?.receiver, ADDRESS_PATTERN) ??
+    check('payee.authorizer', payee?.authorizer, ADDRESS_PATTERN) ??
+    check('voucher.signature', voucher?.signature, VOUCHER_SIGNATURE_PATTERN)
+  )
 }
 
 function poolProblem(body: PoolStatus): Malformed | undefined {

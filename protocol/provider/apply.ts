@@ -6,6 +6,7 @@ import type { LeaseRow, ProviderLive, ProviderState, ProviderTable, Copy, Gang }
 import { type LeaseEvent, LeasePhase, nextPhase } from './lease-phases.ts'
 import { type Blob, EndCause, type LeaseEnd } from '../messages/messages.ts'
 import { CopyPhase, COPY_TRANSITIONS, type GangEvent, GangPhase, GANG_TRANSITIONS } from './gang-phases.ts'
+import { withAccount, withEarnings } from './channels.ts'
 
 /**
  * The state after a record. Durable records change `table`. When a lease is forgotten, its volatile state is removed
@@ -13,6 +14,10 @@ import { CopyPhase, COPY_TRANSITIONS, type GangEvent, GangPhase, GANG_TRANSITION
  */
 export function apply(state: ProviderState, record: ProviderRecord): ProviderState {
   if (record.type === 'provider/liveChanged') return { ...state, live: { ...state.live, ...record.change } }
+  if (record.type === 'provider/voucherKept')
+    return { ...state, table: withAccount(state.table, record.channel, { voucher: record.voucher }) }
+  if (record.type === 'provider/claimSeen')
+    return { ...state, table: withAccount(state.table, record.channel, { earnedMicro: record.claimedMicro }) }
   const table =
     record.type === 'provider/leaseErased'
       ? applyErased(state.table, record.lease, record.requester)
@@ -41,8 +46,9 @@ function applyLease(table: ProviderTable, record: DurableRecord): ProviderTable 
   if (row === undefined || row.epoch !== record.epoch) return table
   const next = applyRow(row, record)
   if (next === row) return table
-  if (next !== undefined) return withSignedTime({ ...table, leases: { ...table.leases, [record.lease]: next } }, record)
-  return { ...table, leases: without(table.leases, record.lease) }
+  if (next === undefined) return { ...table, leases: without(table.leases, record.lease) }
+  const changed = { ...table, leases: { ...table.leases, [record.lease]: next } }
+  return withEarnings(withSignedTime(changed, record), row, next)
 }
 
 /** Records how far each unit's time has been signed for, so that no interval is ever signed twice. */
@@ -87,7 +93,10 @@ function applyRow(row: LeaseRow, record: DurableRecord): LeaseRow | undefined {
       return move(row, 'stopped', record.mono, { end: record.end, endedAt: record.wall })
     case 'provider/leaseAcked': {
       const acked = row.acked.includes(record.by) ? row.acked : [...row.acked, record.by]
-      return record.signature ? { ...row, acked, signature: record.signature } : { ...row, acked }
+      const { dispute: _, ...undisputed } = row
+      if (record.signature) return { ...undisputed, acked, signature: record.signature }
+      const isDispute = record.by === row.requester && record.dispute !== ''
+      return { ...row, acked, ...(isDispute && { dispute: record.dispute }) }
     }
     case 'provider/leaseForgotten':
       return nextPhase(row.phase, 'forget') === undefined ? row : undefined

@@ -11,6 +11,7 @@ import type { Issued, LeaseRow } from './state.ts'
 import { leaseKey } from './state.ts'
 import { timerKey, type Turn } from './turn.ts'
 import { isSameJob, queueOf, updateQueue } from './waiting.ts'
+import { priceFor } from './bidding/price.ts'
 
 /** How long an introduction can be used. */
 const VALID_MS = 600_000
@@ -108,7 +109,7 @@ export function onIntroductionShown(turn: Turn, { from, body }: MessageOf<'intro
   const introduced = { by, unitMs: shown.unitMs, untilAt: shown.expiresAt }
   const { waiting } = queueOf(turn)
   const entry = waiting.find((each) => isSameJob(each, { requester: from, job: body.job }))
-  if (entry === undefined) return
+  if (entry === undefined || priceFor(turn, from, entry.needs).payment !== undefined) return
   updateQueue(turn, { waiting: waiting.map((each) => (each === entry ? { ...each, introduced } : each)) })
 }
 
@@ -131,5 +132,6 @@ export function sendUse(turn: Turn, row: LeaseRow): void {
 
 /** The ledger value of countersigned usage, in ms of the reference GPU. */
 export function worthOfUse({ grant, needs }: LeaseRow, signature: Signed<ReceiptSignature>): number {
+  if (grant.payment !== undefined) return 0
   return Math.round(signature.body.receipt.body.unitMs * speedOfUnits(grant.units, needs))
 }

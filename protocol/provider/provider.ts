@@ -24,6 +24,7 @@ import { Turn } from './turn.ts'
 import { emptyLedger } from '../reputation/ledger.ts'
 import { reserveForWaiting } from './bidding/reservations.ts'
 import { noteOwnEpochs } from './lease/hold.ts'
+import { emitAccounts, keepVoucher } from './lease/vouchers.ts'
 
 export type { ProviderRecord, ProviderState, ProviderTable }
 
@@ -41,6 +42,7 @@ export function createProvider(options: PeerOptions) {
       const turn = new Turn(options, state, at, { reputation, origin: input.type === 'message' ? input.origin : '' })
       for (const lease of handle(turn, input)) settle(turn, lease)
       reserveForWaiting(turn)
+      emitAccounts(turn, state.table)
       return turn
     }
   }
@@ -74,6 +76,7 @@ function receive(turn: Turn, message: Signed<Message>, via: 'gossip' | 'direct')
   const lease = leaseKey(body.job, body.attempt)
   const row = turn.row(lease)
   if (row !== undefined) noteHeard(turn, row, from, body.type)
+  if ('voucher' in body && body.voucher !== undefined) keepVoucher(turn, row, from, body.voucher)
   onMessage(turn, message, via)
   if (body.type === 'award') return all(turn)
   // An offer creates no lease, and rarely concerns an existing one.

@@ -24,6 +24,8 @@ import type { Issued, ProviderLive, Usage } from './state.ts'
 import type { Introduced } from '../reputation/ledger.ts'
 import type { SyncState } from '../messages/sync.ts'
 import type { ScalarBatch } from '../messages/scalars.ts'
+import type { Voucher } from '../messages/payment.ts'
+import type { Channel } from '../payment/channel.ts'
 
 /** Names the lease that a record is about. The checker reads both fields from `journal:written`. */
 interface LeaseRecordBase extends JournalRecord {
@@ -42,6 +44,7 @@ export type DurableRecord = LeaseRecordBase &
         name: string
         trace: string
         grant: LeaseGrant
+        channel?: Channel
         needs: Requirements
         archive: Blob
         introduced?: Introducer
@@ -132,6 +135,12 @@ export type DurableRecord = LeaseRecordBase &
     | { type: 'provider/copyDropped' }
   )
 
+/** Journaled records about a payment channel, which belong to no single lease. */
+type ChannelRecord = JournalRecord & { channel: Channel } & (
+    | { type: 'provider/voucherKept'; voucher: Voucher }
+    | { type: 'provider/claimSeen'; claimedMicro: number }
+  )
+
 /** A change of in-memory state, which is applied but not journaled. */
 export interface VolatileRecord {
   type: 'provider/liveChanged'
@@ -139,4 +148,4 @@ export interface VolatileRecord {
   change: Partial<ProviderLive>
 }
 
-export type ProviderRecord = DurableRecord | VolatileRecord
+export type ProviderRecord = DurableRecord | ChannelRecord | VolatileRecord

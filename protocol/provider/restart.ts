@@ -5,7 +5,7 @@ import { keepCopy } from './gang/copy.ts'
 import { keepOutputs, sendResult } from './gang/finish.ts'
 import { sendFinish } from './gang/gang.ts'
 import { GangPhase } from './gang-phases.ts'
-import { answerMs, endLease, sendEnd, stopWork } from './lease/ending.ts'
+import { answerMs, endLease, sendEnd, stopWork, unansweredMs } from './lease/ending.ts'
 import { dropHold } from './lease/hold.ts'
 import { restartIntroductions, reportIntroductionUse } from './introductions.ts'
 import { rows, signedUsage } from './units.ts'
@@ -28,7 +28,7 @@ function restartRow(turn: Turn, row: LeaseRow): void {
     // The time of the crash is unknown and the monotonic clock was reset, so bill only the signed usage.
     return endLease(turn, row, EndCause.restarted, 'the provider’s node restarted', { used: signedUsage(turn, row) })
   if (row.phase === LeasePhase.stopping) return stopWork(turn, row, row.ending?.usage !== undefined)
-  const left = (row.endedAt ?? turn.at.wallMs) + (row.commit?.terms.retentionMs ?? 0) - turn.at.wallMs
+  const left = (row.endedAt ?? turn.at.wallMs) + unansweredMs(row) - turn.at.wallMs
   const wait = row.phase === LeasePhase.ended && !row.acked.includes(row.requester) ? left : answerMs(row)
   turn.setTimer(timerKey('phase', row.lease), wait)
   if (row.signature !== undefined) reportIntroductionUse(turn, row)

@@ -4,7 +4,7 @@
  */
 import type { LeaseKey } from '../effects.ts'
 import type { Report } from '../inputs.ts'
-import { announce } from './bidding/advert.ts'
+import { announce, changeWallet } from './bidding/advert.ts'
 import { onPoolReport } from './bidding/pool.ts'
 import { onTunnelFailed } from './gang/apart.ts'
 import { onCopyKept } from './gang/copy.ts'
@@ -19,6 +19,7 @@ import { isRunning, LeasePhase } from './lease-phases.ts'
 import { type LeaseRow, leaseKey } from './state.ts'
 import type { Turn } from './turn.ts'
 import { onSyncReported } from './lease/sync.ts'
+import { onChannelRead } from './lease/deposit.ts'
 
 /** Handles a report and returns the lease that it is about. Reports for the requester are ignored. */
 export function onReport(turn: Turn, report: Report): LeaseKey[] {
@@ -32,6 +33,9 @@ export function onReport(turn: Turn, report: Report): LeaseKey[] {
     noteSpeeds(turn, report.notes)
     return []
   }
+  if (report.type === 'channelRead') return onChannelRead(turn, report.channel, report.funds)
+  if (report.type === 'wallet') changeWallet(turn, report.wallet)
+  if (report.type === 'paymentPolicy') turn.updateLive({ isPrivate: report.isPrivate })
   if (report.type === 'pool') onPoolReport(turn, report.input)
   if (report.type === 'peerSlow') noteSlow(turn, report.peer)
   if (!('lease' in report)) return []

@@ -36,6 +36,9 @@ import type { LeasePhase } from './lease-phases.ts'
 import type { Introducer, WaitQueue } from './queue-state.ts'
 import type { SyncState } from '../messages/sync.ts'
 import type { ScalarBatch } from '../messages/scalars.ts'
+import type { Channel } from '../payment/channel.ts'
+import type { WalletInfo } from '../payment/policy.ts'
+import type { Voucher } from '../messages/payment.ts'
 
 /**
  * The usage of a lease when its end begins. `unitMs` is units × milliseconds. Use that stayed unsigned for longer than
@@ -62,6 +65,8 @@ export interface LeaseRow {
   name: string
   /** The recorded answer to the Award. */
   grant: LeaseGrant
+  /** Set if the lease is paid through a channel. */
+  channel?: Channel
   needs: Requirements
   archive: Blob
   phase: LeasePhase
@@ -88,6 +93,8 @@ export interface LeaseRow {
   acked: PeerId[]
   /** The requester's countersignature on the receipt. */
   signature?: Signed<ReceiptSignature>
+  /** Why the requester did not countersign. */
+  dispute?: string
   /** Who has introduced the requester, and for how much. */
   introduced?: Introducer
   /** A copy of the result was kept here and then removed. A late repeat of the Result must not create another one. */
@@ -153,6 +160,16 @@ export interface Issued {
   termMs: number
 }
 
+export interface ChannelAccount {
+  channel: Channel
+  /** The highest one. */
+  voucher?: Voucher
+  /** The sum over all leases, past ones too. It falls if a lease is not billed after all. */
+  earnedMicro: number
+  /** The highest that `earnedMicro` has been. */
+  peakMicro: number
+}
+
 /** The durable part of the state, which a replay restores. */
 export interface ProviderTable {
   /** The last epoch that was used. 0 in a fresh store. */
@@ -164,6 +181,8 @@ export interface ProviderTable {
   copies: Record<LeaseKey, Copy>
   /** Introductions by this peer whose use is not known yet, by job. Absent in older journals. */
   introductions?: Readonly<Record<JobId, Issued>>
+  /** By `channelKey`. Absent before the first payment. */
+  channels?: Readonly<Record<string, ChannelAccount>>
 }
 
 /** The tunnel to another member, as this member sees it. */
@@ -208,6 +227,8 @@ export interface MemberState extends InitialMember {
   syncs?: Record<PeerId, SyncState>
   /** At the lead: when training processes began to exclude a member that has not been declared lost. */
   disputeMono?: number | undefined
+  /** The channel's latest balance, once it has had room for this lease. */
+  deposit?: { balanceMicro: number; readMono: number }
 }
 
 /** The volatile part of the state, which is empty after a restart. */
@@ -235,6 +256,8 @@ export interface ProviderLive {
   /** Queued requesters and their reservations. Absent until the first one is queued. */
   queue?: WaitQueue
   pool?: PoolState
+  wallet?: WalletInfo | undefined
+  isPrivate?: boolean
 }
 
 /** The state of a provider. Only `apply` creates new ones; nothing changes an existing one. */

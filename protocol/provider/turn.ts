@@ -10,7 +10,7 @@ import type { ProviderRecord } from './record.ts'
 import type { Gang, LeaseRow, MemberState, ProviderLive, ProviderState } from './state.ts'
 import { INITIAL_MEMBER_STATE } from './state.ts'
 
-type Subject = Pick<LeaseRow | Gang, 'job' | 'attempt' | 'epoch' | 'trace'>
+type Subject = Pick<LeaseRow | Gang, 'job' | 'attempt' | 'epoch' | 'trace'> & Partial<Pick<LeaseRow, 'grant'>>
 
 interface TurnContext {
   /** The ledger before this turn. */
@@ -107,7 +107,11 @@ export class Turn {
   /** Adds an event about a lease or gang to the event log. */
   emit(event: string, about: Subject, fields: Record<string, unknown> = {}): void {
     const { job, attempt, epoch, trace } = about
-    this.effects.push({ type: 'emit', event: { event, trace, job, attempt, epoch, ...fields } })
+    const currency = about.grant?.payment?.currency
+    this.effects.push({
+      type: 'emit',
+      event: { event, trace, job, attempt, epoch, ...(currency && { currency }), ...fields }
+    })
   }
 
   /** Logs how long a step took (README, section 12). */

@@ -6,7 +6,7 @@ import type { Attempt } from './bids.ts'
 import { LeasePhase, takesUnits } from './lease-phases.ts'
 import { attemptKey, type LeaseRow, type Usage } from './state.ts'
 import type { Turn } from './turn.ts'
-import { RESTORED_GAP_MS } from '../limits.ts'
+import { PAID_LEASE_TTL_MS, RESTORED_GAP_MS } from '../limits.ts'
 
 /** Units that a job can get now. */
 export function freeUnits(turn: Turn, settings: ProviderSettings): UnitOffer[] {
@@ -50,8 +50,13 @@ export function elapsedUnitMs(turn: Turn, row: LeaseRow): number {
 }
 
 /** How much usage may be unsigned: the lease's ttl, in unit-milliseconds. */
-export function maxUnsignedUnitMs({ grant, commit }: LeaseRow): number {
-  return grant.units.length * (commit?.terms.leaseTtlMs ?? 0)
+export function maxUnsignedUnitMs(row: LeaseRow): number {
+  return row.grant.units.length * leaseTtlMs(row)
+}
+
+/** The requester chooses the terms, so a paid lease has its own cap. */
+export function leaseTtlMs({ grant, commit }: LeaseRow): number {
+  return Math.min(commit?.terms.leaseTtlMs ?? 0, grant.payment === undefined ? Infinity : PAID_LEASE_TTL_MS)
 }
 
 /**

@@ -24,6 +24,7 @@ export interface SignedReceipt {
 }
 
 export function bookReceipt(ledger: Ledger, receipt: SignedReceipt): Ledger {
+  if (receiptOf(receipt.signature).payment !== undefined) return ledger
   const { role, introduced, worthMs = receiptOf(receipt.signature).unitMs } = receipt
   if (introduced === undefined) return book(ledger, [bookingOf(receipt)])
   const unitMs = Math.min(introduced.unitMs, worthMs)
@@ -43,7 +44,11 @@ export function bookingOf({ role, signature, worthMs }: SignedReceipt): Booking 
   return { peer: provider, gaveMs: worth, wallMs: signature.issuedAt }
 }
 
-/** Running one's own jobs earns no reputation. */
+/** Neither one's own jobs nor paid ones earn reputation. */
+export function earnsReputation(receipt: UsageReceipt): boolean {
+  return !isOwn(receipt) && receipt.payment === undefined
+}
+
 export function isOwn({ provider, requester }: Record<'provider' | 'requester', PeerId>): boolean {
   return provider === requester
 }

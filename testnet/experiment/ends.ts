@@ -16,6 +16,7 @@ const WORDS: Readonly<Record<EndCause, string>> = {
   [EndCause.driverLost]: 'lost the lead',
   [EndCause.runtimeFailed]: 'lost Ray',
   [EndCause.lapsed]: 'lost a lease',
+  [EndCause.unpaid]: 'stopped paying',
   [EndCause.restarted]: 'lost a provider whose node restarted',
   [EndCause.released]: 'were released',
   [EndCause.noProvider]: 'found no provider',

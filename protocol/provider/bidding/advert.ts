@@ -14,6 +14,8 @@ import { hoursNote } from '../hours.ts'
 import { freeUnits } from '../units.ts'
 import type { Turn } from '../turn.ts'
 import { egressNote } from '../demands.ts'
+import type { WalletInfo } from '../../payment/policy.ts'
+import { listPrice } from './price.ts'
 
 /** Key of the timer for the next advert. */
 export const ADVERT_TIMER = 'provider/advert'
@@ -28,6 +30,13 @@ export function changeSettings(turn: Turn, settings: ProviderSettings): void {
   if (settings.offering) return announce(turn)
   turn.clearTimer(ADVERT_TIMER)
   if (offered) advertise(turn, settings, 0)
+}
+
+/** The advert of a paid provider names its wallet's chain. */
+export function changeWallet(turn: Turn, wallet: WalletInfo | undefined): void {
+  const before = listPrice(turn.state.live).payment?.chain
+  turn.updateLive({ wallet })
+  if (listPrice(turn.state.live).payment?.chain !== before) announce(turn)
 }
 
 /** Publishes an advert and starts the timer for the next one. */
@@ -48,7 +57,7 @@ function withheldNote({ withheld = [] }: ProviderSettings): Record<string, strin
 /** The sequence number follows the wall clock, so it grows across restarts without being stored. */
 function advertise(turn: Turn, settings: ProviderSettings, ttlMs: number): void {
   const seq = Math.max(turn.state.live.advertSeq + 1, turn.at.wallMs)
-  const { name, region, units, diskMib, priceMicroPerGpuHour, versions, addrs } = settings
+  const { name, region, units, diskMib, versions, addrs } = settings
   const notes = {
     ...settings.notes,
     ...egressNote(settings),
@@ -58,7 +67,7 @@ function advertise(turn: Turn, settings: ProviderSettings, ttlMs: number): void 
     ...hoursNote(settings),
     ...(settings.pool && { [POOL_NOTE]: String(settings.pool.max) })
   }
-  const described = { name, region, units, diskMib, priceMicroPerGpuHour, versions, addrs, notes }
+  const described = { name, region, units, diskMib, ...listPrice(turn.state.live), versions, addrs, notes }
   turn.updateLive({ advertSeq: seq })
   const advert = {
     type: 'resourceAdvert',

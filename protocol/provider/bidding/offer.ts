@@ -46,6 +46,8 @@ import {
   imageWaitMs
 } from '../demands.ts'
 import { gpuMib } from '../../fit/split.ts'
+import { priceMismatch } from '../../fit/price.ts'
+import { chargeProblem, priceFor } from './price.ts'
 
 /** Assumed download rate before any rate was measured (100 Mbit/s). */
 export const ASSUMED_BYTES_PER_SECOND = 12_500_000
@@ -104,7 +106,7 @@ function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'd
     job: body.job,
     attempt: body.attempt,
     units,
-    priceMicroPerGpuHour: settings.priceMicroPerGpuHour,
+    ...priceFor(turn, from, body.needs),
     // The units are ready, else the offer is refused as busy. Only a Python, an environment or an image may still be missing.
     startWaitMs: startWaitMs(settings, body.needs) + imageWaitMs(settings, body.needs, transferBytesPerSecond),
     transferBytesPerSecond,
@@ -159,7 +161,11 @@ export function requestProblem(
   if (settings.runtimeMissing !== '') {
     return { code: RefusalCode.noRuntime, field: 'runtime', asked: 'Ray and WireGuard', have: settings.runtimeMissing }
   }
-  return needsProblem(settings, body.needs) ?? hoursProblem(settings, body.needs, turn.at.wallMs)
+  return (
+    needsProblem(settings, body.needs) ??
+    chargeProblem(turn, from, body.needs) ??
+    hoursProblem(settings, body.needs, turn.at.wallMs)
+  )
 }
 
 /** A node that has never been a provider has not detected its units. */
@@ -176,7 +182,7 @@ export function isWelcome({ allow, friends = [], banned = [] }: ProviderSettings
 /** Compares the requirements with the provider's units and settings. */
 export function needsProblem(settings: ProviderSettings, asked: Requirements): RefusalReason | undefined {
   const needs = settings.pool === undefined ? asked : needsAtPool(asked, settings.versions)
-  const { region, versions, maxTermMs, priceMicroPerGpuHour: price } = settings
+  const { region, versions, maxTermMs } = settings
   const gpus = needs.gpus
   if (gpus !== undefined && (!Number.isInteger(gpus.count) || gpus.count < 1)) {
     return mismatch(RefusalCode.badRequest, 'gpus.count', gpus.count, '1 or more')
@@ -188,9 +194,9 @@ export function needsProblem(settings: ProviderSettings, asked: Requirements): R
   if (hardware !== undefined) return hardware
   if (needs.region !== '' && needs.region !== region)
     return mismatch(RefusalCode.region, 'region', needs.region, region)
-  if (needs.maxPriceMicroPerGpuHour !== 0 && price > needs.maxPriceMicroPerGpuHour) {
-    return mismatch(RefusalCode.price, 'priceMicroPerGpuHour', needs.maxPriceMicroPerGpuHour, price)
-  }
+  // A price in a currency depends on who asks: see `chargeProblem`.
+  const price = settings.currency === undefined ? priceMismatch(needs, settings) : undefined
+  if (price !== undefined) return price
   if (needs.termMs < 1 || !fitsIn(needs, maxTermMs))
     return mismatch(RefusalCode.term, 'termMs', needs.termMs, maxTermMs)
   if (!satisfiesMinor(needs.ray, versions.ray)) return mismatch(RefusalCode.versions, 'ray', needs.ray, versions.ray)

@@ -21,7 +21,8 @@ export function onRenewAsk(turn: Turn, row: LeaseRow | undefined, { from, body }
   }
   const member = row.commit?.members.find(({ peer }) => peer === from)
   const isOut = member === undefined || isKnownLost(turn, row, from)
-  if (isOut || !row.commit?.delegates.includes(self) || epochOf(row.commit, from) !== body.epoch) {
+  const isPaid = member?.grant.body.payment !== undefined
+  if (isOut || isPaid || !row.commit?.delegates.includes(self) || epochOf(row.commit, from) !== body.epoch) {
     return turn.send(from, refusal('renewAsk', about, { code: RefusalCode.notMember, field: 'delegates' }))
   }
   const units = member.grant.body.units.length

@@ -53,7 +53,7 @@ export function onLeaseEnd(turn: Turn, gang: Gang, { from, body }: MessageOf<'le
 
 /**
  * Ends the attempt after the loss of a member, unless it can continue without. Some causes go into the outcome
- * unchanged: a failed runtime, a lack of memory, failed data sets, and the term, which is the same for all members.
+ * unchanged: a failed runtime, a lack of memory, failed data sets, a stopped payment, and the term.
  */
 export function onMemberLost(
   turn: Turn,
@@ -69,6 +69,7 @@ export function onMemberLost(
     EndCause.runtimeFailed,
     EndCause.outOfMemory,
     EndCause.termOver,
+    EndCause.unpaid,
     EndCause.dataFailed
   ]
   const reportedCause = specificCauses.includes(cause) ? cause : EndCause.providerLost

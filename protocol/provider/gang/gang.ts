@@ -175,6 +175,7 @@ function leadCause(cause: EndCause | undefined): EndCause {
   const specificCauses: Array<EndCause | undefined> = [
     EndCause.termOver,
     EndCause.lapsed,
+    EndCause.unpaid,
     EndCause.runtimeFailed,
     EndCause.outOfMemory,
     EndCause.dataFailed

@@ -21,6 +21,7 @@ import { presentMembers } from '../lease/drop-out.ts'
  */
 const ATTEMPT_ENDS: ReadonlySet<EndCause> = new Set([
   EndCause.termOver,
+  EndCause.unpaid,
   EndCause.driverLost,
   EndCause.released,
   EndCause.dataFailed,

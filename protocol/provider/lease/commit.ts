@@ -20,6 +20,7 @@ import { distinct, timerKey, type Turn } from '../turn.ts'
 import { type RefusalReason, refusal } from '../../messages/make.ts'
 import { changedSinceAward } from '../demands.ts'
 import { isOriginal, isReplacement } from '../../messages/roster.ts'
+import { readDeposit } from './deposit.ts'
 
 /** Answers a Commit with the Lease or a Refusal. A repeated Commit gets the same Lease again. */
 export function onCommit(turn: Turn, message: MessageOf<'commit'>): void {
@@ -61,6 +62,7 @@ function commit(turn: Turn, row: LeaseRow, message: Signed<Commit>): void {
   })
   turn.setTimer(timerKey('phase', lease), terms.phaseTimeoutMs)
   turn.setTimer(timerKey('beat', lease), HEARTBEAT_EVERY_MS)
+  readDeposit(turn, turn.row(lease) ?? row)
   turn.emit('lease:granted', row, { peer: row.requester, units: unitIds(row), members: message.body.members.length })
 }
 

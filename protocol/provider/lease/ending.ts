@@ -24,11 +24,14 @@ import {
 } from '../../messages/messages.ts'
 import { noteIn, noteSpeeds } from '../speed-notes.ts'
 import { reportIntroductionUse, worthOfUse } from '../introductions.ts'
-import { unitIds, elapsedUnitMs, maxUnsignedUnitMs, unitTimeOf } from '../units.ts'
+import { unitIds, elapsedUnitMs, maxUnsignedUnitMs, unitTimeOf, unsignedMs } from '../units.ts'
 import type { LeaseRow, Usage } from '../state.ts'
 import { isLive, isRunning, LeasePhase } from '../lease-phases.ts'
 import { distinct, timerKey, type Turn } from '../turn.ts'
 import { isKilled, resign } from './drop-out.ts'
+import { MAX_UNPAID_MS } from '../../payment/channel.ts'
+import { costMicro } from '../../payment/money.ts'
+import { hasVoucherFor } from './vouchers.ts'
 
 interface EndingMore {
   /** Replaces the usage that this process has counted. */
@@ -62,9 +65,23 @@ export function endLease(
   turn.setTimer(timerKey('phase', lease), RESTOP_MS)
 }
 
+/** Payment usually stops for all members at once, so the others wait for the lead as at the end of a term. */
+export function endUnpaid(turn: Turn, row: LeaseRow, detail: string): void {
+  endLease(turn, row, EndCause.unpaid, detail, { afterLead: row.commit?.driver !== turn.options.self })
+}
+
+/** The time that it may take to kill a lease's processes. */
+const KILL_MS = 3_000
+
+/** A grace period is unpaid work too, however the lease ends. */
+function unpaidLeftMs(turn: Turn, row: LeaseRow): number {
+  if (row.grant.payment === undefined) return Infinity
+  return Math.max(0, Math.floor(MAX_UNPAID_MS - KILL_MS - Math.max(0, unsignedMs(turn, row))))
+}
+
 /** Requests the stop, and again until it is confirmed: units must not be used before the old work is dead (I1). */
 export function stopWork(turn: Turn, row: LeaseRow, pack: boolean, afterLead = false): void {
-  const ms = pack ? graceMs(row.commit, row.ending?.cause) : 0
+  const ms = pack ? Math.min(graceMs(row.commit, row.ending?.cause), unpaidLeftMs(turn, row)) : 0
   const goesOn = mayResume(row.commit, row.ending?.cause)
   const saving = ms === 0 ? {} : { graceMs: ms, ...(afterLead && { afterLead }), ...(goesOn && { goesOn }) }
   turn.effects.push({ type: 'stopWork', lease: row.lease, epoch: row.epoch, pack, ...saving })
@@ -101,7 +118,7 @@ export function onStopped(turn: Turn, row: LeaseRow, report: Report & { type: 's
     report.log ? { type: 'provider/leaseEnded', ...about, log: report.log } : { type: 'provider/leaseEnded', ...about }
   )
   turn.clearTimers(lease, 'beat')
-  turn.setTimer(timerKey('phase', lease), row.commit?.terms.retentionMs ?? ANSWER_TTL_MS)
+  turn.setTimer(timerKey('phase', lease), unansweredMs(row))
   sendEnd(turn, lease)
   for (const peer of Object.keys(turn.member(lease).tunnels)) turn.emit('tunnel:closed', row, { peer })
   turn.emit('work:stopped', row, { units: unitIds(row) })
@@ -124,8 +141,8 @@ function whyEnded(ending: NonNullable<LeaseRow['ending']>, outOfMemory = ''): Pi
 
 function receiptOf(turn: Turn, row: LeaseRow, cause: EndCause, usage: Usage): UsageReceipt {
   const { job, attempt, epoch, requester } = row
-  const { priceMicroPerGpuHour } = row.grant
-  const amountMicro = Number((BigInt(priceMicroPerGpuHour) * BigInt(usage.unitMs)) / 3_600_000n)
+  const { priceMicroPerGpuHour, payment } = row.grant
+  const amountMicro = costMicro(priceMicroPerGpuHour, usage.unitMs)
   const units = unitIds(row)
   const provider = turn.options.self
   return {
@@ -139,6 +156,7 @@ function receiptOf(turn: Turn, row: LeaseRow, cause: EndCause, usage: Usage): Us
     ...usage,
     priceMicroPerGpuHour,
     amountMicro,
+    ...(payment && { payment }),
     cause,
     ...unitTimeOf(turn, row, usage)
   }
@@ -174,6 +192,9 @@ export function onLeaseEndAck(turn: Turn, row: LeaseRow, message: MessageOf<'lea
   if (signature !== undefined && !isUnderOwnReceipt(turn, row, signature))
     return turn.drop(from, body, 'not the requester’s signature under this receipt')
   if (row.acked.includes(from) && (signature === undefined || row.signature !== undefined)) return
+  // LeaseEnd is repeated until the voucher comes, so a countersigned receipt of a channel is always a paid one.
+  if (signature !== undefined && !hasVoucherFor(turn, row, signature.body.receipt.body.unitMs))
+    return turn.drop(from, body, 'no voucher pays for the receipt')
   const about = { lease: row.lease, epoch: row.epoch, by: from, dispute: body.dispute }
   if (signature === undefined) turn.record({ type: 'provider/leaseAcked', ...about })
   else {
@@ -196,11 +217,16 @@ function isUnderOwnReceipt(turn: Turn, row: LeaseRow, signature: Signed<ReceiptS
   const { receipt } = signature.body
   const sent = row.end?.receipt?.body
   if (sent === undefined || signature.from !== row.requester || receipt.from !== turn.options.self) return false
-  // `unitTime` needs no comparison: this provider signed both receipts, and issues only one per lease.
-  const { unitTime: _, ...own } = sent
+  // `unitTime` and `payment` need no comparison: this provider signed both receipts, and issues only one per lease.
+  const { unitTime: _, payment: _payment, ...own } = sent
   return Object.entries(own).every(
     ([field, value]) => String(receipt.body[field as keyof typeof own]) === String(value)
   )
+}
+
+/** How long an ended lease waits for its requester's answer. A short retention must not cancel the last payment. */
+export function unansweredMs({ grant, commit }: LeaseRow): number {
+  return Math.max(commit?.terms.retentionMs ?? ANSWER_TTL_MS, grant.payment === undefined ? 0 : ANSWER_TTL_MS)
 }
 
 /**
@@ -227,6 +253,7 @@ const SAVES: ReadonlySet<EndCause> = new Set([
   EndCause.withdrawn,
   EndCause.released,
   EndCause.lapsed,
+  EndCause.unpaid,
   EndCause.providerLost,
   EndCause.driverLost
 ])

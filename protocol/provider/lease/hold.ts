@@ -1,5 +1,4 @@
 /** Awards turn free units into a hold. The LeaseGrant is sent before anything is prepared. */
-import { mismatch } from '../../fit/mismatch.ts'
 import { ANSWER_TTL_MS, ENDING_SOON_MS, HOLD_TTL_MS } from '../../limits.ts'
 import type { ProviderSettings } from '../../provider-settings.ts'
 import { minorVersion, NO_RAY, versionsFor } from '../../fit/versions.ts'
@@ -14,7 +13,7 @@ import {
   type Signed,
   type Award
 } from '../../messages/messages.ts'
-import { type Attempt, validBids } from '../bids.ts'
+import type { Attempt } from '../bids.ts'
 import type { Introducer } from '../queue-state.ts'
 import { endLease } from './ending.ts'
 import { allocate, displacedBy, sharedUnit, takenUnits } from '../allocation.ts'
@@ -26,6 +25,8 @@ import { timerKey, type Turn } from '../turn.ts'
 import { endWait, unitsFor } from '../bidding/reservations.ts'
 import { type RefusalReason, refusal } from '../../messages/make.ts'
 import { without } from '../apply.ts'
+import { awardPriceProblem, channelOf } from '../bidding/price.ts'
+import { accountOf } from '../channels.ts'
 
 /** Answers an Award with a hold or a Refusal. A repeated Award gets the recorded answer. */
 export function onAward(turn: Turn, message: MessageOf<'award'>): void {
@@ -41,7 +42,7 @@ export function onAward(turn: Turn, message: MessageOf<'award'>): void {
   const before = turn.state.live.refused.find(({ key }) => key === attempt)
   if (before !== undefined) return turn.send(from, before.refusal)
   expireHolds(turn)
-  const reason = known === undefined ? awardProblem(turn, message, asking) : FOREIGN_JOB
+  const reason = known === undefined ? awardProblem(turn, message) : FOREIGN_JOB
   if (reason !== undefined) return refuse(turn, asking, reason)
   grantOrRefuse(turn, message, asking)
 }
@@ -60,10 +61,11 @@ const FOREIGN_JOB: RefusalReason = {
   have: 'another requester’s job has this id'
 }
 
-function awardProblem(turn: Turn, { from, body }: MessageOf<'award'>, asking: Attempt): RefusalReason | undefined {
+function awardProblem(turn: Turn, message: MessageOf<'award'>): RefusalReason | undefined {
+  const { from, body } = message
   if (turn.state.live.settings?.pool !== undefined)
     return { code: RefusalCode.badRequest, field: 'provider', have: 'a pool' }
-  const problem = requestProblem(turn, from, body) ?? priceProblem(turn, body.priceMicroPerGpuHour, asking)
+  const problem = requestProblem(turn, from, body) ?? awardPriceProblem(turn, message)
   if (problem !== undefined) return problem
   const archive = archiveProblem(turn.state.live.settings as ProviderSettings, body.archive.sizeBytes)
   if (archive !== undefined) return archive
@@ -99,18 +101,6 @@ function quotaProblem(turn: Turn, requester: string, job: string): RefusalReason
 }
 
 /**
- * The offered price must reach the lowest valid bid for this job, which a later attempt may still use, or the current
- * price.
- */
-function priceProblem(turn: Turn, offered: number, { requester, job }: Attempt): RefusalReason | undefined {
-  const { bids, settings } = turn.state.live
-  const valid = validBids(bids, requester, job, turn.at.monoMs)
-  const price = Math.min(settings?.priceMicroPerGpuHour ?? 0, ...valid.map((bid) => bid.priceMicroPerGpuHour))
-  if (offered >= price) return undefined
-  return mismatch(RefusalCode.price, 'priceMicroPerGpuHour', offered, price)
-}
-
-/**
  * Refuses an Award and remembers the answer for repeats. Refusals of invalid requests and of requesters that are not
  * allowed are not remembered, because these could fill the memory.
  */
@@ -138,7 +128,7 @@ function grantOrRefuse(turn: Turn, message: MessageOf<'award'>, asking: Attempt)
     const introduced = endWait(turn, asking, units)
     for (const row of displacedBy(turn, settings, units, isWeak))
       dropHold(turn, row, RefusalCode.preempted, 'hold:preempted')
-    return grantHold(turn, message, units, introduced)
+    return grantHold(turn, message, units, message.body.payment === undefined ? introduced : undefined)
   }
   reclaimOrphans(turn, message, settings)
   refuse(turn, asking, busyReason(turn, asking))
@@ -150,11 +140,14 @@ function isOlder(row: LeaseRow, asking: Attempt): boolean {
 
 function grantHold(
   turn: Turn,
-  { from, body }: MessageOf<'award'>,
+  message: MessageOf<'award'>,
   units: UnitOffer[],
   introduced: Introducer | undefined
 ): void {
-  const { job, attempt, trace, name, needs, archive } = body
+  const { from, body } = message
+  const { job, attempt, trace, name, needs, archive, payment } = body
+  const channel = channelOf(turn, message)
+  const voucher = channel && accountOf(turn.state.table, channel).voucher
   const settings = turn.state.live.settings as ProviderSettings
   const wanted = new Set(units.map(({ unit }) => unit))
   const epoch = nextEpoch(turn)
@@ -170,13 +163,16 @@ function grantHold(
     priceMicroPerGpuHour: body.priceMicroPerGpuHour,
     versions: versionsFor(needs, settings.versions),
     addrs: settings.addrs,
+    ...(payment && { payment }),
+    ...(channel && { payee: { receiver: channel.receiver, authorizer: channel.authorizer } }),
+    ...(voucher && { voucher }),
     ...(introduced === undefined ? {} : { introducedBy: introduced.by })
   }
-  const about = { lease, epoch, job, attempt, requester: from, name, trace }
+  const about = { lease, epoch, job, attempt, requester: from, name, trace, grant }
   turn.record({
     type: 'provider/holdGranted',
     ...about,
-    grant,
+    ...(channel && { channel }),
     needs,
     archive,
     ...(introduced && { introduced }),

@@ -1,11 +1,13 @@
 /** Renewals of a running lease: how they are accepted and asked for, and what happens without them. */
-import { ASK_EVERY_MS, MAX_ASK_ROUND_MS, ORPHAN_CHECK_MS, RENEWAL_LATE_MS } from '../../limits.ts'
+import { ASK_EVERY_MS, DEFAULT_TERMS, MAX_ASK_ROUND_MS, ORPHAN_CHECK_MS, RENEWAL_LATE_MS } from '../../limits.ts'
 import { EndCause, type MessageOf, type PeerId } from '../../messages/messages.ts'
-import { endLease } from './ending.ts'
-import { unitIds, elapsedUnitMs, maxUnsignedUnitMs, unsignedMs } from '../units.ts'
+import { endLease, endUnpaid } from './ending.ts'
+import { unitIds, elapsedUnitMs, leaseTtlMs, maxUnsignedUnitMs, unsignedMs } from '../units.ts'
 import type { LeaseRow } from '../state.ts'
 import { isRunning, LeasePhase } from '../lease-phases.ts'
 import { distinct, timerKey, type Turn } from '../turn.ts'
+import { readDeposit } from './deposit.ts'
+import { hasDepositFor, hasVoucherFor } from './vouchers.ts'
 
 /**
  * Accepts a renewal if it is the newest of its signer, signs for more than before, and leaves less than the lease's ttl
@@ -17,6 +19,12 @@ export function onLeaseRenew(turn: Turn, row: LeaseRow, { from, body }: MessageO
   const { lease, epoch } = row
   const revived = row.phase === LeasePhase.lapsed
   const unitMs = Math.min(body.unitMs, elapsedUnitMs(turn, row))
+  if (!hasVoucherFor(turn, row, unitMs)) return turn.drop(from, body, 'no voucher pays for it')
+  if (!hasDepositFor(turn, row, unitMs)) {
+    // The deposit may have been topped up. The next RenewAsk brings this renewal again.
+    readDeposit(turn, row)
+    return turn.drop(from, body, 'the deposit does not cover it')
+  }
   turn.record({
     type: 'provider/leaseRenewed',
     lease,
@@ -41,26 +49,21 @@ function renewalProblem(
   const most = elapsedUnitMs(turn, row)
   if (!isRunning(row.phase)) return 'the lease is not running'
   if (body.epoch !== row.epoch) return 'another epoch'
-  if (!maySign(turn, row, from)) return 'not the requester nor a delegate'
+  if (!signersOf(turn, row).includes(from)) return 'not the requester nor a delegate'
   if (body.number <= (numbers[from] ?? 0)) return 'not above the last number of this signer'
   if (Math.min(body.unitMs, most) <= unitMs) return 'no more than what was signed before'
   if (most - body.unitMs >= maxUnsignedUnitMs(row)) return 'leaves more than the lease’s ttl unsigned'
   return undefined
 }
 
-/** Nobody signs for its own lease as a delegate; the other delegates do. A requester may sign for its own provider. */
-function maySign(turn: Turn, row: LeaseRow, from: PeerId): boolean {
-  if (from === row.requester) return true
-  return from !== turn.options.self && (row.commit?.delegates.includes(from) ?? false)
-}
-
 /** After Started and each renewal: starts the timers for the lapse and for a late renewal. */
 export function startRenewalTimers(turn: Turn, { lease }: LeaseRow): void {
   const row = turn.row(lease)
   if (row?.commit === undefined) return
-  const { leaseTtlMs, renewEveryMs } = row.commit.terms
+  const longestMs = row.grant.payment === undefined ? Infinity : DEFAULT_TERMS.renewEveryMs
+  const renewEveryMs = Math.min(row.commit.terms.renewEveryMs, longestMs)
   const unsigned = unsignedMs(turn, row)
-  turn.setTimer(timerKey('lapse', lease), leaseTtlMs - unsigned)
+  turn.setTimer(timerKey('lapse', lease), leaseTtlMs(row) - unsigned)
   turn.setTimer(timerKey('late', lease), Math.max(ASK_EVERY_MS, renewEveryMs + RENEWAL_LATE_MS - unsigned))
   turn.updateMember(lease, { renewAsks: 0 })
 }
@@ -75,7 +78,8 @@ export function askRenewal(turn: Turn, row: LeaseRow): void {
   turn.send(to, { type: 'renewAsk', job, attempt, epoch, unitMs: elapsedUnitMs(turn, row) })
   turn.updateMember(lease, { renewAsks: asked + 1 })
   const round = Math.floor(asked / signers.length)
-  const roundEnds = (asked + 1) % signers.length === 0
+  // A paid lease has too little time left to back off.
+  const roundEnds = row.grant.payment === undefined && (asked + 1) % signers.length === 0
   turn.setTimer(
     timerKey('late', lease),
     roundEnds ? Math.min(MAX_ASK_ROUND_MS, ASK_EVERY_MS * 2 ** Math.min(round, 8)) : ASK_EVERY_MS
@@ -90,19 +94,22 @@ export function onAskRefused(turn: Turn, row: LeaseRow, from: PeerId): void {
   if (wasLast && asked % signers.length !== 0) askRenewal(turn, row)
 }
 
+/** Delegates sign neither for money nor for their own lease. A requester may sign for its own provider. */
 function signersOf(turn: Turn, row: LeaseRow): PeerId[] {
+  if (row.grant.payment !== undefined) return [row.requester]
   const delegates = (row.commit?.delegates ?? []).filter((peer) => peer !== turn.options.self)
   return distinct([row.requester, ...delegates])
 }
 
-/** No renewal has arrived within the lease's TTL. The work continues, unbilled. */
+/** No renewal has arrived within the lease's TTL. A paid lease ends; any other continues, unbilled. */
 export function lapse(turn: Turn, row: LeaseRow): void {
   if (row.phase !== LeasePhase.running || row.commit === undefined) return
+  if (row.grant.payment !== undefined)
+    return endUnpaid(turn, row, `no payment for ${Math.round(leaseTtlMs(row) / 1000)} s`)
   const { lease, epoch, commit } = row
   turn.record({ type: 'provider/leaseLapsed', lease, epoch, mono: turn.at.monoMs })
   turn.emit('lease:lapsed', row, { units: unitIds(row) })
-  const { orphanMs, leaseTtlMs } = commit.terms
-  turn.setTimer(timerKey('orphan', lease), Math.max(1, orphanMs - leaseTtlMs))
+  turn.setTimer(timerKey('orphan', lease), Math.max(1, commit.terms.orphanMs - leaseTtlMs(row)))
 }
 
 /** Ends an abandoned lease: one with no renewal and no message from the lead for `orphanMs`. */

@@ -12,6 +12,7 @@ import { timerKey, type Turn } from '../turn.ts'
 import { isMeshed, isOpen } from './mesh.ts'
 import { rankField, startRank } from './ranks.ts'
 import { isReplacement } from '../../messages/roster.ts'
+import { isFunded } from './deposit.ts'
 
 /**
  * Starts Ray: on the head once it has joined the mesh, and on a worker once its tunnel to the head is open and it has
@@ -44,6 +45,7 @@ export function settleReady(turn: Turn, lease: string): void {
   const state = turn.member(lease)
   if (row?.phase !== LeasePhase.leased || !row.commit || state.readySent || state.work !== 'ready' || !isMeshed(state))
     return
+  if (!isFunded(turn, row)) return
   turn.updateMember(lease, { readySent: true })
   if (row.commit.driver === turn.options.self) return recordOwnReady(turn, row)
   sendReady(turn, row)
@@ -67,7 +69,8 @@ export function onStarted(turn: Turn, row: LeaseRow, { from, body }: MessageOf<'
   const { commit } = row
   if (commit === undefined || from !== commit.driver || from === turn.options.self) return
   if (isRunning(row.phase)) return confirmStarted(turn, row)
-  if (!isLive(row.phase)) return
+  // A lead can get this member's Lease from the requester, without its Ready.
+  if (!isLive(row.phase) || !isFunded(turn, row)) return
   // The others started under an earlier Commit, and did not wait for a replacement.
   const isJoining = isReplacement(commit, turn.options.self)
   if (isJoining && !turn.member(row.lease).readySent) return

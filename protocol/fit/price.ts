@@ -1,0 +1,18 @@
+/** Whether a price fits a job's limit. */
+import { type Bid, RefusalCode, type Requirements } from '../messages/messages.ts'
+import { CREDITS } from '../payment/money.ts'
+import { type Mismatch, mismatch } from './mismatch.ts'
+
+export type Price = Pick<Bid, 'priceMicroPerGpuHour' | 'payment'>
+
+/** Different units have no exchange rate, so a limit admits only prices in its own unit, and free ones. */
+export function priceMismatch(
+  { maxPriceMicroPerGpuHour: most, limitUnit }: Requirements,
+  { priceMicroPerGpuHour: price, payment }: Price,
+  field: string = 'priceMicroPerGpuHour'
+): Mismatch | undefined {
+  if (price === 0 || (most === 0 && limitUnit === undefined)) return undefined
+  const [asked, have] = [limitUnit ?? CREDITS, payment?.currency ?? CREDITS]
+  if (asked !== have) return mismatch(RefusalCode.price, 'currency', asked, have)
+  return most !== 0 && price > most ? mismatch(RefusalCode.price, field, most, price) : undefined
+}

@@ -1,0 +1,72 @@
+/** What a requester is charged, and how it pays. */
+import { type Mismatch, mismatch } from '../../fit/mismatch.ts'
+import { type Price, priceMismatch } from '../../fit/price.ts'
+import { type MessageOf, type PeerId, RefusalCode, type Requirements } from '../../messages/messages.ts'
+import type { Channel } from '../../payment/channel.ts'
+import { CREDITS, TEST_CURRENCY } from '../../payment/money.ts'
+import { validBids } from '../bids.ts'
+import type { ProviderLive } from '../state.ts'
+import type { Turn } from '../turn.ts'
+
+/** The price in the advert. It names a chain if the wallet can receive the price's currency. */
+export function listPrice({ settings, wallet }: ProviderLive): Price {
+  const { priceMicroPerGpuHour = 0, currency } = settings ?? {}
+  if (currency === undefined || priceMicroPerGpuHour === 0) return { priceMicroPerGpuHour }
+  const hasChannels = wallet?.payee !== undefined && wallet.currency === currency
+  return { priceMicroPerGpuHour, payment: { currency, ...(hasChannels && { chain: wallet.chain }) } }
+}
+
+/** The price for one requester. `chargeProblem` says whether it can pay that. */
+export function priceFor(turn: Turn, requester: PeerId, { pays }: Requirements): Price {
+  const listed = listPrice(turn.state.live)
+  if (listed.payment === undefined) return listed
+  const { owners = [], friends = [], chargeFriends = false } = turn.state.live.settings ?? {}
+  const isFriend = friends.includes(requester)
+  if (requester === turn.options.self || owners.includes(requester) || (isFriend && !chargeFriends))
+    return { priceMicroPerGpuHour: 0 }
+  const { currency, chain } = listed.payment
+  const usesChannel = chain === pays?.chain && (!isFriend || currency === TEST_CURRENCY)
+  return usesChannel ? listed : { ...listed, payment: { currency } }
+}
+
+/** Why this requester cannot pay a price in a currency, or undefined. */
+export function chargeProblem(turn: Turn, requester: PeerId, needs: Requirements): Mismatch | undefined {
+  const price = priceFor(turn, requester, needs)
+  if (price.payment === undefined) return undefined
+  const { currency, chain } = price.payment
+  const { pays } = needs
+  if (pays?.currency !== currency) return mismatch(RefusalCode.price, 'currency', pays?.currency ?? CREDITS, currency)
+  if (chain !== undefined || (currency !== TEST_CURRENCY && mayBill(turn, requester)))
+    return priceMismatch(needs, price)
+  return mismatch(RefusalCode.price, 'chain', pays.chain ?? 'none', listPrice(turn.state.live).payment?.chain ?? 'none')
+}
+
+/** Nothing enforces a statement, so only peers that the owner knows get one. */
+function mayBill({ state }: Turn, requester: PeerId): boolean {
+  const { allow = [], friends = [] } = state.live.settings ?? {}
+  return state.live.isPrivate === true || allow.includes(requester) || friends.includes(requester)
+}
+
+/** An Award must meet the current price or a valid bid for this job, which a later attempt may still use. */
+export function awardPriceProblem(turn: Turn, award: MessageOf<'award'>): Mismatch | undefined {
+  const { from, body } = award
+  const { currency = CREDITS, chain } = body.payment ?? {}
+  const current = priceFor(turn, from, body.needs)
+  const prices = [current, ...validBids(turn.state.live.bids, from, body.job, turn.at.monoMs)]
+  const inCurrency = prices.filter(({ payment }) => (payment?.currency ?? CREDITS) === currency)
+  if (inCurrency.length === 0)
+    return mismatch(RefusalCode.price, 'currency', currency, current.payment?.currency ?? CREDITS)
+  const comparable = inCurrency.filter(({ payment }) => payment?.chain === chain)
+  if (comparable.length === 0 || (chain !== undefined && channelOf(turn, award) === undefined))
+    return mismatch(RefusalCode.price, 'chain', chain ?? 'none', current.payment?.chain ?? 'none')
+  const least = Math.min(...comparable.map((price) => price.priceMicroPerGpuHour))
+  if (body.priceMicroPerGpuHour >= least) return undefined
+  return mismatch(RefusalCode.price, 'priceMicroPerGpuHour', body.priceMicroPerGpuHour, least)
+}
+
+/** The channel through which an Award is paid, if this node's wallet is on its chain. */
+export function channelOf(turn: Turn, { from, body: { payment, payer } }: MessageOf<'award'>): Channel | undefined {
+  const { wallet } = turn.state.live
+  if (payer === undefined || wallet?.payee === undefined || wallet.chain !== payment?.chain) return undefined
+  return { chain: wallet.chain, payer, requester: from, provider: turn.options.self, ...wallet.payee }
+}
