@@ -31,6 +31,7 @@ function typeOf(form: Form, placeholder = ''): string {
       return form.isWhole ? 'int' : 'float'
     case 'text':
       if (placeholder === 'GPUS') return 'Union[str, int]'
+      if (placeholder === 'AMOUNT') return 'Union[float, str]'
       return placeholder === 'TIME' ? 'Time' : 'Text'
     case 'words':
       return `Literal[${form.words.map((word) => `"${word}"`).join(', ')}]`

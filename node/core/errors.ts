@@ -11,6 +11,7 @@ export const NodeErrorCode = {
   logGone: 'ERR_LOG_GONE',
   notConfirmable: 'ERR_NOT_CONFIRMABLE',
   notReplaceable: 'ERR_NOT_REPLACEABLE',
+  limitRefused: 'ERR_LIMIT_REFUSED',
   syncRefused: 'ERR_SYNC_REFUSED',
   volumeRefused: 'ERR_VOLUME_REFUSED',
   volumeUnknown: 'ERR_VOLUME_UNKNOWN',

@@ -55,6 +55,7 @@ import type { PoolAction } from '../../protocol/pool/types.ts'
 import { admitQuestion } from './pool/needed.ts'
 import { openPoolRole, type PoolOverrides } from './pool/open.ts'
 import type { PoolRole } from './running/pool-role.ts'
+import { openMonthlyLimit } from './limit/monthly-limit.ts'
 
 export interface CreateNodeOptions {
   config: Config
@@ -153,8 +154,8 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const measured = new MeasuredProviders({
     file: join(config.dataDir, 'measured-providers.json'),
     connect: async (provider, signal) => await client.measure(provider, signal),
-    find: async (needs, limit, signal) =>
-      (await p2p.lookup(needs, limit, signal)).candidates.flatMap(({ peer, advert }) =>
+    find: async (needs, most, signal) =>
+      (await p2p.lookup(needs, most, signal)).candidates.flatMap(({ peer, advert }) =>
         peer === self || poolMaxOf(advert.body) !== undefined ? [] : [{ peer, advert: advert.body }]
       ),
     // In other networks people know whose machines they use.
@@ -189,6 +190,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   people.remember()
   reach.start()
   interpreter.input({ type: 'restarted' })
+  const limit = openMonthlyLimit({ config, isPrivate: made.closedNetwork !== undefined, stateOf, report, now })
   cleanup.adopt(new Deleter(parts), async (one) => await one.stop()).start()
   report({ type: 'contacts', contacts: people.contacts })
   reportDatasetRules(parts)
@@ -223,6 +225,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const node = new RunningNode({
     ...{ ...parts, server, paths, usage, invited, people, projects, promises, proofs, measured, settings, alerts },
     ...{ audit, tokens, ownerLink, poolRole },
+    limit,
     stopping: new AbortController(),
     data: createDataNode(parts.library, clock, bulk.cache, parts.models, parts.images, parts.buckets),
     teardown: async () => await teardown.disposeAsync()

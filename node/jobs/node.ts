@@ -51,6 +51,7 @@ import type {
   ProvidersSchema,
   StatusSchema
 } from './node-schema.ts'
+import type { MonthlyLimit } from './limit/monthly-limit.ts'
 
 /** A lease on this node's units. */
 export type LeaseView = z.infer<typeof LeaseSchema>
@@ -209,6 +210,7 @@ export interface SwarmNode {
   readonly audit: AuditNode
   readonly volumes: VolumesNode
   readonly datasetRules: DatasetRules
+  readonly limit: MonthlyLimit
 
   /** Invitations to services, and the connections that they allow. */
   readonly invited: Pick<Invited, 'invite' | 'read' | 'connect' | 'onConnection'>

@@ -82,7 +82,7 @@ function addWorkloadGroup(program: Command): void {
   addStepsCommands(program)
   below(program)('mcp', 'run an MCP server on stdio, so that coding agents can run jobs and serve models')
     .runs(() => import('../mcp/mcp.ts'), 'serveAgents')
-    .option('--max-cost <CREDITS>', 'spending limit for agents per 24 hours (default: 5)')
+    .option('--max-cost <AMOUNT>', 'spending limit for agents per 24 hours, in credits or like 5USD (default: 5)')
 }
 
 async function addNodeGroup(program: Command, argv: readonly string[]): Promise<void> {
@@ -116,6 +116,9 @@ async function addNodeGroup(program: Command, argv: readonly string[]): Promise<
     .option(...DEADLINE)
   await addServiceCommands(program, argv)
   addSlurmCommands(program)
+  add('limit', 'show or set how much money your jobs may spend in a month')
+    .runs(() => import('./own-node/limit.ts'), 'monthlyLimit')
+    .argument('[amount]', 'an amount with its currency, like 50USD; or off, to spend no money')
   addReceiptsCommands(program)
 }
 

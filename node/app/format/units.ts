@@ -2,6 +2,7 @@
 import type { ProgressView } from '../../jobs/job.ts'
 import { plain } from './text.ts'
 import { DAY_MS, duration, HOUR_MS, MINUTE_MS, SECOND_MS, roughly } from '../../core/text/duration.ts'
+import { formatAmount } from '../../core/text/money.ts'
 
 export { DAY_MS, duration, HOUR_MS, roughly }
 
@@ -35,6 +36,11 @@ export function bytes(count: number): string {
 /** Millionths of a credit as credits: `0`, `0.25` or `1.5`. */
 export function credits(micro: number): string {
   return String(Number((micro / 1e6).toFixed(6)))
+}
+
+/** `0.40 USD`, or a bare number for credits. */
+export function priceText(micro: number, currency: string | undefined): string {
+  return currency === undefined ? credits(micro) : formatAmount(micro, plain(currency))
 }
 
 /** `1 GPU` or `3 GPUs`. */

@@ -284,6 +284,7 @@ export function createNodeDouble(): NodeDouble {
         untold: []
       })
     },
+    limit: { view: () => ({ month: '2026-12', spent: [] }), set: (limit) => ({ month: '2026-12', limit, spent: [] }) },
     datasetRules: NO_DATASET_RULES,
     volumes: {
       list: async () => ({ volumes: [], unreachable: [] }),

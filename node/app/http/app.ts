@@ -26,6 +26,7 @@ import { UPLOADED_FILE, uploadRoutes } from './routes/uploads.ts'
 import { mapRoutes, stepsRoutes, studyRoutes } from './routes/work.ts'
 import { VERSION_HEADER } from './version.ts'
 import { asCaller, CALLER_HEADER } from '../../core/caller-env.ts'
+import { limitRoutes } from './routes/limit.ts'
 
 /** Enough for a command and its environment. The node reads archives from the disk itself. */
 const MAX_BODY_BYTES = 4 * 1024 * 1024
@@ -47,6 +48,7 @@ export function createApi(context: ApiContext, version: string) {
     .route('/v1', providerRoutes(context))
     .route('/v1/people', peopleRoutes(context))
     .route('/v1/privacy', privacyRoutes(context))
+    .route('/v1/limit', limitRoutes(context))
     .route('/v1/run', runRoutes(context))
     .route('/v1/jobs', jobRoutes(context))
     .route('/v1/jobs', jobFileRoutes(context))

@@ -121,6 +121,7 @@ export interface Example {
 export const EXAMPLES: Readonly<Record<string, Example>> = {
   'PUT /v1/data/buckets/login': { body: { urls: ['s3://lab/corpus'], endpoint: '', region: 'us-east-1' } },
   'GET /v1/metrics': { answer: 'swarm_peers_connected 3\n' },
+  'PUT /v1/limit': { body: { limit: { micro: 50_000_000, currency: 'USD' } } },
   'PATCH /v1/provider': { body: { hours: '22-8', priceMicroPerGpuHour: 250_000, save: true } },
   'POST /v1/provider/pause': { body: { forMs: 7_200_000 } },
   'POST /v1/drain': { body: { deadlineMs: 3_600_000, stop: true } },

@@ -37,6 +37,7 @@ import { GivenTakenSchema } from '../../jobs/receipts/schema.ts'
 import { ServicesSchema } from '../schema/service-list.ts'
 import { StepsListSchema, StepsSchema } from '../../workloads/pipelines/schema.ts'
 import { StudiesSchema, StudySchema } from '../../workloads/studies/schema.ts'
+import { LimitSchema } from '../../jobs/limit/schema.ts'
 
 /** `summary` may link to pages in `docs/`. `status` is that of a success, and `media` is the media type of the response. */
 export type Operation = [summary: string, answer?: z.ZodType, status?: number, media?: string]
@@ -55,6 +56,8 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       'Get the settings that the node started with, and the source of each',
       z.object({ settings: z.array(ConfigRowSchema) })
     ],
+    'GET /v1/limit': ['Get the monthly limit, and the money spent in this month', LimitSchema],
+    'PUT /v1/limit': ['Set and save the monthly limit. With `null`, jobs spend no money', LimitSchema],
     'GET /v1/peers': ['List known and connected peers', PeersSchema],
     'GET /v1/metrics': ['Get Prometheus metrics', Text, 200, 'text/plain'],
     'GET /v1/store': [

@@ -8,12 +8,13 @@ import type { JobMember } from '../../jobs/job.ts'
 import { tableOf } from '../format/table.ts'
 import { expectedTime, runTimeText } from '../format/running-time.ts'
 import { plain } from '../format/text.ts'
-import { bandwidth, bytes, credits, duration, listed, roughly, shortPeer } from '../format/units.ts'
+import { bandwidth, bytes, duration, listed, priceText, roughly, shortPeer } from '../format/units.ts'
 import type { Sink } from '../terminal/output.ts'
 import { roleNames } from './text.ts'
 import { sandboxLines } from '../format/sandbox.ts'
 import { splitLines } from '../format/split.ts'
 import type { TokenRate } from '../../../protocol/market/token-rate.ts'
+import { costLines } from './cost.ts'
 
 export type { PlanRow }
 
@@ -112,6 +113,7 @@ function splitNotes({ tokenRate, trustsMembers }: Partial<LogEvent>, rows: reado
 export function planNotes(planned: Partial<LogEvent>, rows: readonly PlanRow[], isElastic: boolean): string[] {
   const { egress, data, driver, sync } = planned as Record<string, unknown>
   return [
+    ...costLines(rows, isElastic),
     ...(egress === 'internet' ? ['the program has internet access through these providers'] : []),
     ...sandboxLines(rows.filter(({ role }) => role === 'member' || role === 'spare')).map(
       (line) => `${line}; see --isolation`
@@ -145,7 +147,7 @@ export function planTable(
     { head: 'PEER', leaveOut: 1, cell: ({ peer }) => shortPeer(peer) },
     { head: 'UNITS', cell: unitsOf },
     { head: 'REGION', leaveOut: 2, cell: ({ region }) => plain(region) },
-    { head: 'PRICE/h', right: true, cell: ({ priceMicroPerGpuHour }) => credits(priceMicroPerGpuHour) },
+    { head: 'PRICE/h', right: true, cell: (row) => priceText(row.priceMicroPerGpuHour, row.payment?.currency) },
     ...(brings === undefined ? [] : [{ head: title.toUpperCase(), wraps: true, cell: stateOf }]),
     ...(rows.some((row) => volumesOf(row) !== '') ? [{ head: 'VOLUMES', leaveOut: 3, cell: volumesOf }] : []),
     ...(isTimeKnown ? [{ head: 'EST. TIME', leaveOut: 2, right: true, cell: runsFor }] : []),

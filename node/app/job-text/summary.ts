@@ -10,7 +10,7 @@ import { clockWarnings } from '../../network/clocks.ts'
 import { printHowToReturn } from '../connection/background-work.ts'
 import { fieldList } from '../format/table.ts'
 import { plain, shellWord } from '../format/text.ts'
-import { bytes, count, credits, dateTime, duration } from '../format/units.ts'
+import { bytes, count, dateTime, duration } from '../format/units.ts'
 import { type Sink, warn } from '../terminal/output.ts'
 import { isApart, outcomeText } from './outcome.ts'
 import { changeWarnings } from './package-changes.ts'
@@ -21,6 +21,7 @@ import { funnelAdvice, funnelLine, poolProblemLines, refusalLines, restrictionLi
 import type { Submission } from '../submit/job/submission.ts'
 import { ReachKind } from '../../network/reach-kind.ts'
 import picocolors from 'picocolors'
+import { formatAmount } from '../../core/text/money.ts'
 
 /** One line for each provider whose files were not all downloaded. `result` is undefined if the node has none. */
 export function missingOutputs(result: JobResult | undefined): string[] {
@@ -101,10 +102,10 @@ export function shortPath(path: string): string {
 /** One line for each receipt: the provider, the usage, and who signed. */
 export function receiptLines(receipts: readonly ReceiptJson[], view: Pick<JobView, 'members'>): string {
   return receipts
-    .map(({ provider, units, unitMs, amountMicro, signed, dispute }) => {
+    .map(({ provider, units, unitMs, amountMicro, payment, signed, dispute }) => {
       const by =
         dispute === '' ? `signed by ${signed === 'both' ? 'both' : 'the provider only'}` : `disputed: ${plain(dispute)}`
-      return `${nameOf(view, provider)}  ${count(units.length, 'unit')}, ${duration(unitMs)} of unit time, ${credits(amountMicro)} credits, ${by}`
+      return `${nameOf(view, provider)}  ${count(units.length, 'unit')}, ${duration(unitMs)} of unit time, ${formatAmount(amountMicro, payment?.currency)}, ${by}`
     })
     .join('\n')
 }

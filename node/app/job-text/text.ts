@@ -4,7 +4,7 @@ import type { LogEvent } from '../../core/events/events.ts'
 import type { JobMember, JobView } from '../../jobs/job.ts'
 import { units } from '../format/gpus.ts'
 import { placed, plain } from '../format/text.ts'
-import { credits, duration, listed, shortPeer } from '../format/units.ts'
+import { duration, listed, priceText, shortPeer } from '../format/units.ts'
 
 /** The relay that a pair of providers uses. Empty if it needs none. */
 export function relayOf(event: LogEvent, view: JobView): string {
@@ -50,8 +50,8 @@ export function leased({ members }: JobView, plan: readonly PlanRow[]): string {
   const spares = new Set(plan.filter(({ role }) => role === 'spare').map(({ peer }) => peer))
   return listed(
     members.map(
-      ({ peer, name, units: leased, priceMicroPerGpuHour }) =>
-        `${plain(name)} (${units(leased)}, ${credits(priceMicroPerGpuHour)}/h${spares.has(peer) ? ', the spare' : ''})`
+      ({ peer, name, units: leased, priceMicroPerGpuHour, payment }) =>
+        `${plain(name)} (${units(leased)}, ${priceText(priceMicroPerGpuHour, payment?.currency)}/h${spares.has(peer) ? ', the spare' : ''})`
     )
   )
 }

@@ -23,33 +23,35 @@ export function costsOf(client: () => Promise<ApiClient>): CostOf {
 }
 
 async function costOfJob(client: ApiClient, expense: Expense): ReturnType<CostOf> {
-  const { name: job, startedAt, endsAt, mostMicro, isElastic = false } = expense
+  const { name: job, startedAt, endsAt, mostMicro, currency, isElastic = false } = expense
   const view = await answer(client.jobs[':job'].$get({ param: { job } }))
-  if (view.phase === 'ended') return await paid(client, view)
+  if (view.phase === 'ended') return await paid(client, view, currency)
   // Until the program starts, the providers and their prices can still change.
   if (view.startedAt === undefined || isElastic) return { micro: mostMicro, isOver: false }
-  const most = (hourlyCost(view.members) * (endsAt - startedAt + END_MS)) / HOUR_MS
+  const most = (hourlyCost(view.members, currency) * (endsAt - startedAt + END_MS)) / HOUR_MS
   return { micro: Math.min(mostMicro, Math.ceil(most)), isOver: false }
 }
 
 /** The amount billed. A provider without a receipt is counted for the job's full duration. */
-async function paid(client: ApiClient, view: JobView): ReturnType<CostOf> {
+async function paid(client: ApiClient, view: JobView, currency: Expense['currency']): ReturnType<CostOf> {
   const { receipts } = await answer(client.receipts.$get({ query: { job: view.job } }))
-  const billed = receipts.reduce((sum, { amountMicro }) => sum + amountMicro, 0)
+  const billed = receipts
+    .filter(({ payment }) => payment?.currency === currency)
+    .reduce((sum, { amountMicro }) => sum + amountMicro, 0)
   if (view.startedAt === undefined) return { micro: billed, isOver: true }
   const endedAt = view.endedAt ?? Date.now()
   const unsigned = view.members.filter(({ peer }) => !receipts.some(({ provider }) => provider === peer))
-  const more = (hourlyCost(unsigned) * (endedAt - view.submittedAt)) / HOUR_MS
+  const more = (hourlyCost(unsigned, currency) * (endedAt - view.submittedAt)) / HOUR_MS
   return { micro: billed + Math.ceil(more), isOver: more === 0 || Date.now() > endedAt + RECEIPT_MS }
 }
 
-async function costOfService(client: ApiClient, { name, startedAt, endsAt }: Expense): ReturnType<CostOf> {
+async function costOfService(client: ApiClient, { name, startedAt, endsAt, currency }: Expense): ReturnType<CostOf> {
   const query = { name, sinceAt: String(startedAt), limit: String(MAX_JOBS) }
   const { jobs } = await answer(client.jobs.$get({ query }))
   const costs = await Promise.all(
     jobs.map(async (view) => {
-      if (view.phase === 'ended') return await paid(client, view)
-      return { micro: (hourlyCost(view.members) * (Date.now() - view.submittedAt)) / HOUR_MS, isOver: false }
+      if (view.phase === 'ended') return await paid(client, view, currency)
+      return { micro: (hourlyCost(view.members, currency) * (Date.now() - view.submittedAt)) / HOUR_MS, isOver: false }
     })
   )
   const soFar = Math.ceil(costs.reduce((sum, { micro }) => sum + micro, 0))

@@ -2,7 +2,7 @@
 import { EndCause, RefusalCode } from '../../../protocol/messages/messages.ts'
 import { JobPhase, type JobView } from '../../jobs/job.ts'
 import { answer, type ApiClient, bytes } from '../http/client.ts'
-import { credits, duration, listed, metricsText } from '../format/units.ts'
+import { duration, listed, metricsText } from '../format/units.ts'
 import { labelLine } from '../job-text/labels.ts'
 import { exitCodeOf, outcomeText } from '../job-text/outcome.ts'
 import { programAdvice } from '../job-text/program-advice.ts'
@@ -11,6 +11,7 @@ import { fittingLines, MAX_ANSWER_BYTES } from './long-answers.ts'
 import { nameText, quoted } from './program-output.ts'
 import { inToolWords } from './tool-words.ts'
 import { withRelation } from '../job-text/plan.ts'
+import { totalCost } from '../job-text/cost.ts'
 
 /** Longer log lines are truncated. */
 const MAX_LINE_CHARS = 4000
@@ -121,7 +122,7 @@ export async function jobText(client: ApiClient, job: string, mostLines: number)
 
 async function costText(client: ApiClient, job: string): Promise<string> {
   const { receipts } = await answer(client.receipts.$get({ query: { job } }))
-  return `cost: ${credits(receipts.reduce((sum, { amountMicro }) => sum + amountMicro, 0))} credits`
+  return `cost: ${totalCost(receipts)}`
 }
 
 /** Explains why no provider ran the job, and what to change. */

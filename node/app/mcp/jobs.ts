@@ -9,7 +9,7 @@ import type { JobView } from '../../jobs/job.ts'
 import { answer, type ApiClient } from '../http/client.ts'
 import { waitForProviders } from '../connection/background.ts'
 import { plain } from '../format/text.ts'
-import { bytes, count, credits } from '../format/units.ts'
+import { bytes, count } from '../format/units.ts'
 import { withHubNotices } from '../connection/hub-notices.ts'
 import { postJob } from '../connection/post-job.ts'
 import { describeJob } from '../submit/describe.ts'
@@ -23,6 +23,7 @@ import { lookUntil, type Session } from './session.ts'
 import { labelOf } from './tool-words.ts'
 import { findExposure } from '../connection/strangers.ts'
 import { agentOnly, PrivacyShape } from './privacy.ts'
+import { formatAmount } from '../../core/text/money.ts'
 
 /** Refusals and mistyped commands surface within seconds, so wait this long to report them in the same call. */
 const START_MS = 10_000
@@ -43,7 +44,7 @@ export const CostShape = {
     .number()
     .nonnegative()
     .optional()
-    .describe('maximum cost in credits (default: half of the remaining budget)')
+    .describe('maximum cost, in the unit of the budget that status shows (default: half of the remaining budget)')
 }
 
 export const RunShape = z.strictObject({
@@ -101,14 +102,15 @@ export async function run(session: Session, asked: z.output<typeof RunShape>, si
   let most = 0
   const { name: job, archive } = await spending.spend(plan, async ({ priceMicro }) => {
     most = priceMicro
-    const submission: Submission = { ...read, needs: { ...read.needs, maxPriceMicroPerGpuHour: priceMicro } }
+    const limit = given({ maxPriceMicroPerGpuHour: priceMicro, limitUnit: spending.currency })
+    const submission: Submission = { ...read, needs: { ...read.needs, ...limit } }
     const say = (text: string): void => invocation.output.err.line(text)
     const send = async () => await postJob(client, submission)
     const { job: name, archive } = await withHubNotices(client, submission, say, send)
     return { name, archive }
   })
   await lookUntil(START_MS, signal, async () => hasBegun(await viewOf(client, job)))
-  const sent = `uploaded ${count(archive.files, 'file')} from ${folder}, ${bytes(archive.sizeBytes)}; at most ${credits(most)} credits per GPU hour, for at most ${count(asked.minutes, 'minute')}`
+  const sent = `uploaded ${count(archive.files, 'file')} from ${folder}, ${bytes(archive.sizeBytes)}; at most ${formatAmount(most, spending.currency)} per GPU hour, for at most ${count(asked.minutes, 'minute')}`
   const leftOut = [...archive.leftOut, ...notes].map((reason) => `left out ${plain(reason)}`)
   const warnings =
     exposure === undefined ? [] : [`warning: ${exposure}; tell the user, and restrict jobs with only: mine or friends`]
@@ -127,8 +129,8 @@ function fieldsOf(asked: z.output<typeof RunShape>): JobFile {
   }
 }
 
-export function microOf(credits: number | undefined): number | undefined {
-  return credits === undefined ? undefined : Math.floor(credits * 1e6)
+export function microOf(amount: number | undefined): number | undefined {
+  return amount === undefined ? undefined : Math.floor(amount * 1e6)
 }
 
 export async function viewOf(client: ApiClient, job: string): Promise<JobView> {

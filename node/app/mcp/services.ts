@@ -4,7 +4,7 @@ import { unitsPerNode } from '../../../protocol/market/bid.ts'
 import type { ServiceView } from '../../workloads/serving/setup.ts'
 import { answer, type ApiClient } from '../http/client.ts'
 import { waitForProviders } from '../connection/background.ts'
-import { credits, dateTime } from '../format/units.ts'
+import { dateTime } from '../format/units.ts'
 import { withHubNotices } from '../connection/hub-notices.ts'
 import type { ServeFlags } from '../engines/flags.ts'
 import { knownModel } from '../engines/service/model.ts'
@@ -16,6 +16,8 @@ import { nameText, quoted } from './program-output.ts'
 import type { Session } from './session.ts'
 import { findExposure } from '../connection/strangers.ts'
 import { agentOnly, PrivacyShape } from './privacy.ts'
+import { formatAmount } from '../../core/text/money.ts'
+import { given } from '../../core/given.ts'
 
 export const ServeShape = z.object({
   model: z.string().describe('a Hugging Face model, like Qwen/Qwen3-0.6B'),
@@ -46,7 +48,8 @@ export async function serve(session: Session, asked: z.output<typeof ServeShape>
   const forMs = minutes * 60_000
   const plan = { kind: 'service', units, forMs, wishMicro: microOf(maxCost) } as const
   await spending.spend(plan, async ({ perHourMicro }) => {
-    const body = { ...read, budgetMicroPerHour: perHourMicro, endsAt: Date.now() + forMs }
+    const job = { ...read.job, needs: { ...read.job.needs, ...given({ limitUnit: spending.currency }) } }
+    const body = { ...read, job, budgetMicroPerHour: perHourMicro, endsAt: Date.now() + forMs }
     const send = async () => await answer(client.services.$post({ json: body }))
     await withHubNotices(client, body.job, (text) => output.err.line(text), send)
     return { name: read.name }
@@ -65,7 +68,8 @@ export function serviceLine(view: ServiceView): string {
   const { name, state, endsAt, budget } = view
   const now = nowText(view, Date.now())
   const end = endsAt === undefined ? '' : `; it stops at ${dateTime(endsAt)}`
-  const cost = budget === undefined ? '' : `; costs ${credits(budget.spentMicroPerHour)} credits per hour at most`
+  const cost =
+    budget === undefined ? '' : `; costs ${formatAmount(budget.spentMicroPerHour, budget.currency)} per hour at most`
   return `service ${name} is ${state}${now === '' ? '' : `: ${nameText(now)}`}${end}${cost}`
 }
 

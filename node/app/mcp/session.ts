@@ -8,6 +8,7 @@ import { findNode, type NodePlace } from '../connection/connect.ts'
 import { costsOf } from './costs.ts'
 import { LongAnswers } from './long-answers.ts'
 import { Spending } from './spending.ts'
+import type { Currency } from '../../../protocol/messages/payment.ts'
 
 export interface Session {
   invocation: Invocation<unknown>
@@ -18,7 +19,11 @@ export interface Session {
   answers: LongAnswers
 }
 
-export async function openSession(invocation: Invocation<object>, limitMicro: number): Promise<Session> {
+export async function openSession(
+  invocation: Invocation<object>,
+  limitMicro: number,
+  currency?: Currency
+): Promise<Session> {
   const place = await findNode(invocation.flags, invocation.env)
   let starting: Promise<ApiClient> | undefined
   const client = async (): Promise<ApiClient> => {
@@ -26,7 +31,12 @@ export async function openSession(invocation: Invocation<object>, limitMicro: nu
     starting ??= ensureNode(place, invocation).finally(() => (starting = undefined))
     return await starting
   }
-  const spending = new Spending({ file: join(place.dataDir, 'agents.json'), limitMicro, costOf: costsOf(client) })
+  const spending = new Spending({
+    file: join(place.dataDir, 'agents.json'),
+    limitMicro,
+    currency,
+    costOf: costsOf(client)
+  })
   return { invocation, place, client, spending, answers: new LongAnswers() }
 }
 

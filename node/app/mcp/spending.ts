@@ -7,7 +7,9 @@ import { withFileLock } from '../../core/disk/file-lock.ts'
 import { readLists, saveLists } from '../../jobs/people/lists-file.ts'
 import { CliError } from '../command/errors.ts'
 import { ExitCode } from '../command/exit-codes.ts'
-import { credits, DAY_MS, HOUR_MS } from '../format/units.ts'
+import { DAY_MS, HOUR_MS, priceText } from '../format/units.ts'
+import { formatAmount } from '../../core/text/money.ts'
+import type { Currency } from '../../../protocol/messages/payment.ts'
 
 /** The limit applies to a sliding window of this length. */
 export const WINDOW_MS = DAY_MS
@@ -24,6 +26,8 @@ export interface Expense {
   name: string
   startedAt: number
   endsAt: number
+  /** Absent: its costs are in credits. */
+  currency?: Currency | undefined
   /** The worst-case cost. */
   mostMicro: number
   /** Whether its providers, and so its price, can change while it runs. */
@@ -35,12 +39,22 @@ export interface Expense {
 /** The node's current figure for an expense: its worst-case cost, or its final cost if `isOver`. */
 export type CostOf = (expense: Expense) => Promise<{ micro: number; isOver: boolean }>
 
+export interface SpendingOptions {
+  file: string
+  limitMicro: number
+  /** Absent: the limit is in credits, and agents spend no money. */
+  currency?: Currency | undefined
+  costOf: CostOf
+}
+
 export class Spending {
   readonly limitMicro: number
+  readonly currency: Currency | undefined
   readonly #file: string
   readonly #costOf: CostOf
 
-  constructor({ file, limitMicro, costOf }: { file: string; limitMicro: number; costOf: CostOf }) {
+  constructor({ file, limitMicro, currency, costOf }: SpendingOptions) {
+    this.currency = currency
     this.limitMicro = limitMicro
     this.#file = file
     this.#costOf = costOf
@@ -52,8 +66,8 @@ export class Spending {
   }
 
   /**
-   * Reserves credits for a job or a service, and starts it with the highest price of a GPU hour that they allow. If it is not
-   * started, they are free again.
+   * Reserves an amount for a job or a service, and starts it with the highest price of a GPU hour that it allows. If it is not
+   * started, the amount is free again.
    * @param wishMicro default: half of what is left, so that another one can start beside it
    * @param start resolves with its id or name
    * @throws CliError if nothing is left, or less than `wishMicro`
@@ -72,7 +86,7 @@ export class Spending {
       const price = Math.max(LEAST_PRICE_MICRO, Math.floor(wish / unitHours))
       const startedAt = Date.now()
       const made = { id, kind, name: '', startedAt, endsAt: startedAt + forMs, mostMicro: Math.ceil(price * unitHours) }
-      return { expenses: [...expenses, { ...made, isElastic }], result: price }
+      return { expenses: [...expenses, { ...made, isElastic, currency: this.currency }], result: price }
     })
     try {
       const started = await start({ priceMicro, perHourMicro: priceMicro * units })
@@ -88,14 +102,15 @@ export class Spending {
   }
 
   #left(expenses: readonly Expense[]): number {
+    const counted = expenses.filter(({ currency }) => currency === this.currency)
     return Math.max(
       0,
-      this.limitMicro - expenses.reduce((sum, { mostMicro, paidMicro }) => sum + (paidMicro ?? mostMicro), 0)
+      this.limitMicro - counted.reduce((sum, { mostMicro, paidMicro }) => sum + (paidMicro ?? mostMicro), 0)
     )
   }
 
   #tooMuch(wishMicro: number, leftMicro: number): CliError {
-    const message = `${credits(wishMicro)} credits exceed the ${credits(leftMicro)} left of the agents' 24-hour budget of ${credits(this.limitMicro)}`
+    const message = `${formatAmount(wishMicro, this.currency)} exceed the ${priceText(leftMicro, this.currency)} left of the agents' 24-hour budget of ${priceText(this.limitMicro, this.currency)}`
     const hint =
       'request less, stop what is no longer needed, or ask the user to start `swarm mcp` with a higher --max-cost'
     return new CliError(ExitCode.usage, 'ERR_AGENT_LIMIT', message, hint)

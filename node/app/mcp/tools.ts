@@ -5,7 +5,7 @@ import type { JobView } from '../../jobs/job.ts'
 import { answer, type ApiClient } from '../http/client.ts'
 import { describeFailure, UsageError } from '../command/errors.ts'
 import { coresAndMemory, units } from '../format/gpus.ts'
-import { count, credits } from '../format/units.ts'
+import { count, priceText } from '../format/units.ts'
 import { readNeeds } from '../submit/job/needs.ts'
 import { refusalLines, searchLine } from '../job-text/refusals.ts'
 import { resolveJob } from '../connection/resolve-job.ts'
@@ -17,6 +17,7 @@ import { inToolWords, labelOf } from './tool-words.ts'
 import { serve, serviceLine, ServeShape, servicesOf, serviceText } from './services.ts'
 import { lookUntil, type Session } from './session.ts'
 import { poolLine, unitCounts, withoutPoolProviders } from '../format/pools.ts'
+import { formatAmount } from '../../core/text/money.ts'
 
 /** Clients time out after a minute, and some show no progress until then. */
 const MAX_WAIT_SECONDS = 50
@@ -57,7 +58,7 @@ const TOOLS = {
       const running = [...services.map(serviceLine), ...active.jobs.map(jobLine)]
       return [
         `connected to ${count(connectedPeers, 'machine')} in the network ${nameText(network)}`,
-        `agents may still spend ${credits(left)} of ${credits(spending.limitMicro)} credits in 24 hours; free machines can always be used`,
+        `agents may still spend ${priceText(left, spending.currency)} of ${formatAmount(spending.limitMicro, spending.currency)} in 24 hours; free machines can always be used`,
         ...(running.length === 0 ? ['nothing is running'] : running),
         ...ended.map(jobLine),
         'next: providers shows the available machines, and run starts a program'
@@ -83,7 +84,7 @@ const TOOLS = {
           units(offered),
           `${free} of ${all} free`,
           coresAndMemory(offered),
-          `${credits(price)} credits per hour`,
+          `${formatAmount(price, advert.payment?.currency)} per hour`,
           ...(region === '' ? [] : [region]),
           ...(friend === undefined ? [] : [`owned by ${friend}`]),
           ...(pool === undefined ? [] : [`a pool that starts such providers on demand: ${poolLine(pool)}`])

@@ -3,6 +3,8 @@ import { isAbsolute } from 'node:path'
 import * as z from 'zod'
 import { Egress, type Requirements } from '../../../protocol/messages/messages.ts'
 import { apiShape } from '../../jobs/fields/schema.ts'
+import { CREDITS } from '../../../protocol/payment/money.ts'
+import { CurrencySchema } from '../../jobs/limit/schema.ts'
 
 /** A job's id in the path of a request. */
 export const JobParam = z.object({ job: z.string().regex(/^j-[0-9a-f]{16}$/, 'must be j- and 16 hex digits') })
@@ -26,6 +28,10 @@ export const Needs = z
     ...required,
     gpus: Gpus.optional(),
     packed: z.boolean().optional().describe('whether a job without GPUs may share a machine with other jobs'),
+    limitUnit: z
+      .union([z.literal(CREDITS), CurrencySchema])
+      .optional()
+      .describe('the unit of the price limit, and of the budget of its service or map (default: `credits`)'),
     perNode: perNode.default(false),
     egress: egress.default(Egress.none),
     minNodes: minNodes.default(0)

@@ -1,12 +1,13 @@
 /** Schemas of what people run, with the fields that job files have. */
 import * as z from 'zod'
-import { fileShape, jobSchema, ReplicasSchema } from '../../jobs/fields/schema.ts'
+import { fileSchema, fileShape, jobSchema, ReplicasSchema } from '../../jobs/fields/schema.ts'
 import { StudyFileSchema } from '../../jobs/fields/study-file.ts'
 import { SERVICE_FIELDS } from '../../jobs/fields/table.ts'
 import { AbsolutePath } from './common.ts'
 import { FolderSchema, PythonVersion } from './jobs.ts'
 import { MapSubmitSchema } from './maps.ts'
 import { SubmittedSchema } from '../../jobs/submitted-schema.ts'
+import { MAX_COST } from '../../jobs/fields/kinds.ts'
 
 /**
  * Paths in `job` are relative to `folder`, which is also the default working directory. `alsoFrom` are folders whose files travel
@@ -26,6 +27,7 @@ export const RunMapSchema = RunJobSchema.extend({
   chunk: MapSubmitSchema.shape.chunk,
   header: MapSubmitSchema.shape.header,
   check: MapSubmitSchema.shape.check,
+  maxCost: fileSchema(MAX_COST).optional().describe('maximum total cost, in credits or like `5USD`'),
   maxCostMicro: MapSubmitSchema.shape.maxCostMicro
 })
 /** The fields of a study file. */

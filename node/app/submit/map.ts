@@ -1,21 +1,40 @@
 /** Describes a map: a job that runs once for each piece of its inputs. */
 import { join, resolve } from 'node:path'
 import { NO_RAY } from '../../../protocol/fit/versions.ts'
-import { plainName } from '../../jobs/fields/kinds.ts'
+import { MAX_COST, plainName } from '../../jobs/fields/kinds.ts'
 import { programJob } from '../../jobs/job.ts'
 import { describeJob, type JobRequest } from './describe.ts'
 import { outputFolder } from './job/result-folder.ts'
+import { withBudgetUnit } from './job/needs.ts'
+import { readAs } from './job/values.ts'
+import { UsageError } from '../command/errors.ts'
+import { given } from '../../core/given.ts'
+import { writtenUnit } from '../../jobs/fields/limit-unit.ts'
+
+interface MapFields {
+  inputs: string[]
+  maxCost?: string | number | undefined
+  /** In credits. */
+  maxCostMicro?: number | undefined
+}
 
 /** @param plan the inputs, and how they are split, checked and paid for @throws UsageError */
-export async function describeMap<Plan extends { inputs: string[] }>(request: JobRequest, plan: Plan) {
+export async function describeMap<Plan extends MapFields>(request: JobRequest, { maxCost, ...plan }: Plan) {
+  if (maxCost !== undefined && plan.maxCostMicro !== undefined)
+    throw new UsageError('give maxCost or maxCostMicro, not both')
+  const maxCostMicro = maxCost === undefined ? plan.maxCostMicro : readAs(MAX_COST, '--max-cost', maxCost)
+  const unit = maxCostMicro === undefined ? undefined : writtenUnit(maxCost ?? '')
   const { fields, label, directory = '.' } = request
   const described = await describeJob({ ...request, fields: { ray: NO_RAY, ...fields } })
-  const { reserveOutput: _, ...job } = described.body
+  const { reserveOutput: _, ...job } = withBudgetUnit(described.body, unit, '--max-cost')
   const { source, env, doneBy } = job
   const name = plainName.read?.(job.name) ?? 'map'
   const from = resolve(directory)
   // The default directory has no timestamp, so that rerunning a map resumes it.
   const output = outputFolder(fields.output ?? join('swarm-results', name), name, new Date(), label?.('output'), from)
   const folder = 'dir' in source ? source : { dir: '' }
-  return { ...described, body: { ...plan, ...folder, name, job: programJob(job), env, doneBy, from, output } }
+  return {
+    ...described,
+    body: { ...plan, ...folder, ...given({ maxCostMicro }), name, job: programJob(job), env, doneBy, from, output }
+  }
 }

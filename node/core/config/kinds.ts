@@ -15,6 +15,7 @@ import { readProjectKey } from './project-key.ts'
 import { ONLY, ONLY_PATTERN } from '../text/only.ts'
 import { pastedToken } from '../text/pasted.ts'
 import { DATA_HOSTS, parseDataHosts } from '../offering/data-hosts.ts'
+import { parseAmount } from '../text/money.ts'
 
 /** One type of value. */
 export interface Kind<T> {
@@ -213,6 +214,12 @@ export const hours: Kind<string> = {
   ...anyHours,
   schema: anyHours.schema.transform((value) => (parseHours(value)?.length === 0 ? '' : value))
 }
+
+export const money: Kind<string> = readBy(
+  (value) => parseAmount(value)?.currency,
+  'an amount with its currency, like 50USD',
+  'AMOUNT'
+)
 
 /** The power that jobs may draw. */
 export const powerLimits = readBy(parsePowerLimits, POWER_LIMITS, 'WATTS')

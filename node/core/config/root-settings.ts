@@ -14,6 +14,7 @@ type Saved = Record<string, unknown>
 
 /** What the node saves through its API. Every other setting is root's, so a new one is safe by default. */
 const OF_NODE: ReadonlySet<string> = new Set<ConfigKey>([
+  'monthlyLimit',
   ...(['allow', 'attach', 'dataHosts', 'hours', 'images', 'maxArchiveMib', 'maxTermMs', 'name', 'network'] as const),
   ...(['offer', 'only', 'powerLimit', 'priceMicroPerGpuHour', 'region'] as const)
 ])

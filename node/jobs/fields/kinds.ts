@@ -11,6 +11,7 @@ import { ONLY, ONLY_PATTERN } from '../../core/text/only.ts'
 import { isPlace } from '../../files/data/address.ts'
 import { isUrl } from '../../files/buckets/address.ts'
 import { GUARANTEES } from '../../../protocol/fit/isolation.ts'
+import { parseAmount } from '../../core/text/money.ts'
 
 /** What a value looks like. */
 export type Form =
@@ -49,6 +50,7 @@ export interface Described {
 }
 
 const UNIT_BYTES: Record<string, number> = { MB: 1e6, GB: 1e9, TB: 1e12, MIB: 2 ** 20, GIB: 2 ** 30, TIB: 2 ** 40 }
+const COST = /^\d+(\.\d+)?( ?[A-Za-z]{3,4})?$/
 const SIZE = /^(\d+(?:\.\d+)?)([MGTmgt][iI]?[Bb])$/
 
 /** NaN for text that is not a number. */
@@ -95,15 +97,19 @@ export function amount(most: number): Kind<string | number, number> {
   )
 }
 
-/** Credits, such as `0.5`. The value is in millionths, of which a part cannot be paid. */
-export function credits(what: string, leastMicro: number): Kind<string | number, number> {
+/** A limit in credits, such as `0.5`, or in a currency. The value is in millionths; `limit-unit.ts` has its unit. */
+export function cost(what: string, leastMicro: number): Kind<string | number, number> {
   const read = (written: string | number): number | undefined => {
-    const micro = Math.round(numberOf(written) * 1e6)
-    return micro / 1e6 === numberOf(written) ? within(micro, leastMicro, 1e15 - 1) : undefined
+    const found = COST.test(String(written)) ? parseAmount(String(written)) : undefined
+    // The node reads 0 as no limit, which nobody means by 0USD.
+    return found && within(found.micro, found.currency === undefined ? leastMicro : 1, 1e15 - 1)
   }
-  const value = { ...WHOLE, least: leastMicro }
-  return kind(`${what}, like 2 or 0.25`, 'CREDITS', { type: 'number', isWhole: false, least: 0 }, read, value)
+  const accepted = `${what}, like 2 or 0.25, or an amount of money above 0, like 0.50USD`
+  return kind(accepted, 'AMOUNT', { type: 'text', pattern: COST, orCount: true }, read, { ...WHOLE, least: leastMicro })
 }
+
+/** The cost limit of a map. */
+export const MAX_COST: Kind<string | number, number> = cost('credits', 1)
 
 /** `90s`, `10m`, `2h` or `1d`. The value is in milliseconds. */
 export function time(least?: string, most = '365d'): Kind<string, number> {

@@ -8,7 +8,7 @@ import { FAMILY_PATTERN } from '../../../protocol/messages/shape.ts'
 import { TARGETS } from '../../core/notify/target.ts'
 import { formatDuration, HOUR_MS } from '../../core/text/duration.ts'
 import * as kinds from './kinds.ts'
-import { credits, type Described, text, time, whole, yes } from './kinds.ts'
+import { cost, type Described, text, time, whole, yes } from './kinds.ts'
 import { SYNC_MODES } from '../../../protocol/messages/common.ts'
 
 /** The headings under which `--help` lists the flags, in order. */
@@ -91,11 +91,15 @@ export const MACHINE_FIELDS = {
     to: 'needs.region',
     unset: ''
   }),
-  maxPrice: field(credits('credits per GPU hour', 0), 'maximum price per GPU hour (default: no limit)', {
-    topic: 'selection',
-    to: 'needs.maxPriceMicroPerGpuHour',
-    unset: 0
-  }),
+  maxPrice: field(
+    cost('credits per GPU hour', 0),
+    'maximum price per GPU hour, in credits or like 0.50USD (default: no limit)',
+    {
+      topic: 'selection',
+      to: 'needs.maxPriceMicroPerGpuHour',
+      unset: 0
+    }
+  ),
   minDriver: field(
     kinds.version,
     'minimum NVIDIA driver version, like 580; 0 accepts any (default: derived from the requirements)',
@@ -376,10 +380,14 @@ export const SERVICE_FIELDS = {
     'with a replica range: scale down after a replica has not been needed for this long (default: 10m)',
     { topic: 'scaling', to: 'service.idleMs' }
   ),
-  budget: field(credits('credits an hour', 1), 'maximum hourly cost of all replicas combined (default: no limit)', {
-    topic: 'scaling',
-    to: 'service.budgetMicroPerHour'
-  }),
+  budget: field(
+    cost('credits an hour', 1),
+    'maximum hourly cost of all replicas, in credits or like 2USD (default: no limit)',
+    {
+      topic: 'scaling',
+      to: 'service.budgetMicroPerHour'
+    }
+  ),
   until: field(
     kinds.moment(),
     'scale the service to zero at this time, like 18:00 or 3h; `swarm serve scale` resumes it (default: never)',

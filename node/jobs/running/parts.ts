@@ -21,6 +21,7 @@ import type { Hosting } from './host/hosting.ts'
 import type { PathFollower } from './path-follower.ts'
 import type { UsageFollower } from './usage-follower.ts'
 import type { PoolRole } from './pool-role.ts'
+import type { MonthlyLimit } from '../limit/monthly-limit.ts'
 
 export interface NodeParts extends Foundation, Connection, Records, Exchange, RunningProtocol {
   version: string
@@ -33,6 +34,7 @@ export interface NodeParts extends Foundation, Connection, Records, Exchange, Ru
   data: DataNode
   audit: AuditNode
   invited: Invited
+  limit: MonthlyLimit
   people: PeopleNode
   projects: ProjectNode
   tokens: TokenNode

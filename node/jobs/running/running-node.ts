@@ -30,6 +30,7 @@ import { RequesterSide } from './requester/requester-side.ts'
 import { recoveryWarnings } from '../../core/disk/recoveries.ts'
 import { ownPools } from '../pool-listing.ts'
 import { handover, isConfined, lateDriverWarnings } from '../../machine/privileged/monitor/confined.ts'
+import type { MonthlyLimit } from '../limit/monthly-limit.ts'
 
 const HOSTED_DAYS = 7
 const MOST_JOBS = 200
@@ -43,6 +44,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   readonly audit: AuditNode
   readonly volumes: VolumesNode
   readonly invited: Invited
+  readonly limit: MonthlyLimit
   readonly people: PeopleNode
   readonly projects: ProjectNode
   readonly tokens: TokenNode
@@ -59,6 +61,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     this.audit = parts.audit
     this.volumes = parts.ownVolumes
     this.invited = parts.invited
+    this.limit = parts.limit
     this.people = parts.people
     this.projects = parts.projects
     this.tokens = parts.tokens

@@ -1,7 +1,6 @@
 /** Runs one map: decides with `protocol/map` who does what, and ends when all pieces are over. */
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { HOUR_MS } from '../../core/text/duration.ts'
 import { Dispatcher } from '../../../protocol/map/dispatcher.ts'
 import { PiecePhase } from '../../../protocol/map/pieces.ts'
 import { wantedWorkers } from '../../../protocol/map/size.ts'
@@ -17,6 +16,8 @@ import { type MapNode, Workers } from './workers/workers.ts'
 import { given } from '../../core/given.ts'
 import { ALL_RESULTS } from './results/result-folder.ts'
 import { MapState } from './state.ts'
+import { CREDITS } from '../../../protocol/payment/money.ts'
+import { type Costs, costView, roundedCosts, withUsage } from './results/costs.ts'
 
 /** How often slow pieces are looked for, and people see how far it is. */
 const TICK_MS = 1_000
@@ -64,8 +65,8 @@ export class MapRun implements Run<MapView> {
   #isEnding = false
   /** Answers to checks that are being compared. Until then, the map is not over. */
   #comparing = 0
-  /** What it has cost, in millionths of a credit, and until when. */
-  #spentMicro: number
+  /** What it has cost, and until when. */
+  #spent: Costs
   #countedAt: number
   #savedAt: number
   /** Begins with the time, so that it also grows when the node is restarted. */
@@ -80,7 +81,7 @@ export class MapRun implements Run<MapView> {
     this.#resultWarnings = new Set(isReused ? setup.resultWarnings : [])
     this.#loopProblem = setup.loopProblem
     this.left = this.#left.promise
-    this.#spentMicro = collector.outcomes.spentMicro
+    this.#spent = collector.outcomes.spent
     this.#countedAt = this.#savedAt = now()
     this.#state = new SavedState(folder, setup, () => this.#notify())
     this.#dispatcher = new Dispatcher(collector.outcomes.pieces)
@@ -144,7 +145,7 @@ export class MapRun implements Run<MapView> {
     const ready = workers.filter(({ state }) => state === 'ready').length
     const { meanMs } = this.#dispatcher
     const leftMs = meanMs === undefined || ready === 0 || left === 0 ? undefined : Math.round((left * meanMs) / ready)
-    const leftMicro = Math.round((this.#workers.costMicroPerHour * (leftMs ?? 0)) / HOUR_MS)
+    const leftCosts = leftMs === undefined ? undefined : withUsage({}, this.#workers.billing, leftMs)
     return {
       name,
       state: end?.state ?? MapState.running,
@@ -156,8 +157,8 @@ export class MapRun implements Run<MapView> {
       workers,
       output,
       openedAt,
-      ...given({ endedAt: end?.at, leftMs, leftMicro: leftMs === undefined ? undefined : leftMicro }),
-      spentMicro: Math.round(this.#spentMicro),
+      ...given({ endedAt: end?.at, leftMs }),
+      ...costView(this.#spent, leftCosts),
       checked: this.#checker.compared,
       redone: this.#checker.redone,
       wrongProviders: [...this.#collector.outcomes.wrongProviders],
@@ -193,11 +194,11 @@ export class MapRun implements Run<MapView> {
     if (isComplete && this.setup.check !== undefined && this.#checker.compared === 0) this.#warnings.add(NONE_CHECKED)
     const resultWarnings = [...this.#resultWarnings]
     const loopProblem = this.#loopProblem
-    const { pieces, done, failed, failures, spentMicro, checked, redone, wrongProviders, warnings } = this.view
+    const { pieces, done, failed, failures, checked, redone, wrongProviders, warnings } = this.view
     const checks = { checked, redone, wrongProviders }
     const outcome =
       isComplete && loopProblem !== undefined ? { state: MapState.failed, reason: loopProblem } : { state, reason }
-    const end = { ...outcome, at: Date.now(), pieces, done, failed, failures, spentMicro, ...checks }
+    const end = { ...outcome, at: Date.now(), pieces, done, failed, failures, ...costView(this.#spent), ...checks }
     await this.#state.settle((setup) => ({ ...setup, warnings, resultWarnings, loopProblem, end }))
     this.#notify()
     await ended
@@ -231,25 +232,26 @@ export class MapRun implements Run<MapView> {
 
   #onTick(): void {
     this.#countCost()
-    const { maxCostMicro = Infinity } = this.setup
-    const { costMicroPerHour } = this.#workers
+    const { maxCostMicro = Infinity, job } = this.setup
+    const unit = job.needs.limitUnit ?? CREDITS
+    const endingMicro = withUsage({}, this.#workers.billing, ENDING_MS)[unit] ?? 0
     if (this.#options.now() - this.#savedAt > COST_MS) this.#saveCost()
     // The jobs need a moment to end.
-    if (costMicroPerHour > 0 && this.#spentMicro + (costMicroPerHour * ENDING_MS) / HOUR_MS >= maxCostMicro)
+    if (endingMicro > 0 && (this.#spent[unit] ?? 0) + endingMicro >= maxCostMicro)
       void this.end(MapState.stopped, 'it reached --max-cost: run the same command with a higher limit to resume')
     else this.#onChange()
   }
 
   #countCost(): void {
     const now = this.#options.now()
-    this.#spentMicro += (this.#workers.costMicroPerHour * (now - this.#countedAt)) / HOUR_MS
+    this.#spent = withUsage(this.#spent, this.#workers.billing, now - this.#countedAt)
     this.#countedAt = now
   }
 
   #saveCost(): void {
     this.#savedAt = this.#options.now()
     try {
-      this.#collector.outcomes.spentMicro = Math.round(this.#spentMicro)
+      this.#collector.outcomes.spent = roundedCosts(this.#spent)
     } catch {
       // The disk is full, which results say too. The next minute has another try.
     }

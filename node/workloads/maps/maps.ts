@@ -253,5 +253,6 @@ function sharedByPieces(plan: MapPlan): unknown {
 
 /** What decides about pieces and results, besides the program. */
 function asText(setup: Omit<MapSetup, 'openedAt'> | undefined): string {
-  return JSON.stringify([setup?.sources, setup?.output, setup?.maxCostMicro, setup?.doneBy, setup?.check])
+  const limit = [setup?.maxCostMicro, setup?.job.needs.limitUnit]
+  return JSON.stringify([setup?.sources, setup?.output, limit, setup?.doneBy, setup?.check])
 }

@@ -24,6 +24,10 @@ export const MapSchema = WorkloadSchema.extend({
   endedAt: Count.optional(),
   leftMs: Count.optional().describe('estimated remaining time; absent until some pieces are done'),
   leftMicro: Count.optional().describe('estimated remaining cost'),
+  money: z
+    .array(z.object({ currency: z.string(), spentMicro: Count, leftMicro: Count.optional() }))
+    .optional()
+    .describe('estimated costs in currencies, which the figures for credits do not include'),
   wrongProviders: z.array(z.string()).describe('providers that returned wrong results and get no more pieces'),
   failures: z
     .array(z.object({ piece: Count, input: z.string(), reason: z.string() }))

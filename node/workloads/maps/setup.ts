@@ -34,7 +34,7 @@ export interface MapPlan {
   header?: boolean | undefined
   /** Absolute path of the folder for the results. */
   output: string
-  /** The most that all pieces together may cost, in millionths of a credit. Default: no limit */
+  /** The most that all pieces together may cost, in millionths of the job's `limitUnit`. Default: no limit */
   maxCostMicro?: number | undefined
   /** Pieces that are done twice, to find out whose results are wrong. Default: none */
   check?: CheckPlan | undefined
@@ -69,7 +69,7 @@ export interface MapSetup extends MapPlan {
   loopProblem?: string | undefined
   /** Absent while it runs. */
   end?: PieceCounts &
-    Pick<MapView, 'failures' | 'spentMicro' | 'checked' | 'redone' | 'wrongProviders'> & {
+    Pick<MapView, 'failures' | 'spentMicro' | 'money' | 'checked' | 'redone' | 'wrongProviders'> & {
       state: Exclude<MapState, 'running'>
       reason: string
       at: number

@@ -9,6 +9,7 @@ import { isResting, type ServiceSetup, type ServiceView } from './setup.ts'
 import { isTuned, modelsOf } from './setup-changes.ts'
 import { given } from '../../core/given.ts'
 import { ReplicaState } from '../base/replicas/state.ts'
+import { limitCurrency } from '../../jobs/fields/limit-unit.ts'
 
 const LOADING_RETRY_MS = 5_000
 
@@ -29,6 +30,7 @@ export function viewOf(service: Described, origin: string): ServiceView {
   const { setup, models, replicas, scaler, spare, version } = service
   const { name, openedAt, generation, replicas: range, budgetMicroPerHour: most, endsAt, takenBack, failure } = setup
   const { failedJob, lacksRoom, ready, costs } = replicas
+  const currency = limitCurrency(setup.job.needs)
   return {
     name,
     state: stateOf(service),
@@ -39,7 +41,9 @@ export function viewOf(service: Described, origin: string): ServiceView {
     ...(typeof range === 'number' ? {} : { range, reason: scaler.reason }),
     ...(most === undefined
       ? {}
-      : { budget: { mostMicroPerHour: most, spentMicroPerHour: Math.min(most, spent(costs)) } }),
+      : {
+          budget: { mostMicroPerHour: most, spentMicroPerHour: Math.min(most, spent(costs)), ...given({ currency }) }
+        }),
     generation,
     ...(failedJob === undefined || (failure ?? takenBack) === undefined ? {} : { failedJob }),
     ...(lacksRoom ? { lacksRoom } : {}),

@@ -36,9 +36,9 @@ export const ServiceSchema = WorkloadSchema.extend({
   takenBack: z.string().optional().describe('why the last update was rolled back'),
   failedJob: z.string().optional().describe('the job that failed last, if the service failed or was rolled back'),
   budget: z
-    .object({ spentMicroPerHour: Count, mostMicroPerHour: Count })
+    .object({ spentMicroPerHour: Count, mostMicroPerHour: Count, currency: z.string().optional() })
     .optional()
-    .describe('with a budget: the current and the maximum cost, in millionths of a credit'),
+    .describe('with a budget: the current and the maximum cost, in millionths of `currency`, or else of a credit'),
   endsAt: Count.optional().describe('when it stops by itself'),
   lacksRoom: z
     .literal(true)

@@ -11,7 +11,7 @@ import { idleText, type UsageRow, usageTable } from '../../format/usage.ts'
 
 import { fieldList, tableOf } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
-import { bytes, credits, dateTime, duration, metricsText, shortPeer } from '../../format/units.ts'
+import { bytes, dateTime, duration, metricsText, priceText, shortPeer } from '../../format/units.ts'
 import { type Output, printJson, type Sink } from '../../terminal/output.ts'
 import { deletionLines, holdersOf } from '../run/progress/deletion.ts'
 import { heldLines } from '../run/progress/held.ts'
@@ -185,7 +185,12 @@ function members(sink: Sink, { members }: JobView): string {
     },
     { head: 'UNITS', cell: ({ units: leased }) => units(leased) },
     { head: 'REGION', leaveOut: 2, cell: ({ region }) => plain(region) },
-    { head: 'PRICE/h', leaveOut: 4, right: true, cell: (member) => credits(member.priceMicroPerGpuHour) },
+    {
+      head: 'PRICE/h',
+      leaveOut: 4,
+      right: true,
+      cell: (member) => priceText(member.priceMicroPerGpuHour, member.payment?.currency)
+    },
     { head: 'MESH ADDRESS', leaveOut: 1, cell: ({ index }) => `100.64.${index >> 8}.${index & 255}` }
   ])
 }

@@ -27,7 +27,7 @@ export function addMapFlags<C extends Command>(map: C): C {
     by: 'deadline for all pieces, like 18:00 or 3h; uses only as many providers as needed to meet it'
   })
   return addFlags(withPrivacyQuestion(map), { ...ofMap, ...MACHINE_FIELDS, ...PROGRAM_FIELDS })
-    .option('--max-cost <CREDITS>', 'maximum total cost of all pieces (default: no limit)')
+    .option('--max-cost <AMOUNT>', 'maximum total cost of all pieces, in credits or like 5USD (default: no limit)')
     .option('-d, --detach', 'do not wait for the results')
     .optionsGroup('Result verification:')
     .option(

@@ -1,7 +1,7 @@
 /** `swarm map INPUT… -- PROGRAM`, `resume` and `watch`: start or continue a map, and follow it to its end. */
 import { constants, open } from 'node:fs/promises'
 import { join } from 'node:path'
-import { credits, plainName } from '../../../jobs/fields/kinds.ts'
+import { plainName } from '../../../jobs/fields/kinds.ts'
 import type { CheckPlan, MapView } from '../../../workloads/maps/setup.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
 import { followWork } from '../../connection/background-work.ts'
@@ -28,7 +28,6 @@ import { describeMap } from '../../submit/map.ts'
 
 /** The file with all outputs, in the folder for results. */
 const RESULTS_FILE = 'results.txt'
-const COST = credits('credits', 1)
 /** Without a terminal, so many lines tell of the progress. */
 const NEWS = 10
 
@@ -43,7 +42,7 @@ export async function map(given: Invocation<MapFlags>): Promise<number> {
     inputs,
     chunk: ifGiven(flags.chunk, (value) => whole('--chunk', value, 1, 1_000_000_000)),
     header: flags.header,
-    maxCostMicro: ifGiven(flags.maxCost, (value) => readAs(COST, '--max-cost', value)),
+    maxCost: flags.maxCost,
     ...readCheck(flags)
   }
   const { body, project, warnings } = await describeMap({ fields: flags, command: program, env }, plan)

@@ -2,21 +2,14 @@
 import type { MapView } from '../../../workloads/maps/setup.ts'
 import { tableOf } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
-import { count, credits, duration, listed, roughly } from '../../format/units.ts'
+import { count, duration, listed, priceText, roughly } from '../../format/units.ts'
 import type { Sink } from '../../terminal/output.ts'
 import { MapState } from '../../../workloads/maps/state.ts'
+import { formatAmount } from '../../../core/text/money.ts'
 
 /** `412 of 1000 done, 3 failed; 8 providers; about 2 min left` */
-export function progressText({
-  pieces,
-  done,
-  failed,
-  workers,
-  leftMs,
-  spentMicro,
-  leftMicro = 0,
-  note
-}: MapView): string {
+export function progressText(view: MapView): string {
+  const { pieces, done, failed, workers, leftMs, note } = view
   const ready = workers.filter(({ state }) => state === 'ready')
   const providers = new Set(ready.map(({ provider }) => provider)).size
   const packed = ready.length > providers ? `${count(ready.length, 'worker')} on ` : ''
@@ -25,7 +18,7 @@ export function progressText({
     `${done} of ${pieces} done${failed === 0 ? '' : `, ${failed} failed`}`,
     providers === 0 ? idle : `${packed}${count(providers, 'provider')}`,
     ...(leftMs === undefined ? [] : [`about ${roughly(leftMs)} left`]),
-    ...(spentMicro + leftMicro === 0 ? [] : [costText({ spentMicro, leftMicro })]),
+    ...costsOf(view).map(costText),
     ...(note === '' ? [] : [plain(note)])
   ]
   return parts.join('; ')
@@ -37,9 +30,19 @@ function checksText({ checked, redone, wrongProviders }: MapView): string {
   return `${fine}; results from ${listed(wrongProviders.map(plain))} were wrong, so ${count(redone, 'piece')} ran again elsewhere`
 }
 
-function costText({ spentMicro, leftMicro }: { spentMicro: number; leftMicro: number }): string {
-  const rest = leftMicro === 0 ? '' : `, and about ${credits(rounded(leftMicro))} more`
-  return `${credits(rounded(spentMicro))} credits so far${rest}`
+type Cost = Pick<MapView, 'spentMicro' | 'leftMicro'> & { currency?: string }
+
+function costsOf(view: MapView): Cost[] {
+  return [view, ...(view.money ?? [])].filter(({ spentMicro, leftMicro = 0 }) => spentMicro + leftMicro > 0)
+}
+
+function costText({ spentMicro, leftMicro = 0, currency }: Cost): string {
+  const rest = leftMicro === 0 ? '' : `, and about ${priceText(rounded(leftMicro), currency)} more`
+  return `${formatAmount(rounded(spentMicro), currency)} so far${rest}`
+}
+
+function totalText({ spentMicro, currency }: Cost): string {
+  return `${currency === undefined ? '' : 'about '}${formatAmount(rounded(spentMicro), currency)}`
 }
 
 /** Nobody wants to read millionths. */
@@ -63,9 +66,9 @@ export function summary(sink: Sink, view: MapView): string {
     `map      ${colors.bold(plain(name))}, ${state}${reason === '' ? '' : `: ${plain(reason)}`}${ran}`,
     `pieces   ${state === MapState.running ? progressText(view) : `${done} of ${pieces} done${failed === 0 ? '' : `, ${failed} failed`}`}`,
     `results  ${plain(output)}`,
-    ...(view.spentMicro === 0 || state === MapState.running
+    ...(costsOf(view).length === 0 || state === MapState.running
       ? []
-      : [`cost     ${credits(rounded(view.spentMicro))} credits`])
+      : [`cost     ${listed(costsOf(view).map(totalText))}`])
   ]
   if (view.checked > 0) lines.push(`checks   ${checksText(view)}`)
   for (const warning of view.warnings ?? []) lines.push(`${colors.yellow('warning')}  ${plain(warning)}`)

@@ -36,6 +36,7 @@ export async function saveSetting({ args: [name = '', text], flags, env, output 
   patchConfigFile(file, { [key]: value })
   if (key === 'sandbox' && value !== undefined && value !== 'full') for (const line of CONSENT) err.line(line)
   if (sources[key] === 'environment') warn(err, `${variableOf(key)} is set, and takes precedence`)
+  if (key === 'monthlyLimit') warn(err, 'to change the limit of a running node, use `swarm limit`')
   if (output.json) return printJson(output, { key, file })
   err.line(`${text === undefined ? 'reset' : 'saved'} ${key} for the next start; a running node keeps its settings`)
 }

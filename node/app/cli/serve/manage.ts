@@ -6,12 +6,13 @@ import type { Invocation } from '../../command/command.ts'
 import { asking, connect } from '../../connection/connect.ts'
 import { fieldList, printTable, tableOf } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
-import { ago, credits, dateTime } from '../../format/units.ts'
+import { ago, dateTime, priceText } from '../../format/units.ts'
 import { printJson } from '../../terminal/output.ts'
 import { readReplicas, replicasText } from '../../engines/service/replica-count.ts'
 import { batchText, doingText, firstByte, nowText, printAddress } from '../../format/service.ts'
 import { usedTable } from './used.ts'
 import { splitLines } from '../../format/split.ts'
+import { formatAmount } from '../../../core/text/money.ts'
 
 export const listServices = asking((client) => client.services.$get()).telling((list, output) => {
   const services = list.services as ServiceView[]
@@ -106,6 +107,6 @@ function wantedText({ wanted, range, reason = '' }: ServiceView): string {
   return [`${wanted} of ${range.min} to ${range.max}`, ...(reason === '' ? [] : [plain(reason)])].join(': ')
 }
 
-function budgetText({ spentMicroPerHour, mostMicroPerHour }: NonNullable<ServiceView['budget']>): string {
-  return `${credits(spentMicroPerHour)} of ${credits(mostMicroPerHour)} credits per hour`
+function budgetText({ spentMicroPerHour, mostMicroPerHour, currency }: NonNullable<ServiceView['budget']>): string {
+  return `${priceText(spentMicroPerHour, currency)} of ${formatAmount(mostMicroPerHour, currency)} per hour`
 }

@@ -4,6 +4,7 @@ import { settingOf } from '../../../core/config/setting.ts'
 
 /** They describe the node on the login node, or come from the token or the allocation. */
 const NOT_PASSED: readonly ConfigKey[] = [
+  'monthlyLimit',
   ...(['dataDir', 'apiSocket', 'eventLog', 'environmentsDir', 'name', 'notify', 'only', 'projectKey'] as const),
   ...(['listen', 'announce', 'tlsCert', 'tlsKey', 'network', 'loginRelay', 'metricsPort'] as const),
   ...(['offer', 'hours', 'overtime', 'for', 'gpuCount'] as const),

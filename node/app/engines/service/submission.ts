@@ -11,7 +11,7 @@ import { UsageError } from '../../command/errors.ts'
 import { withShipped } from '../../../core/installation.ts'
 import { isYamlFile } from '../../submit/after-file.ts'
 import { AS_WRITTEN, jobParts, type Warn, warnOfIgnored, withFlags } from '../../submit/job-file.ts'
-import { flagLabel, type LabelOf, readPart } from '../../submit/job/needs.ts'
+import { flagLabel, type LabelOf, readPart, withBudgetUnit } from '../../submit/job/needs.ts'
 import { readAs } from '../../submit/job/values.ts'
 import { readSubmission, type Submission } from '../../submit/job/submission.ts'
 import { readYamlFile } from '../../command/yaml-file.ts'
@@ -20,7 +20,8 @@ import type { ServeFlags } from '../flags.ts'
 import { modelService } from './model.ts'
 import { readReplicas } from './replica-count.ts'
 import { ServiceFileSchema } from './service-schema.ts'
-import { readTuning, type TuningBody, withLeave } from './tuning.ts'
+import { readTuning, type TuningBody, withLeave, withLimitUnit } from './tuning.ts'
+import { limitUnitOf, writtenUnit } from '../../../jobs/fields/limit-unit.ts'
 
 /** Words that are neither a path nor a flag. */
 const PLAIN_WORD = /^[\w-]+$/
@@ -98,13 +99,15 @@ export function readService(
       `${label(unused)} requires autoscaling`,
       `specify a range: --replicas 1..${Math.max(2, replicas)}`
     )
+  const fields = readPart('service', flags, label)
+  const unit = flags.budget === undefined ? undefined : writtenUnit(flags.budget)
   return {
     // A program's name may not be valid in a URL.
     name: flags.name === undefined ? (plainName.read?.(name) ?? 'job') : readAs(plainName, label('name'), name),
     ...(isHubAddress(first) && typed.name === undefined ? { namedAfter: parseHubAddress(first).repository } : {}),
-    ...(tuning === undefined ? {} : { tuning }),
-    job: programJob(made),
-    ...readPart('service', flags, label),
+    ...(tuning === undefined ? {} : { tuning: withLimitUnit(tuning, unit ?? limitUnitOf(made.needs)) }),
+    job: withBudgetUnit(programJob(made), unit, label('budget')),
+    ...fields,
     replicas,
     ...('dir' in source ? source : { dir: resolve('.') }),
     env: withLeave(made.env, tuning)

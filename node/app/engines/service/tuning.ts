@@ -16,6 +16,7 @@ import { ifGiven } from '../../submit/job/values.ts'
 import { given } from '../../../core/given.ts'
 import type { FieldPath } from '../../../core/text/schema-fields.ts'
 import { withOwnRule } from '../../submit/job/own-rule.ts'
+import { limitUnitOf } from '../../../jobs/fields/limit-unit.ts'
 
 const MODEL = "the name of one of the job's datasets, or a model on the Hugging Face Hub such as ORG/NAME"
 const PROGRAM = "a path, relative to this file's directory"
@@ -100,6 +101,13 @@ export function readTuning({ section, job, typed, file, at, env }: TuningFile, m
   const program = ifGiven(section.program, (path) => programOf(path, file, label('program')))
   const trains = { needs, command: parts.command, data, ...given({ times, requirements, maxRestarts, only }) }
   return { model, engine, program, job: trains }
+}
+
+/** A service whose limits are in credits spends no money on training either, unless that job has its own limit. */
+export function withLimitUnit(tuning: TuningBody, limitUnit: string | undefined): TuningBody {
+  const { job } = tuning
+  if (limitUnit === undefined || limitUnitOf(job.needs) !== undefined) return tuning
+  return { ...tuning, job: { ...job, needs: { ...job.needs, limitUnit } } }
 }
 
 /** The flags that the command still needs for the engine to load LoRA adapters at runtime. */

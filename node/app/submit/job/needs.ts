@@ -6,6 +6,8 @@ import { gpus, readAs, whole } from './values.ts'
 import { withSync } from '../../../jobs/fields/sync.ts'
 import { UsageError } from '../../command/errors.ts'
 import { withGuarantee } from '../../../../protocol/fit/isolation.ts'
+import { limitUnitOf, writtenUnit } from '../../../jobs/fields/limit-unit.ts'
+import { CREDITS } from '../../../../protocol/payment/money.ts'
 
 /** Labels a flag in error messages: `--max-price`, or file, line and field if a job file set it. */
 export type LabelOf = (key: string) => string
@@ -25,9 +27,27 @@ export function readPart<P extends Part>(part: P, flags: object, label: LabelOf)
   return Object.fromEntries(values.filter(([, value]) => value !== undefined)) as PartOf<P>
 }
 
+/** A price limit is in credits by default. `--max-price 0` is no limit, so it has to say that it allows no money. */
+function priceUnit(maxPrice: FieldFlags['maxPrice']): Pick<NeedsInput, 'limitUnit'> {
+  return maxPrice === undefined || Number(maxPrice) > 0 ? {} : { limitUnit: writtenUnit(maxPrice) }
+}
+
+/** Gives a job the unit of its workload's budget, if there is one. @throws UsageError if its price limit has another */
+export function withBudgetUnit<Job extends { needs: NeedsInput }>(
+  job: Job,
+  unit: string | undefined,
+  flag: string
+): Job {
+  if (unit === undefined) return job
+  const own = limitUnitOf(job.needs) ?? unit
+  if (own !== unit)
+    throw new UsageError(`${flag} is in ${unit}, but the price limit is in ${own}`, 'give both in the same unit')
+  return unit === CREDITS ? job : { ...job, needs: { ...job.needs, limitUnit: unit } }
+}
+
 /** @throws UsageError */
 export function readNeeds(flags: FieldFlags, label: LabelOf = flagLabel): NeedsInput {
-  const typed = withSync(readPart('needs', flags, label))
+  const typed = withSync({ ...readPart('needs', flags, label), ...priceUnit(flags.maxPrice) })
   // An explicit `--egress none` means that the user relies on it, so require network isolation.
   const needs = flags.egress === 'none' ? withGuarantee(typed, 'network') : typed
   if (needs.sync !== undefined && flags.perNode === false)

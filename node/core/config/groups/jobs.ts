@@ -1,6 +1,6 @@
 import { DEFAULT_TERMS, MAX_RESTARTS, MAX_RETENTION_MS } from '../../../../protocol/limits.ts'
 import { MINUTE_MS } from '../../text/duration.ts'
-import { setting } from '../definition.ts'
+import { optional, setting } from '../definition.ts'
 import * as kinds from '../kinds.ts'
 
 export const jobs = {
@@ -20,6 +20,12 @@ export const jobs = {
     default: true,
     description:
       "Benchmark a stranger's GPUs for a few seconds before running the first job on them (open network only)"
+  }),
+  monthlyLimit: optional<string>({
+    kind: kinds.money,
+    defaultText: 'none',
+    description:
+      "The most that this node's jobs may spend in a calendar month (UTC), like 50USD; without it, they spend no money"
   }),
   restarts: setting<number>({
     kind: kinds.integer(0, 10_000),

@@ -88,7 +88,7 @@ class Function(Generic[P, R, C]):
         return await result_or_stop(job)
 
     def map(
-        self, items: Iterable[Any], chunksize: int | None = None, *, check: float | None = None, max_cost: float | None = None
+        self, items: Iterable[Any], chunksize: int | None = None, *, check: float | None = None, max_cost: float | str | None = None
     ) -> Map[R]:
         """Calls the function for each item, in parallel on all available providers. See `swarm.map`."""
         from swarm._client import maps

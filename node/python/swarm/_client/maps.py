@@ -34,7 +34,7 @@ _CLOSE_S = 60
 
 class MapFields(Fields, total=False):
     check: float | None
-    max_cost: float | None
+    max_cost: float | str | None
 
 
 def map(
@@ -44,7 +44,8 @@ def map(
 
     `for vector in swarm.map(embed, texts, gpus="24GB.."): …`. If all items are `pathlib.Path`s of files, the files
     are uploaded. A provider processes `chunksize` items at a time. Leaving or interrupting the loop cancels the rest.
-    `check=0.05` repeats that share of the pieces on other providers, and `max_cost` limits the total cost in credits.
+    `check=0.05` repeats that share of the pieces on other providers, and `max_cost` limits the total cost,
+    in credits or like "5USD".
     """
     check, max_cost = fields.pop("check", None), fields.pop("max_cost", None)
     limits: dict[str, Any] = {}
@@ -52,7 +53,9 @@ def map(
         if not 0 < check <= 1:
             raise ValueError(f"check is {check}, and must be a share above 0 and up to 1, like 0.05")
         limits["check"] = {"share": check}
-    if max_cost is not None:
+    if isinstance(max_cost, str):
+        limits["maxCost"] = max_cost
+    elif max_cost is not None:
         if not 1e-6 <= max_cost < 1e9:
             raise ValueError(f"max_cost is {max_cost}, and must be a number of credits above 0")
         limits["maxCostMicro"] = round(max_cost * 1e6)

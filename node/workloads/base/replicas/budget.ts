@@ -1,13 +1,28 @@
-/** Keeps the replicas of a service within what they may cost in an hour. Prices are in millionths of a credit. */
+/** Keeps the replicas of a service within what they may cost in an hour. Prices are in millionths of the budget's unit. */
 import type { Requirements } from '../../../../protocol/messages/messages.ts'
 import type { JobMember } from '../../../jobs/job.ts'
+import type { Currency } from '../../../../protocol/messages/payment.ts'
+import { limitCurrency } from '../../../jobs/fields/limit-unit.ts'
+import type { ReplicaSetPlan } from './plan.ts'
 
 /** A new replica may cost so much more than the dearest one that runs. So several can start at one time. */
 const DEARER = 1.5
 
-/** What providers bill for an hour. */
-export function hourlyCost(members: ReadonlyArray<Pick<JobMember, 'units' | 'priceMicroPerGpuHour'>>): number {
-  return members.reduce((sum, { units, priceMicroPerGpuHour }) => sum + units.length * priceMicroPerGpuHour, 0)
+export type Billing = Pick<JobMember, 'units' | 'priceMicroPerGpuHour' | 'payment'>
+
+/** What providers bill for an hour in one currency, or else in credits. */
+export function hourlyCost(members: readonly Billing[], currency?: Currency): number {
+  return members
+    .filter(({ payment }) => payment?.currency === currency)
+    .reduce((sum, { units, priceMicroPerGpuHour }) => sum + units.length * priceMicroPerGpuHour, 0)
+}
+
+/** Whether a replica from before a change of the budget is billed in a unit that the budget does not count. */
+export function evadesBudget({ budgetMicroPerHour, job }: ReplicaSetPlan, members: readonly Billing[] = []): boolean {
+  if (budgetMicroPerHour === undefined) return false
+  return members.some(
+    (member) => member.priceMicroPerGpuHour > 0 && member.payment?.currency !== limitCurrency(job.needs)
+  )
 }
 
 /** A replica that is not over. */

@@ -19,7 +19,7 @@ export interface ReplicaSetPlan {
   health?: string | undefined
   /** With 0 the service rests: it keeps its name, its address and its keys, and answers nothing. */
   replicas: number | ReplicaRange
-  /** The most that all replicas together may cost in an hour, in millionths of a credit. Default: no limit. */
+  /** The most that all replicas together may cost in an hour, in millionths of the job's `limitUnit`. Default: no limit. */
   budgetMicroPerHour?: number | undefined
   /** How long the program may take until it answers. */
   loadMs: number

@@ -7,7 +7,7 @@ import { unitsPerNode } from '../../../../protocol/market/bid.ts'
 import type { WorkloadFolder } from '../workload-folder.ts'
 import { isStopping } from '../errors.ts'
 import { jobEnd } from '../../../jobs/job-end.ts'
-import { type Cost, priceLimit, spent } from './budget.ts'
+import { type Cost, evadesBudget, priceLimit, spent } from './budget.ts'
 import { Replica, type ReplicaEnd, type ReplicaOptions, type ReplicaNode } from './replica.ts'
 import type { ReplicaSetSetup } from './plan.ts'
 import { mayBeStricter } from '../privacy.ts'
@@ -15,6 +15,7 @@ import { detailOf, isRuledOut } from './replica-end.ts'
 import { ReplicaState } from './state.ts'
 import { vacantStages } from './split.ts'
 import type { Stage } from '../../../../protocol/fit/split.ts'
+import { limitCurrency } from '../../../jobs/fields/limit-unit.ts'
 
 /** How long a job searches by itself while all providers are busy. */
 const WAIT_MS = 5 * 60_000
@@ -108,7 +109,8 @@ export class ReplicaSet {
   }
 
   get costs(): Cost[] {
-    return this.all.map(({ cost }) => cost)
+    const currency = limitCurrency(this.#options.setup().job.needs)
+    return this.all.map((replica) => replica.costIn(currency))
   }
 
   /** Finds the replicas that an earlier life of this node has left. */
@@ -151,7 +153,8 @@ export class ReplicaSet {
     const { setup, wanted: count } = this.#options
     const { generation, failure, replicas, job, budgetMicroPerHour } = setup()
     if (this.#left.signal.aborted || this.#isGivingUp || failure !== undefined) return
-    for (const replica of this.all) if (this.#isTooOpen(replica)) void replica.leave()
+    for (const replica of this.all)
+      if (this.#isTooOpen(replica) || evadesBudget(setup(), replica.billing)) void replica.leave()
     const wanted = count()
     const staying = busyFirst(this.all.filter(({ state }) => state !== ReplicaState.leaving))
     const isOld = (replica: Replica): boolean => replica.generation !== generation || replica.isExpiring

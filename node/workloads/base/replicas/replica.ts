@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { type JobId, type Outcome, RefusalCode } from '../../../../protocol/messages/messages.ts'
 import { type JobFunnel, JobPhase, type JobView } from '../../../jobs/job.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
-import { type Cost, hourlyCost } from './budget.ts'
+import { type Billing, type Cost, hourlyCost } from './budget.ts'
 import { type Asked, Connections, isAway, isCut, isFull, isShut } from './connections.ts'
 import { modelsIn } from './model-list.ts'
 import { Load } from './load.ts'
@@ -14,6 +14,7 @@ import { isPoolStarting } from '../../../core/text/waiting-for-busy.ts'
 import { ReplicaState } from './state.ts'
 import { splitView } from './split.ts'
 import { knownJob } from '../program-job.ts'
+import type { Currency } from '../../../../protocol/messages/payment.ts'
 
 /** The part of a node that replicas use. */
 export type ReplicaNode = Pick<SwarmNode, 'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'openPort' | 'noteEvent'>
@@ -41,7 +42,7 @@ export interface ReplicaOptions {
   generation: number
   /** Whether it was submitted before this node last started. */
   isResumed: boolean
-  /** The most that it may cost in an hour, in millionths of a credit, as long as its providers are not known. */
+  /** The most that it may cost in an hour, in millionths of its limit's unit, as long as its providers are not known. */
   mostMicro: number
   plan: Omit<ReplicaPlan, 'generation'>
   /** Monotonic, ms. */
@@ -67,6 +68,8 @@ export class Replica {
   readonly generation: number
   /** Names of its models, if it speaks OpenAI's API. */
   models: string[] = []
+  /** Its providers' prices, once it runs. */
+  billing: readonly Billing[] | undefined
   readonly #options: ReplicaOptions
   readonly #connections: Connections
   /** Aborted when its job has ended, or this node no longer follows it. */
@@ -77,7 +80,6 @@ export class Replica {
   #busySince: number | undefined
   #isPlaced = false
   #providers: string[] = []
-  #cost: Cost
   readonly #submittedAt: number
   /** The longest time that its provider gives it is nearly over. */
   #isExpiring = false
@@ -99,7 +101,6 @@ export class Replica {
     this.load = new Load(options.now)
     this.#submittedAt = options.now()
     this.#progress = new ReplicaProgress(options.plan)
-    this.#cost = { mostMicro: options.mostMicro, isSettled: false }
     this.#connections = Connections.toReplica(options.node, options.job, options.plan)
   }
 
@@ -153,8 +154,9 @@ export class Replica {
     return this.#isExpiring || this.#isUnwelcome
   }
 
-  get cost(): Cost {
-    return this.#cost
+  costIn(currency: Currency | undefined): Cost {
+    if (this.billing === undefined) return { mostMicro: this.#options.mostMicro, isSettled: false }
+    return { mostMicro: hourlyCost(this.billing, currency), isSettled: true }
   }
 
   /** How long it took to answer. Undefined before that, and if nobody measured it. */
@@ -236,7 +238,7 @@ export class Replica {
     this.#isPlaced = true
     this.#busySince = undefined
     this.#providers = members.map(({ name }) => name)
-    this.#cost = { mostMicro: hourlyCost(members), isSettled: true }
+    this.billing = members
     this.#become(ReplicaState.loading)
     this.#options.onChange()
     // `#check` never rejects, and the loop ends with the job.

@@ -102,7 +102,9 @@ export interface RunParts {
 
 /** @param more what else decides about the result */
 export function identityOf({ job, contents, env, code }: RunParts, ...more: unknown[]): string {
-  const fields = Object.entries(withoutHints(withoutPacking(job))).filter(
+  // Results that were paid for must outlast a new cost limit.
+  const needs = { ...job.needs, limitUnit: undefined }
+  const fields = Object.entries(withoutHints(withoutPacking({ ...job, needs }))).filter(
     ([name]) => ![...SCHEDULING_FIELDS, ...PATH_FIELDS].includes(name)
   )
   const variables = Object.entries(env).toSorted(([a], [b]) => (a < b ? -1 : 1))

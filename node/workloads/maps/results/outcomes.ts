@@ -5,6 +5,8 @@ import { PiecePhase, Pieces } from '../../../../protocol/map/pieces.ts'
 import { Journal } from '../../base/journal.ts'
 import type { PieceList } from '../inputs/piece-list.ts'
 import { PieceIndex } from './piece-index.ts'
+import { CREDITS } from '../../../../protocol/payment/money.ts'
+import type { Costs } from './costs.ts'
 
 /** The last answer to a piece. */
 export interface Outcome {
@@ -42,7 +44,7 @@ type Entry = [
  * Lines that are no outcomes: pieces that were set aside are tried again, those that had written files are done again (0.3.0), what the
  * map has cost, whose results were wrong, or the key of a piece that is done again.
  */
-type Note = ['retry'] | ['redo-files'] | ['spent', number] | ['redo', string] | ['redo-piece', string]
+type Note = ['retry'] | ['redo-files'] | ['spent', number, Costs?] | ['redo', string] | ['redo-piece', string]
 
 /** Spreads the positions of pieces over all keys. */
 const POSITION_STEP = 0x9e37_79b9_7f4a_7c15n
@@ -60,8 +62,7 @@ export class Outcomes {
   outputBytes = 0
   /** Providers whose results were wrong. */
   readonly wrongProviders = new Set<string>()
-  /** What the map has cost, in millionths of a credit. */
-  #spentMicro = 0
+  #spent: Costs = { [CREDITS]: 0 }
   readonly #journal: Journal
   readonly #keys: BigUint64Array
   readonly #exits: Int16Array
@@ -173,14 +174,16 @@ export class Outcomes {
     return this.#reopen((piece) => this.of(piece)?.provider === provider)
   }
 
-  get spentMicro(): number {
-    return this.#spentMicro
+  get spent(): Costs {
+    return this.#spent
   }
 
-  set spentMicro(micro: number) {
-    if (micro === this.#spentMicro) return
-    this.#note(['spent', micro])
-    this.#spentMicro = micro
+  set spent(costs: Costs) {
+    if (JSON.stringify(costs) === JSON.stringify(this.#spent)) return
+    // Releases up to 0.4.0 read only the credits.
+    const { [CREDITS]: credits = 0, ...money } = costs
+    this.#note(['spent', credits, money])
+    this.#spent = costs
   }
 
   #note(note: Note): void {
@@ -210,7 +213,7 @@ export class Outcomes {
     if (entries[0] === 'redo-files') return void this.#reopen((piece) => this.#isDoneWithFiles(piece))
     if (entries[0] === 'redo') return void this.#forget(String(entries[1]))
     if (entries[0] === 'redo-piece') return this.#reopenKey(bigintOf(String(entries[1])))
-    if (entries[0] === 'spent') return void (this.#spentMicro = Number(entries[1]))
+    if (entries[0] === 'spent') return void (this.#spent = { [CREDITS]: Number(entries[1]), ...(entries[2] as Costs) })
     for (const [at, entry] of (entries as Entry[]).entries()) {
       const [key, exit, tookMs, tries, provider, offset, bytes, files = []] = entry
       const owner = ownerOf(entry, line, at)

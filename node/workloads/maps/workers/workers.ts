@@ -18,6 +18,8 @@ import type { SwarmNode } from '../../../jobs/node.ts'
 import { INPUT_LIST, type MapSetup, type WorkerView } from '../setup.ts'
 import { type Arrived, WorkerLink, type WorkerLinkOptions } from './worker-link.ts'
 import { ReplicaState } from '../../base/replicas/state.ts'
+import { CREDITS } from '../../../../protocol/payment/money.ts'
+import type { Billing } from '../../base/replicas/budget.ts'
 
 /** Inside of the sandbox. Other programs seldom use it. */
 const PORT = 20_070
@@ -115,9 +117,9 @@ export class Workers {
     return this.#replicas.all.filter(({ isPlaced, state }) => isPlaced || state === ReplicaState.ready).length
   }
 
-  /** What providers bill for an hour of all jobs that run, in millionths of a credit. */
-  get costMicroPerHour(): number {
-    return this.#replicas.costs.reduce((sum, { mostMicro, isSettled }) => sum + (isSettled ? mostMicro : 0), 0)
+  /** The prices of all jobs that run. */
+  get billing(): Billing[] {
+    return this.#replicas.all.flatMap(({ billing = [] }) => billing)
   }
 
   /** Whether one waits because all providers are busy. */
@@ -308,14 +310,17 @@ function placeOf(addrs: readonly string[]): string {
 }
 
 /** The workers of a map are the replicas of one program. */
-function asReplicaSet({ setup: { name, openedAt, job }, folder, resultPaths }: WorkersOptions): ReplicaSetSetup {
+function asReplicaSet({ setup, folder, resultPaths }: WorkersOptions): ReplicaSetSetup {
+  const { name, openedAt, job, maxCostMicro } = setup
+  // A cost limit in credits would not bind money.
+  const needs = maxCostMicro === undefined ? job.needs : { ...job.needs, limitUnit: job.needs.limitUnit ?? CREDITS }
   const origin = { ...job.origin, inputList: join(folder.dir, INPUT_LIST), results: resultPaths }
   return {
     ...{ name, openedAt, generation: 1 },
     // A map has many jobs, whose ends are no news.
     job: {
       ...job,
-      needs: withSlurm(job.needs, job.command),
+      needs: withSlurm(needs, job.command),
       origin,
       command: job.image === undefined ? COMMAND : markedAsWorker(COMMAND),
       volume: withoutDefaultVolume(job),

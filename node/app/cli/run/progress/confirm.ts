@@ -20,8 +20,8 @@ export type Confirmer = (event: LogEvent, view: JobView, over: AbortSignal) => P
 
 /** @param ask asks the user; replaced in tests */
 export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask = askYesNo): Confirmer {
-  /** The highest price of a plan that the user accepted. */
-  let acceptedMicro: number | undefined
+  /** The providers of the plans that the user accepted. */
+  let accepted: PlanRow[] | undefined
   /** Whether the job may start as soon as a busy provider calls. Undefined: not asked yet. */
   let mayStart: boolean | undefined
   return async (event, view, over) => {
@@ -34,15 +34,15 @@ export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask 
     }
     // If the user took long to answer, there may be a newer plan by now, which has its own event.
     if (view.phase !== 'planned' || event.attempt !== view.attempt) return
-    const price = highestPrice((event['plan'] ?? []) as PlanRow[])
+    const rows = ((event['plan'] ?? []) as PlanRow[]).filter(isToConfirm)
     const accept =
       mayStart === true ||
-      (acceptedMicro !== undefined && price <= acceptedMicro) ||
+      (accepted !== undefined && costsNoMore(rows, accepted)) ||
       (await ask(sink, 'Run the job with this plan?', true, over))
     if (over.aborted) return
     const param = { job }
     if (accept) {
-      acceptedMicro = Math.max(price, acceptedMicro ?? 0)
+      accepted = [...(accepted ?? []), ...rows]
       // Plans expire. The node would take the answer for its newest plan, which the user has not seen yet.
       const { attempt } = await answer(client.jobs[':job'].$get({ param }))
       if (attempt !== event.attempt) return sink.line(EXPIRED)
@@ -56,8 +56,18 @@ export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask 
   }
 }
 
-function highestPrice(rows: readonly PlanRow[]): number {
-  return Math.max(0, ...rows.filter(({ role }) => role === 'member').map((row) => row.priceMicroPerGpuHour))
+/** Other rows can replace a member without another question, which matters if they cost money. */
+function isToConfirm({ role, payment }: PlanRow): boolean {
+  return role === 'member' || payment !== undefined
+}
+
+/** A price in one unit says nothing about another, and a yes to a spare is no yes to a member. */
+function costsNoMore(rows: readonly PlanRow[], accepted: readonly PlanRow[]): boolean {
+  const covers = (earlier: PlanRow, row: PlanRow): boolean =>
+    (earlier.role === 'member' || row.role !== 'member') &&
+    earlier.payment?.currency === row.payment?.currency &&
+    earlier.priceMicroPerGpuHour >= row.priceMicroPerGpuHour
+  return rows.every((row) => row.priceMicroPerGpuHour === 0 || accepted.some((earlier) => covers(earlier, row)))
 }
 
 /**

@@ -173,7 +173,7 @@ function createScalarPrinter(steps: Steps, sink: Sink): (event: LogEvent) => voi
 
 /** Identifies a plan by its providers, their roles and their prices, so that the same plan is not printed twice. */
 function planKey(plan: readonly PlanRow[]): string {
-  return plan.map(({ peer, role, priceMicroPerGpuHour }) => `${peer} ${role} ${priceMicroPerGpuHour}`).join('\n')
+  return plan.map((row) => `${row.peer} ${row.role} ${row.priceMicroPerGpuHour} ${row.payment?.currency}`).join('\n')
 }
 
 function showEvent(context: EventContext, event: LogEvent, view: JobView): void {

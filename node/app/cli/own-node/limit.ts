@@ -1,0 +1,43 @@
+/** `swarm limit`: shows or sets how much money this node's jobs may spend in a month. */
+import type { Money } from '../../../../protocol/payment/money.ts'
+import { formatAmount, parseAmount } from '../../../core/text/money.ts'
+import type { LimitView } from '../../../jobs/limit/monthly-limit.ts'
+import type { Invocation } from '../../command/command.ts'
+import { UsageError } from '../../command/errors.ts'
+import { ensureNode } from '../../connection/background.ts'
+import { findNode } from '../../connection/connect.ts'
+import { plain } from '../../format/text.ts'
+import { answer, type ApiClient } from '../../http/client.ts'
+import { printJson, type Sink, warn } from '../../terminal/output.ts'
+
+export async function monthlyLimit(invocation: Invocation<object>): Promise<void> {
+  const { args, flags, env, output } = invocation
+  const json = args[0] === undefined ? undefined : { limit: readLimit(args[0]) }
+  const client = await ensureNode(await findNode(flags, env), invocation)
+  const view = await answer(json === undefined ? client.limit.$get() : client.limit.$put({ json }))
+  if (json !== undefined) await warnIfOverridden(client, output.err)
+  if (output.json) printJson(output, view)
+  else output.out.line(limitText(view))
+}
+
+function readLimit(text: string): Money | null {
+  if (text === 'off') return null
+  const { micro = 0, currency } = parseAmount(text) ?? {}
+  if (currency !== undefined) return { micro, currency }
+  throw new UsageError(`'${plain(text)}' is not accepted; use an amount with its currency, like 50USD, or off`)
+}
+
+async function warnIfOverridden(client: ApiClient, err: Sink): Promise<void> {
+  const { settings } = await answer(client.settings.$get())
+  const row = settings.find(({ key }) => key === 'monthlyLimit')
+  if (row === undefined || ['default', 'file'].includes(row.source)) return
+  warn(err, 'the node was started with --monthly-limit or SWARM_MONTHLY_LIMIT; remove that, or a restart restores it')
+}
+
+function limitText({ month, limit, spent }: LimitView): string {
+  const text = ({ micro, currency }: Money): string => formatAmount(micro, currency)
+  return [
+    `limit  ${limit === undefined ? 'off: jobs spend no money' : `${text(limit)} per month`}`,
+    `spent  ${spent.map(text).join(' and ') || 'nothing'} in ${month} (UTC)`
+  ].join('\n')
+}

@@ -1,0 +1,18 @@
+/** Routes below `/v1/limit`: how much money this node's jobs may spend. */
+import { Hono } from 'hono'
+import { shownValue } from '../../../core/config/options.ts'
+import { formatAmount } from '../../../core/text/money.ts'
+import { SetLimitSchema } from '../../../jobs/limit/schema.ts'
+import type { ApiContext } from '../context.ts'
+import { accept } from '../validate.ts'
+
+export function limitRoutes({ node, settings }: ApiContext) {
+  return new Hono()
+    .get('/', (c) => c.json(node.limit.view()))
+    .put('/', accept('json', SetLimitSchema), (c) => {
+      const view = node.limit.set(c.req.valid('json').limit ?? undefined)
+      const text = view.limit && formatAmount(view.limit.micro, view.limit.currency)
+      for (const row of settings) if (row.key === 'monthlyLimit') row.value = shownValue(row.key, text)
+      return c.json(view)
+    })
+}

@@ -1,0 +1,75 @@
+/** What a job costs: the notes of a plan that is paid with money, and the sum of its receipts. */
+import { costMicro, TEST_CURRENCY } from '../../../protocol/payment/money.ts'
+import type { PlanRow } from '../../../protocol/requester/job.ts'
+import { formatAmount } from '../../core/text/money.ts'
+import { plain } from '../format/text.ts'
+import { HOUR_MS, listed } from '../format/units.ts'
+import type { ReceiptJson } from '../schema/receipts.ts'
+
+type Billed = Pick<ReceiptJson, 'amountMicro' | 'payment'>
+
+/** `0.40 USD and 2 credits` */
+export function totalCost(amounts: readonly Billed[]): string {
+  const billed = amounts.filter(({ amountMicro, payment }) => amountMicro > 0 || payment !== undefined)
+  const sums = [...Map.groupBy(billed, ({ payment }) => payment?.currency)].map(([currency, all]) => {
+    const micro = all.reduce((sum, { amountMicro }) => sum + amountMicro, 0)
+    return formatAmount(micro, currency)
+  })
+  return sums.length === 0 ? formatAmount(0) : listed(sums)
+}
+
+/** Empty unless a provider of the plan charges money. */
+export function costLines(rows: readonly PlanRow[], isElastic: boolean): string[] {
+  const members = rows.filter(({ role }) => role === 'member')
+  const paid = members.filter(({ payment }) => payment !== undefined)
+  if (paid.length === 0) return spareLines(rows, 0)
+  const runMs = Math.max(...members.map(({ expected }) => expected?.ms ?? 0))
+  const total = runMs === 0 ? '' : `, about ${costFor(paid, runMs)} for the estimated run time`
+  const test = paid[0]?.payment?.currency === TEST_CURRENCY ? ' (test tokens, without value)' : ''
+  const then = isElastic ? 'the job restarts when it is back' : 'the job fails; with --min-nodes it restarts'
+  return [
+    `cost: ${costFor(paid, HOUR_MS)} per hour${total}${test}`,
+    ...paid.map(paymentLine),
+    ...spareLines(rows, Math.min(...members.map(hourlyMoney))),
+    `keep this machine online: if it sleeps, as a closed laptop does, paid leases end within a minute and ${then}`
+  ]
+}
+
+function costFor(rows: readonly PlanRow[], ms: number): string {
+  return totalCost(
+    rows.map((row) => ({ ...row, amountMicro: costMicro(row.priceMicroPerGpuHour, row.units.length * Math.round(ms)) }))
+  )
+}
+
+/** A node pays in one currency, so these can be compared. */
+function hourlyMoney({ payment, priceMicroPerGpuHour, units }: PlanRow): number {
+  return payment === undefined ? 0 : priceMicroPerGpuHour * units.length
+}
+
+/** Any row can take a member's place without another plan. */
+function spareLines(rows: readonly PlanRow[], cheapestMicro: number): string[] {
+  const [dearest] = rows.filter(({ role }) => role !== 'member').sort((a, b) => hourlyMoney(b) - hourlyMoney(a))
+  if (dearest === undefined || hourlyMoney(dearest) <= cheapestMicro) return []
+  return [
+    `if a provider declines, its replacement may cost up to ${costFor([dearest], HOUR_MS)} per hour; see --max-price`
+  ]
+}
+
+const BOUNDS = {
+  limit: 'the rest of your monthly limit (`swarm limit`)',
+  trust: 'the rest of its trust ceiling (`swarm trust`)',
+  deposits: 'what other deposits leave of your monthly limit (`swarm wallet`)'
+}
+
+function paymentLine({ name, payment, allowance, depositMicro = 0 }: PlanRow): string {
+  const money = (micro: number): string => formatAmount(micro, payment?.currency)
+  const deposit =
+    depositMicro === 0 ? 'from an earlier deposit' : `with a deposit of about ${money(depositMicro)} plus fees`
+  const how =
+    payment?.chain === undefined
+      ? 'bills you in a statement'
+      : `is paid on the chain ${plain(payment.chain)}, ${deposit}`
+  const bound =
+    allowance === undefined ? '' : `; the job stops before ${money(allowance.micro)}, ${BOUNDS[allowance.by]}`
+  return `${plain(name)} ${how}${bound}`
+}
