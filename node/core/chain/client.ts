@@ -1,0 +1,206 @@
+/** One wallet's calls to the channel contract and the token. */
+import { ethHex } from 'micro-eth-signer'
+import type { Address } from '../../../protocol/messages/payment.ts'
+import {
+  type Channel,
+  type ChannelFunds,
+  type IncomingChannel,
+  WITHDRAW_DELAY_MS
+} from '../../../protocol/payment/channel.ts'
+import { formatAmount } from '../text/money.ts'
+import { callData, type FunctionName } from './abi.ts'
+import { type Block, Blocks } from './blocks.ts'
+import { type Chain, COLLECTOR, SETTLEMENT } from './chains.ts'
+import { ChainError, ChainErrorCode } from './errors.ts'
+import { checksummed } from './keys.ts'
+import { Rpc, type RpcOptions } from './rpc.ts'
+import { channelId, collectorData, configOf } from './signatures.ts'
+import { type Call, Sender, type SenderOptions, type Sent } from './transactions.ts'
+
+/** A claim and its settlement, as measured with the real contract. */
+const CLAIM_GAS = 130_000n
+const AUTHORIZATION_MS = 3_600_000
+
+export type ChainClientOptions = RpcOptions & SenderOptions
+
+/**
+ * Methods that send a transaction wait for its block, and resolve with undefined if there is nothing to do. All but
+ * `sendTokens` name a target state, so they can be repeated after any failure. Errors are `ChainError`s.
+ */
+export class ChainClient {
+  readonly address: Address
+  readonly #chain: Chain
+  readonly #key: string
+  readonly #rpc: Rpc
+  readonly #blocks: Blocks
+  readonly #sender: Sender
+
+  constructor(options: ChainClientOptions) {
+    this.#chain = options.chain
+    this.#key = options.key
+    this.#rpc = new Rpc(options)
+    this.#blocks = new Blocks(options.chain, this.#rpc)
+    this.#sender = new Sender(options, this.#rpc, this.#blocks)
+    this.address = this.#sender.address
+  }
+
+  /** Rejects unless the endpoint serves this chain with its contracts. The other methods check that too. */
+  async check(): Promise<void> {
+    await this.#blocks.latest()
+  }
+
+  /** The chain's clock. */
+  async nowMs(): Promise<number> {
+    return (await this.#blocks.latest()).timeMs
+  }
+
+  async balances(address: Address = this.address): Promise<{ tokenMicro: number; gasWei: bigint }> {
+    const block = await this.#blocks.latest()
+    const gasWei = await this.#rpc.number('eth_getBalance', address, block.tag)
+    return { tokenMicro: await this.#tokens(block, address), gasWei }
+  }
+
+  async read(channel: Channel): Promise<ChannelFunds> {
+    return await this.#funds(await this.#blocks.latest(), channel)
+  }
+
+  /** Claimed, but still in the contract. */
+  async unsettledMicro(receiver: Address): Promise<number> {
+    return await this.#unsettled(await this.#blocks.latest(), receiver)
+  }
+
+  /** An estimate for a claim and its settlement. */
+  async claimFeeWei(): Promise<bigint> {
+    const { baseFeeWei } = await this.#blocks.latest()
+    return CLAIM_GAS * (baseFeeWei + (await this.#rpc.number('eth_maxPriorityFeePerGas')))
+  }
+
+  /** Deposits what the channel lacks to this balance. */
+  async fund(channel: Channel, balanceMicro: number): Promise<Sent | undefined> {
+    return await this.#sender.send(async (block, nonce) => {
+      const funds = await this.#funds(block, channel)
+      const micro = balanceMicro - funds.balanceMicro
+      if (micro <= 0) return undefined
+      await this.#requireTokens(block, micro)
+      const value = BigInt(micro)
+      // Anybody who sees an authorization can submit it. A retry has the same salt, so the token accepts only one.
+      const salt = (nonce << 128n) + BigInt(funds.balanceMicro)
+      const validBefore = BigInt(Math.max(block.timeMs, Date.now()) + AUTHORIZATION_MS) / 1000n
+      const authorization = collectorData(this.#chain, this.#key, channel, { value, validBefore, salt })
+      return contractCall(micro, 'deposit', configOf(this.#chain, channel), value, COLLECTOR, authorization)
+    })
+  }
+
+  /** Claims what was earned, as far as voucher and balance cover it. The payer can no longer withdraw that. */
+  async claim({ channel, voucher, earnedMicro }: IncomingChannel): Promise<Sent | undefined> {
+    return await this.#change(channel, ({ balanceMicro, claimedMicro }, config) => {
+      const total = Math.min(earnedMicro, voucher.totalMicro, balanceMicro)
+      const row = [[config, BigInt(voucher.totalMicro)], ethHex.decode(voucher.signature), BigInt(total)]
+      return total > claimedMicro ? contractCall(total - claimedMicro, 'claim', [row]) : undefined
+    })
+  }
+
+  /** Pays out all claims of a receiver. */
+  async settle(receiver: Address): Promise<Sent | undefined> {
+    return await this.#sender.send(async (block) => {
+      const micro = await this.#unsettled(block, receiver)
+      return micro > 0 ? contractCall(micro, 'settle', receiver, this.#chain.token.address) : undefined
+    })
+  }
+
+  /** For a provider: returns the balance above `keepMicro` to the payer at once. */
+  async refund(channel: Channel, keepMicro: number): Promise<Sent | undefined> {
+    return await this.#change(channel, (funds, config) => {
+      const micro = surplus(funds, keepMicro)
+      return micro > 0 ? contractCall(micro, 'refund', config, BigInt(micro)) : undefined
+    })
+  }
+
+  /** For a payer: starts the delay for the balance above `keepMicro`. */
+  async startWithdrawal(channel: Channel, keepMicro = 0): Promise<Sent | undefined> {
+    return await this.#change(channel, (funds, config) => {
+      const micro = funds.withdrawableAt === undefined ? surplus(funds, keepMicro) : 0
+      return micro > 0 ? contractCall(micro, 'initiateWithdraw', config, BigInt(micro)) : undefined
+    })
+  }
+
+  /** Does nothing before the delay has passed. */
+  async finishWithdrawal(channel: Channel): Promise<Sent | undefined> {
+    return await this.#sender.send(async (block) => {
+      const funds = await this.#funds(block, channel)
+      if (funds.withdrawableAt === undefined || funds.withdrawableAt > block.timeMs) return undefined
+      const [asked] = await this.#pair(block, 'pendingWithdrawals', channelId(this.#chain, channel))
+      return contractCall(Math.min(asked, surplus(funds, 0)), 'finalizeWithdraw', configOf(this.#chain, channel))
+    })
+  }
+
+  async sendTokens(to: Address, amount: number | 'all'): Promise<Sent | undefined> {
+    return await this.#sender.send(async (block) => {
+      const micro = amount === 'all' ? await this.#tokens(block, this.address) : amount
+      if (micro === 0) return undefined
+      await this.#requireTokens(block, micro)
+      return { to: this.#chain.token.address, data: callData('transfer', to, BigInt(micro)), micro }
+    })
+  }
+
+  /** Sends all ETH, less the highest fee that this may cost. */
+  async sendEther(to: Address): Promise<Sent | undefined> {
+    return await this.#sender.send(() => Promise.resolve({ to, data: '0x', micro: 0, sendsAllEther: true }))
+  }
+
+  close(): void {
+    this.#rpc.close()
+  }
+
+  async #change(
+    channel: Channel,
+    plan: (funds: ChannelFunds, config: unknown[]) => Call | undefined
+  ): Promise<Sent | undefined> {
+    return await this.#sender.send(async (block) =>
+      plan(await this.#funds(block, channel), configOf(this.#chain, channel))
+    )
+  }
+
+  async #funds(block: Block, channel: Channel): Promise<ChannelFunds> {
+    if (channel.chain !== this.#chain.name)
+      throw new ChainError(ChainErrorCode.wrongChain, `the channel is not on ${this.#chain.name}, the wallet's chain`)
+    const id = channelId(this.#chain, channel)
+    const [[balanceMicro, claimedMicro], [, sinceSeconds]] = await Promise.all([
+      this.#pair(block, 'channels', id),
+      this.#pair(block, 'pendingWithdrawals', id)
+    ])
+    const withdrawal = sinceSeconds === 0 ? {} : { withdrawableAt: sinceSeconds * 1000 + WITHDRAW_DELAY_MS }
+    return { balanceMicro, claimedMicro, ...withdrawal }
+  }
+
+  async #unsettled(block: Block, receiver: Address): Promise<number> {
+    const [claimed, settled] = await this.#pair(block, 'receivers', receiver, this.#chain.token.address)
+    return claimed - settled
+  }
+
+  async #pair(block: Block, name: FunctionName, ...values: unknown[]): Promise<[number, number]> {
+    return (await this.#blocks.view(block, SETTLEMENT, callData(name, ...values), 2)) as [number, number]
+  }
+
+  async #tokens(block: Block, address: Address): Promise<number> {
+    return (await this.#blocks.view(block, this.#chain.token.address, callData('balanceOf', address), 1))[0]!
+  }
+
+  async #requireTokens(block: Block, micro: number): Promise<void> {
+    const { name, currency } = this.#chain
+    const held = await this.#tokens(block, this.address)
+    if (held < micro)
+      throw new ChainError(
+        ChainErrorCode.noTokens,
+        `the wallet has ${formatAmount(held, currency)} and needs ${formatAmount(micro, currency)}: send USDC on ${name} to ${checksummed(this.address)}`
+      )
+  }
+}
+
+function contractCall(micro: number, name: FunctionName, ...values: unknown[]): Call {
+  return { to: SETTLEMENT, data: callData(name, ...values), micro }
+}
+
+function surplus({ balanceMicro, claimedMicro }: ChannelFunds, keepMicro: number): number {
+  return balanceMicro - Math.max(claimedMicro, keepMicro)
+}

@@ -1,0 +1,5 @@
+/** All that needs the Ethereum library. Import it dynamically, so that nodes without a wallet never load that. */
+export { ChainClient, type ChainClientOptions } from './client.ts'
+export { addressOf, checksummed, newKey, parseAddress } from './keys.ts'
+export { voucherSigner } from './signatures.ts'
+export type { Sent } from './transactions.ts'

@@ -1,0 +1,27 @@
+/** Ethereum keys and addresses. */
+import { addr } from 'micro-eth-signer'
+import type { Address } from '../../../protocol/messages/payment.ts'
+import { CHAINS, COLLECTOR, SETTLEMENT } from './chains.ts'
+
+/** `0x` and 64 hex digits. */
+export function newKey(): string {
+  return addr.random().privateKey
+}
+
+/** Throws if the key is invalid. */
+export function addressOf(key: string): Address {
+  return addr.fromPrivateKey(key).toLowerCase()
+}
+
+/** The mixed-case form of EIP-55, for people to copy. */
+export function checksummed(address: Address): string {
+  return addr.addChecksum(address)
+}
+
+/** Undefined without the checksum, which catches typos, and for addresses at which money is known to be lost. */
+export function parseAddress(text: string): Address | undefined {
+  if (!/^0x[\da-fA-F]{40}$/.test(text)) return undefined
+  const address = text.toLowerCase()
+  const contracts = [SETTLEMENT, COLLECTOR, ...Object.values(CHAINS).map(({ token }) => token.address)]
+  return checksummed(address) === text && BigInt(address) !== 0n && !contracts.includes(address) ? address : undefined
+}

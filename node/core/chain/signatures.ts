@@ -1,0 +1,91 @@
+/** The EIP-712 data of a channel: its id, its vouchers, and the authorization of a deposit. */
+import { keccak_256 as keccak } from '@noble/hashes/sha3.js'
+import { ethHex, recoverAddressTyped, signTyped } from 'micro-eth-signer'
+import { type Channel, type VoucherSigner, WITHDRAW_DELAY_MS } from '../../../protocol/payment/channel.ts'
+import { abiEncode } from './abi.ts'
+import { type Chain, COLLECTOR, SETTLEMENT } from './chains.ts'
+import { addressOf } from './keys.ts'
+
+const DOMAIN = { name: 'x402 Batch Settlement', version: '1', verifyingContract: SETTLEMENT }
+
+const FIELDS = {
+  EIP712Domain: 'string name,string version,uint256 chainId,address verifyingContract',
+  ChannelConfig:
+    'address payer,address payerAuthorizer,address receiver,address receiverAuthorizer,address token,uint40 withdrawDelay,bytes32 salt',
+  Voucher: 'bytes32 channelId,uint128 maxClaimableAmount',
+  ReceiveWithAuthorization: 'address from,address to,uint256 value,uint256 validAfter,uint256 validBefore,bytes32 nonce'
+}
+type Struct = keyof typeof FIELDS
+type TypedData = Parameters<typeof signTyped>[0]
+
+function fieldsOf(struct: Struct): Array<{ type: string; name: string }> {
+  return FIELDS[struct].split(',').map((field) => {
+    const [type = '', name = ''] = field.split(' ')
+    return { type, name }
+  })
+}
+
+function typedData(chain: Chain, domain: typeof DOMAIN, primaryType: Struct, message: object): TypedData {
+  const types = { [primaryType]: fieldsOf(primaryType) }
+  return { types, primaryType, domain: { ...domain, chainId: BigInt(chain.id) }, message } as unknown as TypedData
+}
+
+function hashText(text: string): Uint8Array {
+  return keccak(Buffer.from(text))
+}
+
+/** The library signs typed data, but does not export its hash. Strings come hashed. */
+function hashStruct(struct: Struct, values: unknown[]): Uint8Array {
+  const types = fieldsOf(struct).map(({ type }) => (type === 'string' ? 'bytes32' : type))
+  return keccak(abiEncode(`bytes32,${types.join(',')}`, hashText(`${struct}(${FIELDS[struct]})`), ...values))
+}
+
+/**
+ * The contract's `ChannelConfig`. Any change to it strands the deposits of existing channels.
+ * The payer is its own authorizer: without one, a payer could add code to its address that disowns its vouchers.
+ */
+export function configOf(chain: Chain, { payer, receiver, authorizer, requester, provider }: Channel): unknown[] {
+  const salt = hashText(`swarm/channel/1/${requester}/${provider}`)
+  return [payer, payer, receiver, authorizer, chain.token.address, BigInt(WITHDRAW_DELAY_MS / 1000), salt]
+}
+
+export function channelId(chain: Chain, channel: Channel): Uint8Array {
+  const domain = [hashText(DOMAIN.name), hashText(DOMAIN.version), BigInt(chain.id), SETTLEMENT]
+  const hashes = [hashStruct('EIP712Domain', domain), hashStruct('ChannelConfig', configOf(chain, channel))]
+  return keccak(Buffer.concat([Uint8Array.of(0x19, 0x01), ...hashes]))
+}
+
+export function voucherSigner(chain: Chain, key: string): VoucherSigner {
+  const address = addressOf(key)
+  const voucher = (channel: Channel, micro: number): TypedData =>
+    typedData(chain, DOMAIN, 'Voucher', { channelId: channelId(chain, channel), maxClaimableAmount: BigInt(micro) })
+  return {
+    sign(channel, totalMicro) {
+      if (channel.chain !== chain.name || channel.payer !== address) return undefined
+      // No extra entropy, since state machines are deterministic.
+      return { totalMicro, signature: signTyped(voucher(channel, totalMicro), key, false) }
+    },
+    verify(channel, { totalMicro, signature }) {
+      if (channel.chain !== chain.name) return false
+      try {
+        return recoverAddressTyped(signature, voucher(channel, totalMicro)).toLowerCase() === channel.payer
+      } catch {
+        return false
+      }
+    }
+  }
+}
+
+/** Lets the collector take `value` from the payer (ERC-3009): for this channel only, and once for each salt. */
+export function collectorData(
+  chain: Chain,
+  key: string,
+  channel: Channel,
+  { value, validBefore, salt }: { value: bigint; validBefore: bigint; salt: bigint }
+): Uint8Array {
+  const { address, name, version } = chain.token
+  const nonce = keccak(abiEncode('bytes32,uint256', channelId(chain, channel), salt))
+  const message = { from: channel.payer, to: COLLECTOR, value, validAfter: 0n, validBefore, nonce }
+  const data = typedData(chain, { name, version, verifyingContract: address }, 'ReceiveWithAuthorization', message)
+  return abiEncode('uint256,uint256,uint256,bytes', 0n, validBefore, salt, ethHex.decode(signTyped(data, key)))
+}
