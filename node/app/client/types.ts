@@ -22,8 +22,8 @@ export interface JobFields {
   memory?: string | undefined
   /** provider region, like eu (default: any) */
   region?: string | undefined
-  /** maximum price per GPU hour (default: no limit) */
-  maxPrice?: number | undefined
+  /** maximum price per GPU hour, in credits or like 0.50USD (default: no limit) */
+  maxPrice?: string | number | undefined
   /** minimum NVIDIA driver version, like 580; 0 accepts any (default: derived from the requirements) */
   minDriver?: string | number | boolean | undefined
   /** CUDA version that the driver must support, like 13.0 (default: any) */
@@ -188,6 +188,8 @@ export interface JobNeeds {
     | undefined
   /** whether a job without GPUs may share a machine with other jobs */
   packed?: boolean | undefined
+  /** the unit of the price limit, and of the budget of its service or map (default: `credits`) */
+  limitUnit?: 'credits' | string | undefined
   perNode?: boolean | undefined
   egress?: '' | 'internet' | undefined
   minNodes?: number | undefined
@@ -302,6 +304,7 @@ export type EndCause =
   | 'withdrawn'
   | 'term-over'
   | 'lapsed'
+  | 'unpaid'
   | 'restarted'
   | 'released'
   | 'not-started'
@@ -620,6 +623,15 @@ export interface JobState {
     index: number
     priceMicroPerGpuHour: number
     epoch: number
+    /** how the price is paid; absent if it is in credits */
+    payment?:
+      | {
+          /** such as `USD`; `TEST` for test tokens */
+          currency: string
+          /** the chain of the payment channel; absent if a statement bills it */
+          chain?: string | undefined
+        }
+      | undefined
     /** whose machine it was when chosen; absent in jobs of older versions */
     relation?: 'mine' | 'friend' | 'stranger' | undefined
     roles: Array<'head' | 'driver'>
@@ -767,6 +779,15 @@ export interface Receipt {
   signedUnitMs: number
   priceMicroPerGpuHour: number
   amountMicro: number
+  /** how the price is paid; absent if it is in credits */
+  payment?:
+    | {
+        /** such as `USD`; `TEST` for test tokens */
+        currency: string
+        /** the chain of the payment channel; absent if a statement bills it */
+        chain?: string | undefined
+      }
+    | undefined
   units: Array<string>
   cause: EndCause
   signed: 'both' | 'provider'
@@ -1029,6 +1050,14 @@ export interface MapState extends WorkloadState {
   leftMs?: number | undefined
   /** estimated remaining cost */
   leftMicro?: number | undefined
+  /** estimated costs in currencies, which the figures for credits do not include */
+  money?:
+    | Array<{
+        currency: string
+        spentMicro: number
+        leftMicro?: number | undefined
+      }>
+    | undefined
   /** providers that returned wrong results and get no more pieces */
   wrongProviders: Array<string>
   /** the first failed pieces, with the end of their output */
@@ -1159,11 +1188,12 @@ export interface ServiceState extends WorkloadState {
   takenBack?: string | undefined
   /** the job that failed last, if the service failed or was rolled back */
   failedJob?: string | undefined
-  /** with a budget: the current and the maximum cost, in millionths of a credit */
+  /** with a budget: the current and the maximum cost, in millionths of `currency`, or else of a credit */
   budget?:
     | {
         spentMicroPerHour: number
         mostMicroPerHour: number
+        currency?: string | undefined
       }
     | undefined
   /** when it stops by itself */
@@ -1265,6 +1295,9 @@ export interface ProviderState {
           }>
         >
       | undefined
+    /** of the price; absent for credits */
+    currency?: string | undefined
+    chargeFriends?: boolean | undefined
     strangersPart?: number | undefined
     attach?: boolean | undefined
     builds?: boolean | undefined
@@ -1300,6 +1333,15 @@ export interface ProviderState {
     attempt: number
     epoch: number
     priceMicroPerGpuHour: number
+    /** how the price is paid; absent if it is in credits */
+    payment?:
+      | {
+          /** such as `USD`; `TEST` for test tokens */
+          currency: string
+          /** the chain of the payment channel; absent if a statement bills it */
+          chain?: string | undefined
+        }
+      | undefined
     /** the requester's name, if a friend */
     friend?: string | undefined
     phase: 'held' | 'leased' | 'started' | 'ending'
@@ -1553,6 +1595,55 @@ export interface Operations {
       }>
     }
   }
+  /** Get the monthly limit, and the money spent in this month */
+  'GET /v1/limit': {
+    answer: {
+      /** the current month in UTC, such as `2026-12` */
+      month: string
+      /** absent if jobs may spend no money */
+      limit?:
+        | {
+            /** in millionths of the currency */
+            micro: number
+            currency: string
+          }
+        | undefined
+      /** what this node has signed for in this month */
+      spent: Array<{
+        /** in millionths of the currency */
+        micro: number
+        currency: string
+      }>
+    }
+  }
+  /** Set and save the monthly limit. With `null`, jobs spend no money */
+  'PUT /v1/limit': {
+    body: {
+      limit: {
+        /** in millionths of the currency */
+        micro: number
+        currency: string
+      } | null
+    }
+    answer: {
+      /** the current month in UTC, such as `2026-12` */
+      month: string
+      /** absent if jobs may spend no money */
+      limit?:
+        | {
+            /** in millionths of the currency */
+            micro: number
+            currency: string
+          }
+        | undefined
+      /** what this node has signed for in this month */
+      spent: Array<{
+        /** in millionths of the currency */
+        micro: number
+        currency: string
+      }>
+    }
+  }
   /** List known and connected peers */
   'GET /v1/peers': {
     answer: {
@@ -1706,6 +1797,15 @@ export interface Operations {
           diskMib: number
           priceMicroPerGpuHour: number
           ttlMs: number
+          /** how the price is paid; absent if it is in credits */
+          payment?:
+            | {
+                /** such as `USD`; `TEST` for test tokens */
+                currency: string
+                /** the chain of the payment channel; absent if a statement bills it */
+                chain?: string | undefined
+              }
+            | undefined
           name: string
           region: string
           units: Array<Unit>
@@ -2036,6 +2136,8 @@ export interface Operations {
             program?: Array<string> | undefined
           }
         | undefined
+      /** maximum total cost, in credits or like `5USD` */
+      maxCost?: string | number | undefined
       maxCostMicro?: number | undefined
     }
     answer: MapState
@@ -2202,8 +2304,8 @@ export interface Operations {
       targetRequests?: number | undefined
       /** with a replica range: scale down after a replica has not been needed for this long (default: 10m) */
       idle?: string | undefined
-      /** maximum hourly cost of all replicas combined (default: no limit) */
-      budget?: number | undefined
+      /** maximum hourly cost of all replicas, in credits or like 2USD (default: no limit) */
+      budget?: string | number | undefined
       /** scale the service to zero at this time, like 18:00 or 3h; `swarm serve scale` resumes it (default: never) */
       until?: string | undefined
       /** maximum concurrent requests per replica; further requests get HTTP 429 (default: 100; providers allow about 120) */
@@ -2237,11 +2339,12 @@ export interface Operations {
       takenBack?: string | undefined
       /** the job that failed last, if the service failed or was rolled back */
       failedJob?: string | undefined
-      /** with a budget: the current and the maximum cost, in millionths of a credit */
+      /** with a budget: the current and the maximum cost, in millionths of `currency`, or else of a credit */
       budget?:
         | {
             spentMicroPerHour: number
             mostMicroPerHour: number
+            currency?: string | undefined
           }
         | undefined
       /** when it stops by itself */

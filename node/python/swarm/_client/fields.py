@@ -32,8 +32,8 @@ class Fields(TypedDict, total=False):
     memory: Text
     # provider region, like eu (default: any)
     region: str
-    # maximum price per GPU hour (default: no limit)
-    max_price: float
+    # maximum price per GPU hour, in credits or like 0.50USD (default: no limit)
+    max_price: Union[float, str]
     # minimum NVIDIA driver version, like 580; 0 accepts any (default: derived from the requirements)
     min_driver: str
     # CUDA version that the driver must support, like 13.0 (default: any)
