@@ -12,6 +12,7 @@ import type { Maintainers } from '../network/maintainers/maintainers.ts'
 import type { DataNode } from '../files/data/data-node.ts'
 import type { LogEvent } from '../core/events/events.ts'
 import type { VolumesNode } from './volumes/own-volumes.ts'
+import type { Bills } from './bills/bills.ts'
 import type { Missed } from './hosted/passed-by.ts'
 import type { Invited } from './invitations/invited.ts'
 import type { PeopleNode } from './people/people-node.ts'
@@ -239,6 +240,7 @@ export interface SwarmNode {
   readonly tokens: Pick<TokenNode, 'view' | 'create' | 'revoke'>
   readonly ownerLink: Pick<OwnerLink, 'refused' | 'view' | 'whyNoAdmission'>
 
+  readonly bills: Pick<Bills, 'statement' | 'check' | 'mark' | 'earnings'>
   receipts(query?: ReceiptQuery): AsyncIterable<ReceiptView>
   verifyReceipt(bytes: Uint8Array): ReceiptVerdict
 

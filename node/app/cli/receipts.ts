@@ -1,5 +1,6 @@
 /** `swarm receipts`: prints the signed records of use, as a table or as CSV, and checks those in a file. */
 import { csvLine } from '../../core/text/csv.ts'
+import { formatAmount } from '../../core/text/money.ts'
 import { decodeText } from '../../core/disk/text-file.ts'
 import { answer, type ApiClient, apiClient } from '../http/client.ts'
 import type { ReceiptJson } from '../schema/receipts.ts'
@@ -40,8 +41,8 @@ const SIGNED_FIELDS = [
   'cause'
 ] as const
 
-/** Columns of the CSV. Times are in ISO 8601, amounts in millionths of a credit, and peer ids are complete. */
-const CSV_COLUMNS = ['id', 'role', ...SIGNED_FIELDS, 'signed', 'dispute'] as const
+/** Columns of the CSV. Times are in ISO 8601, amounts in millionths of their unit, and peer ids are complete. */
+const CSV_COLUMNS = ['id', 'role', ...SIGNED_FIELDS, 'signed', 'dispute', 'currency', 'chain'] as const
 
 /** Prints the receipts, with the latest at the end. */
 export async function listReceipts(invocation: Invocation<ReceiptsFlags>): Promise<void> {
@@ -58,6 +59,7 @@ export async function listReceipts(invocation: Invocation<ReceiptsFlags>): Promi
   const sorted = (await Array.fromAsync(pages)).flat()
   if (output.json) return printJson(output, { receipts: sorted })
   if (sorted.length === 0) return err.line('no receipts yet')
+  const hasMoney = sorted.some(({ payment }) => payment !== undefined)
   printTable(out, sorted, [
     { head: 'ENDED', cell: ({ endedAt }) => dateTime(endedAt) },
     { head: 'JOB', cell: ({ job }) => job },
@@ -66,15 +68,18 @@ export async function listReceipts(invocation: Invocation<ReceiptsFlags>): Promi
     { head: 'REQUESTER', leaveOut: 4, cell: ({ requester }) => shortPeer(requester) },
     { head: 'UNITS', right: true, leaveOut: 2, cell: ({ units }) => units.length },
     { head: 'UNIT TIME', right: true, leaveOut: 7, cell: ({ unitMs }) => duration(unitMs) },
-    { head: 'CREDITS', right: true, cell: ({ amountMicro }) => credits(amountMicro) },
+    hasMoney
+      ? { head: 'AMOUNT', right: true, cell: amountText }
+      : { head: 'CREDITS', right: true, cell: ({ amountMicro }) => credits(amountMicro) },
     { head: 'END', leaveOut: 1, cell: ({ cause }) => cause },
     { head: 'SIGNED', leaveOut: 6, cell: signedBy }
   ])
+  const inCredits = sorted.filter(({ payment }) => payment === undefined)
   const sum = (role: ReceiptJson['role']): string =>
-    credits(sorted.reduce((total, receipt) => total + (receipt.role === role ? receipt.amountMicro : 0), 0))
+    credits(inCredits.reduce((total, receipt) => total + (receipt.role === role ? receipt.amountMicro : 0), 0))
   err.line(
     err.colors.dim(
-      `${count(sorted.length, 'receipt')}: provided ${sum('provider')}, used ${sum('requester')} credits; a record of use, not a payment`
+      `${count(sorted.length, 'receipt')}: provided ${sum('provider')}, used ${sum('requester')} credits; ${hasMoney ? '`swarm earnings` sums the money' : 'a record of use, not a payment'}`
     )
   )
 }
@@ -95,12 +100,20 @@ async function* receiptPages(
   }
 }
 
+function amountText({ amountMicro, payment }: ReceiptJson): string {
+  return plain(formatAmount(amountMicro, payment?.currency))
+}
+
+function paymentText({ payment }: Partial<ReceiptJson>): string {
+  return `${payment?.currency ?? 'credits'}${payment?.chain === undefined ? '' : ` on ${payment.chain}`}`
+}
+
 function signedBy({ signed, dispute }: ReceiptJson): string {
   return dispute === '' ? (signed === 'both' ? 'both' : 'provider only') : `disputed: ${plain(dispute)}`
 }
 
 function csvRow(receipt: ReceiptJson): string {
-  const cells = { ...receipt, units: receipt.units.join(' ') }
+  const cells = { ...receipt, ...receipt.payment, units: receipt.units.join(' ') }
   return csvLine(
     CSV_COLUMNS.map((column) =>
       column === 'startedAt' || column === 'endedAt' ? new Date(receipt[column]).toISOString() : cells[column]
@@ -152,6 +165,8 @@ function compareFields(inFile: FileReceipt, verdict: Verdict): Verdict {
   const differences = SIGNED_FIELDS.filter(
     (field) => inFile[field] !== undefined && String(inFile[field]) !== String(receipt[field])
   ).map((field) => `${field}: the file says ${String(inFile[field])}, but ${String(receipt[field])} was signed`)
+  if ((inFile.payment ?? inFile.amountMicro) !== undefined && paymentText(inFile) !== paymentText(receipt))
+    differences.push(`payment: the file says ${paymentText(inFile)}, but ${paymentText(receipt)} was signed`)
   return {
     ...verdict,
     valid: verdict.valid && differences.length === 0,
@@ -163,7 +178,7 @@ function printVerdict({ out }: Output, { valid, problems, receipt }: Verdict): v
   const what =
     receipt === undefined
       ? 'not a receipt'
-      : `${receipt.job}  ${shortPeer(receipt.provider)}  ${duration(receipt.unitMs)} of unit time, ${credits(receipt.amountMicro)} credits, signed by ${receipt.signed === 'both' ? 'both' : 'the provider only'}`
+      : `${receipt.job}  ${shortPeer(receipt.provider)}  ${duration(receipt.unitMs)} of unit time, ${amountText(receipt)}, signed by ${receipt.signed === 'both' ? 'both' : 'the provider only'}`
   out.line(
     `${valid ? out.colors.green('valid  ') : out.colors.red('INVALID')}  ${what}${problems.map((problem) => `\n         ${plain(problem)}`).join('')}`
   )

@@ -2743,6 +2743,328 @@ export interface Operations {
       next?: string | undefined
     }
   }
+  /** Get what this node earned, spent, owes and claimed, by month */
+  'GET /v1/earnings': {
+    answer: {
+      /** in UTC, the oldest first; test tokens are left out */
+      months: Array<{
+        month: string
+        /** paid or not */
+        providedMs: number
+        /** paid or not */
+        usedMs: number
+        money: Array<{
+          currency: string
+          earnedMicro: number
+          spentMicro: number
+          /** what others owe by statement */
+          receivableMicro: number
+          /** what this node owes by statement */
+          payableMicro: number
+          /** claimed from payment channels in this month */
+          claimedMicro: number
+        }>
+      }>
+      /** what a statement would bill now */
+      unpaid: Array<{
+        /** what this node calls the other side */
+        name: string
+        /** from this node's side */
+        totals: Array<{
+          currency: string
+          providedMicro: number
+          usedMicro: number
+          /** provided less used: if it is positive, the other side pays */
+          netMicro: number
+        }>
+        month: string
+      }>
+      /** whether any lease was paid with test tokens */
+      hasTestTokens: boolean
+    }
+  }
+  /** Get a month's statement for a friend or a peer ID */
+  'GET /v1/statement': {
+    query: { who: string; month?: string | undefined }
+    answer: {
+      version: 1
+      /** the same for all statements that bill the same receipts */
+      id: string
+      /** in which the leases ended, in UTC */
+      month: string
+      /** peer ID of the node that wrote it */
+      issuer: string
+      /** what the issuer calls the other side */
+      name: string
+      /** the machines of the other side */
+      peers: Array<string>
+      /** of `receipts`, from the issuer's side */
+      totals: Array<{
+        currency: string
+        providedMicro: number
+        usedMicro: number
+        /** provided less used: if it is positive, the other side pays */
+        netMicro: number
+      }>
+      /** countersigned and not yet paid; only these are billed */
+      receipts: Array<{
+        id: string
+        job: string
+        provider: string
+        requester: string
+        currency: string
+        endedAt: number
+        unitMs: number
+        priceMicroPerGpuHour: number
+        amountMicro: number
+        dispute: string
+        /** the signed receipt in base64 */
+        envelope: string
+      }>
+      /** paid with an earlier statement */
+      paid: Array<{
+        id: string
+        job: string
+        provider: string
+        requester: string
+        currency: string
+        endedAt: number
+        unitMs: number
+        priceMicroPerGpuHour: number
+        amountMicro: number
+        dispute: string
+        /** the signed receipt in base64 */
+        envelope: string
+      }>
+      disputed: Array<{
+        id: string
+        job: string
+        provider: string
+        requester: string
+        currency: string
+        endedAt: number
+        unitMs: number
+        priceMicroPerGpuHour: number
+        amountMicro: number
+        dispute: string
+        /** the signed receipt in base64 */
+        envelope: string
+      }>
+      /** signed only by their provider */
+      unsigned: Array<{
+        id: string
+        job: string
+        provider: string
+        requester: string
+        currency: string
+        endedAt: number
+        unitMs: number
+        priceMicroPerGpuHour: number
+        amountMicro: number
+        dispute: string
+        /** the signed receipt in base64 */
+        envelope: string
+      }>
+    }
+  }
+  /** Check a statement against this node's records */
+  'POST /v1/statement/check': {
+    body: {
+      version: 1
+      /** the same for all statements that bill the same receipts */
+      id: string
+      /** in which the leases ended, in UTC */
+      month: string
+      /** peer ID of the node that wrote it */
+      issuer: string
+      /** what the issuer calls the other side */
+      name: string
+      /** the machines of the other side */
+      peers: Array<string>
+      /** of `receipts`, from the issuer's side */
+      totals: Array<{
+        currency: string
+        providedMicro: number
+        usedMicro: number
+        /** provided less used: if it is positive, the other side pays */
+        netMicro: number
+      }>
+      /** countersigned and not yet paid; only these are billed */
+      receipts: Array<{
+        id: string
+        job: string
+        provider: string
+        requester: string
+        currency: string
+        endedAt: number
+        unitMs: number
+        priceMicroPerGpuHour: number
+        amountMicro: number
+        dispute: string
+        /** the signed receipt in base64 */
+        envelope: string
+      }>
+      /** paid with an earlier statement */
+      paid: Array<{
+        id: string
+        job: string
+        provider: string
+        requester: string
+        currency: string
+        endedAt: number
+        unitMs: number
+        priceMicroPerGpuHour: number
+        amountMicro: number
+        dispute: string
+        /** the signed receipt in base64 */
+        envelope: string
+      }>
+      disputed: Array<{
+        id: string
+        job: string
+        provider: string
+        requester: string
+        currency: string
+        endedAt: number
+        unitMs: number
+        priceMicroPerGpuHour: number
+        amountMicro: number
+        dispute: string
+        /** the signed receipt in base64 */
+        envelope: string
+      }>
+      /** signed only by their provider */
+      unsigned: Array<{
+        id: string
+        job: string
+        provider: string
+        requester: string
+        currency: string
+        endedAt: number
+        unitMs: number
+        priceMicroPerGpuHour: number
+        amountMicro: number
+        dispute: string
+        /** the signed receipt in base64 */
+        envelope: string
+      }>
+    }
+    answer: {
+      /** what this node calls the other side */
+      name: string
+      /** from this node's side */
+      totals: Array<{
+        currency: string
+        providedMicro: number
+        usedMicro: number
+        /** provided less used: if it is positive, the other side pays */
+        netMicro: number
+      }>
+      valid: boolean
+      problems: Array<string>
+      warnings: Array<string>
+    }
+  }
+  /** Mark the receipts of a statement as paid or unpaid */
+  'POST /v1/statement/mark': {
+    body: {
+      statement: {
+        version: 1
+        /** the same for all statements that bill the same receipts */
+        id: string
+        /** in which the leases ended, in UTC */
+        month: string
+        /** peer ID of the node that wrote it */
+        issuer: string
+        /** what the issuer calls the other side */
+        name: string
+        /** the machines of the other side */
+        peers: Array<string>
+        /** of `receipts`, from the issuer's side */
+        totals: Array<{
+          currency: string
+          providedMicro: number
+          usedMicro: number
+          /** provided less used: if it is positive, the other side pays */
+          netMicro: number
+        }>
+        /** countersigned and not yet paid; only these are billed */
+        receipts: Array<{
+          id: string
+          job: string
+          provider: string
+          requester: string
+          currency: string
+          endedAt: number
+          unitMs: number
+          priceMicroPerGpuHour: number
+          amountMicro: number
+          dispute: string
+          /** the signed receipt in base64 */
+          envelope: string
+        }>
+        /** paid with an earlier statement */
+        paid: Array<{
+          id: string
+          job: string
+          provider: string
+          requester: string
+          currency: string
+          endedAt: number
+          unitMs: number
+          priceMicroPerGpuHour: number
+          amountMicro: number
+          dispute: string
+          /** the signed receipt in base64 */
+          envelope: string
+        }>
+        disputed: Array<{
+          id: string
+          job: string
+          provider: string
+          requester: string
+          currency: string
+          endedAt: number
+          unitMs: number
+          priceMicroPerGpuHour: number
+          amountMicro: number
+          dispute: string
+          /** the signed receipt in base64 */
+          envelope: string
+        }>
+        /** signed only by their provider */
+        unsigned: Array<{
+          id: string
+          job: string
+          provider: string
+          requester: string
+          currency: string
+          endedAt: number
+          unitMs: number
+          priceMicroPerGpuHour: number
+          amountMicro: number
+          dispute: string
+          /** the signed receipt in base64 */
+          envelope: string
+        }>
+      }
+      paid: boolean
+    }
+    answer: {
+      /** what this node calls the other side */
+      name: string
+      /** from this node's side */
+      totals: Array<{
+        currency: string
+        providedMicro: number
+        usedMicro: number
+        /** provided less used: if it is positive, the other side pays */
+        netMicro: number
+      }>
+      /** number of receipts whose mark has changed */
+      changed: number
+    }
+  }
   /** Get the compute that this node provided and used since `sinceAt`, in total and per day */
   'GET /v1/receipts/sum': {
     query?: { sinceAt?: string | undefined }
@@ -2750,11 +3072,13 @@ export interface Operations {
       gave: {
         leases: number
         unitMs: number
+        /** credits only */
         amountMicro: number
       }
       took: {
         leases: number
         unitMs: number
+        /** credits only */
         amountMicro: number
       }
       /** only days with usage; `at` is the start of the day in local time */

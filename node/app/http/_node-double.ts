@@ -3,6 +3,7 @@ import { Duplex } from 'node:stream'
 import type { DataView } from '../../files/data/data-node.ts'
 import { DataError, DataErrorCode } from '../../files/data/errors.ts'
 import type { LogEvent } from '../../core/events/events.ts'
+import { statementOf } from '../../jobs/bills/statement.ts'
 import type {
   AttachTarget,
   EarlierSubmission,
@@ -320,6 +321,12 @@ export function createNodeDouble(): NodeDouble {
           throw new DataError(DataErrorCode.unknown, `no dataset named ${name}`)
         node.state.sets = node.state.sets.filter((set) => set.name !== name)
       }
+    },
+    bills: {
+      statement: async (name, month = '2026-12') => statementOf({ month, issuer: node.peer, name, peers: [] }, []),
+      check: async ({ name, totals }) => ({ name, totals, valid: true, problems: [], warnings: [] }),
+      mark: async ({ name, totals }) => ({ name, totals, changed: 0 }),
+      earnings: async () => ({ months: [], unpaid: [], hasTestTokens: false })
     },
     async *receipts(query) {
       node.calls.push(['receipts', query])

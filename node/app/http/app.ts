@@ -2,7 +2,7 @@
  * The local API as a function from Request to Response. The command line's client takes its types from here (`client.ts`),
  * other programs use its schemas (`/openapi.json`). It is served on a unix socket that only the node's owner can open.
  */
-import { Hono } from 'hono'
+import { Hono, type MiddlewareHandler } from 'hono'
 import { bodyLimit } from 'hono/body-limit'
 import { getPath } from 'hono/utils/url'
 import { COPY } from '../../core/installation.ts'
@@ -10,6 +10,7 @@ import { withSingleSlashes } from '../../core/text/single-slashes.ts'
 import type { ApiContext } from './context.ts'
 import { ApiError, describeError } from '../schema/errors.ts'
 import { auditRoutes } from './routes/audit.ts'
+import { billRoutes, MAX_STATEMENT_BYTES } from './routes/bills.ts'
 import { dataRoutes } from './routes/data.ts'
 import { jobFileRoutes } from './routes/job-files.ts'
 import { jobRoutes } from './routes/jobs.ts'
@@ -31,19 +32,23 @@ import { limitRoutes } from './routes/limit.ts'
 /** Enough for a command and its environment. The node reads archives from the disk itself. */
 const MAX_BODY_BYTES = 4 * 1024 * 1024
 
+function limitOf(path: string): MiddlewareHandler {
+  const maxSize = path.startsWith('/v1/statement/') ? MAX_STATEMENT_BYTES : MAX_BODY_BYTES
+  const onError = (): never => {
+    throw new ApiError(413, 'ERR_BODY_TOO_LARGE', `the request is larger than ${maxSize} bytes`)
+  }
+  return bodyLimit({ maxSize, onError })
+}
+
 /** Makes the API. Tests call `app.request('/v1/status')` on it without a socket. */
 export function createApi(context: ApiContext, version: string) {
-  const tooLarge = () => {
-    throw new ApiError(413, 'ERR_BODY_TOO_LARGE', `the request is larger than ${MAX_BODY_BYTES} bytes`)
-  }
-  const limit = bodyLimit({ maxSize: MAX_BODY_BYTES, onError: tooLarge })
   const app = new Hono({ getPath: (request) => withSingleSlashes(getPath(request)) })
     .use(async (c, next) => {
       c.header(VERSION_HEADER, COPY?.version ?? version)
       context.hold?.check(c.req.method, c.req.path)
       await asCaller(c.req.header(CALLER_HEADER), next)
     })
-    .use(async (c, next) => (UPLOADED_FILE.test(c.req.path) ? await next() : await limit(c, next)))
+    .use(async (c, next) => (UPLOADED_FILE.test(c.req.path) ? await next() : await limitOf(c.req.path)(c, next)))
     .route('/v1', nodeRoutes(context))
     .route('/v1', providerRoutes(context))
     .route('/v1/people', peopleRoutes(context))
@@ -53,6 +58,7 @@ export function createApi(context: ApiContext, version: string) {
     .route('/v1/jobs', jobRoutes(context))
     .route('/v1/jobs', jobFileRoutes(context))
     .route('/v1/receipts', receiptRoutes(context))
+    .route('/v1', billRoutes(context))
     .route('/v1/studies', studyRoutes(context))
     .route('/v1/maps', mapRoutes(context))
     .route('/v1/steps', stepsRoutes(context))

@@ -33,6 +33,7 @@ import { ContactedSchema, HostedSchema, MissedSchema } from '../../jobs/hosted/s
 import { all } from '../../core/schema.ts'
 import { DataAddedSchema, DataListSchema } from '../../files/data/schema.ts'
 import { MapSchema, MapsSchema } from '../../workloads/maps/schema.ts'
+import { CheckedSchema, EarningsSchema, MarkedSchema, StatementSchema } from '../../jobs/bills/schema.ts'
 import { GivenTakenSchema } from '../../jobs/receipts/schema.ts'
 import { ServicesSchema } from '../schema/service-list.ts'
 import { StepsListSchema, StepsSchema } from '../../workloads/pipelines/schema.ts'
@@ -269,6 +270,10 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
         ' next page',
       ReceiptsSchema
     ],
+    'GET /v1/earnings': ['Get what this node earned, spent, owes and claimed, by month', EarningsSchema],
+    'GET /v1/statement': ["Get a month's statement for a friend or a peer ID", StatementSchema],
+    'POST /v1/statement/check': ["Check a statement against this node's records", CheckedSchema],
+    'POST /v1/statement/mark': ['Mark the receipts of a statement as paid or unpaid', MarkedSchema],
     'GET /v1/receipts/sum': [
       'Get the compute that this node provided and used since `sinceAt`, in total and per day',
       GivenTakenSchema

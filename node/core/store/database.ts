@@ -41,6 +41,8 @@ export const SectionName = {
   receipts: 'receipts',
   /** time and receipt id → whether its signatures were checked */
   receiptTimes: 'receipt-times',
+  /** receipt id → id of the statement that has paid it */
+  paidReceipts: 'paid-receipts',
   /** job → what its user asked for and received, without secrets */
   jobs: 'jobs',
   /** Jobs that have ended, for years; `node/jobs/history/history.ts` has the keys */

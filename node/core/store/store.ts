@@ -40,6 +40,7 @@ export class Store {
   readonly hosted: Section
   readonly claims: Section
   readonly audit: Section
+  readonly paidReceipts: Section
   readonly blobs: Section
   readonly data: Section
   #db: Database
@@ -60,6 +61,7 @@ export class Store {
     this.history = section(db, SectionName.history)
     this.hosted = section(db, SectionName.hosted)
     this.claims = section(db, SectionName.claims)
+    this.paidReceipts = section(db, SectionName.paidReceipts)
     this.audit = section(db, SectionName.audit)
     this.blobs = section(db, SectionName.blobs)
     this.data = section(db, SectionName.data)

@@ -13,10 +13,11 @@ export interface ReceiptPlan {
   requester: Identity
   job: string
   endedAt: number
+  changes?: Partial<UsageReceipt>
 }
 
 /** An hour on one GPU, signed by both sides. */
-export function signedReceipt({ network, provider, requester, job, endedAt }: ReceiptPlan): KnownReceipt {
+export function signedReceipt({ network, provider, requester, job, endedAt, changes }: ReceiptPlan): KnownReceipt {
   const sign = <M extends Message>(signer: Identity, body: M): Signed<M> => {
     const signed = { from: signer.peer, issuedAt: endedAt, expiresAt: endedAt + HOUR_MS, body }
     return { ...signed, bytes: sealEnvelope(signed, { network, sign: signer.sign }) }
@@ -35,7 +36,8 @@ export function signedReceipt({ network, provider, requester, job, endedAt }: Re
     signedUnitMs: HOUR_MS,
     priceMicroPerGpuHour: PRICE_MICRO,
     amountMicro: PRICE_MICRO,
-    cause: 'succeeded'
+    cause: 'succeeded',
+    ...changes
   }
   const receipt = sign(provider, body)
   return { receipt, signature: sign(requester, { type: 'receiptSignature', receipt }), dispute: '' }

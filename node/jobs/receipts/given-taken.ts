@@ -12,12 +12,12 @@ export type GivenTaken = z.infer<typeof GivenTakenSchema>
 export async function givenTaken(receipts: AsyncIterable<ReceiptView>): Promise<GivenTaken> {
   const sums = { gave: { leases: 0, unitMs: 0, amountMicro: 0 }, took: { leases: 0, unitMs: 0, amountMicro: 0 } }
   const days = new Map<number, GivenTaken['days'][number]>()
-  for await (const { role, unitMs, amountMicro, endedAt } of receipts) {
+  for await (const { role, unitMs, amountMicro, endedAt, payment } of receipts) {
     if (role === 'both') continue
     const sum = role === 'provider' ? sums.gave : sums.took
     sum.leases += 1
     sum.unitMs += unitMs
-    sum.amountMicro += amountMicro
+    if (payment === undefined) sum.amountMicro += amountMicro
     const at = new Date(endedAt).setHours(0, 0, 0, 0)
     const day = days.get(at) ?? { at, gaveMs: 0, tookMs: 0 }
     days.set(at, day)

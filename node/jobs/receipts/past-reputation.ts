@@ -40,7 +40,7 @@ export async function pastReputation(options: PastOptions): Promise<Ledger['acco
 
 function bookingOf(receipt: ReceiptView, { units, wallMs }: PastOptions): Booking[] {
   const { role, signed, provider, requester, endedAt, unitMs } = receipt
-  if (role === 'both' || signed !== 'both') return []
+  if (role === 'both' || signed !== 'both' || receipt.payment !== undefined) return []
   const worthMs = Math.round(unitMs * speedOf(receipt, units))
   // Another provider may have written any time.
   const at = Math.min(endedAt, wallMs())

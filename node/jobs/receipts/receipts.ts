@@ -92,9 +92,13 @@ export class Receipts {
   }
 
   async *#byTime(query: ReceiptQuery): AsyncGenerator<ReceiptView[]> {
-    for await (const ids of this.#times.ids(query)) {
-      const values = await this.#options.section.getMany(ids)
-      yield await this.#valid(values.flatMap((value) => value ?? []))
+    for await (const keys of this.#times.keys(query)) {
+      const ids = new Set(keys.map((key) => key.slice(key.indexOf('/') + 1)))
+      const values = await this.#options.section.getMany([...ids])
+      const receipts = await this.#valid(values.flatMap((value) => value ?? []))
+      // A receipt that has replaced one with another time is in the list twice.
+      const byKey = new Map(receipts.map((receipt) => [timeKey(receipt), receipt]))
+      yield keys.flatMap((key) => byKey.get(key) ?? [])
     }
   }
 
@@ -131,7 +135,8 @@ export class Receipts {
     for (const { receipt, signature, dispute } of known) {
       const id = receiptId(receipt.body)
       const old = latest.get(id)
-      if (old !== undefined && (old.signed || signature === undefined) && old.dispute === dispute) continue
+      // A countersigned receipt may prove a debt, so nothing replaces it.
+      if (old !== undefined && (old.signed || (signature === undefined && old.dispute === dispute))) continue
       const proof: Signed<Message> = signature ?? receipt
       const bytes = Buffer.from(sealEnvelope(proof, { network, sign })).toString('base64')
       const stored: Stored = { dispute, signed: signature !== undefined, bytes }
@@ -162,11 +167,12 @@ function parse(value: Uint8Array | undefined): Stored | undefined {
 }
 
 function* receiptsIn({ requester, provider }: PeerState, job: string | undefined): Generator<KnownReceipt> {
-  for (const { job: of, end, signature } of Object.values(provider.table.leases))
+  for (const { job: of, end, signature, dispute = '' } of Object.values(provider.table.leases))
     if ((job === undefined || of === job) && end?.receipt !== undefined)
-      yield { receipt: end.receipt, signature, dispute: '' }
+      yield { receipt: end.receipt, signature, dispute: signature === undefined ? dispute : '' }
   const own = job === undefined ? Object.values(requester.jobs) : [requester.jobs[job]]
   for (const { ends } of own.flatMap((each) => each ?? []))
-    for (const { end, signature, dispute } of Object.values(ends))
-      if (end.receipt !== undefined) yield { receipt: end.receipt, signature, dispute }
+    // A receipt in another provider's name could take the place of a real one.
+    for (const { peer, end, signature, dispute } of Object.values(ends))
+      if (end.receipt?.body.provider === peer) yield { receipt: end.receipt, signature, dispute }
 }

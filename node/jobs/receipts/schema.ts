@@ -2,7 +2,10 @@
 import * as z from 'zod'
 import { all, Count } from '../../core/schema.ts'
 
-export const ExchangedSchema = z.object({ ...all(Count, 'leases', 'unitMs', 'amountMicro') })
+export const ExchangedSchema = z.object({
+  ...all(Count, 'leases', 'unitMs'),
+  amountMicro: Count.describe('credits only')
+})
 
 export const GivenTakenSchema = z.object({
   gave: ExchangedSchema,

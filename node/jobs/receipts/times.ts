@@ -75,15 +75,15 @@ export class ReceiptTimes {
     return values.map((value) => value && value.length > 0)
   }
 
-  /** Yields the ids of receipts in slices. */
-  async *ids({ sinceAt = 0, oldestFirst = false, after }: TimesQuery): AsyncGenerator<string[]> {
+  /** Yields the `timeKey`s of receipts in slices. */
+  async *keys({ sinceAt = 0, oldestFirst = false, after }: TimesQuery): AsyncGenerator<string[]> {
     await this.#complete()
     const since = timeKey({ endedAt: sinceAt, id: '' })
     const range = oldestFirst
       ? { gt: after !== undefined && after > since ? after : since, lt: AFTER_ALL }
       : { gt: since, lt: after ?? AFTER_ALL }
     for await (const slice of entrySlices(this.#options.times, RECEIPTS_PER_SLICE, { ...range, reverse: !oldestFirst }))
-      yield slice.map(([key]) => key.slice(key.indexOf('/') + 1))
+      yield slice.map(([key]) => key)
   }
 
   async #complete(): Promise<void> {

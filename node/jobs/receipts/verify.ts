@@ -1,6 +1,7 @@
 /** Checks receipts: their signatures, and whether their content can be true. */
 import { ANY_TIME, openEnvelope, type Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId, Signed, SpeedNote, UsageReceipt } from '../../../protocol/messages/messages.ts'
+import { costMicro } from '../../../protocol/payment/money.ts'
 import { receiptId } from '../../../protocol/reputation/receipts.ts'
 import type { ReceiptVerdict, ReceiptView } from '../job.ts'
 
@@ -36,7 +37,7 @@ export function verifyReceipt(bytes: Uint8Array, { network, verify, self }: Veri
 
 /** What is wrong with a receipt's content, which valid signatures alone do not exclude. */
 function receiptProblems({ from, body }: Signed<UsageReceipt>, signer: PeerId | undefined): string[] {
-  const amount = Number((BigInt(body.priceMicroPerGpuHour) * BigInt(body.unitMs)) / 3_600_000n)
+  const amount = costMicro(body.priceMicroPerGpuHour, body.unitMs)
   const most = body.units.length * (body.endedAt - body.startedAt + 1_000)
   const problems: string[] = []
   if (from !== body.provider) problems.push(`signed by ${from}, not by its provider ${body.provider}`)

@@ -24,6 +24,7 @@ import type * as Job from '../job.ts'
 import type * as Node from '../node.ts'
 import { closeInOrder, closeParts } from './closing.ts'
 import type { NodeParts } from './parts.ts'
+import { Bills } from '../bills/bills.ts'
 import { reputationView } from '../receipts/reputation-view.ts'
 import { ProviderSide } from './provider-side.ts'
 import { RequesterSide } from './requester/requester-side.ts'
@@ -51,6 +52,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   readonly ownerLink: OwnerLink
   readonly maintainers: Maintainers
   readonly provider: ProviderSide
+  readonly bills: Bills
   #closing: Promise<void> | undefined
   #closed = Promise.withResolvers<void>()
 
@@ -71,6 +73,16 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     this.closed.catch(() => {})
     parts.failed.catch((error: unknown) => void this.#onFailure(error))
     this.provider = new ProviderSide(parts)
+    this.bills = new Bills({
+      self: this.peer,
+      paid: parts.store.paidReceipts,
+      people: parts.people,
+      receipts: (query) => this.receipts(query),
+      verify: (bytes) => this.verifyReceipt(bytes),
+      spending: () => [],
+      claims: () => [],
+      now: () => parts.clock.wallMs()
+    })
   }
 
   /** @param installedFreshMs the maximum age of the cached scan of Swarm's installed files */

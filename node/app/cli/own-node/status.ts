@@ -1,4 +1,5 @@
 /** `swarm status`: shows what the running node is, offers and does. */
+import { priorityText } from '../../format/earnings.ts'
 import { ANY_IMAGE, NO_IMAGE } from '../../../../protocol/fit/image.ts'
 import { withheldText } from '../../../lease/gpus/withheld.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
@@ -224,10 +225,10 @@ function ownersAllowText({ settings: { allow }, isolation }: NodeStatus['provide
 }
 
 /** Empty as long as this machine has done nothing for others. */
-function reputationText({ gaveMs, roomMs, providers }: NodeStatus['standing'] = NO_REPUTATION): string {
+function reputationText(standing: NodeStatus['standing'] = NO_REPUTATION): string {
+  const { gaveMs, providers } = standing
   if (gaveMs === 0 && providers === 0) return ''
-  const room = providers === 0 ? 'none' : `${hours(roomMs)} at ${count(providers, 'provider')}`
-  return `provided ${hours(gaveMs)}; priority allowance: ${room}`
+  return `provided ${hours(gaveMs)}; ${priorityText(standing)}`
 }
 
 export function work({ provider: { leases }, relaying, activeJobs, standing, pools = [] }: NodeStatus): Fields {

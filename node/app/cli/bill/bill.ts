@@ -1,0 +1,87 @@
+/** `swarm bill`: writes a statement, checks one, and marks it as paid. */
+import { existsSync } from 'node:fs'
+import { replaceFile } from '../../../core/disk/replace-file.ts'
+import { fieldsIn } from '../../../core/text/json.ts'
+import { StatementSchema } from '../../../jobs/bills/schema.ts'
+import type { Statement } from '../../../jobs/bills/statement.ts'
+import type { Invocation } from '../../command/command.ts'
+import { UsageError } from '../../command/errors.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
+import { readGivenText } from '../../command/given-file.ts'
+import { connect } from '../../connection/connect.ts'
+import { balanceText } from '../../format/earnings.ts'
+import { plain } from '../../format/text.ts'
+import { count } from '../../format/units.ts'
+import { answer } from '../../http/client.ts'
+import { printJson } from '../../terminal/output.ts'
+import { printStatement, printStatementCsv } from './statement-text.ts'
+
+const FILE_HINT = 'use the JSON file that `swarm bill NAME` wrote'
+
+export async function writeStatement(invocation: Invocation<{ month?: string; csv?: true }>): Promise<void> {
+  const { args, flags, output } = invocation
+  const query = { who: args[0] ?? '', ...(flags.month === undefined ? {} : { month: flags.month }) }
+  const statement = await answer((await connect(invocation)).statement.$get({ query }))
+  const file = statement.receipts.length === 0 ? undefined : await save(statement)
+  if (output.json) return printJson(output, { ...statement, file })
+  if (flags.csv === true) printStatementCsv(output.out, statement)
+  else printStatement(output.out, statement)
+  if (file === undefined) return output.err.line('`swarm earnings` lists the months with unpaid receipts')
+  output.err.line(`saved ${file}`)
+  output.err.line('send it for `swarm bill check FILE`; after the payment, both sides run `swarm bill paid FILE`')
+}
+
+/** The id is in the name, so that a later statement never replaces the one that is being paid. */
+async function save(statement: Statement): Promise<string> {
+  const { name, month, id } = statement
+  const file = `statement-${name.replace(/[^\p{L}\p{M}\p{N}]+/gu, '-')}-${month}-${id}.json`
+  await replaceFile(file, `${JSON.stringify(statement, null, 2)}\n`, { mode: 0o644 }).catch(
+    (cause: NodeJS.ErrnoException) => {
+      throw new UsageError(`${file}: cannot be written (${cause.code})`, 'run this in another directory', { cause })
+    }
+  )
+  return file
+}
+
+export async function checkStatement(invocation: Invocation<unknown>): Promise<number> {
+  const { args, output } = invocation
+  const statement = readStatement(args[0] ?? '')
+  const checked = await answer((await connect(invocation)).statement.check.$post({ json: statement }))
+  const { valid, problems, warnings, name, totals } = checked
+  const { out } = output
+  if (output.json) printJson(output, checked)
+  else {
+    const about = `${statement.month}, ${count(statement.receipts.length, 'receipt')}`
+    out.line(
+      valid
+        ? `${out.colors.green('valid')}  ${about}: ${plain(balanceText(name, totals))}`
+        : `${out.colors.red('INVALID')}  ${about}`
+    )
+    for (const text of [...problems, ...warnings.map((warning) => `warning: ${warning}`)]) out.line(`  ${plain(text)}`)
+  }
+  return valid ? ExitCode.ok : ExitCode.badResult
+}
+
+export async function markStatement(invocation: Invocation<{ undo?: true }>): Promise<void> {
+  const { args, flags, output } = invocation
+  const json = { statement: readStatement(args[0] ?? ''), paid: flags.undo !== true }
+  const marked = await answer((await connect(invocation)).statement.mark.$post({ json }))
+  if (output.json) return printJson(output, marked)
+  const state = json.paid ? 'paid' : 'unpaid'
+  output.out.line(
+    marked.changed === 0
+      ? `already marked as ${state}`
+      : `marked ${count(marked.changed, 'receipt')} with ${plain(marked.name)} as ${state}`
+  )
+}
+
+function readStatement(file: string): Statement {
+  if (!existsSync(file)) throw new UsageError(`${file}: no such file`, FILE_HINT)
+  const { data, error } = StatementSchema.safeParse(fieldsIn(readGivenText(file)))
+  if (data !== undefined) return data
+  const field = error.issues[0]?.path.join('.')
+  throw new UsageError(
+    `${file}: not a statement (${field ? `wrong or missing ${field}` : 'not a JSON object'})`,
+    FILE_HINT
+  )
+}

@@ -1,0 +1,27 @@
+/** Defines `swarm bill` and `swarm earnings`. */
+import type { Command } from 'commander'
+import { below } from '../../command/command.ts'
+
+export function addBillCommands(program: Command): void {
+  const load = () => import('./bill.ts')
+  const addWrite = (parent: Command, name: string, summary: string): Command =>
+    below(parent)(name, summary)
+      .runs(load, 'writeStatement')
+      .argument('<who>', 'a name from `swarm friends`, or a peer ID')
+      .option('--month <MONTH>', 'the month in UTC, like 2026-12 (default: this month)')
+      .option('--csv', 'print as CSV')
+  const bill = addWrite(program, 'bill', 'write a monthly statement for a friend, check one, or mark it as paid')
+  addWrite(bill, 'write', 'print a statement, and save it with its receipts in the working directory')
+  const file = ['<file>', 'the JSON file that `swarm bill` wrote'] as const
+  below(bill)('check', "check a statement against this node's records")
+    .runs(load, 'checkStatement')
+    .argument(...file)
+  below(bill)('paid', 'mark the receipts of a statement as paid, so that they are not billed again')
+    .runs(load, 'markStatement')
+    .argument(...file)
+    .option('--undo', 'mark them as unpaid again')
+  below(program)('earnings', 'show what this node earned, spent, owes and claimed, by month').runs(
+    () => import('./earnings.ts'),
+    'showEarnings'
+  )
+}

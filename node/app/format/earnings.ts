@@ -1,0 +1,45 @@
+/** Earnings and balances, for the terminal and the dashboard. */
+import { formatAmount } from '../../core/text/money.ts'
+import type { EarningsMonth } from '../../jobs/bills/earnings.ts'
+import type { Total } from '../../jobs/bills/statement.ts'
+import type { ReputationView } from '../../jobs/receipts/reputation-view.ts'
+import { count, hours } from './units.ts'
+
+const AMOUNTS = ['earnedMicro', 'spentMicro', 'receivableMicro', 'payableMicro', 'claimedMicro'] as const
+
+export const EARNINGS_HEADS: string[] = [
+  'Month',
+  'Provided',
+  'Used',
+  'Earned',
+  'Spent',
+  'Owed to you',
+  'You owe',
+  'Claimed'
+]
+
+export const TEST_TOKENS_NOTE = 'test tokens have no value and are not counted'
+
+/** One row for each currency. The first has the month's hours. */
+export function earningsRows({ month, providedMs, usedMs, money }: EarningsMonth): string[][] {
+  return (money.length === 0 ? [undefined] : money).map((row, at) => [
+    month,
+    ...[providedMs, usedMs].map((ms) => (at === 0 ? hours(ms) : '')),
+    ...AMOUNTS.map((field) => (row === undefined || row[field] === 0 ? '–' : formatAmount(row[field], row.currency)))
+  ])
+}
+
+/** `anna owes you 1.20 USD` */
+export function balanceText(name: string, totals: readonly Total[]): string {
+  const debts = totals
+    .filter(({ netMicro }) => netMicro !== 0)
+    .map(
+      ({ netMicro, currency }) =>
+        `${netMicro > 0 ? `${name} owes you` : `you owe ${name}`} ${formatAmount(Math.abs(netMicro), currency)}`
+    )
+  return debts.join('; ') || `you and ${name} owe each other nothing`
+}
+
+export function priorityText({ roomMs, providers }: ReputationView): string {
+  return `priority allowance: ${providers === 0 ? 'none' : `${hours(roomMs)} at ${count(providers, 'provider')}`}`
+}

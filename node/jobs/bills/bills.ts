@@ -1,0 +1,139 @@
+/** Writes and checks statements, and remembers which receipts are paid. It moves no money. */
+import type * as z from 'zod'
+import { errorsWith } from '../../../protocol/errors.ts'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
+import { monthOf } from '../../../protocol/payment/money.ts'
+import { type Section, SYNCED } from '../../core/store/database.ts'
+import { nameKey } from '../../core/text/only.ts'
+import { PEER_ID } from '../../core/text/peer-id.ts'
+import { Queue } from '../../core/turns.ts'
+import type { ReceiptQuery, ReceiptView } from '../job.ts'
+import { PeopleError, PeopleErrorCode } from '../people/errors.ts'
+import type { PeopleNode } from '../people/people-node.ts'
+import { contentProblems, differences, type Records } from './check.ts'
+import { type Earnings, type EarningsSources, earningsOf } from './earnings.ts'
+import type { CheckedSchema, MarkedSchema } from './schema.ts'
+import {
+  isForStatement,
+  monthOfReceipt,
+  type OwnReceipt,
+  otherSide,
+  type Statement,
+  statementOf,
+  totalsOf
+} from './statement.ts'
+
+export type Checked = z.infer<typeof CheckedSchema>
+export type Marked = z.infer<typeof MarkedSchema>
+
+class StatementError extends errorsWith('StatementError', 'ERR_STATEMENT') {}
+
+export interface BillsOptions extends EarningsSources, Pick<Records, 'verify'> {
+  /** receipt id → id of the statement that has paid it */
+  paid: Section
+  receipts: (query: ReceiptQuery) => AsyncIterable<ReceiptView>
+  people: Pick<PeopleNode, 'contacts'>
+  now: () => number
+}
+
+export class Bills {
+  readonly #options: BillsOptions
+  readonly #marking = new Queue()
+
+  constructor(options: BillsOptions) {
+    this.#options = options
+  }
+
+  /** @param who a friend's name for all of their machines, or a peer id for one @throws PeopleError unknown, own */
+  async statement(who: string, month: string = monthOf(this.#options.now())): Promise<Statement> {
+    const { self, people } = this.#options
+    if (who === self) throw new PeopleError(PeopleErrorCode.own, 'that is this node; name the other side')
+    const name = PEER_ID.test(who) ? who : nameKey(who)
+    const { friends } = people.contacts
+    const peers = PEER_ID.test(who) ? [who] : Object.keys(friends).filter((peer) => friends[peer] === name)
+    if (peers.length === 0)
+      throw new PeopleError(
+        PeopleErrorCode.unknown,
+        `no friend is named ${who}; \`swarm earnings\` lists the names and peer IDs with unpaid receipts`
+      )
+    return statementOf({ month, issuer: self, name, peers }, await this.#between(peers, month))
+  }
+
+  async check(statement: Statement): Promise<Checked> {
+    const records = await this.#recordsFor(statement)
+    const faults = await contentProblems(statement, records)
+    const summary = this.#summary(statement)
+    if (faults.length > 0) return { ...summary, totals: [], valid: false, problems: faults, warnings: [] }
+    const { problems, warnings } = differences(statement, records)
+    for (const id of new Set(await this.#marks(statement)))
+      if (id !== undefined) problems.push(id === statement.id ? 'it is already marked as paid' : overlapText(id))
+    return { ...summary, valid: problems.length === 0, problems, warnings }
+  }
+
+  /** Marks all receipts that the statement bills, or none. Repeating it changes nothing. @throws StatementError */
+  async mark(statement: Statement, isPaid: boolean): Promise<Marked> {
+    const [fault] = await contentProblems(statement, await this.#recordsFor(statement))
+    if (fault !== undefined) throw new StatementError(`the statement was not marked: ${fault}`)
+    return await this.#marking.run(async () => {
+      const marks = await this.#marks(statement)
+      const other = marks.find((id) => id !== undefined && id !== statement.id)
+      if (other !== undefined) throw new StatementError(`the statement was not marked: ${overlapText(other)}`)
+      const changed = statement.receipts.filter((_, at) => (marks[at] === undefined) === isPaid)
+      const value = Buffer.from(statement.id)
+      await this.#options.paid.batch(
+        changed.map(({ id: key }) => (isPaid ? { type: 'put', key, value } : { type: 'del', key })),
+        SYNCED
+      )
+      return { ...this.#summary(statement), changed: changed.length }
+    })
+  }
+
+  async earnings(): Promise<Earnings> {
+    const { friends } = this.#options.people.contacts
+    return await earningsOf(this.#since(0), this.#options, (peer) => friends[peer] ?? peer)
+  }
+
+  #summary({ issuer, peers, receipts }: Statement): Pick<Checked, 'name' | 'totals'> {
+    const { self, people } = this.#options
+    const { friends } = people.contacts
+    // The name in the file is not signed.
+    const names = new Set((issuer === self ? peers : [issuer]).map((peer) => friends[peer] ?? peer))
+    return {
+      name: [...names].join(', '),
+      totals: totalsOf(receipts, (provider) => (provider === issuer) === (issuer === self))
+    }
+  }
+
+  async #recordsFor({ issuer, peers, month }: Statement): Promise<Records> {
+    const { self, people, verify } = this.#options
+    const own = await this.#between(issuer === self ? peers : [issuer], month)
+    return { self, verify, mine: people.contacts.mine, own: new Map(own.map((receipt) => [receipt.id, receipt])) }
+  }
+
+  async #between(peers: readonly PeerId[], month: string): Promise<OwnReceipt[]> {
+    const found: OwnReceipt[] = []
+    for await (const receipt of this.#since(Math.max(0, Date.parse(month)))) {
+      if (monthOfReceipt(receipt) !== month) break
+      if (isForStatement(receipt) && peers.includes(otherSide(receipt, this.#options.self) ?? '')) found.push(receipt)
+    }
+    return found
+  }
+
+  async *#since(sinceAt: number): AsyncGenerator<OwnReceipt> {
+    const { receipts, paid } = this.#options
+    for await (const receipt of receipts({ sinceAt, oldestFirst: true }))
+      yield { ...receipt, paidWith: isForStatement(receipt) ? textOf(await paid.get(receipt.id)) : undefined }
+  }
+
+  async #marks({ receipts }: Statement): Promise<Array<string | undefined>> {
+    return (await this.#options.paid.getMany(receipts.map(({ id }) => id))).map(textOf)
+  }
+}
+
+function textOf(value: Uint8Array | undefined): string | undefined {
+  return value && Buffer.from(value).toString()
+}
+
+function overlapText(id: string): string {
+  return `it bills receipts that were paid with statement ${id}; mark that one as paid on both sides, then write a new one`
+}

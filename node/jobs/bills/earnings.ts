@@ -1,0 +1,92 @@
+/** Sums a node's money and hours by month. */
+import type * as z from 'zod'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
+import { costMicro, type Money, TEST_CURRENCY } from '../../../protocol/payment/money.ts'
+import type { EarningsSchema } from './schema.ts'
+import {
+  type Charge,
+  isForStatement,
+  listOf,
+  monthOfReceipt,
+  type OwnReceipt,
+  otherSide,
+  totalsOf
+} from './statement.ts'
+
+export type Earnings = z.infer<typeof EarningsSchema>
+export type EarningsMonth = Earnings['months'][number]
+export type MonthMoney = EarningsMonth['money'][number]
+
+export interface EarningsSources {
+  self: PeerId
+  /** What counts against the monthly limit. Receipts would miss the leases of providers that vanished. */
+  spending: () => Array<Money & { month: string }>
+  claims: () => Array<{ month: string; currency: string; claimedMicro: number }>
+}
+
+const NO_MONEY = { earnedMicro: 0, spentMicro: 0, receivableMicro: 0, payableMicro: 0, claimedMicro: 0 }
+
+export async function earningsOf(
+  receipts: AsyncIterable<OwnReceipt>,
+  { self, spending, claims }: EarningsSources,
+  nameOf: (peer: PeerId) => string
+): Promise<Earnings> {
+  const months = new Months()
+  const charges: Array<Charge & { month: string; name: string }> = []
+  for await (const receipt of receipts) {
+    const { role, provider, payment, amountMicro } = receipt
+    const peer = otherSide(receipt, self)
+    if (peer === undefined || peer === self) continue
+    const isProvider = role === 'provider'
+    // A receipt that this node has not signed is only the provider's word.
+    if (!isProvider && receipt.signed !== 'both') continue
+    const month = monthOfReceipt(receipt)
+    months.get(month)[isProvider ? 'providedMs' : 'usedMs'] += receipt.unitMs
+    if (payment === undefined) continue
+    const { currency } = payment
+    if (isProvider) months.add(month, currency, 'earnedMicro', earnedMicro(receipt))
+    if (!isForStatement(receipt) || listOf(receipt) !== 'receipts') continue
+    months.add(month, currency, isProvider ? 'receivableMicro' : 'payableMicro', amountMicro)
+    charges.push({ month, name: nameOf(peer), provider, currency, amountMicro })
+  }
+  for (const { month, currency, micro } of spending()) months.add(month, currency, 'spentMicro', micro)
+  for (const { month, currency, claimedMicro } of claims()) months.add(month, currency, 'claimedMicro', claimedMicro)
+  const unpaid = [...Map.groupBy(charges, ({ month }) => month)].flatMap(([month, ofMonth]) =>
+    [...Map.groupBy(ofMonth, ({ name }) => name)].map(([name, ofName]) => ({
+      month,
+      name,
+      totals: totalsOf(ofName, (provider) => provider === self)
+    }))
+  )
+  return { months: months.sorted(), unpaid, hasTestTokens: months.hasTestTokens }
+}
+
+/** Without a countersignature, vouchers have still paid for the renewals. A statement bills nothing then. */
+function earnedMicro(receipt: OwnReceipt): number {
+  if (receipt.signed === 'both' || receipt.paidWith !== undefined) return receipt.amountMicro
+  return isForStatement(receipt) ? 0 : costMicro(receipt.priceMicroPerGpuHour, receipt.signedUnitMs)
+}
+
+class Months {
+  hasTestTokens = false
+  readonly #rows = new Map<string, EarningsMonth>()
+
+  get(month: string): EarningsMonth {
+    const row = this.#rows.get(month) ?? { month, providedMs: 0, usedMs: 0, money: [] }
+    this.#rows.set(month, row)
+    return row
+  }
+
+  add(month: string, currency: string, field: keyof typeof NO_MONEY, micro: number): void {
+    this.hasTestTokens ||= currency === TEST_CURRENCY
+    if (currency === TEST_CURRENCY || micro === 0) return
+    const { money } = this.get(month)
+    const row = money.find((each) => each.currency === currency)
+    if (row === undefined) money.push({ currency, ...NO_MONEY, [field]: micro })
+    else row[field] += micro
+  }
+
+  sorted(): EarningsMonth[] {
+    return [...this.#rows.values()].sort((a, b) => a.month.localeCompare(b.month))
+  }
+}
