@@ -10,6 +10,7 @@ import { driverMismatch } from '../fit/nvidia.ts'
 import { relayCommitMismatch } from '../fit/relay-commit.ts'
 import { satisfiesMinor } from '../fit/versions.ts'
 import { isolationMismatch } from '../fit/isolation.ts'
+import { priceMismatch } from '../fit/price.ts'
 
 /** A bid with its sender and this peer's monotonic time when it arrived. It is valid for `bid.validMs` from then. */
 export interface ReceivedBid {
@@ -26,7 +27,7 @@ export function unitsPerNode(needs: Partial<Pick<Requirements, 'gpus'>>): number
 }
 
 /** The fields of a bid or grant that are checked against the job. */
-type Offered = Pick<Bid, 'units' | 'priceMicroPerGpuHour' | 'versions'>
+type Offered = Pick<Bid, 'units' | 'priceMicroPerGpuHour' | 'payment' | 'versions'>
 
 /** The kind of mismatch of a bid or grant that does not fit the job, or undefined if it does. */
 export function bidFault(needs: Requirements, bid: Offered): RefusalCode | undefined {
@@ -38,12 +39,12 @@ export function bidFault(needs: Requirements, bid: Offered): RefusalCode | undef
  * wrong or lie, or be of an older version that does not know all requirements.
  */
 export function bidMismatch(needs: Requirements, bid: Offered): Mismatch | undefined {
-  const { units, versions, priceMicroPerGpuHour: price } = bid
+  const { units, versions } = bid
   const count = unitsPerNode(needs)
   const different = new Set(units.map(({ unit }) => unit)).size
   if (units.length !== count || different !== count)
     return mismatch(RefusalCode.gpuCount, 'gpus.count', count, different)
-  const hardware =
+  const unfit =
     unitMismatch(needs, units) ??
     driverMismatch(needs.gpus, versions, units) ??
     indexSupportMismatch(needs, versions) ??
@@ -52,10 +53,9 @@ export function bidMismatch(needs: Requirements, bid: Offered): Mismatch | undef
     isolationMismatch(needs, versions) ??
     featureMismatch(needs, versions) ??
     relayCommitMismatch(needs, versions) ??
-    imageMismatch(needs, versions)
-  if (hardware !== undefined) return hardware
-  const { maxPriceMicroPerGpuHour: most } = needs
-  if (most > 0 && price > most) return mismatch(RefusalCode.price, 'priceMicroPerGpuHour', most, price)
+    imageMismatch(needs, versions) ??
+    priceMismatch(needs, bid)
+  if (unfit !== undefined) return unfit
   for (const field of ['ray', 'python'] as const)
     if (!satisfiesMinor(needs[field], versions[field]))
       return mismatch(RefusalCode.versions, field, needs[field], versions[field])

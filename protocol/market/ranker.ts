@@ -8,6 +8,7 @@ import { type JobVolume, MIN_REFILL_MS, refillTimes } from './volumes.ts'
 import { type ReceivedBid, unitsPerNode } from './bid.ts'
 import { estimateRuns, type RunTime } from './run-time.ts'
 import { learnSpeeds, speedOf, type Speeds } from './speeds.ts'
+import type { Payment } from '../messages/payment.ts'
 
 /**
  * Completion times are compared in whole seconds. Smaller differences are noise, and among equal ones the price
@@ -16,8 +17,8 @@ import { learnSpeeds, speedOf, type Speeds } from './speeds.ts'
 const COMPLETION_STEP_MS = 1_000
 
 /**
- * A bid with the values that it is ranked by. Times are in ms from now; the price is in micro-credits per hour for all
- * units of the node.
+ * A bid with the values that it is ranked by. Times are in ms from now; the price is per hour for all units of the
+ * node, on the scale of `priceScale`.
  */
 export interface RankedBid extends ReceivedBid {
   transferMs: number
@@ -38,6 +39,7 @@ export interface RankedBid extends ReceivedBid {
 export interface Estimate {
   completionMs: number
   priceMicroPerGpuHour: number
+  payment?: Payment
 }
 
 /** What a requester wants: to be done soon, or to pay little. */
@@ -85,6 +87,7 @@ export function createCompletionRanker(hash: Hash, estimateSpeed = speedOf): Ran
       const ties = new Map(bids.map((row) => [row.peer, tie(job, row.peer)]))
       const runs = estimateRuns(bids, needs, view.speeds, estimateSpeed)
       const refillMs = refillTimes(bids, view.volumesAt)
+      const scaleOf = priceScale(bids)
       const rows = bids.map((row) => {
         const missingBytes = Math.max(0, needs.archiveBytes - (row.bid.heldArchiveBytes ?? 0))
         const moveMs = transferMs(missingBytes, row.bid.transferBytesPerSecond)
@@ -92,7 +95,8 @@ export function createCompletionRanker(hash: Hash, estimateSpeed = speedOf): Ran
         const completionMs = row.bid.startWaitMs + moveMs + refillMs(row) + run.runMs
         const priceMicroPerHour = row.bid.priceMicroPerGpuHour * units
         const values = { ...row, ...run, transferMs: moveMs, completionMs, priceMicroPerHour }
-        return { ...values, order: orderOf(values, view) }
+        const scale = scaleOf(row)
+        return { ...values, priceMicroPerHour: priceMicroPerHour * scale, order: orderOf(values, view, scale) }
       })
       rows.sort((a, b) => byOrder(a, b) || ((ties.get(a.peer) ?? '') < (ties.get(b.peer) ?? '') ? -1 : 1))
       const mayTry = needs.nodes === 1 && view.withinMs === undefined && view.prefer !== Preference.cheap
@@ -101,6 +105,15 @@ export function createCompletionRanker(hash: Hash, estimateSpeed = speedOf): Ran
       return tried[0] && rows[0] && refillMs(tried[0]) - refillMs(rows[0]) >= MIN_REFILL_MS ? rows : tried
     }
   }
+}
+
+/**
+ * Credits have no exchange rate. Next to money they shrink to less than its smallest unit, so that in every sum and
+ * comparison they only break ties.
+ */
+function priceScale(bids: readonly ReceivedBid[]): (row: ReceivedBid) => number {
+  const hasMoney = bids.some(({ bid }) => bid.payment !== undefined)
+  return ({ bid }) => (hasMoney && bid.payment === undefined ? 1 / Number.MAX_SAFE_INTEGER : 1)
 }
 
 /**
@@ -143,14 +156,15 @@ const NEIGHBOUR = 1e9
 
 /** Whether two bids are equally good. Only a hash orders them then, so there is no reason to wait for the first one. */
 export function isTie(a: Estimate, b: Estimate): boolean {
+  if (a.payment?.currency !== b.payment?.currency) return false
   return completionSteps(a) === completionSteps(b) && a.priceMicroPerGpuHour === b.priceMicroPerGpuHour
 }
 
-function orderOf(row: Omit<RankedBid, 'order'>, { prefer, withinMs }: MarketView): RankedBid['order'] {
+function orderOf(row: Omit<RankedBid, 'order'>, { prefer, withinMs }: MarketView, scale: number): RankedBid['order'] {
   const steps = completionSteps(row) + NEIGHBOUR * neighboursOf(row.bid.units)
-  const soon = { first: steps, second: row.priceMicroPerHour }
+  const soon = { first: steps, second: row.priceMicroPerHour * scale }
   const costMicro = (row.priceMicroPerHour * row.runMs) / 3_600_000
-  const cheap = { first: Math.round(costMicro), second: steps }
+  const cheap = { first: Math.max(row.bid.payment === undefined ? 0 : 1, Math.round(costMicro)) * scale, second: steps }
   if (withinMs === undefined) return prefer === Preference.cheap ? cheap : soon
   const latestMs = row.completionMs + Math.max(0, (row.expected?.mostMs ?? 0) - row.runMs)
   // Bids that may miss the deadline rank after all that will meet it.

@@ -1,5 +1,5 @@
 /** Amounts of money, and the months in which they count. */
-import type { Currency } from '../messages/payment.ts'
+import type { Currency, Payment } from '../messages/payment.ts'
 
 /** The currency of test chains. It has no value, and is paid only through a channel. */
 export const TEST_CURRENCY: Currency = 'TEST'
@@ -15,6 +15,10 @@ export interface Money {
 /** The cost of some usage, rounded down. */
 export function costMicro(priceMicroPerGpuHour: number, unitMs: number): number {
   return Number((BigInt(priceMicroPerGpuHour) * BigInt(unitMs)) / 3_600_000n)
+}
+
+export function isSamePayment(a: Payment | undefined, b: Payment | undefined): boolean {
+  return a?.currency === b?.currency && a?.chain === b?.chain
 }
 
 /** `2026-12`. Months are in UTC, so that both sides of a statement agree. */

@@ -6,7 +6,7 @@ import { type Gang, type Job, relaxed } from './job.ts'
 import { endKey } from './job.ts'
 import { withLosses } from './losses.ts'
 import { JobState, nextJobState } from './job-states.ts'
-import type { Judged, RequesterDurable, RequesterRecord, RequesterVolatile } from './records.ts'
+import type { Accounted, Judged, RequesterDurable, RequesterRecord, RequesterVolatile } from './records.ts'
 import { RECORD_EVENTS } from './records.ts'
 import { emptyLive, type JobLive, liveOf, type RequesterState } from './state.ts'
 import { asSplit, asUnsplit, isSplit } from './split.ts'
@@ -14,6 +14,7 @@ import { asSplit, asUnsplit, isSplit } from './split.ts'
 /** The state after a record. A record about an unknown job has no effect. */
 export function applyRequester(state: RequesterState, record: RequesterRecord): RequesterState {
   if ('volatile' in record) return applyVolatile(state, record)
+  if (record.type === 'requester/accounted') return accounted(state, record)
   const change = changeOf(state, record)
   if (change === undefined) return state
   const { id, job } = change
@@ -31,8 +32,8 @@ export function applyAllRequester(state: RequesterState, records: readonly Reque
   const jobs: Record<JobId, Job> = { ...state.jobs }
   let draft: RequesterState = { ...state, jobs }
   for (const record of records) {
-    if ('volatile' in record) {
-      draft = applyVolatile(draft, record)
+    if ('volatile' in record || record.type === 'requester/accounted') {
+      draft = applyRequester(draft, record)
       continue
     }
     const change = changeOf(draft, record)
@@ -124,7 +125,7 @@ function applyJob(job: Job, record: RequesterDurable): Job {
     case 'requester/relaxed':
       return relaxed(asUnsplit(job), record)
     case 'requester/stopAsked':
-      return { ...job, stopAsked: true }
+      return { ...job, stopAsked: true, ...(record.unpaid !== undefined && { unpaid: record.unpaid }) }
     case 'requester/finished':
       return { ...job, commit: undefined, finish: record.outcome, ...judgedOf(record) }
     case 'requester/lost':
@@ -171,6 +172,11 @@ function applyJob(job: Job, record: RequesterDurable): Job {
     case 'requester/forgotten':
       return job
   }
+}
+
+function accounted(state: RequesterState, record: Accounted): RequesterState {
+  const { spent, channels } = state.accounts ?? {}
+  return { ...state, accounts: { spent: { ...spent, ...record.spent }, channels: { ...channels, ...record.channels } } }
 }
 
 function applyVolatile(state: RequesterState, record: RequesterVolatile): RequesterState {

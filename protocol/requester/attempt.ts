@@ -14,6 +14,7 @@ import { lastStarted } from './losses.ts'
 import { outcomeOf } from '../messages/make.ts'
 import { dropPackages, relax, relaxUnsolved } from './relax.ts'
 import type { Turn } from './turn.ts'
+import { payingNeeds } from './payment/allowance.ts'
 
 /** How an attempt ended. `counted` is false if providers were merely busy, which does not use up a retry. */
 export interface Retry {
@@ -49,11 +50,11 @@ export function endJob(
   more: { funnel?: Funnel; result?: Result; missing?: Output[]; awaitsFiles?: boolean } = {}
 ): void {
   const job = turn.job(id)
-  const outcome = withGiveUpReason(turn, job, ended)
+  const outcome = withGiveUpReason(turn, job, withUnpaidReason(job, ended))
   const funnel = more.funnel ?? job.funnel
   const accepted = more.result === undefined ? '' : resultDigest(turn, more.result)
   const missing = more.missing ?? []
-  for (const pool of turn.live(id).demanded?.pools ?? []) turn.send(pool, demandOf(job, 0))
+  for (const pool of turn.live(id).demanded?.pools ?? []) turn.send(pool, demandOf(turn, job, 0))
   turn.record({
     type: 'requester/ended',
     job: id,
@@ -67,6 +68,12 @@ export function endJob(
   })
   if (more.result !== undefined) turn.emit(job, 'job:result', { digest: accepted, missing: missing.length })
   turn.emit(job, 'job:ended', { ...outcomeFields(outcome), dryRun: job.spec.dryRun, attempts: job.attempt, funnel })
+}
+
+/** Providers know a stop for lack of money only as a stop. A program that ended by itself keeps its outcome. */
+function withUnpaidReason({ unpaid }: Job, outcome: Outcome): Outcome {
+  const isStopped = outcome.cause === EndCause.stopped || outcome.cause === EndCause.unpaid
+  return unpaid !== undefined && isStopped ? outcomeOf(EndCause.unpaid, unpaid) : outcome
 }
 
 /** The attempt is over. Another one follows after a pause, unless the job was stopped or has failed too often. */
@@ -151,8 +158,9 @@ export function release(turn: Turn, { job, attempt }: OfAttempt, peers: PeerId[]
   for (const peer of peers) turn.send(peer, { type: 'release', job, attempt, cause })
 }
 
-export function demandOf({ job, attempt, trace, spec }: Job, providers: number): PoolDemand {
-  return { type: 'poolDemand', job, attempt, trace, needs: spec.needs, providers, expiring: [] }
+export function demandOf(turn: Turn, of: Job, providers: number): PoolDemand {
+  const { job, attempt, trace } = of
+  return { type: 'poolDemand', job, attempt, trace, needs: payingNeeds(turn, of), providers, expiring: [] }
 }
 
 /** All peers that got an Award in this attempt, and its members. */

@@ -15,7 +15,8 @@ const LOSSES: ReadonlySet<EndCause> = new Set([
   EndCause.driverLost,
   EndCause.runtimeFailed,
   EndCause.restarted,
-  EndCause.lapsed
+  EndCause.lapsed,
+  EndCause.unpaid
 ])
 
 /** The known progress of the current attempt. */

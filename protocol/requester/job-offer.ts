@@ -4,6 +4,7 @@ import type { JobOffer } from '../messages/messages.ts'
 import type { Job } from './job.ts'
 import type { Turn } from './turn.ts'
 import { mayWait } from './waiting.ts'
+import { payingNeeds } from './payment/allowance.ts'
 
 /**
  * Size budgets that keep an offer within 1 KiB (README, section 5). Addresses are ASCII, but a name may have multi-byte
@@ -16,7 +17,8 @@ const ONE_IN_BYTES = 6
 
 /** The offer of the current attempt, as one provider gets it. */
 export function offerOf(turn: Turn, job: Job): JobOffer {
-  const { name, needs } = job.spec
+  const { name } = job.spec
+  const needs = payingNeeds(turn, job)
   const addrs = firstFitting(turn.state.addrs, OFFER_ADDRS_CHARS)
   const { job: id, attempt, trace } = job
   const offer = { type: 'jobOffer', job: id, attempt, needs, addrs, trace, oneIn: 0 } as const

@@ -23,7 +23,7 @@ import type {
   Versions
 } from '../messages/messages.ts'
 import type { JobState } from './job-states.ts'
-import type { Payment, Voucher } from '../messages/payment.ts'
+import type { Payment } from '../messages/payment.ts'
 import type { Channel } from '../payment/channel.ts'
 
 /**
@@ -164,10 +164,9 @@ export interface EndedLease {
   dispute: string
   /**
    * The receipt is not countersigned yet, because this peer has not heard that the attempt started. It asks the lead.
+   * A paid receipt also waits for the wallet.
    */
   pending: boolean
-  /** Pays the countersigned receipt, which is also pending while the wallet cannot sign this. */
-  voucher?: Voucher
 }
 
 /** A peer's failures in this job. `hard`: its preparation or runtime failed, so it is not asked again. */

@@ -8,7 +8,8 @@ const ATTEMPT_CAUSES: readonly EndCause[] = [
   EndCause.withdrawn,
   EndCause.preparing,
   EndCause.environmentFailed,
-  EndCause.lapsed
+  EndCause.lapsed,
+  EndCause.unpaid
 ]
 
 /** Whether an outcome ends only the attempt: the program never ran, or the requester gave the attempt up. */

@@ -6,6 +6,7 @@ import type { Introduced } from '../reputation/ledger.ts'
 import type { EndedLease, Exclusion, Gang, GangMember, Headway, PlanRow, Replacing } from './job.ts'
 import type { JobEvent } from './job-states.ts'
 import type { JobLive, JobProgress, RequesterState } from './state.ts'
+import type { Accounts } from './payment/accounts.ts'
 
 /** What is recorded about a lost attempt. */
 export interface Judged {
@@ -66,7 +67,7 @@ export type RequesterDurable =
     }
   /** The job could not start, and falls back to the next entry of `JobSpec.otherwise`. */
   | { type: 'requester/relaxed'; job: JobId; attempt: number; lostPackages?: string }
-  | { type: 'requester/stopAsked'; job: JobId }
+  | { type: 'requester/stopAsked'; job: JobId; unpaid?: string }
   | ({ type: 'requester/finished'; job: JobId; attempt: number; outcome: Outcome } & Judged)
   /** With `again`, another attempt follows. With `replaced`, the outcome's peer did not fail but is being replaced. */
   | ({
@@ -124,10 +125,13 @@ export type RequesterVolatile = {
   | { type: 'requester/liveChanged'; job: JobId; change: Partial<JobLive> }
   | { type: 'requester/progressed'; job: JobId; progress: JobProgress }
   /** State shared by all jobs. */
-  | { type: 'requester/viewChanged'; change: Partial<Omit<RequesterState, 'jobs' | 'live' | 'progress'>> }
+  | { type: 'requester/viewChanged'; change: Partial<Omit<RequesterState, 'jobs' | 'accounts' | 'live' | 'progress'>> }
 )
 
-export type RequesterRecord = RequesterDurable | RequesterVolatile
+/** New values for some of the accounts. It is journaled, and belongs to no job. */
+export type Accounted = { type: 'requester/accounted' } & Partial<Accounts>
+
+export type RequesterRecord = RequesterDurable | Accounted | RequesterVolatile
 
 /** The event of `JOB_TRANSITIONS` that a record stands for. Other records do not change a job's state. */
 export const RECORD_EVENTS: Readonly<Partial<Record<RequesterRecord['type'], JobEvent>>> = Object.freeze({

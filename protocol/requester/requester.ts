@@ -45,18 +45,19 @@ import { onConfirm, onPlanStale } from './placing/plan.ts'
 import { onProgress } from './running/progress.ts'
 import type { RequesterRecord } from './records.ts'
 import { restartJobs } from './restart.ts'
-import { onHeartbeat, onRenewAsk, onStarted, renewLeases, repeatStop } from './running/running.ts'
+import { onHeartbeat, onRenewAsk, onStarted, renewLeases, renewOverdue } from './running/running.ts'
 import { noteSlowLead, onHeard, onLeadOverdue, watchMembers, witnesses } from './running/silence.ts'
 import { initialRequester, type RequesterState } from './state.ts'
 import { replaceMember } from './running/replace.ts'
 import { onOthers, onQuickerBid, onStepsMeasured } from './running/slow-member.ts'
-import { stopJob } from './running/stop.ts'
+import { repeatStop, stopJob } from './running/stop.ts'
 import { Turn } from './turn.ts'
 import { nextAttempt } from './placing/next-attempt.ts'
 import { onScalars } from './running/scalars.ts'
 import { onSyncStatus } from './running/sync.ts'
 import { onRecruitBid, onRecruitCandidates, onRecruitGrant, recruit } from './running/recruit.ts'
 import { repeatAmendment } from './running/amendment.ts'
+import { onChannel, onPolicy } from './running/paying.ts'
 
 /** The returned object holds no state. Its timer keys begin with `requester/`. */
 export function createRequester(options: RequesterOptions) {
@@ -86,7 +87,7 @@ function handle(turn: Turn, input: Input): void {
     case 'command':
       return onCommand(turn, input.command)
     case 'report':
-      return onReport(turn, input.report)
+      return routeReport(turn, input.report)
     case 'restarted':
       return restartJobs(turn)
     case 'peerDown':
@@ -172,6 +173,15 @@ function onStatusRefused(turn: Turn, job: Job, message: { from: string; body: { 
     return failAttempt(turn, job.job, { outcome, soft: [message.from], hard: [], counted: true, settled: true })
   }
   finishing.loseLead(turn, job.job, EndCause.driverLost, detail)
+}
+
+function routeReport(turn: Turn, report: Report): void {
+  if (report.type === 'paymentPolicy' || report.type === 'wallet' || report.type === 'trust') {
+    onPolicy(turn, report)
+    return renewOverdue(turn)
+  }
+  if (report.type === 'channelRead' || report.type === 'channelFailed') return onChannel(turn, report)
+  onReport(turn, report)
 }
 
 function onReport(turn: Turn, report: Report): void {

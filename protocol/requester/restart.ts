@@ -7,8 +7,9 @@ import { gangOf, type Job } from './job.ts'
 import { JobState } from './job-states.ts'
 import { phaseMs } from './phases.ts'
 import { takeLastReport } from './running/progress.ts'
-import { beginRunning, renewLeases, repeatStop } from './running/running.ts'
+import { beginRunning, renewLeases } from './running/running.ts'
 import type { Turn } from './turn.ts'
+import { repeatStop } from './running/stop.ts'
 
 /**
  * The first turn after a replay. Starts timers and idempotent effects of every job again. Bids and holds are lost, so

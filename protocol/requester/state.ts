@@ -25,6 +25,7 @@ import { SPLIT_RULE } from './split.ts'
 import type { Money } from '../payment/money.ts'
 import type { TrustLimits, WalletInfo } from '../payment/policy.ts'
 import type { Accounts } from './payment/accounts.ts'
+import type { Mismatch } from '../fit/mismatch.ts'
 
 export interface Introducing {
   /** The busy providers for which introductions were requested. */
@@ -121,7 +122,7 @@ export type RequesterState = ReturnType<typeof initialRequester> & {
   wallet?: WalletInfo | undefined
   trust?: TrustLimits
   /** By channel: the balance that the wallet was last asked for, and why it failed. */
-  funding?: Readonly<Record<string, { balanceMicro: number; monoMs: number; failure?: string }>>
+  funding?: Readonly<Record<string, { balanceMicro: number; monoMs: number; failure?: string } | undefined>>
 }
 
 /** What one member has reported in this attempt. Times count from Started. */
@@ -221,13 +222,21 @@ export function liveOf(state: RequesterState, job: JobId): JobLive {
  * Counts the providers that reached each stage of this attempt's search. A bid that does not fit counts as a refusal:
  * its provider is faulty, or too old to know all requirements.
  */
-export function funnelOf(live: JobLive, feasible: number, needs: Requirements): Funnel {
+export function funnelOf(
+  live: JobLive,
+  feasible: number,
+  needs: Requirements,
+  unpayable?: (row: ReceivedBid) => Mismatch | undefined
+): Funnel {
   const refused: Funnel['refused'] = {}
   const examples: Funnel['examples'] = {}
   const answers = Object.values(live.refused).filter((refusal) => refusal.of === 'jobOffer')
   const refusals = answers.filter(({ field }) => field !== NO_PROVIDER_FIELD)
   const misfits = Object.values(live.bids).flatMap(({ bid }) => bidMismatch(needs, bid) ?? [])
-  for (const refusal of [...refusals, ...misfits]) {
+  const fitting = Object.values(live.bids).filter(({ bid }) => bidMismatch(needs, bid) === undefined)
+  // These come first, because the user can change them.
+  const unpaid = fitting.flatMap((row) => unpayable?.(row) ?? [])
+  for (const refusal of [...unpaid, ...refusals, ...misfits]) {
     const { code, field } = refusal
     refused[code] = (refused[code] ?? 0) + 1
     if (field !== '') examples[code] ??= mismatchText(refusal)

@@ -23,7 +23,7 @@ const MEANINGS: Readonly<Record<keyof typeof ExitCode, string>> = {
   noProvider: 'no matching provider is available; nothing ran',
   notStarted: 'providers were found, but the program never started; not billed',
   lost: 'a provider, or Ray on it, was lost while the program was running',
-  stopped: 'stopped by the user, or --max-time was reached',
+  stopped: 'stopped by the user, by --max-time, or for lack of payment',
   badResult: 'the program exited, but its result could not be downloaded or verified'
 }
 

@@ -30,6 +30,7 @@ const SIGNALS: Record<string, number> = {
  */
 export function exitCodeOf({ cause, exitCode, signal }: Outcome, started: boolean): number {
   if (cause === EndCause.stopped || cause === EndCause.termOver) return ExitCode.stopped
+  if (cause === EndCause.unpaid && started) return ExitCode.stopped
   if (cause === EndCause.noProvider) return ExitCode.noProvider
   if (!OF_PROGRAM.has(cause)) return started ? ExitCode.lost : ExitCode.notStarted
   if (cause === EndCause.succeeded) return ExitCode.ok
@@ -65,6 +66,12 @@ function unmade(detail: string): string {
     : 'the Python environment could not be built'
 }
 
+/** This node's own reason for a stop has the next step, and names no peer. */
+function unpaidText({ peer }: Outcome, on: string, why: string): string {
+  if (peer === '') return `the job could not be paid for${why}`
+  return `the paid lease ended${on}${why}; this node must stay online to pay for a job`
+}
+
 /** One sentence: `the program exited with 3 on alice`. */
 export function outcomeText(view: Pick<JobView, 'members' | 'startedAt'>, outcome: Outcome): string {
   const { cause, exitCode, signal } = outcome
@@ -92,6 +99,7 @@ export function outcomeText(view: Pick<JobView, 'members' | 'startedAt'>, outcom
     [EndCause.driverLost]: `lost the provider that ran the program${where === '' ? '' : `, ${where}`}${why}`,
     [EndCause.runtimeFailed]: `the runtime of the job failed${on}${why}`,
     [EndCause.lapsed]: `the lease expired${on}${why}`,
+    [EndCause.unpaid]: unpaidText(outcome, on, why),
     [EndCause.restarted]: `the node of a provider restarted${where === '' ? '' : `: ${where}`}${why}`,
     [EndCause.released]: `the lease was released${on}${why}`,
     // If providers were asked, the next line shows how many, so the detail is left out.

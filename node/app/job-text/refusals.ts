@@ -4,6 +4,7 @@ import { UDP_ADVICE } from '../../../protocol/fit/udp.ts'
 import { RefusalCode } from '../../../protocol/messages/messages.ts'
 import { plain } from '../format/text.ts'
 import { count } from '../format/units.ts'
+import { obstacleIn } from '../../../protocol/requester/payment/obstacles.ts'
 
 /** What each refusal means, and what to do about it. `who` is this requester's peer id, for the command that allows it. */
 const EXPLANATIONS: Record<RefusalCode, (who: string, example: string) => string> = {
@@ -25,7 +26,7 @@ const EXPLANATIONS: Record<RefusalCode, (who: string, example: string) => string
   [RefusalCode.cpus]: () => 'has too few CPU cores; lower --cpus',
   [RefusalCode.memory]: () => 'has too little memory; lower --memory',
   [RefusalCode.region]: () => 'is in another region; change or remove --region',
-  [RefusalCode.price]: () => 'is too expensive; raise or remove --max-price',
+  [RefusalCode.price]: (_, example) => obstacleIn(example) ?? 'is too expensive; raise or remove --max-price',
   [RefusalCode.term]: () => 'does not allow leases that long; lower --max-time',
   [RefusalCode.archive]: () => 'does not accept an upload this large; exclude files with .swarmignore',
   [RefusalCode.disk]: () =>

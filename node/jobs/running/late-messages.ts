@@ -7,6 +7,7 @@ import { openEnvelope, type Verify } from '../../../protocol/messages/envelope.t
 import type { PeerState } from '../../../protocol/peer.ts'
 import type { History } from '../history/history.ts'
 import type { Receipts } from '../receipts/receipts.ts'
+import { outgoingChannels } from '../../../protocol/requester/payment/accounts.ts'
 
 type Late = Signed<Extract<Message, { type: 'leaseEnd' | 'finish' | 'result' }>>
 
@@ -61,7 +62,12 @@ export class LateMessages {
     // Receipts never expire. NaN disables the envelope's expiry check.
     const opened = openEnvelope(known.bytes, { network, wallMs: Number.NaN, verify })
     if (!opened.ok || opened.message.body.type !== 'receiptSignature') return undefined
-    return { ...ack, signature: opened.message as Signed<ReceiptSignature>, dispute: '' }
+    // The lost acknowledgement may have carried the only voucher for the end of the lease.
+    const { voucher } =
+      outgoingChannels(this.#options.stateOf().requester).findLast(
+        ({ channel }) => channel.provider === from && channel.chain === receipt.body.payment?.chain
+      ) ?? {}
+    return { ...ack, signature: opened.message as Signed<ReceiptSignature>, dispute: '', ...(voucher && { voucher }) }
   }
 }
 

@@ -1,6 +1,6 @@
 /** What a requester has spent, and what its leases may still cost. */
 import type { PeerId } from '../../messages/messages.ts'
-import type { Currency, Payment } from '../../messages/payment.ts'
+import type { Currency, Payment, Voucher } from '../../messages/payment.ts'
 import { type Channel, channelKey, MAX_UNPAID_MS, type OutgoingChannel } from '../../payment/channel.ts'
 import { costMicro } from '../../payment/money.ts'
 import { endKey, type Gang, type GangMember, type Job } from '../job.ts'
@@ -8,6 +8,8 @@ import { JobState } from '../job-states.ts'
 
 export interface ChannelAccount extends OutgoingChannel {
   currency: Currency
+  /** The latest one. Repeated countersignatures carry it, also after their job is forgotten. */
+  voucher?: Voucher
   /** These two are as last read from the chain. */
   balanceMicro: number
   isWithdrawing: boolean
@@ -55,6 +57,14 @@ export function spentMicro({ accounts }: Books, month: string, currency: Currenc
   return accounts?.spent[spentKey(month, currency)] ?? 0
 }
 
+/** Every month in which money was spent. */
+export function spending({ accounts }: Books): Array<{ month: string; currency: Currency; micro: number }> {
+  return Object.entries(accounts?.spent ?? {}).map(([key, micro]) => {
+    const [month = '', currency = ''] = key.split('/')
+    return { month, currency, micro }
+  })
+}
+
 /** All that a provider has ever got in vouchers. */
 export function paidMicro(state: Books, peer: PeerId, currency: Currency): number {
   return outgoingChannels(state)
@@ -97,11 +107,11 @@ export function renewedMicro({ gang, member }: PaidLease): number {
   return costMicro(member.priceMicroPerGpuHour, gang.unitMs[member.peer] ?? 0)
 }
 
+/** Bids, grants or members. */
+export type Rates = ReadonlyArray<{ priceMicroPerGpuHour: number; units: unknown[] }>
+
 /** The most that `ms` more of these leases cost. Amounts are rounded down, so each may gain a millionth. */
-export function costOfMs(
-  leases: ReadonlyArray<{ priceMicroPerGpuHour: number; units: unknown[] }>,
-  ms: number
-): number {
+export function costOfMs(leases: Rates, ms: number): number {
   return leases.reduce((sum, each) => sum + costMicro(each.priceMicroPerGpuHour, each.units.length * ms) + 1, 0)
 }
 

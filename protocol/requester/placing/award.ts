@@ -15,6 +15,8 @@ import { chosenNodes, fewestNodes, restartsOf } from '../losses.ts'
 import { outcomeOf, refusal } from '../../messages/make.ts'
 import type { Turn } from '../turn.ts'
 import { holdsStage, stageNeeds } from './split.ts'
+import { payingNeeds, paymentMismatch } from '../payment/allowance.ts'
+import { isSamePayment } from '../../payment/money.ts'
 
 /** Refusals of an Award that are due to contention, not to a faulty provider. */
 const BUSY_CODES: readonly RefusalCode[] = [RefusalCode.busy, RefusalCode.preempted, RefusalCode.superseded]
@@ -25,7 +27,7 @@ export function sendAwards(turn: Turn, id: JobId): void {
   turn.record({ type: 'requester/awarded', job: id, attempt: turn.job(id).attempt, peers: rows.map((row) => row.peer) })
   const job = turn.job(id)
   turn.emit(job, 'job:awarded', { peers: job.awards })
-  for (const row of rows) turn.send(row.peer, awardOf(job, row))
+  for (const row of rows) turn.send(row.peer, awardOf(turn, job, row))
   turn.scheduleRepeat(id)
 }
 
@@ -34,7 +36,7 @@ export function repeatAwards(turn: Turn, job: Job): void {
   const { grants, refused } = turn.live(job.job)
   for (const row of job.plan) {
     if (job.awards.includes(row.peer) && grants[row.peer] === undefined && refused[row.peer] === undefined) {
-      turn.send(row.peer, awardOf(job, row))
+      turn.send(row.peer, awardOf(turn, job, row))
     }
   }
   turn.scheduleRepeat(job.job)
@@ -50,7 +52,7 @@ export function onGrant(turn: Turn, message: Signed<LeaseGrant>): void {
     return
   }
   if (turn.live(job.job).grants[from] !== undefined) return
-  const fault = grantFault(job, grant, from)
+  const fault = grantFault(turn, job, grant, from)
   if (fault !== undefined) {
     release(turn, grant, [from], EndCause.released)
     return noteRefusal(turn, job, from, fault)
@@ -191,16 +193,21 @@ function mayWait(turn: Turn, job: Job): boolean {
   return turn.at.wallMs - job.submittedAt < job.spec.waitMs
 }
 
-export function grantFault(job: Job, grant: LeaseGrant, from: PeerId): RefusalCode | undefined {
+export function grantFault(turn: Turn, job: Job, grant: LeaseGrant, from: PeerId): RefusalCode | undefined {
   const row = job.plan.find((one) => one.peer === from)
   if (row === undefined) return RefusalCode.unknown
   if (grant.priceMicroPerGpuHour > row.priceMicroPerGpuHour) return RefusalCode.price
+  const lacksPayee = grant.payment?.chain !== undefined && grant.payee === undefined
+  if (!isSamePayment(grant.payment, row.payment) || lacksPayee) return RefusalCode.price
   if (!holdsStage(job, row, grant)) return RefusalCode.gpuMemory
-  return bidFault(job.spec.needs, grant)
+  return bidFault(job.spec.needs, grant) ?? paymentMismatch(turn, job, from, grant)?.code
 }
 
-export function awardOf(job: Job, row: PlanRow): Award {
-  const { name, needs, archive } = job.spec
+export function awardOf(turn: Turn, job: Job, row: PlanRow): Award {
+  const { name, archive } = job.spec
+  const needs = payingNeeds(turn, job)
+  const { payment } = row
+  const { wallet } = turn.state
   const { job: id, attempt, trace } = job
   const python =
     needs.python ||
@@ -215,6 +222,8 @@ export function awardOf(job: Job, row: PlanRow): Award {
     name,
     needs: { ...needs, python, ...stageNeeds(job, row) },
     priceMicroPerGpuHour: row.priceMicroPerGpuHour,
+    ...(payment && { payment }),
+    ...(payment?.chain !== undefined && wallet && { payer: wallet.address }),
     archive,
     trace
   }

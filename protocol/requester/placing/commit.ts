@@ -24,6 +24,9 @@ import type { Turn } from '../turn.ts'
 import { survivesLosses } from '../../messages/roster.ts'
 import { isSplit } from '../split.ts'
 import { gpuMib } from '../../fit/split.ts'
+import { limitMismatch, paymentMismatch } from '../payment/allowance.ts'
+import { openChannels, paymentOf } from '../payment/deposits.ts'
+import { OBSTACLES } from '../payment/obstacles.ts'
 
 /**
  * Commits to these grants, the best first. The best provider becomes the head. The second one becomes the lead, so that
@@ -32,6 +35,18 @@ import { gpuMib } from '../../fit/split.ts'
  */
 export function commitGang(turn: Turn, id: JobId, grants: Array<Signed<LeaseGrant>>): void {
   const before = turn.job(id)
+  // Another job may have taken the money since the grants were checked.
+  const unpayable =
+    grants.map(({ from, body }) => paymentMismatch(turn, before, from, body)).find(Boolean) ??
+    limitMismatch(
+      turn,
+      before,
+      grants.map(({ body }) => body)
+    )
+  if (unpayable !== undefined) {
+    const outcome = outcomeOf(EndCause.noProvider, OBSTACLES[unpayable.field])
+    return failAttempt(turn, id, { outcome, soft: [], hard: [], counted: true, settled: true })
+  }
   const commit = commitOf(turn, before, grants)
   // All members must show relays the same Commit. If the job was restricted after submission, some may be too old to
   // support the redacted one.
@@ -42,8 +57,9 @@ export function commitGang(turn: Turn, id: JobId, grants: Array<Signed<LeaseGran
     job: id,
     attempt: before.attempt,
     commit,
-    gang: gangFrom(commit, before.spec.needs, turn.at.wallMs, turn.live(id).introducing)
+    gang: gangFrom(turn, commit, before.spec.needs, turn.live(id).introducing)
   })
+  openChannels(turn, commit.members)
   const job = turn.job(id)
   const members = commit.members.map(({ peer, name, index, grant }) => ({ peer, name, index, epoch: grant.body.epoch }))
   turn.emit(job, 'job:committed', { members, head: commit.head, driver: commit.driver, ...splitFields(job, commit) })
@@ -190,17 +206,17 @@ function storageOf(job: Job, self: PeerId): PeerId[] {
   return (job.spec.needs.nodes === 1 || wasAlone) && holders.length > 0 ? [...holders, self] : holders
 }
 
+/** The time for a deposit to get into a block. */
+const DEPOSIT_WAIT_MS = 120_000
+
 /** Leaves time for the whole archive, since a cached one may be evicted or damaged. */
 function preparation(row: Job['plan'][number] | undefined): number {
-  return row === undefined ? 0 : row.startWaitMs + row.transferMs + (row.savedTransferMs ?? 0)
+  if (row === undefined) return 0
+  const depositMs = row.payment?.chain === undefined ? 0 : DEPOSIT_WAIT_MS
+  return Math.max(depositMs, row.startWaitMs + row.transferMs + (row.savedTransferMs ?? 0))
 }
 
-export function gangFrom(
-  commit: Commit,
-  needs: Requirements,
-  wallMs: number,
-  introducing: Introducing | undefined
-): Gang {
+export function gangFrom(turn: Turn, commit: Commit, needs: Requirements, introducing: Introducing | undefined): Gang {
   const members = commit.members.map(
     ({ peer, name, index, grant }): GangMember => ({
       peer,
@@ -209,6 +225,7 @@ export function gangFrom(
       epoch: grant.body.epoch,
       units: grant.body.units.map((unit) => unit.unit),
       priceMicroPerGpuHour: grant.body.priceMicroPerGpuHour,
+      ...paymentOf(turn, grant),
       speed: speedOfUnits(grant.body.units, needs),
       ...introducerOf(grant, introducing)
     })
@@ -223,7 +240,7 @@ export function gangFrom(
     driver,
     delegates,
     terms,
-    committedAt: wallMs,
+    committedAt: turn.at.wallMs,
     startedAt: undefined,
     leased,
     renewNumber: 0,

@@ -38,6 +38,8 @@ import type { Turn } from '../turn.ts'
 import { busyRefusals, isCleaningUp, mayWait, waitForBusy, waitLeftMs } from '../waiting.ts'
 import { asUnsplit, earlierStages, isSplit } from '../split.ts'
 import { awaitsSurvivor, fitsAlone, maySplit, withShortfall } from './split.ts'
+import { payingNeeds, paymentMismatch } from '../payment/allowance.ts'
+import { obstacleIn } from '../payment/obstacles.ts'
 
 /** The delay before retrying unreachable providers. One behind NAT needs time after startup to find a relay. */
 const SILENT_RETRY_MS = 2_000
@@ -63,7 +65,7 @@ export function openOffer(turn: Turn, id: JobId, splits = false): void {
   const job = turn.job(id)
   const audience = turn.audience(job)
   if (audience !== undefined) return offerPrivately(turn, job, audience)
-  const needs = job.spec.needs
+  const needs = payingNeeds(turn, job)
   const limit = Math.max(MAX_ASKED, 4 * needs.nodes)
   const oneIn = oneInFor(needs.nodes, turn.state.networkNodes)
   publish(turn, job, oneIn)
@@ -127,7 +129,7 @@ export function onBid(turn: Turn, message: Signed<Bid>): void {
   turn.emit(job, 'job:bid', {
     peer: message.from,
     name: message.body.name,
-    fault: bidFault(job.spec.needs, message.body)
+    fault: bidFault(job.spec.needs, message.body) ?? paymentMismatch(turn, job, message.from, message.body)?.code
   })
   const nodes = job.spec.needs.nodes
   // A later bidder may hold the run's storage after a loss, or have the image or environment. A dry run lists them all.
@@ -202,7 +204,7 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
   )
     return turn.timer(BID_GRACE_MS, id, 'window')
   const funnel: Funnel = {
-    ...funnelOf(turn.live(id), bids.length, job.spec.needs),
+    ...funnelOf(turn.live(id), bids.length, job.spec.needs, ({ peer, bid }) => paymentMismatch(turn, job, peer, bid)),
     ...excludedBids(choice),
     ...poolFunnel(turn, job)
   }
@@ -294,7 +296,11 @@ function defersSplit(turn: Turn, job: Job, bids: ReceivedBid[], isEarly: boolean
 function noProvider(turn: Turn, job: Job, funnel: Funnel): Outcome {
   const unsplit = asUnsplit(job)
   const why = funnel.shortfall?.why ?? `${fewestNodes(unsplit)} needed: ${describeFunnel(funnel)}`
-  return outcomeOf(EndCause.noProvider, `${why}${whyFewer(turn, unsplit)}`)
+  const obstacle = obstacleIn(funnel.examples?.price)
+  return outcomeOf(
+    EndCause.noProvider,
+    `${why}${obstacle === undefined ? '' : `; ${obstacle}`}${whyFewer(turn, unsplit)}`
+  )
 }
 
 /** The search has failed. Repeats it if providers may still come, and ends the job otherwise. */
@@ -368,7 +374,10 @@ function awaitsVolumeHolder(turn: Turn, { job, spec }: Job, { ranked = [], nodes
 /** Bids of this attempt that fit the job, from providers that it may go to. */
 export function feasibleBids(turn: Turn, job: Job): ReceivedBid[] {
   return Object.values(turn.live(job.job).bids).filter(
-    (row) => bidFault(job.spec.needs, row.bid) === undefined && turn.allows(job, row.peer)
+    (row) =>
+      bidFault(job.spec.needs, row.bid) === undefined &&
+      turn.allows(job, row.peer) &&
+      paymentMismatch(turn, job, row.peer, row.bid) === undefined
   )
 }
 

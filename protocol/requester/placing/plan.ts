@@ -26,6 +26,10 @@ import type { Turn } from '../turn.ts'
 import { earlierStages, isSplit } from '../split.ts'
 import { splitOf } from './split.ts'
 import { tokenRate } from '../../market/token-rate.ts'
+import { isPaid } from '../payment/accounts.ts'
+import { limitMismatch } from '../payment/allowance.ts'
+import { plannedPayment } from '../payment/deposits.ts'
+import { OBSTACLES } from '../payment/obstacles.ts'
 
 /** The providers that could form the gang, the best first, and how many fitting bids were passed over, by reason. */
 export interface PlanChoice {
@@ -154,6 +158,15 @@ export function choosePlan(
 ): void {
   const { contacts, pastFailures, pastLinks } = turn.state
   const { spec } = turn.job(id)
+  const tooMuch = limitMismatch(
+    turn,
+    turn.job(id),
+    ranked.slice(0, nodes).map(({ bid }) => bid)
+  )
+  if (tooMuch !== undefined) {
+    const detail = `${OBSTACLES.limit} (the ${nodes} providers need ${tooMuch.asked}, and ${tooMuch.have} is left)`
+    return endJob(turn, id, outcomeOf(EndCause.unpaid, detail), { funnel })
+  }
   const members = nodes > 1 ? ranked.slice(0, nodes).map(({ peer }) => peer) : []
   const plan = planRows(ranked, nodes, spec.needs).map((row, at) => {
     const agoMs = failedAgoMs(pastFailures, row.peer, turn.at.wallMs)
@@ -161,6 +174,7 @@ export function choosePlan(
       ...row,
       ...(layers && { layers: layers[at] ?? 0 }),
       ...poolProvidersOf(turn.live(id)).find(({ peer }) => peer === row.peer),
+      ...plannedPayment(turn, ranked[at] as RankedBid, ranked.slice(0, nodes)),
       ...plannedVolumes(spec, contacts, ranked[at] as RankedBid, members),
       ...(nodes > 1 && linkTo(ranked.slice(0, nodes), row.peer, pastLinks)),
       ...(agoMs === undefined ? {} : { failedAgoMs: agoMs }),
@@ -220,14 +234,17 @@ export function planRows(
   nodes: number,
   { archiveBytes, dataBytes, hub }: Requirements
 ): PlanRow[] {
+  // A plan that shows no money must not cost any because a spare answers first.
+  const costsMoney = ranked.slice(0, nodes).some(({ bid }) => isPaid(bid))
   return ranked.map((row, at) => ({
     peer: row.peer,
     name: row.bid.name,
     region: row.bid.region,
-    role: roleAt(at, nodes),
+    role: isPaid(row.bid) && !costsMoney ? 'reserve' : roleAt(at, nodes),
     units: row.bid.units.map((unit) => unit.unit),
     model: row.bid.units[0]?.model ?? '',
     priceMicroPerGpuHour: row.bid.priceMicroPerGpuHour,
+    ...(row.bid.payment && { payment: row.bid.payment }),
     startWaitMs: row.bid.startWaitMs,
     ...((row.bid.imageBytes ?? 0) === 0 ? {} : { imageBytes: row.bid.imageBytes }),
     transferMs: row.transferMs,

@@ -80,7 +80,7 @@ export function waitForPools(
   if (shares.length === 0 || total < fewestNodes(job)) return false
   const awaited = shares.map(({ peer, providers, idle, expectedMs, pending }) => {
     const expiring = idle.filter((each) => live.refused[each]?.code === RefusalCode.term)
-    turn.send(peer, { ...demandOf(job, providers), expiring })
+    turn.send(peer, { ...demandOf(turn, job, providers), expiring })
     const starting = providers - usable.filter((bid) => idle.includes(bid.peer)).length
     return { peer, starting: Math.max(0, starting), expectedMs, ...(pending !== '' && { pending }) }
   })

@@ -9,6 +9,7 @@ import { elapsedMs } from '../phases.ts'
 import { forRelays, gangFrom } from '../placing/commit.ts'
 import type { Turn } from '../turn.ts'
 import { hasSeenEnd, recordLosses } from './recovery.ts'
+import { openChannels } from '../payment/deposits.ts'
 
 export type Amendable = Gang & { commit: Commit }
 
@@ -72,10 +73,11 @@ export function amend(turn: Turn, before: Job, gang: Amendable, { loss, replaced
     elapsedMs(turn.state, job.job, turn.at.monoMs),
     turn.at.wallMs - (gang.startedAt ?? Infinity)
   )
-  const members = gangFrom(commit, job.spec.needs, turn.at.wallMs, undefined)
+  const members = gangFrom(turn, commit, job.spec.needs, undefined)
     .members.slice(gang.members.length)
     .map((member) => ({ ...member, replaces: added?.replaces ?? 0, addedMs }))
   turn.record({ type: 'requester/amended', job: job.job, attempt: job.attempt, commit, added: members })
+  if (added !== undefined) openChannels(turn, [added])
   const { driver } = commit
   if (driver !== gang.driver) turn.emit(job, 'job:lead-changed', { peer: driver, name: nameOf(job, driver) })
   repeatAmendment(turn, turn.job(job.job))

@@ -1,13 +1,18 @@
 /** Receipts for ended leases: whether the requester countersigns them. */
 import { MESSAGE_TTL_MS, UNIT_TIME_SLACK_MS, USAGE_TOLERANCE_MS } from '../../limits.ts'
 import type { LeaseEnd, LeaseEndAck, PeerId, ReceiptSignature, Signed, UsageReceipt } from '../../messages/messages.ts'
-import { type EndedLease, endKey, type Gang, type GangMember, type Job } from '../job.ts'
+import { type EndedLease, endKey, type Gang, type GangMember, type Job, memberOf } from '../job.ts'
 import type { Introduced } from '../../reputation/ledger.ts'
 import { provenSpeed } from '../../reputation/proven-speed.ts'
 import { provedUnitMs } from '../../reputation/receipts.ts'
 import { elapsedMs } from '../phases.ts'
 import { seenRun, speedNoteFor } from './seen-run.ts'
 import type { Turn } from '../turn.ts'
+import type { Voucher } from '../../messages/payment.ts'
+import { MAX_UNPAID_MS } from '../../payment/channel.ts'
+import { costMicro, isSamePayment } from '../../payment/money.ts'
+import { accountOf, isPaid } from '../payment/accounts.ts'
+import { pay } from '../payment/vouchers.ts'
 
 /** How late the timer of a busy provider may end a term. */
 const TERM_SLACK_MS = 10_000
@@ -22,7 +27,8 @@ export function journalEnd(turn: Turn, job: Job, gang: Gang, member: GangMember,
   const ended = assessEnd(turn, job, gang, member, end)
   const receipt = ended.signature?.body.receipt.body
   const unitMs = receipt && (turn.context.onlyProved ? provedUnitMs(receipt) : receipt.unitMs)
-  const worth = unitMs === undefined ? {} : { worthMs: Math.round(unitMs * speedOfMember(turn, job, member)) }
+  const worth =
+    unitMs === undefined || isPaid(member) ? {} : { worthMs: Math.round(unitMs * speedOfMember(turn, job, member)) }
   turn.record({
     type: 'requester/leaseEnded',
     job: job.job,
@@ -50,7 +56,8 @@ function speedOfMember({ state }: Turn, job: Job, { peer, speed = 1 }: GangMembe
 export function acknowledgeEnd(turn: Turn, job: Job, ended: EndedLease): void {
   const { end, peer, signature, dispute } = ended
   if (ended.pending) return turn.send(leadOf(job, ended), { type: 'statusAsk', job: job.job, attempt: ended.attempt })
-  sendAck(turn, peer, end, signature, dispute)
+  const account = accountOf(turn.state, memberOf(job.gangs[ended.attempt], peer)?.channel)
+  sendAck(turn, peer, end, signature, dispute, account?.voucher)
 }
 
 export function sendAck(
@@ -58,17 +65,25 @@ export function sendAck(
   to: PeerId,
   end: LeaseEnd,
   signature: LeaseEndAck['signature'],
-  dispute: string
+  dispute: string,
+  voucher?: Voucher
 ): void {
   const { job, attempt, epoch } = end
-  turn.send(to, { type: 'leaseEndAck', job, attempt, epoch, signature, dispute })
+  turn.send(to, { type: 'leaseEndAck', job, attempt, epoch, signature, dispute, ...(voucher && { voucher }) })
 }
 
 /** Logs the decision about a receipt. */
 export function emitReceipt(turn: Turn, job: Job, { end, peer, attempt, pending, dispute }: EndedLease): void {
   if (end.receipt === undefined || pending) return
-  const { unitMs, amountMicro } = end.receipt.body
-  const fields = { attempt, peer, epoch: end.epoch, unitMs, amountMicro }
+  const { unitMs, amountMicro, payment } = end.receipt.body
+  const fields = {
+    attempt,
+    peer,
+    epoch: end.epoch,
+    unitMs,
+    amountMicro,
+    ...(payment && { currency: payment.currency })
+  }
   if (dispute === '') turn.emit(job, 'receipt:countersigned', fields)
   else turn.emit(job, 'receipt:disputed', { ...fields, reason: dispute })
 }
@@ -80,7 +95,7 @@ export function noteStart(turn: Turn, job: Job, gang: Gang): void {
   signPending(turn, job, gang.attempt)
 }
 
-/** Countersigns the receipts that were pending until the start was confirmed. */
+/** Countersigns the receipts that were pending until the start was confirmed, or until the wallet could pay. */
 export function signPending(turn: Turn, job: Job, attempt: number): void {
   const gang = turn.job(job.job).gangs[attempt]
   for (const member of gang?.members ?? []) {
@@ -123,6 +138,18 @@ export function receiptFault(
   if (body.signedUnitMs > body.unitMs) return `${body.signedUnitMs} unit-ms signed of ${body.unitMs}`
   const wrongTime = unitTimeFault(gang, member, body, wallMs)
   if (wrongTime !== '') return wrongTime
+  return amountFault(gang, member, body)
+}
+
+function amountFault(gang: Gang, member: GangMember, body: UsageReceipt): string {
+  if (!isSamePayment(body.payment, member.payment)) return 'another currency or chain than agreed'
+  if (isPaid(member)) {
+    // Nobody else renews a paid lease, and no more than this was reserved.
+    const mostMs = (gang.unitMs[member.peer] ?? 0) + member.units.length * MAX_UNPAID_MS
+    if (body.unitMs > mostMs) return `${body.unitMs} unit-ms, at most ${mostMs} after the last renewal`
+    const dueMicro = costMicro(body.priceMicroPerGpuHour, body.unitMs)
+    return body.amountMicro === dueMicro ? '' : `amount ${body.amountMicro}, due ${dueMicro}`
+  }
   const mostMicro = Math.ceil((body.priceMicroPerGpuHour * body.unitMs) / 3_600_000)
   return body.amountMicro > mostMicro ? `amount ${body.amountMicro}, at most ${mostMicro}` : ''
 }
@@ -170,6 +197,8 @@ function assessEnd(turn: Turn, job: Job, gang: Gang, member: GangMember, end: Le
   const dispute = receiptFault(job, gang, member, end.receipt, self, steadyWallMs(turn, job, gang))
   if (dispute !== '') return { ...row, dispute }
   if (gang.startedAt === undefined) return { ...row, pending: true }
+  if (isPaid(member) && pay(turn, { job, gang, member }, end.receipt.body.amountMicro) === undefined)
+    return { ...row, pending: true }
   const speed = speedNoteFor(turn, job, member.peer)
   const body: ReceiptSignature = { type: 'receiptSignature', receipt: end.receipt, ...speed }
   const { wallMs } = turn.at

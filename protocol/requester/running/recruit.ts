@@ -16,6 +16,7 @@ import { isRuledOut, planRows, viewFor } from '../placing/plan.ts'
 import type { Turn } from '../turn.ts'
 import { amend, type Amendable, amendable, canReplaceInPlace, presentMembers } from './amendment.ts'
 import { stragglerToReplace } from './slow-member.ts'
+import { payingNeeds, paymentMismatch } from '../payment/allowance.ts'
 
 /** After this many replacements fail to join the training, the attempt continues with the members it has. */
 export const MAX_FAILED_RECRUITS = 5
@@ -31,7 +32,9 @@ export function recruit(turn: Turn, job: Job): void {
   if (awarded !== undefined && monoMs - awarded.monoMs < AWARD_MS) return sendAward(turn, job, gang, awarded.bid.peer)
   if (hasGivenUp(gang) || vacancy(turn, job, gang) === undefined) return
   if (monoMs - askedMonoMs >= BID_VALID_MS) return search(turn, job, gang)
-  const usable = bids.filter((bid) => mayJoin(turn, job, gang, bid.peer) && vacancy(turn, job, gang, bid) !== undefined)
+  const usable = bids
+    .filter(({ peer, bid }) => paymentMismatch(turn, job, peer, bid) === undefined)
+    .filter((bid) => mayJoin(turn, job, gang, bid.peer) && vacancy(turn, job, gang, bid) !== undefined)
   const ranked = turn.context.ranker.rank(usable, job.spec.needs, job.job, viewFor(turn, job, usable))
   const [[bid, ...others], [planned]] = [ranked, planRows(ranked, 1, job.spec.needs)]
   if (bid === undefined || planned === undefined) return
@@ -86,7 +89,7 @@ function search(turn: Turn, job: Job, gang: Amendable): void {
   const audience = turn.audience(job)
   ask(turn, job, gang, audience ?? job.plan.map(({ peer }) => peer))
   if (audience !== undefined) return
-  const { needs } = pinned(job, gang).spec
+  const needs = payingNeeds(turn, pinned(job, gang))
   turn.effects.push({
     type: 'lookup',
     job: job.job,
@@ -134,7 +137,7 @@ export function onRecruitBid(turn: Turn, { from: peer, body: bid }: MessageOf<'b
 function sendAward(turn: Turn, job: Job, gang: Amendable, peer: PeerId): void {
   const row = job.plan.find((each) => each.peer === peer)
   const round = job.gangs[job.attempt]?.recruits?.length ?? 0
-  if (row !== undefined) turn.send(peer, { ...awardOf(pinned(job, gang), row), round })
+  if (row !== undefined) turn.send(peer, { ...awardOf(turn, pinned(job, gang), row), round })
 }
 
 /** Makes the awarded provider a member. `onGrant` releases any grant that is not taken here. */
@@ -145,7 +148,11 @@ export function onRecruitGrant(turn: Turn, grant: MessageOf<'leaseGrant'>): void
   if (found === undefined || bid?.peer !== peer || body.requester !== turn.context.self) return
   const { job, gang } = found
   const place = vacancy(turn, job, gang, bid)
-  if (place === undefined || !mayJoin(turn, job, gang, peer) || grantFault(pinned(job, gang), body, peer) !== undefined)
+  if (
+    place === undefined ||
+    !mayJoin(turn, job, gang, peer) ||
+    grantFault(turn, pinned(job, gang), body, peer) !== undefined
+  )
     return
   const { rank, loss } = place
   const { name } = bid.bid

@@ -1,7 +1,7 @@
 /** A running job: its start, heartbeats and renewals. */
 import { refusal } from '../../messages/make.ts'
 import { WATCH_EVERY_MS } from '../../limits.ts'
-import type { Heartbeat, JobId, PeerId, RenewAsk, Signed, Started } from '../../messages/messages.ts'
+import type { Heartbeat, JobId, LeaseRenew, PeerId, RenewAsk, Signed, Started } from '../../messages/messages.ts'
 import { EndCause, RefusalCode } from '../../messages/messages.ts'
 import { outcomeFields, release } from '../attempt.ts'
 import { releaseIfLost } from './recovery.ts'
@@ -14,6 +14,8 @@ import { elapsedMs } from '../phases.ts'
 import { noteStart, signPending, sinceCommitMs, ownMs } from './receipts.ts'
 import type { Turn } from '../turn.ts'
 import { hasNewLead, presentMembers } from './amendment.ts'
+import { isActive, isPaid, openLeases } from '../payment/accounts.ts'
+import { payRenewal } from './paying.ts'
 
 /** States in which the current attempt's leases may be running, so RenewAsks are answered. */
 const WORKING: readonly JobState[] = [JobState.committing, JobState.forming, JobState.running, JobState.finishing]
@@ -144,20 +146,30 @@ export function onRenewAsk(turn: Turn, message: Signed<RenewAsk>): void {
   const before = turn.live(job.job).asks[from] ?? 0
   const isRepeat = asked.unitMs <= before || total <= signed
   turn.note(job.job, 'asks', from, Math.max(before, asked.unitMs))
-  if (isRepeat && gang.renewNumber > 0) return sendRenewal(turn, gang, job.job, from, gang.renewNumber, signed)
+  // A paid renewal is signed anew, because it needs the channel's latest voucher.
+  if (isRepeat && isPaid(member)) return sign(turn, job, gang, gang.elapsedMs, { [from]: signed })
+  if (isRepeat && gang.renewNumber > 0)
+    return sendRenewal(turn, gang, job.job, from, { number: gang.renewNumber, unitMs: signed })
   sign(turn, job, gang, Math.max(gang.elapsedMs, gang.startedAt === undefined ? 0 : elapsed), { [from]: total })
 }
 
-/** Asks the lead again to stop the program. */
-export function repeatStop(turn: Turn, job: Job): void {
-  const gang = gangOf(job)
-  if (!job.stopAsked || gang === undefined) return
-  release(turn, job, [gang.driver], EndCause.stopped)
-  turn.scheduleRepeat(job.job)
+/** The renewal of paid leases after a restart had to wait for the limits and the wallet. */
+export function renewOverdue(turn: Turn): void {
+  for (const { job, gang, member } of openLeases(turn.state).filter(isActive)) {
+    const signedMs = (gangOf(turn.job(job.job))?.unitMs[member.peer] ?? 0) / member.units.length
+    const unsignedMs = ownMs(member, elapsedMs(turn.state, job.job, turn.at.monoMs)) - signedMs
+    if (unsignedMs > gang.terms.renewEveryMs) renewLeases(turn, turn.job(job.job))
+  }
 }
 
-function sign(turn: Turn, job: Job, gang: Gang, elapsed: number, unitMs: Record<PeerId, number>): void {
+function sign(turn: Turn, job: Job, gang: Gang, elapsed: number, wanted: Record<PeerId, number>): void {
   const number = gang.renewNumber + 1
+  const renewals = Object.entries(wanted).flatMap(([peer, total]) => {
+    const member = memberOf(gang, peer)
+    const paid = member !== undefined && isPaid(member) ? payRenewal(turn, { job, gang, member }, total) : {}
+    return paid === undefined ? [] : { peer, total, paid }
+  })
+  const unitMs = Object.fromEntries(renewals.map(({ peer, total }) => [peer, total]))
   turn.record({
     type: 'requester/renewed',
     job: job.job,
@@ -167,7 +179,8 @@ function sign(turn: Turn, job: Job, gang: Gang, elapsed: number, unitMs: Record<
     unitMs,
     ...newHeadway(turn, job, gang)
   })
-  for (const [peer, total] of Object.entries(unitMs)) sendRenewal(turn, gang, job.job, peer, number, total)
+  for (const { peer, total, paid } of renewals)
+    sendRenewal(turn, gang, job.job, peer, { number, unitMs: total, ...paid })
 }
 
 /** Progress that is not journaled yet, and must survive a restart of this node. */
@@ -178,9 +191,15 @@ function newHeadway(turn: Turn, job: Job, gang: Gang): { headway?: Headway } {
   return headway.stored > stored || headway.step > step ? { headway } : {}
 }
 
-function sendRenewal(turn: Turn, gang: Gang, job: JobId, peer: PeerId, number: number, unitMs: number): void {
+function sendRenewal(
+  turn: Turn,
+  gang: Gang,
+  job: JobId,
+  peer: PeerId,
+  renewal: Pick<LeaseRenew, 'number' | 'unitMs' | 'voucher'>
+): void {
   const { epoch = 0 } = memberOf(gang, peer) ?? {}
-  turn.send(peer, { type: 'leaseRenew', job, attempt: gang.attempt, epoch, number, unitMs })
+  turn.send(peer, { type: 'leaseRenew', job, attempt: gang.attempt, epoch, ...renewal })
 }
 
 /**

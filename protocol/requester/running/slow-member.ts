@@ -21,6 +21,7 @@ import { isRuledOut, viewFor } from '../placing/plan.ts'
 import { replaceNow } from './replace.ts'
 import type { Turn } from '../turn.ts'
 import { canReplaceInPlace } from './amendment.ts'
+import { payingNeeds, paymentMismatch } from '../payment/allowance.ts'
 
 /** The limit on replacements per job. If that many do not help, the program itself is the cause. */
 const MAX_REPLACED = 3
@@ -59,7 +60,7 @@ export function askForQuicker(turn: Turn, job: Job, gang: Gang): void {
   turn.updateLive(job.job, { askedQuickerMonoMs: monoMs })
   const audience = turn.audience(job)
   if (audience !== undefined) return askOthers(turn, job, gang, audience)
-  const { needs } = job.spec
+  const needs = payingNeeds(turn, job)
   const limit = Math.max(MAX_ASKED, 4 * needs.nodes)
   turn.effects.push({ type: 'lookup', job: job.job, attempt: job.attempt, needs, limit })
 }
@@ -90,6 +91,7 @@ export function onQuickerBid(turn: Turn, { from: peer, body: bid }: Signed<Bid>)
   const gang = gangOf(job)
   if (job?.state !== JobState.running || gang === undefined || bid.attempt !== job.attempt + 1) return
   if (!hasJustAsked(turn, job) || !mayJoin(turn, job, gang, peer) || bidFault(job.spec.needs, bid) !== undefined) return
+  if (paymentMismatch(turn, job, peer, bid) !== undefined) return
   const received: ReceivedBid = { peer, bid, atMonoMs: turn.at.monoMs }
   const newcomerMs = expectedComputeMs(turn, job, received)
   const slow = slowMemberOf(turn, job, gang, newcomerMs)

@@ -3,18 +3,20 @@ import { EndCause, type JobId } from '../../messages/messages.ts'
 import { endJob, failAttempt, participants, release } from '../attempt.ts'
 import { JobState } from '../job-states.ts'
 import { outcomeOf } from '../../messages/make.ts'
-import { repeatStop } from './running.ts'
+import { gangOf, type Job } from '../job.ts'
 import type { Turn } from '../turn.ts'
 
 /**
  * The user stops a job. Before the Commit it ends at once. After it, the lead must answer first, because the program
  * may have started.
+ * @param unpaid the reason, if it is this node that stops the job because it cannot pay
  */
-export function stopJob(turn: Turn, id: JobId): void {
+export function stopJob(turn: Turn, id: JobId, unpaid?: string): void {
   const job = turn.state.jobs[id]
   if (job === undefined || job.state === JobState.ended || job.stopAsked) return
-  turn.record({ type: 'requester/stopAsked', job: id })
-  turn.emit(job, 'job:stop-asked', { state: job.state })
+  const why = unpaid === undefined ? {} : { unpaid }
+  turn.record({ type: 'requester/stopAsked', job: id, ...why })
+  turn.emit(job, 'job:stop-asked', { state: job.state, ...why })
   const outcome = outcomeOf(EndCause.stopped, 'stopped before it started')
   switch (job.state) {
     case JobState.waiting:
@@ -36,4 +38,12 @@ export function stopJob(turn: Turn, id: JobId): void {
     case JobState.salvaging:
       return undefined
   }
+}
+
+/** Asks the lead again to stop the program. */
+export function repeatStop(turn: Turn, job: Job): void {
+  const gang = gangOf(job)
+  if (!job.stopAsked || gang === undefined) return
+  release(turn, job, [gang.driver], EndCause.stopped)
+  turn.scheduleRepeat(job.job)
 }

@@ -1,0 +1,128 @@
+/** How much more may be spent at a provider, and which paid bids a job takes. */
+import { type Mismatch, mismatch } from '../../fit/mismatch.ts'
+import { gpuCheck } from '../../market/measured.ts'
+import { type Bid, type PeerId, RefusalCode, type Requirements } from '../../messages/messages.ts'
+import type { Currency, Payment } from '../../messages/payment.ts'
+import { channelKey, MAX_UNPAID_MS } from '../../payment/channel.ts'
+import { CREDITS, monthOf, TEST_CURRENCY } from '../../payment/money.ts'
+import { relationOf } from '../audience.ts'
+import type { Allowance, Job } from '../job.ts'
+import { lastStarted } from '../losses.ts'
+import type { Turn } from '../turn.ts'
+import {
+  type ChannelAccount,
+  costOfMs,
+  isPaid,
+  leasesOn,
+  openLeases,
+  outgoingChannels,
+  paidMicro,
+  reserveMicro,
+  spentMicro
+} from './accounts.ts'
+import type { Obstacle } from './obstacles.ts'
+
+/** More than a job leaves when it is stopped at a limit, so that its successor does not start only to be stopped. */
+const MIN_PAID_MS = 2 * MAX_UNPAID_MS
+
+type Priced = Pick<Bid, 'units' | 'priceMicroPerGpuHour' | 'payment'>
+export type Unpayable = Mismatch & { field: Obstacle }
+
+/** The job's requirements with what this node can pay now, whatever the submission claimed. */
+export function payingNeeds({ state: { policy, wallet } }: Turn, { spec }: Job): Requirements {
+  const { pays: _, ...needs } = spec.needs
+  const currency = policy?.monthlyLimit?.currency
+  const unit = needs.limitUnit ?? (needs.maxPriceMicroPerGpuHour > 0 ? CREDITS : currency)
+  if (currency === undefined || unit !== currency) return needs
+  return { ...needs, pays: { currency, ...(wallet?.currency === currency && { chain: wallet.chain }) } }
+}
+
+export function limitMicro({ state: { policy } }: Turn, currency: Currency): number {
+  return policy?.monthlyLimit?.currency === currency ? policy.monthlyLimit.micro : 0
+}
+
+/** What is left of the month's limit after the reserves. Negative if the limit was lowered. */
+export function limitRoom(turn: Turn, currency: Currency): number {
+  const leases = openLeases(turn.state).filter(({ member }) => member.payment.currency === currency)
+  return limitMicro(turn, currency) - spentMicro(turn.state, monthOf(turn.at.wallMs), currency) - reserveMicro(leases)
+}
+
+/** The same for a provider's ceiling. A statement has none, since its reader decides whether to pay. */
+export function trustRoom({ state }: Turn, peer: PeerId, { currency, chain }: Payment): number {
+  if (chain === undefined) return Infinity
+  const ceiling = state.trust?.ceilingsMicro[peer] ?? state.trust?.newcomerMicro ?? 0
+  const leases = openLeases(state).filter(({ member }) => member.peer === peer && member.payment.chain === chain)
+  return ceiling - paidMicro(state, peer, currency) - reserveMicro(leases)
+}
+
+/** The deposits, also requested ones, that are neither spent nor reserved nor on their way back. */
+export function idleMicro({ state }: Turn, currency: Currency, counts: (account: ChannelAccount) => boolean): number {
+  return outgoingChannels(state)
+    .filter((account) => account.currency === currency && !account.isWithdrawing && counts(account))
+    .reduce((sum, { channel, balanceMicro, signedMicro }) => {
+      const unspent = Math.max(balanceMicro, state.funding?.[channelKey(channel)]?.balanceMicro ?? 0) - signedMicro
+      return unspent <= 0 ? sum : sum + Math.max(0, unspent - reserveMicro(leasesOn(state, channel)))
+    }, 0)
+}
+
+export function allowanceAt(turn: Turn, peer: PeerId, payment: Payment): Allowance {
+  const { currency, chain } = payment
+  const limit: Allowance = { micro: limitRoom(turn, currency), by: 'limit' }
+  if (chain === undefined) return limit
+  const here = idleMicro(turn, currency, ({ channel }) => channel.provider === peer)
+  const elsewhere = idleMicro(turn, currency, ({ channel }) => channel.provider !== peer)
+  const others: Allowance[] = [
+    { micro: trustRoom(turn, peer, payment), by: 'trust' },
+    { micro: Math.max(here, limit.micro - elsewhere), by: 'deposits' }
+  ]
+  return others.reduce((least, each) => (each.micro < least.micro ? each : least), limit)
+}
+
+/** Why this node does not pay for a bid or grant. Undefined if it does, or if no money is asked. */
+export function paymentMismatch(turn: Turn, job: Job, peer: PeerId, bid: Priced): Unpayable | undefined {
+  if (!isPaid(bid)) return undefined
+  const { currency, chain } = bid.payment
+  const { pays } = payingNeeds(turn, job)
+  if (pays?.currency !== currency) return unpayable('currency', pays?.currency ?? CREDITS, currency)
+  if (chain === undefined) {
+    const mayBill = currency !== TEST_CURRENCY && isKnown(turn, job, peer)
+    return mayBill ? limitMismatch(turn, job, [bid]) : unpayable('statement', '', currency)
+  }
+  if (chain !== pays.chain) return unpayable('chain', pays.chain ?? '', chain)
+  if (outgoingChannels(turn.state).some((each) => each.isWithdrawing && each.channel.provider === peer))
+    return unpayable('withdrawal', '', 'pending')
+  const neededMicro = costOfMs([bid], neededMs(job))
+  const tooMuch =
+    limitMismatch(turn, job, [bid]) ?? shortfall(allowanceAt(turn, peer, bid.payment), neededMicro, currency)
+  if (tooMuch !== undefined) return tooMuch
+  const check = turn.state.trust === undefined ? 'pending' : gpuCheck(turn.state.trust, peer, bid.units)
+  return check === 'passed' ? undefined : unpayable('gpuCheck', '', check)
+}
+
+/** Set if these members together cost more than is left of the monthly limit. */
+export function limitMismatch(turn: Turn, job: Job, members: readonly Priced[]): Unpayable | undefined {
+  const paid = members.filter(isPaid)
+  const currency = paid[0]?.payment.currency
+  if (currency === undefined) return undefined
+  return shortfall({ micro: limitRoom(turn, currency), by: 'limit' }, costOfMs(paid, neededMs(job)), currency)
+}
+
+/** A job that has run before needs only an unknown part of its declared duration. */
+function neededMs(job: Job): number {
+  const { durationMs, termMs } = job.spec.needs
+  return Math.max(MIN_PAID_MS, lastStarted(job) > 0 ? 0 : Math.ceil(Math.min(durationMs, termMs)) + MAX_UNPAID_MS)
+}
+
+function isKnown({ state }: Turn, { spec }: Job, peer: PeerId): boolean {
+  if (state.policy?.isPrivate === true || relationOf(state.contacts, peer) !== 'stranger') return true
+  return spec.only?.some(({ peers }) => peers.includes(peer)) === true
+}
+
+function shortfall({ micro, by }: Allowance, neededMicro: number, currency: Currency): Unpayable | undefined {
+  if (neededMicro <= micro) return undefined
+  return unpayable(by, `${neededMicro / 1e6} ${currency}`, `${Math.max(0, micro) / 1e6} ${currency}`)
+}
+
+function unpayable(field: Obstacle, asked: string, have: string): Unpayable {
+  return { ...mismatch(RefusalCode.price, field, asked, have), field }
+}

@@ -1,0 +1,168 @@
+/** Opens the channels of a gang, and keeps enough money in them. */
+import type { ReceivedBid } from '../../market/bid.ts'
+import type { LeaseGrant, Member, Signed } from '../../messages/messages.ts'
+import { type Channel, channelKey, type ChannelReport, MAX_UNPAID_MS } from '../../payment/channel.ts'
+import type { GangMember, PlanRow } from '../job.ts'
+import type { RequesterState } from '../state.ts'
+import type { Turn } from '../turn.ts'
+import {
+  accountOf,
+  type ChannelAccount,
+  costOfMs,
+  isActive,
+  leasesOn,
+  outgoingChannels,
+  type PaidMember,
+  type Rates,
+  reserveMicro
+} from './accounts.ts'
+import { allowanceAt, idleMicro, limitRoom, trustRoom } from './allowance.ts'
+import { saveAccount } from './vouchers.ts'
+
+/** A channel is topped up when it pays for less than this, which leaves time for a slow or failed transaction. */
+const LOW_MS = 300_000
+/** A deposit pays for at most this long, because what is not spent takes a week to withdraw. */
+const DEPOSIT_MS = 86_400_000
+/** When the wallet is asked again for a deposit that has not arrived. */
+const FUND_AGAIN_MS = 60_000
+
+/** How an accepted grant is paid. */
+export function paymentOf(
+  { state: { wallet }, context }: Turn,
+  { from, body: { payment, payee } }: Signed<LeaseGrant>
+): Pick<GangMember, 'payment' | 'channel'> {
+  if (payment === undefined) return {}
+  const { chain } = payment
+  if (chain === undefined || payee === undefined || wallet === undefined) return { payment }
+  const { receiver, authorizer } = payee
+  return {
+    payment,
+    channel: { chain, payer: wallet.address, requester: context.self, provider: from, receiver, authorizer }
+  }
+}
+
+/** After a Commit. Each channel is read before any deposit, since its provider may have refunded the last one. */
+export function openChannels(turn: Turn, members: readonly Member[]): void {
+  for (const { grant } of members) {
+    const { payment, channel } = paymentOf(turn, grant)
+    if (payment === undefined || channel === undefined) continue
+    const empty = {
+      channel,
+      currency: payment.currency,
+      signedMicro: 0,
+      owedMicro: 0,
+      balanceMicro: 0,
+      isWithdrawing: false
+    }
+    const account = accountOf(turn.state, channel) ?? empty
+    const { voucher } = grant.body
+    // This node was restored from a backup if it has signed more than it remembers.
+    const isForgotten =
+      voucher && voucher.totalMicro > account.signedMicro && turn.context.vouchers?.verify(channel, voucher)
+    saveAccount(turn, isForgotten ? { ...account, owedMicro: voucher.totalMicro } : account)
+    if (!isFunding(turn, channel)) setFunding(turn, channel, undefined)
+    turn.effects.push({ type: 'readChannel', channel })
+  }
+}
+
+export function noteChannel(turn: Turn, account: ChannelAccount, report: ChannelReport): void {
+  const { channel } = account
+  if (report.type === 'channelFailed')
+    return setFunding(turn, channel, { balanceMicro: 0, monoMs: turn.at.monoMs, failure: report.reason })
+  const { balanceMicro, claimedMicro, withdrawableAt } = report.funds
+  const isWithdrawing = withdrawableAt !== undefined
+  const funding = fundingOf(turn, channel)
+  if (funding !== undefined && funding.failure === undefined && balanceMicro >= funding.balanceMicro)
+    setFunding(turn, channel, undefined)
+  if (
+    balanceMicro !== account.balanceMicro ||
+    isWithdrawing !== account.isWithdrawing ||
+    claimedMicro > account.owedMicro
+  )
+    saveAccount(turn, { ...account, balanceMicro, isWithdrawing, owedMicro: Math.max(account.owedMicro, claimedMicro) })
+}
+
+/** What a channel holds beyond its debts and reserves. */
+export function channelRoom({ state }: Turn, { channel, balanceMicro, owedMicro }: ChannelAccount): number {
+  return balanceMicro - owedMicro - reserveMicro(leasesOn(state, channel))
+}
+
+/** Asks the wallet for a deposit if the member's channel is low, and the limits allow one. */
+export function topUp(turn: Turn, { channel, peer, payment }: PaidMember): void {
+  const account = accountOf(turn.state, channel)
+  if (channel === undefined || account === undefined || !isLow(turn, account)) return
+  if (turn.at.monoMs - (fundingOf(turn, channel)?.monoMs ?? -Infinity) < FUND_AGAIN_MS) return
+  const members = activeMembers(turn, channel)
+  const freeFor = (accounts: ChannelAccount[]): number =>
+    limitRoom(turn, payment.currency) - idleMicro(turn, payment.currency, (each) => !accounts.includes(each))
+  // Channels that are low share by their prices, so that those of a gang last equally long.
+  const low = outgoingChannels(turn.state).filter((each) => isLow(turn, each))
+  const sharing = low.flatMap((each) => activeMembers(turn, each.channel))
+  const roomMicro = Math.min(
+    trustRoom(turn, peer, payment),
+    freeFor([account]),
+    shareOf(freeFor(low), members, sharing)
+  )
+  const balanceMicro = account.signedMicro + reserveMicro(leasesOn(turn.state, channel)) + roomMicro
+  const isWorthFee =
+    channelRoom(turn, account) < 0 || balanceMicro - account.balanceMicro >= costOfMs(members, MAX_UNPAID_MS)
+  if (roomMicro < 0 || !isWorthFee) return
+  setFunding(turn, channel, { balanceMicro, monoMs: turn.at.monoMs })
+  turn.effects.push({ type: 'fundChannel', channel, balanceMicro })
+}
+
+/** What a plan shows about a paid bid. */
+export function plannedPayment(
+  turn: Turn,
+  { peer, bid }: ReceivedBid,
+  members: readonly ReceivedBid[]
+): Pick<PlanRow, 'allowance' | 'depositMicro'> {
+  if (bid.payment === undefined) return {}
+  const { currency, chain } = bid.payment
+  const allowance = allowanceAt(turn, peer, bid.payment)
+  if (chain === undefined) return { allowance }
+  const heldMicro = idleMicro(turn, currency, ({ channel }) => channel.provider === peer)
+  const freeMicro = limitRoom(turn, currency) - idleMicro(turn, currency, ({ channel }) => channel.provider !== peer)
+  const others = members.flatMap((each) => (each.peer !== peer && each.bid.payment?.chain === chain ? each.bid : []))
+  const wantedMicro = Math.min(
+    allowance.micro,
+    shareOf(freeMicro, [bid], [bid, ...others]) + costOfMs([bid], MAX_UNPAID_MS)
+  )
+  const isEnough = heldMicro >= costOfMs([bid], LOW_MS + MAX_UNPAID_MS)
+  return { allowance, depositMicro: isEnough ? 0 : Math.max(0, wantedMicro - heldMicro) }
+}
+
+/** One channel's part of what is free. Until the limit is near, a part stays for the next provider. */
+function shareOf(freeMicro: number, leases: Rates, sharing: Rates): number {
+  const mostMicro = costOfMs(leases, DEPOSIT_MS)
+  const parts = costOfMs(sharing, DEPOSIT_MS) / mostMicro
+  const leastMicro = Math.min(freeMicro / parts, costOfMs(leases, 4 * LOW_MS))
+  return Math.floor(Math.min(mostMicro, Math.max(leastMicro, freeMicro / (parts + 1))))
+}
+
+function isLow(turn: Turn, account: ChannelAccount): boolean {
+  const members = activeMembers(turn, account.channel)
+  return members.length > 0 && channelRoom(turn, account) < costOfMs(members, LOW_MS)
+}
+
+function activeMembers({ state }: Turn, channel: Channel): PaidMember[] {
+  return leasesOn(state, channel)
+    .filter(isActive)
+    .map(({ member }) => member)
+}
+
+type Funding = NonNullable<RequesterState['funding']>[string]
+
+export function fundingOf({ state }: Turn, channel: Channel): Funding {
+  return state.funding?.[channelKey(channel)]
+}
+
+/** Whether a deposit is on its way. */
+export function isFunding(turn: Turn, channel: Channel): boolean {
+  return (fundingOf(turn, channel)?.balanceMicro ?? 0) > 0
+}
+
+function setFunding(turn: Turn, channel: Channel, latest: Funding): void {
+  const funding = { ...turn.state.funding, [channelKey(channel)]: latest }
+  turn.record({ type: 'requester/viewChanged', volatile: true, change: { funding } })
+}
