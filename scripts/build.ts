@@ -53,7 +53,8 @@ const UNUSED_FILES = [
   'node_modules/{@libp2p/*,@chainsafe/*,@multiformats/*,libp2p,datastore-*}/dist/index.min.js',
   'node_modules/protobufjs/dist',
   // Sources and tests.
-  'node_modules/zod/src',
+  'node_modules/{zod,micro-eth-signer,micro-packed}/src',
+  'node_modules/**/@noble/*/src',
   'node_modules/@fastify/busboy/{test,bench,benchmarks}',
   'node_modules/@expo-google-fonts/noto-sans/{[1-35789]*,*_Italic,*/*.png}'
 ]

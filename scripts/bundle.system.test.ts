@@ -28,7 +28,7 @@ test('the bundle of a clone answers as the clone does, and finds its programs wh
     .map(([, chunk = '']) => readFileSync(join(to, chunk), 'utf8'))
     .join('\n')
   t.true(start.includes('Invalid PeerData'), 'libp2p is loaded at the start')
-  for (const text of ['ExecaError', 'TAR_ENTRY_ERROR']) t.false(start.includes(text), text)
+  for (const text of ['ExecaError', 'TAR_ENTRY_ERROR', 'EIP712Domain']) t.false(start.includes(text), text)
 
   const packages = new Set(Object.keys(inputs).map((path) => /.*node_modules\/([^/]+)/.exec(path)?.[1]))
   t.true(packages.has('libp2p'))
