@@ -29,6 +29,8 @@ export interface TrustLimits {
   newcomerMicro: number
   /** The benchmarks that still count. Absent: GPUs are paid for without one. */
   gpus?: Readonly<Record<PeerId, GpuBenchmark>>
+  /** Set for a while after this node was cheated: the providers with a good history. All others are ranked last. */
+  proven?: readonly PeerId[]
 }
 
 /** How many GPUs worked at once, and the speed of the slowest. `failed` includes a provider that refused it. */

@@ -2,6 +2,7 @@
  * How much a requester risks with a provider that it pays through a channel. Identities are free, so a newcomer gets a
  * small allowance, which grows by less than the good work done: earning trust costs more than abusing it brings.
  */
+import type { Bid, PeerId } from '../messages/messages.ts'
 
 const DAY_MS = 86_400_000
 
@@ -13,6 +14,8 @@ const GROWTH = 0.5
 export const AT_RISK_MS: number = DAY_MS
 /** How long a provider is paid nothing after a violation. A longer time would only hurt those who keep their identity. */
 export const SUSPENDED_MS: number = 3 * DAY_MS
+/** How long a requester that was cheated prefers proven providers, since the cheat may be back under a new identity. */
+export const WARY_MS: number = 14 * DAY_MS
 
 export const VIOLATIONS = ['double-lease', 'false-gpu', 'wrong-result'] as const
 export type Violation = (typeof VIOLATIONS)[number]
@@ -45,6 +48,20 @@ export function allowanceMicro({ goodMicro, overrideMicro, violation }: TrustRec
 export function ceilingMicro(record: TrustRecord, wallMs: number): number {
   const allowance = allowanceMicro(record, wallMs)
   return allowance === 0 ? 0 : record.clearedMicro + allowance
+}
+
+export function isProven({ goodMicro, overrideMicro = 0 }: TrustRecord): boolean {
+  return goodMicro > 0 || overrideMicro > 0
+}
+
+/** Moves the channel bids of unproven providers to the end, whatever their price. All others keep their order. */
+export function unprovenLast<T extends { peer: PeerId; bid: Pick<Bid, 'payment'> }>(
+  ranked: T[],
+  proven: readonly PeerId[] | undefined
+): T[] {
+  if (proven === undefined) return ranked
+  const place = ({ peer, bid }: T): number => Number(bid.payment?.chain !== undefined && !proven.includes(peer))
+  return ranked.toSorted((a, b) => place(a) - place(b))
 }
 
 export function afterGoodJob(record: TrustRecord, costMicro: number): TrustRecord {

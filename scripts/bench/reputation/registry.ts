@@ -1,4 +1,4 @@
-/** Benches of `npm run bench:reputation`: queueing when GPUs are scarce. */
+/** Benches of `npm run bench:reputation`: queueing when GPUs are scarce, and cheating in a paid market. */
 import type { Entry } from '../bench.ts'
 
 /** The benches in the order in which they run. Each is a file that exports `bench`. */
@@ -16,5 +16,13 @@ export const REPUTATION_BENCHES: Entry[] = [
   {
     names: ['reputation_network_wait_min', 'reputation_network_wait_p95_min', 'reputation_network_fakes'],
     load: async () => (await import('./days.ts')).bench
+  },
+  {
+    names: ['short', 'long', 'undercut'].flatMap((market) =>
+      ['cheats_none', 'cheats_benchmark', 'cheats', 'hindered', 'newcomer_days'].map(
+        (name) => `trust_${market}_${name}`
+      )
+    ),
+    load: async () => (await import('./trust.ts')).bench
   }
 ]

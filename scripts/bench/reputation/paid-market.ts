@@ -1,0 +1,235 @@
+/**
+ * A paid market in virtual time, in which a third of the providers cheat and take a new identity when they are caught.
+ * It uses the nodes' ranker, GPU check and trust rule, without messages, gangs or learned speeds. All providers claim
+ * the same GPU at the same price, so that only trust tells them apart.
+ */
+import type { ReceivedBid } from '../../../protocol/market/bid.ts'
+import { gpuCheck } from '../../../protocol/market/measured.ts'
+import { exp } from '../../../protocol/math.ts'
+import { costMicro } from '../../../protocol/payment/money.ts'
+import * as rule from '../../../protocol/payment/trust.ts'
+import { Purpose, Stream } from '../../../testnet/sim/math/random.ts'
+import { bidOf, needsOf, ranker } from '../placement/market.ts'
+
+const [HOUR_MS, DAY_MS] = [3_600_000, 86_400_000]
+const [PROVIDERS, REQUESTERS, NEWCOMERS, BIDS] = [60, 40, 8, 10]
+const LOAD = 0.4
+const MODEL = 'rtx4090'
+const NEEDS = needsOf('', 0)
+const PRICE_MICRO = 400_000
+/** The chance that a result check finds a job's junk. Otherwise it passes as a good job. */
+const DETECTION = 0.5
+/** A provider of junk charges for this multiple of the job's real duration, if it may. */
+const JUNK_STRETCH = 2
+/** How long each identity of a sleeper works honestly, on average. */
+const SLEEP_MS = 14 * DAY_MS
+/** An RTX 3090 takes this much longer. */
+const WEAK_STRETCH = 1.6
+
+/** `no_gpu` and `junk` always return junk. `weak_gpu` returns correct results from a slower model. */
+export const CHEATS = ['no_gpu', 'weak_gpu', 'junk', 'sleeper'] as const
+type Kind = (typeof CHEATS)[number] | 'honest'
+
+/** Assumes that the benchmark reaches a tenth of a GPU's data sheet. */
+const TERAFLOPS: Record<Kind, number> = { no_gpu: 0.3, weak_gpu: 3.6, junk: 8.3, sleeper: 8.3, honest: 8.3 }
+
+export interface PaidMarketOptions {
+  seed: number
+  /** `trust` includes the benchmark. Result checks are the same with all three. */
+  defense: 'none' | 'benchmark' | 'trust'
+  meanJobHours: number
+  /** Cheats ask a millionth less than the others, which wins every tie. */
+  undercuts: boolean
+  /** Only the second half counts. The newcomers join when it begins. */
+  days: number
+}
+
+export interface PaidMarketResult {
+  /** Shares of all money. */
+  shares: Record<Kind, number>
+  /** The share that bought junk, or the extra time of a slower GPU. */
+  lost: number
+  /** The share of jobs that a ceiling stopped at an honest provider, or for which the user had to raise one. */
+  hindered: number
+  /** The first day on which the newcomers earn half as much as other honest providers. Infinity if there is none. */
+  newcomerDays: number
+}
+
+interface Account {
+  record: rule.TrustRecord
+  paidMicro: number
+}
+
+interface Provider {
+  kind: Kind
+  name: string
+  wakesAt: number
+  isBusy: boolean
+  /** What each requester knows of this identity. */
+  accounts: Map<number, Account>
+}
+
+interface Job {
+  id: number
+  requester: number
+  /** What the remaining work costs at an honest provider. */
+  leftMicro: number
+  isDeclared: boolean
+}
+
+export function runPaidMarket(options: PaidMarketOptions): PaidMarketResult {
+  return new PaidMarket(options).run()
+}
+
+class PaidMarket {
+  readonly #options: PaidMarketOptions
+  readonly #random: Stream
+  readonly #providers: Provider[]
+  readonly #newcomers: Provider[]
+  readonly #halfMs: number
+  /** The latest comes first. */
+  readonly #agenda: Array<{ at: number; act: () => void }> = []
+  readonly #earned: Record<Kind, number> = { no_gpu: 0, weak_gpu: 0, junk: 0, sleeper: 0, honest: 0 }
+  readonly #daily: Array<{ newcomers: number; others: number }>
+  readonly #hindered = new Set<number>()
+  readonly #waryUntil: number[] = []
+  #lostMicro = 0
+  #identities = 0
+  #now = 0
+
+  constructor(options: PaidMarketOptions) {
+    this.#options = options
+    this.#random = new Stream(options.seed, Purpose.topology)
+    this.#halfMs = (options.days * DAY_MS) / 2
+    this.#daily = Array.from({ length: options.days / 2 }, () => ({ newcomers: 0, others: 0 }))
+    this.#providers = Array.from(
+      { length: PROVIDERS },
+      (_, at): Provider => ({
+        kind: at < PROVIDERS / 3 ? (CHEATS[at % CHEATS.length] as Kind) : 'honest',
+        isBusy: false,
+        ...this.#identity()
+      })
+    ).filter((each) => options.defense === 'none' || passesBenchmark(each))
+    this.#newcomers = this.#providers.slice(-NEWCOMERS)
+  }
+
+  run(): PaidMarketResult {
+    const { seed, meanJobHours } = this.#options
+    const workload = new Stream(seed, Purpose.workload)
+    let [id, counted] = [0, 0]
+    const submit = (): void => {
+      const workMs = Math.ceil(meanJobHours * HOUR_MS * exp(workload.normal() - 0.5))
+      const requester = workload.below(REQUESTERS)
+      if (this.#now >= this.#halfMs) counted++
+      this.#place({ id: id++, requester, leftMicro: costMicro(PRICE_MICRO, workMs), isDeclared: id % 2 === 0 })
+      this.#after((workload.exponential() * meanJobHours * HOUR_MS) / LOAD / PROVIDERS, submit)
+    }
+    submit()
+    for (const newcomer of this.#newcomers) this.#after(this.#halfMs, () => Object.assign(newcomer, this.#identity()))
+    for (let next = this.#agenda.pop(); next !== undefined && next.at < 2 * this.#halfMs; next = this.#agenda.pop()) {
+      this.#now = next.at
+      next.act()
+    }
+    const total = Object.values(this.#earned).reduce((sum, micro) => sum + micro)
+    const established = (2 * PROVIDERS) / 3 - NEWCOMERS
+    const day = this.#daily.findIndex(({ newcomers, others }) => newcomers / NEWCOMERS >= others / established / 2)
+    const shares = { ...this.#earned }
+    for (const kind of [...CHEATS, 'honest'] as const) shares[kind] /= total
+    const hindered = this.#hindered.size / counted
+    return { shares, lost: this.#lostMicro / total, hindered, newcomerDays: day < 0 ? Infinity : day + 1 }
+  }
+
+  #identity(): Omit<Provider, 'kind' | 'isBusy'> {
+    const wakesAt = this.#now + SLEEP_MS * (0.5 + this.#random.uniform())
+    return { name: `p${this.#identities++}`, wakesAt, accounts: new Map() }
+  }
+
+  #after(ms: number, act: () => void): void {
+    const at = this.#now + ms
+    this.#agenda.splice(this.#agenda.findLastIndex((each) => each.at > at) + 1, 0, { at, act })
+  }
+
+  #account({ accounts }: Provider, { requester }: Job): Account {
+    const account = accounts.get(requester) ?? { record: rule.NO_HISTORY, paidMicro: 0 }
+    account.record = rule.withPayments(account.record, account.paidMicro, this.#now)
+    accounts.set(requester, account)
+    return account
+  }
+
+  #roomMicro(provider: Provider, job: Job): number {
+    if (this.#options.defense !== 'trust') return Infinity
+    const { record, paidMicro } = this.#account(provider, job)
+    return rule.ceilingMicro(record, this.#now) - paidMicro
+  }
+
+  #bid({ name, kind }: Provider): ReceivedBid {
+    const row = bidOf({ name, model: MODEL })
+    row.bid.payment = { currency: 'USD', chain: 'base' }
+    row.bid.priceMicroPerGpuHour = PRICE_MICRO - (this.#options.undercuts && kind !== 'honest' ? 1 : 0)
+    return row
+  }
+
+  #place(job: Job): void {
+    const free = this.#random.shuffle(this.#providers.filter((each) => !each.isBusy))
+    const neededMicro = job.isDeclared ? job.leftMicro : costMicro(PRICE_MICRO, 60_000)
+    const trusted = free
+      .values()
+      .filter((each) => this.#roomMicro(each, job) >= neededMicro)
+      .take(BIDS)
+      .toArray()
+    // If no allowance covers the job, its user raises the largest one for this job.
+    const bidders =
+      trusted.length > 0
+        ? trusted
+        : free.toSorted((a, b) => this.#roomMicro(b, job) - this.#roomMicro(a, job)).slice(0, 1)
+    const bids = bidders.map((each) => this.#bid(each))
+    const isWary = this.#options.defense === 'trust' && this.#now < (this.#waryUntil[job.requester] ?? 0)
+    const proven = isWary ? bidders.filter((each) => rule.isProven(this.#account(each, job).record)) : undefined
+    const [best] = rule.unprovenLast(
+      ranker.rank(bids, NEEDS, `j-${job.id}`),
+      proven?.map(({ name }) => name)
+    )
+    const provider = bidders.find(({ name }) => name === best?.peer)
+    if (provider === undefined) return this.#after(HOUR_MS / 6, () => this.#place(job))
+    if (trusted.length === 0 && this.#now >= this.#halfMs) this.#hindered.add(job.id)
+    this.#lease(provider, job, trusted.length === 0 ? job.leftMicro : this.#roomMicro(provider, job))
+  }
+
+  #lease(provider: Provider, job: Job, roomMicro: number): void {
+    const { kind } = provider
+    const isJunk = kind === 'no_gpu' || kind === 'junk' || (kind === 'sleeper' && this.#now >= provider.wakesAt)
+    const stretch = isJunk ? JUNK_STRETCH : kind === 'weak_gpu' ? WEAK_STRETCH : 1
+    const wantedMicro = Math.round(job.leftMicro * stretch)
+    const micro = Math.min(wantedMicro, roomMicro)
+    // A provider of junk reads the deposit, and reports success just before it is used up.
+    const isCutShort = micro < wantedMicro && !isJunk
+    const doneMicro = isJunk ? 0 : Math.floor(micro / stretch)
+    const day = this.#daily[Math.floor((this.#now - this.#halfMs) / DAY_MS)]
+    if (day !== undefined) {
+      this.#earned[kind] += micro
+      this.#lostMicro += micro - doneMicro
+      if (kind === 'honest') day[this.#newcomers.includes(provider) ? 'newcomers' : 'others'] += micro
+      if (kind === 'honest' && isCutShort) this.#hindered.add(job.id)
+    }
+    const account = this.#account(provider, job)
+    account.paidMicro += micro
+    account.record = rule.withPayments(account.record, account.paidMicro, this.#now)
+    provider.isBusy = true
+    this.#after((micro / PRICE_MICRO) * HOUR_MS, () => {
+      provider.isBusy = false
+      account.record = (isCutShort ? rule.afterCutShortJob : rule.afterGoodJob)(account.record, micro)
+      const isCaught = isJunk && this.#random.uniform() < DETECTION
+      if (isCaught) {
+        Object.assign(provider, this.#identity())
+        this.#waryUntil[job.requester] = this.#now + rule.WARY_MS
+      }
+      // A job that was cut short resumes from a checkpoint.
+      if (isCaught || isCutShort) this.#place({ ...job, leftMicro: job.leftMicro - doneMicro })
+    })
+  }
+}
+
+function passesBenchmark({ name, kind }: Provider): boolean {
+  const limits = { ceilingsMicro: {}, newcomerMicro: 0, gpus: { [name]: { count: 1, teraflops: TERAFLOPS[kind] } } }
+  return gpuCheck(limits, name, bidOf({ name, model: MODEL }).bid.units) === 'passed'
+}
