@@ -33,6 +33,7 @@ import { TokenNode } from './tokens/token-node.ts'
 import { noLongerOffered } from '../core/notify/offered.ts'
 import { CLOSED_OUTSIDE, type Outside } from '../network/p2p/outside.ts'
 import { MeasuredProviders } from './measuring/measured-providers.ts'
+import { Trust } from './trust/trust.ts'
 import { DoubleLeases } from './double-leases/double-leases.ts'
 import { Proofs } from './double-leases/proofs.ts'
 import { Witness } from './double-leases/witness.ts'
@@ -162,6 +163,11 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     areStrangers: config.measureGpus && config.network === OPEN_NETWORK,
     ...{ now, emit: (event) => events.emit(event) }
   })
+  const trust = new Trust({
+    ...{ file: join(config.dataDir, 'trust.json'), measureGpus: config.measureGpus },
+    ...{ stateOf, report, events, measured, now }
+  })
+  cleanup.defer(() => trust.close())
   const server = new TransferServer({
     ...parts,
     measure: async (from) => hosting.measure(from),
@@ -195,6 +201,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   report({ type: 'contacts', contacts: people.contacts })
   reportDatasetRules(parts)
   promises.reportBroken()
+  trust.refresh()
   p2p.onEnvelope((bytes, from, via) => interpreter.receive(bytes, from, via))
   p2p.onPeerDown((peer) => interpreter.input({ type: 'peerDown', peer }))
   p2p.onPeerSlow((peer) => interpreter.report({ type: 'peerSlow', peer }))
@@ -226,6 +233,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     ...{ ...parts, server, paths, usage, invited, people, projects, promises, proofs, measured, settings, alerts },
     ...{ audit, tokens, ownerLink, poolRole },
     limit,
+    trust,
     stopping: new AbortController(),
     data: createDataNode(parts.library, clock, bulk.cache, parts.models, parts.images, parts.buckets),
     teardown: async () => await teardown.disposeAsync()

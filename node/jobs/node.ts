@@ -4,6 +4,7 @@
  */
 import type * as z from 'zod'
 import type { Duplex } from 'node:stream'
+import type { TrustNode } from './trust/trust.ts'
 import type { AuditNode } from './audit/audit.ts'
 import type { JobId, PeerId, Requirements } from '../../protocol/messages/messages.ts'
 import type { SwarmEvent } from '../../protocol/effects.ts'
@@ -209,6 +210,7 @@ export interface SwarmNode {
   readonly data: DataNode
   /** Which providers have had its jobs and datasets. */
   readonly audit: AuditNode
+  readonly trust: TrustNode
   readonly volumes: VolumesNode
   readonly datasetRules: DatasetRules
   readonly limit: MonthlyLimit

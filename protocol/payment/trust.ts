@@ -73,8 +73,19 @@ export function afterCutShortJob(record: TrustRecord, costMicro: number): TrustR
   return { ...record, cutShortMicro: record.cutShortMicro + costMicro }
 }
 
-export function afterViolation({ clearedMicro, atRiskSince }: TrustRecord, kind: Violation, at: number): TrustRecord {
-  return { ...NO_HISTORY, clearedMicro, atRiskSince, violation: { kind, at } }
+/** An allowance that the user has set goes too, unless it is 0. */
+export function afterViolation(
+  { clearedMicro, atRiskSince, overrideMicro }: TrustRecord,
+  kind: Violation,
+  at: number
+): TrustRecord {
+  return {
+    ...NO_HISTORY,
+    clearedMicro,
+    atRiskSince,
+    overrideMicro: overrideMicro === 0 ? 0 : undefined,
+    violation: { kind, at }
+  }
 }
 
 /**

@@ -9,6 +9,7 @@ import { COPY } from '../../core/installation.ts'
 import { withSingleSlashes } from '../../core/text/single-slashes.ts'
 import type { ApiContext } from './context.ts'
 import { ApiError, describeError } from '../schema/errors.ts'
+import { trustRoutes } from './routes/trust.ts'
 import { auditRoutes } from './routes/audit.ts'
 import { billRoutes, MAX_STATEMENT_BYTES } from './routes/bills.ts'
 import { dataRoutes } from './routes/data.ts'
@@ -65,6 +66,7 @@ export function createApi(context: ApiContext, version: string) {
     .route('/v1/services', serviceRoutes(context))
     .route('/v1/sharing', sharingRoutes(context))
     .route('/v1/volumes', volumeRoutes(context))
+    .route('/v1/trust', trustRoutes(context))
     .route('/v1/audit', auditRoutes(context))
     .route('/v1/data', dataRoutes(context))
     .route('/v1', uploadRoutes(context))

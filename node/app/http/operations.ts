@@ -9,6 +9,7 @@ import { VolumesSchema } from '../../jobs/volumes/schema.ts'
 import { RunningSchema, WARNINGS } from '../schema/run.ts'
 import * as sharing from '../schema/sharing.ts'
 import * as node from '../schema/status.ts'
+import { TrustSchema } from '../../jobs/trust/schema.ts'
 import { AuditNamesSchema, DatasetTrailSchema, JobHoldersSchema } from '../../jobs/audit/schema.ts'
 import {
   EventHistorySchema,
@@ -265,6 +266,8 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'POST /v1/jobs/:job/notebook': ['Serve the JupyterLab of a `swarm notebook` job on loopback', jobs.DashboardSchema]
   },
   Receipts: {
+    'GET /v1/trust': ['List how much this node risks with each provider that it pays through a channel', TrustSchema],
+    'PUT /v1/trust': ["Set a provider's allowance", TrustSchema],
     'GET /v1/receipts': [
       "List signed usage receipts, newest first. With `?limit=500`, pass the response's `next` as `?after=` for the" +
         ' next page',

@@ -7,6 +7,7 @@ import type { Duplex } from 'node:stream'
 import { DAY_MS } from '../../core/text/duration.ts'
 import { judgeSpeed, type SpeedVerdict } from '../../../protocol/market/measured.ts'
 import type { PeerId, Requirements, ResourceAdvert, UnitOffer } from '../../../protocol/messages/messages.ts'
+import type { GpuBenchmark } from '../../../protocol/payment/policy.ts'
 import type { SwarmEvent } from '../../../protocol/effects.ts'
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
 import { measure, WrongProductError } from './measure.ts'
@@ -20,6 +21,8 @@ export interface MeasuredProvider {
   verdict: SpeedVerdict | 'wrong'
   /** Of each unit, while all of them worked. 0 if the product was wrong. */
   teraflops: number
+  /** How many units worked. Absent in the files of 0.4.0. */
+  count?: number
 }
 
 export interface MeasuredProvidersOptions {
@@ -47,7 +50,15 @@ const COUNTS_MS = {
 const LIMIT_MS = 15_000
 const MOST_AT_ONCE = 8
 const FIND_MS = 5_000
+/** A provider serves each requester once a minute. */
+const ASK_AGAIN_MS = 60_000
 const MAX_REMEMBERED = 2_000
+
+const PROBLEMS: Partial<Record<MeasuredProvider['verdict'], string>> = {
+  busy: 'something else was using them during the benchmark',
+  slow: 'they were too slow for their model',
+  wrong: 'they returned wrong results'
+}
 
 /** A provider with its advert. */
 type Found = { peer: PeerId; advert: Pick<ResourceAdvert, 'units'> }
@@ -55,6 +66,9 @@ type Found = { peer: PeerId; advert: Pick<ResourceAdvert, 'units'> }
 export class MeasuredProviders {
   readonly #options: MeasuredProvidersOptions
   readonly #known: Map<PeerId, MeasuredProvider>
+  readonly #running = new Map<PeerId, Promise<string | undefined>>()
+  /** Providers that want to be paid, and could not be measured. */
+  readonly #missed = new Map<PeerId, { at: number; reason: string }>()
 
   constructor(options: MeasuredProvidersOptions) {
     this.#options = options
@@ -71,6 +85,36 @@ export class MeasuredProviders {
   /** Providers that are not what they say. */
   get bad(): PeerId[] {
     return [...this.#known.keys()].filter((peer) => ['slow', 'wrong'].includes(this.of(peer)?.verdict ?? ''))
+  }
+
+  /** The results that decide whether a provider's GPUs are paid for. */
+  get benchmarks(): Record<PeerId, GpuBenchmark> {
+    const all: Record<PeerId, GpuBenchmark> = {}
+    for (const [peer, { verdict, teraflops, count = 0 }] of this.#known)
+      if (this.of(peer) !== undefined) all[peer] = verdict in PROBLEMS ? 'failed' : { count, teraflops }
+    for (const [peer, { at }] of this.#missed)
+      if (Math.abs(this.#options.now() - at) < ASK_AGAIN_MS) all[peer] = 'failed'
+    return all
+  }
+
+  /** Why providers did not pass their last benchmark. */
+  get problems(): Map<PeerId, string> {
+    const all = new Map([...this.#missed].map(([peer, { reason }]) => [peer, `the benchmark did not run: ${reason}`]))
+    for (const peer of this.#known.keys()) {
+      const problem = PROBLEMS[this.of(peer)?.verdict ?? 'unknown']
+      if (problem !== undefined) all.set(peer, problem)
+    }
+    return all
+  }
+
+  /** Measures a bidder in any network, unless too many are being measured. Never rejects. */
+  async beforePayment(peer: PeerId, units: UnitOffer[], signal: AbortSignal): Promise<void> {
+    if (this.#running.has(peer) || this.#running.size >= MOST_AT_ONCE) return
+    const reason = await this.#measureOnce({ peer, advert: { units } }, signal)
+    if (signal.aborted) return
+    if (reason === undefined) return this.#save()
+    if (this.#missed.size >= MAX_REMEMBERED) this.#missed.clear()
+    this.#missed.set(peer, { at: this.#options.now(), reason })
   }
 
   /** Its results were wrong, as other providers have shown. */
@@ -108,16 +152,26 @@ export class MeasuredProviders {
   async meet(providers: readonly Found[], signal: AbortSignal): Promise<void> {
     const strangers = providers.filter(({ peer, advert }) => this.of(peer, advert.units) === undefined)
     if (strangers.length === 0) return
-    await Promise.all(strangers.slice(0, MOST_AT_ONCE).map(async (found) => await this.#measure(found, signal)))
+    await Promise.all(strangers.slice(0, MOST_AT_ONCE).map(async (found) => await this.#measureOnce(found, signal)))
     this.#save()
   }
 
-  async #measure({ peer, advert: { units } }: Found, given: AbortSignal): Promise<void> {
+  /** A provider would refuse a second request while it serves the first. */
+  async #measureOnce(found: Found, signal: AbortSignal): Promise<string | undefined> {
+    const { peer } = found
+    const running = this.#running.get(peer) ?? this.#measure(found, signal).finally(() => this.#running.delete(peer))
+    this.#running.set(peer, running)
+    return await running
+  }
+
+  /** Resolves with the reason if there is no result. */
+  async #measure({ peer, advert: { units } }: Found, given: AbortSignal): Promise<string | undefined> {
     const { connect, now, emit, limitMs = LIMIT_MS } = this.#options
     const signal = AbortSignal.any([given, AbortSignal.timeout(limitMs)])
-    const note = (verdict: MeasuredProvider['verdict'], teraflops: number): void => {
+    const note = (verdict: MeasuredProvider['verdict'], teraflops: number, count = 0): undefined => {
+      this.#missed.delete(peer)
       this.#known.delete(peer)
-      this.#known.set(peer, { at: now(), units: namesOf(units), verdict, teraflops })
+      this.#known.set(peer, { at: now(), units: namesOf(units), verdict, teraflops, count })
       emit({ event: 'provider:measured', peer, verdict, teraflops })
     }
     try {
@@ -128,11 +182,12 @@ export class MeasuredProviders {
       if (measured.units < units.length) return note('wrong', 0)
       const verdicts = units.map(({ model }) => judgeSpeed(model, measured.teraflops))
       const verdict = (['slow', 'busy', 'fits'] as const).find((each) => verdicts.includes(each)) ?? 'unknown'
-      note(verdict, Math.max(...measured.teraflops))
+      return note(verdict, Math.max(...measured.teraflops), measured.units)
     } catch (error) {
       if (error instanceof WrongProductError) return note('wrong', 0)
       // It may be busy, gone, or of an older version. That says nothing of its GPUs.
       emit({ event: 'provider:not-measured', peer, reason: (error as Error).message })
+      return (error as Error).message
     }
   }
 }

@@ -11,6 +11,7 @@ import type { OwnerLink } from '../tokens/owner-link.ts'
 import type { TokenNode } from '../tokens/token-node.ts'
 import type { ProjectNode } from '../projects/project-node.ts'
 import type { DoubleLeases } from '../double-leases/double-leases.ts'
+import type { TrustNode } from '../trust/trust.ts'
 import type { Proofs } from '../double-leases/proofs.ts'
 import type { Connection } from './assembly/connection.ts'
 import type { Exchange } from './assembly/exchange.ts'
@@ -45,6 +46,7 @@ export interface NodeParts extends Foundation, Connection, Records, Exchange, Ru
   proofs: Proofs
   /** Benchmarks of providers' GPUs. */
   measured: MeasuredProviders
+  trust: TrustNode
   settings: ProviderSettings
   hosting: Hosting
   /** Warnings for the owner. */

@@ -48,6 +48,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   readonly limit: MonthlyLimit
   readonly people: PeopleNode
   readonly projects: ProjectNode
+  readonly trust: NodeParts['trust']
   readonly tokens: TokenNode
   readonly ownerLink: OwnerLink
   readonly maintainers: Maintainers
@@ -66,6 +67,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     this.limit = parts.limit
     this.people = parts.people
     this.projects = parts.projects
+    this.trust = parts.trust
     this.tokens = parts.tokens
     this.ownerLink = parts.ownerLink
     this.maintainers = parts.maintainers

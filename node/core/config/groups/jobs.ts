@@ -19,7 +19,7 @@ export const jobs = {
     kind: kinds.boolean,
     default: true,
     description:
-      "Benchmark a stranger's GPUs for a few seconds before running the first job on them (open network only)"
+      "Benchmark a stranger's GPUs for a few seconds before running the first job on them (in the open network, and before paying through a channel)"
   }),
   monthlyLimit: optional<string>({
     kind: kinds.money,

@@ -1,0 +1,72 @@
+/** `swarm trust`. */
+import type { Violation } from '../../../../protocol/payment/trust.ts'
+import { formatAmount, parseAmount } from '../../../core/text/money.ts'
+import { PEER_ID } from '../../../core/text/peer-id.ts'
+import type { TrustChange, TrustView } from '../../../jobs/trust/schema.ts'
+import type { Invocation } from '../../command/command.ts'
+import { UsageError } from '../../command/errors.ts'
+import { ensureNode } from '../../connection/background.ts'
+import { findNode } from '../../connection/connect.ts'
+import { plain } from '../../format/text.ts'
+import { dateTime } from '../../format/units.ts'
+import { answer } from '../../http/client.ts'
+import { printJson } from '../../terminal/output.ts'
+
+const VIOLATION_TEXTS: Record<Violation, string> = {
+  'double-lease': 'a double lease',
+  'false-gpu': 'a false GPU',
+  'wrong-result': 'a failed result check'
+}
+
+export async function trust(invocation: Invocation<{ skipBenchmark?: true }>): Promise<void> {
+  const { args, flags, env, output } = invocation
+  const [peer, amount] = args
+  if (peer !== undefined && !PEER_ID.test(peer))
+    throw new UsageError(
+      `${plain(peer)} is not a peer ID, and any provider can take any name`,
+      'copy the full ID from `swarm trust` or `swarm providers --json`'
+    )
+  if (amount === undefined && flags.skipBenchmark === true)
+    throw new UsageError('--skip-benchmark needs a provider and an amount', 'swarm trust PEER auto --skip-benchmark')
+  const json =
+    peer === undefined || amount === undefined
+      ? undefined
+      : { peer, ...allowanceOf(amount), skipBenchmark: flags.skipBenchmark === true }
+  const client = await ensureNode(await findNode(flags, env), invocation)
+  const view = json === undefined ? await answer(client.trust.$get()) : await answer(client.trust.$put({ json }))
+  const providers = view.providers.filter((each) => peer === undefined || each.peer === peer)
+  if (output.json) return printJson(output, { ...view, providers })
+  const { currency, newcomerMicro, waryUntil } = view
+  if (currency === undefined) return output.out.line('This node pays nobody through a channel: see `swarm wallet`.')
+  for (const line of providers.flatMap((each) => linesOf(each, currency))) output.out.line(line)
+  output.out.line(`A provider without a history has an allowance of ${formatAmount(newcomerMicro, currency)}.`)
+  if (waryUntil !== undefined)
+    output.out.line(`After a violation, such providers are ranked last until ${dateTime(waryUntil)}.`)
+}
+
+function allowanceOf(text: string): Pick<TrustChange, 'allowance'> {
+  if (text === 'auto') return {}
+  const { micro = 0, currency } = parseAmount(text) ?? {}
+  if (currency === undefined)
+    throw new UsageError(
+      `${plain(text)} is not an amount of money`,
+      'give one like 5USD, or `auto` for the earned allowance'
+    )
+  return { allowance: { micro, currency } }
+}
+
+/** Not a table, because the full peer ID must fit. */
+function linesOf(provider: TrustView['providers'][number], currency: string): string[] {
+  const { violation, gpuProblem, renewsAt } = provider
+  const money = (micro: number): string => formatAmount(micro, currency)
+  const until = renewsAt === undefined ? '' : ` until ${dateTime(renewsAt)}`
+  return [
+    `${provider.peer}  ${plain(provider.name)}`.trimEnd(),
+    `  allowance  ${money(provider.allowanceMicro)}${provider.isOverridden ? ' (set by you)' : ''}, ${money(provider.leftMicro)} left${until}`,
+    `  paid       ${money(provider.paidMicro)}, ${money(provider.goodMicro)} of it for good jobs`,
+    violation && `  violation  ${VIOLATION_TEXTS[violation.kind]}, ${dateTime(violation.at)}`,
+    provider.skipsBenchmark && '  GPUs       paid for without a benchmark',
+    gpuProblem && `  GPUs       not paid for: ${plain(gpuProblem)}`,
+    gpuProblem && `             to pay anyway: swarm trust ${provider.peer} auto --skip-benchmark`
+  ].filter((line) => typeof line === 'string')
+}

@@ -1,0 +1,92 @@
+/** This node's history with the providers that it pays through channels, and the file that keeps it. */
+import { EndCause, type PeerId } from '../../../protocol/messages/messages.ts'
+import type { Currency } from '../../../protocol/messages/payment.ts'
+import {
+  afterCutShortJob,
+  afterGoodJob,
+  NO_HISTORY,
+  type TrustRecord,
+  withPayments
+} from '../../../protocol/payment/trust.ts'
+import { endKey, gangOf } from '../../../protocol/requester/job.ts'
+import { outgoingChannels, paidMicro } from '../../../protocol/requester/payment/accounts.ts'
+import type { RequesterState } from '../../../protocol/requester/state.ts'
+import { PeopleError, PeopleErrorCode } from '../people/errors.ts'
+import { readLists } from '../people/lists-file.ts'
+
+/** There is one per currency, so that test tokens earn no trust with real money. */
+export interface ProviderRecord extends TrustRecord {
+  peer: PeerId
+  currency: Currency
+  name: string
+  skipsBenchmark: boolean
+}
+
+export interface TrustHistory {
+  providers: ProviderRecord[]
+  /** The leases that have been counted, as long as their jobs are in the protocol's state. */
+  leases: string[]
+}
+
+/** Services, notebooks and the workers of maps end by being stopped. */
+const GOOD_ENDS: readonly EndCause[] = [EndCause.succeeded, EndCause.stopped, EndCause.termOver]
+
+/** @throws PeopleError damaged, since an empty history would forgive every violation */
+export function readHistory(file: string): TrustHistory {
+  const history = readLists<TrustHistory>(file, { providers: [], leases: [] })
+  if (history.providers.every(isIntact)) return history
+  throw new PeopleError(
+    PeopleErrorCode.damaged,
+    `${file} is damaged: restore it from a backup, or delete it to treat all providers as new`
+  )
+}
+
+function isIntact(record: Partial<ProviderRecord> | null): boolean {
+  const {
+    peer,
+    currency,
+    name,
+    goodMicro,
+    clearedMicro,
+    cutShortMicro,
+    atRiskSince = 0,
+    overrideMicro = 0,
+    violation
+  } = record ?? {}
+  const numbers = [goodMicro, clearedMicro, cutShortMicro, atRiskSince, overrideMicro, violation ? violation.at : 0]
+  return numbers.every(Number.isSafeInteger) && [peer, currency, name].every((text) => typeof text === 'string')
+}
+
+/** Adds an empty record if there is none. */
+export function recordIn({ providers }: TrustHistory, peer: PeerId, currency: Currency): ProviderRecord {
+  const found = providers.find((each) => each.peer === peer && each.currency === currency)
+  if (found !== undefined) return found
+  const record = { peer, currency, name: '', skipsBenchmark: false, ...NO_HISTORY }
+  providers.push(record)
+  return record
+}
+
+/** Adds payments and ended jobs. It goes by the job's outcome, because a receipt's cause is the provider's word. */
+export function updateHistory(history: TrustHistory, state: RequesterState, wallMs: number): void {
+  const counted = new Set(history.leases)
+  history.leases = []
+  for (const job of Object.values(state.jobs)) {
+    const gang = gangOf(job)
+    for (const { peer, name, payment } of gang?.members ?? []) {
+      if (payment?.chain === undefined) continue
+      const record = Object.assign(recordIn(history, peer, payment.currency), { name })
+      const receipt = job.ends[endKey(job.attempt, peer)]?.signature?.body.receipt.body
+      if (job.outcome === undefined || receipt === undefined || gang?.lost?.[peer] !== undefined) continue
+      const lease = `${job.job}/${peer}`
+      history.leases.push(lease)
+      // A map stops the job of a provider that it has caught.
+      if (counted.has(lease) || job.submittedAt <= (record.violation?.at ?? -1)) continue
+      if (job.unpaid !== undefined) Object.assign(record, afterCutShortJob(record, receipt.amountMicro))
+      else if (GOOD_ENDS.includes(job.outcome.cause) && job.missing.length === 0)
+        Object.assign(record, afterGoodJob(record, receipt.amountMicro))
+    }
+  }
+  for (const { channel, currency } of outgoingChannels(state)) recordIn(history, channel.provider, currency)
+  for (const record of history.providers)
+    Object.assign(record, withPayments(record, paidMicro(state, record.peer, record.currency), wallMs))
+}

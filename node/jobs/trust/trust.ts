@@ -1,0 +1,188 @@
+/** Applies the trust rule to this node's jobs, and tells the protocol how much each provider may be paid. */
+import type { SwarmEvent } from '../../../protocol/effects.ts'
+import { SwarmError } from '../../../protocol/errors.ts'
+import type { PeerId, UnitOffer } from '../../../protocol/messages/messages.ts'
+import type { Currency } from '../../../protocol/messages/payment.ts'
+import type { PolicyReport, TrustLimits } from '../../../protocol/payment/policy.ts'
+import * as rule from '../../../protocol/payment/trust.ts'
+import { paidMicro } from '../../../protocol/requester/payment/accounts.ts'
+import type { RequesterState } from '../../../protocol/requester/state.ts'
+import { given } from '../../core/given.ts'
+import type { MeasuredProviders } from '../measuring/measured-providers.ts'
+import { saveLists } from '../people/lists-file.ts'
+import { type ProviderRecord, readHistory, recordIn, type TrustHistory, updateHistory } from './history.ts'
+import type { TrustChange, TrustView } from './schema.ts'
+
+export interface TrustOptions {
+  file: string
+  stateOf: () => { requester: RequesterState }
+  report: (report: PolicyReport) => void
+  events: { emit: (event: SwarmEvent) => void; subscribe: (listener: (event: SwarmEvent) => void) => () => void }
+  measured: MeasuredProviders
+  measureGpus: boolean
+  /** Wall clock, ms. */
+  now: () => number
+}
+
+export type TrustNode = Pick<Trust, 'view' | 'set'>
+
+/** The limits change with time too. These events precede every use of them, so no timer is needed. */
+const REFRESHING = /^(?:job:(?:offered|ended)|receipt:countersigned|payment:signed|provider:measured)$/
+
+class TrustError extends SwarmError<'ERR_USAGE'> {
+  constructor(message: string) {
+    super('TrustError', 'ERR_USAGE', message)
+  }
+}
+
+export class Trust {
+  readonly #options: TrustOptions
+  readonly #stopping = new AbortController()
+  readonly #unsubscribe: () => void
+  #history: TrustHistory
+  #saved: string
+
+  /** @throws PeopleError if the file is damaged */
+  constructor(options: TrustOptions) {
+    this.#options = options
+    this.#history = readHistory(options.file)
+    this.#saved = JSON.stringify(this.#history)
+    this.#unsubscribe = options.events.subscribe((event) => this.#onEvent(event))
+  }
+
+  close(): void {
+    this.#unsubscribe()
+    this.#stopping.abort()
+  }
+
+  /** Call it first once the payment policy has been reported. */
+  refresh(): void {
+    if (this.#stopping.signal.aborted) return
+    const { stateOf, report, events, now } = this.#options
+    updateHistory(this.#history, stateOf().requester, now())
+    try {
+      this.#save(this.#history)
+    } catch (error) {
+      // It still counts, and the next call tries again.
+      events.emit({ event: 'trust:not-saved', reason: (error as Error).message })
+    }
+    if (this.#currency !== undefined) report({ type: 'trust', limits: this.#limits() })
+  }
+
+  view(): TrustView {
+    this.refresh()
+    const { stateOf, measured, measureGpus, now } = this.#options
+    const currency = this.#currency
+    if (currency === undefined) return { newcomerMicro: rule.NEWCOMER_MICRO, providers: [] }
+    const problems = measureGpus ? measured.problems : new Map<PeerId, string>()
+    const shown = { providers: this.#records, leases: [] }
+    for (const peer of problems.keys()) recordIn(shown, peer, currency)
+    const providers = shown.providers.map((record) => {
+      const { peer, name, goodMicro, skipsBenchmark, violation, atRiskSince } = record
+      const paid = paidMicro(stateOf().requester, peer, currency)
+      const allowanceMicro = rule.allowanceMicro(record, now())
+      return {
+        ...{ peer, name, goodMicro, skipsBenchmark, allowanceMicro, paidMicro: paid },
+        leftMicro: Math.max(0, rule.ceilingMicro(record, now()) - paid),
+        isOverridden: record.overrideMicro !== undefined,
+        ...given({
+          violation,
+          renewsAt: atRiskSince === undefined || allowanceMicro === 0 ? undefined : atRiskSince + rule.AT_RISK_MS,
+          gpuProblem: skipsBenchmark ? undefined : problems.get(peer)
+        })
+      }
+    })
+    return { currency, newcomerMicro: rule.NEWCOMER_MICRO, ...given({ waryUntil: this.#waryUntil }), providers }
+  }
+
+  /** Replaces what the user has set for a provider. Nothing changes if it cannot be saved. */
+  set({ peer, allowance, skipBenchmark = false }: TrustChange): TrustView {
+    const currency = this.#currency
+    if (currency === undefined)
+      throw new TrustError('trust applies to payment channels, and this node has no wallet: run `swarm wallet setup`')
+    if (allowance !== undefined && allowance.currency !== currency)
+      throw new TrustError(`this node pays in ${currency}: give the amount like 5${currency}`)
+    const history = structuredClone(this.#history)
+    Object.assign(recordIn(history, peer, currency), { overrideMicro: allowance?.micro, skipsBenchmark: skipBenchmark })
+    this.#save(history)
+    return this.view()
+  }
+
+  /** The limit stands in while the wallet loads. */
+  get #currency(): Currency | undefined {
+    const { wallet, policy } = this.#options.stateOf().requester
+    return wallet?.currency ?? policy?.monthlyLimit?.currency
+  }
+
+  get #records(): ProviderRecord[] {
+    return this.#history.providers.filter(({ currency }) => currency === this.#currency)
+  }
+
+  /** Only providers that were paid count, or anybody could shut out newcomers by failing a benchmark. */
+  get #waryUntil(): number | undefined {
+    const paid = this.#records.filter(wasPaid)
+    const until = Math.max(...paid.map(({ violation }) => (violation?.at ?? -Infinity) + rule.WARY_MS))
+    return until > this.#options.now() ? until : undefined
+  }
+
+  #limits(): TrustLimits {
+    const { measured, measureGpus, now } = this.#options
+    const records = this.#records
+    const gpus = measured.benchmarks
+    for (const { peer, skipsBenchmark } of records) if (skipsBenchmark) gpus[peer] = 'waived'
+    return {
+      newcomerMicro: rule.NEWCOMER_MICRO,
+      ceilingsMicro: Object.fromEntries(records.map((record) => [record.peer, rule.ceilingMicro(record, now())])),
+      ...(measureGpus && { gpus }),
+      ...(this.#waryUntil !== undefined && { proven: records.filter(rule.isProven).map(({ peer }) => peer) })
+    }
+  }
+
+  #onEvent(event: SwarmEvent): void {
+    const peer = event['peer'] as PeerId
+    const violation = violationIn(event)
+    if (violation !== undefined) this.#penalize(peer, violation)
+    else if (REFRESHING.test(event.event)) this.refresh()
+    else if (event.event === 'provider:unmeasured')
+      void this.#options.measured
+        .beforePayment(peer, event['units'] as UnitOffer[], this.#stopping.signal)
+        .then(() => this.refresh())
+  }
+
+  #penalize(peer: PeerId, kind: rule.Violation): void {
+    const { now, events } = this.#options
+    // Identities are free, so those that were never paid are kept only while they are suspended.
+    this.#history.providers = this.#history.providers.filter(
+      (each) =>
+        wasPaid(each) ||
+        each.skipsBenchmark ||
+        each.overrideMicro !== undefined ||
+        rule.allowanceMicro(each, now()) === 0
+    )
+    if (this.#currency !== undefined) recordIn(this.#history, peer, this.#currency)
+    const records = this.#history.providers.filter((each) => each.peer === peer)
+    // The user has already judged the GPUs of a provider that skips the benchmark.
+    for (const record of records.filter(({ skipsBenchmark }) => kind !== 'false-gpu' || !skipsBenchmark)) {
+      Object.assign(record, rule.afterViolation(record, kind, now()), { skipsBenchmark: false })
+      events.emit({ event: 'trust:lost', peer, kind, currency: record.currency })
+    }
+    this.refresh()
+  }
+
+  #save(history: TrustHistory): void {
+    const text = JSON.stringify(history)
+    if (text !== this.#saved) saveLists(this.#options.file, history)
+    this.#history = history
+    this.#saved = text
+  }
+}
+
+function wasPaid({ clearedMicro, atRiskSince }: rule.TrustRecord): boolean {
+  return clearedMicro > 0 || atRiskSince !== undefined
+}
+
+function violationIn({ event, verdict }: SwarmEvent): rule.Violation | undefined {
+  if (event === 'promise:broken') return 'double-lease'
+  if (event === 'provider:wrong') return 'wrong-result'
+  return event === 'provider:measured' && (verdict === 'slow' || verdict === 'wrong') ? 'false-gpu' : undefined
+}
