@@ -2728,6 +2728,85 @@ export interface Operations {
       page: string
     }
   }
+  /** List how much this node risks with each provider that it pays through a channel */
+  'GET /v1/trust': {
+    answer: {
+      /** of all amounts; absent if the node has neither a wallet nor a limit */
+      currency?: string | undefined
+      /** the allowance of a provider without a history */
+      newcomerMicro: number
+      /** until then, providers without a good job are ranked last */
+      waryUntil?: number | undefined
+      providers: Array<{
+        peer: string
+        name: string
+        paidMicro: number
+        /** paid for good jobs since the last violation */
+        goodMicro: number
+        /** the most that may be paid for work that has not ended well yet */
+        allowanceMicro: number
+        /** the unused part of the allowance */
+        leftMicro: number
+        /** when the whole allowance is available again */
+        renewsAt?: number | undefined
+        isOverridden: boolean
+        skipsBenchmark: boolean
+        /** why its GPUs are not paid for */
+        gpuProblem?: string | undefined
+        violation?:
+          | {
+              kind: 'double-lease' | 'false-gpu' | 'wrong-result'
+              at: number
+            }
+          | undefined
+      }>
+    }
+  }
+  /** Set a provider's allowance */
+  'PUT /v1/trust': {
+    body: {
+      peer: string
+      /** absent: the allowance that the provider has earned */
+      allowance?:
+        | {
+            micro: number
+            currency: string
+          }
+        | undefined
+      skipBenchmark?: boolean | undefined
+    }
+    answer: {
+      /** of all amounts; absent if the node has neither a wallet nor a limit */
+      currency?: string | undefined
+      /** the allowance of a provider without a history */
+      newcomerMicro: number
+      /** until then, providers without a good job are ranked last */
+      waryUntil?: number | undefined
+      providers: Array<{
+        peer: string
+        name: string
+        paidMicro: number
+        /** paid for good jobs since the last violation */
+        goodMicro: number
+        /** the most that may be paid for work that has not ended well yet */
+        allowanceMicro: number
+        /** the unused part of the allowance */
+        leftMicro: number
+        /** when the whole allowance is available again */
+        renewsAt?: number | undefined
+        isOverridden: boolean
+        skipsBenchmark: boolean
+        /** why its GPUs are not paid for */
+        gpuProblem?: string | undefined
+        violation?:
+          | {
+              kind: 'double-lease' | 'false-gpu' | 'wrong-result'
+              at: number
+            }
+          | undefined
+      }>
+    }
+  }
   /** List signed usage receipts, newest first. With `?limit=500`, pass the response's `next` as `?after=` for the next page */
   'GET /v1/receipts': {
     query?: {
