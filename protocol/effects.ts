@@ -95,6 +95,8 @@ export type Effect =
       epoch: number
       pack: boolean
       graceMs?: number
+      /** For a paid lease: the deadline for the grace period and the snapshot before it together. */
+      withinMs?: number
       afterLead?: boolean
       goesOn?: boolean
       /** Kills the sandbox first, without SIGTERM, because the other members keep training. */

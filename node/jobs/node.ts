@@ -81,6 +81,8 @@ export type ProviderPatch = Partial<
     | 'region'
     | 'name'
     | 'priceMicroPerGpuHour'
+    | 'currency'
+    | 'chargeFriends'
     | 'allow'
     | 'maxTermMs'
     | 'maxArchiveBytes'

@@ -13,6 +13,6 @@ export function priceMismatch(
 ): Mismatch | undefined {
   if (price === 0 || (most === 0 && limitUnit === undefined)) return undefined
   const [asked, have] = [limitUnit ?? CREDITS, payment?.currency ?? CREDITS]
-  if (asked !== have) return mismatch(RefusalCode.price, 'currency', asked, have)
+  if (asked !== have) return mismatch(RefusalCode.price, 'limitUnit', asked, have)
   return most !== 0 && price > most ? mismatch(RefusalCode.price, field, most, price) : undefined
 }

@@ -8,6 +8,10 @@ import type { SyncState } from './sync.ts'
 
 const sync: SyncState = { started: true, notes: ['5 steps a round'], lost: [alice], left: 1, savedBy: bob }
 
+const payment = { currency: 'USD', chain: 'base' }
+const payee = { receiver: `0x${'1a'.repeat(20)}`, authorizer: `0x${'2b'.repeat(20)}` }
+const voucher = { totalMicro: 5_000_000_000, signature: `0x${'3c'.repeat(65)}` }
+
 function fullVersions(versions: Versions): Versions {
   return {
     ...versions,
@@ -31,7 +35,9 @@ function fullNeeds(needs: Requirements): Requirements {
     sync: 'local',
     isolation: 'full',
     archiveSketch: 'YXJjaGl2ZQ',
-    packageSketch: 'cGFja2FnZXM'
+    packageSketch: 'cGFja2FnZXM',
+    pays: payment,
+    limitUnit: 'USD'
   }
 }
 
@@ -53,8 +59,14 @@ function fullCommit(commit: Commit): Commit {
 function full(body: Message): Message {
   switch (body.type) {
     case 'resourceAdvert':
+      return { ...body, versions: fullVersions(body.versions), payment }
     case 'leaseGrant':
-      return { ...body, versions: fullVersions(body.versions) }
+      return { ...body, versions: fullVersions(body.versions), payment, payee, voucher }
+    case 'usageReceipt':
+      return { ...body, payment }
+    case 'leaseRenew':
+    case 'leaseEndAck':
+      return { ...body, voucher }
     case 'bid':
       return {
         ...body,
@@ -62,13 +74,14 @@ function full(body: Message): Message {
         volumes: [{ name: 'tokens', sizeBytes: 5_000_000_000 }],
         heldArchiveBytes: 12_000,
         dataRoomMib: 20_480,
-        largerGpuBusy: true
+        largerGpuBusy: true,
+        payment
       }
     case 'jobOffer':
     case 'poolDemand':
       return { ...body, needs: fullNeeds(body.needs) }
     case 'award':
-      return { ...body, needs: fullNeeds(body.needs), round: 2 }
+      return { ...body, needs: fullNeeds(body.needs), round: 2, payment, payer: `0x${'4d'.repeat(20)}` }
     case 'commit':
       return fullCommit(body)
     case 'tunnelOffer':

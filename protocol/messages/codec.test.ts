@@ -1,7 +1,7 @@
 import test from 'ava'
 import { samples } from './_samples.ts'
 import { decodeBody, encodeBody, MalformedError } from './codec.ts'
-import type { Commit, Progress, Result } from './messages.ts'
+import type { Award, Commit, Message, Progress, Result } from './messages.ts'
 
 const nested = (): never => {
   throw new Error('nothing nested')
@@ -42,4 +42,26 @@ test('a Commit with too many data sets, a name that is no folder name, or the sa
   t.is(trip(names), 32)
   for (const wrong of [[...names, 'one-more'], ['../up'], ['twice', 'twice']])
     t.throws(() => trip(wrong), { instanceOf: MalformedError, message: /commit\.data/ })
+})
+
+test('currencies, chains, addresses and vouchers have one spelling, which is safe in keys and on terminals', (t) => {
+  const { award, leaseGrant, leaseRenew, usageReceipt } = samples
+  const { needs } = award as Award
+  const address = `0x${'ab'.repeat(20)}`
+  const wrong = {
+    'payment.currency': { ...usageReceipt, unitTime: undefined, payment: { currency: '' } },
+    'payment.chain': { ...award, payment: { currency: 'USD', chain: 'base/x' } },
+    'needs.pays.currency': { ...award, needs: { ...needs, pays: { currency: 'credits' } } },
+    'needs.limitUnit': { ...award, needs: { ...needs, limitUnit: '\u001b[2J' } },
+    payer: { ...award, payer: address.replace('a', 'A') },
+    'payee.authorizer': { ...leaseGrant, payee: { receiver: address, authorizer: '' } },
+    'voucher.signature': { ...leaseRenew, voucher: { totalMicro: 1, signature: address } }
+  }
+  for (const [field, body] of Object.entries(wrong)) {
+    const bytes = encodeBody(body as Message, nested)
+    t.like(
+      t.throws(() => decodeBody(body.type, bytes, nested)),
+      { field: `${body.type}.${field}` }
+    )
+  }
 })

@@ -60,7 +60,17 @@ const LAST_RELEASE = '0.4.0'
 /** `WRITE_MESSAGES=1` writes today's messages to its file. */
 const NEXT_RELEASE = '0.5.0'
 /** The fields and types that came after the last release. */
-const LATER_FIELDS: string[] = ['split', 'dataRoomMib', 'largerGpuBusy']
+const LATER_FIELDS: string[] = [
+  'payment',
+  'pays',
+  'limitUnit',
+  'payer',
+  'payee',
+  'voucher',
+  'split',
+  'dataRoomMib',
+  'largerGpuBusy'
+]
 const LATER_TYPES: MessageType[] = []
 
 const typesOf030 = types.filter(

@@ -14,12 +14,18 @@ import { changedParts } from '../simulate/equal.ts'
 import { alice, awardOf, commitOf, hash, JOB, REQUESTER, SETTINGS, signedBy, TERMS, WALL_START } from './_fixtures.ts'
 import { createProvider, type ProviderRecord, type ProviderState } from './provider.ts'
 import type { ProviderTable } from './state.ts'
+import { channelKey, type VoucherSigner } from '../payment/channel.ts'
 
 /** Compares only what a turn has changed. The rest was compared before, and long tests have hundreds of leases. */
 function assertEqualChanges(was: ProviderTable, is: ProviderTable, other: ProviderTable): void {
   const rest = (table: ProviderTable): Record<string, unknown> => ({ ...table, leases: undefined })
   assert.equal(changedParts(rest(was), rest(is), rest(other)), undefined)
   assert.equal(changedParts(was.leases, is.leases, other.leases), undefined)
+}
+
+export const VOUCHERS: VoucherSigner = {
+  sign: (channel, totalMicro) => ({ totalMicro, signature: `${channelKey(channel)} ${totalMicro}` }),
+  verify: (channel, { totalMicro, signature }) => signature === `${channelKey(channel)} ${totalMicro}`
 }
 
 /** A provider with its clock, its timers and the records that it made. */
@@ -47,7 +53,7 @@ export class Bench {
     this.#rng = createRng(seed)
     const commitDigest = (commit: Signed<Commit>): string =>
       Buffer.from(hash(Buffer.from(JSON.stringify(commit.body)))).toString('hex')
-    this.machine = createProvider({ self, hash, commitDigest, edition })
+    this.machine = createProvider({ self, hash, commitDigest, edition, vouchers: VOUCHERS })
     this.state = this.machine.initial()
     this.#folded = this.machine.initial()
     if (offered !== 'nothing') this.feed({ type: 'command', command: { type: 'setProvider', settings: offered } })

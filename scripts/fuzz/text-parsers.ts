@@ -2,7 +2,7 @@
 import { parseClaimedGpus, parseGpuRequest, GpuGrammarError } from '../../protocol/fit/gpu-grammar.ts'
 import { UsageError } from '../../node/app/command/errors.ts'
 import { commandWords } from '../../node/app/submit/command-words.ts'
-import { memoryMib, price, time } from '../../node/app/submit/job/values.ts'
+import { memoryMib, readAs, time } from '../../node/app/submit/job/values.ts'
 import { ConfigError } from '../../node/core/config/errors.ts'
 import { parseSetting } from '../../node/core/config/setting.ts'
 import { CONFIG_KEYS } from '../../node/core/config/table.ts'
@@ -22,6 +22,7 @@ import { readTrace, TraceError } from '../../testnet/sim/churn/trace.ts'
 import { InteropError, readInteropScript } from '../../testnet/sim/interop/script.ts'
 import type { Parser } from './fuzz.ts'
 import { MAX_REQUIREMENTS_BYTES } from '../../protocol/provider/demands.ts'
+import { JOB_FIELDS } from '../../node/jobs/fields/table.ts'
 
 /** Files of people have no limit. What takes time with the square of the length shows here already. */
 const FILE_BYTES = 64 * 1024

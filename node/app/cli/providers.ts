@@ -8,7 +8,7 @@ import { coresAndMemory, units } from '../format/gpus.ts'
 import { type ColumnOf, printTable } from '../format/table.ts'
 import { refusalLines, searchLine } from '../job-text/refusals.ts'
 import { plain } from '../format/text.ts'
-import { ago, count, bytes, credits, duration, hours, shortPeer } from '../format/units.ts'
+import { ago, count, bytes, priceText, duration, hours, shortPeer } from '../format/units.ts'
 import { printJson, type Sink } from '../terminal/output.ts'
 import type { FieldFlags } from '../../jobs/fields/parts.ts'
 import { MINIMA, readNeeds } from '../submit/job/needs.ts'
@@ -80,7 +80,12 @@ function columnsOf({ colors }: Sink, isWide: boolean): Array<ColumnOf<ProviderLi
     { head: 'FREE', right: true, leaveOut: 8, cell: (listing) => freeText(unitCounts(listing)) },
     { head: 'CORES, MEMORY', leaveOut: 5, cell: ({ advert }) => coresAndMemory(advert.units) },
     { head: 'REGION', leaveOut: 7, cell: ({ advert }) => plain(advert.region) },
-    { head: 'PRICE/h', right: true, leaveOut: 9, cell: ({ advert }) => credits(advert.priceMicroPerGpuHour) },
+    {
+      head: 'PRICE/h',
+      right: true,
+      leaveOut: 9,
+      cell: ({ advert }) => priceText(advert.priceMicroPerGpuHour, advert.payment?.currency)
+    },
     { head: 'RAY', leaveOut: 4, cell: ({ advert }) => plain(advert.versions.ray) },
     {
       head: 'PYTHON',

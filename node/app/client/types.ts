@@ -1735,6 +1735,13 @@ export interface Operations {
         ranMs: number
         /** in millionths of a credit */
         amountMicro: number
+        /** the amount of a lease in a currency */
+        money?:
+          | {
+              micro: number
+              currency: string
+            }
+          | undefined
         /** GPU models; empty for a CPU-only job */
         gpus: Array<string>
         cpuMs?: number | undefined
@@ -1765,7 +1772,7 @@ export interface Operations {
     query?: { days?: number | undefined }
     answer: {
       jobs: number
-      /** the highest price per GPU hour that one would have paid, in millionths of a credit */
+      /** the highest price per GPU hour that one would have paid, in millionths of the price's unit */
       bestMicro: number
     }
   }
@@ -1883,10 +1890,13 @@ export interface Operations {
     body: {
       offering?: boolean | undefined
       attach?: boolean | undefined
+      chargeFriends?: boolean | undefined
       save?: boolean | undefined
       region?: string | undefined
       name?: string | undefined
       priceMicroPerGpuHour?: number | undefined
+      /** of the price in the same request; a price without it is in credits */
+      currency?: string | undefined
       allow?: Array<string> | undefined
       maxTermMs?: number | undefined
       maxArchiveBytes?: number | undefined

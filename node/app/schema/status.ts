@@ -7,6 +7,7 @@ import { ALLOWED, allowedEntry } from '../../core/offering/allowed.ts'
 import { HOURS, parseHours } from '../../core/offering/hours.ts'
 import { DATA_HOSTS, parseDataHosts } from '../../core/offering/data-hosts.ts'
 import { all, Count } from '../../core/schema.ts'
+import { parseAmount } from '../../core/text/money.ts'
 
 /** The signed file in base64, as maintainers send it to each other. */
 export const PackedFileSchema = z.object({ file: z.base64().max(2 * MAX_LIST_BYTES) })
@@ -16,10 +17,14 @@ const Allowed = z.string().refine((entry) => allowedEntry(entry) === entry, `mus
 /** What `swarm provider set` can change. Fields that are left out stay as they are. With `save`, the change also holds for later starts. */
 export const ProviderPatchSchema = z
   .object({
-    ...all(z.boolean(), 'offering', 'attach', 'save'),
+    ...all(z.boolean(), 'offering', 'attach', 'chargeFriends', 'save'),
     region: z.string().max(64),
     name: z.string().min(1).max(64),
     priceMicroPerGpuHour: Count,
+    currency: z
+      .string()
+      .refine((code) => parseAmount(`1${code}`)?.currency === code, 'must be a code like USD or EUR, or TEST')
+      .describe('of the price in the same request; a price without it is in credits'),
     allow: z.array(Allowed).max(1024),
     maxTermMs: z.number().int().positive(),
     maxArchiveBytes: z.number().int().positive(),
@@ -41,6 +46,10 @@ export const ProviderPatchSchema = z
   })
   .partial()
   .strict()
+  .refine((patch) => patch.currency === undefined || patch.priceMicroPerGpuHour !== undefined, {
+    path: ['currency'],
+    error: 'needs priceMicroPerGpuHour too'
+  })
 
 export const MissedQuery = z.object({ days: z.coerce.number().int().min(1).max(3650).default(30) })
 

@@ -16,6 +16,7 @@ import { ONLY, ONLY_PATTERN } from '../text/only.ts'
 import { pastedToken } from '../text/pasted.ts'
 import { DATA_HOSTS, parseDataHosts } from '../offering/data-hosts.ts'
 import { parseAmount } from '../text/money.ts'
+import { parsePrice, PRICE } from '../offering/price.ts'
 
 /** One type of value. */
 export interface Kind<T> {
@@ -222,6 +223,8 @@ export const money: Kind<string> = readBy(
 )
 
 /** The power that jobs may draw. */
+export const price: Kind<string> = readBy(parsePrice, PRICE, 'AMOUNT')
+
 export const powerLimits = readBy(parsePowerLimits, POWER_LIMITS, 'WATTS')
 
 /** UDP ports for the WireGuard devices of jobs, one port for each job. */

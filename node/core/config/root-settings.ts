@@ -16,6 +16,7 @@ type Saved = Record<string, unknown>
 const OF_NODE: ReadonlySet<string> = new Set<ConfigKey>([
   'monthlyLimit',
   ...(['allow', 'attach', 'dataHosts', 'hours', 'images', 'maxArchiveMib', 'maxTermMs', 'name', 'network'] as const),
+  ...(['chargeFriends', 'price'] as const),
   ...(['offer', 'only', 'powerLimit', 'priceMicroPerGpuHour', 'region'] as const)
 ])
 

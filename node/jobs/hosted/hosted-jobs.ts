@@ -46,11 +46,16 @@ export class HostedJobs {
     const receipt = row?.end?.receipt?.body
     // A lease whose program never started took nothing worth a line.
     if (row === undefined || receipt === undefined) return
-    const { startedAt, endedAt, unitMs, amountMicro } = receipt
+    const { startedAt, endedAt, unitMs, amountMicro, payment } = receipt
+    // Readers add up `amountMicro` as credits.
+    const amount =
+      payment === undefined
+        ? { amountMicro }
+        : { amountMicro: 0, money: { micro: amountMicro, currency: payment.currency } }
     const ranMs = Math.round(unitMs / row.grant.units.length)
     const gpus = row.grant.units.filter(({ vramMib }) => vramMib > 0).map(({ model }) => model)
     const about = { job, attempt, name: row.name, requester: row.requester, cause: receipt.cause }
-    this.#write({ ...about, startedAt, endedAt, ranMs, gpus, amountMicro, ...taken })
+    this.#write({ ...about, startedAt, endedAt, ranMs, gpus, ...amount, ...taken })
   }
 
   #write(hosted: HostedJob): void {

@@ -39,4 +39,12 @@ test('jobs that would have fitted for less are counted once each, with the best 
   now += 40 * DAY_MS
   offer('c', 10)
   t.deepEqual(await passedBy.list(30), { jobs: 1, bestMicro: 10 })
+
+  offer('dollars are no credits', 20, { limitUnit: 'USD' })
+  Object.assign(settings, { currency: 'USD', friends: ['ben'] })
+  offer('credits are no dollars', 30)
+  offer('it is free for a friend', 90, { limitUnit: 'USD' }, 'ben')
+  offer('d', 40, { limitUnit: 'USD' })
+  t.deepEqual(await passedBy.list(30, 'USD'), { jobs: 1, bestMicro: 40 })
+  t.deepEqual(await passedBy.list(30), { jobs: 1, bestMicro: 10 })
 })

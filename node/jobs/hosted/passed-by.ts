@@ -7,6 +7,8 @@ import { isWelcome, needsProblem } from '../../../protocol/provider/bidding/offe
 import type { Section } from '../../core/store/database.ts'
 import { Queue } from '../../core/turns.ts'
 import type { MissedSchema } from './schema.ts'
+import { CREDITS } from '../../../protocol/payment/money.ts'
+import { isExempt } from '../../../protocol/provider/bidding/price.ts'
 
 /** An offer comes several times. More jobs than this are not told apart within a day. */
 const MAX_REMEMBERED = 10_000
@@ -32,26 +34,29 @@ export class PassedBy {
   see({ from, body }: Signed<Message>, settings: ProviderSettings | undefined): void {
     if (body.type !== 'jobOffer' || settings?.offering !== true || this.#seen.has(body.job)) return
     if (from === this.#self || !isWelcome(settings, from)) return
-    const { maxPriceMicroPerGpuHour: most } = body.needs
+    const { maxPriceMicroPerGpuHour: most, limitUnit = CREDITS } = body.needs
+    const { currency } = settings
+    if (limitUnit !== (currency ?? CREDITS) || (currency !== undefined && isExempt(settings, from))) return
     if (most === 0 || most >= settings.priceMicroPerGpuHour) return
     if (needsProblem({ ...settings, priceMicroPerGpuHour: 0 }, body.needs) !== undefined) return
     if (this.#seen.size >= MAX_REMEMBERED) this.#seen.clear()
     this.#seen.add(body.job)
     // The count is worth no trouble if the disk is full.
-    void this.#writing.run(async () => await this.#count(most)).catch(() => {})
+    void this.#writing.run(async () => await this.#count(most, currency)).catch(() => {})
   }
 
-  async #count(mostMicro: number): Promise<void> {
-    const key = dayKey(this.#now())
+  async #count(mostMicro: number, currency: string | undefined): Promise<void> {
+    const key = dayKey(this.#now(), currency)
     const before = readDay(await this.#section.get(key))
     const missed: Missed = { jobs: before.jobs + 1, bestMicro: Math.max(before.bestMicro, mostMicro) }
     await this.#section.put(key, Buffer.from(JSON.stringify(missed)))
   }
 
-  /** Those of so many days. */
-  async list(days: number): Promise<Missed> {
+  /** Those of so many days whose limit was in this currency, or else in credits. */
+  async list(days: number, currency?: string): Promise<Missed> {
     await this.#writing.idle()
-    const found = await this.#section.values({ gt: dayKey(this.#now() - days * DAY_MS), lt: 'price/~' }).all()
+    const range = { gt: dayKey(this.#now() - days * DAY_MS, currency), lt: `price${currency ?? ''}/~` }
+    const found = await this.#section.values(range).all()
     return found
       .map(readDay)
       .reduce(
@@ -66,8 +71,8 @@ export class PassedBy {
 }
 
 /** The jobs that did run here have keys of digits in the same section. */
-function dayKey(at: number): string {
-  return `price/${String(Math.floor(at / DAY_MS)).padStart(8, '0')}`
+function dayKey(at: number, currency: string = ''): string {
+  return `price${currency}/${String(Math.floor(at / DAY_MS)).padStart(8, '0')}`
 }
 
 function readDay(bytes: Uint8Array | undefined): Missed {

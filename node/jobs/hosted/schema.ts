@@ -4,7 +4,9 @@ import { all, Count } from '../../core/schema.ts'
 
 export const MissedSchema = z.object({
   jobs: Count,
-  bestMicro: Count.describe('the highest price per GPU hour that one would have paid, in millionths of a credit')
+  bestMicro: Count.describe(
+    "the highest price per GPU hour that one would have paid, in millionths of the price's unit"
+  )
 })
 
 export const HostedJobSchema = z.object({
@@ -13,6 +15,7 @@ export const HostedJobSchema = z.object({
   ...all(Count, 'attempt', 'startedAt', 'endedAt'),
   ranMs: Count.describe('duration of the lease, without the time that it was suspended'),
   amountMicro: Count.describe('in millionths of a credit'),
+  money: z.object({ micro: Count, currency: z.string() }).optional().describe('the amount of a lease in a currency'),
   gpus: z.array(z.string()).describe('GPU models; empty for a CPU-only job'),
   cpuMs: z.number().optional(),
   memoryMib: z.number().optional().describe('peak usage'),

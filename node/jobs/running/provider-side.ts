@@ -24,6 +24,8 @@ import { leaseViews } from './views.ts'
 import { type WhyNot, whyNotOffered } from './why-not-offered.ts'
 import { isOwnerOnly } from '../../core/disk/recoveries.ts'
 import { narrowAudience } from '../../core/offering/sandbox.ts'
+import { ConfigError } from '../../core/config/errors.ts'
+import { whyNotChargeable } from '../hosted/charging.ts'
 
 /** Caps the advertised relay count. More make no difference, and the count would change with each connection. */
 const MAX_ADVERTISED_RELAYS = 3
@@ -104,6 +106,8 @@ export class ProviderSide implements Provider {
     const { offering, hours, dataHosts: _, ...settings } = patch
     const { stopping, config, self } = this.#parts
     stopping.signal.throwIfAborted()
+    const problem = whyNotChargeable(config, { priceMicroPerGpuHour: 0, ...settings })
+    if (problem !== undefined) throw new ConfigError('price', '', 'a price in credits', { problem })
     if (offering !== undefined) this.#wanted = offering
     if (hours !== undefined) this.#times.setHours(hours)
     // Update the config too, so that parts that are opened later see the same values as after a restart.
@@ -115,7 +119,9 @@ export class ProviderSide implements Provider {
       this.#times.resume()
       await this.#probeAgain()
     }
-    this.#apply({ ...this.#settings, ...settings })
+    // A new price never inherits the currency of the old one.
+    const { currency: _currency, ...inCredits } = this.#settings
+    this.#apply({ ...(settings.priceMicroPerGpuHour === undefined ? this.#settings : inCredits), ...settings })
     if (settings.images !== undefined) this.#parts.images.allow(settings.images)
     if (settings.attach === false) await this.#closeAttachments()
     if (settings.powerLimit !== undefined) await this.#limitPower(settings.powerLimit)
@@ -240,10 +246,13 @@ export class ProviderSide implements Provider {
   }
 
   /** Narrows the owner's allowlist to the peers for whom this sandbox is safe enough. */
-  #audience(): Pick<ProviderSettings, 'allow' | 'friends'> {
+  #audience(): Pick<ProviderSettings, 'allow' | 'friends' | 'owners'> {
     const { self, people } = this.#parts
     const owners = [self, ...people.owners, ...people.marked]
-    return narrowAudience(this.#settings, this.#isolation, { owners, friends: people.friendly })
+    const { allow, friends } = narrowAudience(this.#settings, this.#isolation, { owners, friends: people.friendly })
+    // A friend who is allowed only by peer id is still charged as a friend.
+    const named = people.friendly.filter((peer) => allow.includes(peer) && !friends.includes(peer))
+    return { allow, friends: [...friends, ...named], owners: [...owners, ...people.contacts.mine] }
   }
 
   #timeSettings(): Pick<ProviderSettings, 'leasesEndAt' | 'offeredAgainAt'> {
@@ -301,7 +310,7 @@ export class ProviderSide implements Provider {
   }
 
   async missed(days: number): Promise<Missed> {
-    return await this.#parts.passedBy.list(days)
+    return await this.#parts.passedBy.list(days, this.#settings.currency)
   }
 
   async history(fromAt: number, toAt: number): Promise<HostedView[]> {

@@ -32,6 +32,7 @@ import { recoveryWarnings } from '../../core/disk/recoveries.ts'
 import { ownPools } from '../pool-listing.ts'
 import { handover, isConfined, lateDriverWarnings } from '../../machine/privileged/monitor/confined.ts'
 import type { MonthlyLimit } from '../limit/monthly-limit.ts'
+import { priceWarnings } from '../hosted/charging.ts'
 
 const HOSTED_DAYS = 7
 const MOST_JOBS = 200
@@ -124,6 +125,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
         ...(isConfined() ? [...(handover()?.warnings ?? []), ...lateDriverWarnings()] : []),
         ...this.parts.promises.warnings,
         ...maintainers.warnings,
+        ...priceWarnings(this.parts.interpreter.state.provider.live, this.parts.self),
         ...this.projects.warnings,
         ...this.ownerLink.warnings,
         ...(this.parts.poolRole?.warnings ?? []),

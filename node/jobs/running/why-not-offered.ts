@@ -6,6 +6,7 @@ import { CONFIRM_RESTORE } from '../../core/disk/recoveries.ts'
 import { isUnconfirmedRestore } from '../../core/disk/restored.ts'
 import { diskProblem } from '../../core/disk/unwritable.ts'
 import { LEAST_DISK_MIB } from './host/disks.ts'
+import { whyNotChargeable } from '../hosted/charging.ts'
 
 /** Why this machine is not offered, for the user. */
 export interface WhyNot {
@@ -27,7 +28,7 @@ export interface OwnerSettings {
 }
 
 export function whyNotOffered(
-  { runtimeMissing, diskMib, units, withheld = [] }: ProviderSettings,
+  { runtimeMissing, diskMib, units, withheld = [], ...price }: ProviderSettings,
   { wanted, isDraining, times }: OwnerSettings,
   {
     clock,
@@ -41,6 +42,9 @@ export function whyNotOffered(
   if (isUnconfirmedRestore(config.dataDir)) return { reason: `it was restored from a backup; ${CONFIRM_RESTORE}` }
   if (isDraining)
     return { reason: 'it is draining and accepts no new jobs (swarm drain); resume with: swarm provider resume' }
+  const unchargeable = whyNotChargeable(config, price)
+  if (unchargeable !== undefined)
+    return { reason: `${unchargeable}; remove the price with: swarm provider set --price 0` }
   const disk = diskProblem(config.dataDir)
   if (disk !== undefined) return { reason: `${disk.problem}; ${disk.fix}` }
   if (runtimeMissing !== '') return { reason: runtimeMissing }

@@ -242,7 +242,7 @@ export class LeaseWork {
   /** Limits the remaining grace period of a current or future stop to this time. */
   limitGrace(withinMs: number): void {
     // The snapshot before SIGTERM must leave the program most of the time.
-    this.#maxFlushMs = withinMs / 3
+    this.#maxFlushMs = Math.min(this.#maxFlushMs, withinMs / 3)
     setTimeout(() => this.#endSaving(), withinMs).unref()
   }
 

@@ -44,6 +44,7 @@ export function createWork(options: WorkOptions): WorkRuntime {
     const work = works.get(effect.lease)
     if (work === undefined || work.epoch !== effect.epoch) return stopUnknown(options, effect)
     if (effect.kill === true) work.skipSigterm()
+    if (effect.withinMs !== undefined) work.limitGrace(effect.withinMs)
     const { graceMs, afterLead = false, goesOn = false } = effect
     const saving = graceMs && { graceMs: Math.min(graceMs, options.maxGraceMs ?? Infinity), afterLead, goesOn }
     void work.stop(effect.pack, saving || undefined).then(

@@ -7,6 +7,7 @@ import { CREDITS, TEST_CURRENCY } from '../../payment/money.ts'
 import { validBids } from '../bids.ts'
 import type { ProviderLive } from '../state.ts'
 import type { Turn } from '../turn.ts'
+import type { ProviderSettings } from '../../provider-settings.ts'
 
 /** The price in the advert. It names a chain if the wallet can receive the price's currency. */
 export function listPrice({ settings, wallet }: ProviderLive): Price {
@@ -16,14 +17,18 @@ export function listPrice({ settings, wallet }: ProviderLive): Price {
   return { priceMicroPerGpuHour, payment: { currency, ...(hasChannels && { chain: wallet.chain }) } }
 }
 
+/** Whether another peer is spared a price in a currency. */
+export function isExempt({ owners = [], friends = [], chargeFriends }: ProviderSettings, requester: PeerId): boolean {
+  return owners.includes(requester) || (friends.includes(requester) && chargeFriends !== true)
+}
+
 /** The price for one requester. `chargeProblem` says whether it can pay that. */
 export function priceFor(turn: Turn, requester: PeerId, { pays }: Requirements): Price {
   const listed = listPrice(turn.state.live)
   if (listed.payment === undefined) return listed
-  const { owners = [], friends = [], chargeFriends = false } = turn.state.live.settings ?? {}
-  const isFriend = friends.includes(requester)
-  if (requester === turn.options.self || owners.includes(requester) || (isFriend && !chargeFriends))
-    return { priceMicroPerGpuHour: 0 }
+  const settings = turn.state.live.settings as ProviderSettings
+  if (requester === turn.options.self || isExempt(settings, requester)) return { priceMicroPerGpuHour: 0 }
+  const isFriend = settings.friends?.includes(requester) === true
   const { currency, chain } = listed.payment
   const usesChannel = chain === pays?.chain && (!isFriend || currency === TEST_CURRENCY)
   return usesChannel ? listed : { ...listed, payment: { currency } }

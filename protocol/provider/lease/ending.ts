@@ -81,10 +81,18 @@ function unpaidLeftMs(turn: Turn, row: LeaseRow): number {
 
 /** Requests the stop, and again until it is confirmed: units must not be used before the old work is dead (I1). */
 export function stopWork(turn: Turn, row: LeaseRow, pack: boolean, afterLead = false): void {
-  const ms = pack ? Math.min(graceMs(row.commit, row.ending?.cause), unpaidLeftMs(turn, row)) : 0
+  const withinMs = pack ? unpaidLeftMs(turn, row) : Infinity
+  const ms = pack ? Math.min(graceMs(row.commit, row.ending?.cause), withinMs) : 0
   const goesOn = mayResume(row.commit, row.ending?.cause)
   const saving = ms === 0 ? {} : { graceMs: ms, ...(afterLead && { afterLead }), ...(goesOn && { goesOn }) }
-  turn.effects.push({ type: 'stopWork', lease: row.lease, epoch: row.epoch, pack, ...saving })
+  turn.effects.push({
+    type: 'stopWork',
+    lease: row.lease,
+    epoch: row.epoch,
+    pack,
+    ...saving,
+    ...(withinMs < Infinity && { withinMs })
+  })
   turn.setTimer(timerKey('phase', row.lease), RESTOP_MS)
 }
 

@@ -26,7 +26,8 @@ import { endWait, unitsFor } from '../bidding/reservations.ts'
 import { type RefusalReason, refusal } from '../../messages/make.ts'
 import { without } from '../apply.ts'
 import { awardPriceProblem, channelOf } from '../bidding/price.ts'
-import { accountOf } from '../channels.ts'
+import { accountOf, earnedBy } from '../channels.ts'
+import { MAX_UNPAID_MS } from '../../payment/channel.ts'
 
 /** Answers an Award with a hold or a Refusal. A repeated Award gets the recorded answer. */
 export function onAward(turn: Turn, message: MessageOf<'award'>): void {
@@ -86,6 +87,15 @@ const MAX_REFUSED = 256
 /** Caps the unacknowledged LeaseEnds per requester. */
 const MAX_UNANSWERED_ENDS = 64
 
+/** Caps the receipts that a requester leaves unpaid, or it could run for free in jobs that end before a renewal. */
+const MAX_UNPAID_RECEIPTS = 3
+
+/** Whether the requester has refused to pay the rest of a lease, or has had enough time for it. */
+function isOverdue(turn: Turn, row: LeaseRow): boolean {
+  if (row.grant.payment === undefined || (row.end?.receipt?.body.amountMicro ?? 0) <= earnedBy(row)) return false
+  return row.acked.includes(row.requester) || turn.at.wallMs - (row.endedAt ?? 0) > MAX_UNPAID_MS
+}
+
 /** Enforces per-requester quotas. Each hold costs a journal record, a network and a sandbox. */
 function quotaProblem(turn: Turn, requester: string, job: string): RefusalReason | undefined {
   const own = rows(turn).filter((row) => row.requester === requester)
@@ -96,6 +106,8 @@ function quotaProblem(turn: Turn, requester: string, job: string): RefusalReason
   const busyFor = (field: string, have: string): RefusalReason => ({ ...again, field, have })
   if (held >= MAX_HOLDS) return busyFor('holds', `${held} holds that wait for a Commit`)
   if (unanswered >= MAX_UNANSWERED_ENDS) return busyFor('leaseEnd', `${unanswered} LeaseEnds that wait for an answer`)
+  const unpaid = past.filter((row) => isOverdue(turn, row)).length
+  if (unpaid >= MAX_UNPAID_RECEIPTS) return busyFor('receipts', `${unpaid} receipts that are not paid`)
   if (past.length >= MAX_PAST_ROWS) return busyFor('holds', `${past.length} holds and leases in the last minutes`)
   return undefined
 }

@@ -12,7 +12,7 @@ import { newerVersion, ownerOf } from '../../format/node.ts'
 import { type Fields, printFields } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { usageTable } from '../../format/usage.ts'
-import { bytes, count, credits, duration, hours } from '../../format/units.ts'
+import { bytes, count, duration, hours } from '../../format/units.ts'
 import { momentText } from '../../../core/offering/moment.ts'
 import { howToMeet } from '../network/open.ts'
 import { type Sink, warn } from '../../terminal/output.ts'
@@ -23,6 +23,7 @@ import { confinedText, sandboxFields } from '../../format/sandbox.ts'
 import { poolLine } from '../../format/pools.ts'
 import { dataHostsText } from '../../../core/offering/data-hosts.ts'
 import { ReachKind } from '../../../network/reach-kind.ts'
+import { chargeText } from '../../../core/offering/price.ts'
 
 export const showStatus = asking((client) => client.status.$get()).telling((status, output) => {
   printFields(output.out, { ...identity(output.out, status), ...offer(output.out, status), ...work(status) })
@@ -160,7 +161,7 @@ export function offer({ colors }: Sink, { peer, provider, owner }: NodeStatus): 
         ? ''
         : `${momentText(settings.leasesEndAt, Date.now())}; jobs must finish by then`,
     exits: settings.exitsAt === undefined ? '' : momentText(settings.exitsAt, Date.now()),
-    price: `${credits(settings.priceMicroPerGpuHour)} credits per hour${region}`,
+    price: `${chargeText(settings)}${region}`,
     runtime: `Ray ${settings.versions.ray}, Python ${settings.versions.python}${others === '' ? '' : ` (on request: ${others})`}`,
     ...sandboxFields(provider),
     environments:

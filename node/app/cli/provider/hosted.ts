@@ -9,6 +9,7 @@ import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { bytes, count, credits, dateTime, duration, HOUR_MS, shortPeer } from '../../format/units.ts'
 import { printJson } from '../../terminal/output.ts'
+import { decimalOf, formatAmount } from '../../../core/text/money.ts'
 
 const GB = 1e9
 
@@ -48,6 +49,7 @@ export async function showHosted(invocation: Invocation<{ month?: string; csv?: 
     return printHosts(output, hosts, rows)
   }
   const sizeOf = (size: number | undefined): string => (size === undefined ? '' : bytes(size))
+  const hasMoney = rows.some(({ money }) => money !== undefined)
   printTable(out, rows, [
     { head: 'ENDED', cell: ({ endedAt }) => dateTime(endedAt) },
     { head: 'WHO', least: 6, cell: ({ who, requester }) => plain(who === requester ? shortPeer(who) : who) },
@@ -57,12 +59,18 @@ export async function showHosted(invocation: Invocation<{ month?: string; csv?: 
     { head: 'CORES', right: true, leaveOut: 3, cell: ({ cpuMs }) => (cpuMs === undefined ? '' : duration(cpuMs)) },
     { head: 'TRAFFIC', right: true, leaveOut: 2, cell: (row) => sizeOf(trafficOf(row)) },
     { head: 'DISK', right: true, leaveOut: 1, cell: (row) => sizeOf(diskOf(row)) },
-    { head: 'CREDITS', right: true, cell: ({ amountMicro }) => credits(amountMicro) }
+    { head: 'CREDITS', right: true, cell: ({ amountMicro }) => credits(amountMicro) },
+    ...(hasMoney ? [{ head: 'CHARGED', right: true, cell: moneyText }] : [])
   ])
   printHosts(output, hosts, rows)
   err.line()
   for (const { who, jobs: number, hours, credits: earned } of people)
     err.line(`${plain(who)}: ${count(number, 'job')}, ${duration(hours * HOUR_MS)}, ${earned} credits`)
+  if (hasMoney) err.line('for the totals in money: swarm earnings')
+}
+
+function moneyText({ money }: HostedView): string {
+  return money === undefined ? '' : formatAmount(money.micro, money.currency)
 }
 
 type Row = HostedView & { who: string; hosts: ContactedView[] }
@@ -107,7 +115,9 @@ const IN_UNITS: Readonly<Record<string, (row: Row) => string | number | undefine
   diskGb: (row) => inGb(diskOf(row)),
   credits: ({ amountMicro }) => rounded(amountMicro / 1e6),
   end: ({ cause }) => cause,
-  hosts: ({ hosts }) => [...new Set(hosts.map(({ host }) => host))].join(' ')
+  hosts: ({ hosts }) => [...new Set(hosts.map(({ host }) => host))].join(' '),
+  charged: ({ money }) => money && decimalOf(money.micro),
+  currency: ({ money }) => money?.currency
 }
 
 function inUnits(row: Row): Record<string, string | number | undefined> {

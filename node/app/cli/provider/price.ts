@@ -5,15 +5,16 @@ import type { Invocation } from '../../command/command.ts'
 import { connect } from '../../connection/connect.ts'
 import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
-import { count, credits } from '../../format/units.ts'
+import { count, priceText } from '../../format/units.ts'
 import { printJson } from '../../terminal/output.ts'
 import { readNeeds } from '../../submit/job/needs.ts'
 import { withoutPoolProviders } from '../../format/pools.ts'
+import { chargeText } from '../../../core/offering/price.ts'
 
 const DAYS = 30
 const MOST_PROVIDERS = 1024
 
-/** What others ask for a GPU hour, in millionths of a credit. */
+/** What others ask for a GPU hour, in millionths of the unit of this machine's price. */
 interface Market {
   model: string
   providers: number
@@ -26,33 +27,36 @@ export async function showPrice(invocation: Invocation<object>): Promise<void> {
   const { output } = invocation
   const client = await connect(invocation)
   const { settings } = await answer(client.provider.$get())
+  const { currency } = settings
   const models = [...new Set(settings.units.map(({ model }) => model))]
   const hasGpus = settings.units.some(({ vramMib }) => vramMib > 0)
   const needs = { ...readNeeds(hasGpus ? { gpus: '1' } : {}), cpus: 0, memoryMib: 0, termMs: 1 }
   const found = await answer(client.providers.search.$post({ json: { needs, limit: MOST_PROVIDERS } }))
-  const others = withoutPoolProviders(found.providers).filter(({ self }) => !self)
+  const others = withoutPoolProviders(found.providers).filter(
+    ({ self, advert }) => !self && advert.payment?.currency === currency
+  )
   const markets = models.flatMap((model) => marketOf(model, others))
   const missed = await answer(client.provider.missed.$get({ query: { days: String(DAYS) } }))
   const priceMicro = settings.priceMicroPerGpuHour
-  if (output.json) return printJson(output, { priceMicro, markets, missed: { days: DAYS, ...missed } })
+  if (output.json) return printJson(output, { priceMicro, currency, markets, missed: { days: DAYS, ...missed } })
   const { out, err } = output
-  out.line(`this machine charges ${credits(priceMicro)} credits per hour`)
+  out.line(`this machine charges ${chargeText(settings)}`)
   if (markets.length > 0)
     printTable(out, markets, [
       { head: 'OTHERS WITH', least: 8, cell: ({ model }) => plain(model) },
       { head: 'PROVIDERS', right: true, cell: ({ providers }) => providers },
-      { head: 'LOWEST', right: true, cell: ({ lowMicro }) => credits(lowMicro) },
-      { head: 'MIDDLE', right: true, cell: ({ middleMicro }) => credits(middleMicro) },
-      { head: 'HIGHEST', right: true, cell: ({ highMicro }) => credits(highMicro) }
+      { head: 'LOWEST', right: true, cell: ({ lowMicro }) => priceText(lowMicro, currency) },
+      { head: 'MIDDLE', right: true, cell: ({ middleMicro }) => priceText(middleMicro, currency) },
+      { head: 'HIGHEST', right: true, cell: ({ highMicro }) => priceText(highMicro, currency) }
     ])
-  else err.line('no other provider with similar hardware is online')
+  else err.line(`no other provider with similar hardware and a price in ${currency ?? 'credits'} is online`)
   const { jobs, bestMicro } = missed
   err.line(
     jobs === 0
       ? `no job skipped this machine because of its price in the last ${DAYS} days`
-      : `${count(jobs, 'job')} skipped it because of its price in the last ${DAYS} days; they would have paid up to ${credits(bestMicro)}`
+      : `${count(jobs, 'job')} skipped it because of its price in the last ${DAYS} days; they would have paid up to ${priceText(bestMicro, currency)}`
   )
-  err.line('to change it: swarm provider set --price CREDITS')
+  err.line('to change it: swarm provider set --price AMOUNT')
 }
 
 function marketOf(model: string, others: readonly ProviderListing[]): Market[] {

@@ -12,13 +12,15 @@ import { internalError, UsageError } from '../../command/errors.ts'
 import { printFields } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { printJson, warn } from '../../terminal/output.ts'
-import { dataHosts, ifGiven, hours, images, price, region, time, whole } from '../../submit/job/values.ts'
+import { dataHosts, ifGiven, hours, images, region, time, whole } from '../../submit/job/values.ts'
 import { allowText, offer } from '../own-node/status.ts'
+import { type OwnPrice, parsePrice, PRICE, chargeText } from '../../../core/offering/price.ts'
 
 export interface ProviderFlags {
   allow?: string[]
   disallow?: string[]
   price?: string
+  chargeFriends?: string
   region?: string
   name?: string
   maxTerm?: string
@@ -72,7 +74,7 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
       'see `swarm doctor`; the node checks again every few minutes'
     )
   // A node that started without an offer learns only now which limits its sandbox cannot enforce.
-  if (client !== undefined && patch.offering === true)
+  if (client !== undefined && (patch.offering === true || view?.settings.currency !== undefined))
     for (const warning of (await answer(client.status.$get())).warnings)
       if (before?.warnings.includes(warning) !== true) warn(output.err, plain(warning))
   if (patch.powerLimit !== undefined)
@@ -84,6 +86,8 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
     err.line(
       `accepts jobs from: ${allowText(patch.allow, before?.peer ?? '', view?.settings.friends?.length, view?.isolation)}`
     )
+  const isAboutMoney = (patch.currency ?? patch.chargeFriends ?? before?.provider.settings.currency) !== undefined
+  if (view !== undefined && isAboutMoney) err.line(`price: ${chargeText(view.settings)}`)
   if (view?.closed !== undefined) err.line(`not offered now: ${plain(view.notOffered ?? '')}`)
   err.line(
     client === undefined
@@ -95,7 +99,8 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
 function readPatch(flags: ProviderFlags, allow: readonly string[], self: string | undefined): Patch {
   const isAboutPeople = flags.allow !== undefined || flags.disallow !== undefined
   const read = {
-    priceMicroPerGpuHour: ifGiven(flags.price, (value) => price('--price', value)),
+    ...ifGiven(flags.price, readPrice),
+    chargeFriends: ifGiven(flags.chargeFriends, readChargeFriends),
     region: ifGiven(flags.region, (value) => (value === '' ? '' : region('--region', value))),
     name: flags.name,
     maxTermMs: ifGiven(flags.maxTerm, (value) => time('--max-term', value)),
@@ -115,6 +120,18 @@ function readPatch(flags: ProviderFlags, allow: readonly string[], self: string 
       'specify what to change, for example: swarm provider set --allow 12D3KooW… --price 0.5'
     )
   return patch
+}
+
+function readPrice(typed: string): OwnPrice {
+  const read = parsePrice(typed)
+  if (read === undefined) throw new UsageError(`--price: '${typed}' is not a price`, `use ${PRICE}`)
+  return read
+}
+
+function readChargeFriends(typed: string): boolean {
+  if (typed !== 'on' && typed !== 'off')
+    throw new UsageError(`--charge-friends: '${typed}' is not accepted`, 'use on or off')
+  return typed === 'on'
 }
 
 /** `--allow` adds and `--disallow` removes, so that a printed command need not list everybody. */

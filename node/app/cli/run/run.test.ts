@@ -19,6 +19,7 @@ import { entryPoint, jobName } from '../../submit/job/source.ts'
 import { createSteps } from '../../format/steps.ts'
 import { failureLines, resultPlace } from '../../job-text/summary.ts'
 import * as values from '../../submit/job/values.ts'
+import { JOB_FIELDS } from '../../../jobs/fields/table.ts'
 
 const ESC = String.fromCharCode(27)
 const member = (name: string, index: number, roles: JobMember['roles'] = []): JobMember => ({
@@ -286,12 +287,12 @@ test('flags accept times, sizes and prices with their units, and errors say what
   t.is(values.time('--wait', '1.5h'), 5_400_000)
   t.is(values.memoryMib('--memory', '4GB'), 3815)
   t.is(values.memoryMib('--memory', '4GiB'), 4096)
-  t.is(values.price('--max-price', '0.25'), 250_000)
+  t.is(values.readAs(JOB_FIELDS.maxPrice.kind, '--max-price', '0.25'), 250_000)
   for (const bad of [
     () => values.time('--wait', '10'),
     () => values.time('--wait', '0s'),
     () => values.memoryMib('--memory', '4'),
-    () => values.price('--max-price', '-1'),
+    () => values.readAs(JOB_FIELDS.maxPrice.kind, '--max-price', '-1'),
     () => values.region('--region', 'EU'),
     () => values.readAs(amount(8), '--cpus', '0')
   ]) {

@@ -7,9 +7,10 @@ import { Severity } from '../../doctor/check.ts'
 import type { LoadedConfig } from '../../../core/config/index.ts'
 import { coresAndMemory, units } from '../../format/gpus.ts'
 import { printFields } from '../../format/table.ts'
-import { count, credits } from '../../format/units.ts'
+import { count } from '../../format/units.ts'
 import { type Output, printJson, warn } from '../../terminal/output.ts'
 import { allowText } from '../own-node/status.ts'
+import { configuredPrice, chargeText } from '../../../core/offering/price.ts'
 
 export interface OfferPreview {
   units: UnitOffer[]
@@ -48,12 +49,14 @@ function missingOf(reports: readonly Report[]): OfferPreview['missing'] {
 }
 
 export function printOffer(output: Output, config: Config, offer: OfferPreview): void {
+  const price = { ...configuredPrice(config), chargeFriends: config.chargeFriends }
   const runs = config.offer && offer.missing.length === 0 && offer.units.length > 0
   if (output.json)
     return printJson(output, {
       offers: runs,
       ...offer,
-      price: config.priceMicroPerGpuHour,
+      price: price.priceMicroPerGpuHour,
+      currency: price.currency,
       region: config.region,
       allow: config.allow
     })
@@ -64,7 +67,7 @@ export function printOffer(output: Output, config: Config, offer: OfferPreview):
       : `${out.colors.yellow('nothing')}${config.offer ? '' : ': disabled (--no-offer)'}`,
     pool: offer.poolMax === undefined ? '' : `up to ${count(offer.poolMax, 'such provider')}`,
     'per unit': offer.units.map((unit) => `${unit.unit}  ${units([unit])}  ${coresAndMemory([unit])}`).join('\n'),
-    price: `${credits(config.priceMicroPerGpuHour)} credits per hour${config.region === '' ? '' : `, region ${config.region}`}`,
+    price: `${chargeText(price)}${config.region === '' ? '' : `, region ${config.region}`}`,
     'accepts jobs from': allowText(config.allow, ''),
     'listens on': config.listen.join('\n'),
     announces: config.announce.join('\n'),

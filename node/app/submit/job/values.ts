@@ -4,7 +4,6 @@ import type { GpuRequest } from '../../../../protocol/messages/messages.ts'
 import { HOURS, parseHours } from '../../../core/offering/hours.ts'
 import { IMAGES, parseImages } from '../../../core/offering/images.ts'
 import * as kinds from '../../../jobs/fields/kinds.ts'
-import { JOB_FIELDS } from '../../../jobs/fields/table.ts'
 import { UsageError } from '../../command/errors.ts'
 import { DATA_HOSTS, parseDataHosts } from '../../../core/offering/data-hosts.ts'
 
@@ -36,11 +35,6 @@ export function time(flag: string, value: string, bounds: readonly [min?: string
 /** `4GB`, `512MB` or `4GiB` in MiB, rounded up. */
 export function memoryMib(flag: string, value: string): number {
   return readAs(kinds.memory, flag, value)
-}
-
-/** Credits, such as `0.5`, in millionths. */
-export function price(flag: string, value: string | number): number {
-  return readAs(JOB_FIELDS.maxPrice.kind, flag, value)
 }
 
 export function region(flag: string, value: string): string {

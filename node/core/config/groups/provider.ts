@@ -3,6 +3,7 @@ import { DAY_MS, MINUTE_MS } from '../../text/duration.ts'
 import * as addressKinds from '../address-kinds.ts'
 import { optional, setting } from '../definition.ts'
 import * as kinds from '../kinds.ts'
+import { MAX_PRICE_MICRO } from '../../offering/price.ts'
 
 /** What the address of a model hub looks like, as the source of a pattern. */
 export const HUB_ADDRESS = String.raw`https?:\/\/[A-Za-z0-9[][A-Za-z0-9.:[\]-]*(\/[A-Za-z0-9._~-]+)*\/?`
@@ -140,8 +141,19 @@ export const provider = {
     defaultText: 'none',
     description: 'Region of this machine, for jobs that request one'
   }),
+  price: optional<string>({
+    kind: kinds.price,
+    defaultText: 'none',
+    description:
+      'Price per GPU hour, like 0.40USD, or in credits without a currency; it overrides the price in millionths'
+  }),
+  chargeFriends: setting<boolean>({
+    kind: kinds.boolean,
+    default: false,
+    description: 'Charge friends a price in a currency too; your own machines never pay'
+  }),
   priceMicroPerGpuHour: setting<number>({
-    kind: kinds.integer(0, 1_000_000_000_000, 'MICRO'),
+    kind: kinds.integer(0, MAX_PRICE_MICRO, 'MICRO'),
     default: 0,
     description: 'Price per GPU hour in millionths of a credit; it is only recorded, and no money is transferred'
   }),

@@ -12,6 +12,7 @@ import type { MeshMode } from '../../../network/streams/choice.ts'
 import { canMount, type Host } from './host.ts'
 import { sandboxVersions } from '../../../core/offering/sandbox.ts'
 import { FULL_ISOLATION, levelHas } from '../../../machine/privileged/isolation.ts'
+import { configuredPrice } from '../../../core/offering/price.ts'
 
 const MIB = 1024 * 1024
 
@@ -41,7 +42,8 @@ export function providerSettings(config: Config, host: Host, self: string, versi
     offering: config.offer && host.missing.length === 0,
     region: config.region,
     name: config.name,
-    priceMicroPerGpuHour: config.priceMicroPerGpuHour,
+    ...configuredPrice(config),
+    ...(config.chargeFriends && { chargeFriends: true }),
     allow: withSelf(config.allow, self),
     maxTermMs: config.maxTermMs,
     maxArchiveBytes: config.maxArchiveMib * MIB,
