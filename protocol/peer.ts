@@ -17,6 +17,7 @@ import { createRequester } from './requester/requester.ts'
 import { initialRequester, type RequesterState } from './requester/state.ts'
 import { initialState } from './provider/state.ts'
 import { emptyLedger, isComplete, type Ledger, unreadLedger } from './reputation/ledger.ts'
+import { isPaid } from './requester/payment/accounts.ts'
 
 export interface PeerState {
   requester: RequesterState
@@ -184,6 +185,13 @@ export function withoutVolatile({ requester, provider, standing }: PeerState): P
     provider: { ...initialState(), table: provider.table },
     standing: isComplete(standing) ? { accounts: standing.accounts } : unreadLedger()
   }
+}
+
+/** Whether a record begins a paid lease, whose amounts older versions would read as credits. */
+export function beginsPayment(record: PeerRecord): boolean {
+  if (record.type === 'provider/holdGranted') return isPaid(record.grant)
+  if (record.type === 'requester/amended') return record.added.some(isPaid)
+  return record.type === 'requester/committed' && record.gang.members.some(isPaid)
 }
 
 function durableRequester({ jobs, accounts }: RequesterState): Pick<RequesterState, 'jobs' | 'accounts'> {

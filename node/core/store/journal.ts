@@ -4,7 +4,7 @@
  */
 import { checkEntry, decodeEntry, encodeEntry, entryHash, FIRST_HASH, sequenceKey } from './entry.ts'
 import { damagedStore, StoreError, StoreErrorCode } from './errors.ts'
-import { type Database, type Section, writeSynced } from './database.ts'
+import { type Change, type Database, type Section, writeSynced } from './database.ts'
 import { entrySlices } from './slices.ts'
 import { diskProblem } from '../disk/unwritable.ts'
 
@@ -25,6 +25,7 @@ export interface Replay {
 interface QueuedEntry {
   seq: number
   bytes: Buffer
+  changes: Change[]
   done: () => void
   failed: (error: unknown) => void
 }
@@ -101,15 +102,16 @@ export class Journal {
   /**
    * Appends the records of one turn. Resolves when they are on the disk. After the first failure, all calls reject with
    * ERR_STORE_WRITE.
+   * @param changes are written atomically with the entry
    */
-  append(records: readonly unknown[]): Promise<void> {
+  append(records: readonly unknown[], changes: Change[] = []): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure)
     const seq = this.#seq + 1
     const entry = encodeEntry(seq, this.#hash, records)
     this.#seq = seq
     this.#hash = entry.hash
     const { promise, resolve, reject } = Promise.withResolvers<void>()
-    this.#queue.push({ seq, bytes: entry.bytes, done: resolve, failed: reject })
+    this.#queue.push({ seq, bytes: entry.bytes, changes, done: resolve, failed: reject })
     this.#writing ??= this.#write()
     return promise
   }
@@ -121,7 +123,10 @@ export class Journal {
       try {
         await writeSynced(
           this.#db,
-          group.map(({ seq, bytes }) => ({ type: 'put', sublevel: this.#section, key: sequenceKey(seq), value: bytes }))
+          group.flatMap(({ seq, bytes, changes }): Change[] => [
+            ...changes,
+            { type: 'put', sublevel: this.#section, key: sequenceKey(seq), value: bytes }
+          ])
         )
       } catch (cause) {
         const rest = this.#queue

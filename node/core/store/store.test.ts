@@ -9,7 +9,7 @@ import test from 'ava'
 import type { ExecutionContext } from 'ava'
 import { createDatabase, section } from './database.ts'
 import { sequenceKey } from './entry.ts'
-import { openStore, type StoreOptions, STORE_VERSION } from './store.ts'
+import { openStore, PAID_STORE_VERSION, type StoreOptions, STORE_VERSION } from './store.ts'
 
 interface State {
   sum: number
@@ -180,8 +180,15 @@ test('an older store is migrated, and a newer or unknown version is refused', as
   await filled({ dir }, 2)
   const rename = async (db: ReturnType<typeof createDatabase>): Promise<void> =>
     section(db, 'meta').put('migrated', Buffer.from('yes'))
-  const next = STORE_VERSION + 1
-  const newer = await openStore({ dir, version: next, migrations: new Map([[STORE_VERSION, rename]]) })
+  const next = PAID_STORE_VERSION + 1
+  const newer = await openStore({
+    dir,
+    version: next,
+    migrations: new Map([
+      [STORE_VERSION, rename],
+      [PAID_STORE_VERSION, rename]
+    ])
+  })
   t.is((await newer.recover(fold)).state.sum, 3)
   await newer.close()
   const { db } = await raw(dir)
@@ -189,12 +196,27 @@ test('an older store is migrated, and a newer or unknown version is refused', as
   await db.close()
   await t.throwsAsync(openStore({ dir }), {
     code: 'ERR_STORE_NEWER',
-    message: new RegExp(`store version ${next}, this one reads up to ${STORE_VERSION}\\).*SWARM_DATA_DIR`)
+    message: new RegExp(`store version ${next}, this one reads up to ${PAID_STORE_VERSION}\\).*SWARM_DATA_DIR`)
   })
   const again = await raw(dir)
   await section(again.db, 'meta').put('version', Buffer.from('teapot'))
   await again.db.close()
   await t.throwsAsync(openStore({ dir }), { code: 'ERR_STORE_DAMAGED', message: /"teapot"/ })
+})
+
+test('only a paid entry gives the store a version that 0.4.0 refuses, and it keeps that', async (t) => {
+  const dir = await folder(t)
+  const versions: string[] = []
+  for (const isPaid of [false, true, false]) {
+    const store = await openStore({ dir })
+    await store.recover(fold)
+    await store.journal.append([], isPaid ? [store.paidStamp] : [])
+    await store.close()
+    const { db } = await raw(dir)
+    versions.push(Buffer.from((await section(db, 'meta').get('version'))!).toString())
+    await db.close()
+  }
+  t.deepEqual(versions, ['2', '3', '3'])
 })
 
 test('an error names a missing database file', async (t) => {

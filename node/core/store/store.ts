@@ -3,7 +3,15 @@ import { readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { makeFolder } from '../disk/folder.ts'
 import { compact, flush } from './compact.ts'
-import { createDatabase, type Database, section, type Section, SectionName, writeSynced } from './database.ts'
+import {
+  type Change,
+  createDatabase,
+  type Database,
+  section,
+  type Section,
+  SectionName,
+  writeSynced
+} from './database.ts'
 import { dumpDatabase } from './dump.ts'
 import { codeOf, damagedStore, StoreError, StoreErrorCode, storeFolder } from './errors.ts'
 import { holderOf } from './holder.ts'
@@ -43,6 +51,8 @@ export class Store {
   readonly paidReceipts: Section
   readonly blobs: Section
   readonly data: Section
+  /** Raises the store to `PAID_STORE_VERSION`. */
+  readonly paidStamp: Change
   #db: Database
   #snapshots: Section
   #pidFile: string
@@ -65,6 +75,7 @@ export class Store {
     this.audit = section(db, SectionName.audit)
     this.blobs = section(db, SectionName.blobs)
     this.data = section(db, SectionName.data)
+    this.paidStamp = stampOf(section(db, SectionName.meta), PAID_STORE_VERSION)
     this.journal = new Journal(db, section(db, SectionName.journal), dir)
   }
 
@@ -205,12 +216,22 @@ export type Migrations = ReadonlyMap<number, (db: Database) => Promise<void>>
 export const STORE_VERSION = 2
 
 /**
+ * A store gets this version with its first paid lease: 0.4.0 would take money for credits, and drop the accounts from its
+ * snapshots. Nodes that never use money can still be downgraded. The next `STORE_VERSION` must be higher.
+ */
+export const PAID_STORE_VERSION = 3
+
+/**
  * Version 2 has kinds of journal entries that version 1 did not know: 0.1.0 would lose the job of such an entry. What version 1
  * wrote is read as it is.
  */
 export const MIGRATIONS: Migrations = new Map([[1, async () => {}]])
 
 const KEY = 'version'
+
+function stampOf(meta: Section, version: number): Change {
+  return { type: 'put', sublevel: meta, key: KEY, value: Buffer.from(String(version)) }
+}
 
 /** Checks the version of a store, and migrates it if needed. Throws ERR_STORE_NEWER or ERR_STORE_DAMAGED. */
 export async function ensureVersion(
@@ -220,8 +241,7 @@ export async function ensureVersion(
   steps = MIGRATIONS
 ): Promise<void> {
   const meta = section(db, SectionName.meta)
-  const put = (at: number): Promise<void> =>
-    writeSynced(db, [{ type: 'put', sublevel: meta, key: KEY, value: Buffer.from(String(at)) }])
+  const put = (at: number): Promise<void> => writeSynced(db, [stampOf(meta, at)])
   const stamp = await meta.get(KEY)
   const text = stamp === undefined ? undefined : Buffer.from(stamp).toString()
   if (text === undefined) return put(version)
@@ -229,10 +249,11 @@ export async function ensureVersion(
   if (!Number.isSafeInteger(found) || found < 1) {
     throw damagedStore(dir, `its version stamp is ${JSON.stringify(text)}, which no version of Swarm writes`)
   }
-  if (found > version) {
+  const newest = Math.max(version, PAID_STORE_VERSION)
+  if (found > newest) {
     throw new StoreError(
       StoreErrorCode.newer,
-      `${dir} was written by a newer Swarm (store version ${found}, this one reads up to ${version}). Update Swarm, or use another data directory (SWARM_DATA_DIR)`
+      `${dir} was written by a newer Swarm (store version ${found}, this one reads up to ${newest}). Update Swarm, or use another data directory (SWARM_DATA_DIR)`
     )
   }
   for (let at = found; at < version; at++) {

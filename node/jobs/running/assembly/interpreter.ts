@@ -1,7 +1,7 @@
 /** Creates the interpreter, which connects the protocol's state machine to the other parts of the node. */
 import { isDeadlineForOthers } from '../../../../protocol/patience.ts'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
-import { type PeerRecord, type PeerState, withoutVolatile } from '../../../../protocol/peer.ts'
+import { beginsPayment, type PeerRecord, type PeerState, withoutVolatile } from '../../../../protocol/peer.ts'
 import type { PoolAction } from '../../../../protocol/pool/types.ts'
 import { isOfSharedAttempt } from '../../../../protocol/shared-attempt.ts'
 import { PeerClocks } from '../../../network/clocks.ts'
@@ -15,6 +15,7 @@ import type { Records } from './records.ts'
 import { LateMessages } from '../late-messages.ts'
 import { Waiters } from '../waiters.ts'
 import { assertNever, type TransferEffect } from '../../../network/interpreter/world.ts'
+import type { Store } from '../../../core/store/store.ts'
 
 /**
  * @param state the state recovered from the journal
@@ -49,7 +50,7 @@ export function runProtocol(
   const interpreter: Interpreter<PeerState, PeerRecord> = new Interpreter({
     ...{ machine, state, clock, clocks, events, metrics, sign, verify },
     onOthersAnswer: (from) => twins.noteAnswer(from),
-    journal: parts.trail.guard(store.journal, link.stateOf),
+    journal: parts.trail.guard(journalOf(store), link.stateOf),
     network: p2p,
     work: { handle: (effect) => hosting.work.handle(effect) },
     transfer: { handle: (effect) => transfer(effect, parts) },
@@ -75,6 +76,16 @@ export function runProtocol(
 }
 
 export type RunningProtocol = ReturnType<typeof runProtocol>
+
+function journalOf({ journal, paidStamp }: Store) {
+  return {
+    get seq(): number {
+      return journal.seq
+    },
+    append: (records: readonly unknown[]): Promise<void> =>
+      journal.append(records, (records as readonly PeerRecord[]).some(beginsPayment) ? [paidStamp] : [])
+  }
+}
 
 /** Peers with earlier jobs in common come first, because they are the likeliest to be providers. */
 function connectedPeers({ p2p, people }: Pick<Connection, 'p2p'> & { people: PeopleNode }, state: PeerState): PeerId[] {
