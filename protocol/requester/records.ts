@@ -5,8 +5,7 @@ import type { Commit, Digest, JobId, Loss, Outcome, Output, PeerId, Result } fro
 import type { Introduced } from '../reputation/ledger.ts'
 import type { EndedLease, Exclusion, Gang, GangMember, Headway, PlanRow, Replacing } from './job.ts'
 import type { JobEvent } from './job-states.ts'
-import type { JobLive, JobProgress, RequesterState } from './state.ts'
-import type { Accounts } from './payment/accounts.ts'
+import type { Accounts, JobLive, JobProgress, RequesterState } from './state.ts'
 
 /** What is recorded about a lost attempt. */
 export interface Judged {

@@ -24,7 +24,8 @@ import type { LatestScalar } from '../messages/scalars.ts'
 import { SPLIT_RULE } from './split.ts'
 import type { Money } from '../payment/money.ts'
 import type { TrustLimits, WalletInfo } from '../payment/policy.ts'
-import type { Accounts } from './payment/accounts.ts'
+import type { Currency, Voucher } from '../messages/payment.ts'
+import type { OutgoingChannel } from '../payment/channel.ts'
 import type { Mismatch } from '../fit/mismatch.ts'
 
 export interface Introducing {
@@ -110,6 +111,23 @@ export interface JobProgress {
   at: number
   /** This member's first and latest reports that arrived without delay, for measuring its step rate. */
   timed?: { first: { step: number; at: number }; latest: { step: number; at: number } }
+}
+
+export interface ChannelAccount extends OutgoingChannel {
+  currency: Currency
+  /** The latest one. Repeated countersignatures carry it, also after their job is forgotten. */
+  voucher?: Voucher
+  /** These two are as last read from the chain. */
+  balanceMicro: number
+  isWithdrawing: boolean
+}
+
+/** They are journaled, and outlive the jobs. */
+export interface Accounts {
+  /** By `spentKey`. */
+  spent: Readonly<Record<string, number>>
+  /** By `channelKey`. */
+  channels: Readonly<Record<string, ChannelAccount>>
 }
 
 export type RequesterState = ReturnType<typeof initialRequester> & {

@@ -6,6 +6,7 @@ import { leaseEnd } from '../../../protocol/requester/_messages.ts'
 import { JOB, Script, sha256, signed } from '../../../protocol/requester/_script.ts'
 import type { ReceiptView } from '../job.ts'
 import { LateMessages } from './late-messages.ts'
+import { CHANNEL, Payer } from '../../../protocol/requester/payment/_paying.ts'
 
 const network = 'test'
 const sign = (): Uint8Array => new Uint8Array(64)
@@ -45,6 +46,13 @@ test('a provider that was away gets the same signature again after the job was f
   t.like(heard, { answer: { type: 'leaseEndAck', job: JOB, attempt: 1, epoch: 7, dispute: '' } })
   const { signature } = (heard as { answer: typeof first }).answer ?? {}
   t.like(signature?.body.receipt.body, first?.signature?.body.receipt.body as object)
+})
+
+test('it also gets the voucher for the end of a paid lease', async (t) => {
+  const payer = new Payer(CHANNEL).running(['p1']).work(10).receipt(10_000)
+  const message = signed('p1', leaseEnd(payer, 'p1', {}, payer.price))
+  const state = { ...initial, requester: { ...payer.state, jobs: {} } }
+  t.like(await hear(message, [endOf().receipt], state), { answer: { voucher: { totalMicro: 10_000 } } })
 })
 
 test('it gets the same reason again if its receipt was disputed, and a simple answer if it has none', async (t) => {

@@ -1,32 +1,13 @@
 /** What a requester has spent, and what its leases may still cost. */
 import type { PeerId } from '../../messages/messages.ts'
-import type { Currency, Payment, Voucher } from '../../messages/payment.ts'
-import { type Channel, channelKey, MAX_UNPAID_MS, type OutgoingChannel } from '../../payment/channel.ts'
+import type { Currency, Payment } from '../../messages/payment.ts'
+import { type Channel, channelKey, MAX_UNPAID_MS } from '../../payment/channel.ts'
 import { costMicro } from '../../payment/money.ts'
 import { endKey, type Gang, type GangMember, type Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
+import type { ChannelAccount, RequesterState } from '../state.ts'
 
-export interface ChannelAccount extends OutgoingChannel {
-  currency: Currency
-  /** The latest one. Repeated countersignatures carry it, also after their job is forgotten. */
-  voucher?: Voucher
-  /** These two are as last read from the chain. */
-  balanceMicro: number
-  isWithdrawing: boolean
-}
-
-/** They are journaled, and outlive the jobs. */
-export interface Accounts {
-  /** By `spentKey`. */
-  spent: Readonly<Record<string, number>>
-  /** By `channelKey`. */
-  channels: Readonly<Record<string, ChannelAccount>>
-}
-
-interface Books {
-  jobs: Readonly<Record<string, Job>>
-  accounts?: Accounts
-}
+type Books = Pick<RequesterState, 'jobs' | 'accounts'>
 
 export type PaidMember = GangMember & { payment: Payment }
 

@@ -10,7 +10,6 @@ import type { Allowance, Job } from '../job.ts'
 import { lastStarted } from '../losses.ts'
 import type { Turn } from '../turn.ts'
 import {
-  type ChannelAccount,
   costOfMs,
   isPaid,
   leasesOn,
@@ -21,6 +20,7 @@ import {
   spentMicro
 } from './accounts.ts'
 import type { Obstacle } from './obstacles.ts'
+import type { ChannelAccount } from '../state.ts'
 
 /** More than a job leaves when it is stopped at a limit, so that its successor does not start only to be stopped. */
 const MIN_PAID_MS = 2 * MAX_UNPAID_MS

@@ -3,11 +3,10 @@ import type { ReceivedBid } from '../../market/bid.ts'
 import type { LeaseGrant, Member, Signed } from '../../messages/messages.ts'
 import { type Channel, channelKey, type ChannelReport, MAX_UNPAID_MS } from '../../payment/channel.ts'
 import type { GangMember, PlanRow } from '../job.ts'
-import type { RequesterState } from '../state.ts'
+import type { ChannelAccount, RequesterState } from '../state.ts'
 import type { Turn } from '../turn.ts'
 import {
   accountOf,
-  type ChannelAccount,
   costOfMs,
   isActive,
   leasesOn,

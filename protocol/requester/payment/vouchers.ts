@@ -3,16 +3,9 @@ import type { Voucher } from '../../messages/payment.ts'
 import { channelKey } from '../../payment/channel.ts'
 import { monthOf } from '../../payment/money.ts'
 import type { Turn } from '../turn.ts'
-import {
-  accountOf,
-  type ChannelAccount,
-  type PaidLease,
-  type PaidMember,
-  renewedMicro,
-  spentKey,
-  spentMicro
-} from './accounts.ts'
+import { accountOf, type PaidLease, type PaidMember, renewedMicro, spentKey, spentMicro } from './accounts.ts'
 import { limitMicro } from './allowance.ts'
+import type { ChannelAccount } from '../state.ts'
 
 /** False after a restart until the node has reported its limits and loaded its wallet. */
 export function isReadyToPay({ state: { policy, wallet, trust } }: Turn, { channel }: PaidMember): boolean {
