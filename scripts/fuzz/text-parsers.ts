@@ -56,6 +56,7 @@ export const TEXT_PARSERS: readonly Parser[] = [
     words: ['s', 'm', 'h', 'GB', 'MiB', '.', ','],
     maxBytes: FLAG_BYTES,
     parse: text((value) => {
+      const price = (flag: string, text: string): number => readAs(JOB_FIELDS.maxPrice.kind, flag, text)
       for (const read of [time, memoryMib, price]) {
         try {
           read('--flag', value)
