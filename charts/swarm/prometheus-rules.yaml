@@ -74,6 +74,24 @@ groups:
           severity: warning
         annotations:
           summary: The GPUs of one of your jobs are idle on {{ $labels.instance }}
+      - alert: SwarmClaimDue
+        expr: swarm_alert{rule="claim-due"} == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: Earnings will be lost unless they are claimed on {{ $labels.instance }}
+      - alert: SwarmWalletFails
+        expr: swarm_alert{rule="wallet-fails"} == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: The wallet is damaged, or cannot use its chain on {{ $labels.instance }}
+      - alert: SwarmGasLow
+        expr: swarm_alert{rule="gas-low"} == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: The wallet has too little ETH for fees on {{ $labels.instance }}
       - alert: SwarmNobodyComes
         expr: swarm_alert{rule="nobody-comes"} == 1
         labels:

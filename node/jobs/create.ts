@@ -13,6 +13,7 @@ import { openHosting } from './running/assembly/hosting.ts'
 import { runProtocol } from './running/assembly/interpreter.ts'
 import type { NodeOverrides } from './running/assembly/overrides.ts'
 import { openRecords } from './running/assembly/records.ts'
+import { openWallet } from './running/assembly/wallet.ts'
 import { Deleter } from './running/deletion/deleter.ts'
 import { startUpkeep } from './running/upkeep.ts'
 import type { Config } from '../core/config/index.ts'
@@ -81,13 +82,14 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   }
   const { stateOf, report, emit } = link
   const foundation = { ...(await layFoundation(given, overrides, cleanup)), outside }
+  const wallet = await openWallet(foundation, link, cleanup)
   const connection = await connect(foundation, link, version, cleanup)
   const { records, state } = await openRecords(
     { ...foundation, p2p: connection.p2p, keptSource: (peer) => exchange.bulk.keptSource(peer) },
-    overrides.machine,
+    { ...overrides.machine, vouchers: wallet.vouchers },
     cleanup
   )
-  const context = { ...foundation, ...connection, ...records, version }
+  const context = { ...foundation, ...connection, ...records, version, wallet }
   const isOwnOrFriend = (peer: string): boolean =>
     [context.self, ...people.owners, ...people.marked, ...people.friendly].includes(peer) &&
     !people.banned.includes(peer)
@@ -196,6 +198,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   people.remember()
   reach.start()
   interpreter.input({ type: 'restarted' })
+  wallet.start()
   const limit = openMonthlyLimit({ config, isPrivate: made.closedNetwork !== undefined, stateOf, report, now })
   cleanup.adopt(new Deleter(parts), async (one) => await one.stop()).start()
   report({ type: 'contacts', contacts: people.contacts })

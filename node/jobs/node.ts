@@ -54,6 +54,7 @@ import type {
   StatusSchema
 } from './node-schema.ts'
 import type { MonthlyLimit } from './limit/monthly-limit.ts'
+import type { Wallet } from './wallet/wallet.ts'
 
 /** A lease on this node's units. */
 export type LeaseView = z.infer<typeof LeaseSchema>
@@ -243,6 +244,7 @@ export interface SwarmNode {
   /** Tokens with which fresh machines join as this node's providers. */
   readonly tokens: Pick<TokenNode, 'view' | 'create' | 'revoke'>
   readonly ownerLink: Pick<OwnerLink, 'refused' | 'view' | 'whyNoAdmission'>
+  readonly wallet: Pick<Wallet, 'info' | 'claims' | 'view' | 'setup' | 'claim' | 'withdraw' | 'send'>
 
   readonly bills: Pick<Bills, 'statement' | 'check' | 'mark' | 'earnings'>
   receipts(query?: ReceiptQuery): AsyncIterable<ReceiptView>

@@ -4,6 +4,7 @@ import { ROOTLESS_LEVELS } from '../../machine/privileged/isolation.ts'
 import { ALL_FIELDS } from '../../jobs/fields/parts.ts'
 import { MACHINE_FIELDS } from '../../jobs/fields/table.ts'
 import { addBackupCommands } from './backup/commands.ts'
+import { addWalletCommands } from './wallet/commands.ts'
 import { addBillCommands } from './bill/commands.ts'
 import { below, HELP_COMMAND } from '../command/command.ts'
 import { EXIT_CODES } from '../command/exit-codes.ts'
@@ -122,6 +123,7 @@ async function addNodeGroup(program: Command, argv: readonly string[]): Promise<
     .argument('[amount]', 'an amount with its currency, like 50USD; or off, to spend no money')
   addBillCommands(program)
   addReceiptsCommands(program)
+  addWalletCommands(program)
 }
 
 function addNetworkGroup(program: Command): void {

@@ -2738,6 +2738,112 @@ export interface Operations {
       page: string
     }
   }
+  /** Read the wallet's balances and payment channels from its chain */
+  'GET /v1/wallet': {
+    answer: {
+      chain: string
+      currency: string
+      address: string
+      token: string
+      rpcHost: string
+      payout?: string | undefined
+      balanceMicro: number
+      /** ETH in wei, as a decimal number */
+      gasWei: string
+      /** those that still hold money */
+      channels: Array<{
+        peer: string
+        /** this node's side */
+        role: 'requester' | 'provider'
+        claimedMicro: number
+        /** what the provider has earned and can still claim */
+        unclaimedMicro: number
+        /** the rest of the deposit */
+        unusedMicro: number
+        /** when a withdrawal can be completed, by the chain's clock */
+        withdrawableAt?: number | undefined
+      }>
+      warnings: Array<string>
+    }
+  }
+  /** Create the wallet, or change its settings */
+  'PATCH /v1/wallet': {
+    body: {
+      chain?: string | undefined
+      rpc?: string | undefined
+      payout?: string | undefined
+      realMoney?: boolean | undefined
+    }
+    answer: {
+      chain: string
+      currency: string
+      address: string
+      token: string
+      rpcHost: string
+      payout?: string | undefined
+      balanceMicro: number
+      /** ETH in wei, as a decimal number */
+      gasWei: string
+      /** those that still hold money */
+      channels: Array<{
+        peer: string
+        /** this node's side */
+        role: 'requester' | 'provider'
+        claimedMicro: number
+        /** what the provider has earned and can still claim */
+        unclaimedMicro: number
+        /** the rest of the deposit */
+        unusedMicro: number
+        /** when a withdrawal can be completed, by the chain's clock */
+        withdrawableAt?: number | undefined
+      }>
+      warnings: Array<string>
+    }
+  }
+  /** Claim all earnings, and pay them out */
+  'POST /v1/wallet/claim': {
+    answer: {
+      currency: string
+      claimedMicro: number
+      /** what could not be done; the rest was done */
+      failures: Array<string>
+    }
+  }
+  /** Start or complete the withdrawal of all unused deposits */
+  'POST /v1/wallet/withdraw': {
+    answer: {
+      currency: string
+      returnedMicro: number
+      pending: Array<{
+        peer: string
+        /** this node's side */
+        role: 'requester' | 'provider'
+        claimedMicro: number
+        /** what the provider has earned and can still claim */
+        unclaimedMicro: number
+        /** the rest of the deposit */
+        unusedMicro: number
+        /** when a withdrawal can be completed, by the chain's clock */
+        withdrawableAt?: number | undefined
+      }>
+      /** what could not be done; the rest was done */
+      failures: Array<string>
+    }
+  }
+  /** Send money from the wallet. Repeating the request sends it again */
+  'POST /v1/wallet/send': {
+    body: {
+      to: string
+      /** like 5USD; `all` for all tokens; `eth` for all ETH */
+      amount: string
+    }
+    answer: {
+      currency: string
+      to: string
+      sentMicro: number
+      transaction: string
+    }
+  }
   /** List how much this node risks with each provider that it pays through a channel */
   'GET /v1/trust': {
     answer: {

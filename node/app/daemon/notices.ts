@@ -74,6 +74,10 @@ export function notice(
         level: 'warn',
         text: `unsent   results or checkpoints of ${job} were not downloaded in time; keep the data directory and restart the node to deliver them`
       }
+    case 'alert:raised':
+      return event['rule'] === 'claim-due' ? { level: 'warn', text: `wallet   ${text(event['text'])}` } : undefined
+    case 'wallet:failed':
+      return { level: 'warn', text: `wallet   ${text(event['reason'])}` }
     case 'message:sent':
       return refusal(event, reported, isOwnerOnly, isolation)
     default:

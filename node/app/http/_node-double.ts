@@ -28,6 +28,12 @@ import type { PeerView } from '../../network/p2p/p2p.ts'
 import { JOB, jobOf, OTHER, SELF, statusOf } from './_samples.ts'
 import { NO_DATASET_RULES } from '../../jobs/_no-dataset-rules.ts'
 import type { JobDataView } from '../../files/data/schema.ts'
+import type { WalletView } from '../../jobs/wallet/schema.ts'
+
+const WALLET: WalletView = {
+  ...{ chain: 'local', currency: 'TEST', address: '0x01', token: '0x02', rpcHost: '127.0.0.1:8545' },
+  ...{ balanceMicro: 0, gasWei: '0', channels: [], warnings: [] }
+}
 
 /** The double, with what a test needs to play a job on it. */
 export interface NodeDouble extends SwarmNode {
@@ -288,6 +294,15 @@ export function createNodeDouble(): NodeDouble {
     },
     limit: { view: () => ({ month: '2026-12', spent: [] }), set: (limit) => ({ month: '2026-12', limit, spent: [] }) },
     datasetRules: NO_DATASET_RULES,
+    wallet: {
+      info: undefined,
+      claims: () => [],
+      view: async () => WALLET,
+      setup: async () => WALLET,
+      claim: async () => ({ currency: 'TEST', claimedMicro: 0, failures: [] }),
+      withdraw: async () => ({ currency: 'TEST', returnedMicro: 0, pending: [], failures: [] }),
+      send: async ({ to }) => ({ currency: 'TEST', to, sentMicro: 1, transaction: '0x03' })
+    },
     volumes: {
       list: async () => ({ volumes: [], unreachable: [] }),
       remove: async () => ({ volumes: [], unreachable: [] })

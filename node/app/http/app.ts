@@ -29,6 +29,7 @@ import { mapRoutes, stepsRoutes, studyRoutes } from './routes/work.ts'
 import { VERSION_HEADER } from './version.ts'
 import { asCaller, CALLER_HEADER } from '../../core/caller-env.ts'
 import { limitRoutes } from './routes/limit.ts'
+import { walletRoutes } from './routes/wallet.ts'
 
 /** Enough for a command and its environment. The node reads archives from the disk itself. */
 const MAX_BODY_BYTES = 4 * 1024 * 1024
@@ -67,6 +68,7 @@ export function createApi(context: ApiContext, version: string) {
     .route('/v1/sharing', sharingRoutes(context))
     .route('/v1/volumes', volumeRoutes(context))
     .route('/v1/trust', trustRoutes(context))
+    .route('/v1/wallet', walletRoutes(context))
     .route('/v1/audit', auditRoutes(context))
     .route('/v1/data', dataRoutes(context))
     .route('/v1', uploadRoutes(context))

@@ -40,6 +40,7 @@ import { ServicesSchema } from '../schema/service-list.ts'
 import { StepsListSchema, StepsSchema } from '../../workloads/pipelines/schema.ts'
 import { StudiesSchema, StudySchema } from '../../workloads/studies/schema.ts'
 import { LimitSchema } from '../../jobs/limit/schema.ts'
+import * as wallet from '../../jobs/wallet/schema.ts'
 
 /** `summary` may link to pages in `docs/`. `status` is that of a success, and `media` is the media type of the response. */
 export type Operation = [summary: string, answer?: z.ZodType, status?: number, media?: string]
@@ -264,6 +265,13 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       'application/octet-stream'
     ],
     'POST /v1/jobs/:job/notebook': ['Serve the JupyterLab of a `swarm notebook` job on loopback', jobs.DashboardSchema]
+  },
+  Wallet: {
+    'GET /v1/wallet': ["Read the wallet's balances and payment channels from its chain", wallet.WalletSchema],
+    'PATCH /v1/wallet': ['Create the wallet, or change its settings', wallet.WalletSchema],
+    'POST /v1/wallet/claim': ['Claim all earnings, and pay them out', wallet.ClaimedSchema],
+    'POST /v1/wallet/withdraw': ['Start or complete the withdrawal of all unused deposits', wallet.WithdrawnSchema],
+    'POST /v1/wallet/send': ['Send money from the wallet. Repeating the request sends it again', wallet.SentSchema]
   },
   Receipts: {
     'GET /v1/trust': ['List how much this node risks with each provider that it pays through a channel', TrustSchema],

@@ -63,6 +63,9 @@ test('a node where all is well says nothing, and each rule finds its fault', (t)
     'fails-here': { rest: { hosted: [1, 2, 3].map(() => ({ cause: 'runtime-failed', endedAt: 900 })) as never } },
     'job-waits': { rest: { nowAt: DAY_MS, jobs: [{ ...failed('j-1'), waiting: {}, submittedAt: 0 } as never] } },
     'gpus-idle': { rest: { idle: [{ job: failed('j-1'), idle: {} as never }] } },
+    'claim-due': { rest: { wallet: { claimDue: '2.00 USD is not claimed yet' } } },
+    'wallet-fails': { rest: { wallet: { failing: 'wallet.key is damaged' } } },
+    'gas-low': { rest: { wallet: { lowGas: 'the wallet needs ETH' } } },
     'nobody-comes': { rest: { nowAt: 8 * DAY_MS } },
     'newer-version': { status: { installed: { newer: '0.3.0' } } }
   }

@@ -11,6 +11,7 @@ import type { Missed } from '../hosted/passed-by.ts'
 import type { JobView } from '../job.ts'
 import type { HostedView, NodeStatus } from '../node.ts'
 import { ReachKind } from '../../network/reach-kind.ts'
+import type { WalletWarnings } from '../wallet/account.ts'
 
 /** What rules look at. */
 export interface Facts {
@@ -25,6 +26,7 @@ export interface Facts {
   hosted: readonly HostedView[]
   /** Jobs of these days that asked for a lower price. */
   missed: Missed
+  wallet?: WalletWarnings
 }
 
 /** What is wrong, in a sentence, and the command that helps. */
@@ -178,6 +180,20 @@ export const RULES = {
     summary: 'The GPUs of one of your jobs are idle',
     find: ({ idle: [first] }) =>
       first && found(`the GPUs of ${first.job.name} are idle`, `swarm job show ${first.job.job}`)
+  },
+  'claim-due': {
+    summary: 'Earnings will be lost unless they are claimed',
+    find: ({ wallet }) => (wallet?.claimDue === undefined ? undefined : found(wallet.claimDue, 'swarm wallet claim'))
+  },
+  'wallet-fails': {
+    summary: 'The wallet is damaged, or cannot use its chain',
+    forMs: 15 * MINUTE_MS,
+    find: ({ wallet }) => (wallet?.failing === undefined ? undefined : found(wallet.failing, 'swarm wallet'))
+  },
+  'gas-low': {
+    summary: 'The wallet has too little ETH for fees',
+    forMs: 15 * MINUTE_MS,
+    find: ({ wallet }) => (wallet?.lowGas === undefined ? undefined : found(wallet.lowGas, 'swarm wallet'))
   },
   'nobody-comes': {
     summary: 'The machine is offered but unused',

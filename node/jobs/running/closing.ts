@@ -15,7 +15,9 @@ const FLUSH_MS = 2000
 /** How long its parts may take to close. Libp2p alone may take 10 s of it. */
 const TEARDOWN_MS = 25_000
 
-type ClosingParts = HandoverParts & Pick<NodeParts, 'waiters' | 'teardown' | 'failed'>
+type ClosingParts = HandoverParts &
+  Pick<NodeParts, 'waiters' | 'teardown' | 'failed'> &
+  Partial<Pick<NodeParts, 'wallet'>>
 
 /**
  * Waits until the work of this node's leases has ended, lets peers fetch what only this node has, and closes all parts.
@@ -40,6 +42,7 @@ export async function closeInOrder(
     await within(END_LEASES_MS + MAX_SAVING_MS, Promise.race([ended, failed]))
     await handover(parts, failure.signal, deadlineMono)
     await within(FLUSH_MS, interpreter.flushed())
+    await parts.wallet?.claimBeforeStop()
   }
   const error = await Promise.race([finish(), failed]).then(
     () => undefined,

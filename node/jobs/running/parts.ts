@@ -23,6 +23,7 @@ import type { PathFollower } from './path-follower.ts'
 import type { UsageFollower } from './usage-follower.ts'
 import type { PoolRole } from './pool-role.ts'
 import type { MonthlyLimit } from '../limit/monthly-limit.ts'
+import type { Wallet } from '../wallet/wallet.ts'
 
 export interface NodeParts extends Foundation, Connection, Records, Exchange, RunningProtocol {
   version: string
@@ -40,6 +41,7 @@ export interface NodeParts extends Foundation, Connection, Records, Exchange, Ru
   projects: ProjectNode
   tokens: TokenNode
   ownerLink: OwnerLink
+  wallet: Wallet
   poolRole: PoolRole | undefined
   /** Detects double leases by comparing providers' signed grants with other nodes. */
   promises: DoubleLeases

@@ -33,6 +33,7 @@ import { ownPools } from '../pool-listing.ts'
 import { handover, isConfined, lateDriverWarnings } from '../../machine/privileged/monitor/confined.ts'
 import type { MonthlyLimit } from '../limit/monthly-limit.ts'
 import { priceWarnings } from '../hosted/charging.ts'
+import type { Wallet } from '../wallet/wallet.ts'
 
 const HOSTED_DAYS = 7
 const MOST_JOBS = 200
@@ -52,6 +53,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   readonly trust: NodeParts['trust']
   readonly tokens: TokenNode
   readonly ownerLink: OwnerLink
+  readonly wallet: Wallet
   readonly maintainers: Maintainers
   readonly provider: ProviderSide
   readonly bills: Bills
@@ -71,6 +73,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     this.trust = parts.trust
     this.tokens = parts.tokens
     this.ownerLink = parts.ownerLink
+    this.wallet = parts.wallet
     this.maintainers = parts.maintainers
     this.closed = this.#closed.promise
     this.closed.catch(() => {})
@@ -161,7 +164,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
       const idle = this.parts.usage.idle(job.job, job.attempt)
       return idle === undefined ? [] : [{ job, idle }]
     })
-    return { nowAt, status, usage: this.provider.usage(), jobs, idle, hosted, missed }
+    return { nowAt, status, usage: this.provider.usage(), jobs, idle, hosted, missed, wallet: this.wallet.warnings }
   }
 
   peers() {

@@ -21,6 +21,7 @@ import { Traces } from './traces.ts'
 import { assertNever } from './world.ts'
 import type { Network, TransferHandler, WorkHandler } from './world.ts'
 import type { Verdict } from '../p2p/p2p.ts'
+import type { ChannelEffect } from '../../../protocol/payment/channel.ts'
 
 export interface JournalPort {
   append(records: readonly JournalRecord[]): Promise<void>
@@ -37,6 +38,7 @@ export interface InterpreterOptions<S, R extends JournalRecord> {
   work: WorkHandler
   transfer: TransferHandler
   pool?: (action: PoolAction) => void
+  wallet?: (effect: ChannelEffect) => void
   events: EventLog
   metrics: Metrics
   clock: Clock
@@ -276,6 +278,9 @@ export class Interpreter<S, R extends JournalRecord> {
         return transfer.handle(effect)
       case 'pool':
         return this.#options.pool?.(effect.action)
+      case 'fundChannel':
+      case 'readChannel':
+        return this.#options.wallet?.(effect)
       case 'emit':
         return this.emit(effect.event)
       default:

@@ -11,7 +11,7 @@ import { type CliError, internalError } from '../../command/errors.ts'
 import { END_MS, isRunning } from '../../connection/node-process.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { plain } from '../../format/text.ts'
-import { printJson } from '../../terminal/output.ts'
+import { printJson, warn } from '../../terminal/output.ts'
 import { monitorOf } from '../../setup/confinement.ts'
 
 export interface StopFlags extends DrainFlags {
@@ -40,7 +40,8 @@ export async function stopNode({ flags, env, output }: Invocation<StopFlags>): P
   const pid = monitor ?? status.pid
   const unwritten = new Set(warnings.filter((warning) => warning.includes('cannot be written')))
   const leaving = new AbortController()
-  const told = collectFailures(client, unwritten, askedAt, leaving.signal)
+  const unclaimed: string[] = []
+  const told = collectFailures(client, unwritten, unclaimed, askedAt, leaving.signal)
   try {
     if (flags.whenIdle === true || deadlineMs !== undefined) {
       const { result } = await drain(client, { deadlineMs, stop: true, err: output.err })
@@ -54,6 +55,7 @@ export async function stopNode({ flags, env, output }: Invocation<StopFlags>): P
     // If the node goes on, the open stream would keep this command.
     leaving.abort()
   }
+  for (const text of unclaimed) warn(output.err, plain(text))
   if (output.json) {
     printJson(output, { stopped: true, pid, activeJobs, unwritten: [...unwritten] })
     return ExitCode.ok
@@ -73,17 +75,21 @@ function hangs(dataDir: string, what: string, pid: number | undefined): CliError
   return internalError('ERR_NODE_HANGS', message, hint)
 }
 
-/** Adds what the node could not write while it was stopping, for example because its disk is full. Resolves when it has ended. */
+/** Adds what the node could not write or claim while it was stopping. Resolves when it has ended. */
 async function collectFailures(
   client: ApiClient,
   found: Set<string>,
+  unclaimed: string[],
   sinceAt: number,
   signal: AbortSignal
 ): Promise<void> {
   try {
     const query = { sinceAt: String(sinceAt) }
-    for await (const { event, reason } of serverEvents<LogEvent>(client.events.$get({ query }, { init: { signal } })))
+    for await (const { event, reason, rule, text } of serverEvents<LogEvent>(
+      client.events.$get({ query }, { init: { signal } })
+    ))
       if ((event === 'disk:unwritten' || event === 'node:failed') && typeof reason === 'string') found.add(reason)
+      else if (event === 'alert:raised' && rule === 'claim-due') unclaimed.push(String(text))
   } catch {
     // The connection ends with the node.
   }

@@ -16,6 +16,7 @@ import { LateMessages } from '../late-messages.ts'
 import { Waiters } from '../waiters.ts'
 import { assertNever, type TransferEffect } from '../../../network/interpreter/world.ts'
 import type { Store } from '../../../core/store/store.ts'
+import type { Wallet } from '../../wallet/wallet.ts'
 
 /**
  * @param state the state recovered from the journal
@@ -25,7 +26,7 @@ export function runProtocol(
   parts: Foundation &
     Connection &
     Records &
-    Exchange & { hosting: Hosting; people: PeopleNode; pool: (action: PoolAction) => void },
+    Exchange & { hosting: Hosting; people: PeopleNode; wallet: Wallet; pool: (action: PoolAction) => void },
   state: PeerState,
   link: InterpreterLink,
   failure: AbortSignal | undefined,
@@ -55,6 +56,7 @@ export function runProtocol(
     work: { handle: (effect) => hosting.work.handle(effect) },
     transfer: { handle: (effect) => transfer(effect, parts) },
     pool: parts.pool,
+    wallet: (effect) => parts.wallet.handle(effect),
     networkName: config.network,
     take: (message) => {
       parts.passedBy.see(message, link.stateOf().provider.live.settings)

@@ -9,8 +9,8 @@ import type { Config } from '../../../core/config/index.ts'
 import type { Identity } from '../../../network/p2p/identity.ts'
 import { maxResultBytes } from '../../../files/result-limit.ts'
 
-/** Overrides for tests and the testnet. */
-export type MachineChanges = Pick<PeerMachineOptions, 'ranker' | 'terms' | 'edition'>
+/** The wallet's signer, and overrides for tests and the testnet. */
+export type MachineChanges = Pick<PeerMachineOptions, 'ranker' | 'terms' | 'edition' | 'vouchers'>
 
 export function createMachine(
   { peer: self, sign }: Pick<Identity, 'peer' | 'sign'>,

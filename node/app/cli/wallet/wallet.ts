@@ -1,0 +1,124 @@
+/** `swarm wallet` and its subcommands. */
+import { text } from 'node:stream/consumers'
+import { TEST_CURRENCY } from '../../../../protocol/payment/money.ts'
+import { formatEther } from '../../../core/chain/chains.ts'
+import { given } from '../../../core/given.ts'
+import { formatAmount } from '../../../core/text/money.ts'
+import type { WalletSetup, WalletView } from '../../../jobs/wallet/schema.ts'
+import type { Invocation } from '../../command/command.ts'
+import { UsageError } from '../../command/errors.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
+import { ensureNode } from '../../connection/background.ts'
+import { findNode } from '../../connection/connect.ts'
+import { printFields, printTable } from '../../format/table.ts'
+import { plain } from '../../format/text.ts'
+import { dateTime, shortPeer } from '../../format/units.ts'
+import { answer, type ApiClient } from '../../http/client.ts'
+import { type Output, printJson, warn } from '../../terminal/output.ts'
+import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
+
+async function connect(invocation: Invocation<object>): Promise<ApiClient> {
+  return await ensureNode(await findNode(invocation.flags, invocation.env), invocation)
+}
+
+export async function showWallet(invocation: Invocation<object>): Promise<void> {
+  printWallet(invocation.output, await answer((await connect(invocation)).wallet.$get()))
+}
+
+export async function setUpWallet(invocation: Invocation<WalletSetup>): Promise<void> {
+  const { flags, output } = invocation
+  const { chain, payout, realMoney } = flags
+  const rpc = flags.rpc === '-' ? (await text(process.stdin)).trim() : flags.rpc
+  const json = given({ chain, rpc, payout, realMoney })
+  const wallet = await answer((await connect(invocation)).wallet.$patch({ json }))
+  printWallet(output, wallet)
+  if (output.json) return
+  const { currency } = wallet
+  output.err.line(`next steps:
+  1. back up the key, since a lost key is lost money: swarm backup FILE
+  2. send a little ETH on ${wallet.chain} to the address: every deposit, claim and withdrawal costs a fee`)
+  output.err.line(
+    wallet.payout === undefined
+      ? `  3. send it only as much USDC as you will spend, and set a limit: swarm limit 10${currency}`
+      : `  3. set a price: swarm provider set --price 0.40${currency}`
+  )
+}
+
+function printWallet(output: Output, wallet: WalletView): void {
+  if (output.json) return printJson(output, wallet)
+  const amount = (micro: number): string => formatAmount(micro, wallet.currency)
+  printFields(output.out, {
+    address: wallet.address,
+    chain: `${wallet.chain} (${wallet.currency === TEST_CURRENCY ? 'test tokens' : 'real money'}), through ${wallet.rpcHost}`,
+    token: `USDC at ${wallet.token}`,
+    balance: amount(wallet.balanceMicro),
+    'for fees': formatEther(BigInt(wallet.gasWei)),
+    payout: wallet.payout ?? 'none; to be paid, run: swarm wallet setup --payout ADDRESS'
+  })
+  if (wallet.channels.length > 0) {
+    output.out.line()
+    printTable(output.out, wallet.channels, [
+      { head: 'CHANNEL', cell: ({ role, peer }) => `${role === 'provider' ? 'from' : 'to'} ${shortPeer(peer)}` },
+      { head: 'CLAIMED', right: true, cell: ({ claimedMicro }) => amount(claimedMicro) },
+      { head: 'UNCLAIMED', right: true, cell: ({ unclaimedMicro }) => amount(unclaimedMicro) },
+      { head: 'UNUSED', right: true, cell: ({ unusedMicro }) => amount(unusedMicro) },
+      {
+        head: 'WITHDRAWAL',
+        cell: ({ withdrawableAt }) => (withdrawableAt === undefined ? '' : dateTime(withdrawableAt))
+      }
+    ])
+  }
+  for (const warning of wallet.warnings) warn(output.err, plain(warning))
+}
+
+export async function claim(invocation: Invocation<object>): Promise<number> {
+  const { output } = invocation
+  const claimed = await answer((await connect(invocation)).wallet.claim.$post())
+  const { claimedMicro, currency, failures } = claimed
+  if (output.json) printJson(output, claimed)
+  else if (claimedMicro > 0) output.out.line(`claimed ${formatAmount(claimedMicro, currency)}`)
+  else if (failures.length === 0) output.out.line('nothing to claim')
+  return printFailures(output, failures)
+}
+
+export async function withdraw(invocation: Invocation<object>): Promise<number> {
+  const { output } = invocation
+  const withdrawn = await answer((await connect(invocation)).wallet.withdraw.$post())
+  const { returnedMicro, currency, pending, failures } = withdrawn
+  if (output.json) printJson(output, withdrawn)
+  else {
+    if (returnedMicro > 0) output.out.line(`${formatAmount(returnedMicro, currency)} is back in the wallet`)
+    else if (pending.length + failures.length === 0) output.out.line('no unused deposits')
+    for (const { unusedMicro, peer, withdrawableAt = 0 } of pending)
+      output.out.line(
+        `${formatAmount(unusedMicro, currency)} returns from ${shortPeer(peer)} after ${dateTime(withdrawableAt)}`
+      )
+    if (pending.length > 0)
+      output.err.line('the node completes this by itself; until then, it cannot pay these providers')
+  }
+  return printFailures(output, failures)
+}
+
+function printFailures({ err }: Output, failures: readonly string[]): number {
+  for (const failure of failures) err.line(`${err.colors.red('failed:')} ${plain(failure)}`)
+  return failures.length === 0 ? ExitCode.ok : ExitCode.internal
+}
+
+export async function send(invocation: Invocation<{ yes?: true }>): Promise<void> {
+  const { args, flags, output } = invocation
+  const [amount = '', to = ''] = args
+  const { wallet } = await connect(invocation)
+  if (flags.yes !== true) {
+    const { chain } = await answer(wallet.$get())
+    const question = `Send ${plain(amount)} to ${plain(to)} on ${chain}? This cannot be undone. [y/N]`
+    if (
+      !canAsk(output) ||
+      (await askConsent(output.err, question, YES_NO, false, new AbortController().signal)) !== true
+    )
+      throw new UsageError('nothing was sent', 'a transfer cannot be undone: confirm it with --yes')
+  }
+  const sent = await answer(wallet.send.$post({ json: { amount, to } }))
+  if (output.json) return printJson(output, sent)
+  const what = amount === 'eth' ? 'the remaining ETH' : formatAmount(sent.sentMicro, sent.currency)
+  output.out.line(`sent ${what} to ${sent.to} in transaction ${sent.transaction}`)
+}

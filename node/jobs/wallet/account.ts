@@ -1,0 +1,212 @@
+/** A wallet with its key on one chain. Importing this loads the Ethereum library. */
+import type { ChannelEffect, VoucherSigner } from '../../../protocol/payment/channel.ts'
+import { TEST_CURRENCY } from '../../../protocol/payment/money.ts'
+import type { WalletInfo } from '../../../protocol/payment/policy.ts'
+import { CHAINS } from '../../core/chain/chains.ts'
+import { addressOf, ChainClient, checksummed, newKey, voucherSigner } from '../../core/chain/index.ts'
+import { isUnconfirmedRestore } from '../../core/disk/restored.ts'
+import { given } from '../../core/given.ts'
+import { DAY_MS, HOUR_MS } from '../../core/text/duration.ts'
+import { formatAmount, parseAmount } from '../../core/text/money.ts'
+import { Channels, holdsMoney, tryEach, type WalletOptions } from './channels.ts'
+import { atRisk, claim, isClaimDue, lostMicro, type Occasion, refundIdle } from './claims.ts'
+import { deposit, finishWithdrawal, withdraw } from './deposits.ts'
+import { refused, SETUP, WalletError } from './errors.ts'
+import { readKey, readSaved, type Saved, writeKey } from './files.ts'
+import type { Claimed, Sent, WalletSend, WalletSetup, WalletView, Withdrawn } from './schema.ts'
+import { otherAddress, settingsOf } from './settings.ts'
+
+/** The owner is warned when the ETH pays for fewer claims. */
+const LOW_GAS_CLAIMS = 3n
+
+/** Sentences for the owner. */
+export interface WalletWarnings {
+  failing?: string | undefined
+  claimDue?: string | undefined
+  lowGas?: string | undefined
+}
+
+export class Account {
+  readonly info: WalletInfo
+  readonly signer: VoucherSigner
+  readonly channels: Channels
+  readonly #openedAt: number
+  /** When the daily work last succeeded. */
+  #dailyAt = -Infinity
+  #failure: string | undefined
+  #isGasLow = false
+
+  private constructor(options: WalletOptions, key: string, saved: Saved) {
+    const { chain: name, rpc, payout } = saved.settings
+    const [chain, address] = [CHAINS[name], addressOf(key)]
+    const payee = payout === undefined ? undefined : { receiver: payout.toLowerCase(), authorizer: address }
+    this.info = { chain: name, currency: chain.currency, address, ...given({ payee }) }
+    this.signer = voucherSigner(chain, key)
+    this.channels = new Channels(options, new ChainClient({ chain, rpcUrl: rpc, key }), saved)
+    this.#openedAt = options.now()
+  }
+
+  /** @throws WalletError */
+  static open(options: WalletOptions): Account {
+    const [key, saved] = [readKey(options.dataDir), readSaved(options.dataDir)]
+    const unusable = (why: string): WalletError =>
+      new WalletError('ERR_WALLET_DAMAGED', `wallet.json in ${options.dataDir} ${why}: run \`${SETUP}\``)
+    if (key === undefined || saved === undefined) throw unusable('is missing')
+    try {
+      settingsOf({}, saved.settings, addressOf(key))
+    } catch (error) {
+      throw unusable(`has a bad setting (${(error as Error).message})`)
+    }
+    return new Account(options, key, saved)
+  }
+
+  /** Saves nothing unless the endpoint serves the chain. @throws WalletError, ChainError */
+  static async setUp(options: WalletOptions, asked: WalletSetup, before: Account | undefined): Promise<Account> {
+    const [oldKey, saved] = [readKey(options.dataDir), before?.channels.saved ?? readSaved(options.dataDir)]
+    const key = oldKey ?? newKey()
+    if (before !== undefined && before.info.address !== addressOf(key))
+      throw refused('wallet.key has changed since this node started: put it back, or restart the node')
+    const settings = settingsOf(asked, saved?.settings, addressOf(key))
+    const account = new Account(options, key, { channels: [], claims: [], ...saved, settings })
+    try {
+      await account.channels.client.check()
+      if (before !== undefined && before.info.chain !== settings.chain) await before.#checkLeaving()
+      if (oldKey === undefined) writeKey(options.dataDir, key)
+      account.channels.save()
+      return account
+    } catch (error) {
+      account.channels.client.close()
+      throw error
+    }
+  }
+
+  async #checkLeaving(): Promise<void> {
+    const { channels, info } = this
+    if (info.currency !== TEST_CURRENCY && ownsMoney(await this.view()))
+      throw refused(`money is left on ${info.chain}: first run \`swarm wallet claim\`, \`withdraw\` and \`send\``)
+    if ([...channels.list('provider'), ...channels.list('requester')].some(channels.options.isInUse))
+      throw refused(`a job is being paid on ${info.chain}: repeat the command when it has ended`)
+  }
+
+  /** Resolves with whether the channel needs a claim at once. */
+  async run(effect: ChannelEffect): Promise<boolean> {
+    const [{ channels }, { channel }] = [this, effect]
+    if (channels.roleIn(channel) === undefined)
+      throw refused('this channel belongs to another wallet or chain: see `swarm wallet`')
+    if (channels.known(channel) !== undefined) channels.touch(channel)
+    await (effect.type === 'fundChannel' ? deposit(channels, channel, effect.balanceMicro) : channels.read(channel))
+    return isClaimDue(channels, channel, 'urgent')
+  }
+
+  /** Does whatever is due. What fails is tried again by the next call. */
+  async upkeep(): Promise<void> {
+    const { channels } = this
+    const { now, dataDir, emit } = channels.options
+    // The wall clock can be set back.
+    const isDaily = Math.abs(now() - this.#dailyAt) >= DAY_MS
+    const { failures } = await claim(channels, isDaily ? 'daily' : 'urgent')
+    if (isDaily && failures.length === 0) this.#dailyAt = now()
+    const deposits = channels.list('requester').filter((channel) => {
+      const view = channels.view(channel)
+      return view.withdrawableAt !== undefined || (isDaily && view.unusedMicro > 0)
+    })
+    failures.push(...(await tryEach(deposits, async (channel) => await finishWithdrawal(channels, channel))))
+    // After a start, requesters get time to deliver their last vouchers.
+    if (now() - this.#openedAt >= HOUR_MS && !isUnconfirmedRestore(dataDir))
+      failures.push(...(await refundIdle(channels)))
+    await this.#balances().catch((error: Error) => failures.push(error.message))
+    const [reason] = failures
+    if (reason !== undefined && reason !== this.#failure) emit({ event: 'wallet:failed', reason })
+    this.#failure = reason
+    if (atRisk(channels) !== undefined) channels.trySave()
+  }
+
+  async #balances(): Promise<{ tokenMicro: number; gasWei: bigint }> {
+    const { client } = this.channels
+    const [balances, feeWei] = await Promise.all([client.balances(), client.claimFeeWei()])
+    const isUsed = this.info.payee !== undefined || balances.tokenMicro > 0
+    this.#isGasLow = isUsed && balances.gasWei <= LOW_GAS_CLAIMS * feeWei
+    return balances
+  }
+
+  /** What can be lost without a claim, and when. */
+  get risk(): string | undefined {
+    const risk = atRisk(this.channels)
+    if (risk === undefined) return undefined
+    const time = new Date(risk.byAt).toISOString().slice(0, 16).replace('T', ' ')
+    return `${formatAmount(risk.micro, this.info.currency)} is not claimed yet, and can be lost after ${time} UTC`
+  }
+
+  get warnings(): WalletWarnings {
+    const { address, chain } = this.info
+    const [failure, leftMs] = [this.#failure, (atRisk(this.channels)?.byAt ?? Infinity) - this.channels.options.now()]
+    const isUrgent =
+      leftMs < 5 * DAY_MS || this.channels.list('provider').some((one) => isClaimDue(this.channels, one, 'urgent'))
+    return {
+      failing: failure && `the wallet cannot do its work: ${failure}`,
+      claimDue: failure !== undefined && isUrgent ? this.risk : undefined,
+      lowGas: this.#isGasLow
+        ? `the wallet needs ETH for fees: send some to ${checksummed(address)} on ${chain}`
+        : undefined
+    }
+  }
+
+  async view(): Promise<WalletView> {
+    const { channels } = this
+    const { chain, rpc, payout } = channels.saved.settings
+    const { tokenMicro, gasWei } = await this.#balances()
+    const all = [
+      ...channels.list('requester'),
+      ...channels.list('provider').filter((one) => holdsMoney(channels.view(one)))
+    ]
+    for (const channel of all) await channels.read(channel)
+    const warnings = Object.values(this.warnings).filter((text) => typeof text === 'string')
+    const lost = lostMicro(channels)
+    if (lost > 0)
+      warnings.push(`${formatAmount(lost, channels.currency)} of earnings was withdrawn before this node claimed it`)
+    return {
+      ...{ chain, currency: channels.currency, rpcHost: new URL(rpc).host, ...given({ payout }) },
+      ...{ address: checksummed(this.info.address), token: checksummed(CHAINS[chain].token.address) },
+      ...{ balanceMicro: tokenMicro, gasWei: String(gasWei) },
+      channels: all.map((channel) => channels.view(channel)).filter(holdsMoney),
+      warnings
+    }
+  }
+
+  async claim(occasion: Occasion): Promise<Claimed> {
+    const claimed = await claim(this.channels, occasion)
+    this.#failure = claimed.failures[0]
+    return claimed
+  }
+
+  async withdraw(): Promise<Withdrawn> {
+    return await withdraw(this.channels)
+  }
+
+  async send({ to, amount }: WalletSend): Promise<Sent> {
+    const { client, currency } = this.channels
+    const address = otherAddress(to, this.info.address)
+    if (amount === 'eth' && ownsMoney(await this.view()))
+      throw refused('the wallet needs its ETH to move the money that is left: see `swarm wallet`')
+    const sent = await (amount === 'eth'
+      ? client.sendEther(address)
+      : client.sendTokens(address, tokensOf(amount, currency)))
+    if (sent === undefined) throw refused('there is nothing to send: see `swarm wallet`')
+    const result = { currency, to, sentMicro: sent.micro, transaction: sent.hash }
+    this.channels.options.emit({ event: 'wallet:sent', ...result })
+    return result
+  }
+}
+
+function ownsMoney({ balanceMicro, channels }: WalletView): boolean {
+  return (
+    balanceMicro > 0 || channels.some((one) => (one.role === 'provider' ? one.unclaimedMicro : one.unusedMicro) > 0)
+  )
+}
+
+function tokensOf(text: string, currency: string): number | 'all' {
+  if (text === 'all') return text
+  const amount = parseAmount(text)
+  if (amount?.currency === currency && amount.micro > 0) return amount.micro
+  throw refused(`name an amount like 5${currency}, or all, or eth for the ETH that is left`)
+}

@@ -1,0 +1,96 @@
+/** The provider's side of its channels: claims, payouts, and refunds of idle deposits. */
+import { type Channel, WITHDRAW_DELAY_MS } from '../../../protocol/payment/channel.ts'
+import { TEST_CURRENCY } from '../../../protocol/payment/money.ts'
+import { DAY_MS } from '../../core/text/duration.ts'
+import { type Channels, holdsMoney, recordOf, tryEach } from './channels.ts'
+import type { Claimed } from './schema.ts'
+
+/** A claim and its payout cost about this much at Base's lowest fee. The node does not know the price of ETH. */
+const DUST_MICRO = 2000
+/** Less than this waits for more, unless the requester withdraws. */
+const DAILY_MICRO = 20_000
+const IDLE_MS = 7 * DAY_MS
+
+/** `urgent` claims only from channels with a withdrawal, and `asked` claims dust too. */
+export type Occasion = 'urgent' | 'daily' | 'asked'
+
+function isWorth({ currency }: Channels, micro: number, leastMicro: number): boolean {
+  return micro >= (currency === TEST_CURRENCY ? 1 : leastMicro)
+}
+
+export function isClaimDue(channels: Channels, channel: Channel, occasion: Occasion): boolean {
+  const { role, unclaimedMicro, withdrawableAt } = channels.view(channel)
+  if (role !== 'provider') return false
+  if (occasion === 'asked') return unclaimedMicro > 0
+  if (withdrawableAt !== undefined) return isWorth(channels, unclaimedMicro, DUST_MICRO)
+  return occasion === 'daily' && isWorth(channels, unclaimedMicro, DAILY_MICRO)
+}
+
+/** A withdrawal can have begun right after the last read. */
+function claimBy(channels: Channels, channel: Channel): number {
+  const known = channels.known(channel)
+  return known === undefined ? channels.options.now() : (known.withdrawableAt ?? known.readAt + WITHDRAW_DELAY_MS)
+}
+
+/** What is worth a claim, and when the first of it can be lost. */
+export function atRisk(channels: Channels): { micro: number; byAt: number } | undefined {
+  const unclaimed = (channel: Channel): number => channels.view(channel).unclaimedMicro
+  const open = channels.list('provider').filter((channel) => isWorth(channels, unclaimed(channel), DUST_MICRO))
+  if (open.length === 0) return undefined
+  return {
+    micro: open.reduce((sum, channel) => sum + unclaimed(channel), 0),
+    byAt: Math.min(...open.map((channel) => claimBy(channels, channel)))
+  }
+}
+
+export async function claim(channels: Channels, occasion: Occasion): Promise<Claimed> {
+  const { client, currency, options } = channels
+  const all = channels.list('provider')
+  const open = all
+    .filter((channel) => earnedMicro(channels, channel) > (channels.known(channel)?.claimedMicro ?? 0))
+    .filter((channel) => occasion !== 'urgent' || holdsMoney(channels.view(channel)))
+    .sort((a, b) => claimBy(channels, a) - claimBy(channels, b))
+  let claimedMicro = 0
+  const failures = await tryEach(open, async (channel) => {
+    await channels.read(channel)
+    const incoming = recordOf(options.incoming(), channel)
+    if (incoming === undefined || !isClaimDue(channels, channel, occasion)) return
+    const sent = await client.claim(incoming)
+    claimedMicro += sent?.micro ?? 0
+    await channels.read(channel)
+    if (sent !== undefined)
+      options.emit({ event: 'wallet:claimed', peer: channel.requester, micro: sent.micro, currency })
+  })
+  // A crash can come between a claim and its payout, so this does not depend on a claim just now.
+  const receivers = occasion === 'urgent' && claimedMicro === 0 ? [] : all.map(({ receiver }) => receiver)
+  failures.push(...(await tryEach(new Set(receivers), async (receiver) => await client.settle(receiver))))
+  return { currency, claimedMicro, failures: [...new Set(failures)] }
+}
+
+/** Earnings that their deposits no longer cover. */
+export function lostMicro(channels: Channels): number {
+  const lost = (channel: Channel): number =>
+    earnedMicro(channels, channel) - (channels.known(channel)?.balanceMicro ?? Infinity)
+  return channels.list('provider').reduce((sum, channel) => sum + Math.max(0, lost(channel)), 0)
+}
+
+function earnedMicro({ options }: Channels, channel: Channel): number {
+  return recordOf(options.incoming(), channel)?.earnedMicro ?? 0
+}
+
+/** A requester that has used many providers would otherwise have its money locked with all of them. */
+export async function refundIdle(channels: Channels): Promise<string[]> {
+  const { client, currency, options } = channels
+  const isIdle = (channel: Channel): boolean =>
+    options.now() - (channels.known(channel)?.usedAt ?? Infinity) >= IDLE_MS &&
+    !options.isInUse(channel) &&
+    // Otherwise strangers could make this node pay fees for nothing.
+    isWorth(channels, Math.min(earnedMicro(channels, channel), channels.view(channel).unusedMicro), DUST_MICRO)
+  return await tryEach(channels.list('provider').filter(isIdle), async (channel) => {
+    const sent = await channels.change(channel, async () =>
+      isIdle(channel) ? await client.refund(channel, earnedMicro(channels, channel)) : undefined
+    )
+    if (sent !== undefined)
+      options.emit({ event: 'wallet:refunded', peer: channel.requester, micro: sent.micro, currency })
+  })
+}

@@ -1,0 +1,59 @@
+/** The requester's side of its channels: deposits and withdrawals. */
+import type { Channel, ChannelFunds } from '../../../protocol/payment/channel.ts'
+import { ChainErrorCode } from '../../core/chain/errors.ts'
+import { type Channels, recordOf, tryEach } from './channels.ts'
+import { refused } from './errors.ts'
+import type { Withdrawn } from './schema.ts'
+
+/** A wallet with too little deposits what it has before this rejects, since the job may need no more. */
+export async function deposit(channels: Channels, channel: Channel, balanceMicro: number): Promise<void> {
+  const { client, currency, options } = channels
+  const raiseTo = async (target: (funds: ChannelFunds) => Promise<number> | number): Promise<void> =>
+    await channels.change(channel, async () => {
+      const funds = await client.read(channel)
+      if (funds.withdrawableAt !== undefined || funds.balanceMicro >= balanceMicro) return
+      // Nobody can withdraw from a channel without knowing it.
+      channels.touch(channel)
+      channels.save()
+      const sent = await client.fund(channel, Math.min(balanceMicro, await target(funds)))
+      if (sent !== undefined)
+        options.emit({ event: 'wallet:deposited', peer: channel.provider, micro: sent.micro, currency })
+    })
+  await raiseTo(() => balanceMicro).catch(async (error: Error & { code?: string }) => {
+    if (error.code === ChainErrorCode.noTokens)
+      await raiseTo(async (funds) => funds.balanceMicro + (await client.balances()).tokenMicro)
+    throw error
+  })
+  if (channels.known(channel)?.withdrawableAt !== undefined)
+    throw refused('your deposit with this provider is being withdrawn: `swarm wallet` shows until when')
+}
+
+/** Completes the withdrawals that are due, and starts one for every other unused deposit. What providers have earned stays. */
+export async function withdraw(channels: Channels): Promise<Withdrawn> {
+  const { client, currency, options } = channels
+  const all = channels.list('requester')
+  let returnedMicro = 0
+  const failures = await tryEach(all, async (channel) => {
+    returnedMicro += await finishWithdrawal(channels, channel)
+    const { unusedMicro, withdrawableAt } = channels.view(channel)
+    if (unusedMicro === 0 || withdrawableAt !== undefined) return
+    await channels.change(channel, async () => {
+      if (options.isInUse(channel))
+        throw refused(`a job uses the deposit with ${channel.provider}: repeat the command when it has ended`)
+      await client.startWithdrawal(channel, recordOf(options.outgoing(), channel)?.owedMicro ?? 0)
+    })
+  })
+  const pending = all.map((channel) => channels.view(channel)).filter((one) => one.withdrawableAt !== undefined)
+  return { currency, returnedMicro, pending, failures }
+}
+
+/** Reads a channel, and completes its withdrawal if one is due. Returns what came back. */
+export async function finishWithdrawal(channels: Channels, channel: Channel): Promise<number> {
+  const { client, currency, options } = channels
+  await channels.read(channel)
+  if (channels.known(channel)?.withdrawableAt === undefined) return 0
+  const sent = await channels.change(channel, async () => await client.finishWithdrawal(channel))
+  if (sent !== undefined)
+    options.emit({ event: 'wallet:withdrawn', peer: channel.provider, micro: sent.micro, currency })
+  return sent?.micro ?? 0
+}

@@ -1,0 +1,10 @@
+/** Why the wallet does not do what it was asked. Each message has the next step. */
+import { errorsNamed } from '../../../protocol/errors.ts'
+
+export class WalletError extends errorsNamed<'ERR_WALLET_REFUSED' | 'ERR_WALLET_DAMAGED'>('WalletError') {}
+
+export function refused(message: string): WalletError {
+  return new WalletError('ERR_WALLET_REFUSED', message)
+}
+
+export const SETUP = 'swarm wallet setup --chain NAME --rpc URL'

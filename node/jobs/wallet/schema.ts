@@ -1,0 +1,58 @@
+/** API schema of the wallet. Amounts are millionths of its currency, and addresses have their checksum. */
+import * as z from 'zod'
+import { all, Count } from '../../core/schema.ts'
+
+const Wei = z.string().describe('ETH in wei, as a decimal number')
+
+export const WalletChannelSchema = z.object({
+  peer: z.string(),
+  role: z.enum(['requester', 'provider']).describe("this node's side"),
+  claimedMicro: Count,
+  unclaimedMicro: Count.describe('what the provider has earned and can still claim'),
+  unusedMicro: Count.describe('the rest of the deposit'),
+  withdrawableAt: z.number().optional().describe("when a withdrawal can be completed, by the chain's clock")
+})
+
+export const WalletSchema = z.object({
+  ...all(z.string(), 'chain', 'currency', 'address', 'token', 'rpcHost'),
+  payout: z.string().optional(),
+  balanceMicro: Count,
+  gasWei: Wei,
+  channels: z.array(WalletChannelSchema).describe('those that still hold money'),
+  warnings: z.array(z.string())
+})
+
+const Failures = z.array(z.string()).describe('what could not be done; the rest was done')
+
+export const ClaimedSchema = z.object({ currency: z.string(), claimedMicro: Count, failures: Failures })
+
+export const WithdrawnSchema = z.object({
+  currency: z.string(),
+  returnedMicro: Count,
+  pending: z.array(WalletChannelSchema),
+  failures: Failures
+})
+
+export const SentSchema = z.object({
+  ...all(z.string(), 'currency', 'to'),
+  sentMicro: Count,
+  transaction: z.string()
+})
+
+export const WalletSetupSchema = z.strictObject({
+  ...all(z.string().max(2048).optional(), 'chain', 'rpc', 'payout'),
+  realMoney: z.boolean().optional()
+})
+
+export const WalletSendSchema = z.strictObject({
+  to: z.string().max(256),
+  amount: z.string().max(64).describe('like 5USD; `all` for all tokens; `eth` for all ETH')
+})
+
+export type WalletChannel = z.infer<typeof WalletChannelSchema>
+export type WalletView = z.infer<typeof WalletSchema>
+export type Claimed = z.infer<typeof ClaimedSchema>
+export type Withdrawn = z.infer<typeof WithdrawnSchema>
+export type Sent = z.infer<typeof SentSchema>
+export type WalletSetup = z.infer<typeof WalletSetupSchema>
+export type WalletSend = z.infer<typeof WalletSendSchema>

@@ -1,0 +1,163 @@
+/** The node's wallet. Until its owner sets it up, it loads no library and contacts nobody. */
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { type ChannelEffect, channelKey, type VoucherSigner } from '../../../protocol/payment/channel.ts'
+import type { WalletInfo } from '../../../protocol/payment/policy.ts'
+import { MINUTE_MS } from '../../core/text/duration.ts'
+import { Queue } from '../../core/turns.ts'
+import { settleWithin } from '../../core/waiting.ts'
+import type { Account, WalletWarnings } from './account.ts'
+import type { WalletOptions } from './channels.ts'
+import { refused, SETUP } from './errors.ts'
+import type { MonthlyClaims } from './files.ts'
+import type { Claimed, Sent, WalletSend, WalletSetup, WalletView, Withdrawn } from './schema.ts'
+
+const UPKEEP_MS = 10 * MINUTE_MS
+const LAST_CLAIM_MS = 10_000
+
+export class Wallet {
+  readonly #options: WalletOptions
+  /** Commands and upkeep. Effects do not wait for them. */
+  readonly #queue = new Queue()
+  /** The state machines repeat an effect while it is under way. */
+  readonly #effects = new Map<string, Promise<void>>()
+  #account: Account | undefined
+  /** Why the wallet's files cannot be used. Unpaid jobs still run. */
+  #damage: Error | undefined
+  #timer: NodeJS.Timeout | undefined
+  #nextUpkeep: Promise<void> | undefined
+  #isClosed = false
+
+  readonly vouchers: VoucherSigner = {
+    sign: (channel, totalMicro) => this.#account?.signer.sign(channel, totalMicro),
+    verify: (channel, voucher) => this.#account?.signer.verify(channel, voucher) ?? false
+  }
+
+  private constructor(options: WalletOptions) {
+    this.#options = options
+  }
+
+  static async open(options: WalletOptions): Promise<Wallet> {
+    const wallet = new Wallet(options)
+    if (!['wallet.key', 'wallet.json'].some((name) => existsSync(join(options.dataDir, name)))) return wallet
+    try {
+      wallet.#account = (await import('./account.ts')).Account.open(options)
+    } catch (error) {
+      wallet.#damage = error as Error
+    }
+    return wallet
+  }
+
+  /** Call it once the state machines run. */
+  start(): void {
+    if (this.#account === undefined) return
+    this.#options.report({ type: 'wallet', wallet: this.info })
+    this.#timer ??= setInterval(() => void this.upkeep(), UPKEEP_MS).unref()
+    void this.upkeep()
+  }
+
+  get info(): WalletInfo | undefined {
+    return this.#account?.info
+  }
+
+  get warnings(): WalletWarnings {
+    return this.#account?.warnings ?? { failing: this.#damage?.message }
+  }
+
+  /** By the month in which this node saw them on the chain. Includes test tokens. @throws WalletError */
+  claims(): MonthlyClaims[] {
+    if (this.#damage !== undefined) throw this.#damage
+    return structuredClone(this.#account?.channels.saved.claims ?? [])
+  }
+
+  /** Returns at once, and reports later. */
+  handle(effect: ChannelEffect): void {
+    const { channel } = effect
+    const key = `${channelKey(channel)} ${effect.type === 'fundChannel' ? effect.balanceMicro : ''}`
+    if (this.#effects.has(key) || this.#isClosed) return
+    const done = this.#run(effect)
+      .finally(() => this.#effects.delete(key))
+      .catch((error: Error) => {
+        if (!this.#isClosed) this.#options.report({ type: 'channelFailed', channel, reason: error.message })
+      })
+    this.#effects.set(key, done)
+  }
+
+  async #run(effect: ChannelEffect): Promise<void> {
+    const account = this.#usable()
+    try {
+      if (await account.run(effect)) void this.upkeep()
+    } catch (error) {
+      if (account === this.#account) throw error
+      // New settings have interrupted it.
+      await this.#run(effect)
+    }
+  }
+
+  /** Claims, refunds and completes withdrawals, as far as they are due. */
+  upkeep(): Promise<void> {
+    this.#nextUpkeep ??= this.#queue.run(async () => {
+      this.#nextUpkeep = undefined
+      if (!this.#isClosed) await this.#account?.upkeep()
+    })
+    return this.#nextUpkeep
+  }
+
+  async setup(asked: WalletSetup): Promise<WalletView> {
+    if (this.#options.isEphemeral)
+      throw refused('a node with a join token or a project key would lose its wallet: set it up on a permanent node')
+    await this.#queue.run(async () => {
+      const { Account } = await import('./account.ts')
+      const account = await Account.setUp(this.#options, asked, this.#account)
+      this.#account?.channels.client.close()
+      this.#account = account
+      this.#damage = undefined
+      if (this.#isClosed) account.channels.client.close()
+      else this.start()
+    })
+    return await this.view()
+  }
+
+  async view(): Promise<WalletView> {
+    return await this.#usable().view()
+  }
+
+  async claim(): Promise<Claimed> {
+    return await this.#queue.run(async () => await this.#usable().claim('asked'))
+  }
+
+  async withdraw(): Promise<Withdrawn> {
+    return await this.#queue.run(async () => await this.#usable().withdraw())
+  }
+
+  async send(asked: WalletSend): Promise<Sent> {
+    return await this.#queue.run(async () => await this.#usable().send(asked))
+  }
+
+  /** Tells the owner by when the node must be back, if anything stays unclaimed. */
+  async claimBeforeStop(): Promise<void> {
+    const account = this.#account
+    if (account?.risk === undefined) return
+    await settleWithin(
+      LAST_CLAIM_MS,
+      this.#queue.run(async () => await account.claim('daily'))
+    )
+    account.channels.trySave()
+    const { risk } = this.#usable()
+    if (risk === undefined) return
+    const text = `${risk}: start this node again before then`
+    this.#options.emit({ event: 'alert:raised', rule: 'claim-due', severity: 'warning', text, fix: 'swarm start' })
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    clearInterval(this.#timer)
+    this.#account?.channels.client.close()
+    await Promise.all([this.#queue.idle(), ...this.#effects.values()])
+  }
+
+  #usable(): Account {
+    if (this.#account !== undefined) return this.#account
+    throw this.#damage ?? refused(`this node has no wallet: create one with \`${SETUP}\``)
+  }
+}
