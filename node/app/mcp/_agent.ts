@@ -1,11 +1,11 @@
-/** An MCP client of `swarm mcp`, with a budget of 2 credits. */
+/** An MCP client of `swarm mcp`, with a budget of 2 credits by default. */
 import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import type { ExecutionContext } from 'ava'
 import { MAIN } from '../cli/_harness.ts'
 
-export async function startAgent(t: ExecutionContext, workDir: string, env: NodeJS.ProcessEnv) {
-  const child = spawn(process.execPath, ['--', MAIN, 'mcp', '--max-cost', '2'], { cwd: workDir, env })
+export async function startAgent(t: ExecutionContext, workDir: string, env: NodeJS.ProcessEnv, maxCost = '2') {
+  const child = spawn(process.execPath, ['--', MAIN, 'mcp', '--max-cost', maxCost], { cwd: workDir, env })
   t.teardown(() => child.kill())
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
   let id = 0

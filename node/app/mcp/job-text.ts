@@ -12,6 +12,7 @@ import { nameText, quoted } from './program-output.ts'
 import { inToolWords } from './tool-words.ts'
 import { withRelation } from '../job-text/plan.ts'
 import { totalCost } from '../job-text/cost.ts'
+import { obstacleIn } from '../../../protocol/requester/payment/obstacles.ts'
 
 /** Longer log lines are truncated. */
 const MAX_LINE_CHARS = 4000
@@ -129,7 +130,6 @@ async function costText(client: ApiClient, job: string): Promise<string> {
 async function whyNone(client: ApiClient, view: JobView): Promise<string> {
   const { peer } = await answer(client.status.$get())
   const advice = funnelAdvice(view.funnel, view.nodes)
-  const isPrice = view.funnel.refusals.some(({ code }) => code === RefusalCode.price)
   return [
     jobLine(view),
     `providers: ${funnelLine(view.funnel)}`,
@@ -138,8 +138,14 @@ async function whyNone(client: ApiClient, view: JobView): Promise<string> {
       ...poolProblemLines(view.funnel)
     ]),
     ...(advice === '' ? [] : [`advice: ${inToolWords(advice)}`]),
-    isPrice
-      ? 'next: request fewer minutes or a higher max_cost, so that the job can pay a higher hourly price'
-      : 'next: request hardware that the providers tool lists'
+    `next: ${nextRequest(view)}`
   ].join('\n')
+}
+
+function nextRequest({ funnel }: JobView): string {
+  const price = funnel.refusals.find(({ code }) => code === RefusalCode.price)
+  if (price === undefined) return 'request hardware that the providers tool lists'
+  return obstacleIn(price.example) === undefined
+    ? 'request fewer minutes or a higher max_cost, so that the job can pay a higher hourly price'
+    : 'tell the user, who alone decides about money; agents need a budget with a currency, like `swarm mcp --max-cost 5USD`'
 }

@@ -12,10 +12,11 @@ function household(t: ExecutionContext, limitMicro: number) {
   t.teardown(() => rmSync(dir, { recursive: true, force: true }))
   const file = join(dir, 'agents.json')
   const costs = new Map<string, { micro: number; isOver: boolean }>()
-  const open = () =>
+  const open = (currency?: string) =>
     new Spending({
       file,
       limitMicro,
+      currency,
       costOf: async ({ name, mostMicro }) => costs.get(name) ?? { micro: mostMicro, isOver: false }
     })
   const spend = async (name: string, wishMicro?: number, at = open()) => {
@@ -66,4 +67,12 @@ test('if nobody knows what was spent, nothing more is', async (t) => {
   const { file, spend } = household(t, CREDIT)
   writeFileSync(file, '{"expenses": [')
   await t.throwsAsync(spend('j-1'), { message: /is damaged/ })
+})
+
+test('budgets in credits and in a currency are counted apart', async (t) => {
+  const { costs, open, spend } = household(t, 4_000_000)
+  await spend('j-1', 3_000_000, open('USD'))
+  costs.set('j-1', { micro: 3_000_000, isOver: true })
+  t.deepEqual([await open().leftMicro(), await open('USD').leftMicro()], [4_000_000, 1_000_000])
+  await t.throwsAsync(spend('j-2', 2_000_000, open('USD')), { message: /^2.00 USD exceed the 1.00 USD left/ })
 })

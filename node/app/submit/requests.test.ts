@@ -87,3 +87,15 @@ test("an uploaded job's results stay in ~/swarm-results, even if it names a dire
   const { body } = await uploadedJob(projectFolder(t, {}), { output: 'runs/first' }, { command: ['true'], env })
   t.like(body, { output: join(homedir(), 'swarm-results', 'first'), reserveOutput: true })
 })
+
+test("a requested map's cost limit has a currency only if it names one", async (t) => {
+  const folder = projectFolder(t, { 'train.py': '' })
+  const map = async (limits: object, more: JobFile = {}) => {
+    const job = { command: 'python train.py', ...more }
+    return (await requestedMap(RunMapSchema.parse({ folder, job, inputs: ['a'], ...limits }), env)).body
+  }
+  t.like(await map({ maxCost: '5USD' }), { maxCostMicro: 5_000_000, job: { needs: { limitUnit: 'USD' } } })
+  t.like(await map({ maxCost: 5 }), { maxCostMicro: 5_000_000, job: { needs: { limitUnit: undefined } } })
+  await t.throwsAsync(map({ maxCostMicro: 5 }, { maxPrice: '1USD' }), { message: /is in credits/ })
+  await t.throwsAsync(map({ maxCostMicro: 5, maxCost: 5 }), { message: /not both/ })
+})

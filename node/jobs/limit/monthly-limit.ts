@@ -3,7 +3,7 @@ import type * as z from 'zod'
 import type { Report } from '../../../protocol/inputs.ts'
 import { type Money, monthOf } from '../../../protocol/payment/money.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
-import { spentMicro } from '../../../protocol/requester/payment/accounts.ts'
+import { spending } from '../../../protocol/requester/payment/accounts.ts'
 import { type Config, configFileOf, patchConfigFile } from '../../core/config/index.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import { given } from '../../core/given.ts'
@@ -36,8 +36,7 @@ export function openMonthlyLimit({ config, isPrivate, stateOf, report, now }: Li
 
   const view = (): LimitView => {
     const month = monthOf(now())
-    const spent =
-      limit === undefined ? [] : [{ ...limit, micro: spentMicro(stateOf().requester, month, limit.currency) }]
+    const spent = spending(stateOf().requester).flatMap(({ month: its, ...money }) => (its === month ? money : []))
     return { month, ...given({ limit }), spent }
   }
   const set = (next: Money | undefined): LimitView => {

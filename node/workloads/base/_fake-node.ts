@@ -49,6 +49,8 @@ export class FakeNode implements ReplicaNode {
   }
   /** What each provider asks for a GPU hour, in millionths of a credit. */
   priceMicro = 0
+  /** Makes that a price in a currency. */
+  payment: { currency: string } | undefined
   /** How many providers its jobs find, and why these do not take them. */
   funnel: JobView['funnel'] = { seen: 1, matched: 1, asked: 1, answered: 1, bids: 1, refusals: [] }
   /** All providers are busy, so jobs wait until they are stopped. */
@@ -108,7 +110,7 @@ export class FakeNode implements ReplicaNode {
     const isBusy = this.isBusy || this.jobs().filter(({ phase }) => phase === 'running').length >= this.room
     const units = [{ unit: 'cpu:0' }]
     const provider = { name: `provider-${this.submitted.length}`, roles: ['driver'] }
-    const members = [{ ...provider, units, priceMicroPerGpuHour: this.priceMicro }]
+    const members = [{ ...provider, units, priceMicroPerGpuHour: this.priceMicro, payment: this.payment }]
     const { output, name } = submission
     this.views.set(job, {
       job,

@@ -1,8 +1,8 @@
-/** Says what the job of a map or step waits for while all providers are busy. */
+/** Says what the job of a map or step waits for while all providers are busy, or cannot be paid. */
 import { RefusalCode } from '../../../protocol/messages/messages.ts'
 import { JobPhase, type JobView } from '../../jobs/job.ts'
 import type { ProgramJob } from './program-job.ts'
-import { crowdText } from './replicas/replica-progress.ts'
+import { crowdText, unpayableText } from './replicas/replica-progress.ts'
 import { poolWaitText } from '../../core/text/waiting-for-busy.ts'
 
 const MB_PER_MIB = 1.048_576
@@ -14,7 +14,7 @@ const MB_PER_MIB = 1.048_576
 export function waitingText({ needs }: ProgramJob, job: JobView | undefined, jobs: () => readonly JobView[]): string {
   if (job === undefined || (job.phase !== JobPhase.waiting && job.waiting === undefined)) return ''
   if (poolWaitText(job.waiting) !== '') return poolWaitText(job.waiting)
-  if (!job.funnel.refusals.some(({ code }) => code === RefusalCode.busy)) return ''
+  if (!job.funnel.refusals.some(({ code }) => code === RefusalCode.busy)) return unpayableText(job.funnel)
   const providers = needs.nodes === 1 ? 'a provider' : `${needs.nodes} providers`
   const hint =
     needs.gpus === undefined && needs.packed !== true

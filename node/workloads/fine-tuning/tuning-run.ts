@@ -17,6 +17,7 @@ import { submitTraining, type TuningParts } from './training.ts'
 import { adapterOutput, csvOf, readResult, stepsOf, takeAdapter, type TrainingResult } from './training-result.ts'
 import { hasEnded, modelName, type TuningJob, type TuningRecord, TuningStatus } from './tuning-job.ts'
 import { newId, nowS } from '../client-files/client-files.ts'
+import { unpayableText } from '../base/replicas/replica-progress.ts'
 
 const FULL_DISK_RETRY_MS = 5_000
 
@@ -118,10 +119,14 @@ export class TuningRun implements Workload {
   /** What happened before a restart of this node is not told again, because it is no longer in memory. */
   async #hear(events: AsyncIterable<LogEvent>): Promise<void> {
     const message = 'The provider was lost; the job resumes from its last checkpoint on another provider'
+    let obstacle = ''
     try {
-      for await (const { event, step, metrics } of events) {
+      for await (const { event, step, metrics, job = '' } of events) {
         if (event === 'job:progress') await this.#onStep(Number(step), metrics as Record<string, number | null>)
         if (event === 'job:attempt-lost') await this.log({ level: 'warn', message })
+        if (event !== 'job:attempt-failed' || obstacle !== '') continue
+        obstacle = unpayableText(this.#parts.node.job(job).funnel)
+        if (obstacle !== '') await this.log({ level: 'warn', message: `The job is waiting: ${obstacle}` })
       }
     } catch {
       // The signal has aborted, or the node ends.

@@ -21,7 +21,7 @@ const PACKAGE = new URL('../../python', import.meta.url).pathname
 const START = 'cp -a "$0" "$1"; cd "$1"; shift; "$@" < /dev/null & read _; kill -9 $!'
 /** Each provider costs the start of a worker, and two of them show all that more would. */
 const PROVIDERS = 2
-const needs = { termMs: 60 * 86_400_000, nodes: 1, maxPriceMicroPerGpuHour: 0 }
+export const needs = { termMs: 60 * 86_400_000, nodes: 1, maxPriceMicroPerGpuHour: 0 }
 
 export interface Stage {
   node: FakeNode

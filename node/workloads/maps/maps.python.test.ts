@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { setUp } from './_maps.ts'
+import { needs, setUp } from './_maps.ts'
 
 const UPPER = 'import sys; print(sys.stdin.read().strip().upper())'
 
@@ -300,4 +300,24 @@ test('jobs that go on after their map has ended with the node are stopped when i
   stage.node.isSlow = false
   await stage.open().open()
   t.deepEqual(stage.node.running, [])
+})
+
+test('a map counts money apart from credits, and keeps its results when its limit gets another unit', async (t) => {
+  const { node, begin, ended } = setUp(t)
+  // One unit in a second.
+  node.priceMicro = 3_600_000_000
+  const command = ['sh', '-c', 'sleep 1; echo $1', '_', '{}']
+  await begin(['1..400'], command, { maxCostMicro: 30_000_000 })
+  const first = await ended()
+  t.true(node.submitted.every((one) => one.needs.limitUnit === 'credits'))
+  t.is(first.money, undefined)
+
+  node.payment = { currency: 'USD' }
+  const job = { needs: { ...needs, limitUnit: 'USD' }, command } as never
+  t.true((await begin(['1..400'], command, { maxCostMicro: 8_000_000, job })).done >= first.done)
+  const second = await ended()
+  t.regex(second.reason, /--max-cost/)
+  t.like(second, { spentMicro: first.spentMicro, money: [{ currency: 'USD' }] })
+  await begin(['1..400'], command, { maxCostMicro: 1, job })
+  t.true((await ended()).money![0]!.spentMicro > second.money![0]!.spentMicro)
 })

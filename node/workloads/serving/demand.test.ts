@@ -128,3 +128,19 @@ test('a service with an end rests from then on, also if its node did not run at 
   await later.change('chat', { replicas: 1 })
   await until(later, ({ state }) => state === 'ready')
 })
+
+test('a budget in a currency bounds the replicas, and one in credits ends those that cost money', async (t) => {
+  const { node, services, begin } = await setUp(t, patient().program)
+  node.priceMicro = 1_000_000
+  node.payment = { currency: 'USD' }
+  await begin({})
+  await until(services, (now) => ready(now) === 1)
+  const { command, needs } = node.submitted[0]!
+  const plan = { replicas: 3, budgetMicroPerHour: 2_500_000 }
+  await begin({ ...plan, job: { command, needs: { ...needs, limitUnit: 'USD' } } })
+  const view = await until(services, (now) => ready(now) === 2 && now.replicas.every((one) => one.generation === 2))
+  t.like(view, { wanted: 2, budget: { spentMicroPerHour: 2_000_000, currency: 'USD' } })
+  node.isBusy = true
+  await begin(plan)
+  await until(services, ({ replicas }) => replicas.every(({ generation }) => generation === 3))
+})

@@ -83,7 +83,7 @@ export class StudyRun implements Run<StudyView> {
         this.#input(news)
       },
       onSearchChange: () => this.#runTasks(),
-      onPoolWait: (text) => this.#setNote(`a trial is waiting: ${text}`)
+      onWait: (text) => this.#setNote(`a trial is waiting: ${text}`)
     }
     this.#jobs = new TrialJobs({ node, folder, setup, listener, signal: this.#leaving.signal })
   }

@@ -14,6 +14,7 @@ import { hasJob } from '../../../protocol/tune/trial-phases.ts'
 import { endDetail, jobEnd } from '../../jobs/job-end.ts'
 import type { StudySetup } from './view.ts'
 import { isPoolStarting, poolWaitText } from '../../core/text/waiting-for-busy.ts'
+import { unpayableText } from '../base/replicas/replica-progress.ts'
 
 /** The part of a node that studies use. */
 export type StudyNode = Pick<
@@ -28,8 +29,8 @@ export interface TrialJobsListener {
   onNews: (news: Extract<StudyInput, { type: 'reported' | 'jobEnded' }>, view?: JobView) => void
   /** A job began or ended its search for a provider, which can change how many jobs can be submitted. */
   onSearchChange: () => void
-  /** A job waits for a pool. */
-  onPoolWait: (text: string) => void
+  /** A job waits for a pool, or cannot be paid. */
+  onWait: (text: string) => void
 }
 
 /** How long a job searches by itself while all providers are busy. */
@@ -129,7 +130,8 @@ export class TrialJobs {
     if (event.event === 'job:progress') this.#onReport(job, event)
     if (event.event === 'job:ended') this.#onEnded(job)
     const poolWait = event.event === 'job:waiting' ? poolWaitText(this.view(event.job)?.waiting) : ''
-    if (poolWait !== '') this.#options.listener.onPoolWait(poolWait)
+    const why = event.event === 'job:attempt-failed' ? unpayableText(this.view(job)?.funnel) : poolWait
+    if (why !== '') this.#options.listener.onWait(why)
     if (SEARCH_EVENTS.has(event.event)) this.#options.listener.onSearchChange()
   }
 

@@ -97,3 +97,16 @@ test('a service whose program has a name that no address can have gets another o
   t.is(named({}), 'job')
   t.throws(() => named({ name: 'модель' }), { message: /^--name: 'модель' is not accepted; use 1 to 32 Latin letters/ })
 })
+
+test('a budget and a price limit have one unit', (t) => {
+  t.like(read({ budget: '2usd', maxPrice: '0.29 USD' }), {
+    budgetMicroPerHour: 2_000_000,
+    job: { needs: { limitUnit: 'USD', maxPriceMicroPerGpuHour: 290_000 } }
+  })
+  t.is(read({ budget: '2EUR' }).job.needs.limitUnit, 'EUR')
+  t.is(read({ maxPrice: '0' }).job.needs.limitUnit, 'credits')
+  t.throws(() => read({ budget: '2', maxPrice: '1USD' }), { message: /in credits, but the price limit is in USD/ })
+  t.throws(() => read({ budget: '2USD', maxPrice: '1' }), { message: /in USD, but the price limit is in credits/ })
+  for (const maxPrice of ['0USD', '1XYZ', '$1', '-1USD', '0.0000001USD', '1,5EUR'])
+    t.throws(() => read({ maxPrice }), { message: /is not accepted/ }, maxPrice)
+})

@@ -13,6 +13,8 @@ export interface Typed {
   own: NodeJS.ProcessEnv
 }
 
+const PRICE_CAPS = ['max_price', 'max_hourly_cost']
+
 export class Conversion {
   readonly file: string
   /** A copy, whose `--volume` the conversion can change. */
@@ -73,6 +75,8 @@ export class Conversion {
   sortOthers(fields: object, rules: OtherFields, placeOf: (name: string) => string): void {
     for (const [name, value] of Object.entries(fields)) {
       if (value === null || value === false) continue
+      // The cap is not converted, so the job must not spend money without one.
+      if (PRICE_CAPS.includes(name)) this.set('maxPrice', placeOf(name), 0)
       const why = Object.hasOwn(rules.refused, name) ? rules.refused[name] : undefined
       if (rules.ignored.includes(name)) this.ignored.push(name)
       else this.refuse(placeOf(name), why ?? 'not supported; check the spelling, or remove it')

@@ -2,6 +2,7 @@
 import { EndCause, RefusalCode } from '../../../../protocol/messages/messages.ts'
 import { endDetail } from '../../../jobs/job-end.ts'
 import type { ReplicaEnd } from './replica.ts'
+import { unpayableText } from './replica-progress.ts'
 
 /** Whether none of the providers that its rules allow would take it. Busy ones will, later. */
 export function isRuledOut({ outcome, funnel, restrictedBy }: ReplicaEnd): boolean {
@@ -16,6 +17,7 @@ export function detailOf({ outcome, reason, funnel, restrictedBy }: ReplicaEnd):
   const problem = funnel?.pools?.find((pool) => pool.problem !== undefined)?.problem
   if (outcome.cause === EndCause.noProvider && problem !== undefined) return `a pool cannot start providers: ${problem}`
   if (outcome.cause === EndCause.noProvider && funnel?.shortfall !== undefined) return outcome.detail
+  if (outcome.cause === EndCause.noProvider && unpayableText(funnel) !== '') return unpayableText(funnel)
   // The outcome of a restricted job names its rules.
   if (outcome.cause !== EndCause.noProvider || restrictedBy !== undefined) return endDetail(outcome)
   const { matched, answered, refusals = [] } = funnel ?? {}

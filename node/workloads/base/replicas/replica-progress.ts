@@ -6,6 +6,7 @@ import { preparingText } from '../../../core/preparing.ts'
 import type { ReplicaPlan, ReplicaView } from './plan.ts'
 import { poolWaitText } from '../../../core/text/waiting-for-busy.ts'
 import { ReplicaState } from './state.ts'
+import { obstacleIn } from '../../../../protocol/requester/payment/obstacles.ts'
 
 const MAX_NAMES = 3
 
@@ -40,13 +41,12 @@ export class ReplicaProgress {
 
   #textOf(state: ReplicaState, { funnel, waiting }: JobView, jobs: () => readonly JobView[]): string {
     const { job, port } = this.#plan
+    const why = poolWaitText(waiting) || funnel?.shortfall?.why || unpayableText(funnel)
     switch (state) {
       case ReplicaState.placing:
-        return poolWaitText(waiting) || funnel?.shortfall?.why || 'looking for a provider'
+        return why || 'looking for a provider'
       case ReplicaState.waiting:
-        return (
-          poolWaitText(waiting) || funnel?.shortfall?.why || `waiting for a free provider${crowdText(funnel, jobs())}`
-        )
+        return why || `waiting for a free provider${crowdText(funnel, jobs())}`
       case ReplicaState.loading:
         return job.data?.some(({ path = '' }) => isHubAddress(path)) === true
           ? 'loading the model'
@@ -59,6 +59,14 @@ export class ReplicaProgress {
         return ''
     }
   }
+}
+
+/** Why this node cannot pay a provider that fits. Empty if others are only busy, since the job waits for those. */
+export function unpayableText(funnel: JobView['funnel'] | undefined): string {
+  const { refusals = [] } = funnel ?? {}
+  if (refusals.some(({ code }) => code === RefusalCode.busy)) return ''
+  const [obstacle] = refusals.flatMap(({ code, example }) => (code === RefusalCode.price && obstacleIn(example)) || [])
+  return obstacle ?? ''
 }
 
 /** Why no provider is free, with the user's own jobs: often they have them all, and only the user can end those. */

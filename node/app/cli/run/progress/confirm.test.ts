@@ -4,7 +4,7 @@ import type { JobView } from '../../../../jobs/job.ts'
 import { createConfirmer } from './confirm.ts'
 
 /** A job whose plans cost `prices`, one each attempt. While the user thinks about the first, the last one replaces it. */
-async function answersOf(reply: boolean, ...prices: number[]) {
+async function answersOf(reply: boolean, ...prices: Array<number | object[]>) {
   let attempt = 1
   const asked: number[] = []
   const sent: Array<{ attempt: number; accept: boolean }> = []
@@ -27,8 +27,9 @@ async function answersOf(reply: boolean, ...prices: number[]) {
     attempt = prices.length
     return reply
   })
-  for (const [at, priceMicroPerGpuHour] of prices.entries()) {
-    const event = { event: 'job:planned', attempt: at + 1, plan: [{ role: 'member', priceMicroPerGpuHour }] }
+  for (const [at, price] of prices.entries()) {
+    const plan = typeof price === 'number' ? [{ role: 'member', priceMicroPerGpuHour: price }] : price
+    const event = { event: 'job:planned', attempt: at + 1, plan }
     await confirm(event as never, view(), new AbortController().signal)
   }
   return { asked, sent }
@@ -61,4 +62,12 @@ test('who agrees while the providers are busy is not asked again when one of the
 
 test('a no ends the job, whichever plan it has by now', async (t) => {
   t.deepEqual((await answersOf(false, 100, 90)).sent[0], { attempt: 2, accept: false })
+})
+
+test('a yes to credits is no yes to money', async (t) => {
+  const paid = { role: 'member', priceMicroPerGpuHour: 1, payment: { currency: 'USD' } }
+  t.deepEqual((await answersOf(true, 100, [paid])).asked, [1, 2])
+  t.deepEqual((await answersOf(true, 100, [{ ...paid, role: 'spare' }])).asked, [1, 2])
+  t.deepEqual((await answersOf(true, [paid], [paid])).asked, [1])
+  t.deepEqual((await answersOf(true, [paid], 0)).asked, [1])
 })

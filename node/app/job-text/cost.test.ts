@@ -1,0 +1,26 @@
+import test from 'ava'
+import type { PlanRow } from '../../../protocol/requester/job.ts'
+import { costLines, totalCost } from './cost.ts'
+
+const payment = { currency: 'USD', chain: 'base' }
+const row = (more: object): PlanRow =>
+  ({ name: 'anna', role: 'member', units: ['gpu:0', 'gpu:1'], priceMicroPerGpuHour: 400_000, ...more }) as PlanRow
+
+test('a paid plan names its cost without credits, the deposit, the ceiling and the closed laptop', (t) => {
+  const paid = row({ payment, depositMicro: 900_000, allowance: { micro: 1_000_000, by: 'trust' } })
+  const [cost, how = '', offline = ''] = costLines([paid, row({ expected: { ms: 1_800_000 } })], false)
+  t.is(cost, 'cost: 0.80 USD per hour, about 0.40 USD for the estimated run time')
+  t.regex(how, /deposit of about 0.90 USD plus fees; the job stops before 1.00 USD, .*swarm trust/)
+  t.regex(offline, /closed laptop.*the job fails/)
+})
+
+test('a plan without money says nothing, unless a spare charges', (t) => {
+  t.deepEqual(costLines([row({}), row({ role: 'spare' })], false), [])
+  t.regex(costLines([row({}), row({ role: 'spare', payment })], false).join(), /may cost up to 0.80 USD per hour/)
+})
+
+test('receipts are summed by unit', (t) => {
+  const receipts = [{ amountMicro: 1, payment }, { amountMicro: 2_000_000 }, { amountMicro: 100_000, payment }]
+  t.is(totalCost(receipts), '0.100001 USD and 2 credits')
+  t.is(totalCost([]), '0 credits')
+})
