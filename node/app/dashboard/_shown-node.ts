@@ -2,6 +2,7 @@
 import { stepTimesOf } from '../../core/usage/_step-times.ts'
 import type { UsageMeter, UsageSeries } from '../../core/usage/view.ts'
 import type { LeaseView } from '../../jobs/node.ts'
+import type { Earnings } from '../../jobs/bills/earnings.ts'
 import type { JobView, ReceiptView } from '../../jobs/job.ts'
 import type { Report } from '../../jobs/history/reports.ts'
 import { createNodeDouble, type NodeDouble } from '../http/_node-double.ts'
@@ -57,6 +58,35 @@ function lease(change: Partial<LeaseView>): LeaseView {
   return { ...about, requester: OTHER, phase: 'started', units: [gpu(0)], name: 'finetune-llama', ...change }
 }
 
+const EARNINGS: Earnings = {
+  months: [
+    { month: '2026-11', providedMs: 40 * HOUR_MS, usedMs: 3 * HOUR_MS, money: [] },
+    {
+      month: '2026-12',
+      providedMs: 96 * HOUR_MS,
+      usedMs: 12 * HOUR_MS,
+      money: [
+        {
+          currency: 'USD',
+          earnedMicro: 31_200_000,
+          spentMicro: 1_800_000,
+          receivableMicro: 12_000_000,
+          payableMicro: 1_800_000,
+          claimedMicro: 18_400_000
+        }
+      ]
+    }
+  ],
+  unpaid: [
+    {
+      month: '2026-12',
+      name: 'anna',
+      totals: [{ currency: 'USD', providedMicro: 12_000_000, usedMicro: 1_800_000, netMicro: 10_200_000 }]
+    }
+  ],
+  hasTestTokens: false
+}
+
 function receiptsOf(days: number): ReceiptView[] {
   const today = new Date().setHours(12, 0, 0, 0)
   return Array.from({ length: days }, (_, ago) =>
@@ -96,6 +126,7 @@ export function createShownNode({ theirText, jobs = 24, providers = 9 }: Shown =
     meter('cpu', 'cpu', 65_536, -1)
   ]
   node.state.receipts = receiptsOf(new Date().getDate())
+  node.bills.earnings = async () => EARNINGS
   node.state.people = {
     friends: [
       { name: 'anna', machines: [{ peer: OTHER, addrs: [] }], sinceAt: 1 },

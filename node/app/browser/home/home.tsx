@@ -2,6 +2,7 @@
 import type { JSX } from 'preact'
 import type { NodeStatus } from '../../../jobs/node.ts'
 import { capitalised } from '../../format/text.ts'
+import { Earnings } from './earnings.tsx'
 import { Exchange } from './exchange.tsx'
 import { Guests } from './guests.tsx'
 import { Machine } from './machine.tsx'
@@ -31,6 +32,7 @@ export function Home({ status }: { status: NodeStatus }): JSX.Element {
         <Exchange />
         <Terms status={status} />
       </div>
+      <Earnings status={status} />
       <People />
     </>
   )

@@ -1,7 +1,8 @@
 /** Whether this machine takes jobs of others, with the buttons that change it. */
 import type { JSX } from 'preact'
 import { momentText } from '../../../core/offering/moment.ts'
-import { count, credits, HOUR_MS } from '../../format/units.ts'
+import { formatAmount } from '../../../core/text/money.ts'
+import { count, HOUR_MS } from '../../format/units.ts'
 import { units } from '../../format/gpus.ts'
 import type { NodeStatus, ProviderView } from '../../../jobs/node.ts'
 import { ask } from '../api.tsx'
@@ -69,7 +70,7 @@ function stateOf({ settings, leases, draining, notOffered = '', closed }: Provid
   }
   if (!settings.offering) return { title: 'Not offered', text: notOffered || settings.runtimeMissing, look: 'bad' }
   const price = settings.priceMicroPerGpuHour
-  const cost = price === 0 ? 'free of charge' : `${credits(price)} credits per hour`
+  const cost = price === 0 ? 'free of charge' : `${formatAmount(price, settings.currency)} per hour`
   return { title: 'Accepting jobs', text: `${units(settings.units)}, ${cost}.`, look: 'good' }
 }
 

@@ -1,23 +1,25 @@
 /** On which terms jobs of others run here. Changes also hold after a restart of the node. */
 import type { JSX } from 'preact'
-import { credits } from '../../format/units.ts'
+import { formatAmount, parseAmount } from '../../../core/text/money.ts'
+import { priceText } from '../../format/units.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
 import { ask, Failure } from '../api.tsx'
 import { Ask, Field, type FieldProps, textIn } from '../parts/controls.tsx'
 import { Card, OnlyHere } from '../parts/layout.tsx'
 import { confinedText, sandboxFields } from '../../format/sandbox.ts'
 
-const MICRO = 1e6
+const PRICE_FORMS = 'an amount of money such as 0.40USD, or a number of credits such as 0.5'
 
 export function Terms({ status }: { status: NodeStatus }): JSX.Element {
   const { provider } = status
   const { settings, hours = '' } = provider
-  const { priceMicroPerGpuHour, powerLimit = '' } = settings
+  const { priceMicroPerGpuHour, currency, chargeFriends, powerLimit = '' } = settings
+  const friends = currency === undefined ? '' : chargeFriends === true ? ', friends too' : ', free for friends'
   const save = async (patch: object): Promise<unknown> => await ask('PATCH', 'provider', { ...patch, save: true })
   const savePrice = async (text: string): Promise<unknown> => {
-    const price = Number(text)
-    if (!(price >= 0)) throw new Failure(400, { message: 'the price must be a number, such as 0.5', hint: '' })
-    return await save({ priceMicroPerGpuHour: Math.round(price * MICRO) })
+    const price = parseAmount(text)
+    if (price === undefined) throw new Failure(400, { message: `the price must be ${PRICE_FORMS}`, hint: '' })
+    return await save({ priceMicroPerGpuHour: price.micro, currency: price.currency })
   }
   const hasGpus = settings.units.some(({ vramMib }) => vramMib > 0)
   return (
@@ -26,10 +28,13 @@ export function Terms({ status }: { status: NodeStatus }): JSX.Element {
         <Term
           title="Price"
           of="the price"
-          now={priceMicroPerGpuHour === 0 ? 'free' : `${credits(priceMicroPerGpuHour)} credits per hour`}
+          now={
+            priceMicroPerGpuHour === 0 ? 'free' : `${formatAmount(priceMicroPerGpuHour, currency)} per hour${friends}`
+          }
           onSave={savePrice}
-          label="Credits per GPU hour"
-          value={credits(priceMicroPerGpuHour)}
+          label="Price per GPU hour"
+          value={priceText(priceMicroPerGpuHour, currency)}
+          hint={`Enter ${PRICE_FORMS}.`}
           required
         />
         <Term

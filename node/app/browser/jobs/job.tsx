@@ -104,7 +104,11 @@ function Head({ view }: { view: JobView }): JSX.Element {
               <Field name="gpus" label="GPUs" hint="For example 24GB.. or A100:2" />
               <Field name="nodes" label="Providers" />
               <Field name="memory" label="Memory" hint="For example 4GB" />
-              <Field name="maxPrice" label="Maximum credits per GPU hour" />
+              <Field
+                name="maxPrice"
+                label="Maximum price per GPU hour"
+                hint="For example 0.50USD, or 0.5 for credits."
+              />
               <Field name="note" label="Note" hint="What is different about this run" />
             </Ask>
           </OnlyHere>

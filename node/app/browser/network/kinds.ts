@@ -1,4 +1,5 @@
 /** What there is of each kind of machine. */
+import { type Amount, formatAmount } from '../../../core/text/money.ts'
 import type { ProviderListing } from '../../../jobs/node.ts'
 import { units } from '../../format/gpus.ts'
 import { unitCounts, withoutPoolProviders } from '../../format/pools.ts'
@@ -12,8 +13,8 @@ export interface Kind {
   isClaimed: boolean
   free: number
   all: number
-  /** The lowest price of an hour. */
-  leastMicro: number
+  /** The lowest price of an hour in each unit, credits first. */
+  least: Amount[]
 }
 
 /** A search that everybody fits. */
@@ -34,15 +35,29 @@ export function kindsOf(providers: readonly ProviderListing[]): Kind[] {
     const [first] = advert.units
     if (first === undefined) continue
     const name = units([first])
-    const { free, all, leastMicro } = kinds.get(name) ?? { free: 0, all: 0, leastMicro: Infinity }
+    const { free, all, least } = kinds.get(name) ?? { free: 0, all: 0, least: [] }
+    const { priceMicroPerGpuHour: micro, payment } = advert
     kinds.set(name, {
       model: first.model,
       name,
       isClaimed: first.claimed,
       free: free + counts.free,
       all: all + counts.all,
-      leastMicro: Math.min(leastMicro, advert.priceMicroPerGpuHour)
+      least: withPrice(least, { micro, ...(payment && { currency: payment.currency }) })
     })
   }
   return [...kinds.values()].sort((a, b) => b.free - a.free)
+}
+
+function withPrice(least: Amount[], price: Amount): Amount[] {
+  if (least.some(({ currency, micro }) => currency === price.currency && micro <= price.micro)) return least
+  const others = least.filter(({ currency }) => currency !== price.currency)
+  return [...others, price].sort((a, b) => (a.currency ?? '').localeCompare(b.currency ?? ''))
+}
+
+/** `from 2 credits or 0.40 USD` */
+export function leastText({ least }: Kind, per = ''): string {
+  const prices = least.filter(({ micro }) => micro > 0).map(({ micro, currency }) => formatAmount(micro, currency))
+  if (prices.length === 0) return 'free of charge'
+  return `${prices.length < least.length ? 'free of charge, or ' : ''}from ${prices.join(' or ')}${per}`
 }

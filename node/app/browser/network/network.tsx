@@ -5,9 +5,9 @@ import type { NodeStatus, ProviderListing, ProviderQueryResult } from '../../../
 import { isDirect } from '../../../network/direct.ts'
 import type { PeerView } from '../../../network/p2p/p2p.ts'
 import { coresAndMemory, units } from '../../format/gpus.ts'
-import { count, credits, hours } from '../../format/units.ts'
+import { count, hours, priceText } from '../../format/units.ts'
 import { useLive } from '../api.tsx'
-import { EVERYBODY, kindsOf } from './kinds.ts'
+import { EVERYBODY, kindsOf, leastText } from './kinds.ts'
 import { Button } from '../parts/controls.tsx'
 import { Card, Empty, Failed, Figure, Table, Theirs } from '../parts/layout.tsx'
 import { sandboxText } from '../../format/sandbox.ts'
@@ -80,7 +80,7 @@ function rowOf(listing: ProviderListing, connection: PeerView | undefined): Arra
       )}
     </>,
     <span class="unbroken">{`${free} of ${all}`}</span>,
-    price === 0 ? 'free' : credits(price),
+    price === 0 ? 'free' : priceText(price, advert.payment?.currency),
     self ? '' : reached(connection),
     known === undefined ? '–' : `${known.jobs}, ${hours(known.unitMs)}${known.lost === 0 ? '' : `, ${known.lost} lost`}`
   ]
@@ -100,11 +100,11 @@ function Free({ providers }: { providers: readonly ProviderListing[] }): JSX.Ele
   return (
     <Card title="Available now">
       <div class="levels">
-        {kinds.slice(0, MOST_KINDS).map(({ name, free, all, leastMicro }) => (
+        {kinds.slice(0, MOST_KINDS).map((kind) => (
           <Figure
-            name={<Theirs>{name}</Theirs>}
-            value={String(free)}
-            more={`of ${all}, ${leastMicro === 0 ? 'free of charge' : `from ${credits(leastMicro)}`}`}
+            name={<Theirs>{kind.name}</Theirs>}
+            value={String(kind.free)}
+            more={`of ${kind.all}, ${leastText(kind)}`}
           />
         ))}
       </div>

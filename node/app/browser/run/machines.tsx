@@ -5,11 +5,11 @@ import type { Forecast } from '../../../jobs/job.ts'
 import type { ProviderQueryResult } from '../../../jobs/node.ts'
 import { expectedTime } from '../../format/running-time.ts'
 import { capitalised } from '../../format/text.ts'
-import { credits, HOUR_MS } from '../../format/units.ts'
+import { HOUR_MS } from '../../format/units.ts'
 import { commandWords } from '../../submit/command-words.ts'
 import { useLive } from '../api.tsx'
 import { Field } from '../parts/controls.tsx'
-import { EVERYBODY, type Kind, kindsOf } from '../network/kinds.ts'
+import { EVERYBODY, type Kind, kindsOf, leastText } from '../network/kinds.ts'
 
 const SEARCH_MS = 30_000
 const FORECAST_MS = 60_000
@@ -28,9 +28,9 @@ export function Gpus(props: { id: string; kinds: readonly Kind[]; onChange?: (mo
       <label for={props.id}>GPU</label>
       <select id={props.id} name="gpus" onChange={({ currentTarget }) => props.onChange?.(currentTarget.value)}>
         <option value="">None (CPU only)</option>
-        {props.kinds.map(({ model, name, free, leastMicro }) => (
-          <option value={model}>
-            {name}: {free} free, {leastMicro === 0 ? 'free of charge' : `from ${credits(leastMicro)} credits per hour`}
+        {props.kinds.map((kind) => (
+          <option value={kind.model}>
+            {kind.name}: {kind.free} free, {leastText(kind, ' per hour')}
           </option>
         ))}
       </select>
@@ -73,19 +73,26 @@ export function Machines({ command, bytes }: { command: string; bytes: number })
 }
 
 function Cost({ kind, nodes, hours }: { kind: Kind; nodes: number; hours: number | undefined }): JSX.Element {
-  const sum = (kind.leastMicro / 1e6) * nodes * (hours ?? 1)
+  const costs = kind.least
+    .filter(({ micro }) => micro > 0)
+    .map(({ micro, currency = 'credits' }) => `${roundedSum((micro / 1e6) * nodes * (hours ?? 1))} ${currency}`)
+  const mayBeFree = costs.length < kind.least.length
   return (
     <>
-      It costs{' '}
-      {sum === 0 ? (
-        <strong>nothing</strong>
-      ) : (
+      It costs {mayBeFree && <strong>nothing</strong>}
+      {costs.length > 0 && (
         <>
-          about <strong>{roundedSum(sum)} credits</strong>
+          {mayBeFree && ', or '}about <strong>{costs.join(' or ')}</strong>
         </>
       )}
-      {sum > 0 && hours === undefined && ' per hour'}
+      {costs.length > 0 && hours === undefined && ' per hour'}
       {kind.free < nodes ? '. The job will be queued because not enough machines are free.' : '.'}
+      {kind.least.some(({ currency }) => currency !== undefined) && (
+        <>
+          {' '}
+          Jobs spend money only within <code>swarm limit</code>.
+        </>
+      )}
     </>
   )
 }

@@ -1,0 +1,16 @@
+import test from 'ava'
+import type { ProviderListing } from '../../../jobs/node.ts'
+import { kindsOf, leastText } from './kinds.ts'
+
+function listing(priceMicroPerGpuHour: number, currency?: string): ProviderListing {
+  const units = [{ unit: 'GPU-0', model: 'h100', vramMib: 81_920, memoryGb: 80, claimed: false }]
+  const advert = { units, freeUnits: 1, notes: {}, priceMicroPerGpuHour, payment: currency && { currency } }
+  return { advert } as unknown as ProviderListing
+}
+
+test('prices in different units are not compared', (t) => {
+  const paid = [listing(500_000, 'USD'), listing(2_000_000), listing(400_000, 'USD')]
+  t.is(leastText(kindsOf(paid)[0]!), 'from 2 credits or 0.40 USD')
+  t.is(leastText(kindsOf([...paid, listing(0)])[0]!), 'free of charge, or from 0.40 USD')
+  t.is(leastText(kindsOf([listing(0)])[0]!, ' per hour'), 'free of charge')
+})

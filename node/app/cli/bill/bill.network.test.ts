@@ -1,0 +1,51 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import test, { type ExecutionContext } from 'ava'
+import { swarmVersion } from '../../../core/installation.ts'
+import type { SwarmNode } from '../../../jobs/node.ts'
+import { needs, TestNetwork } from '../../../jobs/running/_network.ts'
+import { backUp, restore } from '../../backup/_backups.ts'
+import { serveApi } from '../../http/server.ts'
+import { socketPath } from '../../http/socket.ts'
+import { type Ended, makePlace, swarm } from '../_harness.ts'
+
+async function cliOf(t: ExecutionContext, node: SwarmNode, cwd: string): Promise<(line: string) => Promise<Ended>> {
+  const { dataDir, env } = makePlace(t)
+  const options = { version: swarmVersion(), explain: async () => [], shutdown: async () => {}, onFault: t.log }
+  t.teardown((await serveApi(node, { ...options, socket: socketPath(dataDir) })).close)
+  return async (line) => await swarm(line.split(' '), { cwd, env })
+}
+
+test("a friend's job is billed, checked and marked as paid, and the mark is in a backup", async (t) => {
+  t.timeout(120_000)
+  const network = await TestNetwork.create(t, { program: async () => await sleep(300, 0) })
+  // At this price a millisecond costs a millionth.
+  const lab = await network.start('lab', 'provider', {}, { price: '3.60USD', chargeFriends: 'true' })
+  const anna = await network.start('anna', 'requester', {}, { monthlyLimit: '50USD' })
+  await anna.people.join(lab.people.invite('anna', Date.now() + 60_000), 'lab')
+  const { job } = await anna.submit(await network.submission(undefined, { needs: { ...needs, nodes: 1 } }))
+  t.like(await anna.wait(job), { outcome: { cause: 'succeeded' } })
+  for await (const { event } of lab.events({ job, sinceAt: 0 })) if (event === 'receipt:countersigned') break
+  const { unitMs: micro, endedAt } = (await Array.fromAsync(anna.receipts()))[0]!
+  const month = new Date(endedAt).toISOString().slice(0, 7)
+  t.true(micro > 0)
+
+  const [atLab, atAnna] = [await cliOf(t, lab, network.dir), await cliOf(t, anna, network.dir)]
+  const written = await atLab(`bill anna --month ${month}`)
+  t.is(Number(/anna owes you (\S+) USD/.exec(written.stdout)?.[1]), micro / 1e6, written.stderr)
+  const file = /saved (\S+)/.exec(written.stderr)?.[1] ?? ''
+  t.like((await lab.bills.earnings()).months, [{ money: [{ earnedMicro: micro, receivableMicro: micro }] }])
+  t.like((await anna.bills.earnings()).months, [{ money: [{ spentMicro: micro, payableMicro: micro }] }])
+  t.regex((await atAnna(`bill check ${file}`)).stdout, /^valid .*you owe lab 0\.\d+ USD/)
+  writeFileSync(join(network.dir, 'edited'), readFileSync(join(network.dir, file), 'utf8').replaceAll('"USD"', '"EUR"'))
+  t.is((await atAnna('bill check edited')).code, 125)
+  t.regex((await atLab(`bill paid ${file}`)).stdout, /marked 1 receipt with anna as paid/)
+
+  await lab.close()
+  network.nodes.delete('lab')
+  await backUp(join(network.dir, 'lab'), join(network.dir, 'lab.age'))
+  await restore(join(network.dir, 'lab.age'), join(network.dir, 'new'))
+  const { receipts, paid } = await (await network.start('new', 'provider')).bills.statement('anna', month)
+  t.deepEqual([receipts.length, paid.length], [0, 1])
+})
