@@ -40,6 +40,6 @@ export function balanceText(name: string, totals: readonly Total[]): string {
   return debts.join('; ') || `you and ${name} owe each other nothing`
 }
 
-export function priorityText({ roomMs, providers }: ReputationView): string {
+export function priorityText({ roomMs = 0, providers = 0 }: Partial<ReputationView> = {}): string {
   return `priority allowance: ${providers === 0 ? 'none' : `${hours(roomMs)} at ${count(providers, 'provider')}`}`
 }

@@ -3,6 +3,7 @@ import type { AuditNode } from '../audit/audit.ts'
 import { DAY_MS } from '../../core/text/duration.ts'
 import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
+import { spending } from '../../../protocol/requester/payment/accounts.ts'
 import { clockWarnings } from '../../network/clocks.ts'
 import type { Maintainers } from '../../network/maintainers/maintainers.ts'
 import { twinWarning } from '../../network/twin.ts'
@@ -85,7 +86,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
       people: parts.people,
       receipts: (query) => this.receipts(query),
       verify: (bytes) => this.verifyReceipt(bytes),
-      spending: () => [],
+      spending: () => spending(parts.interpreter.state.requester),
       claims: () => [],
       now: () => parts.clock.wallMs()
     })
