@@ -1,4 +1,5 @@
 import test from 'ava'
+import type { PeerState } from '../../../protocol/peer.ts'
 import { givenTaken } from '../receipts/given-taken.ts'
 import type { KnownReceipt } from '../receipts/receipts.ts'
 import { ANNA, ANNAS_LAPTOP, hour, LAB, openBooks, STRANGER, unsigned } from './_books.ts'
@@ -126,6 +127,20 @@ test('other receipts with the same id neither double a debt nor erase it', async
   await receipts.store([real])
   await receipts.store([other])
   t.deepEqual(amounts((await bills.statement('lab')).receipts), [100])
+})
+
+test("a provider keeps the reason of a dispute, and no receipt that was sent in another's name", async (t) => {
+  const { bills, receipts } = await openBooks(t, LAB, [])
+  const leases = { one: { end: hour(LAB, ANNA, 1), dispute: 'too long' } }
+  const ends = { one: { peer: STRANGER.peer, end: hour(STRANGER, ANNA, 2, { provider: LAB.peer }), dispute: 'no' } }
+  await receipts.collect({
+    provider: { table: { leases } },
+    requester: { jobs: { one: { ends } } }
+  } as unknown as PeerState)
+  t.deepEqual(
+    (await bills.statement('anna')).disputed.map(({ dispute }) => dispute),
+    ['too long']
+  )
 })
 
 test('a receipt whose time is no date breaks neither statements nor earnings', async (t) => {

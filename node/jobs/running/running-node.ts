@@ -87,7 +87,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
       receipts: (query) => this.receipts(query),
       verify: (bytes) => this.verifyReceipt(bytes),
       spending: () => spending(parts.interpreter.state.requester),
-      claims: () => [],
+      claims: () => parts.wallet.claims(),
       now: () => parts.clock.wallMs()
     })
   }

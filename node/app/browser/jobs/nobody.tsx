@@ -1,5 +1,6 @@
 /** Why no provider takes a job, and what would change that. */
 import type { JSX } from 'preact'
+import { obstacleIn } from '../../../../protocol/requester/payment/obstacles.ts'
 import { funnelAdvice, poolProblemLines, refusalLines } from '../../job-text/refusals.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { Button } from '../parts/controls.tsx'
@@ -54,8 +55,8 @@ export function Nobody({ view }: { view: JobView }): JSX.Element | null {
       {waiting === undefined && poolProblemLines(funnel).map((line) => <p class="notice warn">{capitalised(line)}</p>)}
       {advice !== '' && <p>{advice}</p>}
       <ul class="rows">
-        {refusals.map(({ code }, at) => {
-          const [text, flags] = REMEDIES[code] ?? []
+        {refusals.map(({ code, example }, at) => {
+          const [text, flags] = (obstacleIn(example) === undefined ? REMEDIES[code] : undefined) ?? []
           return (
             <li>
               <span class="grow">{lines[at]}</span>
