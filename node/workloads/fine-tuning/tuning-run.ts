@@ -121,11 +121,11 @@ export class TuningRun implements Workload {
     const message = 'The provider was lost; the job resumes from its last checkpoint on another provider'
     let obstacle = ''
     try {
-      for await (const { event, step, metrics, job = '' } of events) {
+      for await (const { event, step, metrics, job } of events) {
         if (event === 'job:progress') await this.#onStep(Number(step), metrics as Record<string, number | null>)
         if (event === 'job:attempt-lost') await this.log({ level: 'warn', message })
         if (event !== 'job:attempt-failed' || obstacle !== '') continue
-        obstacle = unpayableText(this.#parts.node.job(job).funnel)
+        obstacle = unpayableText(this.#parts.node.jobs().find((one) => one.job === job)?.funnel)
         if (obstacle !== '') await this.log({ level: 'warn', message: `The job is waiting: ${obstacle}` })
       }
     } catch {

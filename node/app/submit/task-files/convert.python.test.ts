@@ -270,3 +270,8 @@ srun --overlap ${SAVING} & wait; wait $!; kill -USR2 $other; wait $other; echo $
     const env = { SLURM_JOB_END_TIME: String(Math.floor(Date.now() / 1000) + 620) }
     t.like(await run(task, { ...readJobFile(printed(task), {}), env }), [{ stdout, exitCode: 0 }])
   })
+
+test('a task with a price cap spends no money, because the cap is not converted', (t) => {
+  for (const text of ['type: task\ncommands: [x]\nmax_price: 0.5', 'run: x\nresources: {max_hourly_cost: 0.5}'])
+    t.is(converted(t, text).job.maxPrice, 0)
+})
