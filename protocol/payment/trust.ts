@@ -54,14 +54,17 @@ export function isProven({ goodMicro, overrideMicro = 0 }: TrustRecord): boolean
   return goodMicro > 0 || overrideMicro > 0
 }
 
-/** Moves the channel bids of unproven providers to the end, whatever their price. All others keep their order. */
-export function unprovenLast<T extends { peer: PeerId; bid: Pick<Bid, 'payment'> }>(
-  ranked: T[],
-  proven: readonly PeerId[] | undefined
-): T[] {
+type Bidder = { peer: PeerId; bid: Pick<Bid, 'payment'> }
+
+/** @param proven see `TrustLimits` */
+export function isUnproven({ peer, bid }: Bidder, proven: readonly PeerId[] | undefined): boolean {
+  return bid.payment?.chain !== undefined && proven?.includes(peer) === false
+}
+
+/** Moves unproven providers to the end, whatever their price. All others keep their order. */
+export function unprovenLast<T extends Bidder>(ranked: T[], proven: readonly PeerId[] | undefined): T[] {
   if (proven === undefined) return ranked
-  const place = ({ peer, bid }: T): number => Number(bid.payment?.chain !== undefined && !proven.includes(peer))
-  return ranked.toSorted((a, b) => place(a) - place(b))
+  return ranked.toSorted((a, b) => Number(isUnproven(a, proven)) - Number(isUnproven(b, proven)))
 }
 
 export function afterGoodJob(record: TrustRecord, costMicro: number): TrustRecord {

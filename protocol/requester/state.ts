@@ -44,6 +44,8 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   calledBy?: PeerId
   /** A split has just failed, so this offer queues for a provider that fits. */
   hasTriedSplit?: true
+  /** Since when this offer has waited for GPU benchmarks. */
+  benchmarkMonoMs?: number
   /** This offer is split although a provider fits, because that one is busy. */
   isWholeBusy?: boolean
   /** Set while all matching providers are busy. Kept across offers. */

@@ -91,5 +91,11 @@ withNumpy(
     t.is(connections, 1)
     t.like(emitted, [{ event: 'provider:measured', peer: 'p1' }])
     t.true(['slow', 'busy'].includes(known.of('p1')?.verdict ?? ''), 'a processor is no H100')
+    t.deepEqual(known.benchmarks, { p1: 'failed' })
+
+    const [units, { signal }] = [[{ unit: 'GPU-1', model: 'unlisted' } as UnitOffer], new AbortController()]
+    await Promise.all([known.beforePayment('p2', units, signal), known.beforePayment('p2', units, signal)])
+    t.is(connections, 2, 'two jobs share one benchmark')
+    t.like(new MeasuredProviders(options).benchmarks, { p2: { count: 1 } })
   }
 )

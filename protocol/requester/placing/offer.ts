@@ -38,8 +38,9 @@ import type { Turn } from '../turn.ts'
 import { busyRefusals, isCleaningUp, mayWait, waitForBusy, waitLeftMs } from '../waiting.ts'
 import { asUnsplit, earlierStages, isSplit } from '../split.ts'
 import { awaitsSurvivor, fitsAlone, maySplit, withShortfall } from './split.ts'
+import { awaitsBenchmark } from '../payment/benchmarks.ts'
 import { payingNeeds, paymentMismatch } from '../payment/allowance.ts'
-import { obstacleIn } from '../payment/obstacles.ts'
+import { obstacleAt, obstacleIn } from '../payment/obstacles.ts'
 
 /** The delay before retrying unreachable providers. One behind NAT needs time after startup to find a relay. */
 const SILENT_RETRY_MS = 2_000
@@ -203,6 +204,7 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
       awaitsVolumeHolder(turn, job, choice))
   )
     return turn.timer(BID_GRACE_MS, id, 'window')
+  if (awaitsBenchmark(turn, job, choice.ranked !== undefined && choice.nodes >= job.spec.needs.nodes)) return
   const funnel: Funnel = {
     ...funnelOf(turn.live(id), bids.length, job.spec.needs, ({ peer, bid }) => paymentMismatch(turn, job, peer, bid)),
     ...excludedBids(choice),
@@ -296,7 +298,10 @@ function defersSplit(turn: Turn, job: Job, bids: ReceivedBid[], isEarly: boolean
 function noProvider(turn: Turn, job: Job, funnel: Funnel): Outcome {
   const unsplit = asUnsplit(job)
   const why = funnel.shortfall?.why ?? `${fewestNodes(unsplit)} needed: ${describeFunnel(funnel)}`
-  const obstacle = obstacleIn(funnel.examples?.price)
+  const untrusted = Object.values(turn.live(job.job).bids).find(
+    ({ peer, bid }) => paymentMismatch(turn, job, peer, bid)?.field === 'trust'
+  )
+  const obstacle = untrusted === undefined ? obstacleIn(funnel.examples?.price) : obstacleAt('trust', untrusted.peer)
   return outcomeOf(
     EndCause.noProvider,
     `${why}${obstacle === undefined ? '' : `; ${obstacle}`}${whyFewer(turn, unsplit)}`

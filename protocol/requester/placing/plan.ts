@@ -22,6 +22,7 @@ import { fewestNodes, holdersFirst } from '../losses.ts'
 import { isHardFailure } from '../outcome.ts'
 import { outcomeOf } from '../../messages/make.ts'
 import { poolProvidersOf } from '../state.ts'
+import { isUnproven, unprovenLast } from '../../payment/trust.ts'
 import type { Turn } from '../turn.ts'
 import { earlierStages, isSplit } from '../split.ts'
 import { splitOf } from './split.ts'
@@ -57,17 +58,22 @@ export function chooseGang(turn: Turn, job: Job, bids: ReceivedBid[]): PlanChoic
   const { pastFailures, pastLinks } = turn.state
   const { wallMs } = turn.at
   const view = viewFor(turn, job, usable)
+  const proven = turn.state.trust?.proven
   const pools = [fresh, usable].map((pool) =>
-    failedLast(turn.context.ranker.rank(pool, needs, job.job, view), pastFailures, wallMs)
+    failedLast(unprovenLast(turn.context.ranker.rank(pool, needs, job.job, view), proven), pastFailures, wallMs)
   )
-  const trusted = pools[0]?.filter(({ peer }) => failedAgoMs(pastFailures, peer, wallMs) === undefined) ?? []
+  const trusted =
+    pools[0]?.filter((row) => failedAgoMs(pastFailures, row.peer, wallMs) === undefined && !isUnproven(row, proven)) ??
+    []
   if (isSplit(job)) return splitChoice(turn, job, pools, bids.length - usable.length)
   const fewest = fewestNodes(job)
   const areApart = apartIn(job)
   for (let nodes = needs.nodes; nodes >= fewest; nodes--) {
     for (const pool of pools) {
       const all = chooseGroup(pool, nodes, needs, areApart)
-      const risky = all?.ranked.slice(0, nodes).some(({ peer }) => pastFailures[peer] !== undefined) === true
+      const risky =
+        all?.ranked.slice(0, nodes).some((row) => pastFailures[row.peer] !== undefined || isUnproven(row, proven)) ===
+        true
       const choice = risky ? (chooseGroup(trusted, nodes, needs, areApart) ?? all) : all
       if (choice === undefined) continue
       const others = choice.ranked.slice(nodes).filter((row) => trusted.includes(row))

@@ -16,6 +16,8 @@ import { isRuledOut, planRows, viewFor } from '../placing/plan.ts'
 import type { Turn } from '../turn.ts'
 import { amend, type Amendable, amendable, canReplaceInPlace, presentMembers } from './amendment.ts'
 import { stragglerToReplace } from './slow-member.ts'
+import { unprovenLast } from '../../payment/trust.ts'
+import { requestBenchmarks } from '../payment/benchmarks.ts'
 import { payingNeeds, paymentMismatch } from '../payment/allowance.ts'
 
 /** After this many replacements fail to join the training, the attempt continues with the members it has. */
@@ -32,10 +34,14 @@ export function recruit(turn: Turn, job: Job): void {
   if (awarded !== undefined && monoMs - awarded.monoMs < AWARD_MS) return sendAward(turn, job, gang, awarded.bid.peer)
   if (hasGivenUp(gang) || vacancy(turn, job, gang) === undefined) return
   if (monoMs - askedMonoMs >= BID_VALID_MS) return search(turn, job, gang)
+  requestBenchmarks(turn, job, bids)
   const usable = bids
     .filter(({ peer, bid }) => paymentMismatch(turn, job, peer, bid) === undefined)
     .filter((bid) => mayJoin(turn, job, gang, bid.peer) && vacancy(turn, job, gang, bid) !== undefined)
-  const ranked = turn.context.ranker.rank(usable, job.spec.needs, job.job, viewFor(turn, job, usable))
+  const ranked = unprovenLast(
+    turn.context.ranker.rank(usable, job.spec.needs, job.job, viewFor(turn, job, usable)),
+    turn.state.trust?.proven
+  )
   const [[bid, ...others], [planned]] = [ranked, planRows(ranked, 1, job.spec.needs)]
   if (bid === undefined || planned === undefined) return
   const row = { ...planned, relation: relationOf(turn.state.contacts, bid.peer) }

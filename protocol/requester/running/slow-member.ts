@@ -21,6 +21,7 @@ import { isRuledOut, viewFor } from '../placing/plan.ts'
 import { replaceNow } from './replace.ts'
 import type { Turn } from '../turn.ts'
 import { canReplaceInPlace } from './amendment.ts'
+import { requestBenchmarks } from '../payment/benchmarks.ts'
 import { payingNeeds, paymentMismatch } from '../payment/allowance.ts'
 
 /** The limit on replacements per job. If that many do not help, the program itself is the cause. */
@@ -91,6 +92,7 @@ export function onQuickerBid(turn: Turn, { from: peer, body: bid }: Signed<Bid>)
   const gang = gangOf(job)
   if (job?.state !== JobState.running || gang === undefined || bid.attempt !== job.attempt + 1) return
   if (!hasJustAsked(turn, job) || !mayJoin(turn, job, gang, peer) || bidFault(job.spec.needs, bid) !== undefined) return
+  requestBenchmarks(turn, job, [{ peer, bid }])
   if (paymentMismatch(turn, job, peer, bid) !== undefined) return
   const received: ReceivedBid = { peer, bid, atMonoMs: turn.at.monoMs }
   const newcomerMs = expectedComputeMs(turn, job, received)

@@ -1,5 +1,6 @@
 import test from 'ava'
 import { runReputationMarket } from './market.ts'
+import { runPaidMarket } from './paid-market.ts'
 import { REPUTATION_BENCHES } from './registry.ts'
 
 test('without free riders nobody waits, and with them the fakes get little', (t) => {
@@ -8,6 +9,13 @@ test('without free riders nobody waits, and with them the fakes get little', (t)
   t.true(alone.waitP95 < 5, String(alone.waitP95))
   const { fakes } = runReputationMarket(short)
   t.true(fakes > 0 && fakes < 0.06, String(fakes))
+})
+
+test('with trust, less than half as much money buys nothing, and newcomers still get work (seed 1)', (t) => {
+  const market = { seed: 1, meanJobHours: 8, undercuts: false, days: 20 }
+  const trusting = runPaidMarket({ ...market, defense: 'trust' })
+  t.true(trusting.lost < runPaidMarket({ ...market, defense: 'none' }).lost / 2, String(trusting.lost))
+  t.true(trusting.newcomerDays <= 10)
 })
 
 test('the benches of reputation measure the figures that their list names', async (t) => {

@@ -59,6 +59,7 @@ function allowanceOf(text: string): Pick<TrustChange, 'allowance'> {
 function linesOf(provider: TrustView['providers'][number], currency: string): string[] {
   const { violation, gpuProblem, renewsAt } = provider
   const money = (micro: number): string => formatAmount(micro, currency)
+  const amount = provider.isOverridden ? money(provider.allowanceMicro).replace(' ', '') : 'auto'
   const until = renewsAt === undefined ? '' : ` until ${dateTime(renewsAt)}`
   return [
     `${provider.peer}  ${plain(provider.name)}`.trimEnd(),
@@ -67,6 +68,6 @@ function linesOf(provider: TrustView['providers'][number], currency: string): st
     violation && `  violation  ${VIOLATION_TEXTS[violation.kind]}, ${dateTime(violation.at)}`,
     provider.skipsBenchmark && '  GPUs       paid for without a benchmark',
     gpuProblem && `  GPUs       not paid for: ${plain(gpuProblem)}`,
-    gpuProblem && `             to pay anyway: swarm trust ${provider.peer} auto --skip-benchmark`
+    gpuProblem && `             to pay anyway: swarm trust ${provider.peer} ${amount} --skip-benchmark`
   ].filter((line) => typeof line === 'string')
 }

@@ -1,0 +1,41 @@
+/** Has the node benchmark the GPUs of bidders before they are paid through a channel. */
+import { bidFault, type ReceivedBid } from '../../market/bid.ts'
+import type { Job } from '../job.ts'
+import type { Turn } from '../turn.ts'
+import { paymentMismatch } from './allowance.ts'
+
+/** Longer than a benchmark may take, and shorter than a bid is valid. */
+const WAIT_MS = 20_000
+const POLL_MS = 1_000
+
+/** Asks for those bids that lack nothing else, and returns whether there are any. The answer is a `trust` report. */
+export function requestBenchmarks(
+  turn: Turn,
+  job: Job,
+  bids: ReadonlyArray<Pick<ReceivedBid, 'peer' | 'bid'>>
+): boolean {
+  const unmeasured = bids.filter(({ peer, bid }) => {
+    const { field, have } = paymentMismatch(turn, job, peer, bid) ?? {}
+    return (
+      field === 'gpuCheck' &&
+      have === 'pending' &&
+      turn.allows(job, peer) &&
+      bidFault(job.spec.needs, bid) === undefined
+    )
+  })
+  for (const { peer, bid } of unmeasured) turn.emit(job, 'provider:unmeasured', { peer, units: bid.units })
+  return unmeasured.length > 0
+}
+
+/**
+ * Keeps bidding open if the job needs a bidder that is being measured. Other bidders are measured too, or a newcomer
+ * would never get a job.
+ */
+export function awaitsBenchmark(turn: Turn, job: Job, hasGang: boolean): boolean {
+  const { bids, benchmarkMonoMs = turn.at.monoMs } = turn.live(job.job)
+  if (!requestBenchmarks(turn, job, Object.values(bids)) || hasGang || turn.at.monoMs - benchmarkMonoMs >= WAIT_MS)
+    return false
+  turn.updateLive(job.job, { benchmarkMonoMs })
+  turn.timer(POLL_MS, job.job, 'phase')
+  return true
+}
