@@ -11,7 +11,7 @@ import type { Issued, LeaseRow } from './state.ts'
 import { leaseKey } from './state.ts'
 import { timerKey, type Turn } from './turn.ts'
 import { isSameJob, queueOf, updateQueue } from './waiting.ts'
-import { priceFor } from './bidding/price.ts'
+import { priceFor } from './price.ts'
 
 /** How long an introduction can be used. */
 const VALID_MS = 600_000

@@ -1,7 +1,7 @@
 /** Whether this node can collect a price in a currency. */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { TEST_CURRENCY } from '../../../protocol/payment/money.ts'
-import { isExempt, listPrice } from '../../../protocol/provider/bidding/price.ts'
+import { isExempt, listPrice } from '../../../protocol/provider/price.ts'
 import type { ProviderLive } from '../../../protocol/provider/state.ts'
 import type { Config } from '../../core/config/index.ts'
 import { membershipIn } from '../../core/config/membership.ts'

@@ -8,7 +8,7 @@ import type { Section } from '../../core/store/database.ts'
 import { Queue } from '../../core/turns.ts'
 import type { MissedSchema } from './schema.ts'
 import { CREDITS } from '../../../protocol/payment/money.ts'
-import { isExempt } from '../../../protocol/provider/bidding/price.ts'
+import { isExempt } from '../../../protocol/provider/price.ts'
 
 /** An offer comes several times. More jobs than this are not told apart within a day. */
 const MAX_REMEMBERED = 10_000

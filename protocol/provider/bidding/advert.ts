@@ -15,7 +15,7 @@ import { freeUnits } from '../units.ts'
 import type { Turn } from '../turn.ts'
 import { egressNote } from '../demands.ts'
 import type { WalletInfo } from '../../payment/policy.ts'
-import { listPrice } from './price.ts'
+import { listPrice } from '../price.ts'
 
 /** Key of the timer for the next advert. */
 export const ADVERT_TIMER = 'provider/advert'

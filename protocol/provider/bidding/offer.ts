@@ -47,7 +47,7 @@ import {
 } from '../demands.ts'
 import { gpuMib } from '../../fit/split.ts'
 import { priceMismatch } from '../../fit/price.ts'
-import { chargeProblem, priceFor } from './price.ts'
+import { chargeProblem, priceFor } from '../price.ts'
 
 /** Assumed download rate before any rate was measured (100 Mbit/s). */
 export const ASSUMED_BYTES_PER_SECOND = 12_500_000

@@ -25,7 +25,7 @@ import { timerKey, type Turn } from '../turn.ts'
 import { endWait, unitsFor } from '../bidding/reservations.ts'
 import { type RefusalReason, refusal } from '../../messages/make.ts'
 import { without } from '../apply.ts'
-import { awardPriceProblem, channelOf } from '../bidding/price.ts'
+import { awardPriceProblem, channelOf } from '../price.ts'
 import { accountOf, earnedBy } from '../channels.ts'
 import { MAX_UNPAID_MS } from '../../payment/channel.ts'
 

@@ -1,13 +1,13 @@
 /** What a requester is charged, and how it pays. */
-import { type Mismatch, mismatch } from '../../fit/mismatch.ts'
-import { type Price, priceMismatch } from '../../fit/price.ts'
-import { type MessageOf, type PeerId, RefusalCode, type Requirements } from '../../messages/messages.ts'
-import type { Channel } from '../../payment/channel.ts'
-import { CREDITS, TEST_CURRENCY } from '../../payment/money.ts'
-import { validBids } from '../bids.ts'
-import type { ProviderLive } from '../state.ts'
-import type { Turn } from '../turn.ts'
-import type { ProviderSettings } from '../../provider-settings.ts'
+import { type Mismatch, mismatch } from '../fit/mismatch.ts'
+import { type Price, priceMismatch } from '../fit/price.ts'
+import { type MessageOf, type PeerId, RefusalCode, type Requirements } from '../messages/messages.ts'
+import type { Channel } from '../payment/channel.ts'
+import { CREDITS, TEST_CURRENCY } from '../payment/money.ts'
+import { validBids } from './bids.ts'
+import type { ProviderLive } from './state.ts'
+import type { Turn } from './turn.ts'
+import type { ProviderSettings } from '../provider-settings.ts'
 
 /** The price in the advert. It names a chain if the wallet can receive the price's currency. */
 export function listPrice({ settings, wallet }: ProviderLive): Price {
