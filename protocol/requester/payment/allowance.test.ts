@@ -19,7 +19,7 @@ test('an offer names what the node pays, never what the submission claims', (t) 
 test('a bid that cannot be paid is refused with its reason', (t) => {
   t.is(refused(new Payer(CHANNEL).limit(undefined)), 'currency: asked credits, have USD')
   t.is(refused(new Payer({ currency: 'EUR' })), 'currency: asked USD, have EUR')
-  t.is(refused(new Payer(CHANNEL), specOf({}, { maxPriceMicroPerGpuHour: 9e9 })), 'currency: asked credits, have USD')
+  t.is(refused(new Payer(CHANNEL), specOf({}, { maxPriceMicroPerGpuHour: 9e9 })), 'limitUnit: asked credits, have USD')
   t.is(refused(new Payer({ currency: 'USD', chain: 'other' })), 'chain: asked local, have other')
   t.is(refused(new Payer(STATEMENT, 100_000)), 'limit: asked 0.120001 USD, have 0.1 USD')
   t.is(refused(new Payer(CHANNEL), specOf({}, { durationMs: 1_800_000 })), 'trust: asked 1.860001 USD, have 1 USD')
@@ -54,7 +54,7 @@ test('a grant must be paid as its bid', (t) => {
 
 for (const prefer of ['fast', 'cheap'] as const)
   test(`${prefer}: any credits rank before money, which is no spare for a plan without money`, (t) => {
-    const payer = new Payer(STATEMENT).input(submitOf(specOf({ prefer }))).candidates(['money', 'dear', 'free'])
+    const payer = new Payer(STATEMENT).input(submitOf(specOf({ prefer }))).candidates(['money', 'dear'])
     payer.receive('money', bidOf({ priceMicroPerGpuHour: 1, payment: STATEMENT }))
     payer.receive('dear', bidOf({ priceMicroPerGpuHour: 9e9 })).pass(200)
     t.deepEqual(

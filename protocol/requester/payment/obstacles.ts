@@ -1,7 +1,9 @@
 /** Why a lease cannot be paid, and what the user can do. The keys are the fields of refusals with the code `price`. */
 export const OBSTACLES = Object.freeze({
   currency:
-    'the price is in a unit that this job may not spend; a currency needs a monthly limit such as `swarm limit 50USD`, and any --max-price or --budget must be in the same unit',
+    'the price is in a currency that this job may not spend; that needs a monthly limit such as `swarm limit 50USD`, and any --max-price or --budget in the same currency',
+  limitUnit:
+    "the price is in another unit than the job's cost limit; give --max-price, --budget or --max-cost in that unit, as in 0.50USD",
   chain:
     'there is no way to pay the provider; become friends to get a statement, or run `swarm wallet setup` for its chain if it has one',
   statement: 'the provider would send a statement, but is not your friend; accept that by naming it with --only',

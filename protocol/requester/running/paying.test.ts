@@ -1,11 +1,12 @@
 import test from 'ava'
 import { beginsPayment, initialPeer, withoutVolatile } from '../../peer.ts'
-import { finish, result } from '../_messages.ts'
-import { JOB, Script, specOf } from '../_script.ts'
+import { finish, leadOf, members, others, result } from '../_messages.ts'
+import { bidOf, JOB, Script, specOf } from '../_script.ts'
 import { applyAllRequester } from '../apply.ts'
 import { CHANNEL, Payer, STATEMENT } from '../payment/_paying.ts'
 import { outgoingChannels, paidMicro } from '../payment/accounts.ts'
 import { initialRequester } from '../state.ts'
+import { NO_SYNC } from '../../messages/sync.ts'
 
 const paid = (payer: Payer, type: 'leaseRenew' | 'leaseEndAck') =>
   payer.sent(type).map(({ body }) => body.voucher?.totalMicro)
@@ -132,4 +133,27 @@ test('a restored node catches up from its own voucher and from the chain, not fr
   t.deepEqual(first(shown('mine')), [20_500])
   t.deepEqual(first(shown('forged')), [20_000])
   t.deepEqual(first(shown('forged').read('p1', { claimedMicro: 300 })), [20_300])
+})
+
+/** A training run in which `p1` has just replaced a lost member. */
+function recruited(walletFailure?: string): Payer {
+  const payer = new Payer(CHANNEL).running(['a', 'b'], specOf({}, { nodes: 2, minNodes: 1, sync: 'local' }))
+  const sync = { ...NO_SYNC, started: true }
+  payer.receive(leadOf(payer), { type: 'syncStatus', job: JOB, attempt: 1, epoch: 7, revision: 0, sync })
+  payer.receive(leadOf(payer), members(payer, ...others(payer))).work(2)
+  payer.walletFailure = walletFailure
+  return payer
+    .receive('p1', bidOf({ attempt: 2, ...payer.price }))
+    .work(2)
+    .grant('p1')
+}
+
+test('a replacement is paid for its work, not for its preparation', (t) => {
+  t.deepEqual(paid(ask(recruited().work(120), 30_000), 'leaseRenew'), [30_000])
+})
+
+test('a training run goes on if the deposit for a replacement fails', (t) => {
+  const payer = recruited('no gas').work(40)
+  t.is(payer.deposits.length, 3)
+  t.false(payer.job().stopAsked)
 })

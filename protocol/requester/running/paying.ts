@@ -57,9 +57,10 @@ export function onChannel(turn: Turn, report: ChannelReport): void {
   noteChannel(turn, account, report)
   for (const lease of leasesOn(turn.state, report.channel)) {
     signPending(turn, lease.job, lease.gang.attempt)
-    // A lease that is being renewed is checked then, so a new job on a short channel gives way to it.
-    const isNew = renewedMicro(lease) === 0
-    if (isNew && isActive(lease) && isReadyToPay(turn, lease.member)) secure(turn, lease, 0)
+    if (!isActive(lease) || !isReadyToPay(turn, lease.member)) continue
+    // A running job is checked at its renewals, so that no other job or replacement without a deposit stops it here.
+    if (lease.gang.startedAt === undefined) secure(turn, lease, 0)
+    else topUp(turn, lease.member)
   }
 }
 

@@ -6,7 +6,7 @@ import { EndCause, RefusalCode } from '../../messages/messages.ts'
 import { outcomeFields, release } from '../attempt.ts'
 import { releaseIfLost } from './recovery.ts'
 import { headwayOf } from '../headway.ts'
-import { type Gang, gangOf, type Headway, type Job, memberOf } from '../job.ts'
+import { type Gang, type GangMember, gangOf, type Headway, type Job, memberOf } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { replaceIfStored } from './replace.ts'
 import { askForQuicker } from './slow-member.ts'
@@ -16,6 +16,7 @@ import type { Turn } from '../turn.ts'
 import { hasNewLead, presentMembers } from './amendment.ts'
 import { isActive, isPaid, openLeases } from '../payment/accounts.ts'
 import { payRenewal } from './paying.ts'
+import { isOriginal } from '../../messages/roster.ts'
 
 /** States in which the current attempt's leases may be running, so RenewAsks are answered. */
 const WORKING: readonly JobState[] = [JobState.committing, JobState.forming, JobState.running, JobState.finishing]
@@ -116,10 +117,15 @@ export function renewLeases(turn: Turn, job: Job): void {
   const gang = gangOf(job)
   if (gang === undefined || job.state !== JobState.running) return
   const elapsed = elapsedMs(turn.state, job.job, turn.at.monoMs)
-  const open = presentMembers(job, gang)
+  const open = presentMembers(job, gang).filter(isRenewedUnasked)
   const unitMs = Object.fromEntries(open.map((member) => [member.peer, member.units.length * ownMs(member, elapsed)]))
   sign(turn, job, gang, elapsed, unitMs)
   turn.timer(gang.terms.renewEveryMs, job.job, 'renew')
+}
+
+/** Only a replacement knows when its lease started, and a voucher for its preparation could not be taken back. */
+function isRenewedUnasked(member: GangMember): boolean {
+  return isOriginal(member) || !isPaid(member)
 }
 
 /** A member's renewal is late. Signs for what it claims, but at most for what its receipt could claim. */
@@ -158,7 +164,7 @@ export function renewOverdue(turn: Turn): void {
   for (const { job, gang, member } of openLeases(turn.state).filter(isActive)) {
     const signedMs = (gangOf(turn.job(job.job))?.unitMs[member.peer] ?? 0) / member.units.length
     const unsignedMs = ownMs(member, elapsedMs(turn.state, job.job, turn.at.monoMs)) - signedMs
-    if (unsignedMs > gang.terms.renewEveryMs) renewLeases(turn, turn.job(job.job))
+    if (isRenewedUnasked(member) && unsignedMs > gang.terms.renewEveryMs) renewLeases(turn, turn.job(job.job))
   }
 }
 
