@@ -132,6 +132,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
         ...priceWarnings(this.parts.interpreter.state.provider.live, this.parts.self),
         ...this.projects.warnings,
         ...this.ownerLink.warnings,
+        ...(this.wallet.damage === undefined ? [] : [this.wallet.damage]),
         ...(this.parts.poolRole?.warnings ?? []),
         ...warnings,
         ...hosting.warnings(provider.settings)

@@ -22,6 +22,7 @@ export class Side {
   incoming: IncomingChannel[] = []
   outgoing: OutgoingChannel[] = []
   isInUse = false
+  self = 'ben'
   isEphemeral = false
 
   static async open(t: ExecutionContext): Promise<Side> {
@@ -36,7 +37,7 @@ export class Side {
 
   async #start(): Promise<void> {
     this.wallet = await Wallet.open({
-      ...{ dataDir: this.dataDir, isEphemeral: this.isEphemeral, now: () => this.nowAt },
+      ...{ dataDir: this.dataDir, self: this.self, isEphemeral: this.isEphemeral, now: () => this.nowAt },
       ...{ incoming: () => this.incoming, outgoing: () => this.outgoing, isInUse: () => this.isInUse },
       report: (report) => void this.#emitter.emit(report.type, report),
       emit: (event) => {

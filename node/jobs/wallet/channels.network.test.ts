@@ -148,6 +148,16 @@ test.serial('a deposit is refunded after an idle week, unless a lease needs it',
   }
 })
 
+test.serial('a copied node with a new identity refunds nothing', async (t) => {
+  const { anvil, payer, provider, earn } = await openPair(t)
+  earn(400_000)
+  provider.self = 'copy'
+  await provider.restart()
+  provider.nowAt += 8 * DAY_MS
+  await provider.wallet.upkeep()
+  t.is(await anvil.tokensOf(payer.address), 4_000_000)
+})
+
 test.serial('earlier earnings still go to the earlier payout address', async (t) => {
   const { anvil, provider, earn } = await openPair(t)
   earn(400_000)

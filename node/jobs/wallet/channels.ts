@@ -1,4 +1,5 @@
 /** What a wallet knows about its channels, from the chain and from the state machines. */
+import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { Currency } from '../../../protocol/messages/payment.ts'
 import {
   type Channel,
@@ -19,6 +20,7 @@ import type { WalletChannel } from './schema.ts'
 
 export interface WalletOptions {
   dataDir: string
+  self: PeerId
   /** Whether the data directory is lost when the node ends, as in CI. */
   isEphemeral: boolean
   now: () => number

@@ -84,6 +84,8 @@ export async function refundIdle(channels: Channels): Promise<string[]> {
   const isIdle = (channel: Channel): boolean =>
     options.now() - (channels.known(channel)?.usedAt ?? Infinity) >= IDLE_MS &&
     !options.isInUse(channel) &&
+    // A copy of a data directory with a new identity does not know what the original has earned since.
+    channel.provider === options.self &&
     // Otherwise strangers could make this node pay fees for nothing.
     isWorth(channels, Math.min(earnedMicro(channels, channel), channels.view(channel).unusedMicro), DUST_MICRO)
   return await tryEach(channels.list('provider').filter(isIdle), async (channel) => {

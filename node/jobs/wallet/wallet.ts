@@ -60,8 +60,12 @@ export class Wallet {
     return this.#account?.info
   }
 
+  get damage(): string | undefined {
+    return this.#damage?.message
+  }
+
   get warnings(): WalletWarnings {
-    return this.#account?.warnings ?? { failing: this.#damage?.message }
+    return this.#account?.warnings ?? { failing: this.damage }
   }
 
   /** By the month in which this node saw them on the chain. Includes test tokens. @throws WalletError */

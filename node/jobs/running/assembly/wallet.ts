@@ -5,18 +5,17 @@ import { Wallet } from '../../wallet/wallet.ts'
 import type { Foundation, InterpreterLink } from './foundation.ts'
 
 export async function openWallet(
-  { config, clock, projectKey, membership, warnings }: Foundation,
+  { config, clock, projectKey, membership, self }: Foundation,
   { stateOf, report, emit }: InterpreterLink,
   cleanup: AsyncDisposableStack
 ): Promise<Wallet> {
   const wallet = await Wallet.open({
-    ...{ dataDir: config.dataDir, now: () => clock.wallMs(), report, emit },
+    ...{ dataDir: config.dataDir, self, now: () => clock.wallMs(), report, emit },
     isEphemeral: projectKey !== undefined || membership !== undefined,
     incoming: () => incomingChannels(stateOf().provider),
     outgoing: () => outgoingChannels(stateOf().requester),
     isInUse: (channel) => isDepositNeeded(stateOf().provider, channel) || isChannelInUse(stateOf().requester, channel)
   })
   cleanup.defer(async () => await wallet.close())
-  if (wallet.warnings.failing !== undefined) warnings.push(wallet.warnings.failing)
   return wallet
 }
