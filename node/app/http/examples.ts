@@ -25,6 +25,10 @@ const AT = 1_797_977_898_165
 const SHA256 = '9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08'
 
 const FOLDER = '/home/ann/train'
+const WALLET = {
+  ...{ chain: 'local', currency: 'TEST', address: '0x…', token: '0x…', rpcHost: '127.0.0.1:8545' },
+  ...{ balanceMicro: 5_000_000, gasWei: '1000000000000000', channels: [], warnings: [] }
+}
 
 /** Texts by the names of their fields. A list has them by the name of one. */
 const VALUES: Readonly<Record<string, string>> = {
@@ -124,6 +128,9 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   'PUT /v1/limit': { body: { limit: { micro: 50_000_000, currency: 'USD' } } },
   'PATCH /v1/provider': { body: { hours: '22-8', priceMicroPerGpuHour: 250_000, save: true } },
   'POST /v1/provider/pause': { body: { forMs: 7_200_000 } },
+  'GET /v1/wallet': { answer: WALLET },
+  'PATCH /v1/wallet': { body: { chain: 'local', rpc: 'http://127.0.0.1:8545' }, answer: WALLET },
+  'POST /v1/wallet/send': { body: { to: '0x…', amount: '5TEST' } },
   'POST /v1/drain': { body: { deadlineMs: 3_600_000, stop: true } },
   'POST /v1/run/job': { body: { folder: FOLDER, job: { command: 'python train.py', gpus: '24GB..', maxTime: '2h' } } },
   'POST /v1/run/map': {

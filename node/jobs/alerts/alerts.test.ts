@@ -64,8 +64,6 @@ test('a node where all is well says nothing, and each rule finds its fault', (t)
     'job-waits': { rest: { nowAt: DAY_MS, jobs: [{ ...failed('j-1'), waiting: {}, submittedAt: 0 } as never] } },
     'gpus-idle': { rest: { idle: [{ job: failed('j-1'), idle: {} as never }] } },
     'claim-due': { rest: { wallet: { claimDue: '2.00 USD is not claimed yet' } } },
-    'wallet-fails': { rest: { wallet: { failing: 'wallet.key is damaged' } } },
-    'gas-low': { rest: { wallet: { lowGas: 'the wallet needs ETH' } } },
     'nobody-comes': { rest: { nowAt: 8 * DAY_MS } },
     'newer-version': { status: { installed: { newer: '0.3.0' } } }
   }
@@ -94,4 +92,11 @@ test('a fault that may pass is told when it has lasted, once, and so is its end'
   t.deepEqual(events, ['alert:raised gpu-hot'])
   look(hot(7 * MINUTE_MS, 60))
   t.deepEqual([events.at(-1), rules.size], ['alert:ended gpu-hot', 0])
+})
+
+test("a wallet's problems are reported once a retry has not solved them", (t) => {
+  const { look } = watch()
+  const wallet = { failing: 'the RPC endpoint is unreachable', lowGas: 'the wallet needs ETH' }
+  t.deepEqual(look({ rest: { nowAt: 0, wallet } }), [])
+  t.like(look({ rest: { nowAt: 15 * MINUTE_MS, wallet } }), [{ rule: 'wallet-fails' }, { rule: 'gas-low' }])
 })
