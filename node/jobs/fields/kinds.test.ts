@@ -1,7 +1,7 @@
 import test from 'ava'
 import * as kinds from './kinds.ts'
 
-const price = kinds.credits('credits', 0)
+const price = kinds.cost('credits', 0)
 
 test('a job can have a name in any script, and none that is no name of a folder or hides what it says', (t) => {
   const read = (name: string): string | undefined => kinds.jobName.read?.(name)

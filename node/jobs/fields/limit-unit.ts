@@ -4,7 +4,7 @@ import type { Currency } from '../../../protocol/messages/payment.ts'
 import { CREDITS } from '../../../protocol/payment/money.ts'
 import { parseAmount } from '../../core/text/money.ts'
 
-type Limited = Pick<Requirements, 'limitUnit' | 'maxPriceMicroPerGpuHour'>
+export type Limited = Pick<Requirements, 'limitUnit' | 'maxPriceMicroPerGpuHour'>
 
 /** The unit of a limit as it was written. */
 export function writtenUnit(written: string | number): string {

@@ -6,7 +6,7 @@ import { gpus, readAs, whole } from './values.ts'
 import { withSync } from '../../../jobs/fields/sync.ts'
 import { UsageError } from '../../command/errors.ts'
 import { withGuarantee } from '../../../../protocol/fit/isolation.ts'
-import { limitUnitOf, writtenUnit } from '../../../jobs/fields/limit-unit.ts'
+import { type Limited, limitUnitOf, writtenUnit } from '../../../jobs/fields/limit-unit.ts'
 import { CREDITS } from '../../../../protocol/payment/money.ts'
 
 /** Labels a flag in error messages: `--max-price`, or file, line and field if a job file set it. */
@@ -33,11 +33,7 @@ function priceUnit(maxPrice: FieldFlags['maxPrice']): Pick<NeedsInput, 'limitUni
 }
 
 /** Gives a job the unit of its workload's budget, if there is one. @throws UsageError if its price limit has another */
-export function withBudgetUnit<Job extends { needs: NeedsInput }>(
-  job: Job,
-  unit: string | undefined,
-  flag: string
-): Job {
+export function withBudgetUnit<Job extends { needs: Limited }>(job: Job, unit: string | undefined, flag: string): Job {
   if (unit === undefined) return job
   const own = limitUnitOf(job.needs) ?? unit
   if (own !== unit)
