@@ -172,11 +172,8 @@ class PaidMarket {
   #place(job: Job): void {
     const free = this.#random.shuffle(this.#providers.filter((each) => !each.isBusy))
     const neededMicro = job.isDeclared ? job.leftMicro : costMicro(PRICE_MICRO, 60_000)
-    const trusted = free
-      .values()
-      .filter((each) => this.#roomMicro(each, job) >= neededMicro)
-      .take(BIDS)
-      .toArray()
+    const trusted: Provider[] = []
+    for (const each of free) if (trusted.length < BIDS && this.#roomMicro(each, job) >= neededMicro) trusted.push(each)
     // If no allowance covers the job, its user raises the largest one for this job.
     const bidders =
       trusted.length > 0
