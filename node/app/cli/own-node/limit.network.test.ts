@@ -5,12 +5,11 @@ import test, { type ExecutionContext } from 'ava'
 import { readConfigFile } from '../../../core/config/file.ts'
 import { swarmVersion } from '../../../core/installation.ts'
 import { openMonthlyLimit } from '../../../jobs/limit/monthly-limit.ts'
-import { needs, TestNetwork } from '../../../jobs/running/_network.ts'
+import { TestNetwork } from '../../../jobs/running/_network.ts'
 import { serveApi } from '../../http/server.ts'
 import { socketPath } from '../../http/socket.ts'
 import { startAgent } from '../../mcp/_agent.ts'
 import { makePlace, start } from '../_harness.ts'
-import { waitingText } from '../../../workloads/base/waiting-text.ts'
 
 /** A requester, and a provider that bills it in statements. */
 async function market(t: ExecutionContext, flags: Record<string, string> = {}) {
@@ -29,7 +28,7 @@ async function market(t: ExecutionContext, flags: Record<string, string> = {}) {
   }
   const run = async (more: string) => await swarm(`run --only ${anna.peer} ${more} -- python main.py`)
   const saved = (): unknown => readConfigFile(join(network.dir, 'rita', 'config.json'))['monthlyLimit']
-  return { network, node, anna, swarm, run, saved, workDir, env }
+  return { node, anna, swarm, run, saved, workDir, env }
 }
 
 test.serial('a job spends money only under a monthly limit, and only if its own limit allows that', async (t) => {
@@ -63,19 +62,13 @@ test.serial('an agent spends money only if its budget names the currency', async
   }
 })
 
-test.serial('the job of a workload waits at the limit with the reason, and starts when it is raised', async (t) => {
-  const { network, node, anna } = await market(t, { monthlyLimit: '0.001USD' })
-  const more = { needs: { ...needs, nodes: 1 }, only: anna.peer, waitMs: 300_000 }
-  const submission = await network.submission(undefined, more)
-  const { job } = await node.submit(submission)
-  for await (const { event } of node.events({ job, sinceAt: 0, signal: AbortSignal.timeout(90_000) }))
-    if (event === 'job:attempt-failed' && node.job(job).funnel.answered > 0) break
-  t.regex(
-    waitingText(submission, node.job(job), () => []),
-    /too little is left of the monthly limit/
-  )
-  node.limit.set({ micro: 1_000_000, currency: 'USD' })
-  t.like(await node.wait(job), { outcome: { cause: 'succeeded' } })
+test.serial('the monthly limit binds a map that may cost more, and the map names it', async (t) => {
+  const { node, anna, swarm } = await market(t, { monthlyLimit: '0.001USD' })
+  const { code, stdout, stderr } = await swarm(`map 1..2 --only ${anna.peer} --max-cost 5USD -- echo {}`)
+  t.not(code, 0)
+  t.regex(stdout + stderr, /too little is left of the monthly limit/)
+  t.true(node.jobs().length < 10)
+  t.deepEqual(node.limit.view().spent, [])
 })
 
 test('a node with a project key gets no limit', (t) => {
