@@ -32,6 +32,8 @@ const WALLET = {
 
 /** Texts by the names of their fields. A list has them by the name of one. */
 const VALUES: Readonly<Record<string, string>> = {
+  month: '2026-12',
+  currency: 'USD',
   ...all(ADDRESS, 'address', 'addrs'),
   ...all('j-00112233445566aa', 'activeJobs', 'ending', 'job', 'running'),
   ...all(SHA256, 'archive', 'digest', 'sha256'),
