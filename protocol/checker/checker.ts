@@ -1,12 +1,14 @@
 /**
  * Checks recorded event logs (README section 12) of simulations, testnets and crash tests for violations of the
- * invariants I1 to I9, and I16. I10 concerns the host and is tested there.
+ * invariants I1 to I9, and I16 to I19. I10 concerns the host and is tested there.
  */
 import { createJobsRule, createStartRule } from './jobs.ts'
 import { createLossRule } from './losses.ts'
 import { createJournaledRule, createReplayRule } from './journaled.ts'
 import { type CheckOptions, type LogLine, type Rule, type Violation, leaseOf, recordsOf } from './rule.ts'
 import { createUnitsRule } from './units.ts'
+import { createSpendingRule } from './spending.ts'
+import { createUnpaidWorkRule, createVoucherRule } from './earnings.ts'
 import { createSplitRule } from './split.ts'
 
 export type { CheckOptions, Invariant, LogLine, Violation } from './rule.ts'
@@ -29,7 +31,10 @@ export function createChecker(options: CheckOptions = {}) {
     createStartRule(report),
     createLossRule(report),
     createSplitRule(report),
-    createReplayRule(report)
+    createReplayRule(report),
+    createSpendingRule(report),
+    createVoucherRule(report),
+    createUnpaidWorkRule(report)
   ]
   const judgeable = createGapFilter()
   let at = 0

@@ -2,7 +2,7 @@
 import type { Kernel } from './kernel.ts'
 
 /** Wall-clock time at the beginning of a run. */
-const EPOCH_AT = 1_700_000_000_000
+export const EPOCH_AT = 1_700_000_000_000
 
 /** A wall clock that is `skewMs` ahead, and a monotonic clock that begins again with each start of the node. */
 export class NodeClock {

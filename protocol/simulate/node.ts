@@ -6,11 +6,19 @@ import { decodeRecords, encodeRecords, fold, recordSummary } from '../journal.ts
 import type { Contacts } from '../contacts.ts'
 import type { Effect, SwarmEvent } from '../effects.ts'
 import type { Input } from '../inputs.ts'
-import type { Machine } from '../machine.ts'
+import type { Decision, Machine } from '../machine.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
 import { MAX_SKEW_MS } from '../limits.ts'
 import type { Message, PeerId } from '../messages/messages.ts'
-import { createPeer, durableState, type PeerMachineOptions, type PeerRecord, type PeerState } from '../peer.ts'
+import {
+  createPeer,
+  durableState,
+  type PeerMachineOptions,
+  type PeerRecord,
+  type PeerState,
+  withoutVolatile
+} from '../peer.ts'
+import type { VoucherSigner } from '../payment/channel.ts'
 import type { PoolAction } from '../pool/types.ts'
 import type { Rng } from '../rng.ts'
 import { isOfSharedAttempt } from '../shared-attempt.ts'
@@ -28,6 +36,17 @@ const EDITION_2_TYPES: ReadonlySet<string> = new Set(['free', 'introduction', 'i
 
 /** A healthy disk writes in less than this. */
 const WRITE_MS = 4
+
+/** A part of a node that only some simulations have, such as a wallet. */
+export interface NodeExtension {
+  vouchers?: VoucherSigner
+  /** Called after each start of the node. */
+  start: (node: SimNode) => void
+  /** Gets the same effects as the `World`. */
+  handle: (effect: Effect) => void
+  /** Events about a turn. They are logged if the turn reaches the disk, even if a crash keeps its effects from running. */
+  observe: (input: Input, turn: Decision<PeerState, PeerRecord>) => SwarmEvent[]
+}
 
 export interface NodeOptions {
   kernel: Kernel
@@ -48,6 +67,9 @@ export interface NodeOptions {
   passesStaleTimers?: boolean | undefined
   /** The number of nodes that it believes the network to have. */
   networkNodes: number
+  extension?: NodeExtension | undefined
+  /** It restarts from a snapshot of its journal. @default false */
+  usesSnapshots?: boolean | undefined
   onPool?: (action: PoolAction) => void
   log: (line: LogLine) => void
   fail: (message: string) => void
@@ -72,7 +94,7 @@ export class SimNode implements Endpoint {
   /** The state after the latest turn. */
   #checked: PeerState
   /** Journal lines that are not on disk yet, with their `journal:written` events. */
-  #writing: Array<{ line: string; event: SwarmEvent }> = []
+  #writing: Array<{ line: string; event: SwarmEvent; observed: LogLine[] }> = []
   #lastWriteAt = 0
   #slowDisk = { untilAt: 0, mostMs: 0 }
   /** Inputs that wait for the end of a sleep. Undefined while the host is awake. */
@@ -86,7 +108,8 @@ export class SimNode implements Endpoint {
     this.self = self
     this.#options = options
     this.#clock = new NodeClock(options.kernel, options.skewMs, options.driftPpm)
-    const machine = createPeer({ ...options.peer, self })
+    const vouchers = options.extension?.vouchers
+    const machine = createPeer({ ...options.peer, self, ...(vouchers && { vouchers }) })
     this.#machine = options.freeze ? frozen(machine) : machine
     this.#folded = this.#checked = machine.initial()
     this.#driver = this.#drive(this.#folded)
@@ -117,12 +140,14 @@ export class SimNode implements Endpoint {
       this.#machine,
       this.disk.flatMap((line) => decodeRecords<PeerRecord>(line))
     )
+    if (this.#options.usesSnapshots === true) this.#folded = withoutVolatile(this.#folded)
     this.#checked = this.#folded
     this.#driver = this.#drive(this.#folded)
     if (this.#incarnation > 0) this.input({ type: 'restarted' })
     this.input({ type: 'command', command: { type: 'setProvider', settings: this.#options.settings } })
     this.input({ type: 'report', report: { type: 'networkSize', nodes: this.#options.networkNodes } })
     if (this.#options.contacts !== undefined) this.setContacts(this.#options.contacts)
+    this.#options.extension?.start(this)
   }
 
   setContacts(contacts: Contacts): void {
@@ -138,9 +163,10 @@ export class SimNode implements Endpoint {
     this.#incarnation += 1
     const { rng, kernel } = this.#options
     this.#driver.stop()
-    for (const { line } of this.#writing) {
+    for (const { line, observed } of this.#writing) {
       if (rng.below(2) === 0) break
       this.disk.push(line)
+      this.#logAll(observed)
     }
     this.#writing = []
     for (const timer of this.#timers.values()) kernel.cancel(timer)
@@ -226,7 +252,8 @@ export class SimNode implements Endpoint {
   }
 
   #drive(state: PeerState): Driver<PeerState, PeerRecord> {
-    const { rng, fail, passesStaleTimers } = this.#options
+    const { rng, fail, passesStaleTimers, extension } = this.#options
+    let observed: LogLine[] = []
     const timers = new TimerCheck()
     return new Driver<PeerState, PeerRecord>({
       machine: {
@@ -234,6 +261,7 @@ export class SimNode implements Endpoint {
           const decision = this.#machine.decide(before, input, at)
           const fault = timers.see(before, input, at, decision)
           if (fault !== undefined) fail(`I12 ${this.self}: ${fault}`)
+          if (extension) observed = extension.observe(input, decision).map((event) => this.#stamped(event))
           return decision
         }
       },
@@ -242,7 +270,12 @@ export class SimNode implements Endpoint {
       clock: () => ({ monoMs: this.#clock.monoMs, wallMs: this.#clock.wallMs, rng }),
       store: (entry) => this.#write(entry),
       world: (effect) => this.#run(effect),
-      onState: (next) => this.#checkFold(next)
+      onState: (next) => {
+        this.#checkFold(next)
+        const pending = this.#writing.at(-1)
+        if (pending === undefined) this.#logAll(observed)
+        else pending.observed.push(...observed)
+      }
     })
   }
 
@@ -251,7 +284,7 @@ export class SimNode implements Endpoint {
     const line = encodeRecords(records)
     this.#folded = fold(this.#machine, decodeRecords<PeerRecord>(line), this.#folded)
     const event = { event: 'journal:written', input: this.#inputId, records: records.map(recordSummary) }
-    this.#writing.push({ line, event })
+    this.#writing.push({ line, event, observed: [] })
     const incarnation = this.#incarnation
     const mostMs = kernel.now < this.#slowDisk.untilAt ? this.#slowDisk.mostMs : WRITE_MS
     this.#lastWriteAt = Math.max(this.#lastWriteAt, kernel.now + rng.below(mostMs))
@@ -269,6 +302,7 @@ export class SimNode implements Endpoint {
     this.#writing.shift()
     this.disk.push(next.line)
     this.#log(next.event)
+    this.#logAll(next.observed)
     this.#driver.written()
   }
 
@@ -309,6 +343,7 @@ export class SimNode implements Endpoint {
       case 'emit':
         return this.#log(effect.event)
       default:
+        this.#options.extension?.handle(effect)
         return this.world.handle(effect)
     }
   }
@@ -358,13 +393,15 @@ export class SimNode implements Endpoint {
   }
 
   #log(event: SwarmEvent): void {
-    this.#options.log({
-      t: this.#clock.wallMs,
-      mono: this.#clock.monoMs,
-      node: this.self,
-      at: this.#options.kernel.now,
-      ...event
-    })
+    this.#options.log(this.#stamped(event))
+  }
+
+  #logAll(lines: LogLine[]): void {
+    for (const line of lines) this.#options.log(line)
+  }
+
+  #stamped(event: SwarmEvent): LogLine {
+    return { t: this.#clock.wallMs, mono: this.#clock.monoMs, node: this.self, at: this.#options.kernel.now, ...event }
   }
 }
 

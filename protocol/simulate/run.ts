@@ -8,7 +8,7 @@ import type { Ledger } from '../reputation/ledger.ts'
 import { type ClusterReport, SimCluster } from './cluster.ts'
 import { Kernel } from './kernel.ts'
 import { Network } from './network.ts'
-import { unfinishedItems, SimNode } from './node.ts'
+import { type NodeExtension, unfinishedItems, SimNode } from './node.ts'
 import { DoubleLeaseEvidence } from './double-leases.ts'
 import { drawScenario, type NodePlan, type Scenario, TERM_MS } from './scenario.ts'
 import { SyncPrograms } from './sync-programs.ts'
@@ -22,6 +22,20 @@ const LIVENESS_MS = 600_000 + TERM_MS + 300_000 + RESTART_SEARCH_MS
 /** The time allowed for cleanup after the last job: the orphan timeout (10 min) plus the last renewal. */
 const REST_MS = 900_000
 
+/** What a simulation adds to its nodes and their network, such as a chain. */
+export interface RunExtension {
+  forNode: (self: PeerId) => NodeExtension | undefined
+  /** Called once all nodes are at rest, before the checker ends. */
+  finish: () => void
+}
+
+export interface RunContext {
+  kernel: Kernel
+  rng: Rng
+  log: (line: LogLine) => void
+  fail: (message: string) => void
+}
+
 /** How to run a scenario. */
 export interface RunOptions {
   hash: Hash
@@ -32,6 +46,7 @@ export interface RunOptions {
   keepLog?: boolean
   /** Takes the driver's guard against stale timers out, to show that the checks find them. @default false */
   passesStaleTimers?: boolean
+  extend?: (context: RunContext) => RunExtension
 }
 
 /** The result of a run. */
@@ -74,6 +89,7 @@ class Run {
   #clusters = new Map<PeerId, SimCluster>()
   #programs = new Map<string, PeerId>()
   #sync: SyncPrograms
+  #extension: RunExtension | undefined
   #problems: string[] = []
   #checker = createChecker({ complete: true })
   #log: LogLine[] = []
@@ -87,6 +103,12 @@ class Run {
     this.#network = new Network(this.#kernel, rng.fork('network'))
     this.#network.faults = scenario.network
     this.#sync = new SyncPrograms(this.#kernel, this.#network)
+    this.#extension = options.extend?.({
+      kernel: this.#kernel,
+      rng: rng.fork('extension'),
+      log: (line) => this.#see(line),
+      fail: (message) => this.#fail(message)
+    })
     for (const plan of scenario.nodes) this.#add(plan, rng)
   }
 
@@ -120,6 +142,8 @@ class Run {
       cheats: plan.cheats === true,
       passesStaleTimers: options.passesStaleTimers,
       networkNodes: scenario.networkNodes ?? 0,
+      extension: this.#extension?.forNode(plan.self),
+      usesSnapshots: plan.usesSnapshots,
       onPool: (action) => this.#clusters.get(plan.self)?.act(action),
       log: (line) => this.#see(line),
       fail: (message) => this.#fail(message)
@@ -152,6 +176,7 @@ class Run {
       this.#kernel.runUntil(healAtMs + LIVENESS_MS, () => this.#jobsEnded())
       if (this.#jobsEnded()) this.#kernel.runUntil(this.#kernel.now + REST_MS, () => this.#atRest())
       this.#judge()
+      this.#extension?.finish()
     } catch (error) {
       this.#fail(error instanceof Error ? (error.stack ?? error.message) : String(error))
     }
@@ -281,7 +306,7 @@ class Run {
       if (job?.state !== 'ended')
         this.#fail(`I5 ${plan.job} of ${plan.requester} is ${job?.state ?? 'gone'} ${LIVENESS_MS} ms after the healing`)
       else if (plan.spec.needs.sync !== undefined) this.#judgeWeights(job)
-      else if (!this.#options.faulty) this.#judgeFaultless(plan, job.outcome?.cause)
+      else if (!this.#options.faulty && plan.mayEndEarly !== true) this.#judgeFaultless(plan, job.outcome?.cause)
     }
     if (!this.#jobsEnded()) return
     for (const [pool, { isEmpty }] of this.#clusters) if (!isEmpty) this.#fail(`I15 ${pool} has leaked a provider`)

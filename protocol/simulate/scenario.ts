@@ -36,6 +36,8 @@ export interface NodePlan {
   contacts?: Contacts
   /** Where it starts providers, if its settings make it a pool. */
   cluster?: ClusterPlan
+  /** It restarts from a snapshot of its journal. @default false */
+  usesSnapshots?: boolean
 }
 
 /** A job. Times are in ms from the beginning of the run. */
@@ -48,6 +50,8 @@ export interface JobPlan {
   stopAtMs: number | undefined
   /** Peers that must learn nothing of it (I13). @default none */
   hiddenFrom?: PeerId[]
+  /** It need not end as its program does, even in a run without random faults. @default false */
+  mayEndEarly?: boolean
 }
 
 /** `raise` makes all ranks fail, and `unsaved` keeps this one from saving in place of rank 0. */
@@ -295,7 +299,7 @@ function drawNetwork(rng: Rng): Faults {
   }
 }
 
-function drawFaults(rng: Rng, nodes: NodePlan[], healAtMs: number): FaultPlan[] {
+export function drawFaults(rng: Rng, nodes: NodePlan[], healAtMs: number): FaultPlan[] {
   const faults: FaultPlan[] = []
   const peers = nodes.map((node) => node.self)
   for (let left = rng.below(4); left > 0; left--) {
@@ -315,6 +319,6 @@ function drawFaults(rng: Rng, nodes: NodePlan[], healAtMs: number): FaultPlan[] 
   return faults
 }
 
-function pick<T>(rng: Rng, list: T[]): T {
+export function pick<T>(rng: Rng, list: T[]): T {
   return list[rng.below(list.length)] as T
 }

@@ -1,0 +1,46 @@
+/**
+ * The events from which I17 to I19 are checked. The simulator takes them from messages and from its chain, so they do
+ * not depend on the sums that the state machines keep.
+ */
+import type { LogLine } from './rule.ts'
+
+/** A lease in a currency, as its LeaseGrant describes it. */
+export type PaidLease = {
+  /** `job/attempt@provider` */
+  lease: string
+  requester: string
+  units: number
+  priceMicroPerGpuHour: number
+  /** Undefined: it is billed in a statement. */
+  channel: string | undefined
+}
+
+/** A renewal, or a countersigned receipt. */
+export type SignedUsage = PaidLease & { unitMs: number; isReceipt: boolean }
+
+type ChannelTotal = { channel: string; totalMicro: number }
+
+export type PaymentEvent =
+  | ({ event: 'sim:usage-signed'; limitMicro: number } & SignedUsage)
+  | ({ event: 'sim:voucher-signed'; limitMicro: number; ceilingMicro: number } & ChannelTotal)
+  | ({ event: 'sim:usage-received' } & SignedUsage)
+  | ({ event: 'sim:voucher-received'; balanceMicro: number } & ChannelTotal)
+  | ({ event: 'sim:work-began' } & PaidLease)
+  | ({ event: 'sim:work-ended'; graceMs: number } & PaidLease)
+  /** The highest voucher that a provider finds when it claims, and all that the chain has paid it after that. */
+  | ({ event: 'sim:claimed'; claimedMicro: number } & ChannelTotal)
+  | { event: 'node:restarted' }
+
+/** Lets a rule narrow a line by its event. Lines with other events match no case. */
+export function asPaymentLine(line: LogLine): LogLine & PaymentEvent {
+  return line as LogLine & PaymentEvent
+}
+
+/** Not `costMicro`, so that a fault there is found too. */
+export function amountMicro({ priceMicroPerGpuHour }: PaidLease, unitMs: number): number {
+  return Math.floor((priceMicroPerGpuHour * unitMs) / 3_600_000)
+}
+
+export function sum(amounts: Iterable<number>): number {
+  return [...amounts].reduce((total, amount) => total + amount, 0)
+}

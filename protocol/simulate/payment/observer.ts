@@ -1,0 +1,111 @@
+/** Describes the payments in a run's messages for the checker. */
+import type { PaidLease, PaymentEvent, SignedUsage } from '../../checker/payments.ts'
+import type { Input } from '../../inputs.ts'
+import type { Decision } from '../../machine.ts'
+import type { LeaseGrant, Message, PeerId, UsageReceipt } from '../../messages/messages.ts'
+import type { Address, Voucher } from '../../messages/payment.ts'
+import { type Channel, channelKey } from '../../payment/channel.ts'
+import type { PeerRecord, PeerState } from '../../peer.ts'
+import { isValid, type SimChain } from './chain.ts'
+import type { PaidScenario } from './plan.ts'
+
+export function addressOf(name: string): Address {
+  const digits = name.replaceAll(/./g, (character) => character.charCodeAt(0).toString(16))
+  return `0x${digits.padStart(40, '0')}`
+}
+
+interface Granted {
+  paid: PaidLease
+  channel: Channel | undefined
+}
+
+interface Carried {
+  usage?: SignedUsage
+  voucher?: Voucher & { channel: Channel }
+}
+
+export class PaymentObserver {
+  /** The receipts in a currency that providers have sent, by lease. */
+  readonly receipts = new Map<string, UsageReceipt>()
+  readonly #grants = new Map<string, Granted>()
+  readonly #chain: SimChain
+  readonly #wallets: PaidScenario['wallets']
+
+  constructor(chain: SimChain, { wallets }: PaidScenario) {
+    this.#chain = chain
+    this.#wallets = wallets
+  }
+
+  get leases(): PaidLease[] {
+    return [...this.#grants.values()].map(({ paid }) => paid)
+  }
+
+  observe(self: PeerId, input: Input, { records, effects }: Decision<PeerState, PeerRecord>): PaymentEvent[] {
+    const events = input.type === 'message' ? this.#received(self, input.message.from, input.message.body) : []
+    for (const record of records) {
+      const granted = record.type === 'provider/leaseStarted' && this.#grants.get(`${record.lease}@${self}`)
+      if (granted) events.push({ event: 'sim:work-began', ...granted.paid })
+    }
+    for (const effect of effects) {
+      if (effect.type === 'send') events.push(...this.#sent(self, effect.to, effect.body))
+      // After a restart, the work is gone already.
+      if (effect.type !== 'stopWork' || input.type === 'restarted') continue
+      const granted = this.#grants.get(`${effect.lease}@${self}`)
+      if (granted) events.push({ event: 'sim:work-ended', ...granted.paid, graceMs: effect.graceMs ?? 0 })
+    }
+    // A voucher may cover all usage that is signed in the same turn.
+    return events.sort((a, b) => Number(a.event === 'sim:voucher-signed') - Number(b.event === 'sim:voucher-signed'))
+  }
+
+  #sent(self: PeerId, to: PeerId, body: Message): PaymentEvent[] {
+    if (body.type === 'leaseGrant') this.#noteGrant(self, body)
+    if (body.type === 'leaseEnd' && body.receipt?.body.payment) this.receipts.set(nameOf(body, self), body.receipt.body)
+    const { usage, voucher } = this.#carriedBy(body, to)
+    const { limitMicro = 0, ceilingMicro = 0 } = this.#wallets[self] ?? {}
+    const events: PaymentEvent[] = usage ? [{ event: 'sim:usage-signed', ...usage, limitMicro }] : []
+    if (voucher === undefined) return events
+    const { channel, totalMicro } = voucher
+    return [
+      ...events,
+      { event: 'sim:voucher-signed', channel: channelKey(channel), totalMicro, limitMicro, ceilingMicro }
+    ]
+  }
+
+  #received(self: PeerId, from: PeerId, body: Message): PaymentEvent[] {
+    const { usage, voucher } = this.#carriedBy(body, self)
+    const events: PaymentEvent[] = usage?.requester === from ? [{ event: 'sim:usage-received', ...usage }] : []
+    if (voucher === undefined) return events
+    const { channel, totalMicro } = voucher
+    const { balanceMicro } = this.#chain.read(channel)
+    return [...events, { event: 'sim:voucher-received', channel: channelKey(channel), totalMicro, balanceMicro }]
+  }
+
+  #carriedBy(body: Message, provider: PeerId): Carried {
+    if (body.type !== 'leaseRenew' && body.type !== 'leaseEndAck') return {}
+    const { paid, channel } = this.#grants.get(nameOf(body, provider)) ?? {}
+    const unitMs = body.type === 'leaseRenew' ? body.unitMs : body.signature?.body.receipt.body.unitMs
+    return {
+      ...(paid && unitMs !== undefined && { usage: { ...paid, unitMs, isReceipt: body.type === 'leaseEndAck' } }),
+      ...(channel && body.voucher && isValid(channel, body.voucher) && { voucher: { ...body.voucher, channel } })
+    }
+  }
+
+  #noteGrant(provider: PeerId, grant: LeaseGrant): void {
+    const { payment, payee, requester, priceMicroPerGpuHour, units } = grant
+    if (payment === undefined) return
+    const channel = payee && { ...payee, chain: payment.chain ?? '', payer: addressOf(requester), requester, provider }
+    const lease = nameOf(grant, provider)
+    const paid = {
+      lease,
+      requester,
+      units: units.length,
+      priceMicroPerGpuHour,
+      channel: channel && channelKey(channel)
+    }
+    this.#grants.set(lease, { paid, channel })
+  }
+}
+
+function nameOf({ job, attempt }: { job: string; attempt: number }, provider: PeerId): string {
+  return `${job}/${attempt}@${provider}`
+}

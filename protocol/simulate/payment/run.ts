@@ -1,0 +1,88 @@
+/** Runs a scenario with payments, and compares the final balances with the receipts. */
+import { sum } from '../../checker/payments.ts'
+import type { PeerId, UsageReceipt } from '../../messages/messages.ts'
+import type { NodeExtension } from '../node.ts'
+import { type RunContext, type RunExtension, type RunOptions, type RunReport, simulate } from '../run.ts'
+import { type ChainAccount, SimChain } from './chain.ts'
+import { PaymentObserver } from './observer.ts'
+import type { PaidScenario } from './plan.ts'
+import { SimWallet, signerOf } from './wallet.ts'
+
+/** Long enough for providers to forget their leases. */
+const LAST_CLAIM_AFTER_MS = 2 * 86_400_000
+
+export interface PaidReport extends RunReport {
+  /** Those in a currency. */
+  receipts: UsageReceipt[]
+  accounts: ChainAccount[]
+}
+
+export function simulatePaid(scenario: PaidScenario, options: Omit<RunOptions, 'scenario' | 'extend'>): PaidReport {
+  let payments: Payments | undefined
+  const extend = (context: RunContext): Payments => (payments = new Payments(scenario, context))
+  const report = simulate(scenario.seed, { ...options, scenario, extend })
+  return { ...report, receipts: payments?.receipts ?? [], accounts: payments?.chain.accounts ?? [] }
+}
+
+class Payments implements RunExtension {
+  readonly chain: SimChain
+  readonly #observer: PaymentObserver
+  readonly #wallets = new Map<PeerId, SimWallet>()
+  readonly #scenario: PaidScenario
+  readonly #context: RunContext
+
+  constructor(scenario: PaidScenario, context: RunContext) {
+    this.#scenario = scenario
+    this.#context = context
+    this.chain = new SimChain(context.kernel)
+    this.#observer = new PaymentObserver(this.chain, scenario)
+    for (const action of scenario.actions)
+      context.kernel.after(action.atMs, () => this.#wallets.get(action.peer)?.act(action))
+  }
+
+  get receipts(): UsageReceipt[] {
+    return [...this.#observer.receipts.values()]
+  }
+
+  forNode(self: PeerId): NodeExtension {
+    const plan = this.#scenario.wallets[self]
+    return {
+      ...(plan && !plan.isOffChain && { vouchers: signerOf(self, plan) }),
+      start: (node) => {
+        if (plan === undefined) return
+        const wallet = this.#wallets.get(self) ?? new SimWallet(node, plan, this.chain, this.#context)
+        this.#wallets.set(self, wallet)
+        wallet.start(this.#scenario.isPrivate)
+      },
+      handle: (effect) => this.#wallets.get(self)?.handle(effect),
+      observe: (input, turn) => this.#observer.observe(self, input, turn)
+    }
+  }
+
+  /** The last claims come after a restart, so that only what is on disk counts. */
+  finish(): void {
+    const { kernel, fail } = this.#context
+    kernel.runUntil(kernel.now + LAST_CLAIM_AFTER_MS)
+    for (const { node } of this.#wallets.values()) {
+      node.crashAtEffects.clear()
+      node.crash(0)
+    }
+    kernel.runUntil(kernel.now + 1_000)
+    for (const wallet of this.#wallets.values()) wallet.claim()
+    for (const { lease, requester } of this.#observer.leases)
+      if (!this.#wallets.has(requester)) fail(`I17 ${requester} has no limit, and got the paid lease ${lease}`)
+    for (const requester of this.#wallets.keys())
+      for (const provider of this.#wallets.keys()) this.#compare(requester, provider)
+  }
+
+  #compare(requester: PeerId, provider: PeerId): void {
+    const isOfPair = (each: { requester: PeerId; provider: PeerId }): boolean =>
+      each.requester === requester && each.provider === provider
+    const receipts = this.receipts.filter((receipt) => isOfPair(receipt) && receipt.payment?.chain !== undefined)
+    const billed = sum(receipts.map(({ amountMicro }) => amountMicro))
+    const claimed = this.chain.accounts.find(({ channel }) => isOfPair(channel))?.funds.claimedMicro ?? 0
+    const cheats = this.#scenario.wallets[requester]?.cheat !== undefined
+    if (claimed > billed || (claimed < billed && !cheats))
+      this.#context.fail(`${requester} has paid ${provider} ${claimed} for receipts of ${billed}`)
+  }
+}

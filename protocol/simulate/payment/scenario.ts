@@ -1,0 +1,66 @@
+/** Scenarios with payments, drawn at random from a seed. */
+import type { Hash } from '../../messages/envelope.ts'
+import { createRng, type Rng } from '../../rng.ts'
+import { EPOCH_AT } from '../clock.ts'
+import { drawFaults, drawScenario, type JobPlan, type NodePlan, pick } from '../scenario.ts'
+import { CURRENCY, type PaidScenario, type WalletAction, type WalletPlan } from './plan.ts'
+
+/** More than any run can spend. */
+export const PLENTY_MICRO = 100_000_000
+
+/** The skew of a wall clock on which a new month begins this long after the start of the run. */
+export function newMonthAfter(ms: number): number {
+  return Date.UTC(2023, 11, 1) - EPOCH_AT - ms
+}
+
+/** A plain scenario with prices and longer jobs. Only if it is `faulty` can a requester run out of money. */
+export function drawPaidScenario(seed: number, faulty: boolean, hash: Hash): PaidScenario {
+  const rng = createRng(seed).fork('payment')
+  const plain = drawScenario(seed, rng.fork('scenario'), faulty, hash)
+  const healAtMs = plain.healAtMs * 2
+  const skewMs = rng.below(3) === 0 ? newMonthAfter(rng.below(120_000)) : 0
+  const wallets: PaidScenario['wallets'] = {}
+  const nodes = plain.nodes.map((node): NodePlan => {
+    const shifted = { ...node, skewMs: node.skewMs + skewMs, usesSnapshots: rng.below(2) === 0 }
+    if (faulty && rng.below(8) === 0) return shifted
+    wallets[node.self] = faulty ? drawWallet(rng) : { limitMicro: PLENTY_MICRO, ceilingMicro: PLENTY_MICRO / 10 }
+    const price = { currency: CURRENCY, priceMicroPerGpuHour: 100_000 + rng.below(900_000) }
+    return { ...shifted, edition: 2, settings: { ...node.settings, ...price } }
+  })
+  return {
+    ...plain,
+    nodes,
+    wallets,
+    healAtMs,
+    jobs: plain.jobs.map((job) => lengthen(rng, job, faulty)),
+    faults: faulty ? [...plain.faults, ...drawFaults(rng, nodes, healAtMs)] : [],
+    actions: Array.from({ length: faulty ? rng.below(6) : 0 }, () => drawAction(rng, nodes, healAtMs)),
+    isPrivate: rng.below(4) > 0
+  }
+}
+
+/** A tight limit or ceiling pays for a few minutes. */
+function drawWallet(rng: Rng): WalletPlan {
+  return {
+    limitMicro: rng.below(3) === 0 ? 15_000 + rng.below(80_000) : PLENTY_MICRO,
+    ceilingMicro: rng.below(3) === 0 ? 15_000 + rng.below(30_000) : PLENTY_MICRO / 10,
+    isOffChain: rng.below(6) === 0
+  }
+}
+
+function lengthen(rng: Rng, job: JobPlan, faulty: boolean): JobPlan {
+  const { command, needs } = job.spec
+  const gpus = { ...needs.gpus, count: faulty && rng.below(8) === 0 ? 2 : 1 }
+  const times = { graceMs: pick(rng, [undefined, 1_000, 600_000]) }
+  return {
+    ...job,
+    stopAtMs: job.stopAtMs && job.stopAtMs + rng.below(60_000),
+    spec: { ...job.spec, times, needs: { ...needs, gpus }, command: command.with(0, String(500 + rng.below(130_000))) }
+  }
+}
+
+function drawAction(rng: Rng, nodes: NodePlan[], healAtMs: number): WalletAction {
+  const about = { atMs: rng.below(healAtMs), peer: pick(rng, nodes).self }
+  const type = pick<WalletAction['type']>(rng, ['withdraw', 'claim', 'refund', 'rpcOutage'])
+  return type === 'rpcOutage' ? { type, ...about, forMs: rng.below(healAtMs - about.atMs) } : { type, ...about }
+}
