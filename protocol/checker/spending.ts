@@ -2,67 +2,60 @@
 import { amountMicro, asPaymentLine, type SignedUsage, sum } from './payments.ts'
 import { type Report, type Rule, valueAt } from './rule.ts'
 
-interface Debt {
-  channel: string | undefined
-  isFinal: boolean
-  /** By the month in which each part was signed. */
-  months: Map<string, number>
-}
-
-const newPayer = () => ({ debts: new Map<string, Debt>(), vouchersByMonth: new Map<string, number>() })
-const newChannel = () => ({ signedMicro: 0, claimedMicro: 0, claimedAt: 0 })
+/** An amount, split by the month in which each part was signed. */
+type Parts = Map<string, number>
 
 /** I17: nobody pays more than the usage that it signed for, its monthly limit, or its ceiling for the provider. */
 export function createSpendingRule(report: Report): Rule {
-  const payers = new Map<string, ReturnType<typeof newPayer>>()
-  const channels = new Map<string, ReturnType<typeof newChannel>>()
+  const usages = new Map<string, SignedUsage>()
+  /** For each requester, what can be demanded of it for each channel, and for each lease that is billed in a statement. */
+  const debts = new Map<string, Map<string, Parts>>()
+  const vouchers = new Map<string, number>()
+  const claims = new Map<string, { micro: number; at: number }>()
   const atMost = (what: string, micro: number, bound: string, boundMicro: number, at: number): void => {
     if (micro > boundMicro) report('I17', `${what} is ${micro}, above ${bound} of ${boundMicro}`, at)
+  }
+  const owe = (line: { node: string; t: number; limitMicro: number }, key: string, micro: number, at: number): void => {
+    const own = valueAt(debts, line.node, () => new Map<string, Parts>())
+    const month = new Date(line.t).toISOString().slice(0, 7)
+    own.set(key, withTotal(own.get(key), micro, month))
+    const spent = sum([...own.values()].map((parts) => parts.get(month) ?? 0))
+    atMost(`the spending of ${line.node} in ${month}`, spent, 'its limit', line.limitMicro, at)
   }
   return {
     see({ line: logged, at }) {
       const line = asPaymentLine(logged)
-      if (line.event === 'sim:claimed')
-        Object.assign(valueAt(channels, line.channel, newChannel), { claimedMicro: line.claimedMicro, claimedAt: at })
-      if (line.event !== 'sim:usage-signed' && line.event !== 'sim:voucher-signed') return
-      const { debts, vouchersByMonth } = valueAt(payers, line.node, newPayer)
-      const month = new Date(line.t).toISOString().slice(0, 7)
-      if (line.event === 'sim:usage-signed') {
-        if (line.node !== line.requester) return report('I17', `the delegate ${line.node} signed for ${line.lease}`, at)
-        if (book(debts, line, month) <= 0) return
-        const spent = sum([...debts.values()].map(({ months }) => months.get(month) ?? 0))
-        return atMost(`the spending of ${line.node} in ${month}`, spent, 'its limit', line.limitMicro, at)
+      if (line.event === 'sim:claimed') claims.set(line.channel, { micro: line.claimedMicro, at })
+      if (line.event === 'sim:usage-signed' && line.node !== line.requester)
+        return report('I17', `the delegate ${line.node} signed for ${line.lease}`, at)
+      if (line.event === 'sim:usage-signed' && supersedes(line, usages.get(line.lease))) {
+        usages.set(line.lease, line)
+        if (line.channel === undefined) owe(line, line.lease, amountMicro(line, line.unitMs), at)
       }
-      const channel = valueAt(channels, line.channel, newChannel)
-      if (line.totalMicro <= channel.signedMicro) return
-      const inMonth = (vouchersByMonth.get(month) ?? 0) + line.totalMicro - channel.signedMicro
-      vouchersByMonth.set(month, inMonth)
-      channel.signedMicro = line.totalMicro
-      const owed = [...debts.values()].flatMap((debt) =>
-        debt.channel === line.channel ? [...debt.months.values()] : []
-      )
-      atMost(`a voucher of ${line.channel}`, line.totalMicro, 'the signed usage', sum(owed), at)
-      atMost(`a voucher of ${line.channel}`, line.totalMicro, 'the ceiling', line.ceilingMicro, at)
-      atMost(`the worth of the vouchers of ${line.node} in ${month}`, inMonth, 'its limit', line.limitMicro, at)
+      if (line.event !== 'sim:voucher-signed' || line.totalMicro <= (vouchers.get(line.channel) ?? 0)) return
+      const { channel, totalMicro } = line
+      vouchers.set(channel, totalMicro)
+      const used = [...usages.values()].filter((usage) => usage.channel === channel)
+      const usedMicro = sum(used.map((usage) => amountMicro(usage, usage.unitMs)))
+      atMost(`a voucher of ${channel}`, totalMicro, 'the signed usage', usedMicro, at)
+      atMost(`a voucher of ${channel}`, totalMicro, 'the ceiling', line.ceilingMicro, at)
+      owe(line, channel, totalMicro, at)
     },
     end() {
-      for (const [key, { claimedMicro, signedMicro, claimedAt }] of channels)
-        atMost(`the claim on ${key}`, claimedMicro, 'the highest voucher', signedMicro, claimedAt)
+      for (const [channel, { micro, at }] of claims)
+        atMost(`the claim on ${channel}`, micro, 'the highest voucher', vouchers.get(channel) ?? 0, at)
     }
   }
 }
 
-/** Returns by how much the debt has grown. A receipt for less than the renewals takes back the latest parts. */
-function book(debts: Map<string, Debt>, usage: SignedUsage, month: string): number {
-  const debt = valueAt(debts, usage.lease, (): Debt => ({ channel: usage.channel, isFinal: false, months: new Map() }))
-  if (debt.isFinal) return 0
-  debt.isFinal = usage.isReceipt
-  let left = amountMicro(usage, usage.unitMs)
-  for (const [earlier, micro] of debt.months) {
-    const kept = Math.min(micro, left)
-    if (usage.isReceipt) debt.months.set(earlier, kept)
-    left -= kept
-  }
-  debt.months.set(month, (debt.months.get(month) ?? 0) + left)
-  return left
+function supersedes(usage: SignedUsage, earlier: SignedUsage | undefined): boolean {
+  return earlier === undefined || (!earlier.isReceipt && (usage.isReceipt || usage.unitMs > earlier.unitMs))
+}
+
+/** An increase counts in this month. A receipt for less than its renewals takes back the latest parts. */
+function withTotal(before: Parts | undefined, totalMicro: number, month: string): Parts {
+  const parts: Parts = new Map()
+  const left = (): number => totalMicro - sum(parts.values())
+  for (const [earlier, micro] of before ?? []) parts.set(earlier, Math.min(micro, left()))
+  return parts.set(month, (parts.get(month) ?? 0) + left())
 }
