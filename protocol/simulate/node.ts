@@ -315,6 +315,8 @@ export class SimNode implements Endpoint {
       changedParts(was.table.leases, is.table.leases, folded.table.leases) ??
       changedParts(was.table.gangs, is.table.gangs, folded.table.gangs) ??
       changedParts(was.table.copies, is.table.copies, folded.table.copies) ??
+      difference(is.accounts, folded.accounts, '.accounts') ??
+      difference(is.table.channels, folded.table.channels, '.channels') ??
       difference(is.table.epoch, folded.table.epoch, '.epoch') ??
       difference(is.table.signedUntil, folded.table.signedUntil, '.signedUntil')
     if (found !== undefined) this.#options.fail(`${this.self}: live state and fold of the journal differ at ${found}`)

@@ -169,6 +169,7 @@ class Run {
 
   go(): RunReport {
     const { healAtMs } = this.#scenario
+    let report: RunReport | undefined
     this.#schedule()
     try {
       this.#kernel.runUntil(healAtMs)
@@ -176,12 +177,14 @@ class Run {
       this.#kernel.runUntil(healAtMs + LIVENESS_MS, () => this.#jobsEnded())
       if (this.#jobsEnded()) this.#kernel.runUntil(this.#kernel.now + REST_MS, () => this.#atRest())
       this.#judge()
+      // An extension may run on until the jobs are forgotten.
+      report = this.#report()
       this.#extension?.finish()
     } catch (error) {
       this.#fail(error instanceof Error ? (error.stack ?? error.message) : String(error))
     }
     for (const found of this.#checker.end()) this.#fail(describeViolation(found))
-    return this.#report()
+    return { ...(report ?? this.#report()), problems: this.#problems, log: this.#log }
   }
 
   #schedule(): void {

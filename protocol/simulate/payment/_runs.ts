@@ -19,13 +19,19 @@ export function jobOf(atMs: number, runMs: number, needs: Partial<Requirements> 
   return { atMs, requester: 'r', job: jobIdOf(hash, 'r', trace), trace, spec, stopAtMs: undefined, mayEndEarly: true }
 }
 
-export type Setup = Partial<PaidScenario> & { providers?: number; payer?: Partial<WalletPlan>; skewMs?: number }
+export type Setup = Partial<PaidScenario> & {
+  providers?: number
+  payer?: Partial<WalletPlan>
+  skewMs?: number
+  /** Problems that follow from the scenario itself. */
+  excused?: RegExp
+}
 
 /** Runs jobs of `r` at providers `p0`, `p1`, … with two GPUs each. A GPU costs 100 millionths a second. */
 export function runPaid(
   t: ExecutionContext,
   jobs: JobPlan[],
-  { providers = 1, payer, skewMs = 0, ...more }: Setup = {}
+  { providers = 1, payer, skewMs = 0, excused, ...more }: Setup = {}
 ) {
   const peers = ['r', ...Array.from({ length: providers }, (_, at) => `p${at}`)]
   const price = { currency: CURRENCY, priceMicroPerGpuHour: 360_000 }
@@ -49,7 +55,8 @@ export function runPaid(
     ...more
   }
   const report = simulatePaid(scenario, { hash, faulty: false, keepLog: true })
-  t.deepEqual(report.problems, [], JSON.stringify(scenario.faults))
+  const problems = report.problems.filter((problem) => excused?.test(problem) !== true)
+  t.deepEqual(problems, [], JSON.stringify(scenario.faults))
   return {
     ...report,
     causes: Object.values(report.outcomes),

@@ -1,6 +1,6 @@
 /** A simulated channel contract, and signatures without cryptography. */
 import type { Voucher } from '../../messages/payment.ts'
-import { type Channel, type ChannelFunds, channelKey, WITHDRAW_DELAY_MS } from '../../payment/channel.ts'
+import { type Channel, type ChannelFunds, channelKey } from '../../payment/channel.ts'
 import { EPOCH_AT } from '../clock.ts'
 import type { Kernel } from '../kernel.ts'
 
@@ -60,11 +60,11 @@ export class SimChain {
   }
 
   /** The payer completes its withdrawal as early as it may. */
-  withdraw(channel: Channel): void {
+  withdraw(channel: Channel, delayMs: number): void {
     const { funds } = this.#accountOf(channel)
     if (funds.withdrawableAt !== undefined) return
-    funds.withdrawableAt = EPOCH_AT + this.#kernel.now + WITHDRAW_DELAY_MS
-    this.#kernel.after(WITHDRAW_DELAY_MS, () => this.refund(channel))
+    funds.withdrawableAt = EPOCH_AT + this.#kernel.now + delayMs
+    this.#kernel.after(delayMs, () => this.refund(channel))
   }
 
   #accountOf(channel: Channel): ChainAccount {

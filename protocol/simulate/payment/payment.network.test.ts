@@ -111,12 +111,12 @@ test('concurrent and later jobs share one deposit, and spares get none', (t) => 
   t.is(runPaid(t, [jobOf(100, 1_000)], { providers: 3 }).accounts.length, 1)
 })
 
-test('a withdrawal ends the lease, returns the rest after a week, and leaves the channel usable', (t) => {
-  const run = runPaid(t, [jobOf(100, 280_000), jobOf(DAY_MS, 10_000), jobOf(8 * DAY_MS, 10_000)], {
+test('a withdrawal ends the lease, returns the rest after its delay, and leaves the channel usable', (t) => {
+  const run = runPaid(t, [jobOf(100, 280_000), jobOf(200_000, 10_000), jobOf(700_000, 10_000)], {
     actions: [
-      { type: 'withdraw', peer: 'r', atMs: 50_000 },
+      { type: 'withdraw', peer: 'r', atMs: 50_000, delayMs: 600_000 },
       { type: 'claim', peer: 'p0', atMs: 60_000 },
-      { type: 'claim', peer: 'p0', atMs: 6 * DAY_MS }
+      { type: 'claim', peer: 'p0', atMs: 600_000 }
     ]
   })
   t.deepEqual(
@@ -144,10 +144,24 @@ for (const peer of ['r', 'p0']) {
 
 for (const how of ['forges', 'underpays', 'overdraws'] as const)
   test(`a requester that ${how} gets at most a minute for free`, (t) => {
-    const run = runPaid(t, [jobOf(100, 280_000)], { payer: { cheat: { how, honestMicro: 9_000 } } })
+    const run = runPaid(t, [jobOf(100, 280_000)], {
+      payer: { cheat: { how, honestMicro: 9_000 } },
+      excused: /is not acknowledged/
+    })
     t.like(run.receipts, [{ cause: 'unpaid' }])
     between(t, run.claimedMicro, 7_000, 9_000)
     between(t, run.billedMicro - run.claimedMicro, 0, 6_000)
+  })
+
+for (const peer of ['r', 'p0'])
+  test(`if ${peer} is restored from a backup that lacks a job, the next job is paid exactly once`, (t) => {
+    const run = runPaid(t, [jobOf(100, 70_000), jobOf(300_000, 90_000)], {
+      actions: peer === 'p0' ? [{ type: 'claim', peer, atMs: 150_000 }] : [],
+      faults: [{ type: 'restore', peer, atMs: 200_000, downMs: 100, lostPerMille: 1_000, clockMs: 0 }],
+      excused: /of r is gone/
+    })
+    t.is(run.causes[1], 'succeeded')
+    between(t, run.claimedMicro, 16_000, 16_100)
   })
 
 test('an old requester, and a stranger without a wallet, get no lease', (t) => {

@@ -17,7 +17,8 @@ export interface WalletPlan {
 
 /** Something that happens to a node's wallet. `withdraw` is for a payer, `claim` and `refund` are for a provider. */
 export type WalletAction = { atMs: number; peer: PeerId } & (
-  | { type: 'withdraw' | 'claim' | 'refund' }
+  | { type: 'claim' | 'refund' }
+  | { type: 'withdraw'; delayMs?: number }
   | { type: 'rpcOutage'; forMs: number }
 )
 

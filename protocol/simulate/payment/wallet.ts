@@ -1,10 +1,16 @@
 /** A simulated node's wallet. */
 import type { Effect } from '../../effects.ts'
 import type { Report } from '../../inputs.ts'
-import { type Channel, type ChannelEffect, channelKey, type VoucherSigner } from '../../payment/channel.ts'
-import { incomingChannels } from '../../provider/channels.ts'
+import {
+  type Channel,
+  type ChannelEffect,
+  channelKey,
+  type VoucherSigner,
+  WITHDRAW_DELAY_MS
+} from '../../payment/channel.ts'
+import { incomingChannels, isDepositNeeded } from '../../provider/channels.ts'
 import { EPOCH_AT } from '../clock.ts'
-import { type SimNode, unfinishedItems } from '../node.ts'
+import type { SimNode } from '../node.ts'
 import type { RunContext } from '../run.ts'
 import { isValid, type SimChain, voucherFor } from './chain.ts'
 import { addressOf } from './observer.ts'
@@ -66,8 +72,8 @@ export class SimWallet {
   act(action: WalletAction): void {
     if (action.type === 'rpcOutage') this.#offlineUntil = this.#context.kernel.now + action.forMs
     else if (action.type === 'withdraw')
-      for (const channel of this.#channelsAs('requester')) this.#chain.withdraw(channel)
-    else this.claim(action.type === 'refund' && unfinishedItems(this.node).length === 0)
+      for (const channel of this.#channelsAs('requester')) this.#withdraw(channel, action.delayMs)
+    else this.claim(action.type === 'refund')
   }
 
   claim(refunds = false): void {
@@ -77,9 +83,10 @@ export class SimWallet {
     for (const channel of this.#channelsAs('provider')) {
       const key = channelKey(channel)
       const held = incomingChannels(state.provider).find((each) => channelKey(each.channel) === key)
-      if (held !== undefined && !this.#chain.claim(channel, held.voucher, held.earnedMicro))
+      const { balanceMicro } = this.#chain.read(channel)
+      if (held !== undefined && !this.#chain.claim(channel, held.voucher, Math.min(held.earnedMicro, balanceMicro)))
         fail(`I18 the contract refuses a claim of ${held.earnedMicro} on ${key}`)
-      if (refunds) this.#chain.refund(channel)
+      if (refunds && !isDepositNeeded(state.provider, channel)) this.#chain.refund(channel)
       const funds = this.#chain.read(channel)
       const totals = { totalMicro: held?.voucher.totalMicro ?? 0, claimedMicro: funds.claimedMicro }
       log({
@@ -93,6 +100,12 @@ export class SimWallet {
       })
       this.#report({ type: 'channelRead', channel, funds })
     }
+  }
+
+  #withdraw(channel: Channel, delayMs = WITHDRAW_DELAY_MS): void {
+    this.#chain.withdraw(channel, delayMs)
+    // Only the end is reported, so that running leases meet the withdrawal at their providers.
+    this.#context.kernel.after(delayMs, () => this.handle({ type: 'readChannel', channel }))
   }
 
   #call(effect: ChannelEffect): Report {
