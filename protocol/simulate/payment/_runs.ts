@@ -7,7 +7,7 @@ import { hash } from '../_seeds.ts'
 import { NO_FAULTS } from '../network.ts'
 import { gangSpec, type JobPlan, settingsOf, unitOf } from '../scenario.ts'
 import { CURRENCY, type PaidScenario, type WalletPlan } from './plan.ts'
-import { simulatePaid } from './run.ts'
+import { simulatePaid, totalOf } from './run.ts'
 import { PLENTY_MICRO } from './scenario.ts'
 
 export const WALLET: WalletPlan = { limitMicro: PLENTY_MICRO, ceilingMicro: PLENTY_MICRO / 10 }
@@ -60,7 +60,7 @@ export function runPaid(
   return {
     ...report,
     causes: Object.values(report.outcomes),
-    billedMicro: sum(report.receipts.map(({ amountMicro }) => amountMicro)),
+    billedMicro: totalOf(report.receipts),
     claimedMicro: sum(report.accounts.map(({ funds }) => funds.claimedMicro))
   }
 }

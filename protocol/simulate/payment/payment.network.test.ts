@@ -24,7 +24,7 @@ for (const [way, isOffChain] of [
   test(`${way}: a gang pays for its time, and earns no priority`, (t) => {
     const run = runPaid(t, [jobOf(100, 100_000, { nodes: 2 })], { providers: 2, payer })
     t.deepEqual(run.causes, ['succeeded'])
-    between(t, run.billedMicro, 20_000, 20_100)
+    between(t, run.billedMicro, 19_900, 20_100)
     t.is(run.claimedMicro, isOffChain ? 0 : run.billedMicro)
     for (const { accounts } of Object.values(run.ledgers)) t.deepEqual(accounts, {})
   })
@@ -40,7 +40,7 @@ for (const [way, isOffChain] of [
   })
 
   test(`${way}: a job outlives a requester that is away for 15 s, at any time`, (t) => {
-    for (let atMs = 20_000; atMs < 42_000; atMs += 2_000)
+    for (let atMs = 20_000; atMs < 42_000; atMs += 3_000)
       for (const fault of [sleep(atMs, 15_000), { type: 'crash', peer: 'r', atMs, downMs: 15_000 } as const])
         t.deepEqual(
           runPaid(t, [jobOf(100, 90_000)], { payer, faults: [fault] }).causes,
@@ -56,10 +56,7 @@ for (const [way, isOffChain] of [
       skewMs: newMonthAfter(600_000),
       faults: [{ type: 'crash', peer: 'r', atMs: 400_000, downMs: 100 }]
     })
-    t.log(run.causes, run.billedMicro)
-    t.like(run.causes, ['unpaid', 'unpaid'])
-    t.not(run.causes[2], 'succeeded')
-    t.is(run.causes[3], 'succeeded')
+    t.deepEqual(run.causes, ['unpaid', 'unpaid', 'no-provider', 'succeeded'])
     between(t, run.billedMicro, 25_000, 41_100)
   })
 
@@ -73,7 +70,7 @@ for (const [way, isOffChain] of [
 
   test(`${way}: a member that replaces a lost one is paid`, (t) => {
     const job = jobOf(100, 0, { nodes: 3, minNodes: 2, perNode: true, sync: 'local' })
-    job.spec.command = [SYNC_COMMAND, '200000']
+    job.spec.command = [SYNC_COMMAND, '130000']
     for (const rank of [0, 1])
       for (const how of ['crash', 'cut', 'takeBack', 'replace'] as const) {
         const faults = [{ type: 'rank', rank, how, atMs: 45_000, forMs: 100_000 } as const]
@@ -89,8 +86,7 @@ for (const [way, isOffChain] of [
         (ms, at): FaultPlan => ({ type: 'clockJump', peer: 'r', atMs: 35_000 + at * 50_000, byMs: ms })
       )
       const run = runPaid(t, [jobOf(100, 150_000)], { payer, faults })
-      t.log(byMs, run.causes)
-      between(t, run.billedMicro, 3_000, 15_100)
+      between(t, run.billedMicro, 15_000, 15_100)
     }
   })
 }

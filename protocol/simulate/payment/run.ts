@@ -1,7 +1,8 @@
 /** Runs a scenario with payments, and compares the final balances with the receipts. */
 import { sum } from '../../checker/payments.ts'
 import type { PeerId, UsageReceipt } from '../../messages/messages.ts'
-import type { NodeExtension } from '../node.ts'
+import { outgoingChannels, spending } from '../../requester/payment/accounts.ts'
+import type { NodeExtension, SimNode } from '../node.ts'
 import { type RunContext, type RunExtension, type RunOptions, type RunReport, simulate } from '../run.ts'
 import { type ChainAccount, SimChain } from './chain.ts'
 import { PaymentObserver } from './observer.ts'
@@ -9,7 +10,7 @@ import type { PaidScenario } from './plan.ts'
 import { SimWallet, signerOf } from './wallet.ts'
 
 /** Long enough for providers to forget their leases. */
-const LAST_CLAIM_AFTER_MS = 2 * 86_400_000
+const LAST_CLAIM_AFTER_MS = 3_600_000
 
 export interface PaidReport extends RunReport {
   /** Those in a currency. */
@@ -71,18 +72,36 @@ class Payments implements RunExtension {
     for (const wallet of this.#wallets.values()) wallet.claim()
     for (const { lease, requester } of this.#observer.leases)
       if (!this.#wallets.has(requester)) fail(`I17 ${requester} has no limit, and got the paid lease ${lease}`)
-    for (const requester of this.#wallets.keys())
-      for (const provider of this.#wallets.keys()) this.#compare(requester, provider)
+    for (const { node } of this.#wallets.values()) {
+      for (const provider of this.#wallets.keys()) this.#compare(node.self, provider)
+      this.#checkBooks(node)
+    }
+  }
+
+  /** A requester's own books must agree with the receipts too, or its next job would pay the difference. */
+  #checkBooks({ self, state }: SimNode): void {
+    const receipts = this.receipts.filter(({ requester }) => requester === self)
+    const owed = sum(outgoingChannels(state.requester).map(({ owedMicro }) => owedMicro))
+    const spent = sum(spending(state.requester).map(({ micro }) => micro))
+    if (owed !== totalOf(receipts.filter(isOnChain)) || spent < totalOf(receipts))
+      this.#context.fail(`${self} has booked ${spent}, ${owed} in channels, for receipts of ${totalOf(receipts)}`)
   }
 
   #compare(requester: PeerId, provider: PeerId): void {
     const isOfPair = (each: { requester: PeerId; provider: PeerId }): boolean =>
       each.requester === requester && each.provider === provider
-    const receipts = this.receipts.filter((receipt) => isOfPair(receipt) && receipt.payment?.chain !== undefined)
-    const billed = sum(receipts.map(({ amountMicro }) => amountMicro))
+    const billed = totalOf(this.receipts.filter(isOfPair).filter(isOnChain))
     const claimed = this.chain.accounts.find(({ channel }) => isOfPair(channel))?.funds.claimedMicro ?? 0
     const cheats = this.#scenario.wallets[requester]?.cheat !== undefined
     if (claimed > billed || (claimed < billed && !cheats))
       this.#context.fail(`${requester} has paid ${provider} ${claimed} for receipts of ${billed}`)
   }
+}
+
+function isOnChain({ payment }: UsageReceipt): boolean {
+  return payment?.chain !== undefined
+}
+
+export function totalOf(receipts: UsageReceipt[]): number {
+  return sum(receipts.map(({ amountMicro }) => amountMicro))
 }

@@ -3,6 +3,7 @@ import type { Hash } from '../../messages/envelope.ts'
 import { createRng, type Rng } from '../../rng.ts'
 import { EPOCH_AT } from '../clock.ts'
 import { drawFaults, drawScenario, type JobPlan, type NodePlan, pick } from '../scenario.ts'
+import { SYNC_COMMAND } from '../world.ts'
 import { CURRENCY, type PaidScenario, type WalletAction, type WalletPlan } from './plan.ts'
 
 /** More than any run can spend. */
@@ -48,14 +49,22 @@ function drawWallet(rng: Rng): WalletPlan {
   }
 }
 
+/** Half of the jobs that survive losses replace their members in place. */
 function lengthen(rng: Rng, job: JobPlan, faulty: boolean): JobPlan {
-  const { command, needs } = job.spec
-  const gpus = { ...needs.gpus, count: faulty && rng.below(8) === 0 ? 2 : 1 }
-  const times = { graceMs: pick(rng, [undefined, 1_000, 600_000]) }
+  const { spec } = job
+  const runMs = String(500 + rng.below(130_000))
+  const syncs = spec.needs.nodes > 1 && spec.needs.minNodes > 0 && !spec.dryRun && rng.below(2) === 0
+  const gpus = { ...spec.needs.gpus, count: faulty && spec.needs.nodes === 1 && rng.below(4) === 0 ? 2 : 1 }
   return {
     ...job,
     stopAtMs: job.stopAtMs && job.stopAtMs + rng.below(60_000),
-    spec: { ...job.spec, times, needs: { ...needs, gpus }, command: command.with(0, String(500 + rng.below(130_000))) }
+    spec: {
+      ...spec,
+      command: syncs ? [SYNC_COMMAND, runMs] : spec.command.with(0, runMs),
+      needs: { ...spec.needs, gpus, ...(syncs && { sync: 'local', perNode: true }) },
+      times: { graceMs: pick(rng, [undefined, 1_000, 600_000]) },
+      waitMs: 600_000
+    }
   }
 }
 
