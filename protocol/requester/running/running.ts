@@ -14,7 +14,7 @@ import { elapsedMs } from '../phases.ts'
 import { noteStart, signPending, sinceCommitMs, ownMs } from './receipts.ts'
 import type { Turn } from '../turn.ts'
 import { hasNewLead, presentMembers } from './amendment.ts'
-import { isActive, isPaid, openLeases } from '../payment/accounts.ts'
+import { accountOf, isActive, isPaid, openLeases } from '../payment/accounts.ts'
 import { payRenewal } from './paying.ts'
 import { isOriginal } from '../../messages/roster.ts'
 
@@ -152,10 +152,11 @@ export function onRenewAsk(turn: Turn, message: Signed<RenewAsk>): void {
   const before = turn.live(job.job).asks[from] ?? 0
   const isRepeat = asked.unitMs <= before || total <= signed
   turn.note(job.job, 'asks', from, Math.max(before, asked.unitMs))
-  // A paid renewal is signed anew, because it needs the channel's latest voucher.
-  if (isRepeat && isPaid(member)) return sign(turn, job, gang, gang.elapsedMs, { [from]: signed })
-  if (isRepeat && gang.renewNumber > 0)
-    return sendRenewal(turn, gang, job.job, from, { number: gang.renewNumber, unitMs: signed })
+  if (isRepeat && gang.renewNumber > 0) {
+    const { voucher } = accountOf(turn.state, member.channel) ?? {}
+    const renewal = { number: gang.renewNumber, unitMs: signed, ...(voucher && { voucher }) }
+    return sendRenewal(turn, gang, job.job, from, renewal)
+  }
   sign(turn, job, gang, Math.max(gang.elapsedMs, gang.startedAt === undefined ? 0 : elapsed), { [from]: total })
 }
 
