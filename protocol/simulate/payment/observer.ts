@@ -43,7 +43,8 @@ export class PaymentObserver {
   observe(self: PeerId, input: Input, { records, effects }: Decision<PeerState, PeerRecord>): PaymentEvent[] {
     const events = input.type === 'message' ? this.#received(self, input.message.from, input.message.body) : []
     for (const record of records) {
-      const granted = record.type === 'provider/leaseStarted' && this.#grants.get(`${record.lease}@${self}`)
+      if (record.type !== 'provider/leaseStarted' && record.type !== 'provider/gangStarted') continue
+      const granted = this.#grants.get(`${record.lease}@${self}`)
       if (granted) events.push({ event: 'sim:work-began', ...granted.paid })
     }
     for (const effect of effects) {

@@ -26,6 +26,8 @@ for (const [way, isOffChain] of [
     t.deepEqual(run.causes, ['succeeded'])
     between(t, run.billedMicro, 19_900, 20_100)
     t.is(run.claimedMicro, isOffChain ? 0 : run.billedMicro)
+    for (const event of ['sim:work-began', 'sim:work-ended'])
+      t.is(run.log.filter((line) => line.event === event).length, 2, 'the checker sees the lead and the other member')
     for (const { accounts } of Object.values(run.ledgers)) t.deepEqual(accounts, {})
   })
 
@@ -159,6 +161,15 @@ for (const peer of ['r', 'p0'])
     t.is(run.causes[1], 'succeeded')
     between(t, run.claimedMicro, 16_000, 16_100)
   })
+
+test('a provider loses only the last minute if its requester stays away for days', (t) => {
+  const run = runPaid(t, [jobOf(100, 200_000), jobOf(3 * DAY_MS, 90_000)], {
+    faults: [sleep(55_000, 2 * DAY_MS)],
+    excused: /is gone|has (paid|booked)/
+  })
+  t.is(run.causes[1], 'succeeded')
+  between(t, run.billedMicro - run.claimedMicro, 0, 6_000)
+})
 
 test('an old requester, and a stranger without a wallet, get no lease', (t) => {
   for (const setup of [{ wallets: { p0: WALLET } }, { payer: { isOffChain: true }, isPrivate: false }])
