@@ -2,7 +2,7 @@ import test from 'ava'
 import { jobOf, runPaid } from './_runs.ts'
 
 for (const peer of ['r', 'p0', 'p1'])
-  test(`balances equal receipts if ${peer} crashes before any one of its effects`, (t) => {
+  test.serial(`balances equal receipts if ${peer} crashes before any one of its effects`, (t) => {
     // Long enough for one renewal.
     const jobs = [jobOf(100, 21_000, { nodes: 2 })]
     const { effects } = runPaid(t, jobs, { providers: 2 })

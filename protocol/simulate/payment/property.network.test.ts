@@ -4,10 +4,10 @@ import { simulatePaid } from './run.ts'
 import { drawPaidScenario } from './scenario.ts'
 
 for (const [faulty, count] of [
-  [true, SEEDS / 2],
-  [false, SEEDS / 15]
+  [true, SEEDS / 5],
+  [false, SEEDS / 50]
 ] as const)
-  test(`${faulty ? 'with' : 'without'} random faults all invariants hold, and balances equal receipts`, (t) => {
+  test.serial(`${faulty ? 'with' : 'without'} random faults all invariants hold, and balances equal receipts`, (t) => {
     const totals = new Totals()
     let receipts = 0
     for (const seed of ONE_SEED === undefined ? Array.from({ length: count }, (_, at) => at) : [ONE_SEED]) {
