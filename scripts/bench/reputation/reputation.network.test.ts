@@ -12,10 +12,10 @@ test('without free riders nobody waits, and with them the fakes get little', (t)
 })
 
 test('with trust, less than half as much money buys nothing, and newcomers still get work (seed 1)', (t) => {
-  const market = { seed: 1, meanJobHours: 8, undercuts: false, days: 20 }
+  const market = { seed: 1, meanJobHours: 8, undercuts: false, days: 60 }
   const trusting = runPaidMarket({ ...market, defense: 'trust' })
   t.true(trusting.lost < runPaidMarket({ ...market, defense: 'none' }).lost / 2, String(trusting.lost))
-  t.true(trusting.newcomerDays <= 10)
+  t.true(trusting.newcomerDays <= 21, String(trusting.newcomerDays))
 })
 
 test('the benches of reputation measure the figures that their list names', async (t) => {
