@@ -32,8 +32,12 @@ function scheduleRead(turn: Turn, row: LeaseRow): void {
 export function onChannelRead(turn: Turn, channel: Channel, funds: ChannelFunds): LeaseKey[] {
   if (channel.provider !== turn.options.self) return []
   catchUp(turn, channel, funds)
-  const live = leasesOn(turn.state.table, channel).filter(({ phase }) => isLive(phase))
+  const leases = leasesOn(turn.state.table, channel)
+  const live = leases.filter(({ phase }) => isLive(phase))
   const { balanceMicro, withdrawableAt } = funds
+  const deposit = { balanceMicro, readMono: turn.at.monoMs }
+  // Ended leases need it for their receipts.
+  for (const row of leases) if (isFunded(turn, row)) turn.updateMember(row.lease, { deposit })
   const roomMicro = balanceMicro - accountOf(turn.state.table, channel).earnedMicro
   for (const row of live) {
     if (withdrawableAt !== undefined) {
@@ -41,8 +45,7 @@ export function onChannelRead(turn: Turn, channel: Channel, funds: ChannelFunds)
       continue
     }
     const sharing = live.filter((other) => other === row || isFunded(turn, other))
-    if (isFunded(turn, row) || (roomMicro > 0 && roomMicro >= atRiskMicro(sharing)))
-      turn.updateMember(row.lease, { deposit: { balanceMicro, readMono: turn.at.monoMs } })
+    if (roomMicro > 0 && roomMicro >= atRiskMicro(sharing)) turn.updateMember(row.lease, { deposit })
     // One read serves all leases of the channel.
     scheduleRead(turn, row)
   }

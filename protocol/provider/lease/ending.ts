@@ -31,7 +31,7 @@ import { distinct, timerKey, type Turn } from '../turn.ts'
 import { isKilled, resign } from './drop-out.ts'
 import { MAX_UNPAID_MS } from '../../payment/channel.ts'
 import { costMicro } from '../../payment/money.ts'
-import { hasVoucherFor } from './vouchers.ts'
+import { checkReceiptPaid } from './vouchers.ts'
 
 interface EndingMore {
   /** Replaces the usage that this process has counted. */
@@ -201,8 +201,8 @@ export function onLeaseEndAck(turn: Turn, row: LeaseRow, message: MessageOf<'lea
     return turn.drop(from, body, 'not the requester’s signature under this receipt')
   if (row.acked.includes(from) && (signature === undefined || row.signature !== undefined)) return
   // LeaseEnd is repeated until the voucher comes, so a countersigned receipt of a channel is always a paid one.
-  if (signature !== undefined && !hasVoucherFor(turn, row, signature.body.receipt.body.unitMs))
-    return turn.drop(from, body, 'no voucher pays for the receipt')
+  if (signature !== undefined && !checkReceiptPaid(turn, row, signature.body.receipt.body.unitMs))
+    return turn.drop(from, body, 'the receipt is not paid')
   const about = { lease: row.lease, epoch: row.epoch, by: from, dispute: body.dispute }
   if (signature === undefined) turn.record({ type: 'provider/leaseAcked', ...about })
   else {

@@ -100,6 +100,13 @@ test('a renewal beyond the balance counts only after a top-up is read', (t) => {
   t.deepEqual(journaled(bench.read({ balanceMicro: 40_000 }).renew(40_000)), [40_000, 40_000])
 })
 
+test('a receipt beyond the balance is not earned until a top-up is read', (t) => {
+  const bench = renewedOnce().read({ balanceMicro: 24_999 }).wait(5000).release().stopped()
+  t.is(bench.countersign(voucherOf(25_000)).did('readChannel').length, 1)
+  t.deepEqual(journaled(bench), [25_000, 20_000])
+  t.deepEqual(journaled(bench.read({ balanceMicro: 25_000 }).countersign()), [25_000, 25_000])
+})
+
 test('a lease survives a day without a read of its channel, and no longer', (t) => {
   const bench = renewedOnce()
   const renewAfter = (ms: number): boolean => {

@@ -40,6 +40,18 @@ export function hasDepositFor(turn: Turn, row: LeaseRow, unitMs: number): boolea
   return earnedWith(turn.state.table, row.channel, row, unitMs) <= deposit.balanceMicro
 }
 
+/**
+ * Whether a receipt is paid. If the deposit seems too small, it is read again for the next answer. After a restart no
+ * balance is known, and the voucher suffices.
+ */
+export function checkReceiptPaid(turn: Turn, row: LeaseRow, unitMs: number): boolean {
+  if (row.channel === undefined) return true
+  if (turn.member(row.lease).deposit === undefined || hasDepositFor(turn, row, unitMs))
+    return hasVoucherFor(turn, row, unitMs)
+  turn.effects.push({ type: 'readChannel', channel: row.channel })
+  return false
+}
+
 function earnedWith(table: ProviderTable, channel: Channel, row: LeaseRow, unitMs: number): number {
   return accountOf(table, channel).earnedMicro - earnedBy(row) + costMicro(row.grant.priceMicroPerGpuHour, unitMs)
 }
