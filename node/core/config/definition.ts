@@ -3,7 +3,8 @@ import type { Kind } from './kinds.ts'
 /** The headings of `swarm start --help`, in order. A setting stands under that of its group unless it names a topic. */
 export const HELP_HEADINGS = {
   common: 'Common options:',
-  provider: 'Provider limits and pricing:',
+  provider: 'Provider limits:',
+  price: 'Pricing:',
   environment: 'Job environments:',
   disk: 'Disk limits and caches:',
   network: 'Networking:',

@@ -143,6 +143,7 @@ export const provider = {
   }),
   price: optional<string>({
     kind: kinds.price,
+    topic: 'price',
     defaultText: 'none',
     description:
       'Price per GPU hour, like 0.40USD, or in credits without a currency; it overrides the price in millionths'
@@ -150,11 +151,13 @@ export const provider = {
   chargeFriends: setting<boolean>({
     kind: kinds.boolean,
     default: false,
+    topic: 'price',
     description: 'Charge friends a price in a currency too; your own machines never pay'
   }),
   priceMicroPerGpuHour: setting<number>({
     kind: kinds.integer(0, MAX_PRICE_MICRO, 'MICRO'),
     default: 0,
+    topic: 'price',
     description: 'Price per GPU hour in millionths of a credit; it is only recorded, and no money is transferred'
   }),
   maxArchiveMib: setting<number>({
