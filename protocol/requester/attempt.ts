@@ -15,6 +15,7 @@ import { outcomeOf } from '../messages/make.ts'
 import { dropPackages, relax, relaxUnsolved } from './relax.ts'
 import type { Turn } from './turn.ts'
 import { payingNeeds } from './payment/allowance.ts'
+import { withUnpaidReason } from './outcome.ts'
 
 /** How an attempt ended. `counted` is false if providers were merely busy, which does not use up a retry. */
 export interface Retry {
@@ -68,12 +69,6 @@ export function endJob(
   })
   if (more.result !== undefined) turn.emit(job, 'job:result', { digest: accepted, missing: missing.length })
   turn.emit(job, 'job:ended', { ...outcomeFields(outcome), dryRun: job.spec.dryRun, attempts: job.attempt, funnel })
-}
-
-/** Providers know a stop for lack of money only as a stop. A program that ended by itself keeps its outcome. */
-function withUnpaidReason({ unpaid }: Job, outcome: Outcome): Outcome {
-  const isStopped = outcome.cause === EndCause.stopped || outcome.cause === EndCause.unpaid
-  return unpaid !== undefined && isStopped ? outcomeOf(EndCause.unpaid, unpaid) : outcome
 }
 
 /** The attempt is over. Another one follows after a pause, unless the job was stopped or has failed too often. */

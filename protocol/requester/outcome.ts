@@ -1,6 +1,8 @@
 /** Outcomes, and what their causes mean for a job. */
 import type { JobSpec } from '../job-spec.ts'
 import { EndCause, type Outcome } from '../messages/messages.ts'
+import { outcomeOf } from '../messages/make.ts'
+import type { Job } from './job.ts'
 
 const ATTEMPT_CAUSES: readonly EndCause[] = [
   EndCause.notStarted,
@@ -32,6 +34,12 @@ export function isFinalFault(cause: EndCause, spec: JobSpec): boolean {
   if (cause === EndCause.environmentFailed)
     return requirements !== undefined || image !== undefined || (needs.features ?? []).length > 0
   return cause === EndCause.dataFailed && data.length > 0
+}
+
+/** Providers know a stop for lack of money only as a stop. A program that ended by itself keeps its outcome. */
+export function withUnpaidReason({ unpaid }: Job, outcome: Outcome): Outcome {
+  const isStopped = outcome.cause === EndCause.stopped || outcome.cause === EndCause.unpaid
+  return unpaid !== undefined && isStopped ? outcomeOf(EndCause.unpaid, unpaid) : outcome
 }
 
 /** Whether the job may run without its packages if they cannot be installed. */

@@ -220,7 +220,8 @@ export function failureLines(
     if (advice !== '') lines.push(`${colors.dim('→')} ${advice}`)
   }
   // The exit code does not show this cause, and the last step may have named another provider.
-  if (outcome.cause === EndCause.outOfMemory) lines.push(colors.red(outcomeText(view, outcome)))
+  const wasCutShort = outcome.cause === EndCause.unpaid && view.startedAt !== undefined
+  if (outcome.cause === EndCause.outOfMemory || wasCutShort) lines.push(colors.red(outcomeText(view, outcome)))
   if (outcome.lastLines.length > 0) {
     lines.push(colors.dim('last lines:'), ...outcome.lastLines.map((line) => `  ${plain(line)}`))
   }

@@ -26,6 +26,7 @@ import { syncView } from './sync-view.ts'
 import { canReplaceInPlace } from '../../../protocol/requester/running/amendment.ts'
 import { tokenRate } from '../../../protocol/market/token-rate.ts'
 import { asUnsplit } from '../../../protocol/requester/split.ts'
+import { withUnpaidReason } from '../../../protocol/requester/outcome.ts'
 
 /** States that make no difference to users share a phase. */
 function phaseOf(state: Job['state']): JobPhase {
@@ -65,7 +66,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     members: gang === undefined ? plannedMembers(job) : gangMembers(job, gang, live),
     ...given({ logParts: job.attempt > 1 ? logPartsOf(job, record) : undefined }),
     funnel: withSharing(job, funnelView(job, live)),
-    outcome: job.outcome ?? (isLookingAgain ? undefined : job.finish),
+    outcome: job.outcome ?? (isLookingAgain ? undefined : job.finish && withUnpaidReason(job, job.finish)),
     ...progressOf(state.requester.progress[job.job]),
     ...given({ scalars: job.job in state.requester.progress ? undefined : live.scalars?.latest }),
     ...(live.preparing === undefined || job.state !== JobState.forming ? {} : { preparing: live.preparing.line }),

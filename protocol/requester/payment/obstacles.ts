@@ -3,7 +3,7 @@ export const OBSTACLES = Object.freeze({
   currency:
     'the price is in a currency that this job may not spend; that needs a monthly limit such as `swarm limit 50USD`, and any --max-price or --budget in the same currency',
   limitUnit:
-    "the price is in another unit than the job's cost limit; give --max-price, --budget or --max-cost in that unit, as in 0.50USD",
+    "the price is in another unit than the job's cost limit; give --max-price, --budget or --max-cost in that unit, such as 0.50USD, or a plain number for credits",
   chain:
     'there is no way to pay the provider; become friends to get a statement, or run `swarm wallet setup` for its chain if it has one',
   statement: 'the provider would send a statement, but is not your friend; accept that by naming it with --only',
@@ -19,7 +19,10 @@ export type Obstacle = keyof typeof OBSTACLES
 
 /** The explanation for a funnel's example of a `price` refusal, unless the price was simply too high. */
 export function obstacleIn(example = ''): string | undefined {
-  return Object.entries(OBSTACLES).find(([field]) => example.startsWith(`${field}:`))?.[1]
+  const [, currency = 'USD'] = /have ([A-Z]{3,8})$/.exec(example) ?? []
+  return Object.entries(OBSTACLES)
+    .find(([field]) => example.startsWith(`${field}:`))?.[1]
+    .replace('USD', currency)
 }
 
 /** The explanation, with a command that can be copied. */

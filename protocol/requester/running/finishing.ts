@@ -11,7 +11,7 @@ import { judgeLoss } from '../headway.ts'
 import { endKey, type Gang, gangOf, type Job } from '../job.ts'
 import { JobState, nextJobState } from '../job-states.ts'
 import { GIVEN_UP } from '../losses.ts'
-import { endsAttemptOnly, isFinalFault, isHardFailure, neverStarted } from '../outcome.ts'
+import { endsAttemptOnly, isFinalFault, isHardFailure, neverStarted, withUnpaidReason } from '../outcome.ts'
 import { outcomeOf } from '../../messages/make.ts'
 import { takeLastReport } from './progress.ts'
 import { noteStart } from './receipts.ts'
@@ -53,7 +53,7 @@ export function onFinish(turn: Turn, message: Signed<Finish>): void {
   }
   if (nextJobState(job.state, 'finish') === undefined) return
   turn.record({ type: 'requester/finished', job: job.job, attempt: job.attempt, outcome: finish.outcome, ...judged })
-  turn.emit(job, 'job:finishing', outcomeFields(finish.outcome))
+  turn.emit(job, 'job:finishing', outcomeFields(withUnpaidReason(job, finish.outcome)))
   turn.timer(FINISH_ASK_MS, job.job, 'repeat')
 }
 
@@ -247,7 +247,7 @@ function takeResult(turn: Turn, job: Job, result: Result, judged: Judged = {}): 
   takeLastReport(turn, job, result)
   takeScalarSummary(turn, job, result)
   takeResultSync(turn, job, result)
-  if (job.finish === undefined) turn.emit(job, 'job:finishing', outcomeFields(result.outcome))
+  if (job.finish === undefined) turn.emit(job, 'job:finishing', outcomeFields(withUnpaidReason(job, result.outcome)))
   turn.record({ type: 'requester/resulted', job: job.job, attempt: job.attempt, result: kept, ...judged })
   fetchResult(turn, turn.job(job.job))
 }

@@ -137,6 +137,14 @@ test('every end has a sentence and an exit code', (t) => {
   t.is(exitCodeOf({ ...end, cause: 'out-of-memory' }, true), 137)
 })
 
+test('a job that cannot be paid for ends with the reason and the next step', (t) => {
+  const outcome = { cause: EndCause.unpaid, exitCode: 0, signal: '', peer: '', detail: 'raise it', lastLines: [] }
+  t.deepEqual([exitCodeOf(outcome, true), exitCodeOf(outcome, false)], [124, 122])
+  t.regex(failureLines(sinkOf().sink, jobOf({ outcome, startedAt: 1 }), 'me').join(), /not be paid for: raise it/)
+  const refusals = [{ code: 'price', count: 1, example: 'currency: asked credits, have TEST' }]
+  t.regex(refusalLines({ refusals }, 'me').join(), /swarm limit 50TEST/)
+})
+
 test('the sentence about an end has no repetition, and that of a dry run names no program', (t) => {
   const view = jobOf({ startedAt: 1, phase: 'ended' })
   const failed = { cause: EndCause.failed, exitCode: 3, signal: '', peer: '', detail: 'exit code 3', lastLines: [] }
