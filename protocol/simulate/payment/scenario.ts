@@ -2,7 +2,7 @@
 import type { Hash } from '../../messages/envelope.ts'
 import { createRng, type Rng } from '../../rng.ts'
 import { EPOCH_AT } from '../clock.ts'
-import { drawFaults, drawScenario, type JobPlan, type NodePlan, pick } from '../scenario.ts'
+import { drawFaults, drawScenario, type FaultPlan, type JobPlan, type NodePlan, pick } from '../scenario.ts'
 import { SYNC_COMMAND } from '../world.ts'
 import { CURRENCY, type PaidScenario, type WalletAction, type WalletPlan } from './plan.ts'
 
@@ -18,14 +18,14 @@ export function newMonthAfter(ms: number): number {
 export function drawPaidScenario(seed: number, faulty: boolean, hash: Hash): PaidScenario {
   const rng = createRng(seed).fork('payment')
   const plain = drawScenario(seed, rng.fork('scenario'), faulty, hash)
-  const healAtMs = plain.healAtMs * 2
+  const healAtMs = plain.healAtMs * 3
   const skewMs = rng.below(3) === 0 ? newMonthAfter(rng.below(120_000)) : 0
   const wallets: PaidScenario['wallets'] = {}
   const nodes = plain.nodes.map((node): NodePlan => {
     const shifted = { ...node, skewMs: node.skewMs + skewMs, usesSnapshots: rng.below(2) === 0 }
     if (faulty && rng.below(8) === 0) return shifted
     wallets[node.self] = faulty ? drawWallet(rng) : { limitMicro: PLENTY_MICRO, ceilingMicro: PLENTY_MICRO / 10 }
-    const price = { currency: CURRENCY, priceMicroPerGpuHour: 100_000 + rng.below(900_000) }
+    const price = { currency: CURRENCY, priceMicroPerGpuHour: 250_000 + rng.below(150_000) }
     return { ...shifted, edition: 2, settings: { ...node.settings, ...price } }
   })
   return {
@@ -34,7 +34,13 @@ export function drawPaidScenario(seed: number, faulty: boolean, hash: Hash): Pai
     wallets,
     healAtMs,
     jobs: plain.jobs.map((job) => lengthen(rng, job, faulty)),
-    faults: faulty ? [...plain.faults, ...drawFaults(rng, nodes, healAtMs)] : [],
+    faults: faulty
+      ? [
+          ...plain.faults,
+          ...drawFaults(rng, nodes, healAtMs),
+          ...plain.jobs.flatMap((job) => drawAbsence(rng, job, nodes))
+        ]
+      : [],
     actions: Array.from({ length: faulty ? rng.below(6) : 0 }, () => drawAction(rng, nodes, healAtMs)),
     isPrivate: rng.below(4) > 0
   }
@@ -43,8 +49,8 @@ export function drawPaidScenario(seed: number, faulty: boolean, hash: Hash): Pai
 /** A tight limit or ceiling pays for a few minutes. */
 function drawWallet(rng: Rng): WalletPlan {
   return {
-    limitMicro: rng.below(3) === 0 ? 15_000 + rng.below(80_000) : PLENTY_MICRO,
-    ceilingMicro: rng.below(3) === 0 ? 15_000 + rng.below(30_000) : PLENTY_MICRO / 10,
+    limitMicro: rng.below(2) === 0 ? 14_000 + rng.below(26_000) : PLENTY_MICRO,
+    ceilingMicro: rng.below(3) === 0 ? 14_000 + rng.below(8_000) : PLENTY_MICRO / 10,
     isOffChain: rng.below(6) === 0
   }
 }
@@ -52,7 +58,7 @@ function drawWallet(rng: Rng): WalletPlan {
 /** Half of the jobs that survive losses replace their members in place. */
 function lengthen(rng: Rng, job: JobPlan, faulty: boolean): JobPlan {
   const { spec } = job
-  const runMs = String(500 + rng.below(130_000))
+  const runMs = String(500 + rng.below(faulty ? 280_000 : 130_000))
   const syncs = spec.needs.nodes > 1 && spec.needs.minNodes > 0 && !spec.dryRun && rng.below(2) === 0
   const gpus = { ...spec.needs.gpus, count: faulty && spec.needs.nodes === 1 && rng.below(4) === 0 ? 2 : 1 }
   return {
@@ -66,6 +72,15 @@ function lengthen(rng: Rng, job: JobPlan, faulty: boolean): JobPlan {
       waitMs: 600_000
     }
   }
+}
+
+/** In half of the jobs, payments stop for about as long as a lease lasts without them. */
+function drawAbsence(rng: Rng, job: JobPlan, nodes: NodePlan[]): FaultPlan[] {
+  const [peer, atMs, forMs] = [job.requester, job.atMs + rng.below(90_000), 15_000 + rng.below(60_000)]
+  const others = nodes.map(({ self }) => self).filter((self) => self !== peer)
+  if (rng.below(2) === 0) return []
+  if (rng.below(2) === 0) return [{ type: 'crash', peer, atMs, downMs: forMs }]
+  return [{ type: 'cut', from: [peer], to: others, atMs, forMs }]
 }
 
 function drawAction(rng: Rng, nodes: NodePlan[], healAtMs: number): WalletAction {
