@@ -46,10 +46,13 @@ interface Work {
  */
 export function createUnpaidWorkRule(report: Report): Rule {
   const providers = new Map<string, Map<string, Work>>()
+  /** A simulated slow disk delays the timer that ends a lease by the time of one write. */
+  const stalls = new Map<string, number>()
   const covered = new Map<string, number>()
   return {
     see({ line: logged, at }) {
       const line = asPaymentLine(logged)
+      if (line.event === 'sim:write-delayed') stalls.set(line.node, Math.max(stalls.get(line.node) ?? 0, line.forMs))
       if (line.event === 'node:restarted') endAtSignature(providers.get(line.node)?.values() ?? [])
       if (line.event === 'sim:voucher-received')
         covered.set(
@@ -69,11 +72,15 @@ export function createUnpaidWorkRule(report: Report): Rule {
       if (works === undefined || work === undefined || work.untilMono !== undefined) return
       if (line.event === 'sim:work-ended') work.untilMono = line.mono + line.graceMs
       const unsignedMs = workedMs(work, line.mono) - work.signedMs
-      if (unsignedMs > UNPAID_MS + ROUNDING_MS) report('I19', `${line.lease} ran ${unsignedMs} ms unpaid`, at)
+      const allowedMs = UNPAID_MS + ROUNDING_MS + (stalls.get(line.node) ?? 0)
+      if (unsignedMs > allowedMs) report('I19', `${line.lease} ran ${unsignedMs} ms unpaid`, at)
       if (line.event === 'sim:usage-received') work.signedMs = Math.max(work.signedMs, line.unitMs / line.units)
       if (line.channel === undefined) return
       const inChannel = [...works.values()].filter(({ lease }) => lease.channel === line.channel)
-      const [due, paid] = [sum(inChannel.map((each) => dueMicro(each, line.mono))), covered.get(line.channel) ?? 0]
+      const [due, paid] = [
+        sum(inChannel.map((each) => dueMicro(each, line.mono, allowedMs))),
+        covered.get(line.channel) ?? 0
+      ]
       if (due > paid) report('I19', `${line.channel} covers ${paid} of ${due} for work that is older than 60 s`, at)
     }
   }
@@ -88,6 +95,6 @@ function workedMs({ sinceMono, untilMono }: Work, mono: number): number {
   return (untilMono ?? mono) - sinceMono
 }
 
-function dueMicro(work: Work, mono: number): number {
-  return amountMicro(work.lease, work.lease.units * Math.max(0, workedMs(work, mono) - UNPAID_MS - ROUNDING_MS))
+function dueMicro(work: Work, mono: number, allowedMs: number): number {
+  return amountMicro(work.lease, work.lease.units * Math.max(0, workedMs(work, mono) - allowedMs))
 }

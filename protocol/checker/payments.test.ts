@@ -88,3 +88,10 @@ test('a receipt for less than its renewals frees the difference', (t) => {
   const next = line('r', 'usage-signed', 0, { lease: 'k/1@p', channel: undefined, unitMs: 45_000 })
   t.deepEqual(found([...changed(BILLED, 'usage-signed', 50_000, { unitMs: 5_000 }), next]), [])
 })
+
+test('only the provider’s own stalled disk excuses a late stop, and only for as long as it lasted', (t) => {
+  const late = changed(BILLED, 'work-ended', 50_000, { graceMs: 40_000 })
+  const count = (node: string, forMs: number): number =>
+    found([line(node, 'write-delayed', 0, { forMs }), ...late]).length
+  t.deepEqual([count('p', 10_000), count('p', 9_000), count('r', 10_000)], [0, 1, 1])
+})

@@ -29,6 +29,7 @@ export type PaymentEvent =
   | ({ event: 'sim:work-ended'; graceMs: number } & PaidLease)
   /** The highest voucher that a provider finds when it claims, and all that the chain has paid it after that. */
   | ({ event: 'sim:claimed'; claimedMicro: number } & ChannelTotal)
+  | { event: 'sim:write-delayed'; forMs: number }
   | { event: 'node:restarted' }
 
 /** Lets a rule narrow a line by its event. Lines with other events match no case. */
