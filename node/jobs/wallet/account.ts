@@ -143,7 +143,7 @@ export class Account {
     const isUrgent =
       leftMs < 5 * DAY_MS || this.channels.list('provider').some((one) => isClaimDue(this.channels, one, 'urgent'))
     return {
-      failing: failure && `the wallet cannot do its work: ${failure}`,
+      failing: failure && `wallet error: ${failure}`,
       claimDue: failure !== undefined && isUrgent ? this.risk : undefined,
       lowGas: this.#isGasLow
         ? `the wallet needs ETH for fees: send some to ${checksummed(address)} on ${chain}`

@@ -106,7 +106,8 @@ test.serial('an owner is warned while the endpoint fails, and told at a stop by 
   isDown = true
   await provider.wallet.claimBeforeStop()
   const risk = '0.40 TEST is not claimed yet, and can be lost after 2027-02-07 12:00 UTC'
-  t.like(provider.events.at(-1), { event: 'alert:raised', text: `${risk}: start this node again before then` })
+  t.like(provider.events.at(-1), { event: 'alert:raised' })
+  t.regex(String(provider.events.at(-1)?.['text']), new RegExp(`^${risk}: start this node again.*RPC endpoint`))
   provider.nowAt += 3 * DAY_MS
   await provider.restart()
   t.is(provider.wallet.warnings.claimDue, risk)

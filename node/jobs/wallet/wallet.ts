@@ -147,9 +147,9 @@ export class Wallet {
       this.#queue.run(async () => await account.claim('daily'))
     )
     account.channels.trySave()
-    const { risk } = this.#usable()
+    const { risk, warnings } = this.#usable()
     if (risk === undefined) return
-    const text = `${risk}: start this node again before then`
+    const text = [`${risk}: start this node again before then`, warnings.failing ?? []].flat().join('; ')
     this.#options.emit({ event: 'alert:raised', rule: 'claim-due', severity: 'warning', text, fix: 'swarm start' })
   }
 

@@ -77,7 +77,7 @@ export async function claim(invocation: Invocation<object>): Promise<number> {
   const { claimedMicro, currency, failures } = claimed
   if (output.json) printJson(output, claimed)
   else if (claimedMicro > 0) output.out.line(`claimed ${formatAmount(claimedMicro, currency)}`)
-  else if (failures.length === 0) output.out.line('nothing to claim')
+  else if (failures.length === 0) output.out.line('nothing is left to claim')
   return printFailures(output, failures)
 }
 
