@@ -33,9 +33,11 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'protocol/market': local('split-placement'),
   'protocol/network': [...local('closed-network'), ...cli('network/network', 'open-network', 'maintainer/maintainer')],
   'protocol/path': NAT,
+  'protocol/payment': local('payment'),
   'protocol/pool': ['testnet/clusters'],
   'protocol/provider': [...LOSSES, ...local('users', 'hold')],
   'protocol/requester': [...LOSSES, ...local('users'), ...cli('strangers')],
+  'protocol/requester/payment': local('payment'),
 
   'node/app/backup': cli('backup/backup'),
   'node/app/browser': [...local('dashboard'), 'node/app/client'],
@@ -53,6 +55,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/app/cli/slurm': ['testnet/clusters/slurm', 'testnet/clusters/spanning.system.test.ts'],
   'node/app/cli/start': [...cli('node'), ...rootless('levels', 'tokens'), ...local('leaving')],
   'node/app/cli/volume': local('volumes'),
+  'node/app/cli/wallet': local('payment'),
   'node/app/client': ['scripts/package.system.test.ts'],
   'node/app/command': cli('commands', 'usage', 'own-node/distrust'),
   'node/app/connection': [...cli('node'), ...local('users'), ...rootless('tokens')],
@@ -76,6 +79,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/app/terminal': cli('strangers', 'network/questions'),
 
   'node/core': [...cli('node', 'commands'), 'node/jobs/power-cut.system.test.ts', 'testnet/soak'],
+  'node/core/chain': local('payment'),
   'node/core/code': [...cli('update/update'), ...PACKAGE],
   'node/core/disk': ['node/jobs/failing-disk.system.test.ts'],
   'node/core/networks': [...local('closed-network'), ...cli('network/network')],
@@ -103,6 +107,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/jobs/running': [...LOSSES, ...local('forget', 'released'), ...rootless('levels')],
   'node/jobs/tokens': rootless('tokens', 'image'),
   'node/jobs/volumes': local('volumes'),
+  'node/jobs/wallet': local('payment'),
 
   'node/lease': [...local('job'), ...rootless('features')],
   'node/lease/bandwidth': local('sync'),
