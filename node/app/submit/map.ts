@@ -8,7 +8,6 @@ import { outputFolder } from './job/result-folder.ts'
 import { withBudgetUnit } from './job/needs.ts'
 import { readAs } from './job/values.ts'
 import { UsageError } from '../command/errors.ts'
-import { given } from '../../core/given.ts'
 import { writtenUnit } from '../../jobs/fields/limit-unit.ts'
 
 interface MapFields {
@@ -22,7 +21,8 @@ interface MapFields {
 export async function describeMap<Plan extends MapFields>(request: JobRequest, { maxCost, ...plan }: Plan) {
   if (maxCost !== undefined && plan.maxCostMicro !== undefined)
     throw new UsageError('give maxCost or maxCostMicro, not both')
-  const maxCostMicro = maxCost === undefined ? plan.maxCostMicro : readAs(MAX_COST, '--max-cost', maxCost)
+  const maxCostMicro: number | undefined =
+    maxCost === undefined ? plan.maxCostMicro : readAs(MAX_COST, '--max-cost', maxCost)
   const unit = maxCostMicro === undefined ? undefined : writtenUnit(maxCost ?? '')
   const { fields, label, directory = '.' } = request
   const described = await describeJob({ ...request, fields: { ray: NO_RAY, ...fields } })
@@ -35,6 +35,6 @@ export async function describeMap<Plan extends MapFields>(request: JobRequest, {
   const folder = 'dir' in source ? source : { dir: '' }
   return {
     ...described,
-    body: { ...plan, ...folder, ...given({ maxCostMicro }), name, job: programJob(job), env, doneBy, from, output }
+    body: { ...plan, ...folder, maxCostMicro, name, job: programJob(job), env, doneBy, from, output }
   }
 }
