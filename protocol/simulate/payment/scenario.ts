@@ -60,7 +60,10 @@ function lengthen(rng: Rng, job: JobPlan, faulty: boolean): JobPlan {
   const { spec } = job
   const runMs = String(500 + rng.below(faulty ? 280_000 : 130_000))
   const syncs = spec.needs.nodes > 1 && spec.needs.minNodes > 0 && !spec.dryRun && rng.below(2) === 0
-  const gpus = { ...spec.needs.gpus, count: faulty && spec.needs.nodes === 1 && rng.below(4) === 0 ? 2 : 1 }
+  const gpus = spec.needs.gpus && {
+    ...spec.needs.gpus,
+    count: faulty && spec.needs.nodes === 1 && rng.below(4) === 0 ? 2 : 1
+  }
   return {
     ...job,
     stopAtMs: job.stopAtMs && job.stopAtMs + rng.below(60_000),
