@@ -1,4 +1,5 @@
 /** Checks what requesters pay. */
+import { monthOf } from '../payment/money.ts'
 import { amountMicro, asPaymentLine, type SignedUsage, sum } from './payments.ts'
 import { type Report, type Rule, valueAt } from './rule.ts'
 
@@ -17,7 +18,7 @@ export function createSpendingRule(report: Report): Rule {
   }
   const owe = (line: { node: string; t: number; limitMicro: number }, key: string, micro: number, at: number): void => {
     const own = valueAt(debts, line.node, () => new Map<string, Parts>())
-    const month = new Date(line.t).toISOString().slice(0, 7)
+    const month = monthOf(line.t)
     own.set(key, withTotal(own.get(key), micro, month))
     const spent = sum([...own.values()].map((parts) => parts.get(month) ?? 0))
     atMost(`the spending of ${line.node} in ${month}`, spent, 'its limit', line.limitMicro, at)

@@ -8,10 +8,12 @@ import { CURRENCY, type PaidScenario, type WalletAction, type WalletPlan } from 
 
 /** More than any run can spend. */
 export const PLENTY_MICRO = 100_000_000
+/** 2023-12-01, 00:00 UTC. */
+const NEXT_MONTH_AT = 1_701_388_800_000
 
 /** The skew of a wall clock on which a new month begins this long after the start of the run. */
 export function newMonthAfter(ms: number): number {
-  return Date.UTC(2023, 11, 1) - EPOCH_AT - ms
+  return NEXT_MONTH_AT - EPOCH_AT - ms
 }
 
 /** A plain scenario with prices and longer jobs. Only if it is `faulty` can a requester run out of money. */
