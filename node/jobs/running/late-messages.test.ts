@@ -6,7 +6,7 @@ import { leaseEnd } from '../../../protocol/requester/_messages.ts'
 import { JOB, Script, sha256, signed } from '../../../protocol/requester/_script.ts'
 import type { ReceiptView } from '../job.ts'
 import { LateMessages } from './late-messages.ts'
-import { CHANNEL, Payer } from '../../../protocol/requester/payment/_paying.ts'
+import { CHANNEL, channelTo, Payer } from '../../../protocol/requester/payment/_paying.ts'
 
 const network = 'test'
 const sign = (): Uint8Array => new Uint8Array(64)
@@ -14,7 +14,8 @@ const initial = createPeer({ self: 'me', hash: sha256, commitDigest: () => '' })
 
 /** Gives a message to a node whose history knows `JOB`, and resolves with what became of it. */
 async function hear(message: Signed<Message>, receipts: Array<Partial<ReceiptView>> = [], state: PeerState = initial) {
-  const { promise, resolve } = Promise.withResolvers<{ answer?: Message; passed?: Signed<Message> }>()
+  const { promise, resolve } = Promise.withResolvers<{ answer?: Message; all?: Message[]; passed?: Signed<Message> }>()
+  const all: Message[] = []
   const late = new LateMessages({
     ...{ network, verify: () => true, stateOf: () => state },
     history: { has: async (job) => job === JOB },
@@ -23,7 +24,10 @@ async function hear(message: Signed<Message>, receipts: Array<Partial<ReceiptVie
         yield* receipts as ReceiptView[]
       }
     },
-    send: (_, answer) => resolve({ answer }),
+    send: (_, answer) => {
+      all.push(answer)
+      resolve({ answer, all })
+    },
     pass: (passed) => resolve({ passed })
   })
   return late.take(message) ? await promise : 'the state knows the job'
@@ -53,6 +57,20 @@ test('it also gets the voucher for the end of a paid lease', async (t) => {
   const message = signed('p1', leaseEnd(payer, 'p1', {}, payer.price))
   const state = { ...initial, requester: { ...payer.state, jobs: {} } }
   t.like(await hear(message, [endOf().receipt], state), { answer: { voucher: { totalMicro: 10_000 } } })
+})
+
+test('after a change of its payout address, it gets the vouchers of both channels', async (t) => {
+  const payer = new Payer(CHANNEL).running(['p1']).work(10).receipt(10_000)
+  const newer = {
+    channel: { ...channelTo('p1'), receiver: '0xnew' },
+    voucher: { totalMicro: 7, signature: 'mine' },
+    ...{ currency: 'USD', signedMicro: 7, owedMicro: 7, balanceMicro: 9, isWithdrawing: false }
+  }
+  const requester = payer.machine.apply(payer.state, { type: 'requester/accounted', channels: { newer } })
+  const message = signed('p1', leaseEnd(payer, 'p1', {}, payer.price))
+  t.like(await hear(message, [endOf().receipt], { ...initial, requester: { ...requester, jobs: {} } }), {
+    all: [{ voucher: { totalMicro: 10_000 } }, { voucher: { totalMicro: 7 } }]
+  })
 })
 
 test('it gets the same reason again if its receipt was disputed, and a simple answer if it has none', async (t) => {

@@ -35,39 +35,40 @@ export class LateMessages {
   take(message: Signed<Message>): boolean {
     if (!isLate(message, this.#options.stateOf())) return false
     void this.#answer(message)
-      .catch(() => undefined)
-      .then((answer) => {
-        if (answer === undefined) this.#options.pass(message)
-        else this.#options.send(message.from, answer)
+      .catch((): Message[] => [])
+      .then((answers) => {
+        if (answers.length === 0) this.#options.pass(message)
+        for (const answer of answers) this.#options.send(message.from, answer)
       })
     return true
   }
 
-  async #answer({ from, body }: Late): Promise<Message | undefined> {
+  async #answer({ from, body }: Late): Promise<Message[]> {
     const { job, attempt } = body
-    if (!(await this.#options.history.has(job))) return undefined
-    return body.type === 'leaseEnd' ? await this.#endAck(from, body) : { type: 'resultAck', job, attempt }
+    if (!(await this.#options.history.has(job))) return []
+    return body.type === 'leaseEnd' ? await this.#endAck(from, body) : [{ type: 'resultAck', job, attempt }]
   }
 
   /** Repeats the original acknowledgement: the receipt's signature, or the reason for disputing it. */
-  async #endAck(from: PeerId, { job, attempt, epoch, receipt }: LeaseEnd): Promise<Message | undefined> {
+  async #endAck(from: PeerId, { job, attempt, epoch, receipt }: LeaseEnd): Promise<Message[]> {
     const { receipts, network, verify } = this.#options
     const ack = { type: 'leaseEndAck', job, attempt, epoch } as const
-    if (receipt === undefined) return { ...ack, signature: undefined, dispute: '' }
+    if (receipt === undefined) return [{ ...ack, signature: undefined, dispute: '' }]
     const known = (await Array.fromAsync(receipts.list({ job }))).find(
       (one) => one.attempt === attempt && one.epoch === epoch && one.provider === from
     )
-    if (known === undefined) return undefined
-    if (known.dispute !== '') return { ...ack, signature: undefined, dispute: known.dispute }
+    if (known === undefined) return []
+    if (known.dispute !== '') return [{ ...ack, signature: undefined, dispute: known.dispute }]
     // Receipts never expire. NaN disables the envelope's expiry check.
     const opened = openEnvelope(known.bytes, { network, wallMs: Number.NaN, verify })
-    if (!opened.ok || opened.message.body.type !== 'receiptSignature') return undefined
-    // The lost acknowledgement may have carried the only voucher for the end of the lease.
-    const { voucher } =
-      outgoingChannels(this.#options.stateOf().requester).findLast(
-        ({ channel }) => channel.provider === from && channel.chain === receipt.body.payment?.chain
-      ) ?? {}
-    return { ...ack, signature: opened.message as Signed<ReceiptSignature>, dispute: '', ...(voucher && { voucher }) }
+    if (!opened.ok || opened.message.body.type !== 'receiptSignature') return []
+    const countersigned = { ...ack, signature: opened.message as Signed<ReceiptSignature>, dispute: '' }
+    // The lost acknowledgement may have carried the only voucher for the end of the lease. A receipt does not name its
+    // channel, and each payout address has its own, so the provider gets the voucher of each and takes the one that fits.
+    const paid = outgoingChannels(this.#options.stateOf().requester)
+      .filter(({ channel }) => channel.provider === from && channel.chain === receipt.body.payment?.chain)
+      .flatMap(({ voucher }) => (voucher === undefined ? [] : [{ ...countersigned, voucher }]))
+    return paid.length > 0 ? paid : [countersigned]
   }
 }
 

@@ -139,6 +139,13 @@ test('LeaseEnd is repeated until the countersignature is paid, also after a rest
   t.deepEqual(journaled(bench.countersign(voucherOf(5000))), [5000, 5000])
 })
 
+test('of several countersignatures, the one with the voucher of its channel pays a receipt', (t) => {
+  const bench = renewedOnce().wait(5000).release().stopped()
+  const other = voucherOf(90_000, { ...CHANNEL, receiver: '0xnew' })
+  t.is(bench.countersign(other).row()?.signature, undefined)
+  t.deepEqual(journaled(bench.countersign(voucherOf(25_000)).countersign(other)), [25_000, 25_000])
+})
+
 test('a lease on a faulty GPU earns nothing, even if it was already claimed', (t) => {
   const bench = renewedOnce()
   bench.report({
