@@ -33,3 +33,10 @@ test("nothing is deleted where no node has run, and the user's files outlive an 
   await remove(t, dir)
   t.deepEqual(readdirSync(dir).sort(), ['config.json', 'images', 'projects.json', 'thesis'])
 })
+
+test('nothing is deleted while the node has a wallet', async (t) => {
+  const files = ['identity.key', MARKER_FILE, 'wallet.json', 'wallet.key']
+  const dir = folderWith(t, ...files)
+  await t.throwsAsync(remove(t, dir), { message: /has a wallet.*wallet\.key away/ })
+  t.deepEqual(readdirSync(dir).sort(), files)
+})

@@ -1,4 +1,5 @@
 /** Removes the files of a node from its data folder. */
+import { existsSync } from 'node:fs'
 import { readdir, rm, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { CONFIG_KEYS, configFileOf, readConfigFile } from '../../core/config/index.ts'
@@ -6,12 +7,25 @@ import { defaultDataDir, stateDir } from '../../core/config/paths.ts'
 import { isOfNode, MARKER_FILE, OWN_WORK } from '../../core/store/node-files.ts'
 import { foreignNames, hasNodeStarted, namesOlderThanNode } from '../../core/store/ownership.ts'
 import { hasRootSettings } from '../../core/config/root-settings.ts'
+import { NodeError, NodeErrorCode } from '../../core/errors.ts'
+
+/** Only the owner deletes a wallet's key. Even that of a test wallet can hold money, since it is valid on every chain. */
+export function checkNoWallet(dataDir: string): void {
+  const file = join(dataDir, 'wallet.key')
+  if (!existsSync(file)) return
+  throw new NodeError(
+    NodeErrorCode.failed,
+    'this node has a wallet, whose money would be lost, so nothing was removed: run `swarm backup FILE`, or empty it ' +
+      `with \`swarm wallet claim\`, \`withdraw\` and \`send\`; then move ${file} away and repeat the command`
+  )
+}
 
 /**
  * Removes what nodes make there, and the data folder too if it is then empty.
  * @returns the absolute paths of what was removed, and of what is the user's own
  */
 export async function removeData(dataDir: string): Promise<{ removed: string[]; kept: string[] }> {
+  checkNoWallet(dataDir)
   const names = await readdir(dataDir).catch((): string[] => [])
   // After a mistyped --data-dir, even config.json is the user's.
   const isConfined = hasRootSettings(dataDir)

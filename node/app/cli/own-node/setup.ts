@@ -5,7 +5,7 @@ import { trySandbox } from '../../doctor/sandboxes.ts'
 import { isAlive } from '../../http/socket.ts'
 import { IS_PACKAGE, TYPED } from '../../../core/installation.ts'
 import { sweepHost } from '../../../jobs/running/host/sweep.ts'
-import { removeData } from '../../setup/data.ts'
+import { checkNoWallet, removeData } from '../../setup/data.ts'
 import { removeSetUp, setUp } from '../../setup/setup.ts'
 import type { Invocation } from '../../command/command.ts'
 import { findNode } from '../../connection/connect.ts'
@@ -43,6 +43,7 @@ async function stillMissing(config: Config): Promise<string[]> {
 
 async function remove({ flags, env, output }: Invocation<SetupFlags>): Promise<void> {
   const { dataDir, socket } = await findNode(flags, env)
+  if (flags.data === true) checkNoWallet(dataDir)
   await excludeConfinedNode(dataDir)
   if (await isAlive(socket))
     throw internalError('ERR_NODE_RUNNING', 'the node is running and uses what would be removed', 'swarm stop')
