@@ -14,6 +14,8 @@ import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
+import { zstdDecompressSync } from 'node:zlib'
 import test, { type ExecutionContext } from 'ava'
 import { loadConfig } from '../../core/config/index.ts'
 import { checkNotRestoring } from '../../core/disk/restored.ts'
@@ -22,7 +24,7 @@ import { dumpDatabase } from '../../core/store/dump.ts'
 import { sequenceKey } from '../../core/store/entry.ts'
 import { loadOrCreateIdentity } from '../../network/p2p/identity.ts'
 import { backUp, PASSPHRASE, restore, WORK_FACTOR } from './_backups.ts'
-import { encrypt } from './encryption.ts'
+import { decrypt, encrypt } from './encryption.ts'
 import { readManifest } from './format.ts'
 import { findSource } from './source.ts'
 import { takeOwnership } from '../../core/store/ownership.ts'
@@ -251,3 +253,17 @@ test("event logs keep the text of the node's own jobs only", async (t) => {
   t.is(readFileSync(join(fresh, 'events.ndjson.1'), 'utf8'), `${own}{"job":"j-2"}\n{"t":1}\n`)
   t.false(existsSync(join(fresh, 'other.1')))
 })
+
+for (const version of ['2', '3'])
+  test(`the manifest of a store of version ${version} says so`, async (t) => {
+    const { old, file, fresh } = setUp(t)
+    const entries = { '!jobs!a': 'a'.repeat(2_000_000), '!meta!version': version, '!receipts!b': 'b' }
+    await putEntries(old, entries)
+    await backUp(old, file)
+    const archive = zstdDecompressSync(await buffer(decrypt(file, PASSPHRASE)))
+    t.is(/"storeVersion": (\d+)/.exec(archive.toString())?.[1], version)
+    await restore(file, fresh)
+    await using db = createDatabase(join(fresh, 'store'))
+    for (const [key, value] of Object.entries(entries))
+      t.true((await db.get<string, string>(key, { valueEncoding: 'utf8' })) === value, key)
+  })

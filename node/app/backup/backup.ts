@@ -17,7 +17,7 @@ import {
 import { hostname } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { createZstdCompress } from 'node:zlib'
+import { createZstdCompress, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import { Header } from 'tar/header'
 import { SwarmError } from '../../../protocol/errors.ts'
 import { isDiskFull } from '../../core/disk/disk-space.ts'
@@ -27,7 +27,7 @@ import { checkNotRestoring, restoringFolder } from '../../core/disk/restored.ts'
 import { syncToDisk } from '../../core/disk/sync.ts'
 import { swarmVersion } from '../../core/installation.ts'
 import { entryOfLine } from '../../core/store/dump.ts'
-import { STORE_VERSION } from '../../core/store/store.ts'
+import { STORE_VERSION, VERSION_DUMP_KEY } from '../../core/store/store.ts'
 import { isOfNode } from '../../core/store/node-files.ts'
 import { KEY_FILE } from '../../files/archive/node-folder.ts'
 import type { SelectedEntry } from '../../files/archive/select.ts'
@@ -92,9 +92,8 @@ export async function writeBackup(options: BackupOptions): Promise<BackupReport>
   await removeAbandonedParts(file)
   const warnings: string[] = []
   const { peer } = loadOrCreateIdentity(join(dataDir, KEY_FILE))
-  const manifest: Manifest = {
+  const manifest: Omit<Manifest, 'storeVersion'> = {
     format: FORMAT_VERSION,
-    storeVersion: STORE_VERSION,
     version: swarmVersion(),
     peer,
     host: hostname(),
@@ -144,22 +143,37 @@ async function removeAbandonedParts(file: string): Promise<void> {
 
 /** The store comes first: a node writes a file before the record that refers to it. */
 async function* archiveOf(
-  manifest: Manifest,
+  manifest: Omit<Manifest, 'storeVersion'>,
   { source, signal, onProgress }: BackupOptions,
   warnings: string[]
 ): AsyncGenerator<Buffer> {
-  yield tarEntry(MANIFEST_PATH, Buffer.from(`${JSON.stringify(manifest, null, 2)}\n`))
+  // The manifest is the first entry and names the store's version, so the parts before that key wait, compressed.
+  const held: Buffer[] = []
+  let stamp: number | undefined
+  function* begin(storeVersion: number): Generator<Buffer> {
+    yield tarEntry(MANIFEST_PATH, Buffer.from(`${JSON.stringify({ ...manifest, storeVersion }, null, 2)}\n`))
+    for (const part of held.splice(0)) yield zstdDecompressSync(part)
+  }
   const { dataDir, peer } = manifest
   const redaction = new Redaction(peer, dataDir)
   const ownBlobs = new Set<string>()
   let [parts, doneBytes] = [0, 0]
   for await (const lines of redaction.store(dumpParts(source.dump(signal)))) {
-    for (const digest of lines.flatMap((line) => ownBlobOf(entryOfLine(line)[0]) ?? [])) ownBlobs.add(digest)
+    for (const [key, value] of lines.map(entryOfLine)) {
+      const digest = ownBlobOf(key)
+      if (digest !== undefined) ownBlobs.add(digest)
+      if (key !== VERSION_DUMP_KEY) continue
+      stamp = Number(value.toString())
+      yield* begin(stamp)
+    }
     const content = Buffer.from(`${lines.join('\n')}\n`)
-    yield tarEntry(`${STORE_PREFIX}${String(++parts).padStart(6, '0')}.ndjson`, content)
+    const part = tarEntry(`${STORE_PREFIX}${String(++parts).padStart(6, '0')}.ndjson`, content)
+    if (stamp === undefined) held.push(zstdCompressSync(part))
+    else yield part
     doneBytes += content.length
     onProgress?.(doneBytes)
   }
+  if (stamp === undefined) yield* begin(STORE_VERSION)
   const without = source.settings
     .filter(({ key }) => key === 'environmentsDir' || key === 'eventLog')
     .map(({ value }) => value)

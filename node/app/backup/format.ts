@@ -4,7 +4,7 @@
  */
 import * as z from 'zod'
 import { errorsNamed } from '../../../protocol/errors.ts'
-import { STORE_VERSION } from '../../core/store/store.ts'
+import { PAID_STORE_VERSION, STORE_VERSION } from '../../core/store/store.ts'
 import { fieldsIn } from '../../core/text/json.ts'
 
 export const FORMAT_VERSION = 1
@@ -35,7 +35,8 @@ export type OnProgress = (doneBytes: number, totalBytes?: number) => void
 
 export function readManifest(text: string, file: string): Manifest {
   const fields = fieldsIn(text)
-  if (Number(fields?.['format']) > FORMAT_VERSION || Number(fields?.['storeVersion']) > STORE_VERSION)
+  const newest = Math.max(STORE_VERSION, PAID_STORE_VERSION)
+  if (Number(fields?.['format']) > FORMAT_VERSION || Number(fields?.['storeVersion']) > newest)
     throw new BackupError('ERR_BACKUP_NEWER', `${file} was written by a newer Swarm: run \`swarm update\` first`)
   const { data } = ManifestSchema.safeParse(fields)
   if (data === undefined) throw foreignFile(file)

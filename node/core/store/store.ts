@@ -229,6 +229,9 @@ export const MIGRATIONS: Migrations = new Map([[1, async () => {}]])
 
 const KEY = 'version'
 
+/** The version's key in a dump. */
+export const VERSION_DUMP_KEY: string = `!${SectionName.meta}!${KEY}`
+
 function stampOf(meta: Section, version: number): Change {
   return { type: 'put', sublevel: meta, key: KEY, value: Buffer.from(String(version)) }
 }
