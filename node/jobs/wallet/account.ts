@@ -9,7 +9,7 @@ import { given } from '../../core/given.ts'
 import { DAY_MS, HOUR_MS } from '../../core/text/duration.ts'
 import { formatAmount, parseAmount } from '../../core/text/money.ts'
 import { Channels, holdsMoney, tryEach, type WalletOptions } from './channels.ts'
-import { atRisk, claim, isClaimDue, lostMicro, type Occasion, refundIdle } from './claims.ts'
+import { atRisk, claim, isClaimDue, lostMicro, type Occasion, refundIdle, unsettledMicro } from './claims.ts'
 import { deposit, finishWithdrawal, withdraw } from './deposits.ts'
 import { refused, SETUP, WalletError } from './errors.ts'
 import { readKey, readSaved, type Saved, writeKey } from './files.ts'
@@ -82,10 +82,19 @@ export class Account {
 
   async #checkLeaving(): Promise<void> {
     const { channels, info } = this
-    if (info.currency !== TEST_CURRENCY && ownsMoney(await this.view()))
+    if (info.currency !== TEST_CURRENCY && (await this.#ownsMoney()))
       throw refused(`money is left on ${info.chain}: first run \`swarm wallet claim\`, \`withdraw\` and \`send\``)
     if ([...channels.list('provider'), ...channels.list('requester')].some(channels.options.isInUse))
       throw refused(`a job is being paid on ${info.chain}: repeat the command when it has ended`)
+  }
+
+  async #ownsMoney(): Promise<boolean> {
+    const { balanceMicro, channels } = await this.view()
+    return (
+      balanceMicro > 0 ||
+      channels.some((one) => (one.role === 'provider' ? one.unclaimedMicro : one.unusedMicro) > 0) ||
+      (await unsettledMicro(this.channels)) > 0
+    )
   }
 
   /** Resolves with whether the channel needs a claim at once. */
@@ -164,6 +173,11 @@ export class Account {
     const lost = lostMicro(channels)
     if (lost > 0)
       warnings.push(`${formatAmount(lost, channels.currency)} of earnings was withdrawn before this node claimed it`)
+    const unsettled = await unsettledMicro(channels)
+    if (unsettled > 0)
+      warnings.push(
+        `${formatAmount(unsettled, channels.currency)} is claimed but not paid out yet: run \`swarm wallet claim\``
+      )
     return {
       ...{ chain, currency: channels.currency, rpcHost: new URL(rpc).host, ...given({ payout }) },
       ...{ address: checksummed(this.info.address), token: checksummed(CHAINS[chain].token.address) },
@@ -186,7 +200,7 @@ export class Account {
   async send({ to, amount }: WalletSend): Promise<Sent> {
     const { client, currency } = this.channels
     const address = otherAddress(to, this.info.address)
-    if (amount === 'eth' && ownsMoney(await this.view()))
+    if (amount === 'eth' && (await this.#ownsMoney()))
       throw refused('the wallet needs its ETH to move the money that is left: see `swarm wallet`')
     const sent = await (amount === 'eth'
       ? client.sendEther(address)
@@ -196,12 +210,6 @@ export class Account {
     this.channels.options.emit({ event: 'wallet:sent', ...result })
     return result
   }
-}
-
-function ownsMoney({ balanceMicro, channels }: WalletView): boolean {
-  return (
-    balanceMicro > 0 || channels.some((one) => (one.role === 'provider' ? one.unclaimedMicro : one.unusedMicro) > 0)
-  )
 }
 
 function tokensOf(text: string, currency: string): number | 'all' {

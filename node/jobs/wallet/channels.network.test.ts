@@ -183,3 +183,23 @@ test.serial('send empties the wallet, and keeps the ETH while money is left', as
   await send('eth')
   t.true(Number(await anvil.call('eth_getBalance', OTHER, 'latest')) > 0.99e18)
 })
+
+test.serial('a claim whose payout failed is shown, and keeps the ETH in the wallet', async (t) => {
+  const { anvil, provider, earn } = await openPair(t)
+  let estimatesLeft = 1
+  const rpc = await startEndpoint(t, async (method, params, response) =>
+    method === 'eth_estimateGas' && estimatesLeft-- <= 0
+      ? void response.writeHead(403).end()
+      : await anvil.call(method, ...params)
+  )
+  await provider.wallet.setup({ rpc })
+  await provider.wallet.upkeep()
+  earn(400_000)
+  await provider.wallet.claim()
+  estimatesLeft = Infinity
+  await provider.wallet.upkeep()
+  t.regex(String((await provider.wallet.view()).warnings), /0.40 TEST is claimed but not paid out/)
+  await t.throwsAsync(provider.wallet.send({ to: OTHER, amount: 'eth' }), { message: /needs its ETH/ })
+  await provider.wallet.claim()
+  t.is(await anvil.tokensOf(PAYOUT), 400_000)
+})

@@ -67,6 +67,14 @@ export async function claim(channels: Channels, occasion: Occasion): Promise<Cla
   return { currency, claimedMicro, failures: [...new Set(failures)] }
 }
 
+/** Claims that are still in the contract, since a payout is a second transaction. */
+export async function unsettledMicro(channels: Channels): Promise<number> {
+  let micro = 0
+  for (const receiver of new Set(channels.list('provider').map((channel) => channel.receiver)))
+    micro += await channels.client.unsettledMicro(receiver)
+  return micro
+}
+
 /** Earnings that their deposits no longer cover. */
 export function lostMicro(channels: Channels): number {
   const lost = (channel: Channel): number =>
