@@ -31,7 +31,8 @@ export function damagedStore(dataDir: string, reason: string, cause?: unknown): 
   return new StoreError(
     StoreErrorCode.damaged,
     `the database in ${storeFolder(dataDir)} is damaged (${reason}). Restore that folder from a backup, or move it away: ` +
-      'the node then loses its running jobs, job history, receipts and list of data sets, and keeps its identity, settings, friends and bans',
+      'the node then loses its running jobs, job history, receipts and list of data sets, and keeps its identity, settings, friends and bans. ' +
+      'If it uses money, it keeps its wallet, but loses unclaimed earnings and counts its monthly limit from zero',
     { cause }
   )
 }
