@@ -57,7 +57,7 @@ function spareLines(rows: readonly PlanRow[], cheapestMicro: number): string[] {
 
 const BOUNDS = {
   limit: 'the rest of your monthly limit (`swarm limit`)',
-  trust: 'the rest of its trust ceiling (`swarm trust`)',
+  trust: 'the rest of its allowance (`swarm trust`)',
   deposits: 'what other deposits leave of your monthly limit (`swarm wallet`)'
 }
 
