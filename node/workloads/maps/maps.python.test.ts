@@ -321,3 +321,15 @@ test('a map counts money apart from credits, and keeps its results when its limi
   await begin(['1..400'], command, { maxCostMicro: 1, job })
   t.true((await ended()).money![0]!.spentMicro > second.money![0]!.spentMicro)
 })
+
+test('a map is not paid for again when its price limit in a currency changes', async (t) => {
+  const { node, begin, ended } = setUp(t)
+  const command = ['echo', '{}']
+  const jobAt = (maxPriceMicroPerGpuHour: number) =>
+    ({ needs: { ...needs, maxPriceMicroPerGpuHour, limitUnit: 'USD' }, command }) as never
+  await begin(['1..3'], command, { job: jobAt(500_000) })
+  await ended()
+  await begin(['1..3'], command, { job: jobAt(600_000) })
+  t.like(await ended(), { state: 'completed', done: 3 })
+  t.false(node.submitted.some((one) => one.needs.maxPriceMicroPerGpuHour === 600_000))
+})

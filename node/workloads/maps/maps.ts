@@ -13,7 +13,7 @@ import { filesOf, filesOfPieces, findSources, inputFiles, type Source } from './
 import { inputWarnings } from './inputs/warnings.ts'
 import type { MapRun } from './map-run.ts'
 import { changesBetween, digestOfCode, readsPieceNumber, reuseWarnings } from '../base/reruns/code.ts'
-import { contentsOf, type IdentityNode, identityOf, pinJob } from '../base/reruns/identity.ts'
+import { contentsOf, type IdentityNode, identityOf, pinJob, priceLimitOf } from '../base/reruns/identity.ts'
 import { addDigests, hasOtherArguments, isOtherWork } from './reruns/inputs.ts'
 import { checkUnchanged, withUnchangedContents } from './reruns/unchanged.ts'
 import { isDefaultFolder, ResultFolder, resultPaths } from './results/result-folder.ts'
@@ -253,6 +253,6 @@ function sharedByPieces(plan: MapPlan): unknown {
 
 /** What decides about pieces and results, besides the program. */
 function asText(setup: Omit<MapSetup, 'openedAt'> | undefined): string {
-  const limit = [setup?.maxCostMicro, setup?.job.needs.limitUnit]
+  const limit = [setup?.maxCostMicro, setup && priceLimitOf(setup.job)]
   return JSON.stringify([setup?.sources, setup?.output, limit, setup?.doneBy, setup?.check])
 }

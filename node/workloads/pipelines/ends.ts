@@ -8,6 +8,7 @@ import { readBy } from './order.ts'
 import type { SavedStep } from './setup.ts'
 import { providerOf } from './view.ts'
 import { MapState } from '../maps/state.ts'
+import { unpayableText } from '../base/replicas/replica-progress.ts'
 
 /** So often a step starts again that was lost with its provider. */
 const MAX_LOSSES = 3
@@ -26,6 +27,10 @@ export function afterJob(step: SavedStep, view: JobView, { providers }: JobResul
   if (end === 'succeeded') return { ...known, phase: StepPhase.done, losses: 0, isOnlyAtProvider }
   if (end === 'stopped') return { ...known, phase: StepPhase.stopped, reason: 'its job was stopped' }
   const reason = endDetail(outcome)
+  // This node has stopped paying. Another job would delete the downloaded files, and pay for the same work again.
+  if (outcome.cause === EndCause.unpaid && outcome.peer === '') return failed(known, reason)
+  const obstacle = outcome.cause === EndCause.noProvider ? unpayableText(view.funnel) : ''
+  if (obstacle !== '') return failed(known, `${reason}; ${obstacle}`)
   // If data did not arrive, the next submission finds out whether the provider that had it is gone.
   const isLost = outcome.cause === EndCause.dataFailed ? readBy(step).length > 0 : ANEW.includes(end)
   return isLost && outcome.cause !== EndCause.noProvider ? again(known, reason) : failed(known, reason)

@@ -281,3 +281,29 @@ test('steps whose state cannot be saved say why, and go on once it can', async (
   rmSync(file, { recursive: true })
   t.is((await until('done running')).note, undefined)
 })
+
+test('a step that this node stopped at a limit fails, and is not paid for again', async (t) => {
+  const { begin, until, end, submitted } = setUp(t)
+  await begin('train')
+  await until('running')
+  end('train', 'unpaid')
+  t.regex((await until('failed')).steps[0]?.reason ?? '', /^unpaid/)
+  t.is(submitted(), 'train')
+})
+
+test('another price limit in a currency keeps the steps that are done, and binds the running one', async (t) => {
+  const { node, top, steps, until, end, submitted } = setUp(t)
+  const begin = async (maxPriceMicroPerGpuHour: number): Promise<void> => {
+    const all = ['one', 'two, one'].map((text) => stepOf(join(top, 'program'), text))
+    for (const { job } of all) Object.assign(job, { needs: { ...needs, maxPriceMicroPerGpuHour, limitUnit: 'USD' } })
+    await steps.begin({ name: 'all', output: join(top, 'results'), steps: all })
+  }
+  await begin(500_000)
+  await until('running waiting')
+  end('one')
+  await until('done running')
+  await begin(300_000)
+  await until('done running', 3)
+  t.is(submitted(), 'one two two')
+  t.is(node.submitted[2]?.needs.maxPriceMicroPerGpuHour, 300_000)
+})

@@ -12,7 +12,7 @@ import { filesOf, filesOfPieces, inputFiles } from '../maps/inputs/sources.ts'
 import type { Maps } from '../maps/maps.ts'
 import { resultPaths } from '../maps/results/result-folder.ts'
 import { changesBetween, digestOfCode, reuseWarnings } from '../base/reruns/code.ts'
-import { contentsOf, digestOf, identityOf, pinJob } from '../base/reruns/identity.ts'
+import { contentsOf, digestOf, identityOf, pinJob, priceLimitOf } from '../base/reruns/identity.ts'
 import { addDigests, contentText } from '../maps/reruns/inputs.ts'
 import { checkOrder, isNeededHere, isWanted, sourcesOf, stepsBefore } from './order.ts'
 import type { SavedStep, StepsSetup, StepsSubmission, StepsView } from './setup.ts'
@@ -142,6 +142,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
       const isKept =
         isSame &&
         !(before.phase === StepPhase.running && mayBeStricter(step.job, before.job)) &&
+        !(before.phase === StepPhase.running && priceLimitOf(step.job) !== priceLimitOf(before.job)) &&
         after.every((name) => merged.get(name)?.phase === StepPhase.done) &&
         (await this.#holds(submission, before, isWanted(step, packed) || isNeededHere(step, packed)))
       // A map does only the pieces that are missing or have changed, so it stays in its folder.

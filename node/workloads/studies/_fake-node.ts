@@ -25,6 +25,8 @@ export class FakeNode implements StudyNode {
   readonly stopped: string[] = []
   /** The most jobs that ran at the same time. */
   maxRunning = 0
+  /** The monthly limit stops running jobs and refuses new ones. */
+  isAtLimit = false
   #options: FakeOptions
   #count = 0
   #lost = new Set<string>()
@@ -94,6 +96,11 @@ export class FakeNode implements StudyNode {
 
   #begin(job: string, submission: JobSubmission): void {
     if (this.job(job).phase === 'ended') return
+    if (this.isAtLimit) {
+      const refusals = [{ code: 'price' as const, count: 1, example: 'limit: asked 0.02 USD, have 0 USD' }]
+      this.#change(job, { funnel: { ...this.job(job).funnel, refusals } }, 'job:attempt-failed')
+      return this.#end(job, 'no-provider')
+    }
     const busy = new Set(this.running.flatMap((one) => this.job(one).members.map(({ name }) => name)))
     const free = Array.from({ length: this.#options.providers }, (_, at) => `provider-${at}`).find(
       (name) => !busy.has(name)
@@ -108,6 +115,7 @@ export class FakeNode implements StudyNode {
   #step(job: string, params: Record<string, number>, step: number): void {
     setImmediate(() => {
       if (this.job(job).phase !== 'running') return
+      if (this.isAtLimit) return this.#end(job, 'unpaid')
       if (this.#lost.has(job)) return this.#end(job, 'provider-lost')
       if (step > this.#options.steps) return void this.#succeed(job)
       try {

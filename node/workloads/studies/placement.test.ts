@@ -1,5 +1,5 @@
 import test from 'ava'
-import { Placement } from './placement.ts'
+import { Placement, noProviderReason } from './placement.ts'
 
 test('there are as many trials as leases, but if a job finds no free provider, no more are submitted', (t) => {
   const placement = new Placement()
@@ -49,4 +49,9 @@ test('the ten minutes do not count while another trial runs', (t) => {
   for (let at = 0; at < 3_600_000; at += 300_000) placement.missed(at, false)
   placement.missed(3_600_000, true)
   t.false(placement.isHopeless(3_600_000))
+})
+
+test('a study that finds no provider because of the monthly limit says so', (t) => {
+  const refusals = [{ code: 'price', count: 1, example: 'limit: asked 0.02 USD, have 0 USD' }]
+  t.regex(noProviderReason('no-provider', { funnel: { refusals } as never }), /raise it with `swarm limit`/)
 })

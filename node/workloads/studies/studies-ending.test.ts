@@ -1,5 +1,6 @@
 import { mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { mock } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import type { StudyRecord } from '../../../protocol/tune/study.ts'
@@ -8,6 +9,7 @@ import type { FakeNode } from './_fake-node.ts'
 import { beforeAppend, isOver, learning, setUp, until } from './_studies.ts'
 import { WorkloadFolder } from '../base/workload-folder.ts'
 import type { StudySetup, TrialView } from './view.ts'
+import { Placement } from './placement.ts'
 
 /** Lets the node accept `count` jobs and then fail with an error. Returns a function that repairs it. */
 function failAfter(node: FakeNode, count: number, error: Error): () => void {
@@ -193,4 +195,23 @@ test('a study says that its results could not be written, and writes them after 
   t.like(await until(second, isOver), { state: 'completed', note: '', best: view.best })
   t.like(JSON.parse(readFileSync(join(dir, 'out', 'best.json'), 'utf8')), { number: view.best })
   t.is(node.submitted.length, 12)
+})
+
+test.serial('a study at the monthly limit says so, and finishes its cut trial when it is resumed', async (t) => {
+  const hopeless = mock.method(Placement.prototype, 'isHopeless', () => node.isAtLimit)
+  t.teardown(() => hopeless.mock.restore())
+  // The study's pause before a retry does not keep the process alive.
+  const alive = setInterval(() => {}, 1_000)
+  t.teardown(() => clearInterval(alive))
+  const program = (params: Record<string, number>, step: number): number => {
+    if (step === 3 && node.submitted.length === 1) node.isAtLimit = true
+    return learning(params, step)
+  }
+  const { node, make, submission } = setUp(t, { providers: 1, program })
+  const studies = make()
+  await studies.begin(submission({ asha: undefined, trials: 2 }))
+  t.regex((await until(studies, isOver)).note, /`swarm limit`.*`swarm tune resume digits`/)
+  node.isAtLimit = false
+  await studies.resume('digits')
+  t.like(await until(studies, isOver), { state: 'completed', trials: [{ phase: 'completed' }, { phase: 'completed' }] })
 })

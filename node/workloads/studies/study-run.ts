@@ -21,6 +21,7 @@ import type { WorkloadFolder } from '../base/workload-folder.ts'
 import { isStopping } from '../base/errors.ts'
 import type { Run } from '../base/runs.ts'
 import { noProviderReason, noProviderText, Placement } from './placement.ts'
+import { unpayableText } from '../base/replicas/replica-progress.ts'
 import { ReportTimeouts } from './report-timeouts.ts'
 import { hasResults, writeResults } from './results.ts'
 import { SearcherQueue, type SearcherQueueOptions } from './searcher-queue.ts'
@@ -177,9 +178,13 @@ export class StudyRun implements Run<StudyView> {
 
   /** Leaves the study as it is. Without its journal nothing can be decided, not even that the study ends. */
   #giveUp(reason: string): void {
-    this.#setNote(
+    this.#interrupt(
       `${reason}: free some space, then run \`swarm tune resume ${this.setup.name}\`; running trials continue meanwhile`
     )
+  }
+
+  #interrupt(note: string): void {
+    this.#setNote(note)
     void this.leave().catch(() => {})
   }
 
@@ -289,7 +294,12 @@ export class StudyRun implements Run<StudyView> {
     const waitMs = this.#placement.missed(Date.now(), isAlone)
     const reason = noProviderReason(detail, view)
     this.#setNote(`no provider is accepting trials now (${reason}); retrying`)
-    if (this.#placement.isHopeless(Date.now())) this.#fail(new Error(noProviderText(this.setup.name, reason)))
+    if (this.#placement.isHopeless(Date.now())) {
+      const text = noProviderText(this.setup.name, reason)
+      // A failure would end the trials that a limit has cut short, and a resumed study would not finish them.
+      if (unpayableText(view?.funnel) === '') this.#fail(new Error(text))
+      else this.#interrupt(text)
+    }
     void this.#pause(waitMs).then(() => this.#runTasks())
   }
 

@@ -8,6 +8,7 @@ import { isHubAddress } from '../../../files/models/address.ts'
 import { readRequirementsFile } from '../../../lease/environment/packages/requirements-file.ts'
 import { type PinningNode, type ProgramJob, withoutPacking, withPinnedNames } from '../program-job.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
+import { limitCurrency } from '../../../jobs/fields/limit-unit.ts'
 
 export type IdentityNode = PinningNode &
   Pick<SwarmNode, 'findNamed' | 'result'> & { data: Pick<SwarmNode['data'], 'digest'> }
@@ -102,13 +103,19 @@ export interface RunParts {
 
 /** @param more what else decides about the result */
 export function identityOf({ job, contents, env, code }: RunParts, ...more: unknown[]): string {
-  // Results that were paid for must outlast a new cost limit.
-  const needs = { ...job.needs, limitUnit: undefined }
+  // Results that were paid for must outlast a new cost limit. One in credits counts, because stored identities include it.
+  const maxPriceMicroPerGpuHour = limitCurrency(job.needs) === undefined ? job.needs.maxPriceMicroPerGpuHour : 0
+  const needs = { ...job.needs, maxPriceMicroPerGpuHour, limitUnit: undefined }
   const fields = Object.entries(withoutHints(withoutPacking({ ...job, needs }))).filter(
     ([name]) => ![...SCHEDULING_FIELDS, ...PATH_FIELDS].includes(name)
   )
   const variables = Object.entries(env).toSorted(([a], [b]) => (a < b ? -1 : 1))
   return digestOf([Object.fromEntries(fields), contents.requirements, contents.data, variables, code, ...more])
+}
+
+/** Work that still runs needs new jobs when this changes, even under the same identity. */
+export function priceLimitOf({ needs }: Pick<ProgramJob, 'needs'>): string {
+  return JSON.stringify([needs.maxPriceMicroPerGpuHour, needs.limitUnit])
 }
 
 /** These follow from the project's files. Results of 0.4.0 were stored without them, and must still be found. */
