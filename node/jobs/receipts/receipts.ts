@@ -171,8 +171,8 @@ function* receiptsIn({ requester, provider }: PeerState, job: string | undefined
     if ((job === undefined || of === job) && end?.receipt !== undefined)
       yield { receipt: end.receipt, signature, dispute: signature === undefined ? dispute : '' }
   const own = job === undefined ? Object.values(requester.jobs) : [requester.jobs[job]]
+  // A receipt in another provider's name could take the place of a real one.
   for (const { ends } of own.flatMap((each) => each ?? []))
-    // A receipt in another provider's name could take the place of a real one.
     for (const { peer, end, signature, dispute } of Object.values(ends))
       if (end.receipt?.body.provider === peer) yield { receipt: end.receipt, signature, dispute }
 }
