@@ -15,6 +15,13 @@ export interface Parser extends Language {
   refuses?: ReadonlyArray<abstract new (...args: never[]) => Error>
 }
 
+interface FuzzOptions {
+  inputs: number
+  seed: number
+  /** Multiplies the parser's limit of CPU time. */
+  timeFactor?: number
+}
+
 /** An input that the parser did not stand. The message has the seed and the input. */
 export class FuzzError extends Error {
   override readonly name: string = 'FuzzError'
@@ -29,8 +36,9 @@ const REPETITIONS = 4
 const SHOWN_CHARS = 400
 
 /** @throws FuzzError for the first failure, made as small as possible */
-export async function fuzz(parser: Parser, { inputs, seed }: { inputs: number; seed: number }): Promise<void> {
-  const property = fc.asyncProperty(inputsOf(parser), async (input) => await tryOnce(parser, input))
+export async function fuzz(parser: Parser, { inputs, seed, timeFactor = 1 }: FuzzOptions): Promise<void> {
+  const maxMs = (parser.maxMs ?? MAX_MS) * timeFactor
+  const property = fc.asyncProperty(inputsOf(parser), async (input) => await tryOnce(parser, input, maxMs))
   const found = await fc.check(property, { numRuns: inputs, seed, endOnFailure: true })
   if (!found.failed) return
   // To shrink a slow input would take minutes, since most of the smaller ones are slow too.
@@ -44,8 +52,7 @@ export async function fuzz(parser: Parser, { inputs, seed }: { inputs: number; s
   )
 }
 
-async function tryOnce(parser: Parser, input: Buffer): Promise<void> {
-  const { maxMs = MAX_MS } = parser
+async function tryOnce(parser: Parser, input: Buffer, maxMs: number): Promise<void> {
   const began = performance.now()
   await parse(parser, input)
   if (performance.now() - began <= maxMs) return
