@@ -73,12 +73,10 @@ export function noteChannel(turn: Turn, account: ChannelAccount, report: Channel
   const funding = fundingOf(turn, channel)
   if (funding !== undefined && funding.failure === undefined && balanceMicro >= funding.balanceMicro)
     setFunding(turn, channel, undefined)
-  if (
-    balanceMicro !== account.balanceMicro ||
-    isWithdrawing !== account.isWithdrawing ||
-    claimedMicro > account.owedMicro
-  )
-    saveAccount(turn, { ...account, balanceMicro, isWithdrawing, owedMicro: Math.max(account.owedMicro, claimedMicro) })
+  // Only a claim beyond all vouchers means a restore. A smaller one may be for a lease that was not billed in the end.
+  const owedMicro = claimedMicro > account.signedMicro ? claimedMicro : account.owedMicro
+  if (balanceMicro !== account.balanceMicro || isWithdrawing !== account.isWithdrawing || owedMicro > account.owedMicro)
+    saveAccount(turn, { ...account, balanceMicro, isWithdrawing, owedMicro })
 }
 
 /** What a channel holds beyond its debts and reserves. */
