@@ -1,4 +1,5 @@
 import test from 'ava'
+import { refusal } from '../../messages/make.ts'
 import { bidOf, JOB, specOf, submitOf } from '../_script.ts'
 import { CHANNEL, Payer, STATEMENT } from './_paying.ts'
 
@@ -77,4 +78,16 @@ test('deposits for other providers count against the limit until they are withdr
   }
   t.regex(refused(forget()) ?? '', /^deposits:/)
   t.is(refused(forget().read('p0', { withdrawableAt: 1 })), undefined)
+})
+
+test('a spare that costs more money is taken only if the member declines or stays silent', (t) => {
+  const waiting = () => {
+    const payer = new Payer(STATEMENT).input(submitOf(specOf({ prefer: 'cheap' }))).candidates(['cheap', 'dear'])
+    payer.receive('cheap', bidOf({ priceMicroPerGpuHour: 400_000, payment: STATEMENT }))
+    return payer.receive('dear', bidOf(payer.price)).pass(200).grant('dear').pass(1_000)
+  }
+  const taken = (payer: Payer) => payer.job().gangs[1]?.driver
+  t.is(taken(waiting().grant('cheap', 7, { priceMicroPerGpuHour: 400_000 })), 'cheap')
+  t.is(taken(waiting().receive('cheap', refusal('award', { job: JOB, attempt: 1 }, { code: 'busy' }))), 'dear')
+  t.is(taken(waiting().pass(15_000)), 'dear')
 })

@@ -104,6 +104,8 @@ function commitWhenReady(turn: Turn, job: Job, graceOver: boolean): void {
   if (group === undefined) return
   const worst = group.at(-1)?.from ?? ''
   const isAwaited = (peer: PeerId): boolean => grants[peer] === undefined && refusals[peer] === undefined
+  // A moment's delay must not raise the bill. The award's timeout ends this wait.
+  if (job.awards.filter(isAwaited).some((peer) => group.some(({ from }) => isDearerSpare(job, from, peer)))) return
   const open = group.some(({ body }) => neighboursOf(body.units) > 0)
     ? job.awards.some(isAwaited)
     : job.awards.slice(0, job.awards.indexOf(worst)).some((peer) => isAwaited(peer) && isBetter(job, peer, worst))
@@ -115,6 +117,13 @@ function commitWhenReady(turn: Turn, job: Job, graceOver: boolean): void {
   release(turn, job, job.awards, EndCause.released)
   const waitMs = REBID_MS + turn.at.rng.below(REBID_MS)
   retryAttempt(turn, job.job, { failure: undefined, counted: false, waitMs, funnel: job.funnel })
+}
+
+/** Whether `spare` costs more money than the planned `member`. */
+function isDearerSpare({ plan }: Job, spare: PeerId, member: PeerId): boolean {
+  const [a, b] = [spare, member].map((peer) => plan.find((row) => row.peer === peer))
+  if (a?.role !== 'spare' || b?.role !== 'member' || a.payment === undefined) return false
+  return b.payment === undefined || a.priceMicroPerGpuHour > b.priceMicroPerGpuHour
 }
 
 /** Whether the plan prefers its members for reasons beyond their bids: stored checkpoints, or better links. */
