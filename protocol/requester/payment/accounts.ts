@@ -29,6 +29,11 @@ export function accountOf({ accounts }: Books, channel: Channel | undefined): Ch
   return channel && accounts?.channels[channelKey(channel)]
 }
 
+/** Each payout address has its own channel. A bid names none, so plans count on the newest. */
+export function newestAccount(state: Books, peer: PeerId, chain: string): ChannelAccount | undefined {
+  return outgoingChannels(state).findLast(({ channel }) => channel.provider === peer && channel.chain === chain)
+}
+
 export function spentKey(month: string, currency: Currency): string {
   return `${month}/${currency}`
 }

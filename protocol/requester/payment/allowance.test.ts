@@ -1,7 +1,7 @@
 import test from 'ava'
 import { refusal } from '../../messages/make.ts'
 import { bidOf, JOB, specOf, submitOf } from '../_script.ts'
-import { CHANNEL, Payer, STATEMENT } from './_paying.ts'
+import { CHANNEL, channelTo, Payer, STATEMENT } from './_paying.ts'
 
 const refused = (payer: Payer, spec = specOf()) => payer.offered(['p1'], spec).pass(1_500).job().funnel.examples?.price
 
@@ -90,4 +90,19 @@ test('a spare that costs more money is taken only if the member declines or stay
   t.is(taken(waiting().grant('cheap', 7, { priceMicroPerGpuHour: 400_000 })), 'cheap')
   t.is(taken(waiting().receive('cheap', refusal('award', { job: JOB, attempt: 1 }, { code: 'busy' }))), 'dear')
   t.is(taken(waiting().pass(15_000)), 'dear')
+})
+
+test("the deposit for a provider's earlier payout address neither pays for a plan nor blocks it", (t) => {
+  const planned = (isWithdrawing: boolean) => {
+    const payer = new Payer(CHANNEL, 1_500_000)
+    const empty = { currency: 'USD', signedMicro: 0, owedMicro: 0, balanceMicro: 0, isWithdrawing: false }
+    const channels = {
+      earlier: { ...empty, channel: { ...channelTo('p1'), receiver: '0xold' }, balanceMicro: 900_000, isWithdrawing },
+      latest: { ...empty, channel: channelTo('p1') }
+    }
+    payer.state = payer.machine.apply(payer.state, { type: 'requester/accounted', channels })
+    return payer.offered(['p1'], specOf({ dryRun: true })).job().plan[0]
+  }
+  t.like(planned(false), { allowance: { micro: 600_000, by: 'deposits' }, depositMicro: 600_000 })
+  t.like(planned(true), { allowance: { micro: 1e6, by: 'trust' }, depositMicro: 1e6 })
 })

@@ -13,6 +13,7 @@ import {
   costOfMs,
   isPaid,
   leasesOn,
+  newestAccount,
   openLeases,
   outgoingChannels,
   paidMicro,
@@ -69,8 +70,9 @@ export function allowanceAt(turn: Turn, peer: PeerId, payment: Payment): Allowan
   const { currency, chain } = payment
   const limit: Allowance = { micro: limitRoom(turn, currency), by: 'limit' }
   if (chain === undefined) return limit
-  const here = idleMicro(turn, currency, ({ channel }) => channel.provider === peer)
-  const elsewhere = idleMicro(turn, currency, ({ channel }) => channel.provider !== peer)
+  const newest = newestAccount(turn.state, peer, chain)
+  const here = idleMicro(turn, currency, (account) => account === newest)
+  const elsewhere = idleMicro(turn, currency, (account) => account !== newest)
   const others: Allowance[] = [
     { micro: trustRoom(turn, peer, payment), by: 'trust' },
     { micro: Math.max(here, limit.micro - elsewhere), by: 'deposits' }
@@ -89,8 +91,7 @@ export function paymentMismatch(turn: Turn, job: Job, peer: PeerId, bid: Priced)
     return mayBill ? limitMismatch(turn, job, [bid]) : unpayable('statement', '', currency)
   }
   if (chain !== pays.chain) return unpayable('chain', pays.chain ?? '', chain)
-  if (outgoingChannels(turn.state).some((each) => each.isWithdrawing && each.channel.provider === peer))
-    return unpayable('withdrawal', '', 'pending')
+  if (newestAccount(turn.state, peer, chain)?.isWithdrawing === true) return unpayable('withdrawal', '', 'pending')
   const neededMicro = costOfMs([bid], neededMs(job))
   const tooMuch =
     limitMismatch(turn, job, [bid]) ?? shortfall(allowanceAt(turn, peer, bid.payment), neededMicro, currency)

@@ -10,6 +10,7 @@ import {
   costOfMs,
   isActive,
   leasesOn,
+  newestAccount,
   outgoingChannels,
   type PaidMember,
   type Rates,
@@ -118,8 +119,9 @@ export function plannedPayment(
   const { currency, chain } = bid.payment
   const allowance = allowanceAt(turn, peer, bid.payment)
   if (chain === undefined) return { allowance }
-  const heldMicro = idleMicro(turn, currency, ({ channel }) => channel.provider === peer)
-  const freeMicro = limitRoom(turn, currency) - idleMicro(turn, currency, ({ channel }) => channel.provider !== peer)
+  const newest = newestAccount(turn.state, peer, chain)
+  const heldMicro = idleMicro(turn, currency, (account) => account === newest)
+  const freeMicro = limitRoom(turn, currency) - idleMicro(turn, currency, (account) => account !== newest)
   const others = members.flatMap((each) => (each.peer !== peer && each.bid.payment?.chain === chain ? each.bid : []))
   const wantedMicro = Math.min(
     allowance.micro,
