@@ -1,10 +1,12 @@
-import test from 'ava'
+import test, { type ExecutionContext } from 'ava'
 import { checkHistory, type LogLine } from '../checker/checker.ts'
 import type { Split } from '../fit/split.ts'
 import type { JobSpec } from '../job-spec.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
 import { createRng } from '../rng.ts'
 import { hash, ONE_SEED, SEEDS } from './_seeds.ts'
+import { runPaid, WALLET } from './payment/_runs.ts'
+import { CURRENCY } from './payment/plan.ts'
 import { simulate } from './run.ts'
 import { drawScenario, type FaultPlan, type JobPlan, type Scenario, settingsOf, unitOf } from './scenario.ts'
 import { jobIdOf } from '../job-id.ts'
@@ -230,4 +232,38 @@ test('a model that cannot fit waits only while busy GPUs might hold it', (t) => 
     ).filter((name) => name !== 'busy')
   t.deepEqual(ended({ a: 8 }), ['model', 'early', 'late'])
   t.deepEqual(ended({ a: 8, b: 8 }), ['early', 'model', 'late'])
+})
+
+/** Its ranks run for twice 140 s. `a` and `b` each charge 100 millionths a second, and `c` is free. */
+function runCharged(t: ExecutionContext, limitMicro: number, maxPriceMicroPerGpuHour = 720_000) {
+  const free = { currency: CURRENCY, priceMicroPerGpuHour: 360_000, friends: ['me'] }
+  const charging = { ...free, chargeFriends: true }
+  const { nodes, jobs } = lab(FRIENDS, { command: ['140000', '0'] }, { a: charging, b: charging, c: free })
+  const limited = jobs.map(({ spec, ...job }) => {
+    const needs = { ...spec.needs, termMs: 600_000, limitUnit: CURRENCY, maxPriceMicroPerGpuHour }
+    return { ...job, spec: { ...spec, needs }, mayEndEarly: true }
+  })
+  const wallets = Object.fromEntries(nodes.map(({ self }) => [self, { ...WALLET, limitMicro }]))
+  const report = runPaid(t, limited, { nodes, wallets })
+  return { ...report, detail: String(report.log.findLast(({ event }) => event === 'job:ended')?.['detail']) }
+}
+
+test('a split pays each member that charges, and they share the price limit', (t) => {
+  const { causes, receipts } = runCharged(t, 1_000_000)
+  t.deepEqual(causes, ['succeeded'])
+  const seconds = receipts.map(({ provider, amountMicro }) => `${provider}:${Math.round(amountMicro / 100)}`)
+  t.deepEqual(seconds.sort(), ['a:280', 'b:280'])
+  t.like(runCharged(t, 1_000_000, 719_999), { causes: ['no-provider'], billedMicro: 0 })
+})
+
+test('a split stops at the monthly limit or does not start, and names the limit', (t) => {
+  for (const [limitMicro, cause, starts] of [
+    [40_000, 'unpaid', true],
+    [20_000, 'unpaid', false],
+    [5_000, 'no-provider', false]
+  ] as const) {
+    const { causes, billedMicro, detail } = runCharged(t, limitMicro)
+    t.deepEqual([causes, billedMicro > 0, billedMicro <= limitMicro], [[cause], starts, true])
+    t.regex(detail, /swarm limit/)
+  }
 })

@@ -9,6 +9,7 @@ import { chooseSplit, type Layout, stageBytes } from '../../market/split.ts'
 import { type LeaseGrant, RefusalCode, type Requirements } from '../../messages/messages.ts'
 import { apartIn, hasFailed } from '../apart.ts'
 import type { Job, PlanRow } from '../job.ts'
+import { obstacleIn } from '../payment/obstacles.ts'
 import { asSplit, earlierStages, isSplit, modelOf } from '../split.ts'
 import type { Turn } from '../turn.ts'
 
@@ -93,7 +94,8 @@ function absentText(
 ): string {
   const absent = Object.entries(refused).map(([code, count]) => {
     const example = examples[code as RefusalCode]
-    return `${count} × ${code}${example === undefined ? '' : ` (${example})`}`
+    const why = (code === RefusalCode.price && obstacleIn(example)) || example
+    return `${count} × ${code}${why === undefined ? '' : ` (${why})`}`
   })
   if (bids.some(({ bid }) => bid.largerGpuBusy === true)) absent.push('larger GPUs that are busy')
   if (asked > answered) absent.push(`${asked - answered} offline`)
