@@ -168,13 +168,13 @@ export class FakeNode implements ReplicaNode {
   }
 
   /** Ends a job, and cuts its connections. */
-  end(job: string, cause: string, lastLine = ''): void {
+  end(job: string, cause: string, lastLine = '', detail = ''): void {
     const running = this.#running.get(job)
     if (running === undefined) return
     this.#running.delete(job)
     running.server.closeAllConnections()
     running.server.close()
-    const outcome = { cause, exitCode: 1, signal: '', peer: '', detail: '', lastLines: [lastLine] }
+    const outcome = { cause, exitCode: 1, signal: '', peer: '', detail, lastLines: [lastLine] }
     this.views.set(job, { ...this.views.get(job), phase: 'ended', outcome } as unknown as JobView)
     running.ended.resolve()
   }

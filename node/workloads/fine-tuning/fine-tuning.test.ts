@@ -8,6 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import OpenAI, { toFile } from 'openai'
 import { parseGpuRequest } from '../../../protocol/fit/gpu-grammar.ts'
+import { OBSTACLES } from '../../../protocol/requester/payment/obstacles.ts'
 import { openAiRoutes } from '../openai/routes.ts'
 import type { Program } from '../base/_fake-node.ts'
 import { Services, type ServiceSubmission } from '../serving/services.ts'
@@ -307,6 +308,20 @@ test('a failed program is reported with its last words, and an ended job cannot 
   t.is(status, 'failed')
   t.regex(error?.message ?? '', /CUDA out of memory/)
   await t.throwsAsync(client.fineTuning.jobs.cancel(id), { message: /has already ended: it is failed/ })
+})
+
+test('a job that is stopped at the monthly limit fails with the reason, and its half-trained adapter is not served', async (t) => {
+  const { node, client: connect } = await setUp(t, engine())
+  node.train = async (output, submission, report) => {
+    await trainer(output, submission, report)
+    node.end(node.jobs().find(({ name }) => name === 'tune-chat')?.job ?? '', 'unpaid', '', OBSTACLES.limit)
+  }
+  const client = await connect()
+  const { id } = await client.fineTuning.jobs.create({ model: 'chat', training_file: (await upload(client)).id })
+  const found = await ended(client, id)
+  t.like(found, { status: 'failed', fine_tuned_model: null })
+  t.regex(found.error?.message ?? '', /monthly limit.*swarm limit/)
+  t.is(node.submitted.filter(({ name }) => name === 'tune-chat').length, 1)
 })
 
 test('a cancelled job stops, and its file is kept until then', async (t) => {
