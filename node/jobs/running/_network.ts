@@ -8,6 +8,7 @@ import type { ExecutionContext } from 'ava'
 import { EndCause, PLAIN_PROGRAM, type Requirements, type UnitOffer } from '../../../protocol/messages/messages.ts'
 import { packDirectory } from '../../files/archive/pack.ts'
 import { unpackArchive } from '../../files/archive/unpack.ts'
+import { type Clock, systemClock } from '../../core/clock.ts'
 import { resolveConfig } from '../../core/config/index.ts'
 import { attemptOwner } from '../../files/transfer/blobs.ts'
 import { createNode } from '../create.ts'
@@ -220,6 +221,9 @@ export const needs: Omit<Requirements, 'archiveBytes'> = {
   ray: '',
   python: ''
 }
+
+/** For tests that sum money: no month ends while they run. Not for `swarm run`, which needs the real time. */
+export const MID_MONTH_CLOCK: Clock = { ...systemClock, wallMs: () => Date.UTC(2026, 5, 15) + systemClock.monoMs() }
 
 /** The network of one test. Nodes have names; a node that crashed starts again under its name. */
 export class TestNetwork {

@@ -32,19 +32,22 @@ async function market(t: ExecutionContext, flags: Record<string, string> = {}) {
 }
 
 test.serial('a job spends money only under a monthly limit, and only if its own limit allows that', async (t) => {
-  const { swarm, run, saved } = await market(t)
+  const { node, swarm, run, saved } = await market(t)
   t.regex((await run('--dry-run')).stderr, /swarm limit/)
   t.not((await swarm('limit 50')).code, 0)
   t.regex((await swarm('limit 50usd')).stdout, /^limit {2}50.00 USD per month\nspent {2}nothing in/)
   t.is(saved(), '50.00 USD')
   for (const price of ['100', '0.39USD']) t.is((await run(`--dry-run --max-price ${price}`)).code, 121, price)
 
+  const { month } = node.limit.view()
   const paid = await run('--max-price 0.40USD')
   t.is(paid.code, 0)
   t.regex(paid.stderr, /cost: 0.40 USD per hour.*anna bills you in a statement.*closed laptop/s)
   const [, billed] = /of unit time, ([\d.]+) USD/.exec(paid.stderr) ?? []
   const spent = [{ micro: Math.round(Number(billed) * 1e6), currency: 'USD' }]
-  t.like(JSON.parse((await swarm('limit off --json')).stdout), { limit: undefined, spent })
+  const off = JSON.parse((await swarm('limit off --json')).stdout) as { month: string }
+  // A month that has begun meanwhile has only a part of the cost.
+  t.like(off, { limit: undefined, ...(off.month === month && { spent }) })
   t.is(saved(), undefined)
   t.is((await run('--dry-run')).code, 121)
 })
