@@ -53,7 +53,7 @@ function lineProblem(
   // What this node has accepted stays valid, even if the provider's clock jumped during the lease.
   if (known?.signed === 'both' && isDeepStrictEqual(lineOf(known), line)) return undefined
   const { valid, problems, receipt } = verify(new Uint8Array(Buffer.from(line.envelope, 'base64')))
-  if (!valid || receipt === undefined) return `is not valid in this network: ${problems.join('; ')}`
+  if (!valid || receipt === undefined) return `is not valid: ${problems.join('; ')}`
   if (!isDeepStrictEqual(lineOf(receipt), line)) return 'differs from what was signed'
   if (receipt.signed !== 'both') return 'is not countersigned'
   if (!isForStatement(receipt)) return 'is in credits or test tokens, or was paid through a channel'

@@ -152,7 +152,7 @@ export class Receipts {
     await section.batch([...changed].map(([key, { value }]) => ({ type: 'put', key, value })))
   }
 
-  /** Reads a stored receipt without checking its signatures; undefined if it is of another network. */
+  /** Reads a stored receipt without checking its signatures; undefined if it is in another network's credits. */
   #read(value: Uint8Array): ReceiptView | undefined {
     const stored = parse(value)
     if (stored === undefined) return undefined

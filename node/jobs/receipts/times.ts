@@ -22,7 +22,7 @@ export interface ReceiptTimesOptions {
   receipts: Section
   journal: Pick<Journal, 'seq' | 'settled'>
   network: string
-  /** Reads a stored receipt without checking its signatures; undefined if it is of another network. */
+  /** Reads a stored receipt without checking its signatures; undefined if it is in another network's credits. */
   read: (value: Uint8Array) => ReceiptView | undefined
 }
 

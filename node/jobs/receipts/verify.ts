@@ -1,4 +1,5 @@
 /** Checks receipts: their signatures, and whether their content can be true. */
+import { wire } from '../../../proto/wire.ts'
 import { ANY_TIME, openEnvelope, type Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId, Signed, SpeedNote, UsageReceipt } from '../../../protocol/messages/messages.ts'
 import { costMicro } from '../../../protocol/payment/money.ts'
@@ -12,8 +13,28 @@ export interface VerifyOptions {
   self: PeerId
 }
 
-/** Checks a receipt without any network, since peer ids contain the public keys. */
-export function verifyReceipt(bytes: Uint8Array, { network, verify, self }: VerifyOptions): ReceiptVerdict {
+/**
+ * Checks a receipt offline, since peer ids contain the public keys. Credits count only in their own network. A receipt
+ * in a currency is valid in all, because a debt does not end when either side moves to another network.
+ */
+export function verifyReceipt(bytes: Uint8Array, options: VerifyOptions): ReceiptVerdict {
+  const here = verifyInNetwork(bytes, options)
+  if (here.receipt !== undefined) return here
+  const network = networkOf(bytes) ?? options.network
+  if (network === options.network) return here
+  const there = verifyInNetwork(bytes, { ...options, network })
+  return there.receipt?.payment === undefined ? here : there
+}
+
+function networkOf(bytes: Uint8Array): string | undefined {
+  try {
+    return wire.Payload.decode(wire.Envelope.decode(bytes).payload).network
+  } catch {
+    return undefined
+  }
+}
+
+function verifyInNetwork(bytes: Uint8Array, { network, verify, self }: VerifyOptions): ReceiptVerdict {
   const opened = openEnvelope(bytes, { network, wallMs: ANY_TIME, verify })
   if (!opened.ok) return { valid: false, problems: [`${opened.field}: ${opened.reason}`], receipt: undefined }
   const { body, from } = opened.message

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import { swarmVersion } from '../../../core/installation.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
-import { needs, TestNetwork } from '../../../jobs/running/_network.ts'
+import { MID_MONTH_CLOCK, needs, TestNetwork } from '../../../jobs/running/_network.ts'
 import { backUp, restore } from '../../backup/_backups.ts'
 import { serveApi } from '../../http/server.ts'
 import { socketPath } from '../../http/socket.ts'
@@ -17,19 +17,24 @@ async function cliOf(t: ExecutionContext, node: SwarmNode, cwd: string): Promise
   return async (line) => await swarm(line.split(' '), { cwd, env })
 }
 
-test("a friend's job is billed, checked and marked as paid, and the mark is in a backup", async (t) => {
-  t.timeout(120_000)
-  const network = await TestNetwork.create(t, { program: async () => await sleep(300, 0) })
+test("a friend's job is billed, checked and marked after both left the network, and the mark is in a backup", async (t) => {
+  t.timeout(300_000)
+  const network = await TestNetwork.create(t, { program: async () => await sleep(300, 0) }, { clock: MID_MONTH_CLOCK })
   // At this price a millisecond costs a millionth.
-  const lab = await network.start('lab', 'provider', {}, { price: '3.60USD', chargeFriends: 'true' })
-  const anna = await network.start('anna', 'requester', {}, { monthlyLimit: '50USD' })
-  await anna.people.join(lab.people.invite('anna', Date.now() + 60_000), 'lab')
+  let lab = await network.start('lab', 'provider', {}, { price: '3.60USD', chargeFriends: 'true' })
+  let anna = await network.start('anna', 'requester', {}, { monthlyLimit: '50USD' })
+  await anna.people.join(lab.people.invite('anna', MID_MONTH_CLOCK.wallMs() + 60_000), 'lab')
   const { job } = await anna.submit(await network.submission(undefined, { needs: { ...needs, nodes: 1 } }))
   t.like(await anna.wait(job), { outcome: { cause: 'succeeded' } })
   for await (const { event } of lab.events({ job, sinceAt: 0 })) if (event === 'receipt:countersigned') break
   const { unitMs: micro, endedAt } = (await Array.fromAsync(anna.receipts()))[0]!
   const month = new Date(endedAt).toISOString().slice(0, 7)
   t.true(micro > 0)
+
+  await Promise.all([lab.close(), anna.close()])
+  network.nodes.clear()
+  lab = await network.start('lab', 'provider', {}, { network: 'second' })
+  anna = await network.start('anna', 'requester', {}, { network: 'third' })
 
   const [atLab, atAnna] = [await cliOf(t, lab, network.dir), await cliOf(t, anna, network.dir)]
   const written = await atLab(`bill anna --month ${month}`)
