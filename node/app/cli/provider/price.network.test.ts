@@ -6,7 +6,7 @@ import { swarmVersion } from '../../../core/installation.ts'
 import { configuredPrice } from '../../../core/offering/price.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
 import { testPool } from '../../../jobs/pool/_pool.ts'
-import { needs, TestNetwork } from '../../../jobs/running/_network.ts'
+import { MID_MONTH_CLOCK, needs, TestNetwork } from '../../../jobs/running/_network.ts'
 import { serveApi } from '../../http/server.ts'
 import { socketPath } from '../../http/socket.ts'
 import { ProviderPatchSchema } from '../../schema/status.ts'
@@ -42,8 +42,16 @@ test.serial('a price in a currency is applied and saved, and a bare number means
   t.deepEqual(saved(), { priceMicroPerGpuHour: 5_000_000 })
 })
 
+test.serial('without a running node, a change of the price names its unit too', async (t) => {
+  const { workDir: cwd, env } = makePlace(t)
+  const set = async (flags: string): Promise<string> =>
+    (await swarm(`provider set ${flags}`.split(' '), { cwd, env })).stderr
+  t.regex(await set('--price 0.40USD --charge-friends on'), /price: 0.40 USD per GPU hour, also for friends/)
+  t.regex(await set('--price 0.50'), /price: 0.5 credits per hour/)
+})
+
 test.serial("the history keeps money apart from credits, and the owner's other machine pays nothing", async (t) => {
-  const network = await TestNetwork.create(t, { program: async () => await sleep(50, 0) })
+  const network = await TestNetwork.create(t, { program: async () => await sleep(50, 0) }, { clock: MID_MONTH_CLOCK })
   const requester = await network.start('ben', 'requester', {}, { monthlyLimit: '5EUR' })
   const { peer } = await requester.status()
   const provider = await network.start('lab', 'provider', {}, { price: '3.6EUR', chargeFriends: 'true', allow: peer })
@@ -59,7 +67,8 @@ test.serial("the history keeps money apart from credits, and the owner's other m
   const [paid, own] = await provider.provider.history(0, Number.MAX_SAFE_INTEGER)
   t.like(paid, { amountMicro: 0, money: { micro: paid?.ranMs, currency: 'EUR' } })
   t.like(own, { amountMicro: 0, money: undefined })
-  const { stdout, stderr } = await (await cliOf(t, provider))('provider history')
+  const month = new Date(MID_MONTH_CLOCK.wallMs()).toISOString().slice(0, 7)
+  const { stdout, stderr } = await (await cliOf(t, provider))(`provider history --month ${month}`)
   t.regex(stdout, /CHARGED\n.* \d\.\d+ EUR\n/)
   t.regex(stderr, /, 0 credits/)
 })

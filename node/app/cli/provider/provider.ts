@@ -14,7 +14,7 @@ import { plain } from '../../format/text.ts'
 import { printJson, warn } from '../../terminal/output.ts'
 import { dataHosts, ifGiven, hours, images, region, time, whole } from '../../submit/job/values.ts'
 import { allowText, offer } from '../own-node/status.ts'
-import { type OwnPrice, parsePrice, PRICE, chargeText } from '../../../core/offering/price.ts'
+import { configuredPrice, type OwnPrice, parsePrice, PRICE, chargeText } from '../../../core/offering/price.ts'
 
 export interface ProviderFlags {
   allow?: string[]
@@ -53,8 +53,9 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
   if (client === undefined && flags.sandbox === undefined && rootsNodeBeside(place) !== undefined)
     throw notRunning(place, flags)
   const before = client === undefined ? undefined : await answer(client.status.$get())
+  const { config: saved } = loadConfig({ dataDir: place.dataDir }, env)
   // Peers that a flag of the running node allows are not allowed at later starts.
-  const later = readPatch(flags, loadConfig({ dataDir: place.dataDir }, env).config.allow, before?.peer)
+  const later = readPatch(flags, saved.allow, before?.peer)
   const patch = before === undefined ? later : readPatch(flags, before.provider.settings.allow, before.peer)
   const file = configFileOf(place.dataDir)
   if (flags.sandbox !== undefined)
@@ -86,8 +87,10 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
     err.line(
       `accepts jobs from: ${allowText(patch.allow, before?.peer ?? '', view?.settings.friends?.length, view?.isolation)}`
     )
-  const isAboutMoney = (patch.currency ?? patch.chargeFriends ?? before?.provider.settings.currency) !== undefined
-  if (view !== undefined && isAboutMoney) err.line(`price: ${chargeText(view.settings)}`)
+  const { currency } = before?.provider.settings ?? configuredPrice(saved)
+  const next = { ...saved, ...savedOffer(later) }
+  if ((patch.currency ?? patch.chargeFriends ?? currency) !== undefined)
+    err.line(`price: ${chargeText(view?.settings ?? { ...configuredPrice(next), chargeFriends: next.chargeFriends })}`)
   if (view?.closed !== undefined) err.line(`not offered now: ${plain(view.notOffered ?? '')}`)
   err.line(
     client === undefined
