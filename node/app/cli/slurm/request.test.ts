@@ -67,3 +67,9 @@ test("--scratch may have the compute node's variables", (t) => {
 test("the cluster that a site's module has chosen stays chosen", (t) => {
   t.deepEqual(slurmEnvironment({ SLURM_CLUSTERS: 'gpu', SLURM_JOB_ID: '7' }), { SLURM_CLUSTERS: 'gpu' })
 })
+
+test('a price in a currency is refused before an allocation is spent on a provider that offers nothing', (t) => {
+  const withPrice = (price: string) => providerSettings(resolveConfig({ flags: { price } }))
+  t.throws(() => withPrice('0.40USD'), { message: /cannot charge money/ })
+  t.like(withPrice('0.5'), { SWARM_PRICE: '0.5' })
+})

@@ -1,6 +1,8 @@
 /** Which of the user's settings her providers in allocations get. */
 import { CONFIG_KEYS, type ConfigKey, type LoadedConfig, variableOf } from '../../../core/config/index.ts'
 import { settingOf } from '../../../core/config/setting.ts'
+import { configuredPrice, isPaid } from '../../../core/offering/price.ts'
+import { UsageError } from '../../command/errors.ts'
 
 /** They describe the node on the login node, or come from the token or the allocation. */
 const NOT_PASSED: readonly ConfigKey[] = [
@@ -21,7 +23,13 @@ const CLUSTER_DEFAULTS = {
   SWARM_INSTALL_PYTHONS: 'false'
 }
 
+/** @throws UsageError */
 export function providerSettings({ config, sources }: LoadedConfig): Record<string, string> {
+  if (isPaid(configuredPrice(config)))
+    throw new UsageError(
+      `the price is ${config.price}, but providers in allocations cannot charge money`,
+      'to offer them for free, repeat the command with SWARM_PRICE=0'
+    )
   const given = CONFIG_KEYS.flatMap((key) => {
     const value = config[key]
     if (value === undefined || sources[key] === 'default' || NOT_PASSED.includes(key)) return []
