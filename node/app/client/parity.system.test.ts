@@ -149,10 +149,12 @@ test('every interface submits the same jobs with the same credentials, and shows
 test.serial("every interface with maps passes on a map's check and cost limit", async (t) => {
   const { cwd, env, socket, python, typescript } = await recordingNode(t)
   const sent: unknown[] = []
+  const units: unknown[] = []
   const begin = Reflect.get(Maps.prototype, 'begin')
   t.teardown(() => void (Maps.prototype.begin = begin))
   Maps.prototype.begin = async function (map) {
     sent.push({ check: map.check, maxCostMicro: map.maxCostMicro })
+    units.push(map.job.needs.limitUnit)
     return await begin.call(this, map)
   }
   const limits = { check: { share: 0.05 }, maxCostMicro: 2_500_000 }
@@ -163,6 +165,11 @@ test.serial("every interface with maps passes on a map's check and cost limit", 
     await typescript(`await swarm.map(${JSON.stringify(map('typescript'))})`)
   ]
   await python('import swarm; swarm.job(lambda x: x).map([1, 2], check=0.05, max_cost=2.5)')
-  t.deepEqual(sent, [limits, limits, limits, limits], shown.join('\n'))
+  await python('import swarm; swarm.job(lambda x: x).map([1, 2], check=0.05, max_cost="2.50USD")')
+  await typescript(
+    `await swarm.map(${JSON.stringify({ ...map('paid'), maxCostMicro: undefined, maxCost: '2.50USD' })})`
+  )
+  t.deepEqual(sent, [limits, limits, limits, limits, limits, limits], shown.join('\n'))
+  t.deepEqual(units, [undefined, undefined, undefined, undefined, 'USD', 'USD'])
   for (const text of shown) t.regex(text, /ck is neither uploaded nor downloaded/)
 })
