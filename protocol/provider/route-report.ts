@@ -19,7 +19,7 @@ import { isRunning, LeasePhase } from './lease-phases.ts'
 import { type LeaseRow, leaseKey } from './state.ts'
 import type { Turn } from './turn.ts'
 import { onSyncReported } from './lease/sync.ts'
-import { onChannelRead } from './lease/deposit.ts'
+import { noteChainAccess, onChannelRead } from './lease/deposit.ts'
 
 /** Handles a report and returns the lease that it is about. Reports for the requester are ignored. */
 export function onReport(turn: Turn, report: Report): LeaseKey[] {
@@ -33,6 +33,7 @@ export function onReport(turn: Turn, report: Report): LeaseKey[] {
     noteSpeeds(turn, report.notes)
     return []
   }
+  if (report.type === 'channelRead' || report.type === 'channelFailed') noteChainAccess(turn, report)
   if (report.type === 'channelRead') return onChannelRead(turn, report.channel, report.funds)
   if (report.type === 'wallet') changeWallet(turn, report.wallet)
   if (report.type === 'paymentPolicy') turn.updateLive({ isPrivate: report.isPrivate })

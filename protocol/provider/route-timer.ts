@@ -15,7 +15,7 @@ import { repeatMemberList } from './gang/losses.ts'
 import { sendOffer } from './lease/mesh.ts'
 import { waitsForPreparation } from './gang/preparing.ts'
 import { sendReady, sendWithdraw, withdraw } from './lease/start.ts'
-import { endLease, endUnpaid, forgetLease, sendEnd, stopWork } from './lease/ending.ts'
+import { endLease, forgetLease, sendEnd, stopWork } from './lease/ending.ts'
 import { dropHold } from './lease/hold.ts'
 import { onIntroductionOver, sendUse } from './introductions.ts'
 import { askRenewal, checkOrphan, lapse } from './lease/renewal.ts'
@@ -23,7 +23,7 @@ import type { LeaseRow } from './state.ts'
 import type { LeasePhase } from './lease-phases.ts'
 import { timerKey, type Turn } from './turn.ts'
 import { forgetOld } from './waiting.ts'
-import { isFunded, readDeposit } from './lease/deposit.ts'
+import { endUnfunded, isFunded, readDeposit } from './lease/deposit.ts'
 
 /** Handles a timer and returns the lease that it is about. */
 export function onTimer(turn: Turn, key: string): LeaseKey[] {
@@ -94,7 +94,7 @@ function termOver(turn: Turn, row: LeaseRow): void {
  * being made.
  */
 function formingOver(turn: Turn, row: LeaseRow): void {
-  if (!isFunded(turn, row)) return endUnpaid(turn, row, 'the provider saw no sufficient deposit in time')
+  if (!isFunded(turn, row)) return endUnfunded(turn, row)
   if (waitsForPreparation(turn, row)) return turn.setTimer(timerKey('phase', row.lease), PREPARING_AGAIN_MS)
   const gang = turn.gang(row.lease)
   if (gang === undefined) return withdraw(turn, row)

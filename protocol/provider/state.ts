@@ -229,6 +229,8 @@ export interface MemberState extends InitialMember {
   disputeMono?: number | undefined
   /** The channel's latest balance, once it has had room for this lease. */
   deposit?: { balanceMicro: number; readMono: number }
+  /** Whether the last read of the channel has failed. */
+  isChainUnreadable?: boolean
 }
 
 /** The volatile part of the state, which is empty after a restart. */

@@ -1,6 +1,6 @@
 /** Watches the deposit behind a lease that is paid through a channel. */
 import type { LeaseKey } from '../../effects.ts'
-import { type Channel, type ChannelFunds, MAX_UNPAID_MS } from '../../payment/channel.ts'
+import { type Channel, type ChannelFunds, type ChannelReport, MAX_UNPAID_MS } from '../../payment/channel.ts'
 import { costMicro } from '../../payment/money.ts'
 import { accountOf, leasesOn } from '../channels.ts'
 import { isLive } from '../lease-phases.ts'
@@ -26,6 +26,20 @@ export function readDeposit(turn: Turn, row: LeaseRow): void {
 
 function scheduleRead(turn: Turn, row: LeaseRow): void {
   turn.setTimer(timerKey('deposit', row.lease), isFunded(turn, row) ? READ_EVERY_MS : AWAIT_DEPOSIT_EVERY_MS)
+}
+
+export function noteChainAccess(turn: Turn, { type, channel }: ChannelReport): void {
+  for (const { lease, phase } of leasesOn(turn.state.table, channel))
+    if (isLive(phase)) turn.updateMember(lease, { isChainUnreadable: type === 'channelFailed' })
+}
+
+/** Ends a lease that has waited too long for its deposit. The wallet's error stays here, since it names the endpoint. */
+export function endUnfunded(turn: Turn, row: LeaseRow): void {
+  const detail =
+    turn.member(row.lease).isChainUnreadable === true
+      ? 'the provider cannot check the deposit, because its RPC endpoint fails'
+      : 'the provider saw no sufficient deposit in time'
+  endUnpaid(turn, row, detail)
 }
 
 /** Returns the leases that may now be able to advance. */

@@ -46,6 +46,13 @@ test('without a deposit, a lease ends unbilled and leaves no account', (t) => {
   t.is(bench.state.table.channels, undefined)
 })
 
+test('a provider says when its own endpoint is the reason', (t) => {
+  const failed = () => new PaidBench().lease().report({ type: 'channelFailed', channel: CHANNEL, reason: 'timeout' })
+  const detailOf = (bench: PaidBench) => bench.wait(60_000).stopped().row()?.end?.detail ?? ''
+  t.regex(detailOf(failed()), /its RPC endpoint fails/)
+  t.regex(detailOf(failed().read({ balanceMicro: 0 })), /no sufficient deposit/)
+})
+
 test('a lead cannot start an unfunded member, and delegates neither give nor get renewals for money', (t) => {
   const [member, lead] = [new PaidBench(), new Bench(bob)]
   const [own, other] = [member.granted(PAID_AWARD), lead.granted()]
