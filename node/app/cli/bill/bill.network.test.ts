@@ -45,6 +45,7 @@ test("a friend's job is billed, checked and marked after both left the network, 
   t.regex((await atAnna(`bill check ${file}`)).stdout, /^valid .*you owe lab 0\.\d+ USD/)
   writeFileSync(join(network.dir, 'edited'), readFileSync(join(network.dir, file), 'utf8').replaceAll('"USD"', '"EUR"'))
   t.is((await atAnna('bill check edited')).code, 125)
+  t.is((await atAnna('bill paid edited')).code, 2)
   t.regex((await atLab(`bill paid ${file}`)).stdout, /marked 1 receipt with anna as paid/)
 
   await lab.close()
