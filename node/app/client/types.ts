@@ -2805,6 +2805,8 @@ export interface Operations {
     answer: {
       currency: string
       claimedMicro: number
+      /** includes earlier claims whose payout had failed */
+      paidOutMicro: number
       /** what could not be done; the rest was done */
       failures: Array<string>
     }

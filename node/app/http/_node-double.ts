@@ -299,7 +299,7 @@ export function createNodeDouble(): NodeDouble {
       claims: () => [],
       view: async () => WALLET,
       setup: async () => WALLET,
-      claim: async () => ({ currency: 'TEST', claimedMicro: 0, failures: [] }),
+      claim: async () => ({ currency: 'TEST', claimedMicro: 0, paidOutMicro: 0, failures: [] }),
       withdraw: async () => ({ currency: 'TEST', returnedMicro: 0, pending: [], failures: [] }),
       send: async ({ to }) => ({ currency: 'TEST', to, sentMicro: 1, transaction: '0x03' })
     },

@@ -112,6 +112,20 @@ test.serial('a deposit that is pending across restarts is made once', async (t) 
   t.is(await anvil.tokensOf(payer.address), 4_000_000)
 })
 
+test.serial('a transfer that is retried while it is pending is made once', async (t) => {
+  const { anvil, open, channel, intercept } = await setUp(t)
+  await anvil.call('evm_setAutomine', false)
+  for (let tries = 0; tries < 2; tries++)
+    await t.throwsAsync(open({ confirmMs: 100 }).sendTokens(channel.receiver, 7), { code: ChainErrorCode.pending })
+  const rpcUrl = await intercept('eth_getTransactionCount', async (method, params) => {
+    await anvil.call('evm_mine')
+    await anvil.call('evm_setAutomine', true)
+    return await anvil.call(method, ...params)
+  })
+  await t.throwsAsync(open({ rpcUrl }).sendTokens(channel.receiver, 7), { message: /nothing more was sent/ })
+  t.is(await anvil.tokensOf(channel.receiver), 7)
+})
+
 test.serial('an endpoint that lags behind causes no second deposit', async (t) => {
   const { anvil, open, payer, channel, intercept } = await setUp(t)
   const old = await anvil.call('eth_getBlockByNumber', 'latest', false)

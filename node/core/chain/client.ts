@@ -60,6 +60,11 @@ export class ChainClient {
     return { tokenMicro: await this.#tokens(block, address), gasWei }
   }
 
+  /** Whether a transaction of this wallet waits for its block. */
+  async isPending(): Promise<boolean> {
+    return (await this.#sender.state()).isPending
+  }
+
   async read(channel: Channel): Promise<ChannelFunds> {
     return await this.#funds(await this.#blocks.latest(), channel)
   }
@@ -139,7 +144,7 @@ export class ChainClient {
       const micro = amount === 'all' ? await this.#tokens(block, this.address) : amount
       if (micro === 0) return undefined
       await this.#requireTokens(block, micro)
-      return { to: this.#chain.token.address, data: callData('transfer', to, BigInt(micro)), micro }
+      return { to: this.#chain.token.address, data: callData('transfer', to, BigInt(micro)), micro, isTransfer: true }
     })
   }
 

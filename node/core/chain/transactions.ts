@@ -24,6 +24,8 @@ export interface Call {
   /** The tokens that it moves. */
   micro: number
   sendsAllEther?: boolean
+  /** Whether a retry after its success would pay again. */
+  isTransfer?: boolean
 }
 
 /** Undefined if there is nothing to do. */
@@ -63,24 +65,37 @@ export class Sender {
 
   async send(plan: Plan): Promise<Sent | undefined> {
     return await this.#queue.run(async () => {
-      const { block, nonce } = await this.#nextNonce()
+      const { block, nonce, followsPending } = await this.#nextNonce()
       const call = await plan(block, nonce)
       if (call === undefined) return undefined
+      if (followsPending && call.isTransfer === true)
+        throw new ChainError(
+          ChainErrorCode.refused,
+          'nothing more was sent, because an earlier transaction has just been confirmed: check the balance in `swarm wallet`'
+        )
       const hash = await this.#broadcast(call, block, nonce)
       return hash === undefined ? undefined : { hash, feeWei: await this.#confirm(hash), micro: call.micro }
     })
   }
 
+  /** The wallet's nonce at the latest block, and whether the endpoint has an unconfirmed transaction with it. */
+  async state(): Promise<{ block: Block; nonce: bigint; isPending: boolean }> {
+    const block = await this.#blocks.latest()
+    const nonce = await this.#rpc.number('eth_getTransactionCount', this.address, block.tag)
+    const pending = await this.#rpc.number('eth_getTransactionCount', this.address, 'pending')
+    return { block, nonce, isPending: pending > nonce }
+  }
+
   /** Gives a pending transaction some time. After that, the next one replaces it. */
-  async #nextNonce(): Promise<{ block: Block; nonce: bigint }> {
+  async #nextNonce(): Promise<{ block: Block; nonce: bigint; followsPending: boolean }> {
     const deadline = performance.now() + this.#confirmMs / 3
-    for (;;) {
-      const block = await this.#blocks.latest()
-      const nonce = await this.#rpc.number('eth_getTransactionCount', this.address, block.tag)
-      const pending = await this.#rpc.number('eth_getTransactionCount', this.address, 'pending')
-      if (pending <= nonce || performance.now() > deadline) return { block, nonce }
+    const first = await this.state()
+    let last = first
+    while (last.isPending && performance.now() <= deadline) {
       await this.#rpc.pause(POLL_MS)
+      last = await this.state()
     }
+    return { ...last, followsPending: last.nonce > first.nonce }
   }
 
   async #broadcast(

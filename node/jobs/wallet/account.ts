@@ -163,6 +163,8 @@ export class Account {
   async view(): Promise<WalletView> {
     const { channels } = this
     const { chain, rpc, payout } = channels.saved.settings
+    // Before the balances, so that a transaction shows in at least one of the two.
+    const isPending = await channels.client.isPending()
     const { tokenMicro, gasWei } = await this.#balances()
     const all = [
       ...channels.list('requester'),
@@ -170,6 +172,7 @@ export class Account {
     ]
     for (const channel of all) await channels.read(channel)
     const warnings = Object.values(this.warnings).filter((text) => typeof text === 'string')
+    if (isPending) warnings.push('a transaction is unconfirmed, so these amounts may still change')
     const lost = lostMicro(channels)
     if (lost > 0)
       warnings.push(`${formatAmount(lost, channels.currency)} of earnings was withdrawn before this node claimed it`)

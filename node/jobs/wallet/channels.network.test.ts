@@ -200,6 +200,23 @@ test.serial('a claim whose payout failed is shown, and keeps the ETH in the wall
   await provider.wallet.upkeep()
   t.regex(String((await provider.wallet.view()).warnings), /0.40 TEST is claimed but not paid out/)
   await t.throwsAsync(provider.wallet.send({ to: OTHER, amount: 'eth' }), { message: /needs its ETH/ })
-  await provider.wallet.claim()
+  t.like(await provider.wallet.claim(), { claimedMicro: 0, paidOutMicro: 400_000 })
   t.is(await anvil.tokensOf(PAYOUT), 400_000)
+})
+
+test.serial('an unconfirmed transaction is shown', async (t) => {
+  const { anvil, payer } = await openPair(t)
+  const broadcast = Promise.withResolvers<void>()
+  const rpc = await startEndpoint(t, async (method, params) => {
+    if (method === 'eth_getTransactionReceipt') broadcast.resolve()
+    return await anvil.call(method, ...params)
+  })
+  await payer.wallet.setup({ rpc })
+  await anvil.call('evm_setAutomine', false)
+  const sent = payer.wallet.send({ to: OTHER, amount: '1TEST' })
+  await broadcast.promise
+  t.regex(String((await payer.wallet.view()).warnings), /unconfirmed/)
+  await anvil.call('evm_mine')
+  await sent
+  t.deepEqual((await payer.wallet.view()).warnings, [])
 })

@@ -63,8 +63,11 @@ export async function claim(channels: Channels, occasion: Occasion): Promise<Cla
   })
   // A crash can come between a claim and its payout, so this does not depend on a claim just now.
   const receivers = occasion === 'urgent' && claimedMicro === 0 ? [] : all.map(({ receiver }) => receiver)
-  failures.push(...(await tryEach(new Set(receivers), async (receiver) => await client.settle(receiver))))
-  return { currency, claimedMicro, failures: [...new Set(failures)] }
+  let paidOutMicro = 0
+  const payoutFailures = await tryEach(new Set(receivers), async (receiver) => {
+    paidOutMicro += (await client.settle(receiver))?.micro ?? 0
+  })
+  return { currency, claimedMicro, paidOutMicro, failures: [...new Set([...failures, ...payoutFailures])] }
 }
 
 /** Claims that are still in the contract, since a payout is a second transaction. */

@@ -24,7 +24,12 @@ export const WalletSchema = z.object({
 
 const Failures = z.array(z.string()).describe('what could not be done; the rest was done')
 
-export const ClaimedSchema = z.object({ currency: z.string(), claimedMicro: Count, failures: Failures })
+export const ClaimedSchema = z.object({
+  currency: z.string(),
+  claimedMicro: Count,
+  paidOutMicro: Count.describe('includes earlier claims whose payout had failed'),
+  failures: Failures
+})
 
 export const WithdrawnSchema = z.object({
   currency: z.string(),

@@ -74,9 +74,10 @@ function printWallet(output: Output, wallet: WalletView): void {
 export async function claim(invocation: Invocation<object>): Promise<number> {
   const { output } = invocation
   const claimed = await answer((await connect(invocation)).wallet.claim.$post())
-  const { claimedMicro, currency, failures } = claimed
+  const { claimedMicro, paidOutMicro, currency, failures } = claimed
   if (output.json) printJson(output, claimed)
-  else if (claimedMicro > 0) output.out.line(`claimed ${formatAmount(claimedMicro, currency)}`)
+  else if (claimedMicro + paidOutMicro > 0)
+    output.out.line(`claimed ${formatAmount(claimedMicro, currency)}, paid out ${formatAmount(paidOutMicro, currency)}`)
   else if (failures.length === 0) output.out.line('nothing is left to claim')
   return printFailures(output, failures)
 }
