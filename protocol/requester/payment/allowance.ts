@@ -66,16 +66,28 @@ export function idleMicro({ state }: Turn, currency: Currency, counts: (account:
     }, 0)
 }
 
+/** What is idle in a provider's newest channel, and in all other channels. */
+export function idleDeposits(
+  turn: Turn,
+  peer: PeerId,
+  currency: Currency,
+  chain: string
+): { hereMicro: number; elsewhereMicro: number } {
+  const newest = newestAccount(turn.state, peer, chain)
+  return {
+    hereMicro: idleMicro(turn, currency, (account) => account === newest),
+    elsewhereMicro: idleMicro(turn, currency, (account) => account !== newest)
+  }
+}
+
 export function allowanceAt(turn: Turn, peer: PeerId, payment: Payment): Allowance {
   const { currency, chain } = payment
   const limit: Allowance = { micro: limitRoom(turn, currency), by: 'limit' }
   if (chain === undefined) return limit
-  const newest = newestAccount(turn.state, peer, chain)
-  const here = idleMicro(turn, currency, (account) => account === newest)
-  const elsewhere = idleMicro(turn, currency, (account) => account !== newest)
+  const { hereMicro, elsewhereMicro } = idleDeposits(turn, peer, currency, chain)
   const others: Allowance[] = [
     { micro: trustRoom(turn, peer, payment), by: 'trust' },
-    { micro: Math.max(here, limit.micro - elsewhere), by: 'deposits' }
+    { micro: Math.max(hereMicro, limit.micro - elsewhereMicro), by: 'deposits' }
   ]
   return others.reduce((least, each) => (each.micro < least.micro ? each : least), limit)
 }

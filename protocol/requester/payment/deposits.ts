@@ -10,13 +10,12 @@ import {
   costOfMs,
   isActive,
   leasesOn,
-  newestAccount,
   outgoingChannels,
   type PaidMember,
   type Rates,
   reserveMicro
 } from './accounts.ts'
-import { allowanceAt, idleMicro, limitRoom, trustRoom } from './allowance.ts'
+import { allowanceAt, idleDeposits, idleMicro, limitRoom, trustRoom } from './allowance.ts'
 import { saveAccount } from './vouchers.ts'
 
 /** A channel is topped up when it pays for less than this, which leaves time for a slow or failed transaction. */
@@ -119,9 +118,8 @@ export function plannedPayment(
   const { currency, chain } = bid.payment
   const allowance = allowanceAt(turn, peer, bid.payment)
   if (chain === undefined) return { allowance }
-  const newest = newestAccount(turn.state, peer, chain)
-  const heldMicro = idleMicro(turn, currency, (account) => account === newest)
-  const freeMicro = limitRoom(turn, currency) - idleMicro(turn, currency, (account) => account !== newest)
+  const { hereMicro: heldMicro, elsewhereMicro } = idleDeposits(turn, peer, currency, chain)
+  const freeMicro = limitRoom(turn, currency) - elsewhereMicro
   const others = members.flatMap((each) => (each.peer !== peer && each.bid.payment?.chain === chain ? each.bid : []))
   const wantedMicro = Math.min(
     allowance.micro,
