@@ -95,7 +95,7 @@ test('scripts/swarm runs the CLI on Node 24 from any folder, through a link, wit
   const env = { HOME: cwd, PATH: '/usr/bin:/bin' }
   const version = await run(link, ['--version'], { cwd, env }).ended
   t.like(version, { code: 0 })
-  t.regex(version.out, /^\d+\.\d+\.\d+ \([0-9a-f]{12}(, changed)?\)\n$/)
+  t.regex(version.out, /^\d+\.\d+\.\d+(-dev)? \([0-9a-f]{12}(, changed)?\)\n$/)
   t.like(await run(link, ['no-such-command'], { cwd, env }).ended, { code: 2 })
 })
 

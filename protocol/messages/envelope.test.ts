@@ -56,11 +56,14 @@ const withoutBytes = (value: unknown): unknown => without(value, (field) => fiel
 const types = Object.keys(samples) as MessageType[]
 const golden = (name: string): URL => new URL(`../../proto/golden/${name}.json`, import.meta.url)
 /** The files of releases never change: 0.2.0 was released with 0.2.0-hold. */
-const LAST_RELEASE = '0.4.0'
+const LAST_RELEASE = '0.5.0'
 /** `WRITE_MESSAGES=1` writes today's messages to its file. */
-const NEXT_RELEASE = '0.5.0'
+const NEXT_RELEASE = '0.6.0'
 /** The fields and types that came after the last release. */
-const LATER_FIELDS: string[] = [
+const LATER_FIELDS: string[] = []
+const LATER_TYPES: MessageType[] = []
+/** The fields that 0.5.0 has and 0.4.0 has not. */
+const FIELDS_OF_050 = [
   'payment',
   'pays',
   'limitUnit',
@@ -71,7 +74,6 @@ const LATER_FIELDS: string[] = [
   'dataRoomMib',
   'largerGpuBusy'
 ]
-const LATER_TYPES: MessageType[] = []
 
 const typesOf030 = types.filter(
   (type) => !['syncStatus', 'scalars', 'poolStatus', 'poolDemand', ...LATER_TYPES].includes(type)
@@ -111,20 +113,24 @@ test('golden vectors are decoded to the same messages as ever, which are encoded
   holdsVectors(t, '0.3.0', typesOf030.map(signedSample))
 })
 
-test(`messages of ${LAST_RELEASE} are decoded, and have the same bytes as today's without the later fields`, (t) => {
-  const vectors = JSON.parse(readFileSync(golden(LAST_RELEASE), 'utf8')) as Record<string, string>
-  const released = types.filter((type) => !LATER_TYPES.includes(type))
-  t.deepEqual(
-    decoded(LAST_RELEASE)
-      .map(({ type }) => type)
-      .sort(),
-    released.toSorted()
-  )
-  for (const type of released) {
-    const silent = without(fullSample(type), (field) => LATER_FIELDS.includes(field)) as Signed<Message>
-    t.is(toString(seal(silent), 'hex'), vectors[type] ?? '', type)
-  }
-})
+const MISSING_FIELDS = { [LAST_RELEASE]: LATER_FIELDS, '0.4.0': [...FIELDS_OF_050, ...LATER_FIELDS] }
+
+for (const [release, missing] of Object.entries(MISSING_FIELDS)) {
+  test(`messages of ${release} are decoded, and have the same bytes as today's without the later fields`, (t) => {
+    const vectors = JSON.parse(readFileSync(golden(release), 'utf8')) as Record<string, string>
+    const released = types.filter((type) => !LATER_TYPES.includes(type))
+    t.deepEqual(
+      decoded(release)
+        .map(({ type }) => type)
+        .sort(),
+      released.toSorted()
+    )
+    for (const type of released) {
+      const silent = without(fullSample(type), (field) => missing.includes(field)) as Signed<Message>
+      t.is(toString(seal(silent), 'hex'), vectors[type] ?? '', type)
+    }
+  })
+}
 
 /** The messages of an older golden file, as today's code decodes them. */
 function decoded(file: string): Message[] {

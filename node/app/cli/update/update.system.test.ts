@@ -66,7 +66,7 @@ onProvider(
     t.is(updated.code, 0, updated.stderr)
     t.regex(updated.stdout, /^updated swarm .* → .*\n\nUnreleased\n- Something new\.\n$/)
     t.regex(updated.stderr, /the node is running .* now \(pid \d+\); 2 jobs of yours keep running/)
-    t.regex((await provider.run('status')).stdout, /newer version +[\d.]+ \(\w+\) is in .*clone/)
+    t.regex((await provider.run('status')).stdout, /newer version +\S+ \(\w+\) is in .*clone/)
 
     for (const file of globSync(['{node,protocol}/**/*.ts', 'proto/gen/*.js'], { cwd: upstream }))
       writeFileSync(join(upstream, file), 'export const another = 1\n')
