@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import math
 import os
 import zlib
@@ -27,6 +28,8 @@ class Adapter:
             r=RANK, lora_alpha=2 * RANK, target_modules="all-linear", exclude_modules=excluded, task_type="CAUSAL_LM"
         )
         self._peft = get_peft_model(model, config).train()
+        self._config = self._peft.peft_config["default"]
+        self._config.base_model_name_or_path = os.environ.get("BASE_MODEL") or self._config.base_model_name_or_path
         # The names are those of PEFT's files, and the same in every partition.
         self.weights: Tensors = {
             name.replace(".default", ""): weight for name, weight in self._peft.named_parameters() if weight.requires_grad
@@ -45,18 +48,23 @@ class Adapter:
         for name, weight in self.weights.items():
             weight.detach().copy_(snapshot[name])
 
+    def config(self) -> dict[str, Any]:
+        """The content of `adapter_config.json`, for this stage."""
+        return {**json.loads(json.dumps(self._config.to_dict(), default=sorted)), "inference_mode": True}
+
     def save(self, group: Group, folder: Path) -> None:
         """Rank 0 writes the adapter of the whole model. All members must call this."""
-        config = self._peft.peft_config["default"]
-        config.base_model_name_or_path = os.environ.get("BASE_MODEL") or config.base_model_name_or_path
         if not group.is_split:
             # By default, PEFT asks the Hub whether the vocabulary has changed.
             self._peft.save_pretrained(str(folder), save_embedding_layers=False)
             return
         tensors = group.gather(self.snapshot())
         if group.is_first:
-            # PEFT has expanded "all-linear" to the modules of this stage only.
-            config.target_modules = sorted({name.split(".")[-3] for name in tensors})
-            config.inference_mode = True
-            config.save_pretrained(str(folder))
+            folder.mkdir(parents=True, exist_ok=True)
+            (folder / "adapter_config.json").write_text(json.dumps(whole_config(self.config(), tensors), indent=2))
             save_file(tensors, folder / "adapter_model.safetensors", metadata={"format": "pt"})
+
+
+def whole_config(stage_config: dict[str, Any], tensors: Tensors) -> dict[str, Any]:
+    """PEFT has expanded "all-linear" to the modules of one stage only."""
+    return {**stage_config, "target_modules": sorted({name.split(".")[-3] for name in tensors})}

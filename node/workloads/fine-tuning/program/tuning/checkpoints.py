@@ -2,6 +2,8 @@
 
 An unsplit run writes one file. In a split, each stage writes a part, and rank 0 then commits the parts by listing them
 in that file. A member that is lost in between leaves the previous checkpoint intact.
+
+Until the job has a checkpoint of its own, it uses the dataset `resume`: the checkpoint that a stopped job returned.
 """
 
 from __future__ import annotations
@@ -16,11 +18,15 @@ import torch
 
 import swarm
 
-from .adapter import Adapter
+from .adapter import Adapter, whole_config
 from .group import Group, Tensors
+from .output import Output
 
 CHECKPOINT = "fine-tuning/checkpoint"
 PARTS = "fine-tuning/parts"
+RESUMED = "resume"
+SIGNAL_SPREAD_S = 10  # How much later another member may be stopped.
+POLL_S = 0.1
 MIN_INTERVAL_S = 60
 MAX_TIME_SHARE = 0.1  # A large adapter takes minutes to replicate over a slow link.
 
@@ -34,7 +40,10 @@ class Progress:
 
 
 class Checkpoints:
-    def __init__(self, group: Group, adapter: Adapter, optimizer: torch.optim.Optimizer) -> None:
+    def __init__(
+        self, group: Group, adapter: Adapter, optimizer: torch.optim.Optimizer, run: dict[str, Any] | None = None
+    ) -> None:
+        self._run = run
         self._group, self._adapter, self._optimizer = group, adapter, optimizer
         self._saved_at, self._save_s = time.monotonic(), 0.0
 
@@ -45,9 +54,7 @@ class Checkpoints:
     def save(self, progress: Progress) -> None:
         """All members must call this after the same step."""
         start = time.monotonic()
-        counters = {"done": progress.done, "tokens": progress.tokens, "metrics": progress.metrics}
-        moments = _by_name(self._optimizer.state_dict(), self._adapter.weights)
-        tensors = {"weights": self._adapter.snapshot(), "moments": moments, "epochs_kept": progress.epochs_kept}
+        counters, tensors = self._state(progress)
         if self._group.is_split:
             self._save_parts(counters, tensors)
         else:
@@ -55,12 +62,39 @@ class Checkpoints:
         self._saved_at = time.monotonic()
         self._save_s = self._saved_at - start
 
+    def save_at_stop(self, progress: Progress, output: Output) -> None:
+        """Saves for the next attempt and for the user. It uses no collective, since a step may be in progress."""
+        if progress.done == 0:
+            return
+        group = self._group
+        counters, tensors = self._state(progress)
+        if not group.is_split:
+            output.write_unfinished({**counters, **tensors})
+            _put(CHECKPOINT, {**counters, **tensors})
+            return
+        # The new parts may not arrive: a member can be lost, or its link too slow for the grace period.
+        if group.is_first and return_latest(output) == progress.done:
+            return
+        start = time.monotonic()
+        parts = self._parts(progress.done)
+        _put(parts[group.rank][0], tensors)
+        if not group.is_first:
+            return
+        deadline = time.monotonic() + SIGNAL_SPREAD_S + 2 * max(self._save_s, time.monotonic() - start)
+        while not all(swarm.storage.exists(path) for path, _ in parts):
+            if time.monotonic() > deadline:
+                group.log(f"not all members saved step {progress.done} in time")
+                return
+            time.sleep(POLL_S)
+        output.write_unfinished(_joined({**counters, "parts": parts}))
+        _put(CHECKPOINT, {**counters, "parts": parts})
+
     def resume(self) -> Progress:
         """Restores the adapter and the optimizer, if all members can read the same checkpoint."""
         saved: dict[str, Any] = {"done": 0}
         parts = []
         try:
-            saved = _get(CHECKPOINT)
+            saved = _latest()
             parts = self._read_parts(saved)
         except FileNotFoundError:
             pass
@@ -68,7 +102,10 @@ class Checkpoints:
         if not all(counts) or min(steps) != max(steps):
             if any(steps):
                 self._group.log(f"a part of the checkpoint of step {max(steps):.0f} was lost: training starts again")
-            return Progress()
+            saved = resumed()
+            if not saved:
+                return Progress()
+            parts = [saved]
 
         self._adapter.restore(self._own([part["weights"] for part in parts]))
         # Swarm 0.4.0 saved the optimizer's state by position.
@@ -78,9 +115,27 @@ class Checkpoints:
         kept = {step: self._own([part["epochs_kept"][step] for part in parts]) for step in parts[0]["epochs_kept"]}
         return Progress(saved["done"], saved["tokens"], saved["metrics"], kept)
 
+    def _state(self, progress: Progress) -> tuple[dict[str, Any], dict[str, Any]]:
+        counters = {
+            "done": progress.done,
+            "tokens": progress.tokens,
+            "metrics": progress.metrics,
+            "run": self._run,
+            "adapter_config": self._adapter.config(),
+        }
+        # While the final output is written, the model holds the weights of earlier epochs.
+        weights = progress.epochs_kept.get(progress.done) or self._adapter.snapshot()
+        moments = _by_name(self._optimizer.state_dict(), self._adapter.weights)
+        return counters, {"weights": weights, "moments": moments, "epochs_kept": progress.epochs_kept}
+
+    def _parts(self, step: int) -> list[tuple[str, list[int]]]:
+        """The path and the layers of each member's part."""
+        stages = map(self._group.layers, range(self._group.size))
+        return [(f"{PARTS}/{step}/{layers.start}-{layers.stop}", list(layers)) for layers in stages]
+
     def _save_parts(self, counters: dict[str, Any], tensors: dict[str, Any]) -> None:
         group, folder = self._group, f"{PARTS}/{counters['done']}"
-        parts = [(f"{folder}/{each.start}-{each.stop}", list(each)) for each in map(group.layers, range(group.size))]
+        parts = self._parts(counters["done"])
         _put(parts[group.rank][0], tensors)
         group.barrier()
         if group.is_first:
@@ -97,6 +152,50 @@ class Checkpoints:
 
     def _own(self, parts: list[dict[str, Any]]) -> dict[str, Any]:
         return {name: value for part in parts for name, value in part.items() if name in self._adapter.weights}
+
+
+def resumed() -> dict[str, Any]:
+    """The checkpoint of the job that this one continues. Empty if there is none."""
+    if RESUMED not in swarm.data.names():
+        return {}
+    return torch.load(next(swarm.data.files(RESUMED)), map_location="cpu", weights_only=True, mmap=True)
+
+
+def earlier_run() -> dict[str, Any]:
+    """The description of the run in the latest checkpoint. Empty if there is none."""
+    return _latest().get("run") or {}
+
+
+def return_latest(output: Output) -> int:
+    """Writes the latest complete checkpoint to the output. Returns its step, or 0."""
+    try:
+        saved = _joined(_latest())
+    except FileNotFoundError:
+        return 0
+    if saved["done"]:
+        output.write_unfinished(saved)
+    return saved["done"]
+
+
+def _latest() -> dict[str, Any]:
+    try:
+        return _get(CHECKPOINT)
+    except FileNotFoundError:
+        return resumed() or {"done": 0, "parts": []}
+
+
+def _joined(saved: dict[str, Any]) -> dict[str, Any]:
+    """Turns the checkpoint of a split into that of an unsplit run."""
+    if not saved.get("parts"):
+        return saved
+    whole = {**saved, "weights": {}, "moments": {}, "epochs_kept": {}}
+    for path, _ in whole.pop("parts"):
+        part = _get(path)
+        whole["weights"].update(part["weights"])
+        whole["moments"].update(part["moments"])
+        for step, weights in part["epochs_kept"].items():
+            whole["epochs_kept"].setdefault(step, {}).update(weights)
+    return {**whole, "adapter_config": whole_config(saved["adapter_config"], whole["weights"])}
 
 
 def _by_name(optimizer_state: dict[str, Any], weights: Tensors) -> dict[str, Any]:
