@@ -99,6 +99,8 @@ export type Effect =
       withinMs?: number
       afterLead?: boolean
       goesOn?: boolean
+      /** At the lead: the member whose loss has ended the attempt. Its program is not waited for. */
+      lost?: PeerId
       /** Kills the sandbox first, without SIGTERM, because the other members keep training. */
       kill?: true
     }

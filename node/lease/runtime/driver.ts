@@ -11,6 +11,7 @@ import { withoutMarks } from '../../files/transfer/log-marks.ts'
 import type { ImageSettings } from '../image/settings.ts'
 import { hostPort } from './ray/arguments.ts'
 import { RayPort } from './ray/ports.ts'
+import { shutDown, type StartHelper } from './shutdown.ts'
 import { copyStderr } from './stderr-copy.ts'
 import { lastLines } from './tail.ts'
 
@@ -77,7 +78,8 @@ export interface Driver {
   /** Lets a program go on that was started with `held`. */
   begin(): void
   /**
-   * Sends SIGTERM, and SIGKILL after `graceMs` (default 1500). Resolves when the program has ended.
+   * Sends SIGTERM, and SIGKILL after `graceMs` (default 1500). Resolves when the program has ended. A further call can
+   * only shorten the time.
    * @param isSignaled whether it has had its SIGTERM. A second one would interrupt the handler that saves its work
    */
   stop(graceMs?: number, isSignaled?: boolean): Promise<DriverExit>
@@ -87,7 +89,8 @@ export interface Driver {
 export const MAX_LOG_BYTES = 64 * 1024 * 1024
 /** The reported end of a program whose log grew too large. */
 const KILLED = { code: null, signal: 'SIGKILL' } as const
-const GRACE_MS = 1500
+/** The grace period of a program that has nothing to save. Only its first process gets SIGTERM. */
+export const SHORT_GRACE_MS = 1500
 /** Workers of an engine can print hundreds of lines after the error that ended it. */
 const LOOKED_AT_BYTES = 256 * 1024
 const RAY_MESSAGE_LINES = 20
@@ -211,7 +214,15 @@ export function areHarmless(env: Record<string, string>): boolean {
 }
 
 /** Watches a started program until it ends, and kills it if its log grows too large. */
-export function followDriver(running: SandboxProcess, options: DriverOptions, memoryMib: number): Driver {
+export function followDriver(
+  running: SandboxProcess,
+  options: DriverOptions,
+  memoryMib: number,
+  startShutdownHelper?: StartHelper
+): Driver {
+  const deadline = Promise.withResolvers<void>()
+  let shutdown: Promise<void> | undefined
+  let firstExit: Pick<DriverExit, 'signal'> | undefined
   let logLimitHit = false
   const maxBytes = options.maxLogBytes ?? MAX_LOG_BYTES
   const { stderrFile } = options
@@ -221,9 +232,13 @@ export function followDriver(running: SandboxProcess, options: DriverOptions, me
     if (logLimitHit || Math.max(sizeOf(options.logFile), stderrBytes()) <= maxBytes) return
     logLimitHit = true
     running.kill('SIGKILL')
+    deadline.resolve()
   })
   const endCopy = stderrFile === undefined ? undefined : copyStderr(stderrFile, options.logFile, maxBytes)
   const exited = running.exited.then(async (exit) => {
+    firstExit = exit
+    // The processes below the first one may still be saving, and printing.
+    await shutdown
     stopWatching()
     await endCopy?.()
     // The program can end by itself before its long log is noticed. The rest of the log is lost all the same.
@@ -241,9 +256,13 @@ export function followDriver(running: SandboxProcess, options: DriverOptions, me
     pid: running.pid,
     exited,
     begin: () => void running.stdin.end('\n'),
-    async stop(graceMs = GRACE_MS, isSignaled = false) {
-      if (!isSignaled) running.kill('SIGTERM')
-      using _ = setTimeout(() => running.kill('SIGKILL'), graceMs)
+    async stop(graceMs = SHORT_GRACE_MS, isSignaled = false) {
+      using _ = setTimeout(deadline.resolve, graceMs)
+      // Slurm signals every process. A script then exits before this call, while its program is saving.
+      const maySave = graceMs > SHORT_GRACE_MS && (firstExit === undefined || firstExit.signal === 'SIGTERM')
+      const startHelper = maySave ? startShutdownHelper : undefined
+      shutdown ??= shutDown(running, startHelper, deadline.promise, isSignaled || firstExit !== undefined)
+      await shutdown
       return await exited
     }
   }

@@ -45,6 +45,7 @@ import { RayPort } from './ray/ports.ts'
 import { programSource } from './programs.ts'
 import { type PackedOutput, packerSpec, type PackOutputOptions, receiveOutput } from './pack-output.ts'
 import type { PrepareOptions, RayEvent, RayHost, RayPart, StartOptions, WorkerOptions } from './runtime.ts'
+import { shutdownSpec, type StartHelper } from './shutdown.ts'
 import { type FileTail, followFile, lastLines } from './tail.ts'
 
 const LAUNCHER = 'ray/launch.py'
@@ -142,7 +143,8 @@ export class RayLease {
     const input = options.held === true ? {} : ({ stdin: 'ignore' } as const)
     const running = await this.#exec(() => ({ ...this.#programSpec(options), ...input }))
     running.stdin.on('error', () => {})
-    const driver = followDriver(running, options, this.#options.limits.memoryMib)
+    const startHelper: StartHelper = (pids) => this.#exec(() => shutdownSpec(pids, options.logFile, this.#root))
+    const driver = followDriver(running, options, this.#options.limits.memoryMib, startHelper)
     this.#drivers.add(driver)
     void driver.exited.then(() => this.#drivers.delete(driver))
     // If the sandbox is killed, its program is too. The end of the sandbox is reported first, because it is the reason.

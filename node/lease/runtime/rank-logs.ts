@@ -1,6 +1,7 @@
 /** With `--per-node` the job's command runs on every member. The logs of all their processes are merged. */
 import { appendFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
+import { aborted } from 'node:util'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import { MAX_LOG_BYTES } from './driver.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
@@ -83,6 +84,14 @@ export class RankLogs {
       const following = this.#follow(member).catch(() => {})
       this.#followers.set(member.peer, following)
     }
+  }
+
+  /** Waits until the logs of the other members have ended or cannot be reached, or until the signal aborts. */
+  async othersEnded(signal: AbortSignal): Promise<void> {
+    const { self, lost } = this.#options
+    this.#draining.abort()
+    const others = [...this.#followers].filter(([peer]) => peer !== self && lost?.has(peer) !== true)
+    await Promise.race([Promise.all(others.map(([, following]) => following)), aborted(signal, this)])
   }
 
   /** Waits for the last lines of processes that were told to end, and completes the merged log. */

@@ -2,6 +2,7 @@
 import { has } from '../../machine/privileged/abilities.ts'
 import type { Effect, LeaseKey } from '../../../protocol/effects.ts'
 import { EndCause } from '../../../protocol/messages/messages.ts'
+import { SHORT_GRACE_MS } from '../runtime/driver.ts'
 import type { RayEvent } from '../runtime/runtime.ts'
 import { lastLines } from '../runtime/tail.ts'
 import { type DiskWatch, watchDisks } from './disk-watch.ts'
@@ -16,9 +17,6 @@ import { LeaseStart } from './lease-start.ts'
  * on two cores, this brings the tunnels up 100 ms earlier and does not delay Ray.
  */
 const MESH_FIRST_MS = 250
-
-/** The grace period of processes that have nothing to save. */
-const SHORT_GRACE_MS = 1500
 
 type StartWork = Extract<Effect, { type: 'startWork' }>
 type StartProgram = Extract<Effect, { type: 'startProgram' }>
@@ -278,6 +276,8 @@ export class LeaseWork {
     // A program that had to be killed may have left half a file.
     if (saving?.goesOn === true && !over.aborted) await this.parts.saving.finish(over)
     else await this.parts.saving.end()
+    // Other ranks may still be saving, with the lead's Ray, storage and log.
+    if (saving !== undefined) await this.parts.program.ranksEnded(over)
     this.#ended.abort()
     // Abort the downloads: no program needs them now, and they would block the steps below.
     this.parts.data?.abort()

@@ -43,6 +43,7 @@ export function createWork(options: WorkOptions): WorkRuntime {
   const stop = (effect: Extract<WorkEffect, { type: 'stopWork' }>): void => {
     const work = works.get(effect.lease)
     if (work === undefined || work.epoch !== effect.epoch) return stopUnknown(options, effect)
+    if (effect.lost !== undefined) work.parts.program.lost(effect.lost)
     if (effect.kill === true) work.skipSigterm()
     if (effect.withinMs !== undefined) work.limitGrace(effect.withinMs)
     const { graceMs, afterLead = false, goesOn = false } = effect

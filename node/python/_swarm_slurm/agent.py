@@ -58,6 +58,11 @@ class Agent:
             self._server = socket.create_server(os.path.join(os.environ[STATE], "agent"), family=socket.AF_UNIX)
         Thread(target=self._accept, daemon=True).start()
 
+    def wait_for_tasks(self) -> None:
+        """The end of the job's grace period is the deadline."""
+        while self.running:
+            time.sleep(0.1)
+
     def _accept(self) -> None:
         while True:
             Thread(target=self._answer, args=[Connection(self._server.accept()[0].detach())], daemon=True).start()

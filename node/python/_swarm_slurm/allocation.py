@@ -22,6 +22,11 @@ class Unsupported(Exception):
     """The script needs something of Slurm that a job does not have."""
 
 
+def stop_marker() -> Path:
+    """Exists once Swarm stops the job. Each node then signals its own tasks."""
+    return Path(os.environ[STATE], "stopping")
+
+
 def fail_job(reason: str) -> None:
     """Most scripts continue after a failed command, and would exit with 0 without its result."""
     print(reason, file=sys.stderr, flush=True)

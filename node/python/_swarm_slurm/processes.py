@@ -8,13 +8,20 @@ import signal
 import subprocess
 from collections.abc import Callable
 from contextlib import suppress
-from threading import Timer
+from threading import Event, Thread, Timer
 from time import monotonic
+
+from _swarm_shutdown.processes import Process, all_processes
+from _swarm_shutdown.shutdown import Shutdown
 
 from .allocation import exit_code
 
 KILL_AFTER_S = 30
 DRAIN_S = 2
+PR_SET_CHILD_SUBREAPER = 36
+
+# Each event is set when no process of that script or task is left.
+_shutdowns: dict[subprocess.Popen[bytes], Event] = {}
 
 
 def send_signal(process: subprocess.Popen[bytes], number: int) -> None:
@@ -28,14 +35,44 @@ def later(seconds: float, action: Callable[[], None]) -> None:
     timer.start()
 
 
-def stop(process: subprocess.Popen[bytes]) -> None:
-    def kill() -> None:
-        if process.poll() is None:
-            send_signal(process, signal.SIGKILL)
+def stop(process: subprocess.Popen[bytes], kill_after_s: float | None = KILL_AFTER_S, is_script: bool = False) -> None:
+    """Begins its graceful shutdown, once. Without a time, the end of the job's grace period kills it."""
+    if process.poll() is not None:
+        return
+    deadline = Event()
+    finished = Event()
+    if _shutdowns.setdefault(process, finished) is not finished:
+        return
 
-    if process.poll() is None:
-        send_signal(process, signal.SIGTERM)
-        later(KILL_AFTER_S, kill)
+    def shut_down() -> None:
+        try:
+            session = [each for each in all_processes() if each.session == process.pid]
+            first = [process.pid, *(blocking_commands(process.pid, session) if is_script else [])]
+            Shutdown(first, [each.pid for each in session]).run(deadline)
+        finally:
+            finished.set()
+
+    Thread(target=shut_down, daemon=True).start()
+    if kill_after_s is not None:
+        later(kill_after_s, deadline.set)
+
+
+def blocking_commands(script: int, session: list[Process]) -> list[int]:
+    """A shell runs its trap only after its foreground command. Batch scripts rely on Slurm to signal that too."""
+    if not any(each.pid == script and each.handles_sigterm() for each in session):
+        return []
+    return [each.pid for each in session if each.parent == script and not each.is_in_background()]
+
+
+def adopt_orphans() -> None:
+    """Swarm signals the orphans of a job that it stops, so they would get SIGTERM a second time."""
+    import ctypes  # Slow, and not needed before.
+
+    ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+
+
+def is_shutting_down(process: subprocess.Popen[bytes]) -> bool:
+    return process in _shutdowns and not _shutdowns[process].is_set()
 
 
 def follow(process: subprocess.Popen[bytes], write: Callable[[int, bytes], None]) -> int:
@@ -45,7 +82,7 @@ def follow(process: subprocess.Popen[bytes], write: Callable[[int, bytes], None]
     pending = {1: b"", 2: b""}
     deadline = None
     while streams:
-        if deadline is None and process.poll() is not None:
+        if deadline is None and process.poll() is not None and not is_shutting_down(process):
             deadline = monotonic() + DRAIN_S
         # One more read empties the pipes, however long the last write took.
         is_last = deadline is not None and monotonic() > deadline
@@ -62,5 +99,7 @@ def follow(process: subprocess.Popen[bytes], write: Callable[[int, bytes], None]
     for stream, data in pending.items():
         write(stream, data)
     code = exit_code(process.wait())
+    if process in _shutdowns:
+        _shutdowns[process].wait()
     send_signal(process, signal.SIGKILL)
     return code

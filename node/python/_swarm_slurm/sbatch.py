@@ -19,8 +19,8 @@ from pathlib import Path
 from _swarm_root import ROOT
 
 from .agent import CONNECT_S, Agent, connect, signal_tasks
-from .allocation import HOSTS, STATE, Unsupported, fail_job, file_name, job_variables
-from .processes import follow, later, send_signal, stop
+from .allocation import HOSTS, STATE, Unsupported, fail_job, file_name, job_variables, stop_marker
+from .processes import adopt_orphans, follow, later, send_signal, stop
 
 # Without Swarm's defaults for it, mpirun takes its ranks from Slurm's variables and starts them with srun.
 MPI_PLACEMENT = r"SWARM_MPI_HOSTS|HYDRA_(HOST_FILE|LAUNCHER.*)|(OMPI|PRTE)_MCA_(plm.*|ras|rmaps.*|.*_hostfile)"
@@ -63,16 +63,22 @@ def serve(agent: Agent) -> int:
     """Swarm ends the job if the first node is lost."""
 
     def terminate(*_: object) -> None:
-        tasks = list(agent.running)
-        for process in tasks:
-            send_signal(process, signal.SIGTERM)
-        for process in tasks:
-            process.wait()
+        stop_job(agent)
+        agent.wait_for_tasks()
         sys.exit(128 + signal.SIGTERM)
 
     signal.signal(signal.SIGTERM, terminate)
     agent.finished.wait()
     return 0
+
+
+def stop_job(agent: Agent, script: subprocess.Popen[bytes] | None = None) -> None:
+    stop_marker().touch()
+    adopt_orphans()
+    if script is not None:
+        stop(script, kill_after_s=None, is_script=True)
+    for task in list(agent.running):
+        stop(task, kill_after_s=None)
 
 
 def install_commands(folder: Path) -> None:
@@ -151,22 +157,15 @@ def run_script(options: argparse.Namespace, agent: Agent) -> int:
 
         def expire() -> None:
             fail_job(f"the array task reached its time limit of {options.seconds} s; raise it with --max-time")
-            stop(process)
+            stop(process, is_script=True)
 
-        stopped: list[subprocess.Popen[bytes]] = []
-
-        def terminate(number: int, _: object) -> None:
-            stopped.extend(agent.running)
-            for each in (process, *stopped):
-                send_signal(each, number)
-
-        signal.signal(signal.SIGTERM, terminate)
+        signal.signal(signal.SIGTERM, lambda *_: stop_job(agent, process))
         if options.seconds:
             later(float(options.seconds), expire)
         if options.signal:
             schedule_signal(options.signal, process)
         code = follow(process, write)
         # Tasks may use the job's grace period to save their work.
-        for task in stopped:
-            task.wait()
+        if stop_marker().exists():
+            agent.wait_for_tasks()
         return code

@@ -19,7 +19,18 @@ from threading import Thread
 from typing import BinaryIO
 
 from .agent import connect, signal_tasks
-from .allocation import ADDRESSES, HOSTS, STATE, Unsupported, compress, exit_code, fail_job, file_name, prefixed
+from .allocation import (
+    ADDRESSES,
+    HOSTS,
+    STATE,
+    Unsupported,
+    compress,
+    exit_code,
+    fail_job,
+    file_name,
+    prefixed,
+    stop_marker,
+)
 from .processes import later
 from .step import Task, locked, place, read_options
 from .sync import receive_changes, send_changes
@@ -58,11 +69,19 @@ def srun(words: list[str]) -> int:
             changes = {name: own.get(name) for name in {*initial, *own} if own.get(name) != initial.get(name)}
             folder = cwd.relative_to(root) if cwd.is_relative_to(root) else cwd
             peers[rank].send({"argv": options.argv, "cwd": str(folder), "changes": changes, "gpus": tasks[rank].gpus})
+        signal.signal(signal.SIGTERM, on_sigterm)
         Thread(target=broadcast_input, args=[peers, options.input != "none"], daemon=True).start()
         code = collect(peers, [open_outputs(options, own, held) for own in environments], options)
-        if IN_MPIRUN not in env:
+        # The nodes of a stopped job return their files themselves.
+        if IN_MPIRUN not in env and not stop_marker().exists():
             synchronize("pull", others, root)
         return code
+
+
+def on_sigterm(number: int, _: object) -> None:
+    """In a stopped job, srun stays to pass on what its tasks print while they save. Otherwise its exit stops them."""
+    if not stop_marker().exists():
+        os._exit(128 + number)
 
 
 def mpirun(name: str, words: list[str]) -> int:

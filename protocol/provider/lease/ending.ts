@@ -85,11 +85,13 @@ export function stopWork(turn: Turn, row: LeaseRow, pack: boolean, afterLead = f
   const ms = pack ? Math.min(graceMs(row.commit, row.ending?.cause), withinMs) : 0
   const goesOn = mayResume(row.commit, row.ending?.cause)
   const saving = ms === 0 ? {} : { graceMs: ms, ...(afterLead && { afterLead }), ...(goesOn && { goesOn }) }
+  const outcome = turn.gang(row.lease)?.outcome
   turn.effects.push({
     type: 'stopWork',
     lease: row.lease,
     epoch: row.epoch,
     pack,
+    ...(outcome?.cause === EndCause.providerLost && { lost: outcome.peer }),
     ...saving,
     ...(withinMs < Infinity && { withinMs })
   })

@@ -38,6 +38,7 @@ const RETRY_MS = 100
 const MAX_RETRY_MS = 5000
 
 type StartProgram = Extract<Effect, { type: 'startProgram' }>
+type SetUp = (logFile: string) => Promise<Outcome | undefined>
 /** The job's command, and with `--per-node` the rank of this member's process. */
 type Execution = Pick<StartProgram, 'command'> & { rank: number | undefined }
 
@@ -150,7 +151,15 @@ export class LeaseProgram {
   }
 
   /** Runs the program to its end. @param setUp runs first, and prevents the program by resolving with an outcome */
-  async run(start: StartProgram, setUp?: (logFile: string) => Promise<Outcome | undefined>): Promise<Outcome> {
+  async run(start: StartProgram, setUp?: SetUp): Promise<Outcome> {
+    try {
+      return await this.#run(start, setUp)
+    } finally {
+      this.#own?.complete()
+    }
+  }
+
+  async #run(start: StartProgram, setUp: SetUp | undefined): Promise<Outcome> {
     const { self, emit, timeStep, network, info } = this.#options
     const { features, termMs = 0 } = info() ?? {}
     // Computed before the setup script, which counts towards the time limit, but set after it, since a per-job value
@@ -159,16 +168,12 @@ export class LeaseProgram {
     const rank = start.rank === undefined ? {} : { rank: start.rank }
     await this.#openLog(start)
     const failed = await setUp?.(this.#logFile(start.rank))
-    if (failed !== undefined) {
-      this.#own?.complete()
-      return failed
-    }
+    if (failed !== undefined) return failed
     if (features?.includes(Feature.slurm)) this.addVariables({ SLURM_JOB_END_TIME: String(endsAt) })
     this.#driver = await timeStep('program start', async () => await this.#start(start))
     emit('program:running', rank)
     const exit = await this.#driver.exited
     await this.#options.onExit?.()
-    this.#own?.complete()
     const reason = this.#killReason
     const peer = (exit.starvedAddress === undefined ? undefined : network.peerAt(exit.starvedAddress)) ?? self
     const outcome = outcomeOf(reason === '' ? exit : { ...exit, logLimitHit: true, summary: reason }, peer)
@@ -300,6 +305,11 @@ export class LeaseProgram {
   /** Ends this member's process. @param graceMs how long it may take to end by itself */
   async stop(graceMs?: number, isSignaled?: boolean): Promise<void> {
     await (this.#driver ?? (await this.#held))?.stop(graceMs, isSignaled)
+  }
+
+  /** At the lead of a job with `--per-node`, resolves when the other ranks have ended, or when the signal aborts. */
+  async ranksEnded(signal: AbortSignal): Promise<void> {
+    await this.#ranks?.othersEnded(signal)
   }
 
   /** Closes the log, so that its followers reach EOF. With `--per-node` waits for the last lines of all ranks. */

@@ -14,6 +14,7 @@ export interface ProcessId {
 interface Stat {
   state: string
   parent: number
+  session: number
   flags: number
   startTime: string
 }
@@ -28,7 +29,13 @@ function statOf(pid: number): Stat | undefined {
     const fields = text.slice(text.lastIndexOf(')') + 2).split(' ')
     const state = fields[0] ?? 'Z'
     if (state === 'Z' || state === 'X') return undefined
-    return { state, parent: Number(fields[1]), flags: Number(fields[6]), startTime: fields[19] ?? '' }
+    return {
+      state,
+      parent: Number(fields[1]),
+      session: Number(fields[3]),
+      flags: Number(fields[6]),
+      startTime: fields[19] ?? ''
+    }
   } catch {
     return undefined
   }
@@ -93,6 +100,22 @@ export function identifyAll(pids: readonly number[]): ProcessId[] {
 /** The children of a process among `candidates` (by default all processes), oldest first. */
 export function childrenOf(pid: number, candidates: readonly number[] = allPids()): ProcessId[] {
   return identifyAll(candidates.filter((candidate) => statOf(candidate)?.parent === pid))
+}
+
+/** The processes in a leader's session, and its children that have left it, oldest first. */
+export function sessionOf(leader: number): ProcessId[] {
+  const isMember = (stat: Stat | undefined): boolean => stat?.session === leader || stat?.parent === leader
+  return identifyAll(allPids().filter((pid) => isMember(statOf(pid))))
+}
+
+/** The pids of a process in its PID namespaces, the innermost last. Empty if it is gone. */
+export function namespacePids(pid: number): number[] {
+  try {
+    const [, pids] = /^NSpid:\t(.+)$/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1')) ?? []
+    return pids?.split('\t').map(Number) ?? [pid]
+  } catch {
+    return []
+  }
 }
 
 /** The command line of a process as a list. Empty if it is gone. */

@@ -1,0 +1,75 @@
+/**
+ * Graceful shutdown of a program. `node/python/_swarm_shutdown` signals its processes from inside the sandbox, which
+ * needs no privileges and is the same at every sandbox level.
+ */
+import { namespacePids, parentOf, sessionOf } from '../../machine/privileged/host/process-table.ts'
+import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
+import { Inside, RUNTIME_PYTHON } from '../sandbox/spec.ts'
+
+/** The time that the helper has to kill the program. It runs as the job's user, so the job can keep it from that. */
+const KILL_MS = 2000
+
+/** A program's processes, by their pids inside the sandbox. */
+export interface ProgramPids {
+  /** Empty if all processes have had SIGTERM already. */
+  first: number[]
+  session: number[]
+}
+
+export type StartHelper = (pids: ProgramPids) => Promise<SandboxProcess>
+
+export function shutdownSpec(pids: ProgramPids, logFile: string, root: string): ExecSpec {
+  const script = `${root}${Inside.swarm}/_swarm_shutdown/main.py`
+  return {
+    argv: [root + RUNTIME_PYTHON, '-I', '-S', script, JSON.stringify(pids)],
+    env: { LANG: 'C.UTF-8' },
+    cwd: '/',
+    stdout: logFile
+  }
+}
+
+/**
+ * Resolves when all of the program's processes have exited, or were killed at the deadline. If the helper fails, as in a
+ * sandbox that is out of pids, only the first process gets SIGTERM.
+ * @param isSignaled whether all processes have had SIGTERM. A second one would interrupt their handlers
+ */
+export async function shutDown(
+  program: SandboxProcess,
+  startHelper: StartHelper | undefined,
+  deadline: Promise<void>,
+  isSignaled: boolean
+): Promise<void> {
+  const helper = startHelper && (await tryToStart(startHelper, program.pid, isSignaled))
+  const isDone = helper !== undefined && (await followHelper(helper, deadline))
+  if (!isDone && !isSignaled) program.kill('SIGTERM')
+  const hasExited = await Promise.race([program.exited.then(() => true), deadline.then(() => false)])
+  if (!hasExited) program.kill('SIGKILL')
+}
+
+async function tryToStart(
+  start: StartHelper,
+  leader: number,
+  isSignaled: boolean
+): Promise<SandboxProcess | undefined> {
+  const { first, session } = programPids(leader)
+  if (session.length === 0) return undefined
+  return await start({ first: isSignaled ? [] : first, session }).catch(() => undefined)
+}
+
+/** The leader of a program's session is its first process, or that one's parent outside the sandbox's PID namespace. */
+function programPids(leader: number): ProgramPids {
+  const members = sessionOf(leader).map(({ pid }) => ({ pid, pids: namespacePids(pid) }))
+  const depth = Math.max(...members.map(({ pids }) => pids.length))
+  const inside = members.filter(({ pids }) => pids.length === depth)
+  const first = inside.find(({ pid }) => pid === leader || parentOf(pid) === leader)
+  return { first: first?.pids.slice(-1) ?? [], session: inside.flatMap(({ pids }) => pids.slice(-1)) }
+}
+
+/** Resolves with whether the helper has done its work. */
+async function followHelper(helper: SandboxProcess, deadline: Promise<void>): Promise<boolean> {
+  helper.stdin.on('error', () => {})
+  await Promise.race([helper.exited, deadline])
+  helper.stdin.end()
+  using _ = setTimeout(() => helper.kill('SIGKILL'), KILL_MS)
+  return (await helper.exited).code === 0
+}

@@ -1,0 +1,85 @@
+"""Reads processes and their pipes from /proc. A process can exit at any time, so none of this raises."""
+
+from __future__ import annotations
+
+import os
+import re
+import signal
+import stat
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+
+class PipeEnd(NamedTuple):
+    inode: int
+    is_writable: bool
+
+
+@dataclass(frozen=True)
+class Process:
+    """Identified by pid and start time, since pids are reused."""
+
+    pid: int
+    start_ticks: int
+    name: str = field(compare=False)
+    parent: int = field(compare=False)
+    session: int = field(compare=False)
+
+    def send(self, number: int) -> None:
+        with suppress(ProcessLookupError, PermissionError):
+            os.kill(self.pid, number)
+
+    def is_in_background(self) -> bool:
+        """POSIX shells make the commands that they start with `&` ignore SIGQUIT."""
+        return self._has_signal(b"SigIgn", signal.SIGQUIT)
+
+    def handles_sigterm(self) -> bool:
+        return self._has_signal(b"SigCgt", signal.SIGTERM)
+
+    def pipes(self) -> dict[int, PipeEnd]:
+        """By file descriptor."""
+        found = {}
+        with suppress(OSError):
+            for name in os.listdir(f"/proc/{self.pid}/fd"):
+                path = f"/proc/{self.pid}/fd/{name}"
+                with suppress(OSError):
+                    target = os.stat(path)
+                    if stat.S_ISFIFO(target.st_mode):
+                        found[int(name)] = PipeEnd(target.st_ino, bool(os.lstat(path).st_mode & stat.S_IWUSR))
+        return found
+
+    def _has_signal(self, mask: bytes, number: int) -> bool:
+        match = re.search(rb"\n%b:\t(\w+)" % mask, _read(self.pid, "status"))
+        return match is not None and bool(int(match[1], 16) & (1 << (number - 1)))
+
+
+def _read(pid: int, name: str) -> bytes:
+    with suppress(OSError), open(f"/proc/{pid}/{name}", "rb", buffering=0) as file:
+        return file.read()
+    return b""
+
+
+def read_process(pid: int) -> Process | None:
+    """Zombies count as gone."""
+    head, _, tail = _read(pid, "stat").rpartition(b")")
+    fields = tail.split()
+    if not fields or fields[0] in (b"Z", b"X"):
+        return None
+    name = head.partition(b"(")[2].decode(errors="replace")
+    return Process(pid, int(fields[19]), name, parent=int(fields[1]), session=int(fields[3]))
+
+
+def all_processes() -> list[Process]:
+    found = (read_process(int(name)) for name in os.listdir("/proc") if name.isdigit())
+    return [process for process in found if process is not None]
+
+
+def with_descendants(roots: list[Process], among: list[Process]) -> list[Process]:
+    children: dict[int, list[Process]] = {}
+    for process in among:
+        children.setdefault(process.parent, []).append(process)
+    found = list(roots)
+    for process in found:
+        found.extend(children.pop(process.pid, []))
+    return list(dict.fromkeys(found))
