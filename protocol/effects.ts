@@ -101,6 +101,8 @@ export type Effect =
       goesOn?: boolean
       /** At the lead: the member whose loss has ended the attempt. Its program is not waited for. */
       lost?: PeerId
+      /** At the lead: a member that is leaving, and needs the run's storage for its last files. */
+      afterMember?: PeerId
       /** Kills the sandbox first, without SIGTERM, because the other members keep training. */
       kill?: true
     }

@@ -4485,6 +4485,9 @@ export namespace swarm {
         /** Heartbeat hearsLead. */
         hearsLead?: (boolean|null);
 
+        /** Heartbeat stopping. */
+        stopping?: (boolean|null);
+
         /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link swarm.Heartbeat.verify|verify} messages.
          * @param message Heartbeat message or plain object to encode
@@ -4549,6 +4552,9 @@ export namespace swarm {
 
             /** Heartbeat hearsLead */
             hearsLead?: (boolean|null);
+
+            /** Heartbeat stopping */
+            stopping?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

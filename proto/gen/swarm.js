@@ -8862,6 +8862,7 @@ Heartbeat.prototype.preparing = null;
 Heartbeat.prototype.held = null;
 Heartbeat.prototype.leavingMs = null;
 Heartbeat.prototype.hearsLead = null;
+Heartbeat.prototype.stopping = null;
 
 let $oneOfFields;
 
@@ -8880,6 +8881,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Heartbeat.prototype, "_hearsLead", {
 get: $util.oneOfGetter($oneOfFields = ["hearsLead"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Heartbeat.prototype, "_stopping", {
+get: $util.oneOfGetter($oneOfFields = ["stopping"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -8908,6 +8915,8 @@ if (message.leavingMs != null && $Object.hasOwnProperty.call(message, "leavingMs
 writer.uint32(64).uint64(message.leavingMs);
 if (message.hearsLead != null && $Object.hasOwnProperty.call(message, "hearsLead"))
 writer.uint32(72).bool(message.hearsLead);
+if (message.stopping != null && $Object.hasOwnProperty.call(message, "stopping"))
+writer.uint32(80).bool(message.stopping);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -9013,6 +9022,13 @@ message.hearsLead = reader.bool();
 message._hearsLead = "hearsLead";
 continue;
 }
+case 10: {
+if (wireType !== 0)
+break;
+message.stopping = reader.bool();
+message._stopping = "stopping";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -9096,6 +9112,8 @@ else
 object.leavingMs = options.longs === $String ? $util.Long.prototype.toString.call(message.leavingMs) : options.longs === $Number ? new $util.LongBits(message.leavingMs.low >>> 0, message.leavingMs.high >>> 0).toNumber(true) : message.leavingMs;
 if (message.hearsLead != null && $Object.hasOwnProperty.call(message, "hearsLead"))
 object.hearsLead = message.hearsLead;
+if (message.stopping != null && $Object.hasOwnProperty.call(message, "stopping"))
+object.stopping = message.stopping;
 return object;
 };
 

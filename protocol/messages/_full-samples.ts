@@ -87,6 +87,8 @@ function full(body: Message): Message {
     case 'tunnelOffer':
     case 'tunnelAnswer':
       return { ...body, streams: 2 }
+    case 'heartbeat':
+      return { ...body, stopping: true }
     case 'exited':
       return { ...body, sync }
     case 'result':

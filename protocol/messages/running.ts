@@ -27,6 +27,8 @@ export interface Heartbeat extends OfLease {
   leavingMs?: number
   /** To the requester: this member has recently heard from the lead. Older versions never set it. */
   hearsLead?: true
+  /** To the lead, with `perNode`: this provider has withdrawn, and its rank is saving. Older versions never set it. */
+  stopping?: true
 }
 
 /** A failed program under inspection. `outcome` omits the log lines, and the lease lasts at most `leftMs` longer. */

@@ -3,7 +3,7 @@
  * done at once.
  */
 import type { Effect } from '../effects.ts'
-import type { Report } from '../inputs.ts'
+import type { Command, Report } from '../inputs.ts'
 import type { Commit, Message, MessageType, PeerId, Terms } from '../messages/messages.ts'
 import { Bench } from './_bench.ts'
 import { awardOf, commitOf, named, NEEDS, peers, REQUESTER, SETTINGS, signedBy, TERMS } from './_fixtures.ts'
@@ -69,6 +69,12 @@ export class Net {
 
   report(node: PeerId, report: Report): this {
     this.node(node).report(report)
+    this.#collect(node)
+    return this.#drain()
+  }
+
+  command(node: PeerId, command: Command): this {
+    this.node(node).feed({ type: 'command', command })
     this.#collect(node)
     return this.#drain()
   }

@@ -2,6 +2,7 @@
 import type { Command } from '../inputs.ts'
 import { type EndCause, type MessageOf, RefusalCode } from '../messages/messages.ts'
 import { sendLatest, decideOutcome, endUnstarted } from './gang/gang.ts'
+import { announceStop } from './gang/heartbeat.ts'
 import { endLease } from './lease/ending.ts'
 import { dropHold } from './lease/hold.ts'
 import { rows } from './units.ts'
@@ -49,6 +50,9 @@ export function endLeases(turn: Turn, { cause, job, requesters }: Extract<Comman
   for (const row of rows(turn)) {
     if ((job ?? row.job) !== row.job || requesters?.includes(row.requester) === false) continue
     if (row.phase === LeasePhase.held) dropHold(turn, row, RefusalCode.draining, 'hold:released')
-    else if (isLive(row.phase)) endLease(turn, row, cause, 'the provider stopped')
+    else if (isLive(row.phase)) {
+      endLease(turn, row, cause, 'the provider stopped')
+      announceStop(turn, row.lease)
+    }
   }
 }

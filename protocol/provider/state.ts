@@ -227,6 +227,8 @@ export interface MemberState extends InitialMember {
   syncs?: Record<PeerId, SyncState>
   /** At the lead: when training processes began to exclude a member that has not been declared lost. */
   disputeMono?: number | undefined
+  /** At the lead: the member that ended the attempt by announcing its stop. Its LeaseEnd is still to come. */
+  stopping?: PeerId
   /** The channel's latest balance, once it has had room for this lease. */
   deposit?: { balanceMicro: number; readMono: number }
   /** Whether the last read of the channel has failed. */

@@ -1,7 +1,7 @@
 /** Does the work of one lease: network, sandbox, working directory, mesh, Ray, program and output. */
 import { has } from '../../machine/privileged/abilities.ts'
 import type { Effect, LeaseKey } from '../../../protocol/effects.ts'
-import { EndCause } from '../../../protocol/messages/messages.ts'
+import { EndCause, type PeerId } from '../../../protocol/messages/messages.ts'
 import { SHORT_GRACE_MS } from '../runtime/driver.ts'
 import type { RayEvent } from '../runtime/runtime.ts'
 import { lastLines } from '../runtime/tail.ts'
@@ -31,6 +31,8 @@ interface Saving {
   graceMs: number
   /** Whether the program at the lead may need this member meanwhile. */
   afterLead: boolean
+  /** A member that needs this one until it has saved. */
+  afterMember?: PeerId | undefined
   /** Whether another attempt may resume from what they save. */
   goesOn: boolean
 }
@@ -249,11 +251,10 @@ export class LeaseWork {
     void this.parts.program.stop(0)
   }
 
-  /** Resolves when the program at the lead has ended, which then closes its job API, or when the signal aborts. */
-  async #leadEnded(signal: AbortSignal): Promise<void> {
-    const driver = this.#options.info()?.driver
-    const lead = this.parts.network.members.find(({ peer }) => peer === driver)
-    if (lead !== undefined && driver !== this.#options.self) await this.parts.jobApi.closedAt(lead.address, signal)
+  /** Resolves when another member has saved its work, after which it closes its job API, or when the signal aborts. */
+  async #memberEnded(peer: PeerId | undefined, signal: AbortSignal): Promise<void> {
+    const member = this.parts.network.members.find((each) => each.peer === peer)
+    if (member !== undefined && peer !== this.#options.self) await this.parts.jobApi.closedAt(member.address, signal)
   }
 
   async #stop(pack: boolean, saving: Saving | undefined): Promise<void> {
@@ -272,12 +273,13 @@ export class LeaseWork {
     const graceMs = this.#savingOver.signal.aborted ? 0 : (saving?.graceMs ?? SHORT_GRACE_MS)
     await this.parts.program.stop(graceMs, this.parts.saving.isSignaled)
     await this.parts.setup.stopped()
-    if (saving?.afterLead === true) await this.#leadEnded(over)
+    if (saving?.afterLead === true) await this.#memberEnded(this.#options.info()?.driver, over)
     // A program that had to be killed may have left half a file.
     if (saving?.goesOn === true && !over.aborted) await this.parts.saving.finish(over)
     else await this.parts.saving.end()
     // Other ranks may still be saving, with the lead's Ray, storage and log.
     if (saving !== undefined) await this.parts.program.ranksEnded(over)
+    await this.#memberEnded(saving?.afterMember, over)
     this.#ended.abort()
     // Abort the downloads: no program needs them now, and they would block the steps below.
     this.parts.data?.abort()

@@ -46,8 +46,13 @@ export function createWork(options: WorkOptions): WorkRuntime {
     if (effect.lost !== undefined) work.parts.program.lost(effect.lost)
     if (effect.kill === true) work.skipSigterm()
     if (effect.withinMs !== undefined) work.limitGrace(effect.withinMs)
-    const { graceMs, afterLead = false, goesOn = false } = effect
-    const saving = graceMs && { graceMs: Math.min(graceMs, options.maxGraceMs ?? Infinity), afterLead, goesOn }
+    const { graceMs, afterLead = false, afterMember, goesOn = false } = effect
+    const saving = graceMs && {
+      graceMs: Math.min(graceMs, options.maxGraceMs ?? Infinity),
+      afterLead,
+      afterMember,
+      goesOn
+    }
     void work.stop(effect.pack, saving || undefined).then(
       () => {
         if (works.get(effect.lease) === work) works.delete(effect.lease)

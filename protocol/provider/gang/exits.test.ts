@@ -185,3 +185,27 @@ test('a member that could not keep its output says why', (t) => {
   net.report(a, { type: 'stopped', ...net.node(a).about(), output: undefined, log: undefined, lost })
   t.like(net.last('leaseEnd', a), { cause: 'succeeded', output: undefined, lost })
 })
+
+test('when a provider stops, all ranks get their grace period at once, and the result waits for its files', (t) => {
+  const net = new Net(3)
+  net.form([a, b, c], {}, perNode)
+  net.withhold = (effect, node) => effect.type === 'stopWork' && node === c
+  net.command(c, { type: 'endLeases', cause: 'withdrawn' })
+  t.like(net.did('stopWork', b), [{ graceMs: 30_000, afterMember: c, lost: undefined }])
+  t.like(net.did('stopWork', a), [{ graceMs: 30_000, afterLead: true }])
+  net.wait(20_000)
+  t.is(net.count('result'), 0)
+  const output = { sha256: 'c'.repeat(64), sizeBytes: 7 }
+  net.report(c, { type: 'stopped', ...net.node(c).about(), output })
+  const { outcome, outputs } = net.last('result', b)
+  t.like(outcome, { cause: 'provider-lost', peer: c })
+  t.deepEqual(outputs.find(({ peer }) => peer === c)?.blob, output)
+})
+
+test('the lead does not wait for the rank of a silent member to save', (t) => {
+  const net = new Net(3)
+  net.form([a, b, c], {}, perNode)
+  net.dead.add(c)
+  net.wait(15_000)
+  t.like(net.did('stopWork', b), [{ lost: c, afterMember: undefined }])
+})

@@ -117,7 +117,7 @@ export function settleFinish(turn: Turn, lease: string): void {
   const row = turn.row(lease)
   if (row !== undefined && isLive(row.phase)) return endLease(turn, row, gang.outcome.cause, gang.outcome.detail)
   const { stragglersOver, answered } = turn.member(lease)
-  const waiting = !stragglersOver && gang.commit.members.some(({ peer }) => isAwaited(gang, peer))
+  const waiting = !stragglersOver && gang.commit.members.some(({ peer }) => isAwaited(turn, gang, peer))
   if (gang.ends[turn.options.self] === undefined || waiting) return
   if (gang.started === undefined) return answered ? closeGang(turn, gang) : undefined
   turn.record({ type: 'provider/gangKeeping', lease, epoch: gang.epoch })
@@ -125,9 +125,10 @@ export function settleFinish(turn: Turn, lease: string): void {
 }
 
 /** Whether a LeaseEnd of this member may still come. A member that was lost by its silence is not waited for. */
-function isAwaited(gang: Gang, peer: PeerId): boolean {
+function isAwaited(turn: Turn, gang: Gang, peer: PeerId): boolean {
   const lost = gang.outcome?.cause === EndCause.providerLost && gang.outcome.peer === peer
-  return gang.ends[peer] === undefined && !lost && !isLost(gang, peer)
+  const isSilent = lost && turn.member(gang.lease).stopping !== peer
+  return gang.ends[peer] === undefined && !isSilent && !isLost(gang, peer)
 }
 
 /** Fetches outputs and log to this disk, and again until they are reported as kept. Idempotent. */

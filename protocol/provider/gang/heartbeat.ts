@@ -13,7 +13,8 @@ import { onMemberLost } from './finish.ts'
 import { sendLatest } from './gang.ts'
 import { inspectionField } from './inspection.ts'
 import { leavingField } from '../hours.ts'
-import { isLost, sendMemberList } from './losses.ts'
+import { isKilled } from '../lease/drop-out.ts'
+import { canContinueWithout, isLost, sendMemberList } from './losses.ts'
 import { epochOf } from '../lease/mesh.ts'
 import { notePreparing, preparingField } from './preparing.ts'
 import { isSlow } from './slow.ts'
@@ -76,7 +77,27 @@ function sendHeartbeat(turn: Turn, row: LeaseRow, to: PeerId): void {
           ...hearsLeadField(turn, row),
           ...(settings && leavingField(settings, turn.at.wallMs))
         }
-  turn.send(to, { type: 'heartbeat', job, attempt, epoch, count, ...more, ...ofRequester })
+  const ofLead = to === row.commit?.driver && stopsAllRanks(turn, row) ? ({ stopping: true } as const) : {}
+  turn.send(to, { type: 'heartbeat', job, attempt, epoch, count, ...more, ...ofRequester, ...ofLead })
+}
+
+/** The other ranks need their SIGTERM now. After this rank's exit they would fail in their next collective. */
+export function announceStop(turn: Turn, lease: string): void {
+  const row = turn.row(lease)
+  if (row?.commit !== undefined && stopsAllRanks(turn, row)) sendHeartbeat(turn, row, row.commit.driver)
+}
+
+function stopsAllRanks(turn: Turn, row: LeaseRow): boolean {
+  const { commit, ending } = row
+  if (commit?.perNode !== true || commit.driver === turn.options.self || ending?.usage === undefined) return false
+  return ending.cause === EndCause.withdrawn && !isKilled(turn, row, ending.cause, false)
+}
+
+function onMemberStopping(turn: Turn, gang: Gang, peer: PeerId): void {
+  if (gang.phase !== GangPhase.running || isLost(gang, peer)) return
+  if (canContinueWithout(turn, gang, peer, EndCause.withdrawn)) return
+  turn.updateMember(gang.lease, { stopping: peer })
+  onMemberLost(turn, gang, peer, EndCause.withdrawn, 'the provider stopped')
 }
 
 /** Vouches for the lead, whose link to the requester may be down while it keeps working. */
@@ -168,6 +189,7 @@ export function onHeartbeat(turn: Turn, row: LeaseRow, { from, body }: MessageOf
   const { confirmed } = turn.member(row.lease)
   const confirms = body.count > 0 && gang.started !== undefined && !confirmed.includes(from)
   if (confirms) turn.updateMember(row.lease, { confirmed: [...confirmed, from] })
+  if (body.stopping === true && epoch !== undefined) onMemberStopping(turn, gang, from)
   if (gang.outcome === undefined && isLost(gang, from) && from !== gang.requester)
     return sendMemberList(turn, gang, from)
   if (gang.phase === GangPhase.closed && gang.ends[from] === undefined && from !== gang.requester)

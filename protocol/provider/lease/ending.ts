@@ -85,17 +85,22 @@ export function stopWork(turn: Turn, row: LeaseRow, pack: boolean, afterLead = f
   const ms = pack ? Math.min(graceMs(row.commit, row.ending?.cause), withinMs) : 0
   const goesOn = mayResume(row.commit, row.ending?.cause)
   const saving = ms === 0 ? {} : { graceMs: ms, ...(afterLead && { afterLead }), ...(goesOn && { goesOn }) }
-  const outcome = turn.gang(row.lease)?.outcome
   turn.effects.push({
     type: 'stopWork',
     lease: row.lease,
     epoch: row.epoch,
     pack,
-    ...(outcome?.cause === EndCause.providerLost && { lost: outcome.peer }),
+    ...lostMemberFields(turn, row),
     ...saving,
     ...(withinMs < Infinity && { withinMs })
   })
   turn.setTimer(timerKey('phase', row.lease), RESTOP_MS)
+}
+
+function lostMemberFields(turn: Turn, { lease }: LeaseRow): { lost?: PeerId; afterMember?: PeerId } {
+  const outcome = turn.gang(lease)?.outcome
+  if (outcome?.cause !== EndCause.providerLost) return {}
+  return turn.member(lease).stopping === outcome.peer ? { afterMember: outcome.peer } : { lost: outcome.peer }
 }
 
 /**
