@@ -30,7 +30,10 @@ export function asLogs(command: Command): Command {
 }
 
 export function asStop(command: Command): Command {
-  return command.argument('<job...>', JOB.description).option('--no-wait', 'do not wait for the jobs to stop')
+  return command
+    .argument('[job...]', JOB.description)
+    .option('--all', 'stop all your jobs, studies, maps and pipelines, or all with these names')
+    .option('--no-wait', 'do not wait for the jobs to stop')
 }
 
 export function asShell(command: Command): Command {
@@ -59,7 +62,7 @@ export function addJobCommands(program: Command): void {
     .addArgument(JOB)
     .option('-o, --output <DIR>', 'also extract the result into this directory, or upload it to s3://BUCKET/PREFIX')
   job.commandsGroup('Control jobs:')
-  asStop(add('stop', 'stop jobs and download their output files').runs(manage, 'stopJobs'))
+  asStop(add('stop', 'stop jobs and download their output files').runs(() => import('./stop.ts'), 'stopJobs'))
   addRunFlags(add('again', 'rerun a job with the same program and flags'))
     .runs(() => import('./again.ts'), 'runAgain')
     .usage('<job> [flags] [-- PROGRAM [ARGS…]]')

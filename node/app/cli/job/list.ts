@@ -5,6 +5,7 @@ import { JOB_STATES, matchesQuery, isDryRun } from '../../../jobs/history/query.
 import type { JobPage, JobQuery, JobView } from '../../../jobs/job.ts'
 import type { Invocation } from '../../command/command.ts'
 import { connect } from '../../connection/connect.ts'
+import { isJobId } from '../../connection/resolve-job.ts'
 import { UsageError } from '../../command/errors.ts'
 import { printTable } from '../../format/table.ts'
 import { plain, shellWord } from '../../format/text.ts'
@@ -98,6 +99,12 @@ async function askOnce(client: ApiClient, query: JobQuery, page: { limit?: strin
   // Nodes of version 0.1.0 answer with all jobs, whatever is asked for.
   const fitting = (jobs as JobView[]).filter((job) => matchesQuery(job, query))
   return { jobs: fitting, next }
+}
+
+/** The jobs that have not ended, the newest first. */
+export async function activeJobs(client: ApiClient): Promise<JobView[]> {
+  const { jobs } = await askFor(client, { states: ['active'] }, Infinity)
+  return jobs.filter(({ job }) => isJobId(job))
 }
 
 /** Asks for pages until there are enough jobs. */

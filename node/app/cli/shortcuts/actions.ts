@@ -1,22 +1,13 @@
 /** `swarm logs` and `swarm cancel`: as `swarm job logs` and `job stop`, but people also give them the names of workloads. */
-import { answer, type ApiClient } from '../../http/client.ts'
+import type { ApiClient } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { connect, placeFlags } from '../../connection/connect.ts'
-import { shellWord } from '../../format/text.ts'
 import { showServiceLogs } from '../serve/logs.ts'
 import { type LogsFlags, showLogs } from '../job/logs.ts'
-import { stopJobs } from '../job/manage.ts'
+import { type StopFlags, stopJobs } from '../job/stop.ts'
+import { listWorkloads, notAJob, type Workload, workloadCommand } from '../job/workloads.ts'
 import { resolveJob } from '../../connection/resolve-job.ts'
-
-/** The command that manages each kind of workload. */
-const COMMANDS = { service: 'serve', map: 'map', study: 'tune', pipeline: 'pipeline' } as const
-
-interface Workload {
-  kind: keyof typeof COMMANDS
-  name: string
-  isActive: boolean
-}
 
 export async function logs(invocation: Invocation<LogsFlags>): Promise<void> {
   const { flags, args } = invocation
@@ -24,7 +15,7 @@ export async function logs(invocation: Invocation<LogsFlags>): Promise<void> {
   if (workload === undefined) return await showLogs(invocation)
   const { kind, name } = workload
   if (kind === 'service' && flags.raw !== true) return await showServiceLogs(invocation)
-  const show = `swarm ${COMMANDS[kind]} show ${shellWord(name)}${placeFlags(flags)}`
+  const show = workloadCommand(workload, 'show', placeFlags(flags))
   throw new UsageError(
     `'${name}' is a ${kind}, not a job`,
     `\`${show}\` shows its state; for a log, give the ID of one of its jobs, which \`swarm ps\` lists`
@@ -32,17 +23,13 @@ export async function logs(invocation: Invocation<LogsFlags>): Promise<void> {
 }
 
 /** Checks every name before it stops any job. */
-export async function cancel(invocation: Invocation<{ wait: boolean }>): Promise<number> {
+export async function cancel(invocation: Invocation<StopFlags>): Promise<number> {
   const { flags, args } = invocation
+  if (flags.all === true || args.length === 0) return await stopJobs(invocation)
   const client = await connect(invocation)
   for (const word of args) {
     const workload = await findWorkload(client, word)
-    if (workload === undefined) continue
-    const { kind, name } = workload
-    throw new UsageError(
-      `'${name}' is a ${kind}, not a job`,
-      `stop it with \`swarm ${COMMANDS[kind]} stop ${shellWord(name)}${placeFlags(flags)}\`; to cancel a single job, give its ID`
-    )
+    if (workload !== undefined) throw notAJob(workload, placeFlags(flags))
   }
   return await stopJobs(invocation)
 }
@@ -63,17 +50,4 @@ async function findWorkload(client: ApiClient, word: string): Promise<Workload |
     if (error instanceof UsageError) return named[0]
     throw error
   }
-}
-
-/** A list that the node cannot give, as an older one may not, counts as empty. */
-async function listWorkloads(client: ApiClient): Promise<Workload[]> {
-  const of = (kind: Workload['kind'], all: ReadonlyArray<{ name: string; state: string }>): Workload[] =>
-    all.map(({ name, state }) => ({ kind, name, isActive: kind === 'service' || state === 'running' }))
-  const lists = await Promise.allSettled([
-    answer(client.services.$get()).then(({ services }) => of('service', services)),
-    answer(client.maps.$get()).then(({ maps }) => of('map', maps)),
-    answer(client.studies.$get()).then(({ studies }) => of('study', studies)),
-    answer(client.steps.$get()).then(({ steps }) => of('pipeline', steps))
-  ])
-  return lists.flatMap((list) => (list.status === 'fulfilled' ? list.value : []))
 }
