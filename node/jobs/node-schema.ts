@@ -25,6 +25,7 @@ export const LeaseSchema = z.object({
   ...all(Count, 'attempt', 'epoch', 'priceMicroPerGpuHour'),
   payment: PaymentSchema.optional(),
   friend: z.string().optional().describe("the requester's name, if a friend"),
+  isOwnService: z.literal(true).optional().describe("a replica of this node's service, which a drain stops last"),
   phase: z.enum(['held', 'leased', 'started', 'ending']),
   units: z.array(Unit),
   usage: z.array(MeterSchema).optional().describe('utilization; absent until the work has started')

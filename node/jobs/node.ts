@@ -119,7 +119,8 @@ export interface Provider {
   resume(): ProviderView
   /**
    * Takes no new work, and resolves with true when no lease is left. Leases that remain after `deadlineMs` are ended; a later
-   * call can move that deadline. Resolves with false if the node was told to offer again meanwhile.
+   * call can move that deadline. Resolves with false if the node was told to offer again meanwhile. Replicas of this
+   * node's services never finish, so they are ended once nothing else runs.
    */
   drain(options?: { deadlineMs?: number; signal?: AbortSignal }): Promise<boolean>
   /** Jobs of the last days that this machine could have run, had it cost less. */

@@ -161,6 +161,7 @@ function addSetupGroup(program: Command): void {
     .argument('[file]', 'new package file, if Swarm was installed from one')
     .option('-y, --yes', "restart the running node immediately, which stops other people's jobs on it")
     .option('--drain', "restart the running node once other people's jobs on it have finished")
+    .addOption(new Option(DEADLINE[0], `with --drain: ${DEADLINE[1]}`).implies({ drain: true }))
   const key = add('key', "show or replace this node's identity key").runs(() => import('./own-node/key.ts'), 'showKey')
   below(key)(
     'new',

@@ -1344,6 +1344,8 @@ export interface ProviderState {
       | undefined
     /** the requester's name, if a friend */
     friend?: string | undefined
+    /** a replica of this node's service, which a drain stops last */
+    isOwnService?: true | undefined
     phase: 'held' | 'leased' | 'started' | 'ending'
     units: Array<Unit>
     /** utilization; absent until the work has started */

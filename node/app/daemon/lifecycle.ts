@@ -11,7 +11,7 @@ import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import { JobPhase } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { isSigusr1Pending } from '../../machine/privileged/monitor/signals.ts'
-import { printLeases } from '../format/node.ts'
+import { printDraining } from '../format/node.ts'
 import { ExitCode } from '../command/exit-codes.ts'
 import { listed } from '../format/units.ts'
 import type { NodeOutput } from './log-file.ts'
@@ -160,7 +160,7 @@ async function drain(node: SwarmNode, sink: Sink): Promise<boolean> {
   const { leases } = node.provider.view()
   sink.line()
   if (leases.length === 0) return true
-  printLeases(sink, leases)
+  printDraining(sink, leases)
   sink.line('the node accepts no new jobs and stops when these have finished. Press Ctrl+C again to stop them now.')
   return await node.provider.drain()
 }

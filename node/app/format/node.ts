@@ -16,6 +16,14 @@ export function printLeases({ line }: Sink, leases: readonly LeaseView[]): void 
   for (const lease of leases) line(`  ${lease.job}  ${plain(lease.name)}  (${lease.phase}) for ${ownerOf(lease)}`)
 }
 
+/** Prints the hosted jobs at the start of a drain. */
+export function printDraining(sink: Sink, leases: readonly LeaseView[]): void {
+  printLeases(sink, leases)
+  const services = new Set(leases.filter(({ isOwnService }) => isOwnService).map(({ name }) => plain(name)))
+  for (const name of services)
+    sink.line(`your service ${name} stops here once no other jobs run, and restarts when a provider is available`)
+}
+
 /** An update notice. Empty if the node already runs the installed version. */
 export function newerVersion({ installed }: Pick<NodeStatus, 'installed'>): string {
   if (installed?.newer === undefined) return ''

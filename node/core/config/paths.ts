@@ -29,3 +29,8 @@ export function configFileOf(dataDir: string): string {
 export function expandPath(path: string, env: NodeJS.ProcessEnv = process.env): string {
   return resolve(path === '~' || path.startsWith('~/') ? join(homeFolder(env), path.slice(1)) : path)
 }
+
+/** The replicas of each service have their results below this directory. */
+export function replicasDir(dataDir: string): string {
+  return join(dataDir, 'replicas')
+}

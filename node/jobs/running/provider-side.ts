@@ -1,9 +1,9 @@
 /** The provider of a running node: what it offers, and how it stops offering. */
-import { join } from 'node:path'
+import { join, sep } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { has } from '../../machine/privileged/abilities.ts'
 import { subscriptionTopics } from '../../../protocol/advert/keys.ts'
-import { isLive, LeasePhase, takesUnits } from '../../../protocol/provider/lease-phases.ts'
+import { isLive, LeasePhase } from '../../../protocol/provider/lease-phases.ts'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import { Egress, EndCause } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
@@ -24,6 +24,7 @@ import { leaseViews } from './views.ts'
 import { type WhyNot, whyNotOffered } from './why-not-offered.ts'
 import { isOwnerOnly } from '../../core/disk/recoveries.ts'
 import { narrowAudience } from '../../core/offering/sandbox.ts'
+import { replicasDir } from '../../core/config/paths.ts'
 import { ConfigError } from '../../core/config/errors.ts'
 import { whyNotChargeable } from '../hosted/charging.ts'
 
@@ -74,7 +75,8 @@ export class ProviderSide implements Provider {
       leases: leaseViews(state).map((lease) => ({
         ...lease,
         ...this.#parts.people.friendWith(lease.requester),
-        ...this.#usageOf(lease)
+        ...this.#usageOf(lease),
+        ...(this.#isOwnService(lease) && { isOwnService: true as const })
       })),
       draining: this.#draining,
       dataHosts: this.#parts.config.dataHosts,
@@ -94,6 +96,11 @@ export class ProviderSide implements Provider {
 
   get #isolation(): ProviderView['isolation'] {
     return this.#parts.poolRole?.isolation ?? this.#parts.hosting.host.isolation
+  }
+
+  #isOwnService({ job, requester }: LeaseView): boolean {
+    const { self, files, config } = this.#parts
+    return requester === self && files.get(job)?.output.startsWith(replicasDir(config.dataDir) + sep) === true
   }
 
   #usageOf({ job, attempt }: LeaseView): Pick<LeaseView, 'usage'> {
@@ -362,10 +369,17 @@ export class ProviderSide implements Provider {
     this.#draining = true
     this.#apply(this.#settings)
     if (deadlineMs !== undefined) this.#setDeadline(deadlineMs)
-    const { waiters } = this.#parts
-    return await waiters.until((state) => {
+    // Services stop last: they answer for as long as possible, and may move to another provider meanwhile.
+    if (!(await this.#drainUntil((leases) => leases.every((lease) => this.#isOwnService(lease)), signal))) return false
+    for (const { job } of leaseViews(this.#parts.interpreter.state)) this.#endLeases({ job })
+    return await this.#drainUntil((leases) => leases.length === 0, signal)
+  }
+
+  /** Resolves with false if the node offers again first. */
+  async #drainUntil(isDone: (leases: LeaseView[]) => boolean, signal?: AbortSignal): Promise<boolean> {
+    return await this.#parts.waiters.until((state) => {
       if (!this.#draining) return false
-      return hasLease(state, takesUnits) ? undefined : true
+      return isDone(leaseViews(state)) ? true : undefined
     }, signal)
   }
 

@@ -1,6 +1,7 @@
 /** All services of this node: starts, changes, shows and stops them, and has one address for all. */
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
+import { replicasDir } from '../../core/config/paths.ts'
 import { isOwnerOnly } from '../../core/disk/recoveries.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { checkTrainingPrivacy } from './training-privacy.ts'
@@ -227,7 +228,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
   #start(folder: WorkloadFolder<ServiceSetup>, setup: ServiceSetup, isNew = false): void {
     const { node } = this.#options
     const now = (): number => performance.now()
-    const results = join(this.#options.dataDir, 'replicas', setup.name)
+    const results = join(replicasDir(this.#options.dataDir), setup.name)
     const onChange = (): void => this.changes.tell()
     const service = new Service({ node, folder, results, setup, isNew, now, onChange })
     this.add(setup.name, service)

@@ -32,7 +32,8 @@ export function Offer({ status }: { status: NodeStatus }): JSX.Element {
           <>
             <Pause />
             <Confirm button="Drain" title="Drain this machine?" confirmLook="main" request={['POST', 'drain', {}]}>
-              Running jobs finish, and no new jobs are accepted until you resume.
+              Running jobs finish, then your own services stop on this machine. No new jobs are accepted until you
+              resume.
             </Confirm>
           </>
         ) : (

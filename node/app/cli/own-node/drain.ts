@@ -1,6 +1,6 @@
 /** `swarm drain` and `swarm stop --when-idle`: a node takes no new jobs, and those of others that run there end first. */
 import { setTimeout as delay } from 'node:timers/promises'
-import { printLeases } from '../../format/node.ts'
+import { printDraining } from '../../format/node.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
 import { NodeUnreachableError } from '../../http/unix-fetch.ts'
 import type { LeaseView, ProviderView } from '../../../jobs/node.ts'
@@ -107,7 +107,7 @@ export async function untilIdle(
 }
 
 function printWaiting(err: Sink, leases: readonly LeaseView[], stop: boolean): void {
-  printLeases(err, leases)
+  printDraining(err, leases)
   const then = stop ? 'the node accepts no new jobs and stops when these have finished' : 'the node accepts no new jobs'
   err.line(`${then}. Ctrl+C stops waiting; the node keeps running`)
 }

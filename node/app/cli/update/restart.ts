@@ -7,13 +7,13 @@ import { COPY, INSTALLED_IN, ROOT, TYPED } from '../../../core/installation.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
 import type { Invocation } from '../../command/command.ts'
 import { backgroundLog, findNode, placeFlags } from '../../connection/connect.ts'
-import { drain, interrupted, offersAgain } from '../own-node/drain.ts'
+import { drain, type DrainFlags, interrupted, offersAgain } from '../own-node/drain.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { count } from '../../format/units.ts'
 import { askYesNo } from '../run/progress/confirm.ts'
 import { newStatus } from '../../connection/node-process.ts'
 
-export interface RestartFlags {
+export interface RestartFlags extends DrainFlags {
   yes?: true
   drain?: true
 }
@@ -25,7 +25,8 @@ interface Restarted {
 }
 
 export async function restartNode(
-  invocation: Invocation<RestartFlags>
+  invocation: Invocation<RestartFlags>,
+  deadlineMs: number | undefined
 ): Promise<{ exitCode: number; node: Restarted }> {
   const { flags, env, output } = invocation
   const { err } = output
@@ -52,7 +53,7 @@ export async function restartNode(
   // Then the node can put its new copy in the place of this one, whose modules Node's compile cache knows.
   if (COPY !== undefined) leaveCopy(ROOT)
   if (flags.drain === true) {
-    const { result } = await drain(client, { deadlineMs: undefined, stop: true, restart: true, err })
+    const { result } = await drain(client, { deadlineMs, stop: true, restart: true, err })
     if (result === 'interrupted') return done(true, '', interrupted(err, where, true))
     if (result === 'offering') throw offersAgain()
   } else await answer(client.shutdown.$post({ json: { force: true, restart: true } }))

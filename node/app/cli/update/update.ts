@@ -10,13 +10,15 @@ import { UsageError } from '../../command/errors.ts'
 import { wrapped } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { printJson, type Sink } from '../../terminal/output.ts'
+import { deadlineOf } from '../own-node/drain.ts'
 import { type Change, newEntries } from './changes.ts'
 import { updateClone } from './clone.ts'
 import { updatePackage } from './package.ts'
 import { restartNode, type RestartFlags } from './restart.ts'
 
 export async function update(invocation: Invocation<RestartFlags>): Promise<number> {
-  const { args, output } = invocation
+  const { args, flags, output } = invocation
+  const deadlineMs = deadlineOf(flags)
   const source = { root: INSTALLED_IN, isPackage: IS_PACKAGE }
   const [from, log] = [await versionIn(source), changelog()]
   if (IS_PACKAGE) await updatePackage(INSTALLED_IN, args[0])
@@ -26,7 +28,7 @@ export async function update(invocation: Invocation<RestartFlags>): Promise<numb
   if (from !== to) await updateEnvironment(invocation)
   const changes = newEntries(log, changelog())
   if (!output.json) printChanges(output.out, from, to, changes)
-  const { exitCode, node } = await restartNode(invocation)
+  const { exitCode, node } = await restartNode(invocation, deadlineMs)
   if (output.json) printJson(output, { from, to, changes, node })
   return exitCode
 }
