@@ -95,7 +95,7 @@ export type Effect =
       epoch: number
       pack: boolean
       graceMs?: number
-      /** For a paid lease: the deadline for the grace period and the snapshot before it together. */
+      /** For a paid lease: the deadline for the grace period and the snapshot before it together. A repeat moves it. */
       withinMs?: number
       afterLead?: boolean
       goesOn?: boolean

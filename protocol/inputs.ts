@@ -147,6 +147,8 @@ export type Report =
   | { type: 'stored'; lease: LeaseKey; epoch: number; changes: number }
   /** With `perNode`, at the lead: the last lines that another member's process has written. */
   | { type: 'rankSaid'; lease: LeaseKey; epoch: number; peer: PeerId; lastLines: string[] }
+  /** A stopped program has saved its work or was killed. Its output is packed next. */
+  | { type: 'graceOver'; lease: LeaseKey; epoch: number }
   /**
    * All processes of the lease are confirmed dead and everything else is removed. The output was packed before. If the
    * kernel killed a process for lack of memory, `outOfMemory` says so in a sentence. `lost` says why there is no output

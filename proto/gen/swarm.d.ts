@@ -2970,6 +2970,9 @@ export namespace swarm {
         /** Terms resultBytes. */
         resultBytes: number;
 
+        /** Terms paysGrace. */
+        paysGrace?: (boolean|null);
+
         /**
          * Encodes the specified Terms message. Does not implicitly {@link swarm.Terms.verify|verify} messages.
          * @param message Terms message or plain object to encode
@@ -3034,6 +3037,9 @@ export namespace swarm {
 
             /** Terms resultBytes */
             resultBytes?: (number|null);
+
+            /** Terms paysGrace */
+            paysGrace?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -4672,6 +4678,9 @@ export namespace swarm {
         /** RenewAsk unitMs. */
         unitMs: number;
 
+        /** RenewAsk inGrace. */
+        inGrace?: (boolean|null);
+
         /**
          * Encodes the specified RenewAsk message. Does not implicitly {@link swarm.RenewAsk.verify|verify} messages.
          * @param message RenewAsk message or plain object to encode
@@ -4721,6 +4730,9 @@ export namespace swarm {
 
             /** RenewAsk unitMs */
             unitMs?: (number|null);
+
+            /** RenewAsk inGrace */
+            inGrace?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

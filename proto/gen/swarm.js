@@ -5912,6 +5912,15 @@ Terms.prototype.retentionMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Terms.prototype.graceMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Terms.prototype.holdMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Terms.prototype.resultBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+Terms.prototype.paysGrace = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Terms.prototype, "_paysGrace", {
+get: $util.oneOfGetter($oneOfFields = ["paysGrace"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 Terms.encode = function (message, writer, _depth) {
 if (!writer)
@@ -5938,6 +5947,8 @@ if (message.holdMs != null && $Object.hasOwnProperty.call(message, "holdMs") && 
 writer.uint32(64).uint64(message.holdMs);
 if (message.resultBytes != null && $Object.hasOwnProperty.call(message, "resultBytes") && (typeof message.resultBytes === "object" ? message.resultBytes.low || message.resultBytes.high : message.resultBytes !== 0))
 writer.uint32(72).uint64(message.resultBytes);
+if (message.paysGrace != null && $Object.hasOwnProperty.call(message, "paysGrace"))
+writer.uint32(1040).bool(message.paysGrace);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -6050,6 +6061,13 @@ if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : va
 message.resultBytes = value;
 else
 delete message.resultBytes;
+continue;
+}
+case 130: {
+if (wireType !== 0)
+break;
+message.paysGrace = reader.bool();
+message._paysGrace = "paysGrace";
 continue;
 }
 }
@@ -6187,6 +6205,8 @@ else if (typeof message.resultBytes === "number")
 object.resultBytes = options.longs === $String ? $String(message.resultBytes) : message.resultBytes;
 else
 object.resultBytes = options.longs === $String ? $util.Long.prototype.toString.call(message.resultBytes) : options.longs === $Number ? new $util.LongBits(message.resultBytes.low >>> 0, message.resultBytes.high >>> 0).toNumber(true) : message.resultBytes;
+if (message.paysGrace != null && $Object.hasOwnProperty.call(message, "paysGrace"))
+object.paysGrace = message.paysGrace;
 return object;
 };
 
@@ -9260,6 +9280,15 @@ RenewAsk.prototype.job = "";
 RenewAsk.prototype.attempt = 0;
 RenewAsk.prototype.epoch = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 RenewAsk.prototype.unitMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+RenewAsk.prototype.inGrace = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(RenewAsk.prototype, "_inGrace", {
+get: $util.oneOfGetter($oneOfFields = ["inGrace"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 RenewAsk.encode = function (message, writer, _depth) {
 if (!writer)
@@ -9276,6 +9305,8 @@ if (message.epoch != null && $Object.hasOwnProperty.call(message, "epoch") && (t
 writer.uint32(24).uint64(message.epoch);
 if (message.unitMs != null && $Object.hasOwnProperty.call(message, "unitMs") && (typeof message.unitMs === "object" ? message.unitMs.low || message.unitMs.high : message.unitMs !== 0))
 writer.uint32(32).uint64(message.unitMs);
+if (message.inGrace != null && $Object.hasOwnProperty.call(message, "inGrace"))
+writer.uint32(1040).bool(message.inGrace);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -9345,6 +9376,13 @@ else
 delete message.unitMs;
 continue;
 }
+case 130: {
+if (wireType !== 0)
+break;
+message.inGrace = reader.bool();
+message._inGrace = "inGrace";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -9402,6 +9440,8 @@ else if (typeof message.unitMs === "number")
 object.unitMs = options.longs === $String ? $String(message.unitMs) : message.unitMs;
 else
 object.unitMs = options.longs === $String ? $util.Long.prototype.toString.call(message.unitMs) : options.longs === $Number ? new $util.LongBits(message.unitMs.low >>> 0, message.unitMs.high >>> 0).toNumber(true) : message.unitMs;
+if (message.inGrace != null && $Object.hasOwnProperty.call(message, "inGrace"))
+object.inGrace = message.inGrace;
 return object;
 };
 

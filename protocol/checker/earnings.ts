@@ -38,6 +38,7 @@ interface Work {
   /** Includes the grace period. Undefined while the work runs. */
   untilMono?: number
   signedMs: number
+  hasCrashed?: true
 }
 
 /**
@@ -69,7 +70,13 @@ export function createUnpaidWorkRule(report: Report): Rule {
       if (line.event !== 'sim:usage-received' && line.event !== 'sim:work-ended') return
       const works = providers.get(line.node)
       const work = works?.get(line.lease)
-      if (works === undefined || work === undefined || work.untilMono !== undefined) return
+      if (works === undefined || work === undefined || work.hasCrashed) return
+      if (line.mono >= (work.untilMono ?? Infinity)) return
+      if (line.event === 'sim:usage-received' && work.untilMono !== undefined) {
+        // The deadline was checked when it was set. This payment counts for the next one.
+        work.signedMs = Math.max(work.signedMs, line.unitMs / line.units)
+        return
+      }
       if (line.event === 'sim:work-ended') work.untilMono = line.mono + line.graceMs
       const unsignedMs = workedMs(work, line.mono) - work.signedMs
       const allowedMs = UNPAID_MS + ROUNDING_MS + (stalls.get(line.node) ?? 0)
@@ -88,7 +95,10 @@ export function createUnpaidWorkRule(report: Report): Rule {
 
 /** The monotonic clock starts again after a crash, so work that was running then counts as far as it was signed. */
 function endAtSignature(works: Iterable<Work>): void {
-  for (const work of works) work.untilMono ??= work.sinceMono + work.signedMs
+  for (const work of works) {
+    work.untilMono ??= work.sinceMono + work.signedMs
+    work.hasCrashed = true
+  }
 }
 
 function workedMs({ sinceMono, untilMono }: Work, mono: number): number {

@@ -63,6 +63,10 @@ const DOCTORED: Record<string, LogLine[]> = {
   'I18 p got 49999 for paid receipts of 50000 in c': changed(PAID, 'claimed', 90_000, { claimedMicro: 49_999 }),
   'I19 j/1@p ran 60010 ms unpaid': changed(BILLED, 'work-ended', 50_000, { graceMs: 30_010 }),
   'I19 j/1@p ran 70000 ms unpaid': changed(BILLED, 'usage-received', 20_000, { units: 2 }),
+  'I19 j/1@p ran 62000 ms unpaid': [
+    ...BILLED,
+    line('p', 'work-ended', 55_000, { graceMs: 57_000, channel: undefined })
+  ],
   'I19 j/1@p ran 61000 ms unpaid': [
     line('p', 'work-began', 0),
     line('p', 'usage-received', 61_000, { unitMs: 61_000, channel: undefined })

@@ -26,6 +26,7 @@ export type PaymentEvent =
   | ({ event: 'sim:usage-received' } & SignedUsage)
   | ({ event: 'sim:voucher-received'; balanceMicro: number } & ChannelTotal)
   | ({ event: 'sim:work-began' } & PaidLease)
+  /** The work is dead after `graceMs`, unless this event is repeated before then. */
   | ({ event: 'sim:work-ended'; graceMs: number } & PaidLease)
   /** The highest voucher that a provider finds when it claims, and all that the chain has paid it after that. */
   | ({ event: 'sim:claimed'; claimedMicro: number } & ChannelTotal)

@@ -7,6 +7,7 @@ export const Feature = {
   dev: 'dev',
   mpi: 'mpi',
   packing: 'packing',
+  paidGrace: 'paid-grace',
   pixi: 'pixi',
   setup: 'setup',
   slurm: 'slurm',

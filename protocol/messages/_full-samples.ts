@@ -52,6 +52,7 @@ function fullCommit(commit: Commit): Commit {
     relayCommit: signedSample('commit') as Signed<Commit>,
     amendment: { revision: 2, lost: [{ peer: alice, cause: 'provider-lost', detail: 'silent for 10 s' }] },
     readsScalars: true,
+    terms: { ...commit.terms, paysGrace: true },
     split: { layers: [37, 25], data: 'model', firstHasData: true }
   }
 }
@@ -64,6 +65,8 @@ function full(body: Message): Message {
       return { ...body, versions: fullVersions(body.versions), payment, payee, voucher }
     case 'usageReceipt':
       return { ...body, payment }
+    case 'renewAsk':
+      return { ...body, inGrace: true }
     case 'leaseRenew':
     case 'leaseEndAck':
       return { ...body, voucher }

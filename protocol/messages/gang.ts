@@ -26,6 +26,8 @@ export interface Terms {
   retentionMs: number
   /** How long the program may save its work when it is stopped. 0 or absent: `GRACE_MS` (`limits.ts`). */
   graceMs?: number
+  /** The requester renews paid leases during their grace period. */
+  paysGrace?: boolean
   /** How long a failed program's lease and sandbox are kept for debugging. */
   holdMs?: number
   /**

@@ -41,6 +41,8 @@ export interface Held {
 export interface RenewAsk extends OfLease {
   type: 'renewAsk'
   unitMs: number
+  /** The lease is stopping, and its program is saving its work. Only with `Terms.paysGrace`. */
+  inGrace?: boolean
 }
 
 /** The signed usage of a lease. `unitMs` is a total: units × milliseconds since Started. */

@@ -80,7 +80,9 @@ function applyRow(row: LeaseRow, record: DurableRecord): LeaseRow | undefined {
     case 'provider/leaseRenewed': {
       const numbers = { ...row.renewals.numbers, [record.by]: record.number }
       const unitMs = Math.max(row.renewals.unitMs, record.unitMs)
-      return move(row, 'renew', record.mono, { renewals: { numbers, unitMs } })
+      const renewals = { numbers, unitMs }
+      if (row.phase === LeasePhase.stopping) return withSignedGrace({ ...row, renewals })
+      return move(row, 'renew', record.mono, { renewals })
     }
     case 'provider/leaseLapsed':
       return move(row, 'lapse', record.mono, {})
@@ -103,6 +105,16 @@ function applyRow(row: LeaseRow, record: DurableRecord): LeaseRow | undefined {
     default:
       return row
   }
+}
+
+/** A grace period is billed as far as it is signed. */
+function withSignedGrace(row: LeaseRow): LeaseRow {
+  const { ending, renewals, grant } = row
+  if (ending?.usage === undefined) return row
+  const { startedAt } = ending.usage
+  const unitMs = Math.max(ending.usage.unitMs, renewals.unitMs)
+  const endedAt = Math.max(ending.usage.endedAt, startedAt + Math.ceil(unitMs / grant.units.length))
+  return { ...row, ending: { ...ending, usage: { startedAt, endedAt, unitMs, signedUnitMs: renewals.unitMs } } }
 }
 
 function move(row: LeaseRow, event: LeaseEvent, mono: number, fields: Partial<LeaseRow>): LeaseRow {

@@ -20,6 +20,7 @@ import { type LeaseRow, leaseKey } from './state.ts'
 import type { Turn } from './turn.ts'
 import { onSyncReported } from './lease/sync.ts'
 import { noteChainAccess, onChannelRead } from './lease/deposit.ts'
+import { onGraceOver } from './lease/paid-grace.ts'
 
 /** Handles a report and returns the lease that it is about. Reports for the requester are ignored. */
 export function onReport(turn: Turn, report: Report): LeaseKey[] {
@@ -74,6 +75,7 @@ const ON_REPORT: {
   preparing: (turn, { lease }, { line }) => turn.updateMember(lease, { preparing: { line, mono: turn.at.monoMs } }),
   stored: (turn, { lease }, { changes }) => turn.updateMember(lease, { stored: changes }),
   rankSaid: onRankSaid,
+  graceOver: onGraceOver,
   stopped: onStopped
 })
 

@@ -41,7 +41,8 @@ import type { WalletInfo } from '../payment/policy.ts'
 import type { Voucher } from '../messages/payment.ts'
 
 /**
- * The usage of a lease when its end begins. `unitMs` is units × milliseconds. Use that stayed unsigned for longer than
+ * The usage of a lease when its end begins, and then its paid grace period.
+ * `unitMs` is units × milliseconds. Use that stayed unsigned for longer than
  * the lease's ttl is left out.
  */
 export interface Usage {
@@ -233,6 +234,8 @@ export interface MemberState extends InitialMember {
   deposit?: { balanceMicro: number; readMono: number }
   /** Whether the last read of the channel has failed. */
   isChainUnreadable?: boolean
+  /** When a grace period that the requester pays for has ended, or will at the latest. */
+  graceEndMono?: number
 }
 
 /** The volatile part of the state, which is empty after a restart. */

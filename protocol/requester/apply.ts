@@ -97,6 +97,7 @@ function applyJob(job: Job, record: RequesterDurable): Job {
         renewNumber: record.number,
         elapsedMs: record.elapsedMs,
         unitMs: { ...gang.unitMs, ...record.unitMs },
+        ...(record.unitMsBeforeGrace && { unitMsBeforeGrace: record.unitMsBeforeGrace }),
         ...(record.headway === undefined ? {} : { headway: record.headway }),
         ...(record.headway?.step ? { firstStepMs: gang.firstStepMs ?? record.elapsedMs } : {})
       }))

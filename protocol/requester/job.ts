@@ -48,6 +48,8 @@ export interface PlanRow {
   allowance?: Allowance
   /** With a channel: about how much is deposited at the start. 0 if an earlier deposit suffices. */
   depositMicro?: number
+  /** With `payment`: the grace period, if the job asks for one. */
+  graceMs?: number
   startWaitMs: number
   /** What the provider has to fetch of the job's image. Absent if it has all of it. */
   imageBytes?: number
@@ -89,6 +91,8 @@ export interface GangMember {
   /** Absent: the price is in credits. */
   payment?: Payment
   channel?: Channel
+  /** Set if the lease is renewed during its grace period: the most of that period that is billed. */
+  billedGraceMs?: number
   /** Who introduced this requester to the member, and the credit granted, in ms of the reference GPU. */
   introduced?: { by: PeerId; unitMs: number }
   /** Its units' speed relative to the reference GPU (`reputation/worth.ts`). Absent in jobs from older versions. */
@@ -126,6 +130,8 @@ export interface Gang {
   renewNumber: number
   elapsedMs: number
   unitMs: Record<PeerId, number>
+  /** For members in a paid grace period: their totals before it. */
+  unitMsBeforeGrace?: Record<PeerId, number>
   /** The program's progress at the last renewal. */
   headway?: Headway
   /** The time from Started to the first renewal at which the program had reported a step. */

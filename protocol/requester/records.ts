@@ -33,6 +33,7 @@ export type RequesterDurable =
       number: number
       elapsedMs: number
       unitMs: Record<PeerId, number>
+      unitMsBeforeGrace?: Record<PeerId, number>
       /** The attempt's progress, if it has changed. */
       headway?: Headway
     }

@@ -133,6 +133,7 @@ class Run {
         providers: (job) => this.#lookup(job),
         fail: (message) => this.#fail(message),
         programs: this.#programs,
+        saveMs: plan.saveMs,
         faulty: () => options.faulty && this.#kernel.now < scenario.healAtMs,
         areApart: (a, b) => scenario.apart?.some((pair) => pair.includes(a) && pair.includes(b)) === true
       },

@@ -38,6 +38,8 @@ export interface NodePlan {
   cluster?: ClusterPlan
   /** It restarts from a snapshot of its journal. @default false */
   usesSnapshots?: boolean
+  /** How long its programs need to save their work when they are stopped. @default no time */
+  saveMs?: number | undefined
 }
 
 /** A job. Times are in ms from the beginning of the run. */

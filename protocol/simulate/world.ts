@@ -24,6 +24,7 @@ export interface WorldOptions {
    */
   programs: Map<LeaseKey, PeerId>
   faulty: () => boolean
+  saveMs?: number | undefined
   /** Whether no packet ever passes between the tunnels of these two. */
   areApart: (a: PeerId, b: PeerId) => boolean
 }
@@ -37,6 +38,8 @@ export class World {
   #options: WorldOptions
   #report: (report: Report) => void
   #works: WorkTable
+  /** When each program that is saving its work will be killed. */
+  #deadlines = new Map<LeaseKey, { atMs: number }>()
 
   constructor(self: PeerId, options: WorldOptions, report: (report: Report) => void) {
     this.self = self
@@ -53,6 +56,7 @@ export class World {
   /** Removes everything from the node's earlier run. Called before a restarted node does anything. */
   sweep(): void {
     this.#works.clear()
+    this.#deadlines.clear()
   }
 
   /** Runs the effects that concern neither the network nor the clock. */
@@ -158,8 +162,28 @@ export class World {
     })
   }
 
-  #stop({ lease, epoch, pack }: Extract<Effect, { type: 'stopWork' }>): void {
+  #stop({ lease, epoch, pack, graceMs = 0, withinMs = Infinity }: Extract<Effect, { type: 'stopWork' }>): void {
+    const { kernel, saveMs = 0 } = this.#options
+    const deadline = this.#deadlines.get(lease) ?? { atMs: 0 }
+    deadline.atMs = kernel.now + withinMs
+    if (this.#deadlines.has(lease)) return
+    const saves = saveMs > 0 && graceMs > 0 && this.#works.live({ lease, epoch }) !== undefined
     const packed = this.#works.stop({ lease, epoch, pack })
+    if (!saves) return this.#remove(lease, epoch, packed)
+    const doneAtMs = kernel.now + Math.min(saveMs, graceMs)
+    const check = (): void => {
+      if (this.#deadlines.get(lease) !== deadline) return
+      const leftMs = Math.min(doneAtMs, deadline.atMs) - kernel.now
+      if (leftMs > 0) return void kernel.after(leftMs, check)
+      this.#deadlines.delete(lease)
+      this.#report({ type: 'graceOver', lease, epoch })
+      this.#remove(lease, epoch, packed)
+    }
+    this.#deadlines.set(lease, deadline)
+    check()
+  }
+
+  #remove(lease: LeaseKey, epoch: number, packed: ReturnType<WorkTable['stop']>): void {
     this.#options.kernel.after(10 + this.#options.rng.below(1_500), () => {
       this.#works.forget({ lease, epoch })
       this.#report({ type: 'stopped', lease, epoch, ...packed })

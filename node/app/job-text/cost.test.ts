@@ -8,10 +8,18 @@ const row = (more: object): PlanRow =>
 
 test('a paid plan names its cost without credits, the deposit, the ceiling and the closed laptop', (t) => {
   const paid = row({ payment, depositMicro: 900_000, allowance: { micro: 1_000_000, by: 'trust' } })
-  const [cost, how = '', offline = ''] = costLines([paid, row({ expected: { ms: 1_800_000 } })], false)
+  const [cost, how = '', grace = '', offline = ''] = costLines([paid, row({ expected: { ms: 1_800_000 } })], false)
   t.is(cost, 'cost: 0.80 USD per hour, about 0.40 USD for the estimated run time')
   t.regex(how, /deposit of about 0.90 USD plus fees; the job stops before 1.00 USD, .*swarm trust/)
+  t.regex(grace, /^grace period: 30s, or less if this machine is offline/)
   t.regex(offline, /closed laptop.*the job fails/)
+})
+
+test('a plan names the reserve for a long grace period, and the providers that cut it short', (t) => {
+  const current = row({ payment, graceMs: 127_000, versions: { features: ['paid-grace'] } })
+  const text = costLines([current, row({ ...current, name: 'ben', versions: {} })], false).join('\n')
+  t.regex(text, /beyond 37s is billed, and 0.02 USD is reserved/)
+  t.regex(text, /is cut to between 37s and 57s on ben,/)
 })
 
 test('a plan without money says nothing, unless a spare charges', (t) => {

@@ -5,6 +5,9 @@ import { formatAmount } from '../../core/text/money.ts'
 import { plain } from '../format/text.ts'
 import { HOUR_MS, listed } from '../format/units.ts'
 import type { ReceiptJson } from '../schema/receipts.ts'
+import { billedGraceMs, FREE_GRACE_MS, KILL_UNPAID_MS, sellsGrace } from '../../../protocol/fit/paid-grace.ts'
+import { GRACE_MS } from '../../../protocol/limits.ts'
+import { formatDuration } from '../../core/text/duration.ts'
 
 type Billed = Pick<ReceiptJson, 'amountMicro' | 'payment'>
 
@@ -30,9 +33,32 @@ export function costLines(rows: readonly PlanRow[], isElastic: boolean): string[
   return [
     `cost: ${costFor(paid, HOUR_MS)} per hour${total}${test}`,
     ...paid.map(paymentLine),
+    ...graceLines(paid),
     ...spareLines(rows, Math.min(...members.map(hourlyMoney))),
     `keep this machine online: if it sleeps, as a closed laptop does, paid leases end within a minute and ${then}`
   ]
+}
+
+function graceLines(paid: readonly PlanRow[]): string[] {
+  const graceMs = paid[0]?.graceMs || GRACE_MS
+  const grace = formatDuration(graceMs)
+  const free = formatDuration(FREE_GRACE_MS)
+  const billedMs = billedGraceMs(graceMs)
+  if (billedMs === 0)
+    return [`grace period: ${grace}, or less if this machine is offline; a longer --grace is billed beyond ${free}`]
+  const cap = formatDuration(KILL_UNPAID_MS)
+  const selling = paid.filter(sellsGrace)
+  const older = paid.filter((row) => !sellsGrace(row)).map(({ name }) => plain(name))
+  const lines: string[] = []
+  if (selling.length > 0)
+    lines.push(
+      `grace period: up to ${grace}, but at most ${cap} if this machine is offline; time used beyond ${free} is billed, and ${costFor(selling, billedMs)} is reserved for it`
+    )
+  if (older.length > 0)
+    lines.push(
+      `--grace ${grace} is cut to between ${free} and ${cap} on ${listed(older)}, whose Swarm is too old to bill it`
+    )
+  return lines
 }
 
 function costFor(rows: readonly PlanRow[], ms: number): string {

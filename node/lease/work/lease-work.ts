@@ -63,6 +63,7 @@ export class LeaseWork {
   #ended = new AbortController()
   #stopped: Promise<void> | undefined
   #isKilled = false
+  #unpaidTimer: NodeJS.Timeout | undefined
   #maxFlushMs = Infinity
   /** Set in every process of the job, to correlate its output with this run. */
   readonly #jobIdEnv: { SWARM_JOB: string; SWARM_TRACE: string }
@@ -241,9 +242,19 @@ export class LeaseWork {
 
   /** Limits the remaining grace period of a current or future stop to this time. */
   limitGrace(withinMs: number): void {
+    this.#endSavingAfter(withinMs)
+  }
+
+  /** Like `limitGrace`, but replaces the previous deadline, which each payment moves. */
+  setUnpaidDeadline(withinMs: number): void {
+    clearTimeout(this.#unpaidTimer)
+    this.#unpaidTimer = this.#endSavingAfter(withinMs)
+  }
+
+  #endSavingAfter(withinMs: number): NodeJS.Timeout {
     // The snapshot before SIGTERM must leave the program most of the time.
     this.#maxFlushMs = Math.min(this.#maxFlushMs, withinMs / 3)
-    setTimeout(() => this.#endSaving(), withinMs).unref()
+    return setTimeout(() => this.#endSaving(), withinMs).unref()
   }
 
   #endSaving(): void {
@@ -280,6 +291,7 @@ export class LeaseWork {
     // Other ranks may still be saving, with the lead's Ray, storage and log.
     if (saving !== undefined) await this.parts.program.ranksEnded(over)
     await this.#memberEnded(saving?.afterMember, over)
+    if (this.#unpaidTimer !== undefined) this.parts.reports.graceOver()
     this.#ended.abort()
     // Abort the downloads: no program needs them now, and they would block the steps below.
     this.parts.data?.abort()

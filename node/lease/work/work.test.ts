@@ -306,3 +306,23 @@ test('the deadline of a paid lease kills a program that is still saving', async 
   world.exit({ code: null, signal: 'SIGKILL', oomKilled: false, logLimitHit: false, lastLines: [], summary: 'killed' })
   await world.reported('stopped')
 })
+
+test('a payment moves the deadline, and the end of the program is reported', async (t) => {
+  const world = await testWork(t)
+  world.prepare()
+  world.join()
+  world.start()
+  await world.reported('workReady')
+  world.work.handle({ type: 'startProgram', lease, epoch, command: ['python', 'main.py'], requester: 'asker' })
+  while (!world.events.some(({ event }) => event === 'program:running'))
+    await new Promise((resolve) => setImmediate(resolve))
+  for (const withinMs of [1, 57_000])
+    world.work.handle({ type: 'stopWork', lease, epoch, pack: true, graceMs: 50_000, withinMs })
+  // Timers fire in order, so the first deadline has passed after this one.
+  do await new Promise((resolve) => setTimeout(resolve, 2))
+  while (world.graces.length === 0)
+  t.deepEqual(world.graces, [50_000])
+  world.exit({ code: 0, signal: null, oomKilled: false, logLimitHit: false, lastLines: [], summary: 'saved' })
+  await world.reported('graceOver')
+  await world.reported('stopped')
+})

@@ -45,7 +45,7 @@ export function createWork(options: WorkOptions): WorkRuntime {
     if (work === undefined || work.epoch !== effect.epoch) return stopUnknown(options, effect)
     if (effect.lost !== undefined) work.parts.program.lost(effect.lost)
     if (effect.kill === true) work.skipSigterm()
-    if (effect.withinMs !== undefined) work.limitGrace(effect.withinMs)
+    if (effect.withinMs !== undefined) work.setUnpaidDeadline(effect.withinMs)
     const { graceMs, afterLead = false, afterMember, goesOn = false } = effect
     const saving = graceMs && {
       graceMs: Math.min(graceMs, options.maxGraceMs ?? Infinity),

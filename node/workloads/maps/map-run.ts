@@ -18,6 +18,7 @@ import { ALL_RESULTS } from './results/result-folder.ts'
 import { MapState } from './state.ts'
 import { CREDITS } from '../../../protocol/payment/money.ts'
 import { type Costs, costView, roundedCosts, withUsage } from './results/costs.ts'
+import { billedGraceMs } from '../../../protocol/fit/paid-grace.ts'
 
 /** How often slow pieces are looked for, and people see how far it is. */
 const TICK_MS = 1_000
@@ -234,7 +235,8 @@ export class MapRun implements Run<MapView> {
     this.#countCost()
     const { maxCostMicro = Infinity, job } = this.setup
     const unit = job.needs.limitUnit ?? CREDITS
-    const endingMicro = withUsage({}, this.#workers.billing, ENDING_MS)[unit] ?? 0
+    const graceMs = unit === CREDITS ? 0 : billedGraceMs(job.times?.graceMs)
+    const endingMicro = withUsage({}, this.#workers.billing, ENDING_MS + graceMs)[unit] ?? 0
     if (this.#options.now() - this.#savedAt > COST_MS) this.#saveCost()
     // The jobs need a moment to end.
     if (endingMicro > 0 && (this.#spent[unit] ?? 0) + endingMicro >= maxCostMicro)

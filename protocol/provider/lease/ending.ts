@@ -24,12 +24,12 @@ import {
 } from '../../messages/messages.ts'
 import { noteIn, noteSpeeds } from '../speed-notes.ts'
 import { reportIntroductionUse, worthOfUse } from '../introductions.ts'
-import { unitIds, elapsedUnitMs, maxUnsignedUnitMs, unitTimeOf, unsignedMs } from '../units.ts'
+import { unitIds, elapsedUnitMs, maxUnsignedUnitMs, unitTimeOf } from '../units.ts'
 import type { LeaseRow, Usage } from '../state.ts'
 import { isLive, isRunning, LeasePhase } from '../lease-phases.ts'
 import { distinct, timerKey, type Turn } from '../turn.ts'
 import { isKilled, resign } from './drop-out.ts'
-import { MAX_UNPAID_MS } from '../../payment/channel.ts'
+import { beginPaidGrace, isInPaidGrace, unpaidLeftMs } from './paid-grace.ts'
 import { costMicro } from '../../payment/money.ts'
 import { checkReceiptPaid } from './vouchers.ts'
 
@@ -58,8 +58,11 @@ export function endLease(
   turn.updateMember(lease, { endingMono: turn.at.monoMs })
   turn.clearTimers(lease, 'phase', 'lapse', 'late', 'orphan', 'ready', 'withdraw', 'exited')
   for (const peer of Object.keys(turn.member(lease).tunnels)) turn.clearTimer(timerKey('offer', lease, peer))
-  if (!isKilled(turn, row, cause, afterLead))
-    return stopWork(turn, turn.row(lease) ?? row, usage !== undefined, afterLead)
+  if (!isKilled(turn, row, cause, afterLead)) {
+    const stopping = turn.row(lease) ?? row
+    if (usage !== undefined) beginPaidGrace(turn, stopping, graceMs(row.commit, cause))
+    return stopWork(turn, stopping, usage !== undefined, afterLead)
+  }
   resign(turn, row)
   turn.effects.push({ type: 'stopWork', lease, epoch, pack: false, kill: true })
   turn.setTimer(timerKey('phase', lease), RESTOP_MS)
@@ -70,19 +73,11 @@ export function endUnpaid(turn: Turn, row: LeaseRow, detail: string): void {
   endLease(turn, row, EndCause.unpaid, detail, { afterLead: row.commit?.driver !== turn.options.self })
 }
 
-/** The time that it may take to kill a lease's processes. */
-const KILL_MS = 3_000
-
-/** A grace period is unpaid work too, however the lease ends. */
-function unpaidLeftMs(turn: Turn, row: LeaseRow): number {
-  if (row.grant.payment === undefined) return Infinity
-  return Math.max(0, Math.floor(MAX_UNPAID_MS - KILL_MS - Math.max(0, unsignedMs(turn, row))))
-}
-
 /** Requests the stop, and again until it is confirmed: units must not be used before the old work is dead (I1). */
 export function stopWork(turn: Turn, row: LeaseRow, pack: boolean, afterLead = false): void {
   const withinMs = pack ? unpaidLeftMs(turn, row) : Infinity
-  const ms = pack ? Math.min(graceMs(row.commit, row.ending?.cause), withinMs) : 0
+  const longestMs = isInPaidGrace(turn, row) ? Infinity : withinMs
+  const ms = pack ? Math.min(graceMs(row.commit, row.ending?.cause), longestMs) : 0
   const goesOn = mayResume(row.commit, row.ending?.cause)
   const saving = ms === 0 ? {} : { graceMs: ms, ...(afterLead && { afterLead }), ...(goesOn && { goesOn }) }
   turn.effects.push({

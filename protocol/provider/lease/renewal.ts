@@ -1,13 +1,14 @@
 /** Renewals of a running lease: how they are accepted and asked for, and what happens without them. */
 import { ASK_EVERY_MS, DEFAULT_TERMS, MAX_ASK_ROUND_MS, ORPHAN_CHECK_MS, RENEWAL_LATE_MS } from '../../limits.ts'
 import { EndCause, type MessageOf, type PeerId } from '../../messages/messages.ts'
-import { endLease, endUnpaid } from './ending.ts'
+import { endLease, endUnpaid, stopWork } from './ending.ts'
 import { unitIds, elapsedUnitMs, leaseTtlMs, maxUnsignedUnitMs, unsignedMs } from '../units.ts'
 import type { LeaseRow } from '../state.ts'
 import { isRunning, LeasePhase } from '../lease-phases.ts'
 import { distinct, timerKey, type Turn } from '../turn.ts'
 import { readDeposit } from './deposit.ts'
 import { hasDepositFor, hasVoucherFor } from './vouchers.ts'
+import { askGraceRenewal, billableUnitMs, isInPaidGrace } from './paid-grace.ts'
 
 /**
  * Accepts a renewal if it is the newest of its signer, signs for more than before, and leaves less than the lease's ttl
@@ -18,7 +19,7 @@ export function onLeaseRenew(turn: Turn, row: LeaseRow, { from, body }: MessageO
   if (problem !== undefined) return turn.drop(from, body, problem, { number: body.number })
   const { lease, epoch } = row
   const revived = row.phase === LeasePhase.lapsed
-  const unitMs = Math.min(body.unitMs, elapsedUnitMs(turn, row))
+  const unitMs = Math.min(body.unitMs, billableUnitMs(turn, row))
   if (!hasVoucherFor(turn, row, unitMs)) return turn.drop(from, body, 'no voucher pays for it')
   if (!hasDepositFor(turn, row, unitMs)) {
     // The deposit may have been topped up. The next RenewAsk brings this renewal again.
@@ -35,6 +36,8 @@ export function onLeaseRenew(turn: Turn, row: LeaseRow, { from, body }: MessageO
     mono: turn.at.monoMs
   })
   turn.emit(revived ? 'lease:revived' : 'lease:renewed', row, { units: unitIds(row), peer: from, unitMs })
+  // Repeating the stop moves its deadline.
+  if (row.phase === LeasePhase.stopping) return stopWork(turn, turn.row(lease) ?? row, true)
   turn.clearTimers(lease, 'orphan')
   startRenewalTimers(turn, row)
 }
@@ -46,8 +49,8 @@ function renewalProblem(
   body: MessageOf<'leaseRenew'>['body']
 ): string | undefined {
   const { numbers, unitMs } = row.renewals
-  const most = elapsedUnitMs(turn, row)
-  if (!isRunning(row.phase)) return 'the lease is not running'
+  const most = billableUnitMs(turn, row)
+  if (!isRunning(row.phase) && !isInPaidGrace(turn, row)) return 'the lease is not running'
   if (body.epoch !== row.epoch) return 'another epoch'
   if (!signersOf(turn, row).includes(from)) return 'not the requester nor a delegate'
   if (body.number <= (numbers[from] ?? 0)) return 'not above the last number of this signer'
@@ -70,7 +73,7 @@ export function startRenewalTimers(turn: Turn, { lease }: LeaseRow): void {
 
 /** Asks the next signer for a renewal: the requester, then each delegate, with exponential backoff between rounds. */
 export function askRenewal(turn: Turn, row: LeaseRow): void {
-  if (!isRunning(row.phase)) return
+  if (!isRunning(row.phase)) return askGraceRenewal(turn, row)
   const { lease, job, attempt, epoch } = row
   const signers = signersOf(turn, row)
   const { renewAsks: asked } = turn.member(lease)

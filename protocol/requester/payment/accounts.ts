@@ -1,5 +1,5 @@
 /** What a requester has spent, and what its leases may still cost. */
-import type { PeerId } from '../../messages/messages.ts'
+import type { JobId, PeerId } from '../../messages/messages.ts'
 import type { Currency, Payment } from '../../messages/payment.ts'
 import { type Channel, channelKey, MAX_UNPAID_MS } from '../../payment/channel.ts'
 import { costMicro } from '../../payment/money.ts'
@@ -101,10 +101,22 @@ export function costOfMs(leases: Rates, ms: number): number {
   return leases.reduce((sum, each) => sum + costMicro(each.priceMicroPerGpuHour, each.units.length * ms) + 1, 0)
 }
 
-/** What the receipts of these leases may claim beyond their renewals. */
+/** What a lease may still bill beyond its last renewal once it is stopped: its unpaid time and its grace period. */
+export function reservedUnitMs({ gang, member }: Pick<PaidLease, 'gang' | 'member'>): number {
+  const signedUnitMs = gang.unitMs[member.peer] ?? 0
+  const usedUnitMs = signedUnitMs - (gang.unitMsBeforeGrace?.[member.peer] ?? signedUnitMs)
+  return member.units.length * (MAX_UNPAID_MS + (member.billedGraceMs ?? 0)) - usedUnitMs
+}
+
+/** The most that the ends of these leases cost. As in `costOfMs`, each may gain a millionth. */
 export function reserveMicro(leases: readonly PaidLease[]): number {
-  return costOfMs(
-    leases.map(({ member }) => member),
-    MAX_UNPAID_MS
+  return leases.reduce((sum, lease) => sum + costMicro(lease.member.priceMicroPerGpuHour, reservedUnitMs(lease)) + 1, 0)
+}
+
+/** The jobs with a lease that ends unless this node keeps paying. */
+export function paidJobs(state: Books): JobId[] {
+  const current = openLeases(state).filter(
+    ({ job, gang }) => job.state !== JobState.ended && gang.attempt === job.attempt
   )
+  return [...new Set(current.map(({ job }) => job.job))]
 }

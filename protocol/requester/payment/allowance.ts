@@ -22,11 +22,12 @@ import {
 } from './accounts.ts'
 import type { Obstacle } from './obstacles.ts'
 import type { ChannelAccount } from '../state.ts'
+import { billedGraceMs, sellsGrace } from '../../fit/paid-grace.ts'
 
 /** More than a job leaves when it is stopped at a limit, so that its successor does not start only to be stopped. */
 const MIN_PAID_MS = 2 * MAX_UNPAID_MS
 
-type Priced = Pick<Bid, 'units' | 'priceMicroPerGpuHour' | 'payment'>
+type Priced = Pick<Bid, 'units' | 'priceMicroPerGpuHour' | 'payment' | 'versions'>
 export type Unpayable = Mismatch & { field: Obstacle }
 
 /** The job's requirements with what this node can pay now, whatever the submission claimed. */
@@ -104,7 +105,7 @@ export function paymentMismatch(turn: Turn, job: Job, peer: PeerId, bid: Priced)
   }
   if (chain !== pays.chain) return unpayable('chain', pays.chain ?? '', chain)
   if (newestAccount(turn.state, peer, chain)?.isWithdrawing === true) return unpayable('withdrawal', '', 'pending')
-  const neededMicro = costOfMs([bid], neededMs(job))
+  const neededMicro = microToStart(job, [bid])
   const tooMuch =
     limitMismatch(turn, job, [bid]) ?? shortfall(allowanceAt(turn, peer, bid.payment), neededMicro, currency)
   if (tooMuch !== undefined) return tooMuch
@@ -117,7 +118,12 @@ export function limitMismatch(turn: Turn, job: Job, members: readonly Priced[]):
   const paid = members.filter(isPaid)
   const currency = paid[0]?.payment.currency
   if (currency === undefined) return undefined
-  return shortfall({ micro: limitRoom(turn, currency), by: 'limit' }, costOfMs(paid, neededMs(job)), currency)
+  return shortfall({ micro: limitRoom(turn, currency), by: 'limit' }, microToStart(job, paid), currency)
+}
+
+function microToStart(job: Job, bids: readonly Priced[]): number {
+  const graceMs = billedGraceMs(job.spec.times?.graceMs)
+  return bids.reduce((sum, bid) => sum + costOfMs([bid], neededMs(job) + (sellsGrace(bid) ? graceMs : 0)), 0)
 }
 
 /** A job that has run before needs only an unknown part of its declared duration. */

@@ -17,6 +17,7 @@ import {
 } from './accounts.ts'
 import { allowanceAt, idleDeposits, idleMicro, limitRoom, trustRoom } from './allowance.ts'
 import { saveAccount } from './vouchers.ts'
+import { billedGraceMs, sellsGrace } from '../../fit/paid-grace.ts'
 
 /** A channel is topped up when it pays for less than this, which leaves time for a slow or failed transaction. */
 const LOW_MS = 300_000
@@ -112,21 +113,24 @@ export function topUp(turn: Turn, { channel, peer, payment }: PaidMember): void 
 export function plannedPayment(
   turn: Turn,
   { peer, bid }: ReceivedBid,
-  members: readonly ReceivedBid[]
-): Pick<PlanRow, 'allowance' | 'depositMicro'> {
+  members: readonly ReceivedBid[],
+  graceMs: number | undefined
+): Pick<PlanRow, 'allowance' | 'depositMicro' | 'graceMs'> {
   if (bid.payment === undefined) return {}
   const { currency, chain } = bid.payment
   const allowance = allowanceAt(turn, peer, bid.payment)
-  if (chain === undefined) return { allowance }
+  const planned = { allowance, ...(graceMs !== undefined && { graceMs }) }
+  if (chain === undefined) return planned
+  const reservedMs = MAX_UNPAID_MS + (sellsGrace(bid) ? billedGraceMs(graceMs) : 0)
   const { hereMicro: heldMicro, elsewhereMicro } = idleDeposits(turn, peer, currency, chain)
   const freeMicro = limitRoom(turn, currency) - elsewhereMicro
   const others = members.flatMap((each) => (each.peer !== peer && each.bid.payment?.chain === chain ? each.bid : []))
   const wantedMicro = Math.min(
     allowance.micro,
-    shareOf(freeMicro, [bid], [bid, ...others]) + costOfMs([bid], MAX_UNPAID_MS)
+    shareOf(freeMicro, [bid], [bid, ...others]) + costOfMs([bid], reservedMs)
   )
-  const isEnough = heldMicro >= costOfMs([bid], LOW_MS + MAX_UNPAID_MS)
-  return { allowance, depositMicro: isEnough ? 0 : Math.max(0, wantedMicro - heldMicro) }
+  const isEnough = heldMicro >= costOfMs([bid], LOW_MS + reservedMs)
+  return { ...planned, depositMicro: isEnough ? 0 : Math.max(0, wantedMicro - heldMicro) }
 }
 
 /** One channel's part of what is free. Until the limit is near, a part stays for the next provider. */

@@ -27,6 +27,7 @@ import { gpuMib } from '../../fit/split.ts'
 import { limitMismatch, paymentMismatch } from '../payment/allowance.ts'
 import { openChannels, paymentOf } from '../payment/deposits.ts'
 import { OBSTACLES } from '../payment/obstacles.ts'
+import { billedGraceMs, sellsGrace } from '../../fit/paid-grace.ts'
 
 /**
  * Commits to these grants, the best first. The best provider becomes the head. The second one becomes the lead, so that
@@ -160,6 +161,8 @@ function commitOf(turn: Turn, job: Job, grants: Array<Signed<LeaseGrant>>): Comm
   const { split } = job.spec
   const layers = peers.map((peer) => rows.get(peer)?.layers ?? 0)
   const preparationMs = Math.max(...peers.map((peer) => preparation(rows.get(peer))))
+  const terms = termsFor(job.spec, preparationMs, turn.context.terms)
+  const paysGrace = Boolean(terms.graceMs) && members.some(({ grant }) => sellsGrace(grant.body))
   return {
     type: 'commit',
     job: job.job,
@@ -169,7 +172,7 @@ function commitOf(turn: Turn, job: Job, grants: Array<Signed<LeaseGrant>>): Comm
     head,
     driver,
     delegates: [driver, ...peers.filter((peer) => peer !== driver)],
-    terms: termsFor(job.spec, preparationMs, turn.context.terms),
+    terms: { ...terms, ...(paysGrace && { paysGrace }) },
     command: job.spec.command,
     readsScalars: true,
     archive: job.spec.archive,
@@ -226,6 +229,7 @@ export function gangFrom(turn: Turn, commit: Commit, needs: Requirements, introd
       units: grant.body.units.map((unit) => unit.unit),
       priceMicroPerGpuHour: grant.body.priceMicroPerGpuHour,
       ...paymentOf(turn, grant),
+      ...(commit.terms.paysGrace && sellsGrace(grant.body) && { billedGraceMs: billedGraceMs(commit.terms.graceMs) }),
       speed: speedOfUnits(grant.body.units, needs),
       ...introducerOf(grant, introducing)
     })

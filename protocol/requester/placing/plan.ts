@@ -180,7 +180,7 @@ export function choosePlan(
       ...row,
       ...(layers && { layers: layers[at] ?? 0 }),
       ...poolProvidersOf(turn.live(id)).find(({ peer }) => peer === row.peer),
-      ...plannedPayment(turn, ranked[at] as RankedBid, ranked.slice(0, nodes)),
+      ...plannedPayment(turn, ranked[at] as RankedBid, ranked.slice(0, nodes), spec.times?.graceMs),
       ...plannedVolumes(spec, contacts, ranked[at] as RankedBid, members),
       ...(nodes > 1 && linkTo(ranked.slice(0, nodes), row.peer, pastLinks)),
       ...(agoMs === undefined ? {} : { failedAgoMs: agoMs }),

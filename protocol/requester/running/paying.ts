@@ -25,6 +25,8 @@ import { LOST_MS, PAID_LEASE_TTL_MS } from '../../limits.ts'
 /** Books a renewal, and returns the part of it that pays. Undefined if it must not be signed. */
 export function payRenewal(turn: Turn, lease: PaidLease, unitMs: number): { voucher?: Voucher } | undefined {
   const { job, gang, member } = lease
+  // Only the provider knows how much of a grace period is billed, so it asks.
+  if (gang.unitMsBeforeGrace?.[member.peer] !== undefined) return undefined
   const addedUnitMs = unitMs - (gang.unitMs[member.peer] ?? 0)
   // After a longer gap, such as a closed laptop, the provider has ended the lease.
   const isOver = addedUnitMs > member.units.length * PAID_LEASE_TTL_MS || endKey(gang.attempt, member.peer) in job.ends

@@ -11,7 +11,7 @@ import type { Turn } from '../turn.ts'
 import type { Voucher } from '../../messages/payment.ts'
 import { MAX_UNPAID_MS } from '../../payment/channel.ts'
 import { costMicro, isSamePayment } from '../../payment/money.ts'
-import { accountOf, isPaid } from '../payment/accounts.ts'
+import { accountOf, isPaid, reservedUnitMs } from '../payment/accounts.ts'
 import { pay } from '../payment/vouchers.ts'
 
 /** How late the timer of a busy provider may end a term. */
@@ -125,11 +125,12 @@ export function receiptFault(
   if (body.priceMicroPerGpuHour !== member.priceMicroPerGpuHour)
     return `price ${body.priceMicroPerGpuHour}, agreed ${member.priceMicroPerGpuHour}`
   const { termMs, leaseTtlMs } = gang.terms
-  // Nothing was used after the term, however late the LeaseEnd comes.
+  // Only a grace period is billed after the term, however late the LeaseEnd comes.
   const { at } = gang.lost?.[member.peer] ?? {}
   // Renewals of a lost member end with its loss, so it may claim at most one more ttl of its lease.
   const untilLostMs = at === undefined ? Infinity : at - gang.committedAt + leaseTtlMs
-  const sinceMs = Math.min(ownMs(member, Math.min(sinceCommitMs(gang, wallMs), untilLostMs)), termMs + TERM_SLACK_MS)
+  const untilStopMs = Math.min(ownMs(member, untilLostMs), termMs + TERM_SLACK_MS)
+  const sinceMs = Math.min(ownMs(member, sinceCommitMs(gang, wallMs)), untilStopMs + (member.billedGraceMs ?? 0))
   const mostMs = member.units.length * (sinceMs + USAGE_TOLERANCE_MS)
   if (body.unitMs > mostMs) return `${body.unitMs} unit-ms, at most ${mostMs} since the commit`
   const unsignedMs = member.units.length * leaseTtlMs
@@ -145,7 +146,8 @@ function amountFault(gang: Gang, member: GangMember, body: UsageReceipt): string
   if (!isSamePayment(body.payment, member.payment)) return 'another currency or chain than agreed'
   if (isPaid(member)) {
     // Nobody else renews a paid lease, and no more than this was reserved.
-    const mostMs = (gang.unitMs[member.peer] ?? 0) + member.units.length * MAX_UNPAID_MS
+    const unsignedUnitMs = Math.min(member.units.length * MAX_UNPAID_MS, reservedUnitMs({ gang, member }))
+    const mostMs = (gang.unitMs[member.peer] ?? 0) + unsignedUnitMs
     if (body.unitMs > mostMs) return `${body.unitMs} unit-ms, at most ${mostMs} after the last renewal`
     const dueMicro = costMicro(body.priceMicroPerGpuHour, body.unitMs)
     return body.amountMicro === dueMicro ? '' : `amount ${body.amountMicro}, due ${dueMicro}`
@@ -184,7 +186,7 @@ export function ownMs({ addedMs = 0 }: GangMember, gangMs: number): number {
 }
 
 /** The wall clock, corrected for backward jumps since the attempt started. */
-function steadyWallMs(turn: Turn, job: Job, { attempt, startedAt }: Gang): number {
+export function steadyWallMs(turn: Turn, job: Job, { attempt, startedAt }: Gang): number {
   const { monoMs, wallMs } = turn.at
   const isCounted = attempt === job.attempt && startedAt !== undefined && turn.live(job.job).clockMonoMs > 0
   return isCounted ? Math.max(wallMs, startedAt + elapsedMs(turn.state, job.job, monoMs)) : wallMs

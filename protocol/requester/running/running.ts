@@ -17,6 +17,7 @@ import { hasNewLead, presentMembers } from './amendment.ts'
 import { accountOf, isActive, isPaid, openLeases } from '../payment/accounts.ts'
 import { payRenewal } from './paying.ts'
 import { isOriginal } from '../../messages/roster.ts'
+import { renewGrace } from './paid-grace.ts'
 
 /** States in which the current attempt's leases may be running, so RenewAsks are answered. */
 const WORKING: readonly JobState[] = [JobState.committing, JobState.forming, JobState.running, JobState.finishing]
@@ -135,6 +136,7 @@ export function onRenewAsk(turn: Turn, message: Signed<RenewAsk>): void {
   const gang = job?.gangs[asked.attempt]
   const member = memberOf(gang, from)
   if (job === undefined || gang === undefined || member?.epoch !== asked.epoch) return refuseRenewal(turn, message)
+  if (asked.inGrace === true && isPaid(member)) return renewGrace(turn, { job, gang, member }, asked.unitMs)
   if (job.attempt !== asked.attempt || !WORKING.includes(job.state)) {
     if (job.state === JobState.withdrawing || job.state === JobState.salvaging || job.state === JobState.fetching)
       return

@@ -5,10 +5,10 @@ import { jobIdOf } from '../../job-id.ts'
 import type { Requirements } from '../../messages/messages.ts'
 import { hash } from '../_seeds.ts'
 import { NO_FAULTS } from '../network.ts'
-import { gangSpec, type JobPlan, settingsOf, unitOf } from '../scenario.ts'
+import { gangSpec, type JobPlan, type NodePlan, settingsOf, unitOf } from '../scenario.ts'
 import { CURRENCY, type PaidScenario, type WalletPlan } from './plan.ts'
 import { simulatePaid, totalOf } from './run.ts'
-import { PLENTY_MICRO } from './scenario.ts'
+import { PLENTY_MICRO, withPaidGrace } from './scenario.ts'
 
 export const WALLET: WalletPlan = { limitMicro: PLENTY_MICRO, ceilingMicro: PLENTY_MICRO / 10 }
 
@@ -23,6 +23,9 @@ export type Setup = Partial<PaidScenario> & {
   providers?: number
   payer?: Partial<WalletPlan>
   skewMs?: number
+  saveMs?: number
+  /** Providers of release 0.5. */
+  old?: string[]
   /** Problems that follow from the scenario itself. */
   excused?: RegExp
 }
@@ -31,20 +34,25 @@ export type Setup = Partial<PaidScenario> & {
 export function runPaid(
   t: ExecutionContext,
   jobs: JobPlan[],
-  { providers = 1, payer, skewMs = 0, excused, ...more }: Setup = {}
+  { providers = 1, payer, skewMs = 0, saveMs, old = [], excused, ...more }: Setup = {}
 ) {
   const peers = ['r', ...Array.from({ length: providers }, (_, at) => `p${at}`)]
   const price = { currency: CURRENCY, priceMicroPerGpuHour: 360_000 }
   const scenario: PaidScenario = {
     seed: 1,
-    nodes: peers.map((self) => ({
-      self,
-      settings: { ...settingsOf(self, self !== 'r', [unitOf(`${self}:0`), unitOf(`${self}:1`)]), ...price },
-      skewMs,
-      driftPpm: 0,
-      edition: 2,
-      usesSnapshots: true
-    })),
+    nodes: peers
+      .map(
+        (self): NodePlan => ({
+          self,
+          settings: { ...settingsOf(self, self !== 'r', [unitOf(`${self}:0`), unitOf(`${self}:1`)]), ...price },
+          skewMs,
+          driftPpm: 0,
+          edition: 2,
+          saveMs,
+          usesSnapshots: true
+        })
+      )
+      .map((node) => (old.includes(node.self) ? node : withPaidGrace(node))),
     wallets: { ...Object.fromEntries(peers.map((peer) => [peer, WALLET])), r: { ...WALLET, ...payer } },
     jobs,
     network: NO_FAULTS,

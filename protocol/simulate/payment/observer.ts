@@ -52,7 +52,8 @@ export class PaymentObserver {
       // After a restart, the work is gone already.
       if (effect.type !== 'stopWork' || input.type === 'restarted') continue
       const granted = this.#grants.get(`${effect.lease}@${self}`)
-      if (granted) events.push({ event: 'sim:work-ended', ...granted.paid, graceMs: effect.graceMs ?? 0 })
+      const graceMs = Math.min(effect.graceMs ?? 0, effect.withinMs ?? Infinity)
+      if (granted) events.push({ event: 'sim:work-ended', ...granted.paid, graceMs })
     }
     // A voucher may cover all usage that is signed in the same turn.
     return events.sort((a, b) => Number(a.event === 'sim:voucher-signed') - Number(b.event === 'sim:voucher-signed'))

@@ -5,6 +5,7 @@ import { EPOCH_AT } from '../clock.ts'
 import { drawFaults, drawScenario, type FaultPlan, type JobPlan, type NodePlan, pick } from '../scenario.ts'
 import { SYNC_COMMAND } from '../world.ts'
 import { CURRENCY, type PaidScenario, type WalletAction, type WalletPlan } from './plan.ts'
+import { Feature } from '../../fit/features.ts'
 
 /** More than any run can spend. */
 export const PLENTY_MICRO = 100_000_000
@@ -28,7 +29,9 @@ export function drawPaidScenario(seed: number, faulty: boolean, hash: Hash): Pai
     if (faulty && rng.below(8) === 0) return shifted
     wallets[node.self] = faulty ? drawWallet(rng) : { limitMicro: PLENTY_MICRO, ceilingMicro: PLENTY_MICRO / 10 }
     const price = { currency: CURRENCY, priceMicroPerGpuHour: 250_000 + rng.below(150_000) }
-    return { ...shifted, edition: 2, settings: { ...node.settings, ...price } }
+    const saveMs = pick(rng, [0, 20_000, 80_000, 200_000])
+    const paid: NodePlan = { ...shifted, edition: 2, saveMs, settings: { ...node.settings, ...price } }
+    return rng.below(5) === 0 ? paid : withPaidGrace(paid)
   })
   return {
     ...plain,
@@ -46,6 +49,13 @@ export function drawPaidScenario(seed: number, faulty: boolean, hash: Hash): Pai
     actions: Array.from({ length: faulty ? rng.below(6) : 0 }, () => drawAction(rng, nodes, healAtMs)),
     isPrivate: rng.below(4) > 0
   }
+}
+
+/** Without this, a provider is like one of release 0.5. */
+export function withPaidGrace(node: NodePlan): NodePlan {
+  const { versions } = node.settings
+  const features = [...(versions.features ?? []), Feature.paidGrace]
+  return { ...node, settings: { ...node.settings, versions: { ...versions, features } } }
 }
 
 /** A tight limit or ceiling pays for a few minutes. */
@@ -73,7 +83,7 @@ function lengthen(rng: Rng, job: JobPlan, faulty: boolean): JobPlan {
       ...spec,
       command: syncs ? [SYNC_COMMAND, runMs] : spec.command.with(0, runMs),
       needs: { ...spec.needs, gpus, ...(syncs && { sync: 'local', perNode: true }) },
-      times: { graceMs: pick(rng, [undefined, 1_000, 600_000]) },
+      times: { graceMs: pick(rng, [undefined, 1_000, 70_000, 120_000, 600_000]) },
       waitMs: 600_000
     }
   }

@@ -177,7 +177,7 @@ export const provider = {
     kind: kinds.duration(0),
     default: 5 * MINUTE_MS,
     description:
-      'Maximum grace period for a stopped program to save its work, regardless of what the job requests; this time is not billed'
+      'Maximum grace period for a stopped program to save its work, regardless of what the job requests; it is billed only if the job pays money, and then not its first 37 s'
   }),
   attach: setting<boolean>({
     kind: kinds.boolean,

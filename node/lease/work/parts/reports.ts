@@ -47,7 +47,7 @@ export async function withProgress<T>(reportProgress: () => void, work: () => Pr
 
 /**
  * The reports of one lease. Only the first failure is sent. After it, and after the lease's stop, only scalars and
- * `stopped` follow.
+ * the reports of the stop follow.
  */
 export class LeaseReports {
   readonly #options: LeaseReportsOptions
@@ -69,6 +69,11 @@ export class LeaseReports {
   /** Reports that the output is still being packed. Otherwise the result would not wait for it. */
   packing(line: string): void {
     this.#post({ type: 'preparing', line })
+  }
+
+  /** Reports that the stopped program has ended, which ends the billing of a paid lease. */
+  graceOver(): void {
+    this.#post({ type: 'graceOver' })
   }
 
   /** Sends the last report. It is sent even after a failure. */
