@@ -93,10 +93,10 @@ async function addNodeGroup(program: Command, argv: readonly string[]): Promise<
   add('stop', 'stop the node on this machine')
     .runs(() => import('./own-node/stop.ts'), 'stopNode')
     .addOption(
-      new Option('--force', "stop even if other people's jobs are running here; they are stopped too").conflicts([
-        'whenIdle',
-        'deadline'
-      ])
+      new Option(
+        '--force',
+        "stop even if other people's jobs are running here or you have paid jobs; they end too"
+      ).conflicts(['whenIdle', 'deadline'])
     )
     .option('--when-idle', "drain first: accept no new jobs, and stop once other people's jobs have finished")
     .option(DEADLINE[0], `with --when-idle: ${DEADLINE[1]}`)

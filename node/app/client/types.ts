@@ -1417,6 +1417,8 @@ export interface NodeStatus {
   addrs: Array<string>
   /** this node's own jobs that have not ended */
   activeJobs: Array<string>
+  /** those that end within a minute if this node stops paying */
+  paidJobs?: Array<string> | undefined
   /** what failed at startup, most important first */
   warnings: Array<string>
   /** bootstrap addresses, of this node or of more reachable ones; absent in version 0.2.0 */

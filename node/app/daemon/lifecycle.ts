@@ -16,6 +16,7 @@ import { ExitCode } from '../command/exit-codes.ts'
 import { listed } from '../format/units.ts'
 import type { NodeOutput } from './log-file.ts'
 import type { Sink } from '../terminal/output.ts'
+import { continuingJobs, paidJobsWarning } from '../job-text/node-stop.ts'
 
 /**
  * Two interrupts within this time count as one: a terminal sends Ctrl+C to a whole process group, and a wrapper in it may pass
@@ -174,10 +175,12 @@ async function endLeases(node: SwarmNode, sink: Sink): Promise<void> {
 }
 
 async function closeNode(node: SwarmNode, sink: Sink): Promise<void> {
-  const { activeJobs } = await node.status()
-  if (activeJobs.length > 0)
+  const status = await node.status()
+  if (status.paidJobs?.length) sink.line(paidJobsWarning(status.paidJobs))
+  const continuing = continuingJobs(status)
+  if (continuing.length > 0)
     sink.line(
-      `your jobs keep running on their providers: ${activeJobs.join(', ')}; their results are downloaded when this node is restarted`
+      `your jobs keep running on their providers: ${continuing.join(', ')}; their results are downloaded when this node is restarted`
     )
   await node.close()
 }

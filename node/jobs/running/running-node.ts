@@ -35,6 +35,7 @@ import { handover, isConfined, lateDriverWarnings } from '../../machine/privileg
 import type { MonthlyLimit } from '../limit/monthly-limit.ts'
 import { priceWarnings } from '../hosted/charging.ts'
 import type { Wallet } from '../wallet/wallet.ts'
+import { paidJobs } from '../../../protocol/requester/payment/accounts.ts'
 
 const HOSTED_DAYS = 7
 const MOST_JOBS = 200
@@ -122,6 +123,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
       activeJobs: this.jobs()
         .filter(({ phase }) => phase !== 'ended')
         .map(({ job }) => job),
+      paidJobs: paidJobs(this.parts.interpreter.state.requester),
       warnings: [
         ...recoveryWarnings(config.dataDir),
         ...(twin === undefined ? [] : [twinWarning(this.peer, twin)]),

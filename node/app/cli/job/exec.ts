@@ -32,7 +32,8 @@ export async function execInJob(invocation: Invocation<{ rank?: string }>): Prom
 
 async function explainLoss(err: Sink, client: ApiClient, job: string, place: string, again: string): Promise<void> {
   const view = await answer(client.jobs[':job'].$get({ param: { job } })).catch(() => undefined)
-  if (view === undefined) return err.line(`the local node stopped, which closed the session; job ${job} keeps running`)
+  if (view === undefined)
+    return err.line(`the local node stopped, which closed the session; job ${job} keeps running unless it is paid`)
   if (view.phase === 'finishing' || view.phase === 'ended')
     return err.line(`job ${job} has ended, which closed the session`)
   if (view.phase !== 'running')

@@ -13,6 +13,8 @@ import { ExitCode } from '../../command/exit-codes.ts'
 import { plain } from '../../format/text.ts'
 import { printJson, warn } from '../../terminal/output.ts'
 import { monitorOf } from '../../setup/confinement.ts'
+import { continuingJobs } from '../../job-text/node-stop.ts'
+import { confirmEndOfPaidJobs } from './paid-jobs.ts'
 
 export interface StopFlags extends DrainFlags {
   force?: true
@@ -35,7 +37,8 @@ export async function stopNode({ flags, env, output }: Invocation<StopFlags>): P
   const status = await answer(client.status.$get({}, { init })).catch((error: unknown) => {
     throw init.signal.aborted ? hangs(place.dataDir, 'does not answer', monitor ?? holderOf(place.dataDir)) : error
   })
-  const { activeJobs, warnings } = status
+  const { activeJobs, paidJobs = [], warnings } = status
+  await confirmEndOfPaidJobs(output, paidJobs, flags.force === true)
   // A confined node could name a process that has ended, and go on.
   const pid = monitor ?? status.pid
   const unwritten = new Set(warnings.filter((warning) => warning.includes('cannot be written')))
@@ -57,14 +60,21 @@ export async function stopNode({ flags, env, output }: Invocation<StopFlags>): P
   }
   for (const text of unclaimed) warn(output.err, plain(text))
   if (output.json) {
-    printJson(output, { stopped: true, pid, activeJobs, unwritten: [...unwritten] })
+    printJson(output, {
+      stopped: true,
+      pid,
+      activeJobs,
+      ...(paidJobs.length > 0 && { paidJobs }),
+      unwritten: [...unwritten]
+    })
     return ExitCode.ok
   }
   output.err.line(`stopped the node (pid ${pid})`)
   for (const reason of unwritten) output.err.line(`${output.err.colors.yellow('not saved:')} ${plain(reason)}`)
-  if (activeJobs.length > 0)
+  const continuing = continuingJobs(status)
+  if (continuing.length > 0)
     output.err.line(
-      `its jobs keep running on their providers: ${activeJobs.join(', ')}; their results are downloaded when the node is restarted`
+      `its jobs keep running on their providers: ${continuing.join(', ')}; their results are downloaded when the node is restarted`
     )
   return ExitCode.ok
 }

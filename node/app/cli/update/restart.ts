@@ -12,6 +12,7 @@ import { ExitCode } from '../../command/exit-codes.ts'
 import { count } from '../../format/units.ts'
 import { askYesNo } from '../run/progress/confirm.ts'
 import { newStatus } from '../../connection/node-process.ts'
+import { continuingJobs } from '../../job-text/node-stop.ts'
 
 export interface RestartFlags extends DrainFlags {
   yes?: true
@@ -58,7 +59,7 @@ export async function restartNode(
     if (result === 'offering') throw offersAgain()
   } else await answer(client.shutdown.$post({ json: { force: true, restart: true } }))
   const now = await newStatus(client, status, backgroundLog(place.dataDir))
-  const jobs = now.activeJobs.length
+  const jobs = continuingJobs(now).length
   err.line(
     `the node is running ${now.installed?.running ?? now.version} now (pid ${now.pid})${jobs === 0 ? '' : `; ${count(jobs, 'job')} of yours ${jobs === 1 ? 'keeps' : 'keep'} running`}`
   )

@@ -1,0 +1,20 @@
+/** Keeps `swarm stop` from ending paid jobs unnoticed. */
+import { CliError } from '../../command/errors.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
+import { paidJobsWarning } from '../../job-text/node-stop.ts'
+import { type Output, warn } from '../../terminal/output.ts'
+import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
+
+/** Warns, and in a terminal also asks. @throws if the user does not agree */
+export async function confirmEndOfPaidJobs(
+  output: Output,
+  paidJobs: readonly string[],
+  isForced: boolean
+): Promise<void> {
+  if (paidJobs.length === 0) return
+  warn(output.err, paidJobsWarning(paidJobs))
+  if (isForced || !canAsk(output)) return
+  if (await askConsent(output.err, 'Stop the node anyway? [y/N]', YES_NO, false, new AbortController().signal)) return
+  const message = 'the node was not stopped; to give a job its whole grace period, run `swarm cancel JOB` first'
+  throw new CliError(ExitCode.stopped, 'ERR_STOP_DECLINED', message)
+}
