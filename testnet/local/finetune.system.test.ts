@@ -78,7 +78,7 @@ async function resultOf(t: ExecutionContext, running: Running) {
   const { code, stderr } = await running.ended
   t.is(code, 0, stderr)
   t.regex(stderr, /--adapter \S+ --gpus 1 --only friends$/m)
-  const adapter = join(lab.data, /swarm serve hf:owner\/\w+ --adapter (\S+)/.exec(stderr)?.[1] ?? '')
+  const adapter = join(lab.data, /swarm serve hf:owner\/\S+ --adapter (\S+)/.exec(stderr)?.[1] ?? '')
   const result = JSON.parse(readFileSync(join(adapter, '../result.json'), 'utf8'))
   return { adapter, ...(result as { metrics: Metrics; base_bits: number; layers?: number[] }) }
 }
@@ -116,6 +116,29 @@ for (const model of OTHER_ARCHITECTURES)
       t.true(worst < tolerance)
     }
   })
+
+it(`${NEEDS} a cancelled split returns its adapter, and resumes to the losses of an uninterrupted run`, async (t) => {
+  t.timeout(DOWNLOAD_MS)
+  const { requester } = stage
+  const flags = ['--base-bits', '16', '--activation-bits', 'full', '--epochs', '40', '--json']
+  const running = finetune(HUBS.wide, ...flags)
+  let hasEnded = false
+  void running.ended.then(() => (hasEnded = true))
+  await until('the first step', async () => hasEnded || running.stderr.includes('step 1/') || undefined, DOWNLOAD_MS)
+  await stage.swarm(requester, 'cancel', 'finetune')
+  const { stdout, stderr } = await running.ended
+  const { job, unfinished } = JSON.parse(stdout)
+  t.like(unfinished, { totalSteps: 80 }, stderr)
+  t.true(stderr.includes(`swarm finetune --resume ${job}`))
+
+  const hub = { SWARM_MODEL_HUB: `http://127.0.0.1:${HUBS.wide.port}` }
+  const resuming = stage.start(requester, ['finetune', '--resume', job], lab.data, hub)
+  const resumed = await resultOf(t, resuming)
+  t.true(resuming.stdout.includes(`after step ${unfinished.step} of 80`), resuming.stdout)
+  t.is(resumed.layers?.length, 2)
+  const whole = await lab.tune({ env: { N_EPOCHS: '40', BATCH_SIZE: '5', LEARNING_RATE_MULTIPLIER: '1' } })
+  t.true(largestDifference(whole.metrics, resumed.metrics) < 1e-4)
+})
 
 it(`${NEEDS} a split has the losses of the unsplit run, also with another partition after a loss`, async (t) => {
   t.timeout(DOWNLOAD_MS)

@@ -58,6 +58,14 @@ test('an adapter of other dimensions is refused, and one of another name gets a 
   t.deepEqual(warnings, ['the adapter was trained on a/b; it answers well only if a/b-Instruct has the same weights'])
 })
 
+test('an unfinished adapter is served with a warning', (t) => {
+  const out = results()
+  writeFileSync(join(out, 'anna/adapter/unfinished.json'), '{"step": 3, "total_steps": 8}')
+  const warnings: string[] = []
+  serve(out, {}, ['hf:a/b'], (text) => warnings.push(text))
+  t.deepEqual(warnings, ['the adapter is unfinished: training stopped after step 3 of 8'])
+})
+
 test('what would let the base model answer is refused', (t) => {
   for (const args of [['service.yaml'], ['vllm', 'serve'], ['hf:a/b', 'vllm', 'serve', '--served-model-name', 'x']])
     t.throws(() => serve(results(), {}, args), { message: /--adapter works only with a language model/ })

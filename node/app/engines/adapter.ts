@@ -2,6 +2,7 @@
 import { isRepository } from '../../files/models/address.ts'
 import { Inside } from '../../lease/sandbox/spec.ts'
 import { shapeOf } from '../../workloads/fine-tuning/model-shape.ts'
+import { readUnfinished, unfinishedText } from '../../workloads/fine-tuning/unfinished.ts'
 import { UsageError } from '../command/errors.ts'
 import { plain } from '../format/text.ts'
 import { type Adapter, MERGE, readAdapter } from './adapter-files.ts'
@@ -29,6 +30,8 @@ export function withAdapter(service: Service, base: Base, warn?: (text: string) 
     throw new UsageError(`--adapter cannot be combined with ${conflict}`, 'remove one of them')
   const adapter = readAdapter(flags.adapter)
   refuseMismatch(adapter, base)
+  const unfinished = readUnfinished(adapter.dir)
+  if (unfinished !== undefined) warn?.(unfinishedText(unfinished))
   if (isRepository(adapter.base) && !stem(repository).endsWith(stem(adapter.base)))
     warn?.(`the adapter was trained on ${adapter.base}; it answers well only if ${repository} has the same weights`)
   // Another service may serve the base model, whose name must stay unambiguous.

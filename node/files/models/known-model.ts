@@ -22,6 +22,7 @@ const MAX_TOLD_BYTES = 16 * 1024 * 1024
 export interface KnownModel {
   /** `OWNER/MODEL`. */
   repository: string
+  commit?: string
   /** The files that a program has to name in the model's address to get one of several. Empty if there is only one. */
   patterns: string
   /** The files that a program gets. Of some hubs the sizes are not known. */
@@ -57,5 +58,5 @@ export async function readKnownModel(repository: Repository, asked: HubAddress):
   const texts = await Promise.all(
     told.map(async ({ path }) => [path, await repository.text(repository.fileUrl(commit, path))] as const)
   )
-  return { repository: asked.repository, patterns, files, paths, texts: new Map(texts) }
+  return { repository: asked.repository, commit, patterns, files, paths, texts: new Map(texts) }
 }

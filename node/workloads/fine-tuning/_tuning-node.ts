@@ -8,7 +8,11 @@ import { FakeNode, type Program } from '../base/_fake-node.ts'
 import { FrameReader, Received, Sent } from '../../files/transfer/shell-frames.ts'
 
 /** Plays a program that trains: writes to `output`, and rejects if it fails. */
-export type Trainer = (output: string, submission: JobSubmission, report: (step: number) => void) => Promise<void>
+export type Trainer = (
+  output: string,
+  submission: JobSubmission,
+  report: (step: number, metrics?: object) => void
+) => Promise<void>
 
 /** Writes what `finetune.py` writes after three steps. */
 export const trainer: Trainer = async (output, { env }, report) => {
@@ -39,8 +43,8 @@ export class TuningNode extends FakeNode {
     const submitted = await super.submit(submission)
     if (!submission.name.startsWith('tune-')) return submitted
     const { job } = submitted
-    const report = (step: number): void => {
-      const event = { event: 'job:progress', job, step, metrics: { train_loss: 1 / step, total_steps: 3 } }
+    const report = (step: number, metrics = {}): void => {
+      const event = { event: 'job:progress', job, step, metrics: { train_loss: 1 / step, total_steps: 3, ...metrics } }
       this.#events.push(event as unknown as LogEvent)
       for (const listener of this.#listeners) listener()
     }

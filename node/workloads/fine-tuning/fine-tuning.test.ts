@@ -324,6 +324,42 @@ test('a job that is stopped at the monthly limit fails with the reason, and its 
   t.is(node.submitted.filter(({ name }) => name === 'tune-chat').length, 1)
 })
 
+for (const status of ['failed', 'cancelled'])
+  test(`the unfinished adapter of a ${status} job is served as a checkpoint, also if it arrives after a restart`, async (t) => {
+    const saved = Promise.withResolvers<void>()
+    const train: Trainer = async (output, submission, report) => {
+      await trainer(output, submission, report)
+      await writeFile(join(output, 'adapter/unfinished.json'), '{"step": 3, "total_steps": 8}')
+      report(3, { projected_s: 600 })
+      saved.resolve()
+      await new Promise(() => {})
+    }
+    const { node, close, open, client: connect } = await setUp(t, engine('/v1/load_lora_adapter'), train)
+    const first = await connect()
+    const { id } = await first.fineTuning.jobs.create({ model: 'chat', training_file: (await upload(first)).id })
+    await saved.promise
+    while (!(await first.fineTuning.jobs.listEvents(id)).data.some(({ message }) => message.includes('about 10 min')))
+      await delay(PAUSE_MS)
+    node.isSlow = true
+    if (status === 'cancelled') await first.fineTuning.jobs.cancel(id)
+    await close()
+    node.isSlow = false
+    const again = await open()
+    if (status === 'failed') node.end(node.jobs().find(({ name }) => name === 'tune-chat')?.job ?? '', 'term-over')
+
+    const model = `ft:chat::${id.slice(-8)}:ckpt-step-3`
+    let view = await again.services.view('chat')
+    while (!view.models.includes(model))
+      view = await again.services.wait('chat', view.version, AbortSignal.timeout(60_000))
+    const client = await connect(again)
+    t.is(await ask(client, model), id)
+    t.like(await ended(client, id), { status, fine_tuned_model: null, unfinished: { step: 3, total_steps: 8 } })
+    t.like((await client.fineTuning.jobs.checkpoints.list(id)).data[0], {
+      fine_tuned_model_checkpoint: model,
+      step_number: 3
+    })
+  })
+
 test('a cancelled job stops, and its file is kept until then', async (t) => {
   const { node, client: connect } = await setUp(t, engine(), async () => await new Promise(() => {}))
   const client = await connect()

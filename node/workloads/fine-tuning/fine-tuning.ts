@@ -164,7 +164,7 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
   adaptersOf(setup: ServiceSetup): Map<string, string> {
     const own = this.all.filter(
       ({ record: { job, service, base } }) =>
-        job.status !== TuningStatus.cancelled &&
+        (job.status !== TuningStatus.cancelled || job.unfinished !== undefined) &&
         service === setup.name &&
         setup.tuning !== undefined &&
         base === baseOf(setup.tuning)
@@ -181,8 +181,8 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
     const parts = { ...this.#options, adapters: this.#adapters }
     const run = new TuningRun(parts, this.folder(job.id), record)
     this.add(job.id, run)
-    if (!hasEnded(job)) run.start()
-    else if (job.fine_tuned_model !== null) this.#adapters.renew(service)
+    if (!hasEnded(job) || record.awaitsAdapter === true) run.start()
+    else if (job.fine_tuned_model !== null || job.unfinished !== undefined) this.#adapters.renew(service)
     return run
   }
 }

@@ -77,7 +77,12 @@ export async function submitTraining(
     waitMs: WAIT_MS
   }
   const examples = [training_file, validation_file ?? []].flat().map((id) => files.path(id))
-  return (await node.submit(await sizedFor(node, plan, submission, examples))).job
+  return (await node.submit(await sizedFor(node, plan, withTimeLimit(submission), examples))).job
+}
+
+/** Lets the program warn if it will not finish in time. */
+export function withTimeLimit<Job extends { needs: { termMs: number }; env: Record<string, string> }>(job: Job): Job {
+  return { ...job, env: { ...job.env, MAX_TIME_SECONDS: String(job.needs.termMs / 1000) } }
 }
 
 /** The estimate holds only for Swarm's own program, and other requirements may lack bitsandbytes. */

@@ -1,5 +1,6 @@
 /** Fine-tuning jobs as OpenAI's API shows them. Times are seconds, and names are those of the API. */
 import type { CreateRequest } from './create-request.ts'
+import type { Unfinished } from './unfinished.ts'
 
 export const TuningStatus = {
   validating: 'validating_files',
@@ -34,6 +35,8 @@ export interface TuningJob {
   metadata: Record<string, string> | null
   /** Not in OpenAI's API: why the job does not go on at the moment, such as a full disk. */
   waits?: string
+  /** Not in OpenAI's API: how far a stopped job got. Its adapter is listed as a checkpoint. */
+  unfinished?: Unfinished
 }
 
 export interface TuningEvent {
@@ -66,6 +69,8 @@ export interface TuningRecord {
   base: string
   /** The job that trains, once it is submitted. */
   swarmJob?: string
+  /** It was cancelled, and its program may still return an adapter. */
+  awaitsAdapter?: boolean
   checkpoints: TuningCheckpoint[]
   /** The adapters by the names of their models, each with its folder in `adapters`. */
   adapters: Record<string, string>

@@ -16,6 +16,7 @@ import { RefusedError } from '../base/api-errors.ts'
 import { submitTraining, type TuningParts } from './training.ts'
 import { adapterOutput, csvOf, readResult, stepsOf, takeAdapter, type TrainingResult } from './training-result.ts'
 import { hasEnded, modelName, type TuningJob, type TuningRecord, TuningStatus } from './tuning-job.ts'
+import { readUnfinished, unfinishedText } from './unfinished.ts'
 import { newId, nowS } from '../client-files/client-files.ts'
 import { unpayableText } from '../base/replicas/replica-progress.ts'
 
@@ -26,6 +27,7 @@ export class TuningRun implements Workload {
   readonly #parts: TuningParts
   readonly #state: SavedState<TuningRecord>
   readonly #left = new AbortController()
+  #hasWarnedOfTime = false
   #ended = Promise.resolve()
 
   constructor(parts: TuningParts, folder: JobFolder, record: TuningRecord) {
@@ -58,7 +60,9 @@ export class TuningRun implements Workload {
   }
 
   async cancel(): Promise<void> {
-    const isNews = await this.#state.change((record) => ended(record, { status: TuningStatus.cancelled }))
+    const isNews = await this.#state.change((record) =>
+      ended({ ...record, awaitsAdapter: record.swarmJob !== undefined }, { status: TuningStatus.cancelled })
+    )
     if (isNews) await this.log({ message: 'The job was cancelled' })
     const { swarmJob } = this.record
     if (swarmJob !== undefined) await this.#parts.node.stop(swarmJob).catch(() => {})
@@ -81,9 +85,14 @@ export class TuningRun implements Workload {
   async #train(signal: AbortSignal): Promise<void> {
     const { node } = this.#parts
     const swarmJob = this.record.swarmJob ?? (await this.#submit())
-    // It was cancelled before there was anything to stop.
-    if (hasEnded(this.record.job)) return await node.stop(swarmJob)
+    // It was cancelled before there was anything to stop, or before this node restarted.
+    if (hasEnded(this.record.job)) await node.stop(swarmJob).catch(() => {})
     const outcome = await this.#follow(swarmJob, signal)
+    if (outcome?.cause !== 'succeeded') await this.#takeUnfinished(swarmJob, signal)
+    if (hasEnded(this.record.job)) {
+      await this.#state.settle((record) => ({ ...record, awaitsAdapter: false }))
+      return
+    }
     if (outcome?.cause === 'stopped') return await this.#end({ status: TuningStatus.cancelled }, 'The job was stopped')
     if (outcome?.cause !== 'succeeded')
       return await this.#fail('training_failed', outcome === undefined ? 'it has no result' : endDetail(outcome))
@@ -145,6 +154,31 @@ export class TuningRun implements Workload {
     const place = typeof total === 'number' ? `${step}/${total}` : String(step)
     const message = `Step ${place}: training loss=${typeof loss === 'number' ? loss.toFixed(4) : 'unknown'}`
     await this.log({ message, type: 'metrics', data: { step, ...metrics } })
+    const { projected_s: projectedS } = metrics
+    if (typeof projectedS !== 'number' || this.#hasWarnedOfTime) return
+    this.#hasWarnedOfTime = true
+    const warning = `Training will take about ${Math.ceil(projectedS / 60)} min, and will be stopped unfinished at its time limit; raise fineTuning.job.maxTime in the service file`
+    await this.log({ level: 'warn', message: warning })
+  }
+
+  /** Keeps the adapter of a stopped program as a checkpoint. It never becomes the job's `fine_tuned_model`. */
+  async #takeUnfinished(swarmJob: JobId, signal: AbortSignal): Promise<void> {
+    const { node, adapters } = this.#parts
+    const result = await node.result(swarmJob).catch((error: unknown) => {
+      if (isStopping(error)) throw error
+      return { providers: [] }
+    })
+    const output = adapterOutput(result)
+    if (output === undefined) return
+    const unfinished = readUnfinished(join(output, 'adapter'))
+    if (unfinished === undefined) return
+    const { job, service, suffix } = this.record
+    const model = `${modelName(job, service, suffix)}:ckpt-step-${unfinished.step}`
+    if (!(await this.#keep(output, model, await readResult(output), signal))) return
+    await this.log({ level: 'warn', message: `Saved the checkpoint ${model}; ${unfinishedText(unfinished)}` })
+    await this.#state.settle((record) => ({ ...record, job: { ...record.job, unfinished } }))
+    adapters.renew(service)
+    await rm(join(this.folder.dir, 'result'), { recursive: true, force: true }).catch(() => {})
   }
 
   /** Takes what the program has written, and brings the adapter into the service. */

@@ -19,11 +19,12 @@ const REWORDED: Readonly<Record<string, string>> = {
 export function addFinetuneCommand(program: Command): void {
   const finetune = below(program)('finetune', 'train a LoRA adapter for a language model')
     .runs(() => import('./finetune.ts'), 'finetune')
-    .usage('hf:OWNER/MODEL EXAMPLES.jsonl [flags]')
-    .argument('<model>', 'base model, like hf:Qwen/Qwen3-0.6B')
-    .argument('<examples>', 'JSONL file with "messages", or "prompt" and "completion", in each line')
+    .usage('hf:OWNER/MODEL EXAMPLES.jsonl [flags] | --resume JOB [flags]')
+    .argument('[model]', 'base model, like hf:Qwen/Qwen3-0.6B')
+    .argument('[examples]', 'JSONL file with "messages", or "prompt" and "completion", in each line')
     .addHelpText('after', '\nExample:\n  swarm finetune hf:Qwen/Qwen3-0.6B examples.jsonl --gpus 1')
     .optionsGroup('Training:')
+    .option('--resume <JOB>', 'continue a stopped fine-tuning, with its model, examples and flags')
     .option('--validation <FILE>', 'held-out examples, whose loss is reported after each epoch')
   addFlags(finetune, TRAINING_FIELDS)
   for (const option of addRunFlags(new Command()).options) {

@@ -4,6 +4,7 @@ import { given } from '../../../core/given.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
 import { gpuGb, type TrainingMemory } from '../../../workloads/fine-tuning/memory.ts'
 import { adapterOutput } from '../../../workloads/fine-tuning/training-result.ts'
+import { withTimeLimit } from '../../../workloads/fine-tuning/training.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
@@ -20,16 +21,20 @@ import { submitAndFollow } from '../run/run.ts'
 import type { FinetuneFlags } from './flags.ts'
 import { place } from './placement.ts'
 import { readTraining } from './request.ts'
+import { resumed } from './resume.ts'
+
+const USAGE = 'swarm finetune hf:OWNER/MODEL examples.jsonl'
 
 /** @throws UsageError, CliError, and the node's errors */
 export async function finetune(invocation: Invocation<FinetuneFlags>): Promise<number> {
-  const { flags: typed, output, env } = invocation
-  const [address = '', file = ''] = invocation.args
-  if (!isHubAddress(address))
-    throw new UsageError(
-      `'${plain(address)}' is not the address of a model`,
-      'swarm finetune hf:OWNER/MODEL examples.jsonl'
-    )
+  const { output, env } = invocation
+  const [named] = invocation.args
+  if (named !== undefined && !isHubAddress(named))
+    throw new UsageError(`'${plain(named)}' is not the address of a model`, USAGE)
+  const { flags: typed, args } = invocation.flags.resume === undefined ? invocation : await resumed(invocation)
+  const [address, file] = args
+  if (address === undefined || file === undefined)
+    throw new UsageError(`missing required argument '${address === undefined ? 'model' : 'examples'}'`, USAGE)
   const model = await knownModel([address], (await findNode(typed, env)).config, env)
   const { flags, variables, memory, isServable, warnings } = await readTraining(address, file, typed, model)
   for (const warning of warnings) warn(output.err, warning)
@@ -39,7 +44,8 @@ export async function finetune(invocation: Invocation<FinetuneFlags>): Promise<n
       variables,
       hasOwnVariables: true,
       typedCommand: ['swarm', 'finetune', address, file],
-      revise: async (job, { client, note, left }) => {
+      revise: async (described, { client, note, left }) => {
+        const job = withTimeLimit(described)
         if (memory === undefined || job.needs.gpus === undefined) return job
         const placed = await place(job, memory, async (asked) => await dryRun(client, asked, left))
         note(memoryLine(memory, placed))

@@ -30,5 +30,6 @@ export const TRAINING_FIELDS = {
 }
 
 export interface FinetuneFlags extends RunFlags, AsFlags<typeof TRAINING_FIELDS> {
+  resume?: string
   validation?: string
 }

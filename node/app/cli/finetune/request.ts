@@ -23,7 +23,22 @@ import { gpus, readAs } from '../../submit/job/values.ts'
 import { type FinetuneFlags, TRAINING_FIELDS } from './flags.ts'
 
 /** The program takes a multiple of this. */
-const LEARNING_RATE = 2e-4
+export const LEARNING_RATE = 2e-4
+/** The variables that `swarm finetune` sets for its program. */
+export const OWN_VARIABLES = [
+  'BASE_DATA',
+  'BASE_MODEL',
+  'BASE_COMMIT',
+  'BASE_BITS',
+  'ACTIVATION_BITS',
+  'GPU_MIB_FOR_16_BITS',
+  'N_EPOCHS',
+  'BATCH_SIZE',
+  'LEARNING_RATE_MULTIPLIER',
+  'MAX_TOKENS',
+  'SEED',
+  'MAX_TIME_SECONDS'
+]
 const MAX_LEARNING_RATE = 0.2
 const UNKNOWN_MODEL_MIB = 4096
 /** The multimodal architectures that transformers loads as causal language models: whole, or only their text part. */
@@ -46,7 +61,12 @@ export async function readTraining(
   typed: FinetuneFlags,
   model?: KnownModel
 ): Promise<Training> {
-  const variables = { BASE_DATA: MODEL_SET, BASE_MODEL: parseHubAddress(address).repository, ...hyperparameters(typed) }
+  const variables = {
+    BASE_DATA: MODEL_SET,
+    BASE_MODEL: parseHubAddress(address).repository,
+    ...given({ BASE_COMMIT: model?.commit }),
+    ...hyperparameters(typed)
+  }
   if (model !== undefined) refuseUntrainable(model)
   const files = Object.entries({ training: file, ...given({ validation: typed.validation }) })
   const longest = Math.max(...(await Promise.all(files.map(async ([, path]) => await checkFile(path, model)))))
@@ -63,7 +83,11 @@ export async function readTraining(
     memory: `${ramMib ?? UNKNOWN_MODEL_MIB}MiB`,
     requirements: join(PROGRAM_FOLDER, 'requirements.txt'),
     ...typed,
-    data: [`${MODEL_SET}=${address}`, ...files.map(([name, path]) => `${name}=${resolve(path)}`)],
+    data: [
+      `${MODEL_SET}=${address}`,
+      ...files.map(([name, path]) => `${name}=${resolve(path)}`),
+      ...(typed.data ?? [])
+    ],
     workingDir: PROGRAM_FOLDER,
     ray: NO_RAY,
     // After a loss, the job restarts elsewhere and resumes from its checkpoint.

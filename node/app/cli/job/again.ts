@@ -5,6 +5,7 @@ import { NOTEBOOK_TOKEN } from '../../../jobs/running/requester/notebook.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { shellWord } from '../../format/text.ts'
+import { isFinetune } from '../../job-text/unfinished-adapter.ts'
 import { withFlags } from '../../submit/job-file.ts'
 import { flagLabel, type LabelOf } from '../../submit/job/needs.ts'
 import { submitAndFollow } from '../run/run.ts'
@@ -26,10 +27,10 @@ export async function runAgain(invocation: Invocation<RunFlags>): Promise<number
     )
   if (isDevSession(earlier.command))
     throw new UsageError(`${job} is a session of \`swarm dev\``, 'start a new one with `swarm dev` and the same flags')
-  if (earlier.typedCommand?.slice(0, 2).join(' ') === 'swarm finetune')
+  if (isFinetune(earlier))
     throw new UsageError(
       `${job} is a fine-tuning, whose memory is estimated for each run`,
-      'repeat its `swarm finetune` command'
+      `repeat its \`swarm finetune\` command, or continue it if it was stopped: swarm finetune --resume ${job}`
     )
   const { flags: before, hasLostWebhook } = flagsAgain(earlier)
   if (hasLostWebhook && typed.notify === undefined)

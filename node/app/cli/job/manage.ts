@@ -8,6 +8,7 @@ import { printJson } from '../../terminal/output.ts'
 import { printed } from '../../connection/page-address.ts'
 import { exitCodeOf, outcomeText } from '../../job-text/outcome.ts'
 import { missingOutputs, printLeftBehind, printMissingOutputs, resultLines } from '../../job-text/summary.ts'
+import { printUnfinished, unfinishedAdapter } from '../../job-text/unfinished-adapter.ts'
 import { watchJob } from '../run/progress/watch.ts'
 import { createSteps } from '../../format/steps.ts'
 import { connectToJob } from '../../connection/resolve-job.ts'
@@ -75,14 +76,16 @@ export async function showResult(invocation: Invocation<{ output?: string }>): P
   const runExitCode = exitCodeOf(result.outcome, view.startedAt !== undefined)
   const missing = missingOutputs(result)
   const exitCode = missing.length > 0 ? ExitCode.badResult : ExitCode.ok
+  const unfinished = await unfinishedAdapter(view, result)
   if (output.json) {
-    printJson(output, { ...result, runExitCode })
+    printJson(output, { ...result, runExitCode, unfinished })
     return exitCode
   }
   output.err.line(outcomeText(view, result.outcome))
   printMissingOutputs(output.err, missing)
   printLeftBehind(output.err, result)
   output.out.line(resultLines(result))
+  printUnfinished(output.err, job, unfinished)
   return exitCode
 }
 

@@ -28,6 +28,7 @@ import {
   printMissingOutputs,
   resultPlace
 } from '../../../job-text/summary.ts'
+import { printUnfinished, unfinishedAdapter } from '../../../job-text/unfinished-adapter.ts'
 
 export interface WatchOptions extends Pick<BreakpointOptions, 'socket' | 'terminal'> {
   client: ApiClient
@@ -123,9 +124,20 @@ async function printEnd(options: WatchOptions, view: JobView): Promise<number> {
   const isBadResult = missing.length > 0 && outcome.cause === EndCause.succeeded
   const exitCode = isBadResult ? ExitCode.badResult : exitCodeOf(outcome, started)
   const exit = isBadResult ? exitCodeName(exitCode) : exitNameOf(outcome, started)
+  const unfinished = await unfinishedAdapter(view, result)
   const { err } = output
   if (output.json)
-    printJson(output, { job, exitCode, exit, outcome, view, result, receipts, ...(deletion === '' ? {} : { holders }) })
+    printJson(output, {
+      job,
+      exitCode,
+      exit,
+      outcome,
+      view,
+      result,
+      receipts,
+      unfinished,
+      ...(deletion === '' ? {} : { holders })
+    })
   steps.now('')
   if (started) showReturned(steps, view, result, receipts)
   const paint = outcome.cause === EndCause.succeeded ? err.colors.green : err.colors.red
@@ -135,6 +147,7 @@ async function printEnd(options: WatchOptions, view: JobView): Promise<number> {
   printMissingOutputs(err, missing)
   printLeftBehind(err, result)
   err.line(endLines(err, view, started ? result : undefined, receipts, deletion))
+  printUnfinished(err, job, unfinished)
   if (options.stderr !== undefined && exitCode === ExitCode.ok) printDifferences(options.stderr, view, result)
   return exitCode
 }

@@ -14,6 +14,8 @@ import swarm
 
 from .examples import Row
 
+# `swarm finetune --resume` pins both. An unsplit run sends no activations, and the commit is unknown if the hub is down.
+UNCHECKED = ("activation_bits", "commit")
 DATE_CALL = re.compile(r"""strftime_now\(\s*(['"])(.*?)\1\s*\)""")
 
 
@@ -35,7 +37,6 @@ def rows_digest(rows: list[Row]) -> str:
 
 
 def refuse_changes(before: dict[str, Any], now: dict[str, Any]) -> None:
-    # The default precision of activations depends on the providers.
-    changed = [name for name in before if name != "activation_bits" and before[name] != now.get(name)]
+    changed = [name for name in before if name not in UNCHECKED and before[name] != now.get(name)]
     if changed:
         sys.exit(f"cannot resume, because these have changed: {', '.join(changed)}; restore them, or omit --resume")

@@ -1,0 +1,170 @@
+/** `swarm finetune --resume JOB`: recovers the command of a stopped fine-tuning, and refuses changes to its training. */
+import { createHash } from 'node:crypto'
+import { existsSync, realpathSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import * as z from 'zod'
+import { EndCause } from '../../../../protocol/messages/messages.ts'
+import { given } from '../../../core/given.ts'
+import { hubAddressText, parseHubAddress } from '../../../files/models/address.ts'
+import type { EarlierSubmission } from '../../../jobs/job.ts'
+import { adapterOutput } from '../../../workloads/fine-tuning/training-result.ts'
+import { readSmallJson } from '../../../workloads/fine-tuning/unfinished.ts'
+import type { Invocation } from '../../command/command.ts'
+import { UsageError } from '../../command/errors.ts'
+import { readGivenBytes } from '../../command/given-file.ts'
+import { ensureNode } from '../../connection/background.ts'
+import { findNode } from '../../connection/connect.ts'
+import { ownRecipe } from '../../connection/own-recipes.ts'
+import { resolveJob } from '../../connection/resolve-job.ts'
+import { MODEL_SET } from '../../engines/engine.ts'
+import { plain } from '../../format/text.ts'
+import { answer, type ApiClient } from '../../http/client.ts'
+import { isFinetune } from '../../job-text/unfinished-adapter.ts'
+import { flagsAgain, lostVariables, variablesAgain } from '../../submit/again.ts'
+import { withFlags } from '../../submit/job-file.ts'
+import { flagLabel } from '../../submit/job/needs.ts'
+import { warn } from '../../terminal/output.ts'
+import type { FinetuneFlags } from './flags.ts'
+import { LEARNING_RATE, OWN_VARIABLES } from './request.ts'
+
+const CHECKPOINT = 'resume/checkpoint.pt'
+const RESUME_SET = 'resume'
+/** Written by `describe_run` in `finetune.py`. */
+const SettingsSchema = z.object({
+  commit: z.hash('sha1').nullable(),
+  training_file: z.string(),
+  validation_file: z.string().nullable(),
+  epochs: z.int(),
+  batch_size: z.int(),
+  learning_rate_multiplier: z.number(),
+  max_tokens: z.int().nullable(),
+  seed: z.int(),
+  base_bits: z.literal([4, 16]),
+  activation_bits: z.enum(['8', 'full', 'auto']).nullable()
+})
+type Settings = z.infer<typeof SettingsSchema>
+type Command = Pick<Invocation<FinetuneFlags>, 'flags' | 'args' | 'env'>
+
+/** Resolves with the command that continues the job. @throws UsageError, and the node's errors */
+export async function resumed(invocation: Invocation<FinetuneFlags>): Promise<Command> {
+  const { flags, env, output } = invocation
+  const client = await ensureNode(await findNode(flags, env), invocation)
+  const job = await resolveJob(client, flags.resume)
+  const view = await answer(client.jobs[':job'].$get({ param: { job } }))
+  if (!isFinetune(view)) throw new UsageError(`${job} was not started with \`swarm finetune\`, so it cannot be resumed`)
+  if (view.outcome === undefined) throw new UsageError(`${job} has not ended`, `follow it: swarm job wait ${job}`)
+  if (view.outcome.cause === EndCause.succeeded)
+    throw new UsageError(`${job} has finished, so there is nothing to resume`, `see its files: swarm job result ${job}`)
+  const earlier = await ownRecipe(client, job)
+  if (flagsAgain(earlier).hasLostWebhook && flags.notify === undefined)
+    warn(output.err, `the webhook URL of ${job} is not stored; pass it again with --notify`)
+  return continuation(earlier, await downloadedOutput(client, job), invocation)
+}
+
+/** Downloads the result if it was deleted, or left on its provider. */
+async function downloadedOutput(client: ApiClient, job: string): Promise<string | undefined> {
+  const ask = async (json: { output?: string }) =>
+    await answer(client.jobs[':job'].result.$post({ param: { job }, json }))
+  const result = await ask({})
+  const isElsewhere = result.providers.some(
+    ({ missing, sizeBytes, folder }) => !missing && sizeBytes > 0 && !existsSync(folder)
+  )
+  return adapterOutput(result) ?? (isElsewhere ? adapterOutput(await ask({ output: result.output })) : undefined)
+}
+
+/** @param output the job's downloaded files, if it returned an adapter @throws UsageError */
+export function continuation(earlier: EarlierSubmission, output: string | undefined, command: Command): Command {
+  const { flags: typed, args, env } = command
+  const { job } = earlier
+  const { data = [] } = flagsAgain(earlier).flags
+  const pathOf = (name: string): string | undefined =>
+    data.find((pair) => pair.startsWith(`${name}=`))?.slice(name.length + 1)
+  // A resumed job that never ran is still at the checkpoint that it was given.
+  const inherited = pathOf(RESUME_SET)
+  const { checkpoint, settings } = readCheckpoint(job, output ?? (inherited && dirname(dirname(inherited))))
+
+  const model = parseHubAddress(pathOf(MODEL_SET) ?? '')
+  const address = hubAddressText({ ...model, revision: settings.commit ?? model.revision })
+  const [typedAddress = address, file = pathOf('training') ?? ''] = args
+  const validation = typed.validation ?? pathOf('validation')
+  const training = trainingFlags(settings)
+  const asked = parseHubAddress(typedAddress)
+  const isSameModel =
+    asked.repository === model.repository && ['main', model.revision, settings.commit].includes(asked.revision)
+  const changes = [
+    ...(isSameModel ? [] : [`the model was ${address}`]),
+    ...(digestOf(file) === settings.training_file ? [] : [`${file} differs from its training examples`]),
+    ...(digestOf(validation) === settings.validation_file
+      ? []
+      : [`${validation} differs from its validation examples`]),
+    ...changedFlags(training, typed)
+  ]
+  if (changes.length > 0)
+    throw new UsageError(
+      `cannot resume ${job}: ${plain(changes.join('; '))}`,
+      'use the same model, examples and training flags, or start a new fine-tuning without --resume'
+    )
+  const flags = {
+    ...jobFlags(earlier, command),
+    ...given({ ...training, validation }),
+    data: [`${RESUME_SET}=${checkpoint}`]
+  }
+  return { flags, args: [address, file], env }
+}
+
+function readCheckpoint(job: string, output: string | undefined): { checkpoint: string; settings: Settings } {
+  if (output !== undefined && existsSync(join(output, CHECKPOINT))) {
+    const checkpoint = join(realpathSync(output), CHECKPOINT)
+    const { data: settings } = SettingsSchema.safeParse(readSmallJson(join(output, 'resume/settings.json')))
+    // The checkpoint is uploaded, so it must not be a link to another file of this machine.
+    if (settings !== undefined && realpathSync(checkpoint) === checkpoint) return { checkpoint, settings }
+  }
+  throw new UsageError(
+    `the result of ${job} has no checkpoint to resume from`,
+    `\`swarm job result ${job}\` shows what it returned; to start again, repeat its \`swarm finetune\` command`
+  )
+}
+
+function trainingFlags(settings: Settings): Record<string, string | undefined> {
+  return {
+    epochs: String(settings.epochs),
+    batchSize: String(settings.batch_size),
+    // Rounding undoes the error of the division.
+    learningRate: String(Number((settings.learning_rate_multiplier * LEARNING_RATE).toPrecision(15))),
+    maxTokens: settings.max_tokens?.toString(),
+    seed: String(settings.seed),
+    baseBits: String(settings.base_bits),
+    activationBits: settings.activation_bits ?? undefined
+  }
+}
+
+function changedFlags(before: Record<string, string | undefined>, typed: FinetuneFlags): string[] {
+  return Object.entries(before).flatMap(([name, value]) => {
+    const now = typed[name as keyof FinetuneFlags]
+    const isSame = now === undefined || now === 'auto' || now === value || Number(now) === Number(value)
+    // A run that was not split has sent no activations.
+    const isOpen = name === 'activationBits' && value === undefined
+    return isSame || isOpen ? [] : [`${flagLabel(name)} was ${value ?? 'not set'}`]
+  })
+}
+
+/** The earlier flags of `swarm run`, such as `--only`. Typed ones take precedence. */
+function jobFlags(earlier: EarlierSubmission, { flags: typed, env }: Command): FinetuneFlags {
+  const { after: _after, doneBy: _doneBy, ...before } = flagsAgain(earlier).flags
+  // An update may have moved Swarm's own requirements.
+  if (dirname(before.requirements ?? '') === before.workingDir) delete before.requirements
+  // The estimate depends on whether a GPU holds the model.
+  if (typed.gpus !== undefined && typed.gpus !== before.gpus) delete before.memory
+  const ofUser = earlier.variables.filter((name) => !OWN_VARIABLES.includes(name))
+  const variables = variablesAgain({ ...earlier, variables: ofUser }, typed, env)
+  if (variables.missing.length > 0) {
+    const again = variables.missing.map((name) => `-e ${name}=…`).join(' ')
+    throw lostVariables(earlier, variables, `swarm finetune --resume ${earlier.job} ${again}`)
+  }
+  const { flags } = withFlags({ flags: before, label: flagLabel }, typed)
+  return { ...flags, env: variables.env, envFile: variables.envFile }
+}
+
+function digestOf(file: string | undefined): string | null {
+  return file === undefined ? null : createHash('sha256').update(readGivenBytes(file)).digest('hex')
+}

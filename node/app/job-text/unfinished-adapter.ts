@@ -1,0 +1,35 @@
+/** What the summary and `--json` report about the adapter of a stopped `swarm finetune`. */
+import { join } from 'node:path'
+import type { JobResult, JobView } from '../../jobs/job.ts'
+import { shellWord } from '../format/text.ts'
+import { type Sink, warn } from '../terminal/output.ts'
+import { shortPath } from './summary.ts'
+
+export interface UnfinishedAdapter {
+  adapter: string
+  step: number
+  totalSteps: number
+}
+
+export function isFinetune({ typedCommand }: Pick<JobView, 'typedCommand'>): boolean {
+  return typedCommand?.slice(0, 2).join(' ') === 'swarm finetune'
+}
+
+export async function unfinishedAdapter(view: JobView, result?: JobResult): Promise<UnfinishedAdapter | undefined> {
+  if (result === undefined || !isFinetune(view)) return undefined
+  // Other jobs do not pay for loading its schema.
+  const { readUnfinished } = await import('../../workloads/fine-tuning/unfinished.ts')
+  for (const { folder } of result.providers) {
+    const adapter = join(folder, 'adapter')
+    const marker = folder === '' ? undefined : readUnfinished(adapter)
+    if (marker !== undefined) return { adapter, step: marker.step, totalSteps: marker.total_steps }
+  }
+  return undefined
+}
+
+export function printUnfinished(err: Sink, job: string, unfinished: UnfinishedAdapter | undefined): void {
+  if (unfinished === undefined) return
+  const { adapter, step, totalSteps } = unfinished
+  warn(err, `${shellWord(shortPath(adapter))} is unfinished: training stopped after step ${step} of ${totalSteps}`)
+  err.line(`→ continue it: swarm finetune --resume ${job}`)
+}
