@@ -33,6 +33,8 @@ export interface RequesterCopiesOptions {
   events: Pick<EventLog, 'subscribe' | 'emit'>
   /** The provider of a job that has only one and may continue on another. Undefined for all other jobs. */
   onlyProvider: (job: JobId) => PeerId | undefined
+  /** Runs when a job has ended, after its last copy and before that is deleted. */
+  onEnded?: (job: JobId) => Promise<void>
   /** How often a program that does not report is copied. @default 60000 */
   copyEveryMs?: number
   /** For tests. @default 600000 */
@@ -72,6 +74,11 @@ export class RequesterCopies {
     this.#stopping.abort()
     for (const timer of this.#timers.values()) clearInterval(timer)
     await this.#work.idle()
+  }
+
+  /** Resolves once the copies that have begun, and `onEnded`, are done. */
+  async settled(job: JobId): Promise<void> {
+    await this.#work.take(job, async () => {})
   }
 
   #onEvent(event: LogEvent): void {
@@ -116,6 +123,7 @@ export class RequesterCopies {
   #onEnded(job: JobId): void {
     clearInterval(this.#timers.get(job))
     this.#timers.delete(job)
+    this.#work.take(job, async () => await this.#options.onEnded?.(job)).catch(() => {})
     if (!this.#jobs.delete(job)) return
     this.#work.take(job, async () => await this.#options.storages.stores.forget(job)).catch(() => {})
   }

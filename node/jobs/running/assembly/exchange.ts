@@ -4,9 +4,11 @@ import { relationOf } from '../../../../protocol/requester/audience.ts'
 import type { JobId, PeerId } from '../../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import { gangOf } from '../../../../protocol/requester/job.ts'
+import { lastStarted } from '../../../../protocol/requester/losses.ts'
 import { maxResultBytes } from '../../../files/result-limit.ts'
 import { attemptOwner } from '../../../files/transfer/blobs.ts'
 import { createAccess } from '../host/access.ts'
+import { unpackBackup } from '../../../files/storage/backup-result.ts'
 import { RequesterCopies } from '../../../files/storage/requester-copy.ts'
 import { PROGRAM_ROOM, SAVED_ROOM } from '../../../files/storage/room.ts'
 import { StorageService } from '../../../files/storage/service.ts'
@@ -141,7 +143,22 @@ export function openExchange(
   const copied = { self, events, onlyProvider }
   const copyEveryMs = COPY_SAVED_EVERY_MS
   stopOnClose(new RequesterCopies({ ...copied, storages }))
-  stopOnClose(new RequesterCopies({ ...copied, storages: saved, room: SAVED_ROOM, copyEveryMs }))
+  const onEnded = async (id: JobId): Promise<void> => {
+    const job = stateOf().requester.jobs[id]
+    if (job?.lostAt === undefined || job.result !== undefined) return
+    const gang = job.gangs[lastStarted(job)]
+    const record = parts.files.get(id)
+    const [member, ...others] = gang?.members ?? []
+    if (record === undefined || member === undefined || others.length > 0) return
+    const row = await saved.stores.withStore(
+      id,
+      async (store) => await unpackBackup(store, member, record.output, maxBytes())
+    )
+    if (row !== undefined) await parts.files.save({ ...(parts.files.get(id) ?? record), unpacked: [row] })
+  }
+  const backups = stopOnClose(
+    new RequesterCopies({ ...copied, storages: saved, room: SAVED_ROOM, copyEveryMs, onEnded })
+  )
   return {
     local,
     access,
@@ -157,7 +174,8 @@ export function openExchange(
     directUploads,
     hostPolicy,
     storages,
-    saved
+    saved,
+    backups
   }
 }
 

@@ -271,6 +271,12 @@ export class RequesterSide {
   }
 
   async result(job: JobId, options: Job.ResultOptions = {}): Promise<Job.JobResult> {
+    const found = await this.#find(job)
+    if (found.view.phase === 'ended' && found.record?.unpacked.length === 0) {
+      // The event of the job's end starts the restore of its backup.
+      await this.parts.interpreter.written()
+      await this.parts.backups.settled(job)
+    }
     const { view, record } = await this.#find(job)
     if (view.phase !== 'ended' || view.outcome === undefined) {
       throw new NodeError(

@@ -13,7 +13,8 @@ import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
-EXIT_CODE = 128 + signal.SIGTERM
+# With 143, the node would assume that the signal killed the program, and not back up its last files.
+EXIT_CODE = os.EX_TEMPFAIL
 AGREEMENT_S = 1  # Several round trips between members.
 
 

@@ -1,0 +1,40 @@
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import test from 'ava'
+import { unpackBackup } from './backup-result.ts'
+import { DiskStore } from './disk-store.ts'
+
+test("a backup returns the latest attempt's files, within its folder and the size limit", async (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'swarm-backup-'))
+  const store = await DiskStore.open(join(dir, 'store'))
+  t.teardown(async () => {
+    await store.close()
+    rmSync(dir, { recursive: true })
+  })
+  const put = async (key: string, text: string): Promise<{ key: string }> => {
+    const received = await store.receive(Readable.from([Buffer.from(text)]), 1e6)
+    await store.apply({ op: 'put', entry: { key, sha256: received.sha256, sizeBytes: received.sizeBytes, at: 1 } })
+    await received.release()
+    return { key }
+  }
+  const out = join(dir, 'out')
+  const unpack = async (maxBytes = 100) => await unpackBackup(store, { peer: 'p', name: 'anna' }, out, maxBytes)
+  await store.apply({ op: 'put', entry: { key: 'index/', sha256: '', sizeBytes: 0, at: 1 } })
+  t.is(await unpack(), undefined)
+
+  const other = await put('files/1', 'other')
+  const files = {
+    'output/a/model': await put('files/2', 'weights'),
+    'work/a/model': other,
+    'work/../outside': other,
+    'work/link': { link: '..' }
+  }
+  await put('index/9/0', JSON.stringify({ files: { 'work/old': other } }))
+  await put('index/10/0', JSON.stringify({ files }))
+  t.like(await unpack(6), { missing: true })
+  t.like(await unpack(), { missing: false, folder: join(out, 'anna'), sizeBytes: 7 })
+  t.deepEqual(readdirSync(out, { recursive: true }), ['anna', 'anna/a', 'anna/a/model'])
+  t.is(readFileSync(join(out, 'anna/a/model'), 'utf8'), 'weights')
+})
