@@ -29,7 +29,7 @@ export async function unpackBackup(
   try {
     const files = await listFiles(store)
     if (files.size === 0) return undefined
-    const sizeBytes = files.values().reduce((sum, entry) => sum + entry.sizeBytes, 0)
+    const sizeBytes = [...files.values()].reduce((sum, entry) => sum + entry.sizeBytes, 0)
     if (sizeBytes > maxBytes) throw new Error('it exceeds --max-result-mib')
     const output = { peer, name, blob: { sha256: '', sizeBytes } }
     const { folder } = await fillFresh(parent, outputFolderName(output, [output]), 1, async (partial) => {

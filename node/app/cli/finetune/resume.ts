@@ -150,7 +150,7 @@ function changedFlags(before: Record<string, string | undefined>, typed: Finetun
 
 /** The earlier flags of `swarm run`, such as `--only`. Typed ones take precedence. */
 function jobFlags(earlier: EarlierSubmission, { flags: typed, env }: Command): FinetuneFlags {
-  const { after: _after, doneBy: _doneBy, ...before } = flagsAgain(earlier).flags
+  const { after: _after, by: _by, ...before } = flagsAgain(earlier).flags
   // An update may have moved Swarm's own requirements.
   if (dirname(before.requirements ?? '') === before.workingDir) delete before.requirements
   // The estimate depends on whether a GPU holds the model.
