@@ -62,6 +62,8 @@ export interface DriverExit {
   oomKilled: boolean
   /** The address of the member whose memory ran out, if it was Ray that noticed. */
   starvedAddress?: string
+  /** After a stop: a program below the first process has handled SIGTERM, so `signal` is only that of its script. */
+  hasSavedBelow?: boolean
   /** Whether it was killed because its log grew beyond `maxLogBytes`. */
   logLimitHit: boolean
   /** What explains its end: the last lines of its log, and an error further up if they only point to it. At most 20. */
@@ -221,7 +223,7 @@ export function followDriver(
   startShutdownHelper?: StartHelper
 ): Driver {
   const deadline = Promise.withResolvers<void>()
-  let shutdown: Promise<void> | undefined
+  let shutdown: Promise<boolean> | undefined
   let firstExit: Pick<DriverExit, 'signal'> | undefined
   let logLimitHit = false
   const maxBytes = options.maxLogBytes ?? MAX_LOG_BYTES
@@ -238,7 +240,7 @@ export function followDriver(
   const exited = running.exited.then(async (exit) => {
     firstExit = exit
     // The processes below the first one may still be saving, and printing.
-    await shutdown
+    const hasSavedBelow = await shutdown
     stopWatching()
     await endCopy?.()
     // The program can end by itself before its long log is noticed. The rest of the log is lost all the same.
@@ -249,7 +251,14 @@ export function followDriver(
     const rayKilled = !exit.oomKilled && exit.code !== 0 && lines.some((line) => RAY_OUT_OF_MEMORY.test(line))
     const [, starvedAddress] = (rayKilled && RAY_STARVED_MEMBER.exec(lines.join('\n'))) || []
     const oomKilled = exit.oomKilled || rayKilled
-    const ended = { ...exit, ...(logLimitHit ? KILLED : {}), logLimitHit, oomKilled, starvedAddress }
+    const ended = {
+      ...exit,
+      ...(logLimitHit ? KILLED : {}),
+      logLimitHit,
+      oomKilled,
+      starvedAddress,
+      ...(hasSavedBelow && { hasSavedBelow })
+    }
     return { ...ended, lastLines: lastWords(log), summary: summarise(ended, memoryMib, maxBytes) }
   })
   return {
@@ -259,7 +268,8 @@ export function followDriver(
     async stop(graceMs = SHORT_GRACE_MS, isSignaled = false) {
       using _ = setTimeout(deadline.resolve, graceMs)
       // Slurm signals every process. A script then exits before this call, while its program is saving.
-      const maySave = graceMs > SHORT_GRACE_MS && (firstExit === undefined || firstExit.signal === 'SIGTERM')
+      const maySave =
+        graceMs > SHORT_GRACE_MS && (isSignaled || firstExit === undefined || firstExit.signal === 'SIGTERM')
       const startHelper = maySave ? startShutdownHelper : undefined
       shutdown ??= shutDown(running, startHelper, deadline.promise, isSignaled || firstExit !== undefined)
       await shutdown

@@ -88,6 +88,8 @@ const SCRIPTS = {
   ),
   'below a trap that forwards and waits': `trap 'kill $!; wait' TERM; python3 train.py & wait`,
   'below a trap that only exits': `trap exit TERM; python3 train.py & wait`,
+  'in the foreground of a trap that cleans up': 'trap exit EXIT INT TERM; python3 train.py | tee train.log; true',
+  'below a trap that only waits': 'trap wait TERM; python3 train.py & wait',
   'below a trap for EXIT': `trap 'rm -f lock' EXIT; python3 train.py; python3 train.py`
 }
 
@@ -95,13 +97,17 @@ const BATCH_SCRIPTS = [
   'python3 train.py; python3 train.py',
   'python3 train.py | tee train.log',
   'trap exit TERM; python3 train.py | tee train.log; python3 train.py',
+  `trap 'kill $!; wait' TERM; python3 train.py & wait`,
+  'trap wait TERM; python3 train.py & wait',
+  'trap true TERM; srun python3 train.py; srun python3 train.py',
   'srun python3 train.py; srun python3 train.py',
   `srun sh -c 'python3 train.py | cat' | tee train.log`,
   `trap 'kill $!; wait' TERM; srun python3 train.py & wait`
 ]
 
 async function stopsGracefully(t: ExecutionContext, { driver, read }: Awaited<ReturnType<typeof start>>) {
-  const { lastLines } = await driver.stop(GRACE_MS)
+  const { lastLines, code, signal, hasSavedBelow } = await driver.stop(GRACE_MS)
+  t.true(hasSavedBelow === true || (signal === null && code !== 143), 'a next attempt may use its files')
   t.is(read('checkpoint'), SAVED)
   t.true(lastLines.includes('saved'), lastLines.join('\n'))
   t.is(read('started'), 'x', 'nothing new was started')
@@ -157,6 +163,11 @@ test('a program whose script and itself got SIGTERM from outside is awaited with
   await driver.exited
   await driver.stop(GRACE_MS)
   t.is(read('checkpoint'), SAVED)
+})
+
+test('files are not trusted if a process without a handler was writing one', async (t) => {
+  const { driver } = await start(t, `${python('half = open("half", "w"); subprocess.run(train)')}; true`)
+  t.like(await driver.stop(GRACE_MS), { signal: 'SIGTERM', hasSavedBelow: undefined })
 })
 
 test('if the helper fails, the first process still gets SIGTERM', async (t) => {

@@ -8,6 +8,8 @@ import { Inside, RUNTIME_PYTHON } from '../sandbox/spec.ts'
 
 /** The time that the helper has to kill the program. It runs as the job's user, so the job can keep it from that. */
 const KILL_MS = 2000
+/** An exit code of the helper, see its `main.py`. */
+const SAVED_BELOW = 10
 
 /** A program's processes, by their pids inside the sandbox. */
 export interface ProgramPids {
@@ -32,18 +34,21 @@ export function shutdownSpec(pids: ProgramPids, logFile: string, root: string): 
  * Resolves when all of the program's processes have exited, or were killed at the deadline. If the helper fails, as in a
  * sandbox that is out of pids, only the first process gets SIGTERM.
  * @param isSignaled whether all processes have had SIGTERM. A second one would interrupt their handlers
+ * @returns whether a program below the first process has handled the signal, and no write was cut off
  */
 export async function shutDown(
   program: SandboxProcess,
   startHelper: StartHelper | undefined,
   deadline: Promise<void>,
   isSignaled: boolean
-): Promise<void> {
+): Promise<boolean> {
   const helper = startHelper && (await tryToStart(startHelper, program.pid, isSignaled))
-  const isDone = helper !== undefined && (await followHelper(helper, deadline))
+  const code = helper && (await followHelper(helper, deadline))
+  const isDone = code === 0 || code === SAVED_BELOW
   if (!isDone && !isSignaled) program.kill('SIGTERM')
   const hasExited = await Promise.race([program.exited.then(() => true), deadline.then(() => false)])
   if (!hasExited) program.kill('SIGKILL')
+  return code === SAVED_BELOW
 }
 
 async function tryToStart(
@@ -65,11 +70,11 @@ function programPids(leader: number): ProgramPids {
   return { first: first?.pids.slice(-1) ?? [], session: inside.flatMap(({ pids }) => pids.slice(-1)) }
 }
 
-/** Resolves with whether the helper has done its work. */
-async function followHelper(helper: SandboxProcess, deadline: Promise<void>): Promise<boolean> {
+/** Resolves with the helper's exit code. */
+async function followHelper(helper: SandboxProcess, deadline: Promise<void>): Promise<number | null> {
   helper.stdin.on('error', () => {})
   await Promise.race([helper.exited, deadline])
   helper.stdin.end()
   using _ = setTimeout(() => helper.kill('SIGKILL'), KILL_MS)
-  return (await helper.exited).code === 0
+  return (await helper.exited).code
 }

@@ -6,10 +6,12 @@ import contextlib
 import os
 import re
 import signal
-import time
 from collections.abc import Iterator
+from threading import Event
 
 from _swarm_root import ROOT
+from _swarm_shutdown.processes import all_processes
+from _swarm_shutdown.shutdown import Shutdown
 
 # These wait for a person. Everything else counts as work, even without CPU use: it may wait for a GPU or for data.
 SHELLS = {"sh", "bash", "dash", "zsh", "fish"}
@@ -65,10 +67,9 @@ def end_programs() -> None:
     running = programs()
     for pid in running:
         with contextlib.suppress(OSError):
-            os.kill(pid, signal.SIGTERM)
             os.kill(pid, signal.SIGCONT)
-    while running.keys() & programs().keys():
-        time.sleep(0.1)
+    first = [each.pid for each in all_processes() if each.pid in running and each.parent not in running]
+    Shutdown(first, running).run(deadline=Event())
 
 
 def _terminals() -> set[str]:

@@ -16,6 +16,9 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from _swarm_shutdown.shutdown import Shutdown
 
+# The exit code if a program below the first process has handled its SIGTERM, and no write was cut off.
+SAVED_BELOW = 10
+
 
 def main() -> None:
     # A trap may run `pkill python`.
@@ -28,7 +31,10 @@ def main() -> None:
 
     Thread(target=wait_for_deadline, daemon=True).start()
     pids = json.loads(sys.argv[1])
-    Shutdown(pids["first"], pids["session"]).run(deadline)
+    shutdown = Shutdown(pids["first"], pids["session"])
+    shutdown.run(deadline)
+    if shutdown.handlers - set(pids["first"]) and not shutdown.has_cut_write:
+        sys.exit(SAVED_BELOW)
 
 
 if __name__ == "__main__":

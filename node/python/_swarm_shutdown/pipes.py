@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import os
+import stat
 import sys
 import time
 from contextlib import suppress
 
-from .processes import PipeEnd, Process
+from .processes import STDERR, STDIN, STDOUT, OpenFile, Process
 
-STDIN, STDOUT, STDERR = 0, 1, 2
 # The time in which `tee` or `gzip` writes the rest of its input and exits.
 FLUSH_S = 2
 MAX_PIPE_BYTES = 1 << 20
@@ -17,14 +17,14 @@ MAX_PIPE_BYTES = 1 << 20
 
 class Pipes:
     def __init__(self) -> None:
-        self._ends: dict[Process, dict[int, PipeEnd]] = {}
+        self._ends: dict[Process, dict[int, OpenFile]] = {}
         # When each process was last seen to have each pipe open for writing.
         self._writers: dict[int, dict[Process, float]] = {}
         # This process's own descriptors for pipes, by inode.
         self._held: dict[int, int] = {}
 
     def update(self, processes: list[Process]) -> None:
-        self._ends = {process: process.pipes() for process in processes}
+        self._ends = {process: process.open_files(stat.S_IFIFO) for process in processes}
         with_reader = set()
         for process, ends in self._ends.items():
             for end in ends.values():

@@ -1,4 +1,4 @@
-"""Reads processes and their pipes from /proc. A process can exit at any time, so none of this raises."""
+"""Reads processes and their open files from /proc. A process can exit at any time, so none of this raises."""
 
 from __future__ import annotations
 
@@ -10,8 +10,12 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+SHELLS = {"sh", "ash", "bash", "busybox", "dash", "ksh", "zsh"}
+STDIN, STDOUT, STDERR = 0, 1, 2
+MAX_READ_BYTES = 1 << 20
 
-class PipeEnd(NamedTuple):
+
+class OpenFile(NamedTuple):
     inode: int
     is_writable: bool
 
@@ -37,16 +41,27 @@ class Process:
     def handles_sigterm(self) -> bool:
         return self._has_signal(b"SigCgt", signal.SIGTERM)
 
-    def pipes(self) -> dict[int, PipeEnd]:
-        """By file descriptor."""
+    def is_shell(self) -> bool:
+        # `name` would be that of its script.
+        with suppress(OSError):
+            return os.path.basename(os.readlink(f"/proc/{self.pid}/exe")) in SHELLS
+        return False
+
+    def script_has_kill(self) -> bool:
+        """A shell has its script in its command line, or keeps that file open."""
+        scripts = [f"fd/{number}" for number, file in self.open_files(stat.S_IFREG).items() if not file.is_writable]
+        return any(b"kill" in _read(self.pid, name) for name in ("cmdline", *scripts))
+
+    def open_files(self, kind: int) -> dict[int, OpenFile]:
+        """Those of one type, such as `stat.S_IFIFO`, by file descriptor."""
         found = {}
         with suppress(OSError):
             for name in os.listdir(f"/proc/{self.pid}/fd"):
                 path = f"/proc/{self.pid}/fd/{name}"
                 with suppress(OSError):
                     target = os.stat(path)
-                    if stat.S_ISFIFO(target.st_mode):
-                        found[int(name)] = PipeEnd(target.st_ino, bool(os.lstat(path).st_mode & stat.S_IWUSR))
+                    if stat.S_IFMT(target.st_mode) == kind:
+                        found[int(name)] = OpenFile(target.st_ino, bool(os.lstat(path).st_mode & stat.S_IWUSR))
         return found
 
     def _has_signal(self, mask: bytes, number: int) -> bool:
@@ -55,8 +70,8 @@ class Process:
 
 
 def _read(pid: int, name: str) -> bytes:
-    with suppress(OSError), open(f"/proc/{pid}/{name}", "rb", buffering=0) as file:
-        return file.read()
+    with suppress(OSError), open(f"/proc/{pid}/{name}", "rb") as file:
+        return file.read(MAX_READ_BYTES)
     return b""
 
 

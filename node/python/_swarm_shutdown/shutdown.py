@@ -7,11 +7,12 @@ So a loop ends before its command does, and the workers of a program live while 
 from __future__ import annotations
 
 import signal
+import stat
 from collections.abc import Collection
 from threading import Event
 
 from .pipes import Pipes
-from .processes import Process, all_processes, with_descendants
+from .processes import STDERR, STDOUT, Process, all_processes, with_descendants
 
 POLL_S = 0.1
 
@@ -19,13 +20,18 @@ POLL_S = 0.1
 class Shutdown:
     def __init__(self, first: Collection[int], session: Collection[int]) -> None:
         """Takes the pids to begin with, and those in the program's session. With no `first`, all have had SIGTERM."""
+        # The pids of the programs that had a handler for their SIGTERM.
+        self.handlers: set[int] = set()
+        # Whether a process was killed that may have left half a file.
+        self.has_cut_write = False
         self._pipes = Pipes()
         self._processes = [each for each in all_processes() if each.pid in session]
-        self._first = {each for each in self._processes if each.pid in first}
+        # These count as orphans, since their parents will not signal them.
+        self._unattended = {each for each in self._processes if each.pid in first}
         self._refresh()
         self._signaled = set([] if first else self._processes)
         # Earlier orphans, such as a database or the program's own Ray, may be needed for saving, so they come last.
-        self._daemons = set(self._roots()) - self._first
+        self._daemons = set(self._roots()) - self._unattended
 
     def run(self, deadline: Event) -> None:
         """Returns when all processes have exited. Kills them at the deadline."""
@@ -50,7 +56,7 @@ class Shutdown:
 
     def _roots(self) -> list[Process]:
         pids = {each.pid for each in self._processes}
-        return [each for each in self._processes if each.parent not in pids or each in self._first]
+        return [each for each in self._processes if each.parent not in pids or each in self._unattended]
 
     def _is_due(self, process: Process) -> bool:
         own_tree = with_descendants([process], self._processes)
@@ -72,11 +78,40 @@ class Shutdown:
             process.send(signal.SIGSTOP)
         self._refresh()
         for process in due:
+            self._note_effect(process)
             process.send(signal.SIGTERM)
         for process in paused:
             process.send(signal.SIGCONT)
 
+    def _note_effect(self, process: Process) -> None:
+        """Called just before the process gets SIGTERM."""
+        children = [each for each in self._processes if each.parent == process.pid]
+        if not process.handles_sigterm():
+            self.has_cut_write |= self._is_writing(process)
+        elif not process.is_shell():
+            self.handlers.add(process.pid)
+        elif process.script_has_kill():
+            for child in children:
+                self._note_effect(child)
+        else:
+            # Its trap cannot forward the signal, and would wait for these for the whole grace period.
+            self._unattended.update(filter(self._has_handler_in_tree, children))
+
+    def _has_handler_in_tree(self, process: Process) -> bool:
+        return any(each.handles_sigterm() for each in with_descendants([process], self._processes))
+
+    def _is_writing(self, process: Process) -> bool:
+        """Logs do not count: the files of `tee`, and those that are the stdout or stderr of some process."""
+        if process.name == "tee":
+            return False
+        written = {file.inode for file in process.open_files(stat.S_IFREG).values() if file.is_writable}
+        for each in with_descendants([process], self._processes):
+            files = each.open_files(stat.S_IFREG)
+            written -= {files[number].inode for number in files.keys() & {STDOUT, STDERR}}
+        return bool(written)
+
     def _kill(self) -> None:
+        self.has_cut_write = True
         for process in self._processes:
             process.send(signal.SIGKILL)
         names = ", ".join(dict.fromkeys(each.name for each in self._processes))

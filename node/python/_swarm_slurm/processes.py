@@ -22,6 +22,7 @@ PR_SET_CHILD_SUBREAPER = 36
 
 # Each event is set when no process of that script or task is left.
 _shutdowns: dict[subprocess.Popen[bytes], Event] = {}
+_completed: list[Shutdown] = []
 
 
 def send_signal(process: subprocess.Popen[bytes], number: int) -> None:
@@ -35,7 +36,7 @@ def later(seconds: float, action: Callable[[], None]) -> None:
     timer.start()
 
 
-def stop(process: subprocess.Popen[bytes], kill_after_s: float | None = KILL_AFTER_S, is_script: bool = False) -> None:
+def stop(process: subprocess.Popen[bytes], kill_after_s: float | None = KILL_AFTER_S) -> None:
     """Begins its graceful shutdown, once. Without a time, the end of the job's grace period kills it."""
     if process.poll() is not None:
         return
@@ -47,8 +48,10 @@ def stop(process: subprocess.Popen[bytes], kill_after_s: float | None = KILL_AFT
     def shut_down() -> None:
         try:
             session = [each for each in all_processes() if each.session == process.pid]
-            first = [process.pid, *(blocking_commands(process.pid, session) if is_script else [])]
-            Shutdown(first, [each.pid for each in session]).run(deadline)
+            first = [process.pid, *blocking_commands(process.pid, session)]
+            shutdown = Shutdown(first, [each.pid for each in session])
+            shutdown.run(deadline)
+            _completed.append(shutdown)
         finally:
             finished.set()
 
@@ -59,7 +62,7 @@ def stop(process: subprocess.Popen[bytes], kill_after_s: float | None = KILL_AFT
 
 def blocking_commands(script: int, session: list[Process]) -> list[int]:
     """A shell runs its trap only after its foreground command. Batch scripts rely on Slurm to signal that too."""
-    if not any(each.pid == script and each.handles_sigterm() for each in session):
+    if not any(each.pid == script and each.is_shell() and each.handles_sigterm() for each in session):
         return []
     return [each.pid for each in session if each.parent == script and not each.is_in_background()]
 
@@ -69,6 +72,12 @@ def adopt_orphans() -> None:
     import ctypes  # Slow, and not needed before.
 
     ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+
+
+def stopped_exit_code() -> int:
+    """Swarm keeps a job's last files for its next attempt only if the code is not that of a signal."""
+    has_saved = any(each.handlers for each in _completed) and not any(each.has_cut_write for each in _completed)
+    return 1 if has_saved else 128 + signal.SIGTERM
 
 
 def is_shutting_down(process: subprocess.Popen[bytes]) -> bool:

@@ -20,7 +20,7 @@ from _swarm_root import ROOT
 
 from .agent import CONNECT_S, Agent, connect, signal_tasks
 from .allocation import HOSTS, STATE, Unsupported, fail_job, file_name, job_variables, stop_marker
-from .processes import adopt_orphans, follow, later, send_signal, stop
+from .processes import adopt_orphans, follow, later, send_signal, stop, stopped_exit_code
 
 # Without Swarm's defaults for it, mpirun takes its ranks from Slurm's variables and starts them with srun.
 MPI_PLACEMENT = r"SWARM_MPI_HOSTS|HYDRA_(HOST_FILE|LAUNCHER.*)|(OMPI|PRTE)_MCA_(plm.*|ras|rmaps.*|.*_hostfile)"
@@ -65,7 +65,7 @@ def serve(agent: Agent) -> int:
     def terminate(*_: object) -> None:
         stop_job(agent)
         agent.wait_for_tasks()
-        sys.exit(128 + signal.SIGTERM)
+        sys.exit(stopped_exit_code())
 
     signal.signal(signal.SIGTERM, terminate)
     agent.finished.wait()
@@ -76,7 +76,7 @@ def stop_job(agent: Agent, script: subprocess.Popen[bytes] | None = None) -> Non
     stop_marker().touch()
     adopt_orphans()
     if script is not None:
-        stop(script, kill_after_s=None, is_script=True)
+        stop(script, kill_after_s=None)
     for task in list(agent.running):
         stop(task, kill_after_s=None)
 
@@ -157,7 +157,7 @@ def run_script(options: argparse.Namespace, agent: Agent) -> int:
 
         def expire() -> None:
             fail_job(f"the array task reached its time limit of {options.seconds} s; raise it with --max-time")
-            stop(process, is_script=True)
+            stop(process)
 
         signal.signal(signal.SIGTERM, lambda *_: stop_job(agent, process))
         if options.seconds:
@@ -168,4 +168,5 @@ def run_script(options: argparse.Namespace, agent: Agent) -> int:
         # Tasks may use the job's grace period to save their work.
         if stop_marker().exists():
             agent.wait_for_tasks()
+            return code and stopped_exit_code()
         return code

@@ -48,6 +48,8 @@ def srun(words: list[str]) -> int:
         return 0
     if "SLURM_STEP_ID" in os.environ:
         raise Unsupported("a task cannot start a step; call srun or mpirun from the batch script")
+    if stop_marker().exists():
+        return 128 + signal.SIGTERM
     options = read_options(words)
     initial = json.loads(Path(os.environ[STATE], "environment").read_text())
     root = initial["SLURM_SUBMIT_DIR"]

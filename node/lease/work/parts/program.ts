@@ -75,6 +75,7 @@ export class LeaseProgram {
   #rank: number | undefined
   /** Why this member killed its process, or ''. */
   #killReason = ''
+  #hasSavedBelow = false
   /** The prestarted process, if any. */
   #held: Promise<Driver | undefined> | undefined
 
@@ -89,6 +90,11 @@ export class LeaseProgram {
   /** Whether this member has the log of the whole program, and not only that of its own rank. */
   get hasWholeLog(): boolean {
     return this.#log !== undefined && (this.#log !== this.#own || this.#own.file === this.#options.files.programLog)
+  }
+
+  /** See `DriverExit.hasSavedBelow`. */
+  get hasSavedBelow(): boolean {
+    return this.#hasSavedBelow
   }
 
   /** Fetches the program's variables, which stay in memory. */
@@ -173,6 +179,7 @@ export class LeaseProgram {
     this.#driver = await timeStep('program start', async () => await this.#start(start))
     emit('program:running', rank)
     const exit = await this.#driver.exited
+    this.#hasSavedBelow = exit.hasSavedBelow === true
     await this.#options.onExit?.()
     const reason = this.#killReason
     const peer = (exit.starvedAddress === undefined ? undefined : network.peerAt(exit.starvedAddress)) ?? self

@@ -91,11 +91,14 @@ export class LeaseSaving {
     return this.#watching
   }
 
-  /** Called when the program has ended. One that a signal ended may have left half a file. */
-  async programEnded({ signal, exitCode }: Pick<Outcome, 'signal' | 'exitCode'>): Promise<void> {
+  /** Called when the program has ended. One that a signal ended may have left half a file, unless it was a script. */
+  async programEnded(
+    { signal, exitCode }: Pick<Outcome, 'signal' | 'exitCode'>,
+    hasSavedBelow: boolean
+  ): Promise<void> {
     this.#isOver = true
     this.#hasFailed = exitCode !== 0
-    if (signal !== '') await this.end()
+    if (signal !== '' && !hasSavedBelow) await this.end()
   }
 
   /** Saves the latest files before the program is stopped, while the saver can still tell which are complete. */
