@@ -9,17 +9,23 @@ import { logTail } from './node-process.ts'
 import type { NodePlan } from './plan.ts'
 import { until } from './process.ts'
 
-/** Saves only at SIGTERM, in a file and in the job's storage. After a restart it completes a chain of 100,000 hashes. */
+/**
+ * Runs below a shell, and saves only at SIGTERM, in a file and in the job's storage. After a restart it completes a chain
+ * of 100,000 hashes.
+ */
 const CHAIN = `
-import hashlib, json, os, signal, sys, swarm
-signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})
+import hashlib, json, os, signal, subprocess, sys, time, swarm
+if 'below' not in sys.argv: sys.exit(subprocess.call(f'python {sys.argv[0]} below | tee train.log', shell=True))
+signals = []
+signal.signal(signal.SIGTERM, lambda *_: signals.append(1))
 step, value = json.load(open('state.json')) if os.path.exists('state.json') else (0, '')
 resumed = step > 0
 if resumed: assert swarm.storage.get('weights') == value.encode() * 300_000
 print('begins at', step, flush=True)
 while step < 100_000:
     step, value = step + 1, hashlib.sha256(value.encode()).hexdigest()
-    if not resumed and signal.sigtimedwait({signal.SIGTERM}, 0.05):
+    if not resumed: time.sleep(0.05)
+    if signals:
         swarm.storage.put('weights', value.encode() * 300_000)
         with open('state.json', 'w') as file: json.dump([step, value], file)
         sys.exit(0)
