@@ -18,8 +18,8 @@ export interface Parser extends Language {
 interface FuzzOptions {
   inputs: number
   seed: number
-  /** Multiplies the parser's limit of CPU time. */
-  timeFactor?: number
+  /** Replaces the parser's limit of CPU time. */
+  maxMs?: number
 }
 
 /** An input that the parser did not stand. The message has the seed and the input. */
@@ -36,8 +36,8 @@ const REPETITIONS = 4
 const SHOWN_CHARS = 400
 
 /** @throws FuzzError for the first failure, made as small as possible */
-export async function fuzz(parser: Parser, { inputs, seed, timeFactor = 1 }: FuzzOptions): Promise<void> {
-  const maxMs = (parser.maxMs ?? MAX_MS) * timeFactor
+export async function fuzz(parser: Parser, options: FuzzOptions): Promise<void> {
+  const { inputs, seed, maxMs = parser.maxMs ?? MAX_MS } = options
   const property = fc.asyncProperty(inputsOf(parser), async (input) => await tryOnce(parser, input, maxMs))
   const found = await fc.check(property, { numRuns: inputs, seed, endOnFailure: true })
   if (!found.failed) return
@@ -78,7 +78,8 @@ async function longestTurnMs(parser: Parser, input: Buffer): Promise<number> {
   return longestUs / 1000
 }
 
-async function parse({ parse, refuses = [] }: Parser, input: Buffer): Promise<void> {
+/** Ignores the errors by which the parser refuses an input. */
+export async function parse({ parse, refuses = [] }: Parser, input: Buffer): Promise<void> {
   try {
     await parse(input)
   } catch (error) {

@@ -50,6 +50,28 @@ export function inputsOf({ samples, words = [], maxBytes }: Language): fc.Arbitr
   return fc.oneof({ weight: 4, arbitrary: changed }, { weight: 1, arbitrary: built })
 }
 
+/** An input of any length: a sample in which one part is repeated. */
+interface GrowingInput {
+  description: string
+  maxRepeats: number
+  withRepeats: (repeats: number) => Buffer
+}
+
+export function growingInputsOf({ samples, words = [], maxBytes }: Language): fc.Arbitrary<GrowingInput> {
+  const wordOrLength = fc.oneof(fc.constantFrom(...words, ...NUMBERS), fc.integer({ min: 1, max: 40 }))
+  return fc.tuple(fc.nat(samples.length - 1), fc.nat(), wordOrLength).map(([index, place, repeated]) => {
+    const sample = Buffer.from(samples[index] as string)
+    const at = place % (sample.length + 1)
+    const part = typeof repeated === 'string' ? Buffer.from(repeated) : sample.subarray(at, at + repeated)
+    return {
+      description: `${JSON.stringify(part.toString('latin1'))} repeated at byte ${at} of sample ${index}`,
+      maxRepeats: Math.floor(Math.max(0, maxBytes - sample.length) / Math.max(1, part.length)),
+      withRepeats: (repeats) =>
+        Buffer.concat([sample.subarray(0, at), Buffer.alloc(part.length * repeats, part), sample.subarray(at)])
+    }
+  })
+}
+
 function edited(
   bytes: Buffer,
   [kind, place, length, value]: Edit,

@@ -1,4 +1,5 @@
 import test from 'ava'
+import { growsQuadratically } from '../../../core/_growth.ts'
 import { checkRay, constraintsOf, isInBase } from './base.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { lockedPackage } from './locked.ts'
@@ -68,19 +69,23 @@ test('options, addresses and invalid requirements are refused with their line', 
   }
 })
 
-test('hostile files do not take long to read', (t) => {
-  const startedAt = performance.now()
-  for (const text of [
-    'a'.repeat(256 * 1024),
-    `x ${' '.repeat(256 * 1024)}`,
-    `x==1${' '.repeat(100_000)}--hash=sha256:${A}`,
-    `a[${'a,'.repeat(100)}`,
-    'x \\\n'.repeat(60_000)
-  ])
-    try {
-      parseRequirements(text)
-    } catch {}
-  t.true(performance.now() - startedAt < 10_000)
+test.serial('hostile files do not take quadratic time to read', async (t) => {
+  const files: Array<(length: number) => string> = [
+    (length) => 'a'.repeat(length),
+    (length) => `x ${' '.repeat(length)}`,
+    (length) => `x==1${' '.repeat(length)}--hash=sha256:${A}`,
+    // Short enough to pass the limit for a line.
+    (length) => `a[${'a,'.repeat(length / 2400)}`,
+    (length) => 'x \\\n'.repeat(length / 4)
+  ]
+  for (const file of files) {
+    const read = (length: number): void => {
+      try {
+        parseRequirements(file(length))
+      } catch {}
+    }
+    t.false(await growsQuadratically(read, 240_000), file(8))
+  }
 })
 
 test('a file is its own lock only if every line is pinned and has a hash', (t) => {
