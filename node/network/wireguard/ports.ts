@@ -9,6 +9,9 @@ import type { PortRange } from '../../core/config/index.ts'
 /** All ports of the range are in use. */
 export class MeshPortError extends errorsWith('MeshPortError', 'ERR_MESH_PORTS_TAKEN') {}
 
+/** Resolves with the port if it is free, or with any free one for 0. */
+type PortProbe = (port: number) => Promise<number | undefined>
+
 /**
  * Allocates free ports that no other job on this node holds. A port is tested by binding it briefly, so another process
  * can still take it before WireGuard does. The caller then gets `port-in-use`, and retries with another port.
@@ -16,17 +19,17 @@ export class MeshPortError extends errorsWith('MeshPortError', 'ERR_MESH_PORTS_T
 export class MeshPorts {
   readonly #range: PortRange | undefined
   readonly #taken = new Set<number>()
+  readonly #probe: PortProbe
   #next = 0
 
-  constructor(range?: PortRange) {
+  constructor(range?: PortRange, probe: PortProbe = tryPort) {
+    this.#probe = probe
     this.#range = range
   }
 
   /** Takes a free port. Rejects with a `MeshPortError` if the range has none. */
   async take(): Promise<number> {
-    const port = this.#range === undefined ? await this.#anyPort() : await this.#portOf(this.#range)
-    this.#taken.add(port)
-    return port
+    return this.#range === undefined ? await this.#anyPort() : await this.#portOf(this.#range)
   }
 
   /** Gives a port back once its device is gone. */
@@ -34,19 +37,28 @@ export class MeshPorts {
     this.#taken.delete(port)
   }
 
+  /** False if a concurrent `take` got the port during its probe. */
+  #reserve(port: number): boolean {
+    if (this.#taken.has(port)) return false
+    this.#taken.add(port)
+    return true
+  }
+
   async #anyPort(): Promise<number> {
     for (;;) {
-      const port = await tryPort(0)
-      if (port !== undefined && !this.#taken.has(port)) return port
+      const port = await this.#probe(0)
+      if (port !== undefined && this.#reserve(port)) return port
     }
   }
 
   async #portOf({ first, last }: PortRange): Promise<number> {
     const count = last - first + 1
+    // Concurrent calls move `#next`, and each must still try every port.
+    const start = this.#next
     for (let tried = 0; tried < count; tried++) {
-      const port = first + this.#next
-      this.#next = (this.#next + 1) % count
-      if (!this.#taken.has(port) && (await tryPort(port)) !== undefined) return port
+      const port = first + ((start + tried) % count)
+      this.#next = (start + tried + 1) % count
+      if (!this.#taken.has(port) && (await this.#probe(port)) !== undefined && this.#reserve(port)) return port
     }
     throw new MeshPortError(
       `all ports of ${first}-${last} are in use: widen --mesh-ports, or stop the programs that use them`

@@ -13,22 +13,35 @@ test('a public key is the same that wg derives from the private key', async (t) 
   else t.is(wg.stdout.trim(), Buffer.from(publicKey).toString('base64'))
 })
 
-test('a port is handed out only once until it is released, and a used-up range is reported', async (t) => {
+test('without a range, each caller gets another port', async (t) => {
   const any = new MeshPorts()
   const given = await Promise.all(Array.from({ length: 20 }, () => any.take()))
   t.is(new Set(given).size, 20)
-  // Below the ports that the system itself hands out, so that no other program gets this one meanwhile.
-  const low = 10_000 + (process.pid % 20_000)
-  const first = await new MeshPorts({ first: low, last: low + 99 }).take()
-  const range = new MeshPorts({ first, last: first })
-  const holder = createSocket('udp4')
-  await new Promise<void>((resolve) => holder.bind(first, resolve))
-  await t.throwsAsync(range.take(), { instanceOf: MeshPortError, message: new RegExp(`${first}-${first}`) })
-  await new Promise<void>((resolve) => holder.close(resolve))
-  t.is(await range.take(), first)
+})
+
+test('a port that another program has bound is not handed out', async (t) => {
+  await using holder = createSocket('udp4')
+  await new Promise<void>((resolve) => holder.bind(0, resolve))
+  const { port } = holder.address()
+  const range = new MeshPorts({ first: port, last: port })
+  await t.throwsAsync(range.take(), { instanceOf: MeshPortError, message: new RegExp(`${port}-${port}`) })
+})
+
+// No real sockets: tests run in threads, and a child that another thread forks keeps a closed port bound until its exec.
+test('a port is handed out only once until it is released, also to concurrent callers', async (t) => {
+  const bound = new Set([5001])
+  const range = new MeshPorts({ first: 5000, last: 5002 }, async (port) => (bound.has(port) ? undefined : port))
+  const results = await Promise.allSettled(Array.from({ length: 5 }, () => range.take()))
+  const given = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []))
+  t.deepEqual(
+    given.toSorted((a, b) => a - b),
+    [5000, 5002]
+  )
+  bound.clear()
+  t.is(await range.take(), 5001)
   await t.throwsAsync(range.take(), { code: 'ERR_MESH_PORTS_TAKEN' })
-  range.release(first)
-  t.is(await range.take(), first)
+  range.release(5000)
+  t.is(await range.take(), 5000)
 })
 
 test('of the addresses that a peer sends only those are used that a tunnel may go to', (t) => {
