@@ -17,7 +17,7 @@ time.monotonic = lambda: next(minutes)
 time.sleep = lambda _: None
 `
 
-/** A storage with one file. It does not answer the first two requests, is busy at the third, and handles the fourth. */
+/** A storage with one file. It drops the first two requests, is busy at the third, and handles the fourth. */
 function slowStorage(): JobApiRoute {
   let kept = Buffer.from('{"step": 7}\nstate')
   let asked = 0
@@ -26,7 +26,7 @@ function slowStorage(): JobApiRoute {
     async handle(request, response) {
       const body = await buffer(request)
       const turn = asked++ % 4
-      if (turn < 2) return
+      if (turn < 2) return void response.destroy()
       if (turn === 2) throw new JobApiRefusal(503, 'busy')
       if (request.method === 'PUT') kept = body
       if (request.method === 'PUT') return reply(response, 201, { copies: 1 })
@@ -36,7 +36,7 @@ function slowStorage(): JobApiRoute {
 }
 
 async function run(t: ExecutionContext, program: string): Promise<string> {
-  const { jobApi, url } = await openJobApi(t, { bounds: { idleMs: 50 } })
+  const { jobApi, url } = await openJobApi(t)
   jobApi.add(slowStorage())
   const about = { SWARM_API: url, SWARM_STORAGE: `${url}/storage`, PYTHONPATH: PACKAGE, PYTHONDONTWRITEBYTECODE: '1' }
   const env = { ...process.env, ...about }

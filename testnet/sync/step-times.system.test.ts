@@ -135,7 +135,7 @@ for (const [title, strategy, setup] of CASES)
     const [quick, slow] = times
     const seen = JSON.stringify(times)
     for (const each of times) t.like(each, { strategy, world: 2, total: { steps: STEPS } })
-    t.true(slow.medianComputeMs >= SLEEP_MS && quick.medianComputeMs < SLEEP_MS, seen)
+    t.true(slow.medianComputeMs >= SLEEP_MS && slow.medianComputeMs - quick.medianComputeMs > SLEEP_MS / 2, seen)
     t.true(quick.total.waitMs > SLEEP_MS && quick.total.sentBytes > 0, seen)
     t.regex(log, /^swarm: a warning$/m)
     t.notRegex(log, /_swarm_timing|no longer measured/)

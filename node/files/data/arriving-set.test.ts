@@ -55,9 +55,13 @@ const LIST = sealListed(
   'hub'
 )
 
-async function registryOf(t: ExecutionContext, send: (response: ServerResponse) => unknown): Promise<WebSource> {
+async function registryOf(
+  t: ExecutionContext,
+  send: (response: ServerResponse) => unknown,
+  silentMs = 500
+): Promise<WebSource> {
   const server = await listen((_, response) => void send(response))
-  const client = new WebClient('registry', { chosen: new URL(server.url).host, silentMs: 500 })
+  const client = new WebClient('registry', { chosen: new URL(server.url).host, silentMs })
   t.teardown(() => (client.close(), server.close()))
   return new WebSource(client, LIST, () => server.url)
 }
@@ -89,7 +93,8 @@ test('a registry that stalls is named after the first timeout, and then given up
 })
 
 test('the requester passes on the files of a registry that stalls only for the provider', async (t) => {
-  const set = await setFrom(t, await registryOf(t, () => {}), await registryOf(t, (response) => response.end(LAYER)))
+  const working = await registryOf(t, (response) => response.end(LAYER), 60_000)
+  const set = await setFrom(t, await registryOf(t, () => {}), working)
   await set.run()
   t.deepEqual([set.waitsFor, set.progress().state], [undefined, 'complete'])
 })

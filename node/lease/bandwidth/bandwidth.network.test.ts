@@ -1,5 +1,6 @@
 import { get } from 'node:http'
 import { PassThrough, Readable } from 'node:stream'
+import { mock } from 'node:test'
 import test, { type ExecutionContext } from 'ava'
 import { openJobApi } from '../../files/job-api/_listener.ts'
 import type { PairView } from '../../network/paths/view.ts'
@@ -56,9 +57,15 @@ test('the bandwidth from an older version stays unknown', async (t) => {
   t.is(await measured(t, (await openJobApi(t)).url, new Map()), undefined)
 })
 
-test("the job's own traffic counts if it leaves the probe no room", async (t) => {
-  const mbps = await measureDownload(new PassThrough(), 40, async () => performance.now() * 5_000)
-  t.true(mbps > 30 && mbps < 50, `${mbps}`)
+test.serial("the job's own traffic counts if it leaves the probe no room", async (t) => {
+  let nowMs = Math.ceil(performance.now())
+  const clock = mock.method(performance, 'now', () => nowMs)
+  t.teardown(() => clock.mock.restore())
+  const tunnelBytes = async (): Promise<number> => {
+    nowMs += 100
+    return nowMs * 5_000
+  }
+  t.is(await measureDownload(new PassThrough(), 40, tunnelBytes), 40)
 })
 
 test('a download that breaks off or stalls gives no number', async (t) => {

@@ -158,3 +158,8 @@ export async function makeLine({ p2p }: TestNode): Promise<Line> {
     }
   }
 }
+
+/** How long this thread has waited for timers and IO. Unlike elapsed time, it leaves out computing, which varies by machine. */
+export function idleMs(): number {
+  return performance.eventLoopUtilization().idle
+}

@@ -3,7 +3,18 @@ import { multiaddr } from '@multiformats/multiaddr'
 import test from 'ava'
 import { needs } from '../../../protocol/advert/_adverts.ts'
 import { offerTopics } from '../../../protocol/advert/keys.ts'
-import { advertOf, connected, makeLine, makeNode, makeStranger, offer, stopAll, type TestNode, until } from './_net.ts'
+import {
+  advertOf,
+  connected,
+  idleMs,
+  makeLine,
+  makeNode,
+  makeStranger,
+  offer,
+  stopAll,
+  type TestNode,
+  until
+} from './_net.ts'
 import { chunks, sendAll } from './frames.ts'
 import type { SwarmLibp2p } from './swarm-libp2p.ts'
 import { HOP_PROTOCOL } from './relay/relay-wire.ts'
@@ -172,9 +183,9 @@ test.serial('a node stops within seconds, also if a peer has vanished', async (t
   for (const socket of line.sockets) socket.unpipe()
   // More than the peer has allowed to send, and less than what makes a sender wait: nothing shows that it has gone.
   await Promise.all(Array.from({ length: 50 }, () => node.p2p.send(peer.p2p.self, 'market', Buffer.alloc(8192))))
-  const from = performance.now()
+  const idleBeforeMs = idleMs()
   await node.p2p.stop()
-  t.true(performance.now() - from < 15_000, `${performance.now() - from} ms`)
+  t.true(idleMs() - idleBeforeMs < 15_000, `${idleMs() - idleBeforeMs} ms`)
   line.remove()
   await peer.p2p.stop()
 })

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { connected, makeLine, makeNode, stopAll, until } from '../_net.ts'
+import { connected, idleMs, makeLine, makeNode, stopAll, until } from '../_net.ts'
 import { chunks, sendAll } from '../frames.ts'
 
 test('a stream that somebody reads ends soon after its connection has died without a word, and the next one works', async (t) => {
@@ -22,9 +22,9 @@ test('a stream that somebody reads ends soon after its connection has died witho
   }
   const pieces = await read()
   for (const socket of line.sockets) socket.unpipe().resume()
-  const from = performance.now()
+  const idleBeforeMs = idleMs()
   await Promise.resolve(pieces.next()).catch(() => undefined)
   // libp2p's own pings need half a minute at least.
-  t.true(performance.now() - from < 25_000, `${performance.now() - from} ms`)
+  t.true(idleMs() - idleBeforeMs < 25_000, `${idleMs() - idleBeforeMs} ms`)
   await read()
 })

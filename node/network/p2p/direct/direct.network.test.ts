@@ -6,7 +6,7 @@ import type { Libp2p, Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { lpStream } from '@libp2p/utils'
 import ava from 'ava'
-import { makeNode, stopAll, until } from '../_net.ts'
+import { idleMs, makeNode, stopAll, until } from '../_net.ts'
 import { chunks, sendAll } from '../frames.ts'
 import { connectThrough, type DirectNode, ECHO_PROTOCOL, startBehind, startRelay } from './_relayed.ts'
 import { isOutdated } from './direct.ts'
@@ -98,9 +98,9 @@ test('the second stream for data between two nodes behind routers is direct, and
     )
   )
 
-  const startedAt = performance.now()
+  const idleBeforeMs = idleMs()
   await stopAll([a, b])
-  t.true(performance.now() - startedAt < 8000)
+  t.true(idleMs() - idleBeforeMs < 8000)
 })
 
 test('a receiver that does not read makes the sender wait', async (t) => {
@@ -179,9 +179,9 @@ test('a peer that falls silent is noticed within seconds, and does not keep a no
   peer.kill('SIGSTOP')
   const ended = once(stream, 'close')
   stream.send(Buffer.alloc(1024))
-  const startedAt = performance.now()
+  const idleBeforeMs = idleMs()
   await other.stop()
-  t.true(performance.now() - startedAt < 10_000)
+  t.true(idleMs() - idleBeforeMs < 10_000)
   await ended
   t.false(isConnected(a.node, b))
 })
