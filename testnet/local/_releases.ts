@@ -6,7 +6,13 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { ExecutionContext } from 'ava'
 
-const RELEASES = { '0.1.0': 'cff2485', '0.2.0': 'b63b89d5', '0.3.0': 'ce02738c', '0.4.0': '79889712' }
+const RELEASES = {
+  '0.1.0': 'cff2485',
+  '0.2.0': 'b63b89d5',
+  '0.3.0': 'ce02738c',
+  '0.4.0': '79889712',
+  '0.5.0': 'ecfb8f60'
+}
 export type Release = keyof typeof RELEASES
 const REPOSITORY = fileURLToPath(new URL('../..', import.meta.url))
 export const missingCommits = Object.values(RELEASES).filter(
@@ -18,7 +24,7 @@ export function unpackRelease(t: ExecutionContext, release: Release): string {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-release-'))
   t.teardown(() => rmSync(dir, { recursive: true }))
   chmodSync(dir, 0o755)
-  const parts = ['node', 'protocol', 'proto', 'package.json']
+  const parts = ['node', 'protocol', 'proto', 'scripts', 'package.json']
   const input = execFileSync('git', ['-C', REPOSITORY, 'archive', RELEASES[release], ...parts], { maxBuffer: 2 ** 28 })
   execFileSync('tar', ['-x', '-C', dir], { input })
   symlinkSync(join(REPOSITORY, 'node_modules'), join(dir, 'node_modules'))

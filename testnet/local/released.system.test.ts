@@ -4,8 +4,11 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import ava, { type ExecutionContext } from 'ava'
+import { type Anvil, startAnvil } from '../../node/core/chain/_anvil.ts'
+import { addressOf, checksummed, newKey } from '../../node/core/chain/keys.ts'
 import { projectFile, writeProject } from '../../node/files/transfer/upload/_projects.ts'
 import { createIdentity } from '../../node/network/p2p/identity.ts'
+import { forwardPort } from './_forward.ts'
 import { sentBytes } from './_sent-bytes.ts'
 import { NEEDS, Stage, test as canRun } from './_stage.ts'
 import type { NodePlan } from './plan.ts'
@@ -150,8 +153,8 @@ interface Pair {
 }
 type Check = (t: ExecutionContext, pair: Pair) => Promise<void>
 
-/** Starts a node of the release and a new one, and runs the checks with each of them as the requester. */
-async function bothWays(t: ExecutionContext, release: Release, checks: readonly Check[]): Promise<void> {
+/** Starts a node of the release and a new one, and runs each round of checks with each of them as the requester. */
+async function bothWays(t: ExecutionContext, release: Release, ...rounds: Check[][]): Promise<void> {
   const main = unpackRelease(t, release)
   // These files never change, so the node need not copy them before it starts.
   const inPlace = { COPY_OF_SWARM: join(main, '../../../..') }
@@ -163,12 +166,14 @@ async function bothWays(t: ExecutionContext, release: Release, checks: readonly 
   })
   t.teardown(() => stage.down())
   const [current, released] = [stage.testnet.node(0), stage.testnet.node(1)]
-  for (const [from, to] of [
-    [current, released],
-    [released, current]
-  ] as const) {
-    await stage.waitForProviders([from])
-    for (const check of checks) await check(t, { stage, from, to })
+  for (const checks of rounds) {
+    for (const [from, to] of [
+      [current, released],
+      [released, current]
+    ] as const) {
+      await stage.waitForProviders([from])
+      for (const check of checks) await check(t, { stage, from, to })
+    }
   }
   await stage.checkHistory(t)
 }
@@ -219,10 +224,71 @@ const volumeAndIncrementalUpload: Check = async (t, { stage, from, to }) => {
   t.true(changes < whole / 4, `${whole} bytes, then ${changes}`)
 }
 
+/** Runs a command that must succeed, and returns its JSON. */
+async function jsonOf<T>(t: ExecutionContext, stage: Stage, node: NodePlan, args: string[]): Promise<T> {
+  const { code, stdout, stderr } = await stage.swarm(node, ...args, '--json')
+  t.is(code, 0, stderr)
+  return JSON.parse(stdout) as T
+}
+
+/** Runs a job for 0.40 per hour, and returns the amount that both sides have signed. */
+async function paidJob(t: ExecutionContext, { stage, from, to }: Pair, currency: string): Promise<number> {
+  await jsonOf(t, stage, to, ['provider', 'set', '--price', `0.40${currency}`, '--charge-friends', 'on'])
+  await jsonOf(t, stage, from, ['limit', `5${currency}`])
+  const run = stage.start(
+    from,
+    stage.program('import time; time.sleep(1)', ['--yes', '--region', `region-${to.index}`])
+  )
+  t.is((await run.ended).code, 0, run.stderr)
+  const job = await run.job()
+  const [receipt] = await stage.waitForReceipts(from, job, 1)
+  const amountMicro = Math.floor((400_000 * receipt!.unitMs) / 3_600_000)
+  t.true(amountMicro > 0)
+  t.like(await stage.waitForReceipts(to, job, 1), [{ amountMicro, payment: { currency } }])
+  return amountMicro
+}
+
+const paidByStatement: Check = async (t, pair) => {
+  const { stage, from, to } = pair
+  const { stdout: invitation } = await stage.swarm(to, 'invite', from.name)
+  await jsonOf(t, stage, from, ['join', invitation.trim()])
+  const amountMicro = await paidJob(t, pair, 'USD')
+  const statement = await jsonOf<{ receipts: unknown[] }>(t, stage, to, ['bill', stage.peerOf(from)])
+  t.like(statement.receipts.at(-1), { amountMicro })
+  const file = join(stage.dir, 'statement.json')
+  writeFileSync(file, JSON.stringify(statement))
+  t.like(await jsonOf(t, stage, from, ['bill', 'check', file]), { valid: true })
+}
+
+function paidByChannel(anvil: Anvil): Check {
+  const payouts = new Map<NodePlan, string>()
+  return async (t, pair) => {
+    const { stage, from, to } = pair
+    for (const node of [from, to].filter((each) => !payouts.has(each))) {
+      const server = await forwardPort(node.namespace, Number(new URL(anvil.url).port))
+      t.teardown(() => void server.close())
+      const payout = checksummed(addressOf(newKey()))
+      payouts.set(node, payout)
+      const setup = ['wallet', 'setup', '--chain', 'local', '--rpc', anvil.url, '--payout', payout]
+      const { address } = await jsonOf<{ address: string }>(t, stage, node, setup)
+      await anvil.fund(address, 10_000_000)
+    }
+    const amountMicro = await paidJob(t, pair, 'TEST')
+    await jsonOf(t, stage, to, ['wallet', 'claim'])
+    t.is(await anvil.tokensOf(payouts.get(to)!), amountMicro)
+  }
+}
+
 it(`${TITLE} nodes of 0.3.0 run jobs, maps and pipelines with new ones, whoever asks`, async (t) => {
   await bothWays(t, '0.3.0', [jobMapAndPipeline])
 })
 
 it(`${TITLE} nodes of 0.4.0 run jobs, maps and pipelines with new ones, and keep volumes and uploads, whoever asks`, async (t) => {
   await bothWays(t, '0.4.0', [jobMapAndPipeline, volumeAndIncrementalUpload])
+})
+
+it(`${TITLE} nodes of 0.5.0 run jobs, maps and pipelines with new ones, and pay by statement and channel, whoever asks`, async (t) => {
+  const anvil = await startAnvil()
+  t.teardown(anvil.close)
+  await bothWays(t, '0.5.0', [jobMapAndPipeline], [paidByStatement], [paidByChannel(anvil)])
 })
