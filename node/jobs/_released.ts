@@ -14,9 +14,17 @@ const START_AT = {
   '0.1.0': Date.UTC(2026, 11, 20, 19, 13, 30),
   '0.2.0': Date.UTC(2026, 11, 22, 1, 43, 30),
   '0.3.0': Date.UTC(2026, 11, 26, 9, 5, 58),
-  '0.4.0': Date.UTC(2026, 11, 29, 2, 12, 44)
+  '0.4.0': Date.UTC(2026, 11, 29, 2, 12, 44),
+  '0.5.0': Date.UTC(2026, 11, 31, 4, 38, 41)
 }
 export type Release = keyof typeof START_AT
+
+/** The other releases' data folders name their network. */
+const NETWORKS: Partial<Record<Release, string>> = {
+  '0.1.0': 'testnet-ae9e62',
+  '0.2.0': 'testnet-ae9e62',
+  '0.5.0': 'lab'
+}
 
 /** The project of the user who had these nodes. */
 const PROJECT = '/home/ann/project'
@@ -38,7 +46,8 @@ const WITH_PROJECT_PATH: Record<Release, string[]> = {
     'printed/ann-maps-squares.json',
     'printed/ann-steps-steps.json',
     'printed/ann-studies-rates.json'
-  ]
+  ],
+  '0.5.0': []
 }
 
 /** Unpacks the data folders of a release, and returns the folder that they are in. */
@@ -65,11 +74,11 @@ export async function startOld(
   bootstrap = '',
   settings: Record<string, string> = {}
 ): Promise<{ node: SwarmNode; config: Config }> {
+  const network = NETWORKS[release]
   const { config } = loadConfig(
     {
       dataDir,
-      // Since 0.3.0, the data folders name their network.
-      ...(release >= '0.3.0' ? {} : { network: 'testnet-ae9e62' }),
+      ...(network === undefined ? {} : { network }),
       profile: 'testnet',
       listen: '/ip4/127.0.0.1/tcp/0',
       mdns: false,
