@@ -2,6 +2,7 @@
 import { EndCause, type Outcome } from '../../protocol/messages/messages.ts'
 import type { JobEnd } from '../../protocol/tune/decide.ts'
 import { reasonIn } from '../core/text/last-words.ts'
+import type { JobMember } from './job.ts'
 
 /** All other ends are losses. */
 const ENDS: Readonly<Partial<Record<EndCause, JobEnd>>> = Object.freeze({
@@ -28,4 +29,10 @@ export function endDetail({ cause, exitCode, signal, detail, lastLines }: Outcom
   if (cause === EndCause.failed)
     return `${signal === '' ? `exit code ${exitCode}` : signal}${reason === undefined ? '' : `: ${reason}`}`
   return `${cause}${detail === '' ? '' : `, ${detail}`}`
+}
+
+/** Like `endDetail`, with the name of the member that caused the end if the job has several. */
+export function namedEndDetail(outcome: Outcome, members: readonly JobMember[] = []): string {
+  const member = members.length > 1 ? members.find(({ peer }) => peer === outcome.peer) : undefined
+  return member === undefined ? endDetail(outcome) : `on ${member.name}: ${endDetail(outcome)}`
 }

@@ -144,6 +144,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/python/_swarm_slurm': ['testnet/clusters/slurm'],
   'node/python/_swarm_sync': [...local('sync'), 'testnet/sync', 'testnet/gpu/sync.system.test.ts'],
   'node/python/_swarm_timing': ['testnet/sync/step-times.system.test.ts', 'testnet/gpu/step-meter.system.test.ts'],
+  'node/python/_swarm_watchdog': local('spread-model-split'),
   'node/python/_swarm_weights': local('split-weights'),
   'node/python/swarm': [...local('map', 'storage'), 'testnet/examples', 'node/app/client'],
 

@@ -86,16 +86,21 @@ export class SplitStage {
     return await this.#run([process.execPath, cliMain, ...args], node)
   }
 
-  async serve(name: Name): Promise<Endpoint> {
-    const flags = ['--gpus', '1', '--accept-claimed', '--env', 'LLAMA_ON_CPU=1', '--json']
+  async serve(name: Name, ...more: string[]): Promise<Endpoint> {
+    const flags = ['--gpus', '1', '--accept-claimed', '--env', 'LLAMA_ON_CPU=1', '--json', ...more]
     return JSON.parse(await this.swarm(['serve', `hf:owner/${name}`, ...flags, '--', ...MODELS[name].flags]))
+  }
+
+  async view(name: Name): Promise<ServiceView> {
+    const { services } = this.testnet.client(this.requester)
+    return (await answer(services[':service'].$get({ param: { service: name } }))) as ServiceView
   }
 
   /** Waits for a ready replica without the provider `lost`, and returns its providers with their layers by rank. */
   async members(name: Name, lost?: NodePlan): Promise<Array<{ node: NodePlan; layers: number }>> {
     const client = this.testnet.client(this.requester)
     const find = async () => {
-      const { replicas } = (await answer(client.services[':service'].$get({ param: { service: name } }))) as ServiceView
+      const { replicas } = await this.view(name)
       const job = replicas.find(({ state }) => state === 'ready')?.job
       if (job === undefined) return undefined
       const { members } = await answer(client.jobs[':job'].$get({ param: { job } }))

@@ -1,12 +1,12 @@
 /** llama.cpp with a quantized model in several files, which is split automatically over unequal providers. */
-import { chmodSync, globSync } from 'node:fs'
+import { chmodSync, globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { execa } from 'execa'
 import { layerBytes, WIDE } from '../../node/app/engines/_gguf.ts'
 import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
 import { engineWheels, MODELS, SplitStage } from './_split-stage.ts'
 import { NEEDS, test } from './_stage.ts'
-import { inNamespace } from './process.ts'
+import { inNamespace, until } from './process.ts'
 
 const [PROMPT, TOKENS] = ['sea', 12]
 
@@ -42,14 +42,28 @@ async function unsplitText(stage: SplitStage): Promise<string> {
   }
 }
 
-test(`${NEEDS} a split model gives the unsplit text, also after a loss, and survivors keep their layers`, async (t) => {
+function rpcServerOf(job: string, rank: number): number {
+  const wanted = [`SWARM_JOB=${job}`, `SWARM_NODE_RANK=${rank}`]
+  const isIt = (pid: string): boolean => {
+    try {
+      if (!readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes('rpc-server\0')) return false
+      const variables = readFileSync(`/proc/${pid}/environ`, 'utf8').split('\0')
+      return wanted.every((variable) => variables.includes(variable))
+    } catch {
+      return false
+    }
+  }
+  return Number(globSync('[0-9]*', { cwd: '/proc' }).find(isIt))
+}
+
+test(`${NEEDS} a split model gives the unsplit text, also after a loss or a hang, and survivors keep their layers`, async (t) => {
   t.timeout(DOWNLOAD_MS)
   await using stage = new SplitStage()
   await stage.up({ providers: 4 })
   const expected = await unsplitText(stage)
   t.true(new Set(expected.split(' ')).size > 3, expected)
 
-  const service = await stage.serve('wide')
+  const service = await stage.serve('wide', '--env', 'SWARM_HANG_SECONDS=20')
   const members = await stage.members('wide')
   t.deepEqual(
     members.map(({ layers }) => layers),
@@ -69,4 +83,14 @@ test(`${NEEDS} a split model gives the unsplit text, also after a loss, and surv
   // The probe of each link takes up to half as much as a layer.
   const received = ((await stage.receivedBytes(survivor!)) - before) / layerBytes(WIDE)
   t.true(received < 1.5, `the survivor received ${received} of its 2 layers again`)
+
+  const { replicas } = await stage.view('wide')
+  process.kill(rpcServerOf(replicas.find(({ state }) => state === 'ready')!.job, 1), 'SIGSTOP')
+  const findReason = async () => /the last one ended: (.* hung .*)/.exec((await stage.view('wide')).note)?.[1]
+  const [reason, text] = await Promise.all([
+    until('the end of the hung replica', findReason, 300_000),
+    stage.complete(service, PROMPT, TOKENS, ['--retry', '100', '--retry-delay', '2'])
+  ])
+  t.is(reason, `on ${survivor!.name}: runtime-failed, its process hung for 20 s`)
+  t.is(text, expected)
 })

@@ -109,6 +109,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   const jobApi = new LeaseJobApi({ ...context, meter, report: (report) => reports.send(report) })
   const mayAttach = (): boolean => options.info()?.refusesAttach !== true
   jobApi.own.add(breakpointRoute(context.job, mayAttach, async (line) => program.log && (await program.say(line))))
+  jobApi.own.add(program.watchdog.route)
   jobApi.own.add(syncRoute((reported) => reports.send({ type: 'syncReported', reported })))
   jobApi.own.add(
     new PackageIndex({

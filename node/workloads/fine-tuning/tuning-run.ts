@@ -10,7 +10,7 @@ import { JobPhase } from '../../jobs/job.ts'
 import type { Workload } from '../base/workloads.ts'
 import { SavedState } from '../base/saved-state.ts'
 import { isStopping } from '../base/errors.ts'
-import { endDetail } from '../../jobs/job-end.ts'
+import { namedEndDetail } from '../../jobs/job-end.ts'
 import type { JobFolder } from './job-folder.ts'
 import { RefusedError } from '../base/api-errors.ts'
 import { submitTraining, type TuningParts } from './training.ts'
@@ -94,8 +94,11 @@ export class TuningRun implements Workload {
       return
     }
     if (outcome?.cause === 'stopped') return await this.#end({ status: TuningStatus.cancelled }, 'The job was stopped')
-    if (outcome?.cause !== 'succeeded')
-      return await this.#fail('training_failed', outcome === undefined ? 'it has no result' : endDetail(outcome))
+    if (outcome?.cause !== 'succeeded') {
+      const members = node.jobs().find(({ job }) => job === swarmJob)?.members
+      const reason = outcome === undefined ? 'it has no result' : namedEndDetail(outcome, members)
+      return await this.#fail('training_failed', reason)
+    }
     const { providers } = await node.result(swarmJob)
     const output = adapterOutput({ providers }) ?? providers.find(({ missing }) => !missing)?.folder
     if (output === undefined) return await this.#fail('result_lost', 'the provider did not return the adapter')

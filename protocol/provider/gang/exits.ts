@@ -67,12 +67,24 @@ export function settleExits(turn: Turn, lease: string): void {
   const gang = turn.gang(lease)
   if (gang?.phase !== GangPhase.running || !gang.commit.perNode) return
   const exits = exitsOf(gang)
+  const loss = killedStage(gang)
+  if (loss !== undefined) return decideOutcome(turn, gang, loss)
   const first = firstFailure(gang)
   const left = gang.commit.members.filter(({ peer }) => !exits.some((exit) => exit.peer === peer))
   if (first === undefined) return left.length === 0 ? decideOutcome(turn, gang, allSucceeded(gang)) : undefined
   const { heard } = turn.member(lease)
   const isSilent = (peer: PeerId): boolean => peer !== turn.options.self && (heard[peer] ?? 0) <= first.mono
   if (!left.some(({ peer }) => isSilent(peer))) inspectOrDecide(turn, gang, first.outcome)
+}
+
+/**
+ * A process of a split model that was killed, by its watchdog or from outside, is a loss, so the job can restart. It
+ * also explains the failures of the other members, even if those were reported first.
+ */
+function killedStage(gang: Gang): Outcome | undefined {
+  if (gang.commit.split === undefined) return undefined
+  const killed = exitsOf(gang).find(({ outcome }) => outcome.cause === EndCause.failed && outcome.signal === 'SIGKILL')
+  return killed && outcomeOf(EndCause.runtimeFailed, killed.outcome.detail, killed.peer, killed.outcome.lastLines)
 }
 
 /** The first process that did not succeed. */

@@ -27,6 +27,7 @@ import { RankLogs } from '../../runtime/rank-logs.ts'
 import { decodeFields, NODE_ONLY, Reserved, type Setup, withoutVariables } from '../private-fields.ts'
 import { hostNames } from '../names.ts'
 import { rankVariables, syncVariables } from '../rank-variables.ts'
+import { Watchdog } from './watchdog.ts'
 
 /**
  * The exit code for a program that a signal ended. Shells use 128 and the number of the signal, which is 9 for SIGKILL.
@@ -61,6 +62,7 @@ export interface LeaseProgramOptions
 
 /** The program of one lease. Call `run` once. */
 export class LeaseProgram {
+  readonly watchdog = new Watchdog()
   #options: LeaseProgramOptions
   #env: Promise<Record<string, string>> | undefined
   #activated: Record<string, string> = {}
@@ -81,6 +83,8 @@ export class LeaseProgram {
 
   constructor(options: LeaseProgramOptions) {
     this.#options = options
+    // A stopped program gets its whole grace period.
+    options.signal.addEventListener('abort', () => this.watchdog.close(), { once: true })
   }
 
   get log(): LiveLog | undefined {
@@ -178,7 +182,8 @@ export class LeaseProgram {
     if (features?.includes(Feature.slurm)) this.addVariables({ SLURM_JOB_END_TIME: String(endsAt) })
     this.#driver = await timeStep('program start', async () => await this.#start(start))
     emit('program:running', rank)
-    const exit = await this.#driver.exited
+    const exit = await Promise.race([this.#driver.exited, this.#killWhenHung()])
+    this.watchdog.close()
     this.#hasSavedBelow = exit.hasSavedBelow === true
     await this.#options.onExit?.()
     const reason = this.#killReason
@@ -186,6 +191,15 @@ export class LeaseProgram {
     const outcome = outcomeOf(reason === '' ? exit : { ...exit, logLimitHit: true, summary: reason }, peer)
     emit('program:ended', { exitCode: outcome.exitCode, cause: outcome.cause, ...rank })
     return outcome
+  }
+
+  /** Does not wait for the exit, since a process that hangs in a GPU driver may survive SIGKILL. */
+  async #killWhenHung(): Promise<DriverExit> {
+    const summary = await this.watchdog.hung
+    const line = `swarm: killed the program on this provider, because ${summary}`
+    await this.say(line).catch(() => {})
+    void this.#driver?.stop(0, true)
+    return { code: null, signal: 'SIGKILL', oomKilled: false, logLimitHit: false, summary, lastLines: [line] }
   }
 
   async #openLog({ rank }: StartProgram): Promise<void> {

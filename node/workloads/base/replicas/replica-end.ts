@@ -1,6 +1,6 @@
 /** Explains why a replica ended. */
 import { EndCause, RefusalCode } from '../../../../protocol/messages/messages.ts'
-import { endDetail } from '../../../jobs/job-end.ts'
+import { endDetail, namedEndDetail } from '../../../jobs/job-end.ts'
 import type { ReplicaEnd } from './replica.ts'
 import { unpayableText } from './replica-progress.ts'
 
@@ -11,7 +11,7 @@ export function isRuledOut({ outcome, funnel, restrictedBy }: ReplicaEnd): boole
 }
 
 /** Refusals come with what was asked and what there is, such as the size of a model and the free disk. */
-export function detailOf({ outcome, reason, funnel, restrictedBy }: ReplicaEnd): string {
+export function detailOf({ outcome, reason, funnel, restrictedBy, members }: ReplicaEnd): string {
   if (reason !== '' || outcome === undefined) return reason
   if (outcome.cause === EndCause.succeeded) return 'its program exited on its own, without an error'
   const problem = funnel?.pools?.find((pool) => pool.problem !== undefined)?.problem
@@ -19,7 +19,7 @@ export function detailOf({ outcome, reason, funnel, restrictedBy }: ReplicaEnd):
   if (outcome.cause === EndCause.noProvider && funnel?.shortfall !== undefined) return outcome.detail
   if (outcome.cause === EndCause.noProvider && unpayableText(funnel) !== '') return unpayableText(funnel)
   // The outcome of a restricted job names its rules.
-  if (outcome.cause !== EndCause.noProvider || restrictedBy !== undefined) return endDetail(outcome)
+  if (outcome.cause !== EndCause.noProvider || restrictedBy !== undefined) return namedEndDetail(outcome, members)
   const { matched, answered, refusals = [] } = funnel ?? {}
   if (refusals.length === 0)
     return matched === 0 && answered === 0

@@ -61,6 +61,7 @@ export interface ReplicaEnd {
   /** How many providers it found, and why they did not take it. Absent if it could not be followed to its end. */
   funnel?: JobFunnel
   restrictedBy?: string[] | undefined
+  members?: JobView['members']
 }
 
 export class Replica {
@@ -186,8 +187,8 @@ export class Replica {
     try {
       const running = await node.wait(this.id, { until: 'running', signal })
       if (running.phase === JobPhase.running) this.#onRunning(running)
-      const { outcome, funnel, restrictedBy } = await node.wait(this.id, { signal })
-      return { outcome, reason: this.#reason, funnel, restrictedBy }
+      const { outcome, funnel, restrictedBy, members } = await node.wait(this.id, { signal })
+      return { outcome, reason: this.#reason, funnel, restrictedBy, members }
     } finally {
       this.#over.abort()
       this.#connections.close()

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from gguf_adapter import adapter_for
 from gguf_header import Header
+from hang_detection import watchdog
 from llama_build import Build
 from llama_cache import LocalFiles, Source, model_files, seed_cache
 
@@ -55,7 +56,10 @@ def start_worker(build: Build, gpus: list[str]) -> subprocess.Popen[bytes]:
         environment["LLAMA_CACHE"] = seed_cache(source, layer_shares(), RANK - 1)
         command.append("--cache")
     # It prints a line for each connection, of which there are hundreds.
-    return subprocess.Popen(command, env=environment, stdout=subprocess.DEVNULL)
+    worker = subprocess.Popen(command, env=environment, stdout=subprocess.DEVNULL)
+    if watchdog:
+        watchdog.watch_server(worker.pid)
+    return worker
 
 
 def wait_for_workers(build: Build, gpus: list[str]) -> list[str]:
@@ -119,6 +123,8 @@ def model_flags(name: str) -> list[str]:
 
 def main() -> None:
     name, *user_flags = sys.argv[1:]
+    if watchdog and ADDRESSES[1:]:
+        watchdog.watch_program()
     build = Build()
     leased = int(os.environ.get("MODEL_GPUS", 0))
     if leased and os.environ.get("LLAMA_ON_CPU") == "1":

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import time
@@ -13,9 +14,11 @@ import safetensors.torch
 import torch
 import torch.distributed as dist
 
-# A member may download its layers for hours. The nodes detect a lost member much sooner, and restart the job.
+# A member may download its layers for hours. The nodes detect a lost or hung member much sooner, and restart the job.
 TIMEOUT = timedelta(hours=12)
 PROBE_BYTES = 4 << 20
+# In these modules a member waits for another member, or for its node's downloads and storage.
+WAITING_MODULES = ("tuning.group.", "tuning.link.", "tuning.stop.", "swarm.", "_swarm_weights.")
 
 Tensors = dict[str, torch.Tensor]
 
@@ -28,6 +31,7 @@ class Group:
         self.rank = int(os.environ["SWARM_NODE_RANK"]) if self.is_split else 0
         self.is_first, self.is_last = self.rank == 0, self.rank == self.size - 1
         if self.is_split:
+            _watch_for_hangs()
             # Gloo also with GPUs: the link is far slower than a copy to the host.
             dist.init_process_group("gloo", rank=self.rank, world_size=self.size, timeout=TIMEOUT)
 
@@ -88,3 +92,11 @@ class Group:
         if self.is_split:
             self.barrier()
             dist.destroy_process_group()
+
+
+def _watch_for_hangs() -> None:
+    # Providers before Swarm 0.6.0 lack this module.
+    with contextlib.suppress(ModuleNotFoundError):
+        from _swarm_watchdog import watch_thread
+
+        watch_thread(lambda stack: any(call.startswith(WAITING_MODULES) for call in stack))
