@@ -2,8 +2,11 @@
 import { globSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import ava, { type ExecutionContext } from 'ava'
+import { openJobApi } from '../../node/files/job-api/_listener.ts'
+import { jsonOf, reply } from '../../node/files/job-api/route.ts'
 import { whyNot } from '../../node/machine/privileged/_lab.ts'
 import { whyNoMockCuda } from '../gpu/cuda/mock.ts'
+import { until } from '../local/process.ts'
 import type { Ranks } from '../sync/ranks.ts'
 import { type Metrics, openRanks, PROGRAM, type Tuned, type Tuning, TuningLab } from './lab.ts'
 
@@ -108,6 +111,28 @@ test('after a member is killed during a checkpoint, any partition resumes from t
   const restarted = await lab.tune({ layers: [2, 2], storage })
   t.regex(restarted.log, /a part of the checkpoint of step 3 was lost/)
   sameLosses(t, restarted, expected)
+})
+
+test('a deadlocked member stops its heartbeats, and the one that waits for it does not', async (t) => {
+  const { jobApi, url } = await openJobApi(t)
+  const monitors: number[] = []
+  jobApi.add({
+    prefix: '/watchdog',
+    async handle(request, response) {
+      monitors.push(((await jsonOf(request, 1024)) as { monitor: number }).monitor)
+      reply(response, 204)
+    }
+  })
+  const env = { SWARM_API: url, SWARM_HANG_SECONDS: '5', STALL_AT: 'Pipeline train 2' }
+  const ranks = (await labOf('llama')).start({ layers: [2, 2], env })
+  t.teardown(() => ranks.forEach((rank) => rank.signal('SIGKILL')))
+  await ranks[1]?.printed(/stalled/)
+  const before = monitors.length
+  const findOnly = async () =>
+    monitors.length >= before + 10 && new Set(monitors.slice(-10)).size === 1 ? monitors.at(-1) : undefined
+  const monitor = await until('ten heartbeats in a row from one monitor', findOnly, 120_000)
+  t.is(new Set(monitors).size, 2)
+  t.true(readFileSync(`/proc/${monitor}/status`, 'utf8').includes(`PPid:\t${ranks[0]?.pid}\n`))
 })
 
 test('a checkpoint of Swarm 0.4.0 resumes, unsplit and split', async (t) => {
