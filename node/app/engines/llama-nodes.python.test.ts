@@ -10,7 +10,8 @@ import { writeGguf } from './_gguf.ts'
 import { PROGRAMS } from './engine.ts'
 
 const RECORDER = `#!/bin/sh
-if [ "$1" = --list-devices ]; then printf 'Available devices:\\n%s\\n' "$DEVICES"; else echo "$@" "$LLAMA_CACHE" >&2; fi`
+if [ "$1" = --list-devices ]; then printf 'Available devices:\\n%s\\n' "$DEVICES"; else echo "$@" "$LLAMA_CACHE" >&2; fi
+[ -z "$IS_KILLED" ] || kill -KILL $$`
 /** Any hash shows that names follow the content. The system test has the real one. */
 const HASH = 'from zlib import crc32 as fnv1a_64'
 const gpu = (name: string, model = 'NVIDIA GeForce RTX 3090'): string =>
@@ -42,7 +43,12 @@ async function provider(t: ExecutionContext, feedForward = 64) {
   }
   const start = async (env: Record<string, string>, ...flags: string[]): Promise<string> => {
     const options = { env: { ...usual, ...env }, reject: false, timeout: 60_000 }
-    return (await execa('python3', ['-B', join(PROGRAMS, 'llama_nodes.py'), 'a/b', ...flags], options)).stderr
+    const { signal, stderr } = await execa(
+      'python3',
+      ['-B', join(PROGRAMS, 'llama_nodes.py'), 'a/b', ...flags],
+      options
+    )
+    return signal ?? stderr
   }
   return { files, start }
 }
@@ -94,4 +100,9 @@ test("a worker listens at its job address, and never caches a damaged tensor und
   bytes[Math.floor(bytes.length * 0.4)]! ^= 1
   writeFileSync(files[1]!, bytes)
   t.is((await seed()).filter((name) => sound.includes(name)).length, 2)
+})
+
+test('a member whose worker is killed ends by SIGKILL too', async (t) => {
+  const { start } = await provider(t)
+  t.is(await start({ ...THREE, SWARM_NODE_RANK: '1', MODEL_GPUS: '0', IS_KILLED: '1' }), 'SIGKILL')
 })

@@ -7,6 +7,7 @@ Flags are those of `llama-server`, such as `--ctx-size 16384`. Rank 0 runs it, a
 
 import importlib.util
 import os
+import signal
 import socket
 import subprocess
 import sys
@@ -132,7 +133,11 @@ def main() -> None:
         leased = 0
     gpus = build.gpus(leased) if leased else []
     if RANK > 0:
-        sys.exit(start_worker(build, gpus).wait() or WORKER_EXITED)
+        code = start_worker(build, gpus).wait()
+        if code == -signal.SIGKILL:
+            # The job then names this member, even if the server's failure is reported first.
+            signal.raise_signal(signal.SIGKILL)
+        sys.exit(code or WORKER_EXITED)
     server = [build.program("llama-server"), "--host", "127.0.0.1", "--port", os.environ["PORT"], *model_flags(name)]
     server += split_flags(wait_for_workers(build, gpus), gpus, user_flags) if ADDRESSES[1:] else single_flags(gpus)
     os.execve(server[0], [*server, *user_flags], build.environment)
