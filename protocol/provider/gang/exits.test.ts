@@ -196,7 +196,7 @@ test('when a provider stops, all ranks get their grace period at once, and the r
   net.wait(20_000)
   t.is(net.count('result'), 0)
   const output = { sha256: 'c'.repeat(64), sizeBytes: 7 }
-  net.report(c, { type: 'stopped', ...net.node(c).about(), output })
+  net.report(c, { type: 'stopped', ...net.node(c).about(), output, log: undefined })
   const { outcome, outputs } = net.last('result', b)
   t.like(outcome, { cause: 'provider-lost', peer: c })
   t.deepEqual(outputs.find(({ peer }) => peer === c)?.blob, output)
