@@ -1,7 +1,7 @@
 """Detects a hung member of a split model, for which the other members would wait forever.
 
 Each function starts a monitor process, which sends heartbeats to the node while the watched process computes or has a
-reason to wait. The node kills the program once they stop (`lease/work/parts/watchdog.ts`).
+reason to wait. The node kills the program once they stop (`files/job-api/watchdog.ts`).
 """
 
 from __future__ import annotations

@@ -27,7 +27,7 @@ import { RankLogs } from '../../runtime/rank-logs.ts'
 import { decodeFields, NODE_ONLY, Reserved, type Setup, withoutVariables } from '../private-fields.ts'
 import { hostNames } from '../names.ts'
 import { rankVariables, syncVariables } from '../rank-variables.ts'
-import { Watchdog } from './watchdog.ts'
+import { Watchdog } from '../../../files/job-api/watchdog.ts'
 
 /**
  * The exit code for a program that a signal ended. Shells use 128 and the number of the signal, which is 9 for SIGKILL.

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { execa } from 'execa'
-import { openJobApi } from '../../../files/job-api/_listener.ts'
+import { openJobApi } from './_listener.ts'
 import { Watchdog } from './watchdog.ts'
 
 const PRELUDE = `
@@ -51,7 +51,7 @@ async function start(t: ExecutionContext, script: string, limit = '1') {
       if (++heartbeats === HEARTBEATS) alive.resolve()
     }
   })
-  const env = { PYTHONPATH: join(import.meta.dirname, '../../../python'), SWARM_API: url, SWARM_HANG_SECONDS: limit }
+  const env = { PYTHONPATH: join(import.meta.dirname, '../../python'), SWARM_API: url, SWARM_HANG_SECONDS: limit }
   const program = execa('python3', ['-B', '-c', PRELUDE + script], { env, detached: true, reject: false })
   const ended = program.then(({ stderr }) => `ended: ${stderr}`)
   t.teardown(async () => {

@@ -1,6 +1,6 @@
 /** `POST /watchdog`: heartbeats from the monitors of `node/python/_swarm_watchdog`. A silent one means a hung program. */
 import * as z from 'zod'
-import { JobApiRefusal, type JobApiRoute, jsonOf, reply } from '../../../files/job-api/route.ts'
+import { JobApiRefusal, type JobApiRoute, jsonOf, reply } from './route.ts'
 
 const MAX_BODY_BYTES = 1024
 const MAX_MONITORS = 64

@@ -1,6 +1,6 @@
 import { mock } from 'node:test'
 import test, { type ExecutionContext } from 'ava'
-import { openJobApi } from '../../../files/job-api/_listener.ts'
+import { openJobApi } from './_listener.ts'
 import { Watchdog } from './watchdog.ts'
 
 async function start(t: ExecutionContext) {
