@@ -1,4 +1,5 @@
 /** Programs that were written for a machine of their own run in a lease, and behave there as they do at home. */
+import { execFileSync } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import test from 'ava'
 import { HEAD, TestCluster, whyNot } from './_cluster.ts'
@@ -62,3 +63,49 @@ real(
       t.true(log.includes(`${line}\n`), `${line}\n${log}`)
   }
 )
+
+/** To `ray stop`, any process named raylet is Ray's. This one is cheaper than a second cluster. */
+const STOPPING = `
+import shutil, subprocess
+import ray
+
+own = subprocess.Popen([shutil.copy("/bin/sh", "/ray/raylet"), "-c", "read line"], stdin=subprocess.PIPE)
+subprocess.run(["ray", "stop", "--force"], check=True)
+assert own.wait(100) == -9
+
+@ray.remote
+def train():
+    subprocess.run(["ray", "stop"], check=True)
+    for name in ("model.pt", "edited.txt", "both.txt"):
+        with open(name, "w") as file:
+            file.write("task")
+
+with open("both.txt", "w") as file:
+    file.write("main")
+ray.init(runtime_env={"working_dir": "."})
+ray.get(train.remote())
+`
+
+real(`ray stop spares the job's cluster, and tasks in a working_dir return their files${NEEDS}`, async (t) => {
+  const made = await TestCluster.create()
+  t.teardown(async () => await made.remove())
+  await made.prepare(1, { 'program.py': STOPPING, 'edited.txt': 'sent' })
+  await made.start()
+  const [member] = made.members
+  if (member === undefined) return t.fail()
+  const logFile = member.log('program.log')
+  const driver = await member.ray.startDriver({ argv: ['python', 'program.py'], env: {}, headAddress: HEAD, logFile })
+  t.is((await driver.exited).code, 0, await readFile(logFile, 'utf8'))
+  const file = member.log('output.tar')
+  await member.ray.packOutput({ file, maxBytes: 1 << 20 })
+  const tar = (mode: string, ...names: string[]): string => execFileSync('tar', [mode, file, ...names]).toString()
+  const names = tar('-tf')
+    .split('\n')
+    .filter((name) => name.includes('.'))
+  t.deepEqual(Object.fromEntries(names.map((name) => [name, tar('-xOf', name)])), {
+    'both.txt': 'main',
+    'edited.txt': 'task',
+    'model.pt': 'task',
+    'ray/both.txt': 'task'
+  })
+})

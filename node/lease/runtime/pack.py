@@ -2,12 +2,14 @@
 
 First comes the folder `$SWARM_OUTPUT`, then what the job made or changed in its working directory, under the same names.
 A name that both have is that of the first, and the other file goes below `work/`. Last comes what it wrote in the WORKDIR of
-its image, in the same way, with `image/`. The argument is JSON, see `packerSpec`.
+its image, in the same way, with `image/`, and in Ray's copies of a `working_dir`, with `ray/`.
+The argument is JSON, see `packerSpec`.
 
 A link that stays in the folder is sent as a link. One that leads out of it is replaced by what it leads to, after
 everything else. This process can read no more than the job itself.
 """
 
+import functools
 import json
 import os
 import stat
@@ -15,7 +17,7 @@ import sys
 
 given = json.loads(sys.argv[1])
 sys.path.insert(0, given["package"])
-from _swarm_files import changes, image, strays, volumes  # noqa: E402
+from _swarm_files import changes, image, ray_copies, strays, volumes  # noqa: E402
 from _swarm_files.digging import Digger  # noqa: E402
 from _swarm_files.result_notes import DELETED, LEFT_BEHIND, LOST, Notes, own_name, shown  # noqa: E402
 from _swarm_files.result_tar import BLOCK, CHUNK, ResultTar, TooMuch  # noqa: E402
@@ -184,7 +186,8 @@ def find_work():
         tops = find_changes(WORK, lambda **handlers: changes.changed(WORK, given["sent"], given["layer"], **handlers))
         for path in changes.deleted(WORK, given["sent"]):
             notes.add(DELETED, shown(path))
-        return [(WORK, "work", tops), *([find_in_image()] if WORKDIR else []), *find_strays()], ""
+        in_image = [find_in_image()] if WORKDIR else []
+        return [(WORK, "work", tops), *in_image, *find_strays(), *find_in_ray_copies()], ""
     except Exception as error:
         return [], str(error) or repr(error)
 
@@ -192,6 +195,11 @@ def find_work():
 def find_strays():
     for folder in strays.folders():
         yield folder, "other", find_changes(folder, lambda folder=folder, **handlers: strays.written(folder, **handlers))
+
+
+def find_in_ray_copies():
+    for folder, unpacked in ray_copies.recorded():
+        yield folder, "ray", find_changes(folder, functools.partial(ray_copies.written, folder, unpacked))
 
 
 def find_in_image():

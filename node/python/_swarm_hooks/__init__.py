@@ -32,7 +32,7 @@ def _forward_scalars(module: "Any") -> None:
 
 
 def _install() -> None:
-    from _swarm_hooks.finder import lazy, observe, stop
+    from _swarm_hooks.finder import lazy, observe, require, stop
 
     for name, function in DEBUGGERS.items():
         observe(name, lazy("_swarm_debug.hooks", function))
@@ -40,6 +40,9 @@ def _install() -> None:
         observe(name, _forward_scalars)
     if "RAY_RAYLET_PID" in os.environ:
         observe("ray._private.runtime_env.context", lazy("_swarm_ray.roots", "install"))
+    observe("ray._private.runtime_env.working_dir", lazy("_swarm_files.ray_copies", "install"))
+    if "SWARM_IN_PROGRAM" in os.environ or "RAY_RAYLET_PID" in os.environ:
+        require("ray.scripts.scripts", lazy("_swarm_ray.stop", "install"))
     try:
         if os.environ.get("SWARM_ROOT"):
             __import__("_swarm_hooks.searches")

@@ -1,0 +1,53 @@
+"""Finds results in Ray's copies of a `working_dir`, in which tasks and submitted jobs run instead of `/work`."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Iterator
+from typing import Any
+
+from _swarm_files import changes
+from _swarm_root import ROOT
+
+# One file for each copy, with its path and the files that Ray unpacked.
+_RECORDS = f"{ROOT}/ray/.ray-copies"
+
+
+def install(working_dir: Any) -> None:
+    """Makes Ray's runtime environment agent record each copy before a task can write to it."""
+    unpack = working_dir.download_and_unpack_package
+
+    async def unpack_and_record(*args: Any, **options: Any) -> Any:
+        folder = await unpack(*args, **options)
+        _record(os.path.realpath(folder))
+        return folder
+
+    working_dir.download_and_unpack_package = unpack_and_record
+
+
+def recorded() -> Iterator[tuple[str, dict[str, int]]]:
+    """Yields each copy, the latest first, and the ctimes of its unpacked files."""
+    if not os.path.isdir(_RECORDS):
+        return
+    entries = [entry for entry in os.scandir(_RECORDS) if entry.name.endswith(".json")]
+    for entry in sorted(entries, key=lambda each: -each.stat().st_mtime_ns):
+        with open(entry.path) as file:
+            record = json.load(file)
+        yield record["folder"], record["unpacked"]
+
+
+def written(folder: str, unpacked: dict[str, int], **handlers: Any) -> Iterator[tuple[str, os.stat_result]]:
+    found = changes.changed(folder, "", "", onerror=handlers["onerror"])
+    return ((path, info) for path, info in found if info.st_ctime_ns != unpacked.get(path))
+
+
+def _record(folder: str) -> None:
+    from hashlib import sha256
+
+    unpacked = {path: info.st_ctime_ns for path, info in changes.changed(folder, "", "")}
+    os.makedirs(_RECORDS, exist_ok=True)
+    partial = os.path.join(_RECORDS, sha256(os.fsencode(folder)).hexdigest())
+    with open(partial, "w") as file:
+        json.dump({"folder": folder, "unpacked": unpacked}, file)
+    os.replace(partial, f"{partial}.json")
