@@ -102,6 +102,14 @@ export const JobSchema = z.object({
     .describe('resources per provider, with `gpus` as in `--gpus`; 0 means any; absent in jobs of older versions'),
   dryRun: z.literal(true).optional(),
   members: z.array(MemberSchema).describe('the planned, granted or leased providers, whichever is the latest'),
+  lastRanOn: z
+    .array(z.object(all(z.string(), 'peer', 'name')))
+    .optional()
+    .describe('the providers that last ran the program, if the job ended before it could restart'),
+  mayGetFiles: z
+    .literal(true)
+    .optional()
+    .describe('the job has ended, but an offline provider may still deliver files'),
   logParts: z.array(LogPartSchema).optional().describe('one for each attempt that ran; absent in the first'),
   tokenRate: TokenRateSchema.optional(),
   funnel: FunnelSchema.describe('how many providers were left after each step of the search'),
@@ -210,7 +218,11 @@ export const ResultSchema = z.object({
   upload: ResultUploadSchema.optional().describe('set if the result goes to a bucket'),
   outcome: OutcomeSchema,
   packageChanges: z.array(z.string()).optional().describe("how the installed packages differ from the project's"),
-  providers: z.array(ProviderResultSchema)
+  providers: z.array(ProviderResultSchema),
+  dropped: z
+    .array(ProviderResultSchema)
+    .optional()
+    .describe('providers that a successful job continued without; any files that were written there are lost')
 })
 
 export const ForecastSchema = z.object({

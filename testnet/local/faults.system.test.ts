@@ -111,6 +111,8 @@ it(`${NEEDS} a job whose provider is killed ends with 123 and the provider's nam
     'made before the end',
     'the output of the other provider comes back'
   )
+  t.regex(stderr, new RegExp(`incomplete result: ${lost.name}: .* are lost`))
+  t.is((await stage.swarm(requester, 'job', 'result', job)).code, 125)
   await testnet.start(lost)
   await settled(t)
 })
@@ -129,6 +131,9 @@ it(`${NEEDS} a job whose lead is killed ends with 123 and the lead's name`, asyn
   t.is((await stage.view(requester, job)).outcome?.cause, 'driver-lost')
   await testnet.start(lead)
   await settled(t)
+  const result = await stage.swarm(requester, 'job', 'result', job)
+  t.is(result.code, 125)
+  t.true(result.stderr.includes(`incomplete result: ${lead.name}:`), result.stderr)
 })
 
 /**

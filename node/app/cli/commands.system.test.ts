@@ -237,6 +237,17 @@ test('stop names the files that did not come back', async (t) => {
   t.regex(stderr, /is stopped; .*\nincomplete result: bob: ckpt\.pt: 600 MiB is too much/)
 })
 
+test('a job that continued without a provider succeeds, but its result is incomplete', async (t) => {
+  const { run, node } = await setUp(t)
+  const dropped = [{ peer: 'p', name: 'carl', folder: '', sizeBytes: 0, missing: true, reason: 'lost' }]
+  Object.assign(node.state.result ?? {}, { dropped })
+  for (const [command, expected] of Object.entries({ wait: 0, result: 125 })) {
+    const { code, stderr } = await run('job', command, JOB)
+    t.is(code, expected)
+    t.regex(stderr, /incomplete result: carl: lost/)
+  }
+})
+
 test('dashboard prints only an address on loopback to stdout', async (t) => {
   const { run, node } = await setUp(t)
   node.change({ phase: 'running', outcome: undefined })

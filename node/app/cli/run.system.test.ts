@@ -122,7 +122,8 @@ for (const [end, expected] of ENDS) {
     const node = await serveDouble(t, place.dataDir)
     node.onSubmit = () => {
       play(node, outcome(end), '')
-      if (end.cause === 'driver-lost') node.state.result?.providers.pop()
+      Object.assign(node.state.result?.providers[0] ?? {}, { missing: true, reason: 'no files' })
+      if (end.cause === 'driver-lost') node.change({ mayGetFiles: true })
     }
     const { code, stderr } = await swarm(['run', '--', 'python', 'train.py'], { cwd: place.workDir, env: place.env })
     t.is(code, expected)

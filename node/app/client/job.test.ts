@@ -1,4 +1,5 @@
 import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import test from 'ava'
@@ -10,9 +11,10 @@ import { mapOf } from './work.ts'
 
 test('the client and MCP name the URL of a result that is only in a bucket', async (t) => {
   const url = `s3://lab/${'runs/'.repeat(20)}42`
-  const row = { name: 'anna', folder: '', missing: false }
+  const row = { name: 'anna', folder: '', missing: false, reason: '' }
   const folders = [{ ...row, reason: `uploaded directly to ${url}`, files: [] }]
   const calls = {
+    wait: { $get: async () => Response.json({}) },
     result: { $post: async () => Response.json({ providers: [row], upload: { url } }) },
     files: { $get: async () => Response.json({ folders }) }
   }
@@ -20,6 +22,30 @@ test('the client and MCP name the URL of a result that is only in a bucket', asy
   await t.throwsAsync(jobOf(client, 'job', () => {}).files(), { message: new RegExp(url) })
   t.regex(await fileListText(client, 'job'), new RegExp(url))
   t.regex(await fileText(client, 'job', 'model.pt', 0), new RegExp(url))
+})
+
+test('files() waits for a job that is stopping, and warns of lost files', async (t) => {
+  const folder = makePlace(t).workDir
+  const providers = [
+    { name: 'anna', folder, missing: false, reason: '' },
+    { name: 'ben', folder: '', missing: true, reason: 'lost' }
+  ]
+  let hasEnded = false
+  const end = async (): Promise<Response> => {
+    writeFileSync(join(folder, 'model.pt'), 'weights')
+    hasEnded = true
+    return Response.json({ outcome: { cause: 'stopped' } })
+  }
+  const calls = {
+    stop: { $post: async () => Response.json({ phase: 'finishing' }) },
+    wait: { $get: end },
+    result: { $post: async () => (hasEnded ? Response.json({ providers }) : Response.json({}, { status: 409 })) }
+  }
+  const warnings: string[] = []
+  const job = jobOf({ jobs: { ':job': calls } } as unknown as ApiClient, 'j-1', (more = []) => warnings.push(...more))
+  await job.stop()
+  t.true((await job.files()).some(({ name }) => name === 'model.pt'))
+  t.deepEqual(warnings, ['the result of j-1 is incomplete: ben: lost'])
 })
 
 test('waits and logs outlast a node that stops, and report its warnings', async (t) => {

@@ -5,7 +5,7 @@ import { SwarmError } from '../../../protocol/errors.ts'
 import { refused } from '../../files/buckets/errors.ts'
 import { listFiles } from '../../files/result-files.ts'
 import { outcomeText } from '../job-text/outcome.ts'
-import { missingOutputs } from '../job-text/summary.ts'
+import { absentOutputs, missingOutputs } from '../job-text/summary.ts'
 import { answer, type ApiClient, bytes } from '../http/client.ts'
 import { JobFailedError } from './job-failed.ts'
 import { changeWarnings } from '../job-text/package-changes.ts'
@@ -18,14 +18,13 @@ export function jobOf(client: ApiClient, id: string, warn: Warn): Job {
   const calls = client.jobs[':job']
   const param = { job: id }
   const result = async () => await answer(calls.result.$post({ param, json: {} }))
+  const ended = async () => await answer(calls.wait.$get({ param, query: { until: 'ended' } }))
   return {
     id,
     state: async () => await answer(calls.$get({ param })),
     logs: () => linesOf(logOf(client, id)),
     async wait() {
-      const state = await acrossRestarts(
-        async () => await answer(calls.wait.$get({ param, query: { until: 'ended' } }))
-      )
+      const state = await acrossRestarts(ended)
       warn(changeWarnings(state.packageChanges))
       const { outcome } = state
       if (outcome === undefined) throw new SwarmError('Error', 'ERR_INTERNAL', `${id} ended without an outcome`)
@@ -37,7 +36,10 @@ export function jobOf(client: ApiClient, id: string, warn: Warn): Job {
       return state
     },
     async files() {
-      const { providers, upload } = await result()
+      await acrossRestarts(ended)
+      const delivered = await acrossRestarts(result)
+      const { providers, upload } = delivered
+      warn(absentOutputs(delivered).map((line) => `the result of ${id} is incomplete: ${line}`))
       if (upload !== undefined && upload.problem === undefined && providers.every(({ folder }) => folder === ''))
         throw refused(
           `the result of ${id} was uploaded directly to ${upload.url}: read it there, or submit with result: 'both' to get a local copy`

@@ -47,7 +47,7 @@ export interface Job {
    * @throws JobFailedError otherwise
    */
   wait: () => Promise<JobState>
-  /** The downloaded output files, once the job has finished. */
+  /** Waits until the job has ended in any way, and lists the downloaded files. Warns if some are missing. */
   files: () => Promise<ResultFile[]>
   /** Stops the job. Resolves once stopping has started. */
   stop: () => Promise<JobState>

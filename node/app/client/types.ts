@@ -655,6 +655,15 @@ export interface JobState {
     /** `swarm job replace` needs no restart for it */
     replaceableInPlace?: true | undefined
   }>
+  /** the providers that last ran the program, if the job ended before it could restart */
+  lastRanOn?:
+    | Array<{
+        peer: string
+        name: string
+      }>
+    | undefined
+  /** the job has ended, but an offline provider may still deliver files */
+  mayGetFiles?: true | undefined
   /** one for each attempt that ran; absent in the first */
   logParts?:
     | Array<{
@@ -2705,6 +2714,24 @@ export interface Operations {
         /** with an empty `folder`: where the result was last downloaded; it may have changed since */
         downloadedTo?: string | undefined
       }>
+      /** providers that a successful job continued without; any files that were written there are lost */
+      dropped?:
+        | Array<{
+            peer: string
+            name: string
+            folder: string
+            reason: string
+            sizeBytes: number
+            /** the provider had no result or was unreachable */
+            missing: boolean
+            /** what did not fit of the working directory; the result is complete without it */
+            leftBehind?: string | undefined
+            /** until when the provider keeps the result for later jobs; `folder` is empty if it was not downloaded */
+            keptUntilAt?: number | undefined
+            /** with an empty `folder`: where the result was last downloaded; it may have changed since */
+            downloadedTo?: string | undefined
+          }>
+        | undefined
     }
   }
   /** Serve the job's Ray dashboard on loopback */

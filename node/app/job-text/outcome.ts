@@ -46,6 +46,11 @@ export function exitNameOf(outcome: Outcome, started: boolean): string {
   return OF_PROGRAM.has(outcome.cause) && code !== ExitCode.ok ? 'program' : exitCodeName(code)
 }
 
+/** Whether the program has run in any attempt. */
+export function hasRun({ startedAt, lastRanOn }: JobView): boolean {
+  return startedAt !== undefined || lastRanOn !== undefined
+}
+
 /** Whether an attempt ended because two of its providers could not reach each other. */
 export function isApart({ apart = '' }: Outcome): boolean {
   return apart !== ''

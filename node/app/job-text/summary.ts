@@ -35,6 +35,16 @@ export function missingOutputs(result: JobResult | undefined): string[] {
   return [...missing, `not uploaded: ${plain(upload.problem)}. The local files are kept; upload them with: ${again}`]
 }
 
+/** One line for each provider that a successful job continued without. The run allowed that, so it does not fail. */
+function droppedLines(result: JobResult | undefined): string[] {
+  return (result?.dropped ?? []).map(({ name, reason }) => `${plain(name)}: ${plain(reason)}`)
+}
+
+/** Everything that a reader of the result's files has to know is absent. */
+export function absentOutputs(result: JobResult | undefined): string[] {
+  return [...missingOutputs(result), ...droppedLines(result)]
+}
+
 export function printMissingOutputs({ colors, line }: Sink, missing: readonly string[]): void {
   for (const one of missing) line(`${colors.red('incomplete result:')} ${one}`)
 }
@@ -62,6 +72,7 @@ export function printDifferences(err: Sink, { job, logParts, sync }: JobView, re
   for (const note of sync?.notes ?? []) warn(err, plain(note))
   if (logParts?.some(({ offset }) => offset > 0) === true)
     warn(err, `the program was restarted, so the output includes every attempt; see \`swarm job show ${job}\``)
+  printMissingOutputs(err, droppedLines(result))
   printLeftBehind(err, result)
 }
 
@@ -122,15 +133,14 @@ export function endLines(
   receipts: readonly ReceiptJson[],
   deletion = ''
 ): string {
-  const received = result?.providers.filter(({ missing }) => !missing).length ?? 0
-  const isLost = view.outcome?.cause === EndCause.driverLost && received < Math.max(1, view.members.length)
+  const isAwaited = view.mayGetFiles === true && result?.providers.some(({ missing }) => missing) === true
   return fieldList(sink, {
     result: result === undefined ? '' : resultLines(result),
     packages: result?.packageChanges?.map(plain).join('\n') ?? '',
     sync: syncLines(view),
     receipts: receiptLines(receipts, view),
     deletion,
-    later: isLost ? `if the provider comes back, download its files with: swarm job result ${view.job}` : '',
+    later: isAwaited ? `the missing files may still arrive; check with: swarm job result ${view.job}` : '',
     next: `swarm job show ${view.job}${view.startedAt === undefined ? '' : ' --timing'}`
   })
 }

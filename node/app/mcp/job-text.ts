@@ -4,9 +4,10 @@ import { JobPhase, type JobView } from '../../jobs/job.ts'
 import { answer, type ApiClient, bytes } from '../http/client.ts'
 import { duration, listed, metricsText } from '../format/units.ts'
 import { labelLine } from '../job-text/labels.ts'
-import { exitCodeOf, outcomeText } from '../job-text/outcome.ts'
+import { exitCodeOf, hasRun, outcomeText } from '../job-text/outcome.ts'
 import { programAdvice } from '../job-text/program-advice.ts'
 import { funnelAdvice, funnelLine, poolProblemLines, refusalLines } from '../job-text/refusals.ts'
+import { absentOutputs } from '../job-text/summary.ts'
 import { fittingLines, MAX_ANSWER_BYTES } from './long-answers.ts'
 import { nameText, quoted } from './program-output.ts'
 import { inToolWords } from './tool-words.ts'
@@ -116,9 +117,16 @@ export async function jobText(client: ApiClient, job: string, mostLines: number)
     jobLine(view),
     ...log,
     ...(advice === undefined ? [] : [`advice: ${advice}`]),
+    ...(await absentText(client, view)),
     await costText(client, job),
     `next: files of ${job} lists the downloaded files (in ${view.output}); logs shows more of its output`
   ].join('\n')
+}
+
+async function absentText(client: ApiClient, view: JobView): Promise<string[]> {
+  if (!hasRun(view)) return []
+  const result = await answer(client.jobs[':job'].result.$post({ param: { job: view.job }, json: {} }))
+  return quoted('warning: the result is incomplete', absentOutputs(result))
 }
 
 async function costText(client: ApiClient, job: string): Promise<string> {
@@ -132,6 +140,7 @@ async function whyNone(client: ApiClient, view: JobView): Promise<string> {
   const advice = funnelAdvice(view.funnel, view.nodes)
   return [
     jobLine(view),
+    ...(await absentText(client, view)),
     `providers: ${funnelLine(view.funnel)}`,
     ...quoted('why they refused', [
       ...refusalLines(view.funnel, peer).map(inToolWords),

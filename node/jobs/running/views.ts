@@ -7,6 +7,7 @@ import { systemOf } from '../../../protocol/requester/placing/plan.ts'
 import { funnelOf, type JobLive, type JobProgress, liveOf, rulesOf } from '../../../protocol/requester/state.ts'
 import { endKey, type Gang, gangOf, type Job } from '../../../protocol/requester/job.ts'
 import { JobState } from '../../../protocol/requester/job-states.ts'
+import { lastStarted } from '../../../protocol/requester/losses.ts'
 import type { Funnel } from '../../../protocol/market/funnel.ts'
 import { isRunning, LeasePhase, takesUnits } from '../../../protocol/provider/lease-phases.ts'
 import {
@@ -62,6 +63,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     }),
     ...noLongerAllowed(state, job),
     ...syncView(job, record),
+    ...lossView(job),
     output: record?.output ?? '',
     members: gang === undefined ? plannedMembers(job) : gangMembers(job, gang, live),
     ...given({ logParts: job.attempt > 1 ? logPartsOf(job, record) : undefined }),
@@ -73,6 +75,17 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     ...(live.inspection === undefined || job.state !== JobState.running ? {} : { held: live.inspection }),
     ...waitingView(job, live)
   }
+}
+
+/** What explains the absent files of an ended job. */
+function lossView(job: Job): Pick<JobView, 'lastRanOn' | 'mayGetFiles'> {
+  const gang = job.gangs[lastStarted(job)]
+  if (job.state !== JobState.ended || gang === undefined) return {}
+  if (gang.attempt !== job.attempt) return { lastRanOn: gang.members.map(({ peer, name }) => ({ peer, name })) }
+  if (job.result?.holders.includes(gang.driver) === true) return job.awaitsFiles === true ? { mayGetFiles: true } : {}
+  // A lead that was only disconnected packs its files. One that crashed ends its lease without them.
+  const end = job.ends[endKey(gang.attempt, gang.driver)]?.end
+  return end === undefined || end.output !== undefined ? { mayGetFiles: true } : {}
 }
 
 /** Adds replacements that joined after the log's last part began. */

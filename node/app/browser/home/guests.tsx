@@ -39,7 +39,8 @@ export function Guests({ status }: { status: NodeStatus }): JSX.Element {
                 confirm="Stop job"
                 request={['POST', 'provider/end', { job: lease.job }]}
               >
-                <Theirs>{lease.name}</Theirs> can save a checkpoint first, and then resumes on another provider.
+                <Theirs>{lease.name}</Theirs> can save a checkpoint first. It resumes elsewhere only if its requester
+                allows restarts.
               </Confirm>
               {lease.requester !== status.peer && !ONLY_LOOKS && <Ban lease={lease} />}
             </div>

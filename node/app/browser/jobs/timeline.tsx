@@ -115,7 +115,7 @@ function stopOf(event: LogEvent, view: JobView): Stop[] {
     case 'job:ended':
       if (event['dryRun'] === true) return stop('Dry run ended')
       return event['cause'] === 'succeeded'
-        ? stop('Results downloaded', 'good')
+        ? stop('Ended: succeeded', 'good')
         : stop(`Ended: ${String(event['cause']).replaceAll('-', ' ')}`, 'bad')
     default:
       return []

@@ -9,7 +9,8 @@ import { resolveJob } from '../../connection/resolve-job.ts'
 import { plain, shellWord } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
 import { answer, type ApiClient, NodeAnswerError } from '../../http/client.ts'
-import { missingOutputs, printLeftBehind, printMissingOutputs } from '../../job-text/summary.ts'
+import { hasRun } from '../../job-text/outcome.ts'
+import { absentOutputs, printLeftBehind, printMissingOutputs } from '../../job-text/summary.ts'
 import { printJson, warn } from '../../terminal/output.ts'
 import { activeJobs } from './list.ts'
 import { listWorkloads, notAJob, stopRun, type Workload, workloadCommand } from './workloads.ts'
@@ -146,17 +147,26 @@ async function stopJob({ client, flags, output: { err } }: Stop, before: JobView
   }
   let view = await requestStop(client, job)
   if (flags.wait && view.phase !== 'ended') {
-    err.line(`stopping ${job}: its program can save a checkpoint first, then its output is packed …`)
+    const isRunning = before.phase === 'running' && before.held === undefined
+    const next = isRunning ? ': its program can save a checkpoint first, then its output is packed' : ''
+    err.line(`stopping ${job}${next} …`)
     view = await answer(client.jobs[':job'].wait.$get({ param, query: { until: 'ended' } }))
   }
   if (view.phase !== 'ended') {
     err.line(`${job} is stopping`)
     return view
   }
-  err.line(`${job} is stopped; its files are in ${view.output}`)
-  if (view.startedAt === undefined) return view
+  if (!hasRun(view)) {
+    err.line(`${job} is stopped; its program had not started`)
+    return view
+  }
   const result = await answer(client.jobs[':job'].result.$post({ param, json: {} })).catch(() => undefined)
-  printMissingOutputs(err, missingOutputs(result))
+  const hasFiles = result?.providers.some(({ folder }) => folder !== '') === true
+  const where = hasFiles
+    ? `its files are in ${view.output}`
+    : `no files were downloaded, see \`swarm job result ${job}\``
+  err.line(`${job} is stopped; ${where}`)
+  printMissingOutputs(err, absentOutputs(result))
   printLeftBehind(err, result)
   return view
 }

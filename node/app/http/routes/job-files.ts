@@ -22,8 +22,8 @@ export function jobFileRoutes({ node }: ApiContext) {
   const job = accept('param', JobParam)
   return new Hono()
     .get('/:job/files', job, async (c) => {
-      const { providers, upload } = await node.result(c.req.valid('param').job)
-      const folders = providers.map(async ({ peer, name, folder, reason, missing }) => {
+      const { providers, dropped = [], upload } = await node.result(c.req.valid('param').job)
+      const folders = [...providers, ...dropped].map(async ({ peer, name, folder, reason, missing }) => {
         if (folder === '' && !missing && upload !== undefined)
           return { peer, name, folder, reason: `uploaded directly to ${upload.url}`, files: [], isCut: false }
         const listed = missing ? { files: [], isCut: false } : await listFiles(folder)

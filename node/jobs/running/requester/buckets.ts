@@ -36,8 +36,10 @@ export async function uploadAgain(
   // The store deletes what a crash leaves here.
   const folder = await mkdtemp(join(blobs.dir, '.uploading-'))
   try {
-    const { job, providers } = await unpack(folder)
-    return await resultUploads.upload(job, location, providers)
+    const { job, outcome, providers } = await unpack(folder)
+    // What is left of a job that lost a provider can be uploaded. The result still reports the loss.
+    const left = providers.filter(({ missing, sizeBytes }) => !missing || sizeBytes > 0)
+    return await resultUploads.upload(job, location, outcome.cause === 'succeeded' ? providers : left)
   } finally {
     await rm(folder, { recursive: true, force: true })
   }

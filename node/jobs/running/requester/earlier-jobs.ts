@@ -12,6 +12,7 @@ import { type JobRecord, LOG_NAME, onlyInBucket } from '../../../files/transfer/
 import { JobPhase, type JobPage, type JobQuery, type JobSubmission, type JobView } from '../../job.ts'
 import { endDetail } from '../../job-end.ts'
 import type { History } from '../../history/history.ts'
+import { lostOutputs } from './lost-outputs.ts'
 import { replacedBy } from './replaced-download.ts'
 
 export interface EarlierJobsOptions {
@@ -105,8 +106,9 @@ export class EarlierJobs {
         DataErrorCode.missing,
         `the result of ${word} was uploaded directly to its bucket: use --after ${job} --data NAME=${url}`
       )
-    const [first, ...others] = record?.unpacked ?? []
-    const absent = record?.unpacked.find(({ missing }) => missing)
+    const rows = record?.unpacked ?? []
+    const [first, ...others] = rows
+    const absent = rows.find(({ missing }) => missing) ?? lostOutputs(view, view.outcome, rows)[0]
     if (record === undefined || first === undefined || absent !== undefined) {
       const why = absent === undefined ? '' : ` (${absent.reason})`
       throw new DataError(DataErrorCode.missing, `no result was received from job ${word}${why}: run it again`)

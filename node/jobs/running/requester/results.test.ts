@@ -9,7 +9,7 @@ import { jobResult } from './results.ts'
 
 const NO_PARTS = {} as NodeParts
 
-test('after a success, a member whose output is not in the result has lost its files', async (t) => {
+test('however a job ends, a member whose output is not in the result has lost its files', async (t) => {
   const row = { peer: 'p1', name: 'one', folder: '/out/one', sha256: '', sizeBytes: 3, missing: false, reason: '' }
   const record = { unpacked: [row] } as unknown as JobRecord
   const members = [
@@ -24,7 +24,8 @@ test('after a success, a member whose output is not in the result has lost its f
       .filter((provider) => provider.missing)
       .map(({ name }) => name)
   t.deepEqual(await missing({ startedAt: 1 }, 'succeeded'), ['two'])
-  t.deepEqual(await missing({ startedAt: 1 }, 'failed'), [])
+  for (const cause of ['failed', 'stopped', 'term-over', 'provider-lost', 'driver-lost'])
+    t.deepEqual(await missing({ startedAt: 1 }, cause), ['two', 'three'], cause)
   t.deepEqual(await missing({ startedAt: undefined }, 'succeeded'), [])
 })
 

@@ -1,7 +1,7 @@
 /** The result of an ended job: which outputs were downloaded, and where they are. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { EndCause, type JobId, type Outcome } from '../../../../protocol/messages/messages.ts'
+import type { JobId, Outcome } from '../../../../protocol/messages/messages.ts'
 import { makeResultFolder } from '../../../core/disk/folder.ts'
 import { refused } from '../../../files/buckets/errors.ts'
 import { fetchResult } from '../../../files/data/kept-result.ts'
@@ -17,9 +17,9 @@ import {
   unpackFresh
 } from '../../../files/transfer/output-folder.ts'
 import type { NodeParts } from '../parts.ts'
+import { droppedOutputs, lostOutputs } from './lost-outputs.ts'
 import { replacedBy } from './replaced-download.ts'
 import { failedDownload } from './stored-result.ts'
-import { isOriginal } from '../../../../protocol/messages/roster.ts'
 
 type ResultParts = Pick<NodeParts, 'files' | 'blobs' | 'bulk' | 'stopping' | 'trail' | 'clock' | 'history'>
 
@@ -36,15 +36,26 @@ export async function jobResult(
   const here = { log: join(output, logName), providers: unpacked.map(rowOf) }
   const { log, providers } =
     elsewhere === undefined ? here : await unpackElsewhere(job, record, parts, elsewhere, here.log)
-  const lost = outcome.cause === EndCause.succeeded ? lostOutputs(view, providers) : []
-  return { job, outcome, output: elsewhere ?? output, log, providers: [...providers, ...lost] }
+  const lost = lostOutputs(view, outcome, providers)
+  const dropped = droppedOutputs(view, outcome, providers)
+  return {
+    job,
+    outcome,
+    output: elsewhere ?? output,
+    log,
+    providers: [...providers, ...lost],
+    ...(dropped.length > 0 && { dropped })
+  }
 }
 
 /** Whether all outputs of a successful job were delivered. */
 export function isWhole(view: JobView, record: JobRecord | undefined): boolean {
   if (record?.upload?.problem !== undefined) return false
   const present = (record?.unpacked ?? []).map(rowOf)
-  return lostOutputs(view, present).length === 0 && present.every(({ missing, reason }) => !missing && reason === '')
+  return (
+    lostOutputs(view, view.outcome, present).length === 0 &&
+    present.every(({ missing, reason }) => !missing && reason === '')
+  )
 }
 
 function rowOf({ sha256: _, kept, ...row }: UnpackedOutput): JobResult['providers'][number] {
@@ -114,18 +125,4 @@ async function unpackElsewhere(
     })
   )
   return { log: placed === undefined ? logBefore : join(parent, placed), providers }
-}
-
-/** After a success every member packs an output, even an empty one. If one is not in the result, it was lost. */
-function lostOutputs({ members, startedAt }: JobView, present: JobResult['providers']): JobResult['providers'] {
-  const ended = 'its node stopped before packing the files that the program wrote there'
-  const isPresent = (peer: string): boolean => present.some((provider) => provider.peer === peer)
-  return members
-    .filter(isOriginal)
-    .filter(({ peer, lost }) => startedAt !== undefined && lost === undefined && !isPresent(peer))
-    .map(({ peer, name, unkept }) => {
-      const reason =
-        unkept === undefined ? ended : `its node could not store the files that the program wrote: ${unkept}`
-      return { peer, name, folder: '', sizeBytes: 0, missing: true, reason }
-    })
 }

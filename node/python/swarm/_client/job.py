@@ -109,8 +109,10 @@ class Job(Generic[T]):
         from swarm._client.pictures import Files, FilesInBucket
 
         folders = node.ask("GET", f"jobs/{node.part(self.wait().id)}/files")["folders"]
+        result = node.ask("POST", f"jobs/{node.part(self.id)}/result", {})
+        notices.say(notices.of_absent_files(self.id, result))
         if not any(each["folder"] for each in folders):
-            upload = node.ask("POST", f"jobs/{node.part(self.id)}/result", {}).get("upload")
+            upload = result.get("upload")
             if upload is not None and "problem" not in upload:
                 return FilesInBucket.of(self, upload["url"])
         paths = (path for each in folders for path in _paths(each))

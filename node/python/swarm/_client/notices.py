@@ -94,6 +94,13 @@ def of_packages(result: Mapping[str, Any]) -> Iterator[str]:
         yield f"packages differ from those of the project: {'; '.join(changes)}"
 
 
+def of_absent_files(job: str, result: Mapping[str, Any]) -> Iterator[str]:
+    for each in [*result["providers"], *result.get("dropped", ())]:
+        if each["missing"] or each["reason"]:
+            why = "".join(filter(str.isprintable, f"{each['name']}: {each['reason']}"))
+            yield f"the result of {job} is incomplete: {why}"
+
+
 def of_files(folder: str, name: str) -> Iterator[str]:
     """Of files here that a local call would have overwritten. `folder` has those that came back."""
     stale = []

@@ -13,12 +13,13 @@ import { createConfirmer } from './confirm.ts'
 import { deletionLines, holdersOf, retentionText, waitForAnswers } from './deletion.ts'
 import { followJob } from './follow.ts'
 import { jobLogPrinter, type LogPrinter, logPrinter } from '../../../job-text/labels.ts'
-import { exitCodeOf, exitNameOf, outcomeText } from '../../../job-text/outcome.ts'
+import { exitCodeOf, exitNameOf, hasRun, outcomeText } from '../../../job-text/outcome.ts'
 import { byStream, programOutput } from './program-output.ts'
 import { createProgress } from './progress.ts'
 import type { Steps } from '../../../format/steps.ts'
 import type { Submission } from '../../../submit/job/submission.ts'
 import {
+  absentOutputs,
   endLines,
   missingOutputs,
   printDifferences,
@@ -144,7 +145,7 @@ async function printEnd(options: WatchOptions, view: JobView): Promise<number> {
   const end = started ? `${paint(outcome.cause)}; ${retentionText(holders)}` : paint(outcomeText(view, outcome))
   steps.done('done', end, view.endedAt)
   await printJobFailure(client, err, view, options.needs)
-  printMissingOutputs(err, missing)
+  if (hasRun(view)) printMissingOutputs(err, absentOutputs(result))
   printLeftBehind(err, result)
   err.line(endLines(err, view, started ? result : undefined, receipts, deletion))
   printUnfinished(err, job, unfinished)
@@ -159,14 +160,16 @@ function showReturned(
   receipts: readonly ReceiptJson[]
 ): void {
   const present = result?.providers.filter(({ missing }) => !missing).length ?? 0
-  const all = result?.providers.length ?? 0
+  const all = (result?.providers.length ?? 0) + (result?.dropped?.length ?? 0)
   steps.done(
     'result',
     result === undefined
       ? 'no result was downloaded'
       : result.providers.some(({ folder, missing }) => folder === '' && !missing)
         ? `the result is ${result.upload === undefined ? 'stored on its provider' : 'in the bucket'}; the log is in ${result.output}`
-        : `results from ${present} of ${all} providers are in ${resultPlace(result)}`,
+        : present === 0
+          ? `no files were downloaded; the log is in ${result.output}`
+          : `results from ${present} of ${all} providers are in ${resultPlace(result)}`,
     endedAt
   )
   const signed = receipts.filter(({ signed }) => signed === 'both').length
