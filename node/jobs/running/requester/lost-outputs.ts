@@ -9,7 +9,8 @@ const LOST = 'the files that the program wrote there are lost'
 
 /** However a job ends, every member packs an output, even an empty one. If one is not in the result, it was lost. */
 export function lostOutputs(view: JobView, outcome: Outcome | undefined, present: readonly Row[]): Row[] {
-  if (view.lastRanOn !== undefined)
+  // Its backup, if there is one, is already in the result.
+  if (view.lastRanOn !== undefined && present.length === 0)
     return view.lastRanOn.map((member) => missingRow(member, `the job ended before it could restart, so ${LOST}`))
   // With --sync, the ranks that remain have the whole model.
   const isSpared = ({ lost, peer }: JobMember): boolean =>

@@ -27,6 +27,7 @@ test('however a job ends, a member whose output is not in the result has lost it
   for (const cause of ['failed', 'stopped', 'term-over', 'provider-lost', 'driver-lost'])
     t.deepEqual(await missing({ startedAt: 1 }, cause), ['two', 'three'], cause)
   t.deepEqual(await missing({ startedAt: undefined }, 'succeeded'), [])
+  t.deepEqual(await missing({ lastRanOn: [row] }, 'stopped'), [], 'its backup was returned')
 })
 
 test('a provider that could not keep its files is not said to have ended', async (t) => {
