@@ -1,4 +1,5 @@
 /** Real libp2p nodes on loopback, for tests. */
+import { performance } from 'node:perf_hooks'
 import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
