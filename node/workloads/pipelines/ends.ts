@@ -27,13 +27,18 @@ export function afterJob(step: SavedStep, view: JobView, { providers }: JobResul
   if (end === 'succeeded') return { ...known, phase: StepPhase.done, losses: 0, isOnlyAtProvider }
   if (end === 'stopped') return { ...known, phase: StepPhase.stopped, reason: 'its job was stopped' }
   const reason = endDetail(outcome)
-  // This node has stopped paying. Another job would delete the downloaded files, and pay for the same work again.
+  // This node has stopped paying. Another job would pay for the same work again.
   if (outcome.cause === EndCause.unpaid && outcome.peer === '') return failed(known, reason)
   const obstacle = outcome.cause === EndCause.noProvider ? unpayableText(view.funnel) : ''
   if (obstacle !== '') return failed(known, `${reason}; ${obstacle}`)
   // If data did not arrive, the next submission finds out whether the provider that had it is gone.
   const isLost = outcome.cause === EndCause.dataFailed ? readBy(step).length > 0 : ANEW.includes(end)
   return isLost && outcome.cause !== EndCause.noProvider ? again(known, reason) : failed(known, reason)
+}
+
+/** Whether its program did not end by itself. What it saved then may be a checkpoint, which no retry may delete. */
+export function wasInterrupted({ outcome }: JobView): boolean {
+  return outcome?.cause !== EndCause.succeeded && outcome?.cause !== EndCause.failed
 }
 
 /** What becomes of a step when its map has ended. */

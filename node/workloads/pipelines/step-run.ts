@@ -14,7 +14,7 @@ import { changeSince, type IdentityNode } from '../base/reruns/identity.ts'
 import { resultPaths } from '../maps/results/result-folder.ts'
 import type { MapView } from '../maps/setup.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
-import { afterJob, afterMap, again, failed } from './ends.ts'
+import { afterJob, afterMap, again, failed, wasInterrupted } from './ends.ts'
 import { isWanted, stepOfInputs, stepsBefore } from './order.ts'
 import { type SavedStep, type StepsSetup, StepsState, type StepsView } from './setup.ts'
 import type { StepFolders } from './step-folders.ts'
@@ -197,7 +197,7 @@ export class StepRun implements Run<StepsView> {
       if (view.phase !== JobPhase.ended) return
       const result = await this.#options.node.result(job)
       // Without a record, as on a full disk, the next run moves the result aside and does not delete it.
-      await this.#options.folders.record(name, result).catch(() => {})
+      if (!wasInterrupted(view)) await this.#options.folders.record(name, result).catch(() => {})
       await this.#warn((await packageWarnings(this.#options.node, [job])).map((warning) => `${name}: ${warning}`))
       await this.#change(name, (step) => afterJob(step, view, result))
     } catch (error) {

@@ -248,6 +248,20 @@ test('a step that changes while it runs gets its own folder again, and what was 
   t.regex(warnings?.join() ?? '', /were moved to .+earlier-1/)
 })
 
+test('the retry of a step whose provider left keeps what the step had saved', async (t) => {
+  const { top, node, begin, until, end } = setUp(t)
+  await begin('train')
+  await until('running')
+  const log = join(top, 'results/train/log.txt')
+  const folder = join(top, 'results/train/amber')
+  mkdirSync(folder)
+  for (const file of [log, join(folder, 'checkpoint')]) writeFileSync(file, '')
+  Object.assign(node, { result: async () => ({ log, providers: [{ folder, reason: '' }] }) })
+  end('train', 'withdrawn')
+  await until('running', 2)
+  t.deepEqual(globSync('**/checkpoint', { cwd: top }), ['results/earlier-1/train/amber/checkpoint'])
+})
+
 test('a step that has read a data set which changed after the command is not reused, even if the change is undone', async (t) => {
   const { node, steps, top, until, end } = setUp(t)
   let content = 'first'
