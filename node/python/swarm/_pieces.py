@@ -164,7 +164,7 @@ def _log_files() -> list[str]:
 
 
 def _ask(url: SplitResult, path: str, body: bytes) -> bytes:
-    """The worker is a process beside this one, so an error can only be a moment's."""
+    """The worker is a process beside this one, so an error is brief unless the worker has exited."""
     for left in reversed(range(10)):
         connection = http.client.HTTPConnection(url.netloc)
         try:
@@ -174,6 +174,9 @@ def _ask(url: SplitResult, path: str, body: bytes) -> bytes:
             if response.status != 200:
                 raise RuntimeError(f"the map worker failed: {answer.decode(errors='replace')}")
             return answer
+        except ConnectionRefusedError:
+            # The job is being stopped. The loop ends without an error, so that the program can save its work.
+            return b"null"
         except (OSError, http.client.HTTPException):
             if left == 0:
                 raise

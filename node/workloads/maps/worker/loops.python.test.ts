@@ -1,6 +1,7 @@
 /** A loop over `swarm.pieces()` gives each piece its own result, or the user is told. */
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import test from 'ava'
 import { setUp } from '../_maps.ts'
 
@@ -270,4 +271,25 @@ for piece in swarm.pieces():
   t.deepEqual(second.slice(1), first.slice(2))
   t.deepEqual(await run('2..4'), second)
   t.deepEqual(await run('2..3'), second.slice(0, 2))
+})
+
+test('after SIGTERM to its worker, a program leaves its loop and can save, and its piece is not done', async (t) => {
+  const { write, begin, maps, dir } = setUp(t)
+  const saved = join(dir, '../saved')
+  write({
+    'main.py': `
+import os, signal, sys, time, swarm
+worker = os.getppid()
+for piece in swarm.pieces():
+    os.kill(worker, signal.SIGTERM)
+    while os.getppid() == worker:
+        time.sleep(0.01)
+    piece.done("half a result")
+open(sys.argv[1], "w").close()
+`
+  })
+  await begin(['one'], ['python3', 'main.py', saved])
+  for (let tries = 0; tries < 2000 && !existsSync(saved); tries++) await delay(50)
+  t.true(existsSync(saved))
+  t.like(await maps.view('test'), { done: 0, failed: 0 })
 })
