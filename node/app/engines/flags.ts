@@ -30,6 +30,7 @@ export function addServeFlags<C extends Command>(serve: C): C {
     .option('--adapter <DIR>', 'LoRA adapter to apply to the model, as `swarm finetune` or PEFT saves it')
   const ofReplica = reworded({
     maxTime: `replace a replica after this time (default: ${DEFAULT_TERM})`,
+    grace: 'grace period for a replica to shut down when it is stopped (default: 30s)',
     nodes: 'providers per replica, for a model that does not fit on one (default: 1)'
   })
   return addFlags(withPrivacyQuestion(serve), { ...SERVICE_FIELDS, ...MACHINE_FIELDS, ...PROGRAM_FIELDS, ...ofReplica })

@@ -24,7 +24,8 @@ export function addMapFlags<C extends Command>(map: C): C {
     .option('--header', 'with --chunk: repeat the first line of each file, such as a CSV header, in every piece')
   const ofMap = reworded({
     output: 'directory for the results (default: swarm-results/NAME)',
-    by: 'deadline for all pieces, like 18:00 or 3h; uses only as many providers as needed to meet it'
+    by: 'deadline for all pieces, like 18:00 or 3h; uses only as many providers as needed to meet it',
+    grace: 'grace period for running pieces when their worker is stopped (default: 30s)'
   })
   return addFlags(withPrivacyQuestion(map), { ...ofMap, ...MACHINE_FIELDS, ...PROGRAM_FIELDS })
     .option('--max-cost <AMOUNT>', 'maximum total cost of all pieces, in credits or like 5USD (default: no limit)')
