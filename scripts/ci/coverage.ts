@@ -19,6 +19,7 @@ const ENGINES = [
   'testnet/examples/serve',
   'testnet/tuning/serving.system.test.ts'
 ]
+const GUARANTEES = 'testnet/guarantees'
 const RAY = local('job', 'ray-libraries', 'launchers', 'world')
 
 /** From a directory or file to the tests, or directories of tests, that cover it besides those inside it. */
@@ -35,9 +36,9 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'protocol/path': NAT,
   'protocol/payment': local('payment'),
   'protocol/pool': ['testnet/clusters'],
-  'protocol/provider': [...LOSSES, ...local('users', 'hold')],
+  'protocol/provider': [...LOSSES, ...local('users', 'hold'), GUARANTEES],
   'protocol/requester': [...LOSSES, ...local('users'), ...cli('strangers')],
-  'protocol/requester/payment': local('payment'),
+  'protocol/requester/payment': [...local('payment'), GUARANTEES],
 
   'node/app/backup': cli('backup/backup'),
   'node/app/browser': [...local('dashboard'), 'node/app/client'],
@@ -115,14 +116,14 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/lease/gpus': [...local('gpu', 'gpu-together'), 'node/app/doctor'],
   'node/lease/image': local('images'),
   'node/lease/mpi': local('world', 'launchers'),
-  'node/lease/runtime': [...RAY, differential('run')],
+  'node/lease/runtime': [...RAY, differential('run'), GUARANTEES],
   'node/lease/sandbox': ['testnet/gpu/nccl'],
   'node/lease/volumes': local('volumes'),
-  'node/lease/work': [...local('setup', 'conda', 'environment', 'images', 'storage', 'forget'), ...LOSSES],
+  'node/lease/work': [...local('setup', 'conda', 'environment', 'images', 'storage', 'forget'), ...LOSSES, GUARANTEES],
 
   'node/machine/egress': rootless('features'),
   'node/machine/gpu': [...local('gpu'), ...cli('start/gpus'), 'node/app/doctor', 'node/lease/gpus'],
-  'node/machine/privileged': [...local('job'), 'testnet/rootless', 'node/lease'],
+  'node/machine/privileged': [...local('job'), 'testnet/rootless', 'node/lease', GUARANTEES],
   'node/machine/privileged/monitor': local('confined-offer'),
 
   'node/network': [...NAT, ...local('released')],
@@ -148,7 +149,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/python/_swarm_weights': local('split-weights'),
   'node/python/swarm': [...local('map', 'storage'), 'testnet/examples', 'node/app/client'],
 
-  'node/workloads': local('released'),
+  'node/workloads': [...local('released'), GUARANTEES],
   'node/workloads/fine-tuning': [...local('vllm', 'finetune'), 'testnet/tuning', 'testnet/gpu/programs.system.test.ts'],
   'node/workloads/maps': [...local('map'), differential('map')],
   'node/workloads/serving': ENGINES,
@@ -157,6 +158,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'scripts/setup': [...PACKAGE, 'scripts/bootstrap.system.test.ts'],
   'testnet/clusters': [],
   'testnet/examples': [],
+  'testnet/guarantees': [],
   'testnet/sim': ['testnet/experiment', 'testnet/cli']
 }
 

@@ -1,0 +1,165 @@
+/** A requester with a provider for each sandbox, on loopback. All rows of a table share them. */
+import { spawn } from 'node:child_process'
+import { cpSync, globSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { stringify } from 'yaml'
+import { answer, type ApiClient, apiClient } from '../../node/app/http/client.ts'
+import { socketPath } from '../../node/app/http/socket.ts'
+import { hostLayer, miniImage } from '../../node/files/images/_mini-image.ts'
+import { savedImages } from '../../node/files/images/file/_saved.ts'
+import type { JobView } from '../../node/jobs/job.ts'
+import { buildEnvironment } from '../examples/runner/environment.ts'
+import { Running } from '../local/_running.ts'
+import { output, type Variables } from '../rootless/command.ts'
+import { copyEnvironments } from '../rootless/home.ts'
+import type { Machine } from '../rootless/machine.ts'
+import { Site } from '../rootless/site.ts'
+import { openRanks, PROGRAM, TuningLab } from '../tuning/lab.ts'
+import type { Payment, Sandbox } from './_columns.ts'
+import { EXAMPLES, FILE, type Work, type WorkloadName, WORKLOADS } from './_workloads.ts'
+
+export interface Placement {
+  workload: WorkloadName
+  sandbox: Sandbox
+}
+
+/** Without a cgroup, a provider runs one job per unit. Jobs without GPUs use these units too. */
+const FOUR_UNITS = { SWARM_CLAIM_GPUS: 'Fake:8GB:4', SWARM_CPU_UNIT_CORES: '0' }
+const PROVIDERS: Record<string, { isRoot: boolean; env: Variables }> = {
+  full: { isRoot: true, env: { SWARM_SANDBOX: 'full' } },
+  confined: { isRoot: true, env: { SWARM_SANDBOX: 'full', SWARM_CONFINE: 'true' } },
+  userns: { isRoot: false, env: { SWARM_SANDBOX: 'userns', ...FOUR_UNITS } },
+  process: { isRoot: false, env: { SWARM_SANDBOX: 'process', ...FOUR_UNITS } },
+  // The second member of jobs on two nodes.
+  partner: { isRoot: true, env: { SWARM_SANDBOX: 'full' } }
+}
+const DATA_DIR = '.local/share/swarm'
+/** Small enough that a provider runs all its rows at once. */
+const NEEDS = { cpus: 0.1, memory: '700MB' }
+/** No machine gets through 1,000 epochs of these while a test waits. */
+const MANY_EXAMPLES = '{"prompt": "0123", "completion": "3210"}\n'.repeat(4000)
+
+export class Network {
+  readonly #site = new Site()
+  readonly #image = join(this.#site.shared, 'image.tar')
+  readonly #machines = new Map<string, Machine>()
+  #hub: Running | undefined
+
+  /** Starts only what these rows need. */
+  async up(rows: readonly Placement[]): Promise<void> {
+    const site = this.#site
+    const environments = join(site.shared, 'swarm/environments')
+    await copyEnvironments(environments, environments)
+    const hubPort = site.ports.take()
+    if (rows.some(({ workload }) => workload === 'fine-tuning')) {
+      await addTrainingPackages(environments)
+      await this.#startHub(hubPort)
+    }
+    if (rows.some(({ sandbox }) => sandbox === 'image'))
+      writeFileSync(this.#image, savedImages('docker', [miniImage([hostLayer()])], ['tools:1']))
+
+    const env = { SWARM_MODEL_HUB: `http://127.0.0.1:${hubPort}`, SWARM_PACKAGE_INDEXES: ',' }
+    const requester = await site.root('requester', { env: { ...env, SWARM_OFFER: 'false' } })
+    this.#machines.set('requester', await requester.start())
+    await Promise.all([...new Set(rows.flatMap(providersOf))].map((name) => this.#addProvider(name, env)))
+  }
+
+  async #addProvider(name: string, common: Variables): Promise<void> {
+    const site = this.#site
+    const dataDir = join(site.folder, name, 'home', DATA_DIR)
+    const { isRoot, env: own } = PROVIDERS[name]!
+    const paths = {
+      XDG_DATA_HOME: site.shared,
+      SWARM_DATA_DIR: dataDir,
+      SWARM_ENVIRONMENTS_DIR: join(dataDir, 'layers')
+    }
+    const env = { ...common, ...own, ...paths }
+    const provider = isRoot ? await site.root(name, { env }) : await site.user(name, { env, isBare: true })
+    this.#machines.set(name, await provider.start())
+    await provider.invite(this.requester)
+  }
+
+  async #startHub(port: number): Promise<void> {
+    using ranks = await openRanks()
+    const { data } = await TuningLab.create(ranks, 'llama')
+    const model = join(this.#site.shared, 'model')
+    cpSync(join(data, 'model'), model, { recursive: true })
+    this.#hub = new Running(
+      spawn(process.execPath, [join(import.meta.dirname, '../local/_hub-main.ts'), String(port), model])
+    )
+    await this.#hub.waitFor('stdout', /ready/)
+  }
+
+  async down(): Promise<void> {
+    this.#hub?.child.kill()
+    await this.#site.close()
+  }
+
+  get requester(): Machine {
+    return this.machine('requester')
+  }
+
+  machine(name: string): Machine {
+    return this.#machines.get(name)!
+  }
+
+  client(machine: Machine = this.requester): ApiClient {
+    return apiClient(socketPath(join(machine.place.home, DATA_DIR)))
+  }
+
+  /** Applies to the jobs that the providers of these rows take from now on. */
+  async charge(rows: readonly Placement[], payment: Payment): Promise<void> {
+    const flags = ['--price', '1USD', '--charge-friends', payment === 'paid' ? 'on' : 'off']
+    const providers = [...new Set(rows.flatMap(providersOf))]
+    await Promise.all(providers.map((name) => this.machine(name).ok('provider', 'set', ...flags)))
+  }
+
+  folderOf(name: string): string {
+    return join(this.requester.place.project, name)
+  }
+
+  /** Starts a workload in `folderOf(work.name)`, which has its program. */
+  async start(row: Placement, work: Work): Promise<void> {
+    const folder = this.folderOf(work.name)
+    const place = { only: providersOf(row).join(), ...(row.sandbox === 'image' && { image: this.#image }) }
+    const { args, file } = WORKLOADS[row.workload].start({ ...work, fields: { ...NEEDS, ...place, ...work.fields } })
+    if (file !== undefined) writeFileSync(join(folder, FILE), stringify(file))
+    if (args.includes(EXAMPLES)) writeFileSync(join(folder, EXAMPLES), MANY_EXAMPLES)
+    const [verb = '', ...rest] = args
+    // The other commands try again if a busy machine misses a timeout.
+    const patience = ['run', 'finetune'].includes(verb) ? ['--timeout=bids=50s', '--timeout=start=200s'] : []
+    await output(
+      this.requester.command(['env', '-C', folder, 'swarm', verb, '--detach', '--yes', ...patience, ...rest])
+    )
+  }
+
+  /** The jobs of a workload, oldest first. */
+  async jobs(name: string): Promise<JobView[]> {
+    const { jobs } = await answer(this.client().jobs.$get({ query: {} }))
+    return (jobs as JobView[])
+      .filter((job) => job.name.startsWith(name))
+      .toSorted((a, b) => a.submittedAt - b.submittedAt)
+  }
+
+  async log(job: string): Promise<string> {
+    const response = await this.client().jobs[':job'].logs.$get({ param: { job }, query: { follow: 'false' } })
+    return await response.text()
+  }
+}
+
+/** The first one has the row's sandbox. */
+export function providersOf({ workload, sandbox }: Placement): [string, ...string[]] {
+  const first = sandbox === 'image' ? 'full' : sandbox
+  return WORKLOADS[workload].nodes === 2 ? [first, 'partner'] : [first]
+}
+
+/** Links them into the providers' Python. Otherwise each provider would install gigabytes for itself. */
+async function addTrainingPackages(environments: string): Promise<void> {
+  const layer = await buildEnvironment(join(PROGRAM, 'requirements.txt'), undefined, undefined, true)
+  const [packages = ''] = globSync('lib/python*/site-packages', { cwd: layer })
+  const [target] = globSync(join(environments, '*', packages))
+  if (target === undefined) throw new Error(`/usr/bin/python3 is not the Python of ${join(layer, packages)}`)
+  const paths = [join(layer, packages), join(target, 'training')]
+  await output(['cp', '-aT', '--link', ...paths]).catch(() => output(['cp', '-aT', ...paths]))
+  writeFileSync(join(target, 'training.pth'), 'training\n')
+}
