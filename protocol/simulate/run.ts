@@ -255,7 +255,7 @@ class Run {
         this.#kernel.after(fault.atMs, () => this.#node(fault.peer).setContacts(fault.contacts))
         return undefined
       case 'endLeases': {
-        const command = { type: 'endLeases', cause: EndCause.stopped } as const
+        const command = { type: 'endLeases', cause: fault.cause ?? EndCause.stopped } as const
         this.#kernel.after(fault.atMs, () => this.#node(fault.peer).input({ type: 'command', command }))
         return undefined
       }

@@ -5,7 +5,7 @@ import type { JobSpec } from '../job-spec.ts'
 import type { Edition } from '../machine.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
 import type { Hash } from '../messages/envelope.ts'
-import type { JobId, PeerId, UnitOffer } from '../messages/messages.ts'
+import type { EndCause, JobId, PeerId, UnitOffer } from '../messages/messages.ts'
 import { PLAIN_PROGRAM } from '../messages/messages.ts'
 import type { Rng } from '../rng.ts'
 import type { Faults } from './network.ts'
@@ -76,7 +76,7 @@ export type FaultPlan =
   | { type: 'starve'; atMs: number; peer: PeerId; forMs: number }
   /** The owner changes her friends or bans. */
   | { type: 'contacts'; atMs: number; peer: PeerId; contacts: Contacts }
-  | { type: 'endLeases'; atMs: number; peer: PeerId }
+  | { type: 'endLeases'; atMs: number; peer: PeerId; cause?: EndCause }
   /** Hits the member that has this rank in the first job, which has `sync`. `forMs` is for a crash or a cut. */
   | {
       type: 'rank'

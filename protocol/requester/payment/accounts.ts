@@ -101,11 +101,26 @@ export function costOfMs(leases: Rates, ms: number): number {
   return leases.reduce((sum, each) => sum + costMicro(each.priceMicroPerGpuHour, each.units.length * ms) + 1, 0)
 }
 
+/**
+ * Whether the lease's grace period is paid for. It must begin before the attempt is over: a crashed provider may never
+ * send a receipt, and the next attempt needs its reserve.
+ */
+export function hasPaidGrace({ job, gang, member }: PaidLease): boolean {
+  const hasBegun = gang.unitMsBeforeGrace?.[member.peer] !== undefined
+  return member.billedGraceMs !== undefined && (hasBegun || isCurrent(job, gang))
+}
+
+function isCurrent(job: Job, gang: Gang): boolean {
+  return job.state !== JobState.ended && gang.attempt === job.attempt
+}
+
 /** What a lease may still bill beyond its last renewal once it is stopped: its unpaid time and its grace period. */
-export function reservedUnitMs({ gang, member }: Pick<PaidLease, 'gang' | 'member'>): number {
+export function reservedUnitMs(lease: PaidLease): number {
+  const { gang, member } = lease
+  const graceMs = hasPaidGrace(lease) ? (member.billedGraceMs ?? 0) : 0
   const signedUnitMs = gang.unitMs[member.peer] ?? 0
   const usedUnitMs = signedUnitMs - (gang.unitMsBeforeGrace?.[member.peer] ?? signedUnitMs)
-  return member.units.length * (MAX_UNPAID_MS + (member.billedGraceMs ?? 0)) - usedUnitMs
+  return member.units.length * (MAX_UNPAID_MS + graceMs) - usedUnitMs
 }
 
 /** The most that the ends of these leases cost. As in `costOfMs`, each may gain a millionth. */
@@ -115,8 +130,6 @@ export function reserveMicro(leases: readonly PaidLease[]): number {
 
 /** The jobs with a lease that ends unless this node keeps paying. */
 export function paidJobs(state: Books): JobId[] {
-  const current = openLeases(state).filter(
-    ({ job, gang }) => job.state !== JobState.ended && gang.attempt === job.attempt
-  )
+  const current = openLeases(state).filter(({ job, gang }) => isCurrent(job, gang))
   return [...new Set(current.map(({ job }) => job.job))]
 }

@@ -105,9 +105,8 @@ export function paymentMismatch(turn: Turn, job: Job, peer: PeerId, bid: Priced)
   }
   if (chain !== pays.chain) return unpayable('chain', pays.chain ?? '', chain)
   if (newestAccount(turn.state, peer, chain)?.isWithdrawing === true) return unpayable('withdrawal', '', 'pending')
-  const neededMicro = microToStart(job, [bid])
   const tooMuch =
-    limitMismatch(turn, job, [bid]) ?? shortfall(allowanceAt(turn, peer, bid.payment), neededMicro, currency)
+    limitMismatch(turn, job, [bid]) ?? shortfall(allowanceAt(turn, peer, bid.payment), job, [bid], currency)
   if (tooMuch !== undefined) return tooMuch
   const check = turn.state.trust === undefined ? 'pending' : gpuCheck(turn.state.trust, peer, bid.units)
   return check === 'passed' ? undefined : unpayable('gpuCheck', '', check)
@@ -118,7 +117,7 @@ export function limitMismatch(turn: Turn, job: Job, members: readonly Priced[]):
   const paid = members.filter(isPaid)
   const currency = paid[0]?.payment.currency
   if (currency === undefined) return undefined
-  return shortfall({ micro: limitRoom(turn, currency), by: 'limit' }, microToStart(job, paid), currency)
+  return shortfall({ micro: limitRoom(turn, currency), by: 'limit' }, job, paid, currency)
 }
 
 function microToStart(job: Job, bids: readonly Priced[]): number {
@@ -137,9 +136,16 @@ function isKnown({ state }: Turn, { spec }: Job, peer: PeerId): boolean {
   return spec.only?.some(({ peers }) => peers.includes(peer)) === true
 }
 
-function shortfall({ micro, by }: Allowance, neededMicro: number, currency: Currency): Unpayable | undefined {
+function shortfall(
+  { micro, by }: Allowance,
+  job: Job,
+  bids: readonly Priced[],
+  currency: Currency
+): Unpayable | undefined {
+  const neededMicro = microToStart(job, bids)
   if (neededMicro <= micro) return undefined
-  return unpayable(by, `${neededMicro / 1e6} ${currency}`, `${Math.max(0, micro) / 1e6} ${currency}`)
+  const advice = costOfMs(bids, neededMs(job)) <= micro ? ' (less with a shorter --grace)' : ''
+  return unpayable(by, `${neededMicro / 1e6} ${currency}${advice}`, `${Math.max(0, micro) / 1e6} ${currency}`)
 }
 
 function unpayable(field: Obstacle, asked: string, have: string): Unpayable {

@@ -1,5 +1,5 @@
 /** The end of a job: Finish, Result, and the loss of the lead. */
-import { FINISH_ASK_MS, LOST_MS, MAX_FETCHES } from '../../limits.ts'
+import { FINISH_ASK_MS, LOST_MS, MAX_FETCHES, SALVAGE_MS, WATCH_EVERY_MS } from '../../limits.ts'
 import type { Finish, JobId, Outcome, Output, PeerId, Result, Signed } from '../../messages/messages.ts'
 import { EndCause } from '../../messages/messages.ts'
 import type { Report } from '../../inputs.ts'
@@ -195,12 +195,22 @@ export function salvageWhenDone(turn: Turn, id: JobId, timeIsOver = false): void
   if (gang === undefined || job.state !== JobState.salvaging) return
   if (job.again === true) return restartWhenEnded(turn, job, timeIsOver)
   if (!timeIsOver && unendedMembers(job, gang).length > 0 && !allEndedForLeadLoss(job, gang)) return
+  if (timeIsOver && isMemberSaving(turn, job, gang)) return turn.timer(WATCH_EVERY_MS, id, 'phase')
   const outcome = job.finish ?? outcomeOf(EndCause.driverLost, '', gang.driver)
   const outputs = salvagedOutputs(job, gang)
   if (outputs.length === 0) return endJob(turn, id, outcome)
   const holders = outputs.map((output) => output.peer)
   const log = { sha256: '', sizeBytes: 0 }
   takeResult(turn, job, { type: 'result', job: id, attempt: job.attempt, outcome, outputs, log, holders })
+}
+
+/** Whether a member that still responds may be in a grace period that outlasts the usual timeout. */
+function isMemberSaving(turn: Turn, job: Job, gang: Gang): boolean {
+  const { graceMs } = gang.terms
+  const { heard, enteredMonoMs } = turn.live(job.job)
+  const { monoMs } = turn.at
+  if (graceMs === undefined || monoMs - enteredMonoMs >= SALVAGE_MS + graceMs) return false
+  return unendedMembers(job, gang).some((peer) => monoMs - (heard[peer] ?? -Infinity) <= LOST_MS)
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Pays for the grace period of a stopping lease. */
 import { costMicro } from '../../payment/money.ts'
 import { endKey } from '../job.ts'
-import { accountOf, type PaidLease, reservedUnitMs } from '../payment/accounts.ts'
+import { accountOf, hasPaidGrace, type PaidLease, reservedUnitMs } from '../payment/accounts.ts'
 import { pay } from '../payment/vouchers.ts'
 import type { Turn } from '../turn.ts'
 import { ownMs, sinceCommitMs, steadyWallMs } from './receipts.ts'
@@ -13,8 +13,7 @@ import { ownMs, sinceCommitMs, steadyWallMs } from './receipts.ts'
 export function renewGrace(turn: Turn, lease: PaidLease, askedUnitMs: number): void {
   const { job, gang, member } = lease
   const { peer, epoch } = member
-  if (member.billedGraceMs === undefined || gang.startedAt === undefined || endKey(gang.attempt, peer) in job.ends)
-    return
+  if (!hasPaidGrace(lease) || gang.startedAt === undefined || endKey(gang.attempt, peer) in job.ends) return
   const passedMs = ownMs(member, sinceCommitMs(gang, steadyWallMs(turn, job, gang)))
   if (askedUnitMs > member.units.length * passedMs) return
   const signedUnitMs = gang.unitMs[peer] ?? 0

@@ -139,14 +139,14 @@ export function receiptFault(
   if (body.signedUnitMs > body.unitMs) return `${body.signedUnitMs} unit-ms signed of ${body.unitMs}`
   const wrongTime = unitTimeFault(gang, member, body, wallMs)
   if (wrongTime !== '') return wrongTime
-  return amountFault(gang, member, body)
+  return amountFault(job, gang, member, body)
 }
 
-function amountFault(gang: Gang, member: GangMember, body: UsageReceipt): string {
+function amountFault(job: Job, gang: Gang, member: GangMember, body: UsageReceipt): string {
   if (!isSamePayment(body.payment, member.payment)) return 'another currency or chain than agreed'
   if (isPaid(member)) {
     // Nobody else renews a paid lease, and no more than this was reserved.
-    const unsignedUnitMs = Math.min(member.units.length * MAX_UNPAID_MS, reservedUnitMs({ gang, member }))
+    const unsignedUnitMs = Math.min(member.units.length * MAX_UNPAID_MS, reservedUnitMs({ job, gang, member }))
     const mostMs = (gang.unitMs[member.peer] ?? 0) + unsignedUnitMs
     if (body.unitMs > mostMs) return `${body.unitMs} unit-ms, at most ${mostMs} after the last renewal`
     const dueMicro = costMicro(body.priceMicroPerGpuHour, body.unitMs)

@@ -1,6 +1,6 @@
 /** Programs that need 100 s to save. A second costs 100 millionths, and every run also passes the checker. */
 import test, { type ExecutionContext } from 'ava'
-import type { Requirements } from '../../messages/messages.ts'
+import { EndCause, type Requirements } from '../../messages/messages.ts'
 import type { JobPlan } from '../scenario.ts'
 import { jobOf, runPaid, type Setup } from './_runs.ts'
 
@@ -55,7 +55,7 @@ for (const [way, isOffChain] of Object.entries({ channel: false, statement: true
     test(`${name} when any provider leaves`, (t) => {
       for (let at = 0; at < nodes; at++)
         for (const minNodes of [0, nodes]) {
-          const faults = [{ type: 'endLeases', peer: `p${at}`, atMs: STOP_AT_MS } as const]
+          const faults = [{ type: 'endLeases', peer: `p${at}`, atMs: STOP_AT_MS, cause: EndCause.withdrawn } as const]
           assertGrace(t, run(t, jobWith(120_000, { nodes, minNodes }), { faults }), SAVE_MS, 63_000)
         }
     })
@@ -80,6 +80,37 @@ for (const [way, isOffChain] of Object.entries({ channel: false, statement: true
   })
 
   test(`${way}: a job does not start unless the limit covers its grace period`, (t) => {
-    t.deepEqual(run(t, jobWith(300_000, {}), { payer: { ...payer, limitMicro: 30_000 } }).causes, ['no-provider'])
+    const { causes, log } = run(t, jobWith(300_000, {}), { payer: { ...payer, limitMicro: 30_000 } })
+    t.deepEqual(causes, ['no-provider'])
+    t.true(JSON.stringify(log).includes('shorter --grace'))
   })
 }
+
+test('a rank whose provider announces its stop is paid while it saves together with the others', (t) => {
+  const faults = [{ type: 'endLeases', peer: 'p0', atMs: STOP_AT_MS, cause: EndCause.withdrawn } as const]
+  const ended = runPaid(t, [jobWith(120_000, { nodes: 3, perNode: true })], { providers: 3, saveMs: SAVE_MS, faults })
+  t.deepEqual(ended.causes, ['provider-lost'])
+  assertGrace(t, ended, SAVE_MS, 63_000)
+  t.true(ended.receipts.every(({ unitMs }) => unitMs < STOP_AT_MS + SAVE_MS))
+})
+
+test('after a crash of the lead, the job waits for the files that another member is saving', (t) => {
+  const faults = [{ type: 'crash', peer: 'p1', atMs: STOP_AT_MS, downMs: 400_000 } as const]
+  const { causes, log } = runPaid(t, [jobWith(120_000, { nodes: 3 })], { providers: 3, saveMs: SAVE_MS, faults })
+  t.deepEqual(causes, ['driver-lost'])
+  const events = log.filter(({ node }) => node !== 'p1').map(({ event }) => event)
+  t.true(events.lastIndexOf('lease:ended') < events.indexOf('job:ended'))
+})
+
+test('the grace period of a crashed provider does not keep the next attempt from starting', (t) => {
+  const faults = [{ type: 'crash', peer: 'p0', atMs: STOP_AT_MS, downMs: 500_000 } as const]
+  const payer = { limitMicro: 60_000, isOffChain: true }
+  const { receipts, billedMicro } = runPaid(t, [jobWith(300_000, { minNodes: 1 })], {
+    providers: 2,
+    payer,
+    saveMs: Infinity,
+    faults
+  })
+  t.is(receipts.find(({ provider }) => provider === 'p1')?.attempt, 2)
+  t.true(billedMicro <= payer.limitMicro)
+})
