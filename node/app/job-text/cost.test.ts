@@ -18,6 +18,7 @@ test('a paid plan names its cost without credits, the deposit, the ceiling and t
 test('a plan names the reserve for a long grace period, and the providers that cut it short', (t) => {
   const current = row({ payment, graceMs: 127_000, versions: { features: ['paid-grace'] } })
   const text = costLines([current, row({ ...current, name: 'ben', versions: {} })], false).join('\n')
+  t.regex(text, /or less if .* --max-grace/)
   t.regex(text, /beyond 37s is billed, and 0.02 USD is reserved/)
   t.regex(text, /is cut to between 37s and 57s on ben,/)
 })

@@ -52,7 +52,7 @@ function graceLines(paid: readonly PlanRow[]): string[] {
   const lines: string[] = []
   if (selling.length > 0)
     lines.push(
-      `grace period: up to ${grace}, but at most ${cap} if this machine is offline; time used beyond ${free} is billed, and ${costFor(selling, billedMs)} is reserved for it`
+      `grace period: ${grace}, or less if this machine is offline or a provider's --max-grace (default: 5m) is shorter; time used beyond ${free} is billed, and ${costFor(selling, billedMs)} is reserved for it`
     )
   if (older.length > 0)
     lines.push(

@@ -238,9 +238,13 @@ export class MapRun implements Run<MapView> {
     const graceMs = unit === CREDITS ? 0 : billedGraceMs(job.times?.graceMs)
     const endingMicro = withUsage({}, this.#workers.billing, ENDING_MS + graceMs)[unit] ?? 0
     if (this.#options.now() - this.#savedAt > COST_MS) this.#saveCost()
+    const reserve = graceMs > 0 ? ', including the reserve for --grace' : ''
     // The jobs need a moment to end.
     if (endingMicro > 0 && (this.#spent[unit] ?? 0) + endingMicro >= maxCostMicro)
-      void this.end(MapState.stopped, 'it reached --max-cost: run the same command with a higher limit to resume')
+      void this.end(
+        MapState.stopped,
+        `it reached --max-cost${reserve}: run the same command with a higher limit to resume`
+      )
     else this.#onChange()
   }
 

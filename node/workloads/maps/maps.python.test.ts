@@ -322,6 +322,19 @@ test('a map counts money apart from credits, and keeps its results when its limi
   t.true((await ended()).money![0]!.spentMicro > second.money![0]!.spentMicro)
 })
 
+test('--max-cost keeps a reserve for a billed grace period', async (t) => {
+  const { node, begin, ended } = setUp(t)
+  // One dollar in a second, so a single grace period costs more than the limit.
+  node.priceMicro = 3_600_000_000
+  node.payment = { currency: 'USD' }
+  const command = ['sh', '-c', 'sleep 5', '_', '{}']
+  const job = { needs: { ...needs, limitUnit: 'USD' }, times: { graceMs: 1_200_000 }, command } as never
+  await begin(['1..2'], command, { maxCostMicro: 1_100_000_000, job })
+  const { state, reason } = await ended()
+  t.is(state, 'stopped')
+  t.regex(reason, /--max-cost, including the reserve for --grace/)
+})
+
 test('a map is not paid for again when its price limit in a currency changes', async (t) => {
   const { node, begin, ended } = setUp(t)
   const command = ['echo', '{}']
