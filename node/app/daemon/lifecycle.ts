@@ -177,7 +177,9 @@ async function endLeases(node: SwarmNode, sink: Sink): Promise<void> {
 async function closeNode(node: SwarmNode, sink: Sink): Promise<void> {
   const status = await node.status()
   if (status.paidJobs?.length) sink.line(paidJobsWarning(status.paidJobs))
-  const continuing = continuingJobs(status)
+  // Their leases have ended by now, but the jobs may still be collecting their results.
+  const hosted = node.jobs().filter(({ members }) => members.some(({ peer }) => peer === status.peer))
+  const continuing = continuingJobs(status, hosted)
   if (continuing.length > 0)
     sink.line(
       `your jobs keep running on their providers: ${continuing.join(', ')}; their results are downloaded when this node is restarted`

@@ -1,16 +1,14 @@
 /** What happens to a node's own jobs when it stops. */
+import type { NodeStatus } from '../../jobs/node.ts'
 
 export function paidJobsWarning(paidJobs: readonly string[]): string {
   return `paid jobs end within a minute after this node stops, whatever their --grace: ${paidJobs.join(', ')}`
 }
 
-/** The jobs that do not need the node to pay for them. */
-export function continuingJobs({
-  activeJobs,
-  paidJobs = []
-}: {
-  activeJobs: string[]
-  paidJobs?: string[] | undefined
-}): string[] {
-  return activeJobs.filter((job) => !paidJobs.includes(job))
+/** The jobs that need the node neither to pay for them nor to run them. */
+export function continuingJobs(
+  { activeJobs, paidJobs = [] }: NodeStatus,
+  hosted: ReadonlyArray<{ job: string }>
+): string[] {
+  return activeJobs.filter((job) => !paidJobs.includes(job) && !hosted.some((each) => each.job === job))
 }

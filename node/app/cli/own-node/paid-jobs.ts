@@ -9,12 +9,13 @@ import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
 export async function confirmEndOfPaidJobs(
   output: Output,
   paidJobs: readonly string[],
-  isForced: boolean
+  isForced: boolean,
+  ask: typeof askConsent<boolean> | undefined = canAsk(output) ? askConsent : undefined
 ): Promise<void> {
   if (paidJobs.length === 0) return
   warn(output.err, paidJobsWarning(paidJobs))
-  if (isForced || !canAsk(output)) return
-  if (await askConsent(output.err, 'Stop the node anyway? [y/N]', YES_NO, false, new AbortController().signal)) return
+  if (isForced || ask === undefined) return
+  if (await ask(output.err, 'Stop the node anyway? [y/N]', YES_NO, false, new AbortController().signal)) return
   const message = 'the node was not stopped; to give a job its whole grace period, run `swarm cancel JOB` first'
   throw new CliError(ExitCode.stopped, 'ERR_STOP_DECLINED', message)
 }

@@ -50,7 +50,13 @@ export async function stopNode({ flags, env, output }: Invocation<StopFlags>): P
       const { result } = await drain(client, { deadlineMs, stop: true, err: output.err })
       if (result === 'interrupted') return interrupted(output.err, placeFlags(flags), true)
       if (result === 'offering') throw offersAgain()
-    } else await answer(client.shutdown.$post({ json: { force: flags.force === true } }))
+    } else {
+      const force = flags.force === true
+      if (force && status.provider.leases.length > 0 && !output.json)
+        output.err.line('stopping the jobs on this node; they get their grace period to save their work')
+      // The node answers after its leases have ended, so grace periods do not count against END_MS.
+      await answer(client.shutdown.$post({ json: { force } }))
+    }
     if (!(await until(() => !isRunning(pid), END_MS, POLL_MS)))
       throw hangs(place.dataDir, 'was asked to stop but is still running', pid)
     await told
@@ -71,7 +77,7 @@ export async function stopNode({ flags, env, output }: Invocation<StopFlags>): P
   }
   output.err.line(`stopped the node (pid ${pid})`)
   for (const reason of unwritten) output.err.line(`${output.err.colors.yellow('not saved:')} ${plain(reason)}`)
-  const continuing = continuingJobs(status)
+  const continuing = continuingJobs(status, status.provider.leases)
   if (continuing.length > 0)
     output.err.line(
       `its jobs keep running on their providers: ${continuing.join(', ')}; their results are downloaded when the node is restarted`

@@ -59,7 +59,7 @@ export async function restartNode(
     if (result === 'offering') throw offersAgain()
   } else await answer(client.shutdown.$post({ json: { force: true, restart: true } }))
   const now = await newStatus(client, status, backgroundLog(place.dataDir))
-  const jobs = continuingJobs(now).length
+  const jobs = continuingJobs(now, status.provider.leases).length
   err.line(
     `the node is running ${now.installed?.running ?? now.version} now (pid ${now.pid})${jobs === 0 ? '' : `; ${count(jobs, 'job')} of yours ${jobs === 1 ? 'keeps' : 'keep'} running`}`
   )
