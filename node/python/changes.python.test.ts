@@ -92,3 +92,19 @@ found = [("ok", None)]
 `
   t.deepEqual(run(t, script), ['ok'])
 })
+
+test("in Ray's copy of a working_dir, only what tasks wrote is found, even if Ray asks for the copy again", (t) => {
+  const script = `
+import asyncio, types
+from _swarm_files import ray_copies
+ray_copies._RECORDS = "records"
+async def unpack(): return "sent"
+ray = types.SimpleNamespace(download_and_unpack_package=unpack)
+ray_copies.install(ray)
+asyncio.run(ray.download_and_unpack_package())
+write("sent/model.pt"); write("sent/out/loss", "0.5")
+asyncio.run(ray.download_and_unpack_package())
+os.chmod("sent/train.py", 0o755)
+found = ray_copies.written(*next(ray_copies.recorded()), onerror=None)`
+  t.deepEqual(run(t, script), ['model.pt', 'out/loss'])
+})

@@ -26,8 +26,8 @@ def install(working_dir: Any) -> None:
     working_dir.download_and_unpack_package = unpack_and_record
 
 
-def recorded() -> Iterator[tuple[str, dict[str, int]]]:
-    """Yields each copy, the latest first, and the ctimes of its unpacked files."""
+def recorded() -> Iterator[tuple[str, dict[str, list[int]]]]:
+    """Yields each copy, the latest first, and the versions of its unpacked files."""
     if not os.path.isdir(_RECORDS):
         return
     entries = [entry for entry in os.scandir(_RECORDS) if entry.name.endswith(".json")]
@@ -37,17 +37,25 @@ def recorded() -> Iterator[tuple[str, dict[str, int]]]:
         yield record["folder"], record["unpacked"]
 
 
-def written(folder: str, unpacked: dict[str, int], **handlers: Any) -> Iterator[tuple[str, os.stat_result]]:
+def written(folder: str, unpacked: dict[str, list[int]], **handlers: Any) -> Iterator[tuple[str, os.stat_result]]:
     found = changes.changed(folder, "", "", onerror=handlers["onerror"])
-    return ((path, info) for path, info in found if info.st_ctime_ns != unpacked.get(path))
+    return ((path, info) for path, info in found if _version(info) != unpacked.get(path))
+
+
+def _version(info: os.stat_result) -> list[int]:
+    # Not the ctime: Ray unpacks scripts without their mode, so tasks call `chmod +x`.
+    return [info.st_ino, info.st_size, info.st_mtime_ns]
 
 
 def _record(folder: str) -> None:
     from hashlib import sha256
 
-    unpacked = {path: info.st_ctime_ns for path, info in changes.changed(folder, "", "")}
-    os.makedirs(_RECORDS, exist_ok=True)
     partial = os.path.join(_RECORDS, sha256(os.fsencode(folder)).hexdigest())
+    # Runtime environments share a copy, so tasks of an earlier one may have written to it.
+    if os.path.exists(f"{partial}.json"):
+        return
+    unpacked = {path: _version(info) for path, info in changes.changed(folder, "", "")}
+    os.makedirs(_RECORDS, exist_ok=True)
     with open(partial, "w") as file:
         json.dump({"folder": folder, "unpacked": unpacked}, file)
     os.replace(partial, f"{partial}.json")
