@@ -221,3 +221,17 @@ for missing, reason in ((True, "offline"), (False, "too large")):
   const { stdout, stderr } = await node.python(['main.py'])
   t.regex(stdout, /not downloaded: p: offline\n.*not downloaded: p: too large$/, stderr)
 })
+
+test('files() names lost providers', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    'main.py': `from swarm._client import job, node
+row = {"name": "ben", "folder": "", "missing": True, "reason": "gone"}
+node.wait_for = lambda *_, **__: {}
+node.ask = lambda *_: {"folders": [], "providers": [row], "dropped": [{**row, "name": "carl"}]}
+job.Job("j-1", job.Job.files).files()
+`
+  })
+  const { stderr } = await node.python(['main.py'])
+  t.is(stderr, 'swarm: the result of j-1 is incomplete: ben: gone\nswarm: j-1 lost the provider carl: gone')
+})

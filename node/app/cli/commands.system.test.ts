@@ -237,15 +237,22 @@ test('stop names the files that did not come back', async (t) => {
   t.regex(stderr, /is stopped; .*\nincomplete result: bob: ckpt\.pt: 600 MiB is too much/)
 })
 
-test('a job that continued without a provider succeeds, but its result is incomplete', async (t) => {
+test('a job that continued without a provider succeeds, with a note', async (t) => {
   const { run, node } = await setUp(t)
   const dropped = [{ peer: 'p', name: 'carl', folder: '', sizeBytes: 0, missing: true, reason: 'lost' }]
   Object.assign(node.state.result ?? {}, { dropped })
-  for (const [command, expected] of Object.entries({ wait: 0, result: 125 })) {
+  for (const command of ['wait', 'result']) {
     const { code, stderr } = await run('job', command, JOB)
-    t.is(code, expected)
-    t.regex(stderr, /incomplete result: carl: lost/)
+    t.is(code, 0)
+    t.regex(stderr, /lost provider: carl: lost/)
+    t.notRegex(stderr, /incomplete/)
   }
+})
+
+test('the summary of a job that ended before it could restart says where its backup is', async (t) => {
+  const { run, node } = await setUp(t)
+  node.change({ startedAt: undefined, lastRanOn: [{ peer: 'p', name: 'bob' }] })
+  t.regex((await run('job', 'wait', JOB)).stderr, /\/tmp\/out\/bob +5 B/)
 })
 
 test('dashboard prints only an address on loopback to stdout', async (t) => {

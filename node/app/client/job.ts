@@ -5,7 +5,7 @@ import { SwarmError } from '../../../protocol/errors.ts'
 import { refused } from '../../files/buckets/errors.ts'
 import { listFiles } from '../../files/result-files.ts'
 import { outcomeText } from '../job-text/outcome.ts'
-import { absentOutputs, missingOutputs } from '../job-text/summary.ts'
+import { missingOutputs, resultNotices } from '../job-text/summary.ts'
 import { answer, type ApiClient, bytes } from '../http/client.ts'
 import { JobFailedError } from './job-failed.ts'
 import { changeWarnings } from '../job-text/package-changes.ts'
@@ -39,7 +39,7 @@ export function jobOf(client: ApiClient, id: string, warn: Warn): Job {
       await acrossRestarts(ended)
       const delivered = await acrossRestarts(result)
       const { providers, upload } = delivered
-      warn(absentOutputs(delivered).map((line) => `the result of ${id} is incomplete: ${line}`))
+      warn(resultNotices(id, delivered))
       if (upload !== undefined && upload.problem === undefined && providers.every(({ folder }) => folder === ''))
         throw refused(
           `the result of ${id} was uploaded directly to ${upload.url}: read it there, or submit with result: 'both' to get a local copy`

@@ -40,17 +40,21 @@ function droppedLines(result: JobResult | undefined): string[] {
   return (result?.dropped ?? []).map(({ name, reason }) => `${plain(name)}: ${plain(reason)}`)
 }
 
-/** Everything that a reader of the result's files has to know is absent. */
-export function absentOutputs(result: JobResult | undefined): string[] {
-  return [...missingOutputs(result), ...droppedLines(result)]
+/** What a client tells the reader of a result's files. */
+export function resultNotices(job: string, result: JobResult | undefined): string[] {
+  return [
+    ...missingOutputs(result).map((line) => `the result of ${job} is incomplete: ${line}`),
+    ...droppedLines(result).map((line) => `${job} lost the provider ${line}`)
+  ]
 }
 
 export function printMissingOutputs({ colors, line }: Sink, missing: readonly string[]): void {
   for (const one of missing) line(`${colors.red('incomplete result:')} ${one}`)
 }
 
-/** Lists working directory files that exceeded the size limit, and how to get them. The result is still complete. */
+/** Lists what a complete result may lack, such as working directory files that exceeded the size limit. */
 export function printLeftBehind({ colors, line }: Sink, result: JobResult | undefined): void {
+  for (const dropped of droppedLines(result)) line(`${colors.yellow('lost provider:')} ${dropped}`)
   for (const key of result?.upload?.skipped ?? [])
     line(`${colors.yellow('not uploaded:')} ${plain(key)} is a symbolic link to no file of the result`)
   const rows = result?.providers.filter(({ leftBehind }) => leftBehind !== undefined) ?? []
@@ -72,7 +76,6 @@ export function printDifferences(err: Sink, { job, logParts, sync }: JobView, re
   for (const note of sync?.notes ?? []) warn(err, plain(note))
   if (logParts?.some(({ offset }) => offset > 0) === true)
     warn(err, `the program was restarted, so the output includes every attempt; see \`swarm job show ${job}\``)
-  printMissingOutputs(err, droppedLines(result))
   printLeftBehind(err, result)
 }
 

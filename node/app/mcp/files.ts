@@ -9,7 +9,8 @@ export async function fileListText(client: ApiClient, job: string): Promise<stri
   const { folders } = await answer(client.jobs[':job'].files.$get({ param: { job } }))
   if (folders.length > 0 && folders.every(({ folder }) => folder === '')) return notHereText(job, folders)
   const lists = folders.flatMap(({ name, folder, files, isCut, reason }) => [
-    `from ${nameText(name)}${folder === '' ? '' : `, in ${folder}`}${reason === '' ? '' : ` (${nameText(reason)})`}:`,
+    `from ${nameText(name)}${folder === '' ? '' : `, in ${folder}`}:`,
+    ...quoted('note', reason === '' ? [] : [reason]),
     ...quoted(
       'files',
       files.map(({ path, sizeBytes }) => `${path} (${bytes(sizeBytes)})`)

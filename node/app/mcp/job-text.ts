@@ -7,7 +7,7 @@ import { labelLine } from '../job-text/labels.ts'
 import { exitCodeOf, hasRun, outcomeText } from '../job-text/outcome.ts'
 import { programAdvice } from '../job-text/program-advice.ts'
 import { funnelAdvice, funnelLine, poolProblemLines, refusalLines } from '../job-text/refusals.ts'
-import { absentOutputs } from '../job-text/summary.ts'
+import { resultNotices } from '../job-text/summary.ts'
 import { fittingLines, MAX_ANSWER_BYTES } from './long-answers.ts'
 import { nameText, quoted } from './program-output.ts'
 import { inToolWords } from './tool-words.ts'
@@ -125,8 +125,9 @@ export async function jobText(client: ApiClient, job: string, mostLines: number)
 
 async function absentText(client: ApiClient, view: JobView): Promise<string[]> {
   if (!hasRun(view)) return []
-  const result = await answer(client.jobs[':job'].result.$post({ param: { job: view.job }, json: {} }))
-  return quoted('warning: the result is incomplete', absentOutputs(result))
+  const param = { job: view.job }
+  const result = await answer(client.jobs[':job'].result.$post({ param, json: {} })).catch(() => undefined)
+  return quoted('about its files', resultNotices(view.job, result))
 }
 
 async function costText(client: ApiClient, job: string): Promise<string> {

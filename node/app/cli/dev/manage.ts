@@ -14,6 +14,7 @@ import { createSteps } from '../../format/steps.ts'
 import { plain } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
 import { stopJobs } from '../job/stop.ts'
+import { hasRun } from '../../job-text/outcome.ts'
 import { missingOutputs, printMissingOutputs } from '../../job-text/summary.ts'
 import { printJson, type Sink, warn } from '../../terminal/output.ts'
 import { names } from '../dev-sync/push.ts'
@@ -47,7 +48,7 @@ export async function stopSession(invocation: Invocation<DevFlags>): Promise<num
   await printNotices(place, job, invocation.output.err)
   const before = await viewOf(client, job)
   await stopJobs({ ...invocation, flags: { ...invocation.flags, wait: true }, args: [job] })
-  if (before?.startedAt === undefined) return ExitCode.ok
+  if (before === undefined || !hasRun(before)) return ExitCode.ok
   const missing = missingOutputs(await answer(client.jobs[':job'].result.$post({ param: { job }, json: {} })))
   if (before.phase === 'ended') printMissingOutputs(invocation.output.err, missing)
   return missing.length > 0 ? ExitCode.badResult : ExitCode.ok

@@ -7,7 +7,7 @@ import { listenForInterrupt } from '../../terminal/interrupt.ts'
 import { printJson } from '../../terminal/output.ts'
 import { printed } from '../../connection/page-address.ts'
 import { exitCodeOf, outcomeText } from '../../job-text/outcome.ts'
-import { absentOutputs, printLeftBehind, printMissingOutputs, resultLines } from '../../job-text/summary.ts'
+import { missingOutputs, printLeftBehind, printMissingOutputs, resultLines } from '../../job-text/summary.ts'
 import { printUnfinished, unfinishedAdapter } from '../../job-text/unfinished-adapter.ts'
 import { watchJob } from '../run/progress/watch.ts'
 import { createSteps } from '../../format/steps.ts'
@@ -74,7 +74,7 @@ export async function showResult(invocation: Invocation<{ output?: string }>): P
   const result = await answer(client.jobs[':job'].result.$post({ param: { job }, json }))
   const view = await answer(client.jobs[':job'].$get({ param: { job } }))
   const runExitCode = exitCodeOf(result.outcome, view.startedAt !== undefined)
-  const missing = absentOutputs(result)
+  const missing = missingOutputs(result)
   const exitCode = missing.length > 0 ? ExitCode.badResult : ExitCode.ok
   const unfinished = await unfinishedAdapter(view, result)
   if (output.json) {

@@ -10,7 +10,7 @@ import { plain, shellWord } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
 import { answer, type ApiClient, NodeAnswerError } from '../../http/client.ts'
 import { hasRun } from '../../job-text/outcome.ts'
-import { absentOutputs, printLeftBehind, printMissingOutputs } from '../../job-text/summary.ts'
+import { missingOutputs, printLeftBehind, printMissingOutputs } from '../../job-text/summary.ts'
 import { printJson, warn } from '../../terminal/output.ts'
 import { activeJobs } from './list.ts'
 import { listWorkloads, notAJob, stopRun, type Workload, workloadCommand } from './workloads.ts'
@@ -166,7 +166,7 @@ async function stopJob({ client, flags, output: { err } }: Stop, before: JobView
     ? `its files are in ${view.output}`
     : `no files were downloaded, see \`swarm job result ${job}\``
   err.line(`${job} is stopped; ${where}`)
-  printMissingOutputs(err, absentOutputs(result))
+  printMissingOutputs(err, missingOutputs(result))
   printLeftBehind(err, result)
   return view
 }

@@ -3,8 +3,9 @@ import { EndCause } from '../../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import { leaseEnd } from '../../../../protocol/requester/_messages.ts'
 import { Script, specOf } from '../../../../protocol/requester/_script.ts'
-import type { JobView } from '../../job.ts'
+import type { JobSubmission, JobView } from '../../job.ts'
 import { jobView } from '../views.ts'
+import { EarlierJobs, type EarlierJobsOptions } from './earlier-jobs.ts'
 import { droppedOutputs, lostOutputs } from './lost-outputs.ts'
 
 function endOf(script: Script): JobView & { reasons: string } {
@@ -40,4 +41,19 @@ test('a member that the job continued without is reported, unless other ranks ha
   t.deepEqual(report(EndCause.stopped), { lost: 1, dropped: 0 })
   t.deepEqual(report(EndCause.succeeded, { mode: 'local' }), { lost: 0, dropped: 0 })
   t.deepEqual(report(EndCause.stopped, { mode: 'local' }), { lost: 0, dropped: 0 })
+})
+
+test('a result without the files of a member is no dataset, unless the job continued without it', async (t) => {
+  const useResult = async (absent: object): Promise<JobSubmission> => {
+    const members = [{ peer: 'p1' }, absent]
+    const view = { job: 'j-1', phase: 'ended', startedAt: 1, outcome: { cause: EndCause.succeeded }, members }
+    const earlier = new EarlierJobs({
+      history: { newestFirst: () => [] },
+      listJobs: async () => ({ jobs: [view] }),
+      find: async () => ({ view, record: { unpacked: [{ peer: 'p1', folder: '/out/one', reason: '' }] } })
+    } as unknown as EarlierJobsOptions)
+    return await earlier.before({ data: [{ name: 'rows', path: 'job:prepare' }] } as JobSubmission)
+  }
+  await t.throwsAsync(useResult({ peer: 'p2' }), { message: /stopped before packing/ })
+  t.like((await useResult({ peer: 'p2', lost: {} })).data, [{ path: '/out/one' }])
 })

@@ -95,10 +95,14 @@ def of_packages(result: Mapping[str, Any]) -> Iterator[str]:
 
 
 def of_absent_files(job: str, result: Mapping[str, Any]) -> Iterator[str]:
-    for each in [*result["providers"], *result.get("dropped", ())]:
+    def why(row: Mapping[str, Any]) -> str:
+        return "".join(filter(str.isprintable, f"{row['name']}: {row['reason']}"))
+
+    for each in result["providers"]:
         if each["missing"] or each["reason"]:
-            why = "".join(filter(str.isprintable, f"{each['name']}: {each['reason']}"))
-            yield f"the result of {job} is incomplete: {why}"
+            yield f"the result of {job} is incomplete: {why(each)}"
+    for each in result.get("dropped", ()):
+        yield f"{job} lost the provider {why(each)}"
 
 
 def of_files(folder: str, name: str) -> Iterator[str]:

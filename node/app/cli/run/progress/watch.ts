@@ -19,7 +19,6 @@ import { createProgress } from './progress.ts'
 import type { Steps } from '../../../format/steps.ts'
 import type { Submission } from '../../../submit/job/submission.ts'
 import {
-  absentOutputs,
   endLines,
   missingOutputs,
   printDifferences,
@@ -120,7 +119,7 @@ async function printEnd(options: WatchOptions, view: JobView): Promise<number> {
   const { holders } = await waitForAnswers(async () => await holdersOf(client, job), options.left)
   const deletion = deletionLines(holders)
   const started = view.startedAt !== undefined
-  const missing = started ? missingOutputs(result) : []
+  const missing = hasRun(view) ? missingOutputs(result) : []
   // If the job failed, the exit code of that failure is more important.
   const isBadResult = missing.length > 0 && outcome.cause === EndCause.succeeded
   const exitCode = isBadResult ? ExitCode.badResult : exitCodeOf(outcome, started)
@@ -145,9 +144,9 @@ async function printEnd(options: WatchOptions, view: JobView): Promise<number> {
   const end = started ? `${paint(outcome.cause)}; ${retentionText(holders)}` : paint(outcomeText(view, outcome))
   steps.done('done', end, view.endedAt)
   await printJobFailure(client, err, view, options.needs)
-  if (hasRun(view)) printMissingOutputs(err, absentOutputs(result))
+  printMissingOutputs(err, missing)
   printLeftBehind(err, result)
-  err.line(endLines(err, view, started ? result : undefined, receipts, deletion))
+  err.line(endLines(err, view, hasRun(view) ? result : undefined, receipts, deletion))
   printUnfinished(err, job, unfinished)
   if (options.stderr !== undefined && exitCode === ExitCode.ok) printDifferences(options.stderr, view, result)
   return exitCode

@@ -1,0 +1,19 @@
+import test from 'ava'
+import type { ApiClient } from '../http/client.ts'
+import { fileListText } from './files.ts'
+import { jobText } from './job-text.ts'
+
+test('an agent learns whose files are lost, and the whole reason', async (t) => {
+  const reason = 'the job continued without it, and any files that tasks wrote there are lost'
+  const ben = { name: 'ben', folder: '', missing: true, reason, files: [] }
+  const outcome = { cause: 'succeeded', exitCode: 0, peer: '', detail: '' }
+  const reply = (body: object) => async () => Response.json(body)
+  const calls = {
+    $get: reply({ job: 'j-1', name: 'train', phase: 'ended', startedAt: 1, members: [], outcome }),
+    result: { $post: reply({ providers: [ben], dropped: [{ ...ben, name: 'carl' }] }) },
+    files: { $get: reply({ folders: [{ name: 'anna', folder: '/out', reason: '', files: [] }, ben] }) }
+  }
+  const client = { jobs: { ':job': calls }, receipts: { $get: reply({ receipts: [] }) } } as unknown as ApiClient
+  t.regex(await jobText(client, 'j-1', 0), /is incomplete: ben: .*\n.*lost the provider carl: /)
+  t.true((await fileListText(client, 'j-1')).includes(reason))
+})
