@@ -62,8 +62,8 @@ export interface DriverExit {
   oomKilled: boolean
   /** The address of the member whose memory ran out, if it was Ray that noticed. */
   starvedAddress?: string
-  /** After a stop: a program below the first process has handled SIGTERM, so `signal` is only that of its script. */
-  hasSavedBelow?: boolean
+  /** Whether it has handled a stop. A `signal` of SIGTERM is then that of its script, or the exit code 143. */
+  hasHandledStop?: boolean
   /** Whether it was killed because its log grew beyond `maxLogBytes`. */
   logLimitHit: boolean
   /** What explains its end: the last lines of its log, and an error further up if they only point to it. At most 20. */
@@ -240,7 +240,7 @@ export function followDriver(
   const exited = running.exited.then(async (exit) => {
     firstExit = exit
     // The processes below the first one may still be saving, and printing.
-    const hasSavedBelow = await shutdown
+    const hasHandledStop = await shutdown
     stopWatching()
     await endCopy?.()
     // The program can end by itself before its long log is noticed. The rest of the log is lost all the same.
@@ -257,7 +257,7 @@ export function followDriver(
       logLimitHit,
       oomKilled,
       starvedAddress,
-      ...(hasSavedBelow && { hasSavedBelow })
+      ...(hasHandledStop && { hasHandledStop })
     }
     return { ...ended, lastLines: lastWords(log), summary: summarise(ended, memoryMib, maxBytes) }
   })

@@ -29,6 +29,7 @@ weights = worker.communicate(b"weights")[0].decode()
 with open("checkpoint", "a") as file:
     file.write(f"{weights} after {len(signals)} SIGTERM")
 print("saved", flush=True)
+raise SystemExit(143)
 `
 const SAVED = 'weights after 1 SIGTERM'
 const SBATCH = 'exec python3 -m _swarm_slurm sbatch job.sh'
@@ -106,8 +107,8 @@ const BATCH_SCRIPTS = [
 ]
 
 async function stopsGracefully(t: ExecutionContext, { driver, read }: Awaited<ReturnType<typeof start>>) {
-  const { lastLines, code, signal, hasSavedBelow } = await driver.stop(GRACE_MS)
-  t.true(hasSavedBelow === true || (signal === null && code !== 143), 'a next attempt may use its files')
+  const { lastLines, code, hasHandledStop } = await driver.stop(GRACE_MS)
+  t.true(hasHandledStop === true && code !== 137, 'a next attempt may use its files')
   t.is(read('checkpoint'), SAVED)
   t.true(lastLines.includes('saved'), lastLines.join('\n'))
   t.is(read('started'), 'x', 'nothing new was started')
@@ -136,7 +137,12 @@ test('the tasks of srun save on every node, and their last lines reach the first
   const nodes = await Promise.all([0, 1].map((rank) => start(t, SBATCH, { batchScript, env: slurm(addresses, rank) })))
   const [first] = await Promise.all(nodes.map(({ driver }) => driver.stop(GRACE_MS)))
   for (const { read } of nodes) t.is(read('checkpoint'), SAVED)
-  t.deepEqual(first?.lastLines.toSorted(), ['0: saved', '0: saving', '1: saved', '1: saving'])
+  t.deepEqual(first?.lastLines.filter((line) => !line.startsWith('srun:')).toSorted(), [
+    '0: saved',
+    '0: saving',
+    '1: saved',
+    '1: saving'
+  ])
 })
 
 test('a server whose parent has exited earlier gets SIGTERM only after the program has saved', async (t) => {
@@ -167,9 +173,17 @@ test('a program whose script and itself got SIGTERM from outside is awaited with
 
 test('files are not trusted if a process without a handler was writing one', async (t) => {
   const { driver } = await start(t, `${python('half = open("half", "w"); subprocess.run(train)')}; true`)
-  t.like(await driver.stop(GRACE_MS), { signal: 'SIGTERM', hasSavedBelow: undefined })
+  t.like(await driver.stop(GRACE_MS), { signal: 'SIGTERM', hasHandledStop: undefined })
+})
+
+test('a batch script whose program has no handler counts as killed', async (t) => {
+  const batchScript = 'printf x > started; sleep 600; true'
+  const { driver } = await start(t, SBATCH, { batchScript, env: slurm(['127.0.0.1'], 0) })
+  t.like(await driver.stop(GRACE_MS), { code: 137 })
 })
 
 test('if the helper fails, the first process still gets SIGTERM', async (t) => {
-  await stopsGracefully(t, await start(t, 'exec python3 train.py', { hasHelper: false }))
+  const { driver, read } = await start(t, 'exec python3 train.py', { hasHelper: false })
+  await driver.stop(GRACE_MS)
+  t.is(read('checkpoint'), SAVED)
 })

@@ -9,7 +9,7 @@ import { Inside, RUNTIME_PYTHON } from '../sandbox/spec.ts'
 /** The time that the helper has to kill the program. It runs as the job's user, so the job can keep it from that. */
 const KILL_MS = 2000
 /** An exit code of the helper, see its `main.py`. */
-const SAVED_BELOW = 10
+const HANDLED = 10
 
 /** A program's processes, by their pids inside the sandbox. */
 export interface ProgramPids {
@@ -34,7 +34,7 @@ export function shutdownSpec(pids: ProgramPids, logFile: string, root: string): 
  * Resolves when all of the program's processes have exited, or were killed at the deadline. If the helper fails, as in a
  * sandbox that is out of pids, only the first process gets SIGTERM.
  * @param isSignaled whether all processes have had SIGTERM. A second one would interrupt their handlers
- * @returns whether a program below the first process has handled the signal, and no write was cut off
+ * @returns whether a program has handled the signal, and no write was cut off
  */
 export async function shutDown(
   program: SandboxProcess,
@@ -44,11 +44,11 @@ export async function shutDown(
 ): Promise<boolean> {
   const helper = startHelper && (await tryToStart(startHelper, program.pid, isSignaled))
   const code = helper && (await followHelper(helper, deadline))
-  const isDone = code === 0 || code === SAVED_BELOW
+  const isDone = code === 0 || code === HANDLED
   if (!isDone && !isSignaled) program.kill('SIGTERM')
   const hasExited = await Promise.race([program.exited.then(() => true), deadline.then(() => false)])
   if (!hasExited) program.kill('SIGKILL')
-  return code === SAVED_BELOW
+  return code === HANDLED
 }
 
 async function tryToStart(

@@ -203,7 +203,7 @@ export class LeaseWork {
   async #startProgram(effect: StartProgram): Promise<void> {
     await this.parts.project.report()
     const outcome = await this.parts.program.run(effect, async (logFile) => await this.parts.setup.run(logFile))
-    await this.parts.saving.programEnded(outcome, this.parts.program.hasSavedBelow)
+    await this.parts.saving.programEnded(outcome, this.parts.program.hasHandledStop)
     this.parts.jobApi.flush()
     const broken = outcome.cause === EndCause.succeeded ? undefined : await this.parts.gpus.whyFailed()
     if (broken !== undefined) return this.parts.reports.gpuFailed(broken)

@@ -16,8 +16,8 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from _swarm_shutdown.shutdown import Shutdown
 
-# The exit code if a program below the first process has handled its SIGTERM, and no write was cut off.
-SAVED_BELOW = 10
+# The exit code if a program has handled its SIGTERM, and no write was cut off.
+HANDLED = 10
 
 
 def main() -> None:
@@ -33,8 +33,8 @@ def main() -> None:
     pids = json.loads(sys.argv[1])
     shutdown = Shutdown(pids["first"], pids["session"])
     shutdown.run(deadline)
-    if shutdown.handlers - set(pids["first"]) and not shutdown.has_cut_write:
-        sys.exit(SAVED_BELOW)
+    if shutdown.has_handler and not shutdown.has_cut_write:
+        sys.exit(HANDLED)
 
 
 if __name__ == "__main__":

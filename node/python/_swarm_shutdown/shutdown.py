@@ -20,8 +20,8 @@ POLL_S = 0.1
 class Shutdown:
     def __init__(self, first: Collection[int], session: Collection[int]) -> None:
         """Takes the pids to begin with, and those in the program's session. With no `first`, all have had SIGTERM."""
-        # The pids of the programs that had a handler for their SIGTERM.
-        self.handlers: set[int] = set()
+        # Whether a program other than a shell had a handler for its SIGTERM.
+        self.has_handler = False
         # Whether a process was killed that may have left half a file.
         self.has_cut_write = False
         self._pipes = Pipes()
@@ -88,11 +88,10 @@ class Shutdown:
         children = [each for each in self._processes if each.parent == process.pid]
         if not process.handles_sigterm():
             self.has_cut_write |= self._is_writing(process)
-        elif not process.is_shell():
-            self.handlers.add(process.pid)
-        elif process.script_has_kill():
-            for child in children:
-                self._note_effect(child)
+        elif not process.is_shell() or process.script_has_kill():
+            self.has_handler |= any(each.handles_sigterm() and not each.is_shell() for each in (process, *children))
+            # It may only forward the signal, as `uv run` does.
+            self.has_cut_write |= any(self._is_writing(each) for each in children if not each.handles_sigterm())
         else:
             # Its trap cannot forward the signal, and would wait for these for the whole grace period.
             self._unattended.update(filter(self._has_handler_in_tree, children))

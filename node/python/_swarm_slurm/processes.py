@@ -75,9 +75,9 @@ def adopt_orphans() -> None:
 
 
 def stopped_exit_code() -> int:
-    """Swarm keeps a job's last files for its next attempt only if the code is not that of a signal."""
-    has_saved = any(each.handlers for each in _completed) and not any(each.has_cut_write for each in _completed)
-    return 1 if has_saved else 128 + signal.SIGTERM
+    """Swarm keeps the last files of a killed program from the job's next attempt."""
+    has_saved = any(each.has_handler for each in _completed) and not any(each.has_cut_write for each in _completed)
+    return 128 + (signal.SIGTERM if has_saved else signal.SIGKILL)
 
 
 def is_shutting_down(process: subprocess.Popen[bytes]) -> bool:

@@ -77,7 +77,7 @@ export class LeaseProgram {
   #rank: number | undefined
   /** Why this member killed its process, or ''. */
   #killReason = ''
-  #hasSavedBelow = false
+  #hasHandledStop = false
   /** The prestarted process, if any. */
   #held: Promise<Driver | undefined> | undefined
 
@@ -96,9 +96,9 @@ export class LeaseProgram {
     return this.#log !== undefined && (this.#log !== this.#own || this.#own.file === this.#options.files.programLog)
   }
 
-  /** See `DriverExit.hasSavedBelow`. */
-  get hasSavedBelow(): boolean {
-    return this.#hasSavedBelow
+  /** See `DriverExit.hasHandledStop`. */
+  get hasHandledStop(): boolean {
+    return this.#hasHandledStop
   }
 
   /** Fetches the program's variables, which stay in memory. */
@@ -184,7 +184,7 @@ export class LeaseProgram {
     emit('program:running', rank)
     const exit = await Promise.race([this.#driver.exited, this.#killWhenHung()])
     this.watchdog.close()
-    this.#hasSavedBelow = exit.hasSavedBelow === true
+    this.#hasHandledStop = exit.hasHandledStop === true
     await this.#options.onExit?.()
     const reason = this.#killReason
     const peer = (exit.starvedAddress === undefined ? undefined : network.peerAt(exit.starvedAddress)) ?? self

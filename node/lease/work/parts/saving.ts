@@ -91,14 +91,15 @@ export class LeaseSaving {
     return this.#watching
   }
 
-  /** Called when the program has ended. One that a signal ended may have left half a file, unless it was a script. */
+  /** Called when the program has ended. One that an unhandled signal ended may have left half a file. */
   async programEnded(
     { signal, exitCode }: Pick<Outcome, 'signal' | 'exitCode'>,
-    hasSavedBelow: boolean
+    hasHandledStop: boolean
   ): Promise<void> {
     this.#isOver = true
     this.#hasFailed = exitCode !== 0
-    if (signal !== '' && !hasSavedBelow) await this.end()
+    const isHandled = signal === 'SIGTERM' && hasHandledStop
+    if (signal !== '' && !isHandled) await this.end()
   }
 
   /** Saves the latest files before the program is stopped, while the saver can still tell which are complete. */

@@ -13,7 +13,7 @@ import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
-# With 143, the node would assume that the signal killed the program, and not back up its last files.
+# With 143, a 0.5.0 node would assume that the signal killed the program, and not back up its last files.
 EXIT_CODE = os.EX_TEMPFAIL
 AGREEMENT_S = 1  # Several round trips between members.
 
