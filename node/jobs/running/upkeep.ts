@@ -1,7 +1,7 @@
 /** Starts the background tasks: housekeeping and notifications. */
 import { Notifier } from '../../core/notify/notifier.ts'
 import { Housekeeping } from './housekeeping.ts'
-import { isWhole } from './requester/results.ts'
+import { isWhole } from './requester/results/results.ts'
 import { jobView } from './views.ts'
 import type { Exchange } from './assembly/exchange.ts'
 import type { Foundation } from './assembly/foundation.ts'

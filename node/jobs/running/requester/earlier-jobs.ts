@@ -12,8 +12,8 @@ import { type JobRecord, LOG_NAME, onlyInBucket } from '../../../files/transfer/
 import { JobPhase, type JobPage, type JobQuery, type JobSubmission, type JobView } from '../../job.ts'
 import { endDetail } from '../../job-end.ts'
 import type { History } from '../../history/history.ts'
-import { lostOutputs } from './lost-outputs.ts'
-import { replacedBy } from './replaced-download.ts'
+import { lostOutputs } from './results/lost-outputs.ts'
+import { replacedBy } from './results/replaced-download.ts'
 
 export interface EarlierJobsOptions {
   history: Pick<History, 'newestFirst'>

@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import type { JobRecord } from '../../../files/transfer/job-files.ts'
-import type { JobView } from '../../job.ts'
-import type { NodeParts } from '../parts.ts'
+import type { JobRecord } from '../../../../files/transfer/job-files.ts'
+import type { JobView } from '../../../job.ts'
+import type { NodeParts } from '../../parts.ts'
 import { jobResult } from './results.ts'
 
 const NO_PARTS = {} as NodeParts

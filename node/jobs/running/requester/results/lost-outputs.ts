@@ -1,7 +1,7 @@
 /** Finds the providers that ran a job's program and returned no files. */
-import { EndCause, type Outcome } from '../../../../protocol/messages/messages.ts'
-import { isOriginal } from '../../../../protocol/messages/roster.ts'
-import type { JobMember, JobResult, JobView } from '../../job.ts'
+import { EndCause, type Outcome } from '../../../../../protocol/messages/messages.ts'
+import { isOriginal } from '../../../../../protocol/messages/roster.ts'
+import type { JobMember, JobResult, JobView } from '../../../job.ts'
 
 type Row = JobResult['providers'][number]
 

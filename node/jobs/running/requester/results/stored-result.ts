@@ -1,10 +1,10 @@
 /** Tracks a result that is stored on its provider until it is downloaded, deleted, lost or expired. */
-import type { JobId, PeerId } from '../../../../protocol/messages/messages.ts'
-import { BlobError, BlobErrorCode } from '../../../files/blob/errors.ts'
-import type { TrailEntry } from '../../audit/entry.ts'
-import type { Trail } from '../../audit/trail.ts'
-import type { JobResult, ResultOptions } from '../../job.ts'
-import type { NodeParts } from '../parts.ts'
+import type { JobId, PeerId } from '../../../../../protocol/messages/messages.ts'
+import { BlobError, BlobErrorCode } from '../../../../files/blob/errors.ts'
+import type { TrailEntry } from '../../../audit/entry.ts'
+import type { Trail } from '../../../audit/trail.ts'
+import type { JobResult, ResultOptions } from '../../../job.ts'
+import type { NodeParts } from '../../parts.ts'
 
 type Row = JobResult['providers'][number]
 

@@ -1,13 +1,13 @@
 /** The result of an ended job: which outputs were downloaded, and where they are. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import type { JobId, Outcome } from '../../../../protocol/messages/messages.ts'
-import { makeResultFolder } from '../../../core/disk/folder.ts'
-import { refused } from '../../../files/buckets/errors.ts'
-import { fetchResult } from '../../../files/data/kept-result.ts'
-import type { JobResult, JobView } from '../../job.ts'
-import { type JobRecord, LOG_NAME, onlyInBucket, type UnpackedOutput } from '../../../files/transfer/job-files.ts'
-import { resultOwner } from '../../../files/transfer/output-fetcher.ts'
+import type { JobId, Outcome } from '../../../../../protocol/messages/messages.ts'
+import { makeResultFolder } from '../../../../core/disk/folder.ts'
+import { refused } from '../../../../files/buckets/errors.ts'
+import { fetchResult } from '../../../../files/data/kept-result.ts'
+import type { JobResult, JobView } from '../../../job.ts'
+import { type JobRecord, LOG_NAME, onlyInBucket, type UnpackedOutput } from '../../../../files/transfer/job-files.ts'
+import { resultOwner } from '../../../../files/transfer/output-fetcher.ts'
 import {
   copyFresh,
   fillFresh,
@@ -15,8 +15,8 @@ import {
   outputFolderName,
   placeLog,
   unpackFresh
-} from '../../../files/transfer/output-folder.ts'
-import type { NodeParts } from '../parts.ts'
+} from '../../../../files/transfer/output-folder.ts'
+import type { NodeParts } from '../../parts.ts'
 import { droppedOutputs, lostOutputs } from './lost-outputs.ts'
 import { replacedBy } from './replaced-download.ts'
 import { failedDownload } from './stored-result.ts'

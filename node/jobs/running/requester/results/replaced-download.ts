@@ -1,6 +1,6 @@
 /** Notices when the directory of a job's download was removed, and a later job's result has taken its path. */
-import type { JobId } from '../../../../protocol/messages/messages.ts'
-import type { History } from '../../history/history.ts'
+import type { JobId } from '../../../../../protocol/messages/messages.ts'
+import type { History } from '../../../history/history.ts'
 
 /** The later job whose result was downloaded to one of these folders, if there is one. */
 export async function replacedBy(

@@ -1,11 +1,11 @@
 import test from 'ava'
-import { EndCause } from '../../../../protocol/messages/messages.ts'
-import type { PeerState } from '../../../../protocol/peer.ts'
-import { leaseEnd } from '../../../../protocol/requester/_messages.ts'
-import { Script, specOf } from '../../../../protocol/requester/_script.ts'
-import type { JobSubmission, JobView } from '../../job.ts'
-import { jobView } from '../views.ts'
-import { EarlierJobs, type EarlierJobsOptions } from './earlier-jobs.ts'
+import { EndCause } from '../../../../../protocol/messages/messages.ts'
+import type { PeerState } from '../../../../../protocol/peer.ts'
+import { leaseEnd } from '../../../../../protocol/requester/_messages.ts'
+import { Script, specOf } from '../../../../../protocol/requester/_script.ts'
+import type { JobSubmission, JobView } from '../../../job.ts'
+import { jobView } from '../../views.ts'
+import { EarlierJobs, type EarlierJobsOptions } from '../earlier-jobs.ts'
 import { droppedOutputs, lostOutputs } from './lost-outputs.ts'
 
 function endOf(script: Script): JobView & { reasons: string } {

@@ -1,10 +1,10 @@
 import { rmSync } from 'node:fs'
 import test from 'ava'
-import { resultOwner } from '../../../files/transfer/output-fetcher.ts'
-import type { JobSubmission } from '../../job.ts'
-import { needs } from '../_network.ts'
-import { type Clinic, openClinic } from '../_patients.ts'
-import { partsOf } from '../deletion/_markers.ts'
+import { resultOwner } from '../../../../files/transfer/output-fetcher.ts'
+import type { JobSubmission } from '../../../job.ts'
+import { needs } from '../../_network.ts'
+import { type Clinic, openClinic } from '../../_patients.ts'
+import { partsOf } from '../../deletion/_markers.ts'
 
 async function run({ network, node }: Clinic, nodes: number, more: Partial<JobSubmission>) {
   const { job } = await node.submit(await network.submission(undefined, { needs: { ...needs, nodes }, ...more }))
