@@ -10,6 +10,9 @@ import uuid
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
+# Every row has `--grace 2m`, which torchrun would otherwise cut short.
+assert os.environ["TORCH_ELASTIC_SHUTDOWN_TIMEOUT"] == "120"
+
 # Python calls a handler once for signals that come close together, but writes a byte for each.
 signals, wakeup = os.pipe()
 os.set_blocking(wakeup, False)

@@ -88,6 +88,7 @@ const SCRIPTS = {
     'signal.signal(15, lambda *_: child.terminate()); child = subprocess.Popen(train); child.wait()'
   ),
   'below a trap that forwards and waits': `trap 'kill $!; wait' TERM; python3 train.py & wait`,
+  'below the trap of the manual': `trap 'kill $pid; wait $pid' TERM; python3 train.py > >(tee log) & pid=$!; wait $pid`,
   'below a trap that only exits': `trap exit TERM; python3 train.py & wait`,
   'in the foreground of a trap that cleans up': 'trap exit EXIT INT TERM; python3 train.py | tee train.log; true',
   'below a trap that only waits': 'trap wait TERM; python3 train.py & wait',
@@ -161,6 +162,15 @@ test.serial('a second stop only shortens the grace period, and the log names wha
   await driver.stop(0)
   t.regex(read('../log'), /swarm: killed python3, cat at the end of the grace period/)
   t.true(await until(() => sessionOf(driver.pid).length === 0, GRACE_MS, 50))
+})
+
+test.serial('the log blames a trap that does not pass the signal on', async (t) => {
+  const script = `trap 'kill -0 $$; echo trapped; wait' TERM; python3 train.py & wait`
+  const { driver, read, waitFor } = await start(t, script)
+  void driver.stop(GRACE_MS)
+  await waitFor('../log', 'trapped')
+  await driver.stop(0)
+  t.regex(read('../log'), /^trapped\nswarm: killed bash, .*\nswarm: a script traps SIGTERM/)
 })
 
 test('a program whose script and itself got SIGTERM from outside is awaited without a second one', async (t) => {

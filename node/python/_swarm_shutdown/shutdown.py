@@ -111,7 +111,10 @@ class Shutdown:
 
     def _kill(self) -> None:
         self.has_cut_write = True
+        has_trap = any(each.is_shell() and each.handles_sigterm() for each in self._roots())
         for process in self._processes:
             process.send(signal.SIGKILL)
         names = ", ".join(dict.fromkeys(each.name for each in self._processes))
         print(f"swarm: killed {names} at the end of the grace period; files may be incomplete", flush=True)
+        if has_trap:
+            print("swarm: a script traps SIGTERM, so it must pass the signal on to its program and exit", flush=True)

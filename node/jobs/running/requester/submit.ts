@@ -2,7 +2,7 @@
 import { hash, randomBytes } from 'node:crypto'
 import { copyFile, mkdtemp, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { MAX_RETENTION_MS } from '../../../../protocol/limits.ts'
+import { GRACE_MS, MAX_RETENTION_MS } from '../../../../protocol/limits.ts'
 import { SwarmError } from '../../../../protocol/errors.ts'
 import { jobIdOf } from '../../../../protocol/job-id.ts'
 import type { AudienceRule, Demands, JobSpec } from '../../../../protocol/job-spec.ts'
@@ -194,7 +194,7 @@ function variablesOf(submission: JobSubmission): Record<string, string> {
   } = submission
   const modules = [env['PYTHONPATH'], ...modulesIn.map((folder) => `${Inside.work}/${folder}`)].filter(Boolean)
   return {
-    ...given({ SWARM_NOTE: note }),
+    ...given({ SWARM_NOTE: note, TORCH_ELASTIC_SHUTDOWN_TIMEOUT: torchrunTimeout(submission) }),
     ...env,
     ...encodeFields({
       setup: setup === undefined ? undefined : { script: setup, inputs: [setupInputs].flat() },
@@ -204,6 +204,12 @@ function variablesOf(submission: JobSubmission): Record<string, string> {
     }),
     ...(modulesIn.length === 0 ? {} : { PYTHONPATH: modules.join(':') })
   }
+}
+
+/** In seconds. By default torchrun kills its workers 30 s after SIGTERM, whatever the grace period. */
+function torchrunTimeout({ times }: JobSubmission): string | undefined {
+  const graceMs = times?.graceMs ?? GRACE_MS
+  return graceMs > GRACE_MS ? String(Math.ceil(graceMs / 1000)) : undefined
 }
 
 /** A trace of 128 random bits, and the job id that follows from it. */

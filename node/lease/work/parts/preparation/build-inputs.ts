@@ -11,6 +11,7 @@ export const OF_ONE_JOB: string[] = [
   'SWARM_TRACE',
   'SWARM_NOTE',
   'SWARM_NOTEBOOK_TOKEN',
+  'TORCH_ELASTIC_SHUTDOWN_TIMEOUT',
   Reserved.marksStderr
 ]
 /** An upgrade of the host's programs or libraries changes one of these. */
