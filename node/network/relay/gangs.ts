@@ -1,7 +1,7 @@
 /** Authorizes use of the tunnel relay. Only a job's members (its gang), as listed in the signed Commit, may use it. */
 import { createHash } from 'node:crypto'
 import { bodyDigest, openEnvelope, type Verify } from '../../../protocol/messages/envelope.ts'
-import { MAX_SKEW_MS } from '../../../protocol/limits.ts'
+import { GRACE_MS, MAX_GRACE_MS, MAX_SKEW_MS } from '../../../protocol/limits.ts'
 import type { Commit, PeerId, Signed } from '../../../protocol/messages/messages.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import { createLimiter } from '../p2p/limiter.ts'
@@ -53,12 +53,14 @@ export class Gangs {
     const isValid = commit !== undefined && isGranted(commit)
     this.#limiter.checked(from, isValid ? 'accept' : 'reject', envelope.length)
     if (!isValid) throw new Refusal('it cannot verify that this job exists')
-    const { termMs, phaseTimeoutMs } = commit.body.terms
+    const { termMs, phaseTimeoutMs, graceMs } = commit.body.terms
+    // Ranks save together after the term, so they need their tunnels for the grace period too.
+    const lifetimeMs = phaseTimeoutMs + termMs + Math.min(graceMs || GRACE_MS, MAX_GRACE_MS)
     return {
       digest: Buffer.from(bodyDigest(commit, sha256, () => new Uint8Array())).toString('hex'),
       requester: commit.from,
       members: new Set(commit.body.members.map(({ peer }) => peer)),
-      endsAtMonoMs: performance.now() + commit.issuedAt - Date.now() + phaseTimeoutMs + termMs + MAX_SKEW_MS
+      endsAtMonoMs: performance.now() + commit.issuedAt - Date.now() + lifetimeMs + MAX_SKEW_MS
     }
   }
 }

@@ -11,6 +11,7 @@ import { openSocket } from '../paths/_net.ts'
 import type { DatagramPort } from '../paths/datagram-port.ts'
 import { relayJoiner } from './client.ts'
 import { TunnelRelays, type TunnelRelaysOptions } from './server.ts'
+import { Gangs } from './gangs.ts'
 import { decodeBind, encodeBind, encodeRequest } from './wire.ts'
 
 /** A member's grant for a job of the requester. */
@@ -204,4 +205,13 @@ test.serial('a relay opens no more ports than it may', async (t) => {
   const commit = commitBytes(requester, [a, b, requester])
   t.truthy(await join(a, b, port, commit))
   await t.throwsAsync(join(a, requester, port, commit), { message: /no free port/ })
+})
+
+test.serial('a relay serves a job during the grace period after its term, and no longer', async (t) => {
+  const { a, b, requester } = await relayed(t)
+  const gangs = new Gangs(network, createVerify())
+  const terms = { ...commitOf([grantOf(a, requester)]).terms, termMs: 3_600_000, graceMs: 600_000 }
+  const afterTerm = (ms: number) => gangs.of(commitBytes(requester, [a, b], { terms }, terms.termMs + ms), a.p2p.self)
+  t.notThrows(() => afterTerm(terms.graceMs))
+  t.throws(() => afterTerm(2 * terms.graceMs), { message: /job is over/ })
 })
