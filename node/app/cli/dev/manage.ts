@@ -48,9 +48,11 @@ export async function stopSession(invocation: Invocation<DevFlags>): Promise<num
   await printNotices(place, job, invocation.output.err)
   const before = await viewOf(client, job)
   await stopJobs({ ...invocation, flags: { ...invocation.flags, wait: true }, args: [job] })
-  if (before === undefined || !hasRun(before)) return ExitCode.ok
+  // A job that waits for a restart shows its earlier attempt only once it has ended.
+  const after = await viewOf(client, job)
+  if (after === undefined || !hasRun(after)) return ExitCode.ok
   const missing = missingOutputs(await answer(client.jobs[':job'].result.$post({ param: { job }, json: {} })))
-  if (before.phase === 'ended') printMissingOutputs(invocation.output.err, missing)
+  if (before?.phase === 'ended') printMissingOutputs(invocation.output.err, missing)
   return missing.length > 0 ? ExitCode.badResult : ExitCode.ok
 }
 
