@@ -81,10 +81,13 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
 function lossView(job: Job): Pick<JobView, 'lastRanOn' | 'mayGetFiles'> {
   const gang = job.gangs[lastStarted(job)]
   if (job.state !== JobState.ended || gang === undefined) return {}
-  if (gang.attempt !== job.attempt) return { lastRanOn: gang.members.map(({ peer, name }) => ({ peer, name })) }
+  const end = job.ends[endKey(gang.attempt, gang.driver)]?.end
+  // A restart discards the result of a lead that has left, even before the next attempt begins.
+  const isDiscarded = end !== undefined && job.again === false && job.finish === undefined && job.result === undefined
+  if (gang.attempt !== job.attempt || isDiscarded)
+    return { lastRanOn: gang.members.map(({ peer, name }) => ({ peer, name })) }
   if (job.result?.holders.includes(gang.driver) === true) return job.awaitsFiles === true ? { mayGetFiles: true } : {}
   // A lead that was only disconnected packs its files. One that crashed ends its lease without them.
-  const end = job.ends[endKey(gang.attempt, gang.driver)]?.end
   return end === undefined || end.output !== undefined ? { mayGetFiles: true } : {}
 }
 

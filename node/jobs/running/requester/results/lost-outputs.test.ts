@@ -1,7 +1,7 @@
 import test from 'ava'
 import { EndCause } from '../../../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../../../protocol/peer.ts'
-import { leaseEnd } from '../../../../../protocol/requester/_messages.ts'
+import { blob, finish, leaseEnd, result } from '../../../../../protocol/requester/_messages.ts'
 import { Script, specOf } from '../../../../../protocol/requester/_script.ts'
 import type { JobSubmission, JobView } from '../../../job.ts'
 import { jobView } from '../../views.ts'
@@ -56,4 +56,16 @@ test('a result without the files of a member is no dataset, unless the job conti
   }
   await t.throwsAsync(useResult({ peer: 'p2' }), { message: /stopped before packing/ })
   t.like((await useResult({ peer: 'p2', lost: {} })).data, [{ path: '/out/one' }])
+})
+
+test('a job that is cancelled just after its lead has left expects no more files', (t) => {
+  const script = new Script().running(['p1'], specOf({}, { nodes: 1, minNodes: 1 }))
+  script.receive('p1', finish(script, EndCause.providerLost, 'p1'))
+  script.receive('p1', leaseEnd(script, 'p1', { cause: EndCause.withdrawn, output: blob }))
+  script.receive('p1', result(script, EndCause.providerLost))
+  t.like(script.job(), { state: 'waiting', attempt: 1 })
+  script.input({ type: 'command', command: { type: 'stopJob', job: script.job().job } })
+  const end = endOf(script)
+  t.is(end.mayGetFiles, undefined)
+  t.regex(end.reasons, /^p1: the job ended before it could restart/)
 })
