@@ -14,9 +14,10 @@ import type { ReportTo } from '../../network/interpreter/world.ts'
 import type { JobRecord, LogPart } from './job-files.ts'
 import { copyLogFile, missingLines } from './log-marks.ts'
 import { type OutputFetcherOptions, OutputFetcher } from './output-fetcher.ts'
-import { outputFolderName, placeLog } from './output-folder.ts'
+import { outputFolderName, placeLog, type Provider } from './output-folder.ts'
 import { syncToDisk } from '../../core/disk/sync.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
+import { Turns } from '../../core/turns.ts'
 
 type FollowLogs = Extract<Effect, { type: 'followLogs' }>
 type FetchResult = Extract<Effect, { type: 'fetchResult' }>
@@ -64,6 +65,8 @@ export class Collector {
   #fetching = new Set<JobId>()
   /** The digests of logs that are in their place, of jobs whose files are asked for again and again. */
   #placedLogs = new Map<JobId, string>()
+  /** A late result can arrive while the log is being copied. */
+  #logCopies = new Turns()
   #stopping = new AbortController()
 
   constructor(options: CollectorOptions) {
@@ -143,7 +146,7 @@ export class Collector {
     // after this.
     const { job, log } = effect
     if (this.#placedLogs.get(job) !== log.sha256)
-      await this.#fetchLog(effect, record, signal).catch((error: unknown) => this.#reportFailure(effect, error))
+      await this.#fetchLog(effect, signal).catch((error: unknown) => this.#reportFailure(effect, error))
     await this.#options.resultUploads?.tryDirect(effect, signal)
     const fetched = await Promise.all(
       effect.outputs.map(async (output) => await this.#outputs.fetch(effect, output, files.get(job) ?? record, signal))
@@ -161,11 +164,7 @@ export class Collector {
    * Fetches the rest of the log and verifies the whole. If it has no digest, because its holder is gone, the log is
    * what arrived live.
    */
-  async #fetchLog(
-    { job, attempt, log, holders, outputs }: FetchResult,
-    record: JobRecord,
-    signal: AbortSignal
-  ): Promise<void> {
+  async #fetchLog({ job, attempt, log, holders, outputs }: FetchResult, signal: AbortSignal): Promise<void> {
     const { client, files } = this.#options
     const following = this.#following.get(job)
     following?.stop.abort()
@@ -183,7 +182,7 @@ export class Collector {
           isWhole = false
           this.#reportFailure({ job, attempt }, error, log.sha256)
         })
-      await this.#copyLog(file, files.get(job) ?? record, outputs)
+      await this.copyLog(job, outputs)
       if (isWhole) this.#placedLogs.set(job, log.sha256)
     } finally {
       files.log(job).complete()
@@ -191,7 +190,15 @@ export class Collector {
   }
 
   /** Copies the log into the result's folder. When it is fetched again, it keeps the name that it got there. */
-  async #copyLog(file: string, record: JobRecord, outputs: readonly Output[]): Promise<void> {
+  async copyLog(job: JobId, outputs: readonly Provider[]): Promise<void> {
+    const { files } = this.#options
+    await this.#logCopies.take(job, async () => {
+      const record = files.get(job)
+      if (record !== undefined) await this.#copyLog(files.logFile(job), record, outputs)
+    })
+  }
+
+  async #copyLog(file: string, record: JobRecord, outputs: readonly Provider[]): Promise<void> {
     const { output, logName, hasLogMarks = false } = record
     await makeFolder(output)
     await syncToDisk(file)

@@ -9,6 +9,8 @@ import { moveIntoPlace, syncAll } from '../../core/disk/sync.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { checkGranted } from '../../core/disk/granted.ts'
 
+export type Provider = Pick<Output, 'peer' | 'name'>
+
 /**
  * Files in a result that name what is missing from it. The packer (`pack.py`) writes them, or the provider if packing
  * failed. This node adds to the second what it does not unpack.
@@ -86,7 +88,7 @@ const MAX_NAME_LENGTH = 64
  * The folder's name for one of `outputs`: the provider's own name without unsafe characters. If two providers share one,
  * the end of the peer id follows. Both are a stranger's words and must not lead out of the result.
  */
-export function outputFolderName(output: Output, outputs: readonly Output[]): string {
+export function outputFolderName(output: Provider, outputs: readonly Provider[]): string {
   const name = safeName(output)
   const isShared = outputs.some(
     (other) => other.peer !== output.peer && safeName(other).toLowerCase() === name.toLowerCase()
@@ -94,7 +96,7 @@ export function outputFolderName(output: Output, outputs: readonly Output[]): st
   return isShared ? `${name}-${endOf(output.peer)}` : name
 }
 
-function safeName({ name, peer }: Output): string {
+function safeName({ name, peer }: Provider): string {
   const safe = name
     .replaceAll(/[^A-Za-z0-9._-]/g, '-')
     .replace(/^[.-]+/, '')

@@ -346,3 +346,18 @@ test('results that are unpacked into one folder at the same time are all complet
   t.deepEqual(results.map(({ folder }) => basename(folder)).toSorted(), ['alice', 'alice-2', 'alice-3'])
   for (const { folder } of results) t.is((await readdir(folder)).length, 100)
 })
+
+test('the log of a job without a result is copied, and a late result adds no second one', async (t) => {
+  const { parts, reported, files, dir } = await setUp(t)
+  const output = join(dir, 'out')
+  const log = { sha256: '', sizeBytes: 0 }
+  await files.create({ job: JOB, output, archive: log, files: 1, logAttempt: 1, unpacked: [] }, {})
+  await writeFile(files.logFile(JOB), 'step 1\n')
+  const collector = new Collector(parts)
+  const copied = collector.copyLog(JOB, [{ peer: 'b', name: 'b' }])
+  const report = reported()
+  collector.fetch({ type: 'fetchResult', job: JOB, attempt: 1, log, holders: [], outputs: [] })
+  await Promise.all([copied, report])
+  t.deepEqual(await readdir(output), ['log.txt'])
+  t.is(await readFile(join(output, 'log.txt'), 'utf8'), 'step 1\n')
+})

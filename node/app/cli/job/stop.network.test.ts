@@ -1,5 +1,5 @@
 /** What `swarm cancel` and `swarm drain` stop, on a real node whose programs never end. */
-import { readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { swarmVersion } from '../../../core/installation.ts'
@@ -42,7 +42,7 @@ async function setUp(t: ExecutionContext) {
     await until(() => active().length > 0, TIMEOUT_MS, 20)
     return await node.wait(active()[0]!.job, { until: 'running' })
   }
-  return { node, client: apiClient(socket), workDir, begin, swarm, submit, run, active, serve }
+  return { network, node, client: apiClient(socket), workDir, begin, swarm, submit, run, active, serve }
 }
 
 test.serial('a name means the latest job and lists the others, which --all stops', async (t) => {
@@ -115,4 +115,16 @@ test.serial("a drain waits for jobs, then stops the node's own service, which re
   t.deepEqual(node.provider.view().leases, [])
   node.provider.resume()
   t.true(await until(() => started().includes('web'), TIMEOUT_MS, 20))
+})
+
+test.serial('a job that is cancelled between two attempts has a log in its result', async (t) => {
+  const { network, node } = await setUp(t)
+  const restartable = { needs: { ...needs, nodes: 1, minNodes: 1 }, waitMs: TIMEOUT_MS }
+  const { job } = await node.submit(await network.submission(undefined, restartable))
+  await node.wait(job, { until: 'running' })
+  await node.provider.drain({ deadlineMs: 0 })
+  await until(() => node.jobs().some(({ attempt }) => attempt > 1), TIMEOUT_MS, 20)
+  await node.stop(job)
+  await node.wait(job)
+  t.true(existsSync((await node.result(job)).log))
 })

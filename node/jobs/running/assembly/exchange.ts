@@ -145,11 +145,14 @@ export function openExchange(
   stopOnClose(new RequesterCopies({ ...copied, storages }))
   const onEnded = async (id: JobId): Promise<void> => {
     const job = stateOf().requester.jobs[id]
-    if (job?.lostAt === undefined || job.result !== undefined) return
+    if (job === undefined || job.result !== undefined) return
     const gang = job.gangs[lastStarted(job)]
+    if (gang === undefined) return
+    // No result brings the log. The backup matters more, so it is restored even if this fails.
+    await collector.copyLog(id, gang.members).catch(() => {})
     const record = parts.files.get(id)
-    const [member, ...others] = gang?.members ?? []
-    if (record === undefined || member === undefined || others.length > 0) return
+    const [member, ...others] = gang.members
+    if (job.lostAt === undefined || record === undefined || member === undefined || others.length > 0) return
     const row = await saved.stores.withStore(
       id,
       async (store) => await unpackBackup(store, member, record.output, maxBytes())
