@@ -213,3 +213,5 @@ export const TERMS_BOUNDS: Readonly<Record<keyof typeof DEFAULT_TERMS, readonly 
   phaseTimeoutMs: [1_000, MAX_PHASE_TIMEOUT_MS],
   retentionMs: [0, MAX_RETENTION_MS]
 })
+/** In the detail of a program that was killed for the size of its log. Providers send no other marker. */
+export const LOG_LIMIT_TEXT = 'grew beyond'

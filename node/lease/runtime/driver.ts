@@ -3,6 +3,7 @@
  * RAY_ADDRESS.
  */
 import { statSync } from 'node:fs'
+import { LOG_LIMIT_TEXT } from '../../../protocol/limits.ts'
 import { lastWords } from '../../core/text/last-words.ts'
 import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
 import { Inside, serviceVariables } from '../sandbox/spec.ts'
@@ -301,7 +302,7 @@ export function summarise(
   memoryMib: number,
   maxLogBytes: number
 ): string {
-  if (exit.logLimitHit) return `its log grew beyond ${Math.floor(maxLogBytes / 1024 / 1024)} MiB`
+  if (exit.logLimitHit) return `its log ${LOG_LIMIT_TEXT} ${Math.floor(maxLogBytes / 1024 / 1024)} MiB`
   if (exit.oomKilled && exit.code !== 0) return outOfMemoryText(memoryMib)
   if (exit.signal !== null) return `ended by ${exit.signal}`
   return `exit code ${exit.code}`

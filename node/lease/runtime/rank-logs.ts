@@ -2,6 +2,7 @@
 import { appendFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { aborted } from 'node:util'
+import { LOG_LIMIT_TEXT } from '../../../protocol/limits.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import { MAX_LOG_BYTES } from './driver.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
@@ -151,7 +152,7 @@ export class RankLogs {
     const text = isStderr ? markAsStderr(prefixed) : prefixed
     this.#bytes += text.length
     if (this.#bytes > maxBytes)
-      onFull(`the logs of all ranks together grew beyond ${Math.floor(maxBytes / 1024 / 1024)} MiB`)
+      onFull(`the logs of all ranks together ${LOG_LIMIT_TEXT} ${Math.floor(maxBytes / 1024 / 1024)} MiB`)
     // Readers watch the file, which batches the lines of many ranks. The directory may be gone if the lease has ended.
     void this.#writing.run(async () => await appendFile(file, text)).catch(() => {})
   }

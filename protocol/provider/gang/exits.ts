@@ -3,7 +3,7 @@
  * ended. The first failure decides the outcome, or success if all ended with 0.
  */
 import { outcomeOf } from '../../messages/make.ts'
-import { BACKOFF_END_CAP_MS, RANK_START_MS } from '../../limits.ts'
+import { BACKOFF_END_CAP_MS, LOG_LIMIT_TEXT, RANK_START_MS } from '../../limits.ts'
 import type { Report } from '../../inputs.ts'
 import { EndCause, type MessageOf, type Outcome, type PeerId } from '../../messages/messages.ts'
 import type { Gang, LeaseRow } from '../state.ts'
@@ -82,8 +82,12 @@ export function settleExits(turn: Turn, lease: string): void {
  * also explains the failures of the other members, even if those were reported first.
  */
 function killedStage(gang: Gang): Outcome | undefined {
-  if (gang.commit.split === undefined) return undefined
-  const killed = exitsOf(gang).find(({ outcome }) => outcome.cause === EndCause.failed && outcome.signal === 'SIGKILL')
+  // Killing a process during an inspection must not end the inspection.
+  if (gang.commit.split === undefined || gang.held !== undefined) return undefined
+  const killed = exitsOf(gang).find(
+    ({ outcome: { cause, signal, detail } }) =>
+      cause === EndCause.failed && signal === 'SIGKILL' && !detail.includes(LOG_LIMIT_TEXT)
+  )
   return killed && outcomeOf(EndCause.runtimeFailed, killed.outcome.detail, killed.peer, killed.outcome.lastLines)
 }
 
