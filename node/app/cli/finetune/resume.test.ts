@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, realpathSync, renameSync, rmSync, symlinkSync, 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { UsageError } from '../../command/errors.ts'
 import type { FinetuneFlags } from './flags.ts'
 import { readTraining } from './request.ts'
 import { continuation } from './resume.ts'
@@ -10,6 +11,7 @@ import { continuation } from './resume.ts'
 const EXAMPLES = '{"prompt": "2+2=", "completion": "4"}'
 const COMMIT = 'c0'.repeat(20)
 const SETTINGS = {
+  job: 'j-1',
   commit: COMMIT,
   training_file: createHash('sha256').update(EXAMPLES).digest('hex'),
   validation_file: null,
@@ -22,7 +24,9 @@ const SETTINGS = {
   activation_bits: '8'
 }
 
-function stoppedJob(t: ExecutionContext) {
+const KEPT = { only: 'friends', forget: true, maxPrice: '2', memory: '40GB' }
+
+function stoppedJob(t: ExecutionContext, settings: object = {}) {
   const dir = realpathSync(mkdtempSync(join(tmpdir(), 'swarm-resume-')))
   t.teardown(() => rmSync(dir, { recursive: true }))
   const file = join(dir, 'examples.jsonl')
@@ -30,19 +34,20 @@ function stoppedJob(t: ExecutionContext) {
   mkdirSync(join(dir, 'resume'))
   writeFileSync(file, EXAMPLES)
   writeFileSync(checkpoint, '')
-  writeFileSync(join(dir, 'resume/settings.json'), JSON.stringify(SETTINGS))
-  const flags = { data: ['model=hf:a/b', `training=${file}`], only: 'friends', maxTime: '1h' }
+  writeFileSync(join(dir, 'resume/settings.json'), JSON.stringify({ ...SETTINGS, ...settings }))
+  const flags = { data: ['model=hf:a/b', `training=${file}`], ...KEPT, gpus: '1', maxTime: '1h' }
   const earlier = { job: 'j-1', flags, command: [], variables: ['SEED', 'BASE_DATA'], archive: '' }
+  const warnings: string[] = []
   const resume = (typed: FinetuneFlags = {}, args: string[] = []) =>
-    continuation(earlier, dir, { flags: typed, args, env: {} })
-  return { file, checkpoint, earlier, resume }
+    continuation(earlier, dir, { flags: typed, args, env: {} }, (text) => warnings.push(text))
+  return { file, checkpoint, earlier, resume, warnings }
 }
 
 test("a resumed job keeps the model's commit, the training and the audience, and takes a new time limit", async (t) => {
   const { file, checkpoint, resume } = stoppedJob(t)
   const { args, flags: typed } = resume({ maxTime: '2h' })
   const { flags, variables } = await readTraining(args[0] ?? '', args[1] ?? '', typed)
-  t.like(flags, { only: 'friends', maxTime: '2h' })
+  t.like(flags, { ...KEPT, maxTime: '2h' })
   t.deepEqual(flags.data, [`model=hf:a/b@${COMMIT}`, `training=${file}`, `resume=${checkpoint}`])
   t.like(variables, { N_EPOCHS: '25', SEED: '7', BASE_BITS: '4', ACTIVATION_BITS: '8', MAX_TOKENS: undefined })
   t.is(Number(variables['LEARNING_RATE_MULTIPLIER']), SETTINGS.learning_rate_multiplier)
@@ -59,12 +64,39 @@ test('each change is refused by name, but the same values and a moved file are n
   t.throws(resume, { message: /examples.jsonl differs from its training examples$/ })
 })
 
-test('a job without a result resumes only from a checkpoint that it was given', (t) => {
+test("another job's checkpoint at the same path is refused", (t) => {
+  t.throws(stoppedJob(t, { job: 'j-2' }).resume, { message: /j-1 has no checkpoint/ })
+})
+
+test('a resumed job without a result points to the job that it continued', (t) => {
   const { earlier, checkpoint } = stoppedJob(t)
-  const resume = () => continuation(earlier, undefined, { flags: {}, args: [], env: {} })
-  t.throws(resume, { message: /has no checkpoint/ })
   earlier.flags.data.push(`resume=${checkpoint}`)
-  t.deepEqual(resume().flags.data, [`resume=${checkpoint}`])
+  const error = t.throws(() => continuation(earlier, undefined, { flags: {}, args: [], env: {} }), {
+    instanceOf: UsageError
+  })
+  t.regex(error.hint, /resume the job that it continued/)
+})
+
+test('learning rates from a logarithmic sweep reach the program unchanged', (t) => {
+  for (let tenths = 10; tenths <= 70; tenths++) {
+    const rate = 10 ** (-tenths / 10)
+    const { resume } = stoppedJob(t, { learning_rate_multiplier: rate / 2e-4 })
+    t.is(Number(resume({ learningRate: String(rate) }).flags.learningRate) / 2e-4, rate / 2e-4)
+  }
+})
+
+test('--memory is kept for another GPU, and estimated again for CPUs', (t) => {
+  const { resume } = stoppedJob(t)
+  t.is(resume({ gpus: '24GB..' }).flags.memory, KEPT.memory)
+  t.is(resume({ gpus: '0' }).flags.memory, undefined)
+})
+
+test('a model whose commit is unknown gets a warning', (t) => {
+  for (const commit of [COMMIT, null]) {
+    const { resume, warnings } = stoppedJob(t, { commit })
+    resume()
+    t.is(warnings.length, commit === null ? 1 : 0)
+  }
 })
 
 test('lost variables and a linked checkpoint are refused', (t) => {

@@ -3,9 +3,10 @@ import { createHash } from 'node:crypto'
 import { existsSync, realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import * as z from 'zod'
+import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
 import { EndCause } from '../../../../protocol/messages/messages.ts'
 import { given } from '../../../core/given.ts'
-import { hubAddressText, parseHubAddress } from '../../../files/models/address.ts'
+import { hubAddressText, parseHubAddress, parsePinned } from '../../../files/models/address.ts'
 import type { EarlierSubmission } from '../../../jobs/job.ts'
 import { adapterOutput } from '../../../workloads/fine-tuning/training-result.ts'
 import { readSmallJson } from '../../../workloads/fine-tuning/unfinished.ts'
@@ -29,8 +30,9 @@ import { LEARNING_RATE, OWN_VARIABLES } from './request.ts'
 
 const CHECKPOINT = 'resume/checkpoint.pt'
 const RESUME_SET = 'resume'
-/** Written by `describe_run` in `finetune.py`. */
+/** Written by `tuning/output.py`. */
 const SettingsSchema = z.object({
+  job: z.string(),
   commit: z.hash('sha1').nullable(),
   training_file: z.string(),
   validation_file: z.string().nullable(),
@@ -58,33 +60,52 @@ export async function resumed(invocation: Invocation<FinetuneFlags>): Promise<Co
   const earlier = await ownRecipe(client, job)
   if (flagsAgain(earlier).hasLostWebhook && flags.notify === undefined)
     warn(output.err, `the webhook URL of ${job} is not stored; pass it again with --notify`)
-  return continuation(earlier, await downloadedOutput(client, job), invocation)
+  return continuation(earlier, await downloadedOutput(client, job), invocation, (text) => warn(output.err, text))
 }
 
-/** Downloads the result if it was deleted, or left on its provider. */
+/** Downloads the result if it was deleted, replaced by another job's, or left on its provider. */
 async function downloadedOutput(client: ApiClient, job: string): Promise<string | undefined> {
   const ask = async (json: { output?: string }) =>
     await answer(client.jobs[':job'].result.$post({ param: { job }, json }))
   const result = await ask({})
+  const output = adapterOutput(result)
+  if (readCheckpoint(job, output) !== undefined) return output
   const isElsewhere = result.providers.some(
     ({ missing, sizeBytes, folder }) => !missing && sizeBytes > 0 && !existsSync(folder)
   )
-  return adapterOutput(result) ?? (isElsewhere ? adapterOutput(await ask({ output: result.output })) : undefined)
+  return isElsewhere || output !== undefined ? adapterOutput(await ask({ output: result.output })) : undefined
 }
 
 /** @param output the job's downloaded files, if it returned an adapter @throws UsageError */
-export function continuation(earlier: EarlierSubmission, output: string | undefined, command: Command): Command {
+export function continuation(
+  earlier: EarlierSubmission,
+  output: string | undefined,
+  command: Command,
+  onWarning?: (text: string) => void
+): Command {
   const { flags: typed, args, env } = command
   const { job } = earlier
   const { data = [] } = flagsAgain(earlier).flags
   const pathOf = (name: string): string | undefined =>
     data.find((pair) => pair.startsWith(`${name}=`))?.slice(name.length + 1)
-  // A resumed job that never ran is still at the checkpoint that it was given.
-  const inherited = pathOf(RESUME_SET)
-  const { checkpoint, settings } = readCheckpoint(job, output ?? (inherited && dirname(dirname(inherited))))
+  const saved = readCheckpoint(job, output)
+  if (saved === undefined) {
+    const next =
+      pathOf(RESUME_SET) === undefined
+        ? 'to start again, repeat its `swarm finetune` command'
+        : 'resume the job that it continued, which `swarm job list` shows'
+    throw new UsageError(
+      `the result of ${job} has no checkpoint to resume from`,
+      `\`swarm job result ${job}\` shows what it returned; ${next}`
+    )
+  }
+  const { checkpoint, settings } = saved
 
   const model = parseHubAddress(pathOf(MODEL_SET) ?? '')
-  const address = hubAddressText({ ...model, revision: settings.commit ?? model.revision })
+  const revision = settings.commit ?? model.revision
+  const address = hubAddressText({ ...model, revision })
+  if (parsePinned(`${model.repository}@${revision}`) === undefined)
+    onWarning?.(`${job} did not record its model's commit, so a later change to ${address} would go unnoticed`)
   const [typedAddress = address, file = pathOf('training') ?? ''] = args
   const validation = typed.validation ?? pathOf('validation')
   const training = trainingFlags(settings)
@@ -112,25 +133,31 @@ export function continuation(earlier: EarlierSubmission, output: string | undefi
   return { flags, args: [address, file], env }
 }
 
-function readCheckpoint(job: string, output: string | undefined): { checkpoint: string; settings: Settings } {
-  if (output !== undefined && existsSync(join(output, CHECKPOINT))) {
-    const checkpoint = join(realpathSync(output), CHECKPOINT)
-    const { data: settings } = SettingsSchema.safeParse(readSmallJson(join(output, 'resume/settings.json')))
-    // The checkpoint is uploaded, so it must not be a link to another file of this machine.
-    if (settings !== undefined && realpathSync(checkpoint) === checkpoint) return { checkpoint, settings }
-  }
-  throw new UsageError(
-    `the result of ${job} has no checkpoint to resume from`,
-    `\`swarm job result ${job}\` shows what it returned; to start again, repeat its \`swarm finetune\` command`
-  )
+function readCheckpoint(
+  job: string,
+  output: string | undefined
+): { checkpoint: string; settings: Settings } | undefined {
+  if (output === undefined || !existsSync(join(output, CHECKPOINT))) return undefined
+  const { data: settings } = SettingsSchema.safeParse(readSmallJson(join(output, 'resume/settings.json')))
+  // A later job with the same --output may have taken the path.
+  if (settings?.job !== job) return undefined
+  const checkpoint = join(realpathSync(output), CHECKPOINT)
+  // The checkpoint is uploaded, so it must not be a link to another file of this machine.
+  return realpathSync(checkpoint) === checkpoint ? { checkpoint, settings } : undefined
+}
+
+/** A rate that gives exactly this multiplier again, since the program refuses any other. */
+function learningRateOf(multiplier: number): number {
+  const rate = multiplier * LEARNING_RATE
+  const rounded = Number(rate.toPrecision(15))
+  return rounded / LEARNING_RATE === multiplier ? rounded : rate
 }
 
 function trainingFlags(settings: Settings): Record<string, string | undefined> {
   return {
     epochs: String(settings.epochs),
     batchSize: String(settings.batch_size),
-    // Rounding undoes the error of the division.
-    learningRate: String(Number((settings.learning_rate_multiplier * LEARNING_RATE).toPrecision(15))),
+    learningRate: String(learningRateOf(settings.learning_rate_multiplier)),
     maxTokens: settings.max_tokens?.toString(),
     seed: String(settings.seed),
     baseBits: String(settings.base_bits),
@@ -141,7 +168,8 @@ function trainingFlags(settings: Settings): Record<string, string | undefined> {
 function changedFlags(before: Record<string, string | undefined>, typed: FinetuneFlags): string[] {
   return Object.entries(before).flatMap(([name, value]) => {
     const now = typed[name as keyof FinetuneFlags]
-    const isSame = now === undefined || now === 'auto' || now === value || Number(now) === Number(value)
+    const number = name === 'learningRate' ? learningRateOf(Number(now) / LEARNING_RATE) : Number(now)
+    const isSame = now === undefined || now === 'auto' || now === value || number === Number(value)
     // A run that was not split has sent no activations.
     const isOpen = name === 'activationBits' && value === undefined
     return isSame || isOpen ? [] : [`${flagLabel(name)} was ${value ?? 'not set'}`]
@@ -154,7 +182,7 @@ function jobFlags(earlier: EarlierSubmission, { flags: typed, env }: Command): F
   // An update may have moved Swarm's own requirements.
   if (dirname(before.requirements ?? '') === before.workingDir) delete before.requirements
   // The estimate depends on whether a GPU holds the model.
-  if (typed.gpus !== undefined && typed.gpus !== before.gpus) delete before.memory
+  if (usesGpu(typed.gpus ?? before.gpus) !== usesGpu(before.gpus)) delete before.memory
   const ofUser = earlier.variables.filter((name) => !OWN_VARIABLES.includes(name))
   const variables = variablesAgain({ ...earlier, variables: ofUser }, typed, env)
   if (variables.missing.length > 0) {
@@ -163,6 +191,10 @@ function jobFlags(earlier: EarlierSubmission, { flags: typed, env }: Command): F
   }
   const { flags } = withFlags({ flags: before, label: flagLabel }, typed)
   return { ...flags, env: variables.env, envFile: variables.envFile }
+}
+
+function usesGpu(gpus: FinetuneFlags['gpus']): boolean {
+  return gpus !== undefined && !isNoGpu(gpus)
 }
 
 function digestOf(file: string | undefined): string | null {

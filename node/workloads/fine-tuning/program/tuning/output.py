@@ -47,7 +47,7 @@ class Output:
         for path, content in {
             "adapter/adapter_config.json": checkpoint["adapter_config"],
             "adapter/unfinished.json": unfinished,
-            "resume/settings.json": run["settings"],
+            "resume/settings.json": {**run["settings"], "job": os.environ.get("SWARM_JOB")},
             "result.json": {**result, "unfinished": unfinished},
         }.items():
             (draft / path).parent.mkdir(exist_ok=True)
