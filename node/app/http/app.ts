@@ -26,6 +26,7 @@ import { serviceRoutes } from './routes/services.ts'
 import { sharingRoutes } from './routes/sharing.ts'
 import { UPLOADED_FILE, uploadRoutes } from './routes/uploads.ts'
 import { mapRoutes, stepsRoutes, studyRoutes } from './routes/work.ts'
+import { FILES_HEADER, refuseOtherFiles } from './grants/same-files.ts'
 import { VERSION_HEADER } from './version.ts'
 import { asCaller, CALLER_HEADER } from '../../core/caller-env.ts'
 import { limitRoutes } from './routes/limit.ts'
@@ -48,6 +49,7 @@ export function createApi(context: ApiContext, version: string) {
     .use(async (c, next) => {
       c.header(VERSION_HEADER, COPY?.version ?? version)
       context.hold?.check(c.req.method, c.req.path)
+      refuseOtherFiles(c.req.header(FILES_HEADER))
       await asCaller(c.req.header(CALLER_HEADER), next)
     })
     .use(async (c, next) => (UPLOADED_FILE.test(c.req.path) ? await next() : await limitOf(c.req.path)(c, next)))

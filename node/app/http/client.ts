@@ -4,6 +4,7 @@ import { type ClientResponse, hc } from 'hono/client'
 import { SwarmError } from '../../../protocol/errors.ts'
 import type { Api } from './app.ts'
 import type { ErrorBody } from '../schema/errors.ts'
+import { FILES_HEADER, fileIdentities } from './grants/same-files.ts'
 import { unixFetch } from './unix-fetch.ts'
 import { VERSION_HEADER, versionHint } from './version.ts'
 import { hasRootSettings } from '../../core/config/root-settings.ts'
@@ -36,9 +37,16 @@ export function nodeFetch(socket: string): typeof fetch {
   return async (input, init) => {
     const dataDir = dataDirs.get(socket) ?? dirname(socket)
     const { pathname } = new URL(input instanceof Request ? input.url : input)
-    if (!CHANGES_GRANTS.test(`${init?.method} ${pathname}`) || !hasRootSettings(dataDir)) return await send(input, init)
-    const { sendGranting } = await import('./grants/send.ts')
-    return await sendGranting(dataDir, socket, new Request(input, init))
+    if (!CHANGES_GRANTS.test(`${init?.method} ${pathname}`)) return await send(input, init)
+    if (hasRootSettings(dataDir)) {
+      const { sendGranting } = await import('./grants/send.ts')
+      return await sendGranting(dataDir, socket, new Request(input, init))
+    }
+    const headers = new Headers(init?.headers)
+    // Only a socket outside the data directory may have been forwarded.
+    if (dirname(socket) !== dataDir && typeof init?.body === 'string')
+      headers.set(FILES_HEADER, fileIdentities(init.body))
+    return await send(input, { ...init, headers })
   }
 }
 
