@@ -35,6 +35,11 @@ export interface JobSpec {
   maxRestarts?: number
   /** Whether a straggler may be replaced by another provider. @default false */
   replaceSlow?: boolean
+  /**
+   * Nothing takes this job's place if it ends, so silence alone does not end it (README, section 9). False for
+   * restartable jobs, trials, replicas and dev sessions. Absent in jobs of older versions.
+   */
+  outlastsSilence?: boolean
   times?: JobTimes
   /** @default fast */
   prefer?: Preference

@@ -25,6 +25,8 @@ export interface ProviderSettings extends ChargeSettings {
   /** The fraction of time that strangers get while other requesters are queued. Default: 0.03. */
   strangersPart?: number
   maxTermMs: number
+  /** Caps how long a job keeps its units while its requester is away. 0: no cap. Absent: as in 0.5.0. */
+  maxOrphanMs?: number
   maxArchiveBytes: number
   /** Whether requesters may open a shell or a connection into their running jobs. Default: true. */
   attach?: boolean

@@ -123,6 +123,7 @@ export const JobSchema = z.object({
     .object({ outcome: OutcomeSchema, untilAt: Count })
     .optional()
     .describe('set while the sandbox of a failed program is kept for debugging'),
+  unreachableSinceAt: Count.optional().describe("set while the job's lead is silent: when it was last heard"),
   waiting: WaitingSchema.optional().describe('set while the job waits for busy providers or for pools')
 })
 

@@ -53,6 +53,7 @@ export const Settings: z.ZodType<ProviderSettings> = z.object({
   heldVolumes: z.record(z.string(), z.array(z.object({ name: z.string(), sizeBytes: Count }))).optional(),
   currency: z.string().optional().describe('of the price; absent for credits'),
   chargeFriends: z.boolean().optional(),
+  maxOrphanMs: z.number().optional(),
   strangersPart: z.number().optional(),
   ...all(z.boolean().optional(), 'attach', 'builds', 'leaving'),
   powerLimit: z.string().optional(),

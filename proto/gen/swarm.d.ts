@@ -1771,6 +1771,83 @@ export namespace swarm {
     }
 
     /**
+     * Properties of an AbsencePolicy.
+     * @deprecated Use swarm.AbsencePolicy.$Properties instead.
+     */
+    interface IAbsencePolicy extends swarm.AbsencePolicy.$Properties {
+    }
+
+    /** Represents an AbsencePolicy. */
+    class AbsencePolicy {
+
+        /**
+         * Constructs a new AbsencePolicy.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.AbsencePolicy.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** AbsencePolicy knowsRequester. */
+        knowsRequester: boolean;
+
+        /** AbsencePolicy maxMs. */
+        maxMs: number;
+
+        /**
+         * Encodes the specified AbsencePolicy message. Does not implicitly {@link swarm.AbsencePolicy.verify|verify} messages.
+         * @param message AbsencePolicy message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.AbsencePolicy.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes an AbsencePolicy message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.AbsencePolicy & swarm.AbsencePolicy.$Shape} AbsencePolicy
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.AbsencePolicy & swarm.AbsencePolicy.$Shape;
+
+        /**
+         * Creates a plain object from an AbsencePolicy message. Also converts values to other types if specified.
+         * @param message AbsencePolicy
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.AbsencePolicy, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this AbsencePolicy to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace AbsencePolicy {
+
+        /** Properties of an AbsencePolicy. */
+        interface $Properties {
+
+            /** AbsencePolicy knowsRequester */
+            knowsRequester?: (boolean|null);
+
+            /** AbsencePolicy maxMs */
+            maxMs?: (number|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of an AbsencePolicy. */
+        type $Shape = swarm.AbsencePolicy.$Properties;
+    }
+
+    /**
      * Properties of a Bid.
      * @deprecated Use swarm.Bid.$Properties instead.
      */
@@ -1845,6 +1922,9 @@ export namespace swarm {
 
         /** Bid largerGpuBusy. */
         largerGpuBusy?: (boolean|null);
+
+        /** Bid absence. */
+        absence?: (swarm.AbsencePolicy.$Properties|null);
 
         /** Bid payment. */
         payment?: (swarm.Payment.$Properties|null);
@@ -1943,6 +2023,9 @@ export namespace swarm {
 
             /** Bid largerGpuBusy */
             largerGpuBusy?: (boolean|null);
+
+            /** Bid absence */
+            absence?: (swarm.AbsencePolicy.$Properties|null);
 
             /** Bid payment */
             payment?: (swarm.Payment.$Properties|null);
@@ -2839,6 +2922,9 @@ export namespace swarm {
         /** LeaseGrant voucher. */
         voucher?: (swarm.Voucher.$Properties|null);
 
+        /** LeaseGrant absence. */
+        absence?: (swarm.AbsencePolicy.$Properties|null);
+
         /**
          * Encodes the specified LeaseGrant message. Does not implicitly {@link swarm.LeaseGrant.verify|verify} messages.
          * @param message LeaseGrant message or plain object to encode
@@ -2916,6 +3002,9 @@ export namespace swarm {
             /** LeaseGrant voucher */
             voucher?: (swarm.Voucher.$Properties|null);
 
+            /** LeaseGrant absence */
+            absence?: (swarm.AbsencePolicy.$Properties|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
@@ -2972,6 +3061,9 @@ export namespace swarm {
 
         /** Terms paysGrace. */
         paysGrace?: (boolean|null);
+
+        /** Terms unattended. */
+        unattended?: (boolean|null);
 
         /**
          * Encodes the specified Terms message. Does not implicitly {@link swarm.Terms.verify|verify} messages.
@@ -3040,6 +3132,9 @@ export namespace swarm {
 
             /** Terms paysGrace */
             paysGrace?: (boolean|null);
+
+            /** Terms unattended */
+            unattended?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -3543,6 +3543,132 @@ return HeldVolume.toObject(this, $protobuf.util.toJSONOptions);
 return HeldVolume;
 })();
 
+swarm.AbsencePolicy = (function() {
+
+const AbsencePolicy = function (properties) {
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+AbsencePolicy.prototype.knowsRequester = false;
+AbsencePolicy.prototype.maxMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+
+AbsencePolicy.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.knowsRequester != null && $Object.hasOwnProperty.call(message, "knowsRequester") && message.knowsRequester !== false)
+writer.uint32(8).bool(message.knowsRequester);
+if (message.maxMs != null && $Object.hasOwnProperty.call(message, "maxMs") && (typeof message.maxMs === "object" ? message.maxMs.low || message.maxMs.high : message.maxMs !== 0))
+writer.uint32(16).uint64(message.maxMs);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+AbsencePolicy.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.AbsencePolicy();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 0)
+break;
+if (value = reader.bool())
+message.knowsRequester = value;
+else
+delete message.knowsRequester;
+continue;
+}
+case 2: {
+if (wireType !== 0)
+break;
+if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+message.maxMs = value;
+else
+delete message.maxMs;
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+AbsencePolicy.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.defaults) {
+object.knowsRequester = false;
+if ($util.Long) {
+let long = new $util.Long(0, 0, true);
+object.maxMs = options.longs === $String ? long.toString() : options.longs === $Number ? long.toNumber() : typeof $BigInt !== "undefined" && options.longs === $BigInt ? long.toBigInt() : long;
+} else
+object.maxMs = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
+}
+if (message.knowsRequester != null && $Object.hasOwnProperty.call(message, "knowsRequester"))
+object.knowsRequester = message.knowsRequester;
+if (message.maxMs != null && $Object.hasOwnProperty.call(message, "maxMs"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.maxMs = typeof message.maxMs === "number" ? $BigInt(message.maxMs) : $util.Long.fromBits(message.maxMs.low >>> 0, message.maxMs.high >>> 0, true).toBigInt();
+else if (typeof message.maxMs === "number")
+object.maxMs = options.longs === $String ? $String(message.maxMs) : message.maxMs;
+else
+object.maxMs = options.longs === $String ? $util.Long.prototype.toString.call(message.maxMs) : options.longs === $Number ? new $util.LongBits(message.maxMs.low >>> 0, message.maxMs.high >>> 0).toNumber(true) : message.maxMs;
+return object;
+};
+
+AbsencePolicy.prototype.toJSON = function() {
+return AbsencePolicy.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return AbsencePolicy;
+})();
+
 swarm.Bid = (function() {
 
 const Bid = function (properties) {
@@ -3575,6 +3701,7 @@ Bid.prototype.volumes = $util.emptyArray;
 Bid.prototype.heldArchiveBytes = null;
 Bid.prototype.dataRoomMib = null;
 Bid.prototype.largerGpuBusy = null;
+Bid.prototype.absence = null;
 Bid.prototype.payment = null;
 
 let $oneOfFields;
@@ -3594,6 +3721,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Bid.prototype, "_largerGpuBusy", {
 get: $util.oneOfGetter($oneOfFields = ["largerGpuBusy"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Bid.prototype, "_absence", {
+get: $util.oneOfGetter($oneOfFields = ["absence"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -3654,6 +3787,8 @@ if (message.largerGpuBusy != null && $Object.hasOwnProperty.call(message, "large
 writer.uint32(888).bool(message.largerGpuBusy);
 if (message.payment != null && $Object.hasOwnProperty.call(message, "payment"))
 $root.swarm.Payment.encode(message.payment, writer.uint32(962).fork(), _depth + 1).ldelim();
+if (message.absence != null && $Object.hasOwnProperty.call(message, "absence"))
+$root.swarm.AbsencePolicy.encode(message.absence, writer.uint32(1082).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -3845,6 +3980,13 @@ message.largerGpuBusy = reader.bool();
 message._largerGpuBusy = "largerGpuBusy";
 continue;
 }
+case 135: {
+if (wireType !== 2)
+break;
+message.absence = $root.swarm.AbsencePolicy.decode(reader, reader.size(), $undefined, _depth + 1, message.absence);
+message._absence = "absence";
+continue;
+}
 case 120: {
 if (wireType !== 2)
 break;
@@ -4004,6 +4146,8 @@ if (message.largerGpuBusy != null && $Object.hasOwnProperty.call(message, "large
 object.largerGpuBusy = message.largerGpuBusy;
 if (message.payment != null && $Object.hasOwnProperty.call(message, "payment"))
 object.payment = $root.swarm.Payment.toObject(message.payment, options, _depth + 1);
+if (message.absence != null && $Object.hasOwnProperty.call(message, "absence"))
+object.absence = $root.swarm.AbsencePolicy.toObject(message.absence, options, _depth + 1);
 return object;
 };
 
@@ -5591,6 +5735,7 @@ LeaseGrant.prototype.introducedBy = "";
 LeaseGrant.prototype.payment = null;
 LeaseGrant.prototype.payee = null;
 LeaseGrant.prototype.voucher = null;
+LeaseGrant.prototype.absence = null;
 
 let $oneOfFields;
 
@@ -5609,6 +5754,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(LeaseGrant.prototype, "_voucher", {
 get: $util.oneOfGetter($oneOfFields = ["voucher"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(LeaseGrant.prototype, "_absence", {
+get: $util.oneOfGetter($oneOfFields = ["absence"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -5647,6 +5798,8 @@ if (message.payee != null && $Object.hasOwnProperty.call(message, "payee"))
 $root.swarm.Payee.encode(message.payee, writer.uint32(970).fork(), _depth + 1).ldelim();
 if (message.voucher != null && $Object.hasOwnProperty.call(message, "voucher"))
 $root.swarm.Voucher.encode(message.voucher, writer.uint32(978).fork(), _depth + 1).ldelim();
+if (message.absence != null && $Object.hasOwnProperty.call(message, "absence"))
+$root.swarm.AbsencePolicy.encode(message.absence, writer.uint32(1082).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -5786,6 +5939,13 @@ message.voucher = $root.swarm.Voucher.decode(reader, reader.size(), $undefined, 
 message._voucher = "voucher";
 continue;
 }
+case 135: {
+if (wireType !== 2)
+break;
+message.absence = $root.swarm.AbsencePolicy.decode(reader, reader.size(), $undefined, _depth + 1, message.absence);
+message._absence = "absence";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -5884,6 +6044,8 @@ if (message.payee != null && $Object.hasOwnProperty.call(message, "payee"))
 object.payee = $root.swarm.Payee.toObject(message.payee, options, _depth + 1);
 if (message.voucher != null && $Object.hasOwnProperty.call(message, "voucher"))
 object.voucher = $root.swarm.Voucher.toObject(message.voucher, options, _depth + 1);
+if (message.absence != null && $Object.hasOwnProperty.call(message, "absence"))
+object.absence = $root.swarm.AbsencePolicy.toObject(message.absence, options, _depth + 1);
 return object;
 };
 
@@ -5913,12 +6075,19 @@ Terms.prototype.graceMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Terms.prototype.holdMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Terms.prototype.resultBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Terms.prototype.paysGrace = null;
+Terms.prototype.unattended = null;
 
 let $oneOfFields;
 
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Terms.prototype, "_paysGrace", {
 get: $util.oneOfGetter($oneOfFields = ["paysGrace"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Terms.prototype, "_unattended", {
+get: $util.oneOfGetter($oneOfFields = ["unattended"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -5949,6 +6118,8 @@ if (message.resultBytes != null && $Object.hasOwnProperty.call(message, "resultB
 writer.uint32(72).uint64(message.resultBytes);
 if (message.paysGrace != null && $Object.hasOwnProperty.call(message, "paysGrace"))
 writer.uint32(1040).bool(message.paysGrace);
+if (message.unattended != null && $Object.hasOwnProperty.call(message, "unattended"))
+writer.uint32(1080).bool(message.unattended);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -6068,6 +6239,13 @@ if (wireType !== 0)
 break;
 message.paysGrace = reader.bool();
 message._paysGrace = "paysGrace";
+continue;
+}
+case 135: {
+if (wireType !== 0)
+break;
+message.unattended = reader.bool();
+message._unattended = "unattended";
 continue;
 }
 }
@@ -6207,6 +6385,8 @@ else
 object.resultBytes = options.longs === $String ? $util.Long.prototype.toString.call(message.resultBytes) : options.longs === $Number ? new $util.LongBits(message.resultBytes.low >>> 0, message.resultBytes.high >>> 0).toNumber(true) : message.resultBytes;
 if (message.paysGrace != null && $Object.hasOwnProperty.call(message, "paysGrace"))
 object.paysGrace = message.paysGrace;
+if (message.unattended != null && $Object.hasOwnProperty.call(message, "unattended"))
+object.unattended = message.unattended;
 return object;
 };
 

@@ -9,6 +9,7 @@ import type { SyncState } from './sync.ts'
 const sync: SyncState = { started: true, notes: ['5 steps a round'], lost: [alice], left: 1, savedBy: bob }
 
 const payment = { currency: 'USD', chain: 'base' }
+const absence = { knowsRequester: true, maxMs: 7_200_000 }
 const payee = { receiver: `0x${'1a'.repeat(20)}`, authorizer: `0x${'2b'.repeat(20)}` }
 const voucher = { totalMicro: 5_000_000_000, signature: `0x${'3c'.repeat(65)}` }
 
@@ -52,7 +53,7 @@ function fullCommit(commit: Commit): Commit {
     relayCommit: signedSample('commit') as Signed<Commit>,
     amendment: { revision: 2, lost: [{ peer: alice, cause: 'provider-lost', detail: 'silent for 10 s' }] },
     readsScalars: true,
-    terms: { ...commit.terms, paysGrace: true },
+    terms: { ...commit.terms, paysGrace: true, unattended: true },
     split: { layers: [37, 25], data: 'model', firstHasData: true }
   }
 }
@@ -62,7 +63,7 @@ function full(body: Message): Message {
     case 'resourceAdvert':
       return { ...body, versions: fullVersions(body.versions), payment }
     case 'leaseGrant':
-      return { ...body, versions: fullVersions(body.versions), payment, payee, voucher }
+      return { ...body, versions: fullVersions(body.versions), payment, payee, voucher, absence }
     case 'usageReceipt':
       return { ...body, payment }
     case 'renewAsk':
@@ -78,6 +79,7 @@ function full(body: Message): Message {
         heldArchiveBytes: 12_000,
         dataRoomMib: 20_480,
         largerGpuBusy: true,
+        absence,
         payment
       }
     case 'jobOffer':

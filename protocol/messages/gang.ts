@@ -20,6 +20,8 @@ export interface Terms {
   leaseTtlMs: number
   renewEveryMs: number
   orphanMs: number
+  /** Asks for the whole term instead of `orphanMs` (`fit/absence.ts`). */
+  unattended?: boolean
   /** The maximum time from Lease to Started. */
   phaseTimeoutMs: number
   /** How long the result of a finished job is kept for its requester. */

@@ -46,6 +46,14 @@ export interface JobOffer extends OfAttempt {
   introduceAt?: PeerId[]
 }
 
+/** How a provider treats a job whose requester is away. Providers up to 0.5.0 state none. */
+export interface AbsencePolicy {
+  /** Whether it honors `Terms.unattended` for this requester. */
+  knowsRequester: boolean
+  /** The owner's cap on any such time. 0: none. */
+  maxMs: number
+}
+
 export interface Bid extends OfAttempt {
   type: 'bid'
   /** What this provider would lease for one node. */
@@ -76,6 +84,7 @@ export interface Bid extends OfAttempt {
   dataRoomMib?: number
   /** For a split: the provider has a larger GPU than it bids, which is worth waiting for. */
   largerGpuBusy?: boolean
+  absence?: AbsencePolicy
   /** Absent: the price is in credits. */
   payment?: Payment
 }
@@ -174,6 +183,7 @@ export interface LeaseGrant extends OfLease {
   addrs: string[]
   /** Who has introduced the requester, if that is why it got the units. */
   introducedBy?: PeerId
+  absence?: AbsencePolicy
   /** Absent: the price is in credits. */
   payment?: Payment
   /** Set if the lease is paid through a channel. */

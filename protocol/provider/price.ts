@@ -41,13 +41,13 @@ export function chargeProblem(turn: Turn, requester: PeerId, needs: Requirements
   const { currency, chain } = price.payment
   const { pays } = needs
   if (pays?.currency !== currency) return mismatch(RefusalCode.price, 'currency', pays?.currency ?? CREDITS, currency)
-  if (chain !== undefined || (currency !== TEST_CURRENCY && mayBill(turn, requester)))
+  if (chain !== undefined || (currency !== TEST_CURRENCY && knowsRequester(turn, requester)))
     return priceMismatch(needs, price)
   return mismatch(RefusalCode.price, 'chain', pays.chain ?? 'none', listPrice(turn.state.live).payment?.chain ?? 'none')
 }
 
-/** Nothing enforces a statement, so only peers that the owner knows get one. */
-function mayBill({ state }: Turn, requester: PeerId): boolean {
+/** Only peers that the owner knows get a statement, which nothing enforces, or may leave a job unattended. */
+export function knowsRequester({ state }: Turn, requester: PeerId): boolean {
   const { allow = [], friends = [] } = state.live.settings ?? {}
   return state.live.isPrivate === true || allow.includes(requester) || friends.includes(requester)
 }

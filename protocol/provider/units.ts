@@ -1,7 +1,9 @@
 /** Which units are free or preemptible, and how much of their usage has been signed for. */
 import { wholeUnitOf } from '../fit/slots.ts'
+import { survivesAbsenceMs } from '../fit/absence.ts'
+import { knowsRequester } from './price.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
-import type { UnitId, UnitOffer, UsageReceipt } from '../messages/messages.ts'
+import type { Bid, PeerId, UnitId, UnitOffer, UsageReceipt } from '../messages/messages.ts'
 import type { Attempt } from './bids.ts'
 import { LeasePhase, takesUnits } from './lease-phases.ts'
 import { attemptKey, type LeaseRow, type Usage } from './state.ts'
@@ -67,10 +69,18 @@ export function unsignedMs(turn: Turn, row: LeaseRow): number {
   return (elapsedUnitMs(turn, row) - row.renewals.unitMs) / row.grant.units.length
 }
 
-/** Whether a lease has lapsed and nobody has signed for its last `orphanMs`. An Award that needs its units ends it. */
+/** What a bid or grant promises this requester for the time that it is away. */
+export function absenceFor(turn: Turn, requester: PeerId): Pick<Bid, 'absence'> {
+  const { maxOrphanMs, owners = [] } = turn.state.live.settings ?? {}
+  if (maxOrphanMs === undefined) return {}
+  const isOwner = requester === turn.options.self || owners.includes(requester)
+  return { absence: { knowsRequester: isOwner || knowsRequester(turn, requester), maxMs: maxOrphanMs } }
+}
+
+/** Whether a lease has been without its requester for too long. An Award that needs its units ends it. */
 export function isOrphan(turn: Turn, row: LeaseRow): boolean {
   if (row.phase !== LeasePhase.lapsed || row.commit === undefined) return false
-  return unsignedMs(turn, row) >= row.commit.terms.orphanMs
+  return unsignedMs(turn, row) >= survivesAbsenceMs(row.commit.terms, row.grant.absence)
 }
 
 /** Zero usage, for a lease that is not billed. Undefined if the lease never started. */

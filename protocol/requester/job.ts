@@ -50,6 +50,8 @@ export interface PlanRow {
   depositMicro?: number
   /** With `payment`: the grace period, if the job asks for one. */
   graceMs?: number
+  /** Without `payment`: how long the job is safe there while the requester is away. Absent: for its whole term. */
+  survivesAbsenceMs?: number
   startWaitMs: number
   /** What the provider has to fetch of the job's image. Absent if it has all of it. */
   imageBytes?: number
@@ -121,6 +123,8 @@ export interface Gang {
   driver: PeerId
   delegates: PeerId[]
   terms: Terms
+  /** How long a silent lead is awaited, if the job outlasts silence. */
+  maxSilenceMs?: number
   /** This peer's wall clock at the Commit and at Started. */
   committedAt: number
   startedAt: number | undefined

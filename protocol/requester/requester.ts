@@ -47,6 +47,7 @@ import type { RequesterRecord } from './records.ts'
 import { restartJobs } from './restart.ts'
 import { onHeartbeat, onRenewAsk, onStarted, renewLeases, renewOverdue } from './running/running.ts'
 import { noteSlowLead, onHeard, onLeadOverdue, watchMembers, witnesses } from './running/silence.ts'
+import { noteIfBack } from './running/unreachable.ts'
 import { initialRequester, type RequesterState } from './state.ts'
 import { replaceMember } from './running/replace.ts'
 import { onOthers, onQuickerBid, onStepsMeasured } from './running/slow-member.ts'
@@ -148,6 +149,7 @@ const ON_MESSAGE: { readonly [T in MessageType]?: (turn: Turn, message: MessageO
 
 function onMessage(turn: Turn, message: Signed<Message>): void {
   const handle = ON_MESSAGE[message.body.type] as ((turn: Turn, message: Signed<Message>) => void) | undefined
+  noteIfBack(turn, message)
   handle?.(turn, message)
 }
 

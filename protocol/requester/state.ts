@@ -65,6 +65,12 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
    * the messages that arrived.
    */
   scalars?: { attempt: number; peer: PeerId; number: number; received: number; latest: LatestScalar[] }
+  /** Set while the lead is silent: when it was last heard (wall clock). */
+  unreachableSinceAt?: number | undefined
+  /** When an unreachable lead was last heard again. */
+  leadBackMonoMs?: number
+  /** Since when other members have been reachable without hearing the lead. */
+  leadMissedMonoMs?: number | undefined
   /** The straggler that has been reported to the user. */
   slow?: PeerId
   /** When bids were last requested to replace the straggler. */

@@ -746,6 +746,8 @@ export interface JobState {
         untilAt: number
       }
     | undefined
+  /** set while the job's lead is silent: when it was last heard */
+  unreachableSinceAt?: number | undefined
   /** set while the job waits for busy providers or for pools */
   waiting?:
     | {
@@ -1307,6 +1309,7 @@ export interface ProviderState {
     /** of the price; absent for credits */
     currency?: string | undefined
     chargeFriends?: boolean | undefined
+    maxOrphanMs?: number | undefined
     strangersPart?: number | undefined
     attach?: boolean | undefined
     builds?: boolean | undefined

@@ -228,6 +228,7 @@ export class ProviderSide implements Provider {
       ...lasting,
       offering,
       dataMib,
+      maxOrphanMs: this.#parts.config.maxOrphanMs ?? 0,
       ...addressesOf(p2p),
       friends,
       banned: [...new Set([...people.banned, ...maintainers.excludedBut([...settings.allow, ...friends])])],

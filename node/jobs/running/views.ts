@@ -73,6 +73,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     ...given({ scalars: job.job in state.requester.progress ? undefined : live.scalars?.latest }),
     ...(live.preparing === undefined || job.state !== JobState.forming ? {} : { preparing: live.preparing.line }),
     ...(live.inspection === undefined || job.state !== JobState.running ? {} : { held: live.inspection }),
+    ...unreachableView(job, live),
     ...waitingView(job, live)
   }
 }
@@ -132,6 +133,11 @@ function pythonChange({ projectPython, plan, spec }: Job): string | undefined {
 function projectChange({ plan }: Job): string | undefined {
   if (plan.every(({ versions }) => versions.features?.length)) return undefined
   return 'the project itself is not installed on providers with Swarm 0.3.0 or older'
+}
+
+function unreachableView({ state }: Job, { unreachableSinceAt }: JobLive): Pick<JobView, 'unreachableSinceAt'> {
+  const isAwaited = state === JobState.running || state === JobState.finishing || state === JobState.fetching
+  return isAwaited ? given({ unreachableSinceAt }) : {}
 }
 
 function waitingView({ state }: Job, { waits }: JobLive): Pick<JobView, 'waiting'> {

@@ -31,7 +31,7 @@ import { notesFor } from '../speed-notes.ts'
 import type { LeaseRow } from '../state.ts'
 import { LeasePhase, takesUnits } from '../lease-phases.ts'
 import type { Turn } from '../turn.ts'
-import { isOrphan, isPreemptibleBy, rows } from '../units.ts'
+import { absenceFor, isOrphan, isPreemptibleBy, rows } from '../units.ts'
 import { dequeue } from '../waiting.ts'
 import { isOwnerOrFriend } from './waiting-order.ts'
 import { reservedMs, unitsFor, queueRefused } from './reservations.ts'
@@ -117,6 +117,7 @@ function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'd
     versions: body.needs.python === '' ? settings.versions : versionsFor(body.needs, settings.versions),
     addrs: settings.addrs,
     ...udpReport(settings),
+    ...absenceFor(turn, from),
     ...(volumes && { volumes }),
     ...(needsSplit(body.needs) && {
       dataRoomMib: Math.max(0, Math.floor(settings.dataMib ?? settings.diskMib)),

@@ -18,7 +18,7 @@ import type { Introducer } from '../queue-state.ts'
 import { endLease } from './ending.ts'
 import { allocate, displacedBy, sharedUnit, takenUnits } from '../allocation.ts'
 import { archiveProblem, busyReason, requestProblem } from '../bidding/offer.ts'
-import { isPreemptibleBy, rows, unitIds, isOrphan } from '../units.ts'
+import { absenceFor, isPreemptibleBy, rows, unitIds, isOrphan } from '../units.ts'
 import { attemptKey, type LeaseRow, leaseKey } from '../state.ts'
 import { isLive, LeasePhase } from '../lease-phases.ts'
 import { timerKey, type Turn } from '../turn.ts'
@@ -178,6 +178,7 @@ function grantHold(
     ...(payment && { payment }),
     ...(channel && { payee: { receiver: channel.receiver, authorizer: channel.authorizer } }),
     ...(voucher && { voucher }),
+    ...absenceFor(turn, from),
     ...(introduced === undefined ? {} : { introducedBy: introduced.by })
   }
   const about = { lease, epoch, job, attempt, requester: from, name, trace, grant }

@@ -131,7 +131,7 @@ function neededMs(job: Job): number {
   return Math.max(MIN_PAID_MS, lastStarted(job) > 0 ? 0 : Math.ceil(Math.min(durationMs, termMs)) + MAX_UNPAID_MS)
 }
 
-function isKnown({ state }: Turn, { spec }: Job, peer: PeerId): boolean {
+export function isKnown({ state }: Turn, { spec }: Job, peer: PeerId): boolean {
   if (state.policy?.isPrivate === true || relationOf(state.contacts, peer) !== 'stranger') return true
   return spec.only?.some(({ peers }) => peers.includes(peer)) === true
 }

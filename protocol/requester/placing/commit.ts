@@ -22,6 +22,7 @@ import { speedOfUnits } from '../../reputation/worth.ts'
 import type { Introducing } from '../state.ts'
 import type { Turn } from '../turn.ts'
 import { survivesLosses } from '../../messages/roster.ts'
+import { absenceTerms, silenceOf } from './absence.ts'
 import { isSplit } from '../split.ts'
 import { gpuMib } from '../../fit/split.ts'
 import { limitMismatch, paymentMismatch } from '../payment/allowance.ts'
@@ -161,7 +162,7 @@ function commitOf(turn: Turn, job: Job, grants: Array<Signed<LeaseGrant>>): Comm
   const { split } = job.spec
   const layers = peers.map((peer) => rows.get(peer)?.layers ?? 0)
   const preparationMs = Math.max(...peers.map((peer) => preparation(rows.get(peer))))
-  const terms = termsFor(job.spec, preparationMs, turn.context.terms)
+  const terms = termsFor(job.spec, preparationMs, { ...turn.context.terms, ...absenceTerms(turn, job, peers) })
   const paysGrace = Boolean(terms.graceMs) && members.some(({ grant }) => sellsGrace(grant.body))
   return {
     type: 'commit',
@@ -244,6 +245,7 @@ export function gangFrom(turn: Turn, commit: Commit, needs: Requirements, introd
     driver,
     delegates,
     terms,
+    ...silenceOf(turn.job(commit.job), terms),
     committedAt: turn.at.wallMs,
     startedAt: undefined,
     leased,

@@ -25,6 +25,7 @@ import { poolProvidersOf } from '../state.ts'
 import { isUnproven, unprovenLast } from '../../payment/trust.ts'
 import type { Turn } from '../turn.ts'
 import { earlierStages, isSplit } from '../split.ts'
+import { withAbsence } from './absence.ts'
 import { splitOf } from './split.ts'
 import { tokenRate } from '../../market/token-rate.ts'
 import { isPaid } from '../payment/accounts.ts'
@@ -174,7 +175,7 @@ export function choosePlan(
     return endJob(turn, id, outcomeOf(EndCause.unpaid, detail), { funnel })
   }
   const members = nodes > 1 ? ranked.slice(0, nodes).map(({ peer }) => peer) : []
-  const plan = planRows(ranked, nodes, spec.needs).map((row, at) => {
+  const plan = withAbsence(turn, turn.job(id), planRows(ranked, nodes, spec.needs)).map((row, at) => {
     const agoMs = failedAgoMs(pastFailures, row.peer, turn.at.wallMs)
     return {
       ...row,

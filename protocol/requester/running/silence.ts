@@ -1,15 +1,17 @@
 /** The requester's failure detector. It distinguishes a lost lead from an outage of its own connection. */
 import { CUT_OFF_MS, HEARD_MS, LOST_ALL_MS, LOST_MS, STALLED_MS, STOP_MS, WATCH_EVERY_MS } from '../../limits.ts'
 import { EndCause, type PeerId } from '../../messages/messages.ts'
-import { loseLead } from './finishing.ts'
+import { askStatus, loseLead } from './finishing.ts'
 import { type Gang, gangOf, type Job, memberOf } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import type { Turn } from '../turn.ts'
 import { failOver } from './amendment.ts'
+import { awaitsLead, bearableSilenceMs, noteIfUnreachable } from './unreachable.ts'
 
 /**
  * The lead is declared lost after 10 s of silence if reachable members do not hear it either, and otherwise after 60 s.
- * The timeout pauses for up to 10 min while this peer itself is cut off (README, section 9).
+ * The timeout pauses for up to 10 min while this peer itself is cut off. A job that outlasts silence waits longer,
+ * unless its other members have lost the lead too (README, section 9).
  */
 export function watchMembers(turn: Turn, job: Job): void {
   const gang = gangOf(job)
@@ -33,14 +35,37 @@ export function watchMembers(turn: Turn, job: Job): void {
   const silentMs = monoMs - (heard[driver] ?? 0)
   // The lead's timeout restarts after an outage of this peer's own connection.
   const countedMs = Math.min(silentMs, monoMs - cutOffMonoMs)
-  const isLost =
+  const isOverdue =
     countedMs > (others && !isSeen ? LOST_MS : LOST_ALL_MS) || silentMs > (isPatient ? CUT_OFF_MS : LOST_ALL_MS)
+  noteIfUnreachable(turn, job, gang)
+  const isLost = judgeSilence(turn, job, gang, { silentMs, isOverdue, isMissed: others && !isSeen })
   const silence = isLost ? `silent for ${Math.round(silentMs / 1000)} s` : undefined
   if (!failOver(turn, job, silence) && silence !== undefined)
     return loseLead(turn, job.job, EndCause.driverLost, silence)
-  if (!recently(heard[driver]) && !hearsOthers(turn, [driver, turn.context.self], recently))
+  // A lead that has come back without the job sends nothing unless it is asked.
+  if (gang.maxSilenceMs !== undefined && silentMs > LOST_MS && silentMs % LOST_MS < WATCH_EVERY_MS) askStatus(turn, job)
+  if (!isOverdue && !recently(heard[driver]) && !hearsOthers(turn, [driver, turn.context.self], recently))
     askWitnesses(turn, job, silentMs > LOST_ALL_MS / 2 ? MAX_LATE_WITNESSES : MAX_WITNESSES)
   turn.timer(WATCH_EVERY_MS, job.job, 'watch')
+}
+
+interface Silence {
+  silentMs: number
+  /** The usual timeouts have passed. */
+  isOverdue: boolean
+  /** Other members are heard, and none of them hears the lead. */
+  isMissed: boolean
+}
+
+/** Whether the lead is lost. */
+function judgeSilence(turn: Turn, job: Job, gang: Gang, { silentMs, isOverdue, isMissed }: Silence): boolean {
+  if (gang.maxSilenceMs === undefined) return isOverdue
+  if (job.stopAsked) return isOverdue || silentMs > LOST_ALL_MS
+  const { monoMs } = turn.at
+  const { leadMissedMonoMs = monoMs } = turn.live(job.job)
+  turn.updateLive(job.job, { leadMissedMonoMs: isMissed ? leadMissedMonoMs : undefined })
+  // After an outage, a member's first message may come before the heartbeat in which it vouches for the lead.
+  return isOverdue && (silentMs > bearableSilenceMs(job, gang) || (isMissed && monoMs - leadMissedMonoMs > HEARD_MS))
 }
 
 /** A lead that is only slow gets as much time as one that other members still hear. */
@@ -54,7 +79,8 @@ export function noteSlowLead(turn: Turn, peer: PeerId): void {
 
 /** A state timed out while waiting for the lead. If this host just resumed from sleep, messages may still be coming. */
 export function onLeadOverdue(turn: Turn, job: Job, cause: EndCause, detail: string): void {
-  if (hasJustWoken(turn, job) || mayHaveTimeLeft(turn, job)) return turn.timer(WATCH_EVERY_MS, job.job, 'phase')
+  if (awaitsLead(turn, job) || hasJustWoken(turn, job) || mayHaveTimeLeft(turn, job))
+    return turn.timer(WATCH_EVERY_MS, job.job, 'phase')
   loseLead(turn, job.job, cause, detail)
 }
 

@@ -255,6 +255,11 @@ export const provider = {
     default: 7 * DAY_MS,
     description: 'Maximum lease duration for a job on this machine'
   }),
+  maxOrphanMs: optional<number>({
+    kind: kinds.duration(MINUTE_MS),
+    defaultText: 'none',
+    description: 'The longest that a job on this machine is safe from eviction while its requester is offline'
+  }),
   egress: setting<'none' | 'internet'>({
     kind: kinds.oneOf(['none', 'internet']),
     default: 'none',

@@ -26,7 +26,7 @@ import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { checkResultFolder } from '../../../core/disk/folder.ts'
 import { jobVolumes } from '../../volumes/job-volumes.ts'
 import { demandsOf, type PackedParts, packCandidates } from './demands.ts'
-import { withDev, withSlurm } from '../../../../protocol/fit/features.ts'
+import { isDevSession, withDev, withSlurm } from '../../../../protocol/fit/features.ts'
 import { commandIn, rejectImageWithApt, rejectAlpineForGpuJob } from './image-demands.ts'
 import type { JobSubmission, SubmittedImage, SubmittedJob, SubmittedPackages } from '../../job.ts'
 import type { NodeParts } from '../parts.ts'
@@ -278,9 +278,15 @@ function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): J
     ...{ name, ...first, command, archive, data: data.map(asDataset), waitMs, times },
     ...{ dryRun: dryRun === true, confirm: confirm === true },
     ...(otherwise.length === 0 ? {} : { otherwise }),
+    outlastsSilence: outlastsSilence(submission),
     ...given({ split, earlierStages, trustsMembers }),
     ...given({ image: system && asDataset(system), prefer, doneBy, maxRestarts, replaceSlow: replaceSlow || undefined })
   }
+}
+
+/** Restartable jobs, replicas and trials move to another provider, and a dev session is of no use without its user. */
+function outlastsSilence({ needs, origin, command }: JobSubmission): boolean {
+  return !needs.minNodes && origin?.isReplica !== true && origin?.study === undefined && !isDevSession(command)
 }
 
 /**

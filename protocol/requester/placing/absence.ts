@@ -1,0 +1,39 @@
+/** What a job asks of its providers for the time when they and the requester cannot reach each other. */
+import { type AbsenceTerms, survivesAbsenceMs, UNATTENDED_TERMS } from '../../fit/absence.ts'
+import { DEFAULT_TERMS } from '../../limits.ts'
+import type { PeerId, Terms } from '../../messages/messages.ts'
+import type { Gang, Job, PlanRow } from '../job.ts'
+import { isKnown } from '../payment/allowance.ts'
+import type { Turn } from '../turn.ts'
+
+/** Giving up on a silent provider gains nothing for a job that cannot restart. */
+function outlastsSilence({ spec }: Job): boolean {
+  return spec.outlastsSilence === true && spec.needs.minNodes === 0
+}
+
+/** The whole term if all members are known, unless the job or the node's settings name a timeout. */
+export function absenceTerms(turn: Turn, job: Job, members: PeerId[]): AbsenceTerms {
+  const ofJob = job.spec.times?.orphanMs
+  const orphanMs = ofJob ?? turn.context.terms.orphanMs ?? DEFAULT_TERMS.orphanMs
+  const isDefault = ofJob === undefined && orphanMs === DEFAULT_TERMS.orphanMs
+  const isUnattended = isDefault && outlastsSilence(job) && members.every((peer) => isKnown(turn, job, peer))
+  return isUnattended ? UNATTENDED_TERMS : { orphanMs }
+}
+
+/** An unattended job is awaited for as long as its result could still arrive. */
+export function silenceOf(job: Job, terms: Terms): Pick<Gang, 'maxSilenceMs'> {
+  if (!outlastsSilence(job)) return {}
+  return { maxSilenceMs: terms.unattended === true ? terms.termMs + terms.retentionMs : terms.orphanMs }
+}
+
+/** Adds `survivesAbsenceMs` to the unpaid rows of a plan. */
+export function withAbsence(turn: Turn, job: Job, rows: PlanRow[]): PlanRow[] {
+  if (job.spec.outlastsSilence === undefined) return rows
+  const members = rows.filter(({ role }) => role === 'member').map(({ peer }) => peer)
+  const { bids } = turn.live(job.job)
+  return rows.map((row) => {
+    const terms = absenceTerms(turn, job, members.length === 1 ? [row.peer] : [...members, row.peer])
+    const ms = survivesAbsenceMs(terms, bids[row.peer]?.bid.absence)
+    return row.payment === undefined && ms < job.spec.needs.termMs ? { ...row, survivesAbsenceMs: ms } : row
+  })
+}

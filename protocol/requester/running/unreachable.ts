@@ -1,0 +1,48 @@
+/** A lead that cannot be reached, and how long its job waits for it (README, section 9). */
+import { FINISH_MS, LOST_MS } from '../../limits.ts'
+import type { Message, Signed } from '../../messages/messages.ts'
+import { type Gang, gangOf, type Job } from '../job.ts'
+import { isPaid } from '../payment/accounts.ts'
+import type { Turn } from '../turn.ts'
+
+/** For this long, silence alone does not end the job. Paid leases end without renewals. */
+export function bearableSilenceMs({ stopAsked }: Job, { members, maxSilenceMs = 0 }: Gang): number {
+  return stopAsked || members.some(isPaid) ? 0 : maxSilenceMs
+}
+
+function leadSilentMs(turn: Turn, { job }: Job, { driver }: Gang): number {
+  const { heard, enteredMonoMs } = turn.live(job)
+  return turn.at.monoMs - (heard[driver] ?? enteredMonoMs)
+}
+
+export function noteIfUnreachable(turn: Turn, job: Job, gang: Gang): void {
+  const silentMs = leadSilentMs(turn, job, gang)
+  if (job.spec.outlastsSilence === undefined || silentMs <= LOST_MS) return
+  if (turn.live(job.job).unreachableSinceAt !== undefined) return
+  const sinceAt = Math.round(turn.at.wallMs - silentMs)
+  turn.updateLive(job.job, { unreachableSinceAt: sinceAt })
+  turn.emit(job, 'job:unreachable', { peer: gang.driver, sinceAt })
+}
+
+/** Any message from the lead about the job shows that it is back. */
+export function noteIfBack(turn: Turn, { from, body }: Signed<Message>): void {
+  if (!('job' in body) || turn.state.live[body.job]?.unreachableSinceAt === undefined) return
+  const job = turn.job(body.job)
+  if (gangOf(job)?.driver !== from) return
+  turn.hear(job.job, [from], { unreachableSinceAt: undefined, leadBackMonoMs: turn.at.monoMs })
+  turn.emit(job, 'job:reachable', { peer: from })
+}
+
+/** Whether an overdue job may have ended well at a lead that could not report it yet. */
+export function awaitsLead(turn: Turn, job: Job): boolean {
+  const gang = gangOf(job)
+  const bearableMs = gang === undefined ? 0 : bearableSilenceMs(job, gang)
+  if (gang === undefined || bearableMs === 0) return false
+  noteIfUnreachable(turn, job, gang)
+  const { monoMs } = turn.at
+  const { unreachableSinceAt, leadBackMonoMs = -Infinity, enteredMonoMs } = turn.live(job.job)
+  // A lead that comes and goes must not keep the job open forever.
+  if (monoMs - enteredMonoMs > gang.terms.termMs + bearableMs + FINISH_MS) return false
+  if (unreachableSinceAt === undefined) return monoMs - leadBackMonoMs < FINISH_MS
+  return leadSilentMs(turn, job, gang) <= bearableMs
+}
