@@ -22,6 +22,7 @@ declare -A PACKAGES=(
   [iptables]=iptables-legacy
   [musl]=/lib/ld-musl-$(uname -m).so.1
   [openssh-client]=ssh
+  [openssh-server]=/usr/sbin/sshd
   [openssl]=openssl
   [procps]=ps
   [prometheus]=promtool
@@ -67,6 +68,7 @@ install_packages() {
     status=$?
     for package; do
       [[ $SERVERS != *" $package "* ]] || systemctl --quiet disable "$package.service"
+      [ "$package" != openssh-server ] || systemctl --quiet disable ssh.service
     done
     exit $status
   )

@@ -12,7 +12,7 @@ Buffer.poolSize = 8192
 /** Flags with which a command ends soon, so that it needs no copy. */
 const NO_NODE = new Set(['-d', '--detach', '--dry-run', '-h', '--help'])
 /** Common flags that take a value, and may stand before the name of a command. */
-const WITH_VALUE = new Set(['--data-dir', '--api-socket'])
+const WITH_VALUE = new Set(['--data-dir', '--api-socket', '--on'])
 
 const argv = process.argv.slice(2)
 const command = argv.find((word, at) => !word.startsWith('-') && !WITH_VALUE.has(argv[at - 1] ?? ''))

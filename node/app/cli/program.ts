@@ -42,6 +42,12 @@ export async function createProgram(argv: readonly string[]): Promise<Command> {
   await addNodeGroup(program.commandsGroup('Run a node and lend GPUs:'), argv)
   addNetworkGroup(program.commandsGroup('Friends and networks:'))
   addSetupGroup(program.commandsGroup('Set up and troubleshoot:'))
+  // Only `--on` runs this, so help and completion do not list it.
+  if (argv[0] === 'remote-host')
+    below(program)('remote-host', 'serve `swarm --on` over stdio').runs(
+      () => import('../remote/host.ts'),
+      'serveRemote'
+    )
   return program.helpCommand(...HELP_COMMAND)
 }
 

@@ -3432,7 +3432,8 @@ export interface Operations {
   /** Check files against the rules of datasets before you send them into a running job */
   'POST /v1/data/admit': {
     body: {
-      job: string
+      /** without a job, every restricted file is refused */
+      job?: string | undefined
       path: string
       morePaths?: Array<string> | undefined
       rank?: number | undefined

@@ -27,6 +27,15 @@ export interface Invocation<F> {
 /** Runs a command and resolves with its exit code. Without one the exit code is 0. */
 export type Action<F> = (invocation: Invocation<F>) => Promise<number | void>
 
+/** @param path such as `swarm job show` */
+type ActionWrapper = (action: Action<object>, path: string) => Action<object>
+const wrappers = new WeakMap<Command, ActionWrapper>()
+
+/** Runs every action of a program through `wrapper`. */
+export function wrapActions(program: Command, wrapper: ActionWrapper): void {
+  wrappers.set(program, wrapper)
+}
+
 /** Name and description of the `help` subcommand. */
 export const HELP_COMMAND = ['help [command]', 'show help for a command'] as const
 
@@ -71,7 +80,8 @@ class LazyCommand extends Command {
       const { [name]: action } = await load()
       const output = processOutput(flags.json === true)
       const common = { args: cleanArguments(this), output, env: process.env, command: this }
-      process.exitCode = (await action({ ...common, flags: flags as never })) ?? ExitCode.ok
+      const run = wrappers.get(rootOf(this))?.(action as Action<object>, pathOf(this)) ?? action
+      process.exitCode = (await run({ ...common, flags: flags as never })) ?? ExitCode.ok
     })
   }
 
@@ -139,12 +149,17 @@ function toUsageError(error: unknown, command: Command): unknown {
 /** The command that the first words name, such as `job show`. */
 function findCommand(program: Command, argv: string[]): Command {
   let found = program
-  for (const word of argv) {
+  for (const [at, word] of argv.entries()) {
+    if (argv[at - 1] === '--on') continue
     const next = found.commands.find((one) => one.name() === word || one.aliases().includes(word))
     if (next !== undefined) found = next
     else if (!word.startsWith('-')) break
   }
   return found
+}
+
+function rootOf(command: Command): Command {
+  return command.parent === null ? command : rootOf(command.parent)
 }
 
 function pathOf(command: Command): string {

@@ -11,7 +11,7 @@ export const DataAddSchema = z.object({
   only: apiSchema(only).optional()
 })
 export const DataAdmitSchema = z.object({
-  job: z.string().max(256),
+  job: z.string().max(256).optional().describe('without a job, every restricted file is refused'),
   path: AbsolutePath,
   morePaths: z.array(AbsolutePath).max(1000).optional(),
   rank: z.int().min(0).optional()

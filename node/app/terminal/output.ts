@@ -27,6 +27,13 @@ export function warn(err: Sink, text: string): void {
   err.line(`${err.colors.yellow('warning:')} ${text}`)
 }
 
+let rewrite = (message: string): string => message
+
+/** Changes all later lines on stderr. `--on` adds itself to the commands that they suggest. */
+export function rewriteMessages(change: typeof rewrite): void {
+  rewrite = change
+}
+
 export function processOutput(json: boolean, env: NodeJS.ProcessEnv = process.env): Output {
   return { json, out: sink(process.stdout, env), err: sink(process.stderr, env) }
 }
@@ -36,7 +43,7 @@ function sink(stream: NodeJS.WriteStream, env: NodeJS.ProcessEnv): Sink {
   const coloured = isTerminal && (env['NO_COLOR'] ?? '') === '' && env['TERM'] !== 'dumb'
   return {
     write: (text) => void stream.write(text),
-    line: (text = '') => void stream.write(`${text}\n`),
+    line: (text = '') => void stream.write(`${stream === process.stderr ? rewrite(text) : text}\n`),
     colors: picocolors.createColors(coloured),
     isTerminal,
     get width() {

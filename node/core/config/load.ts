@@ -37,7 +37,7 @@ export interface ConfigInputs {
   fileName?: string
 }
 
-/** Variables that Swarm sets for the programs of jobs. They are not settings. */
+/** Variables that Swarm sets for the programs of jobs, and SWARM_ON. They are not settings. */
 const PROGRAM_VARIABLES = [
   'SWARM_API',
   'SWARM_DATA',
@@ -49,6 +49,7 @@ const PROGRAM_VARIABLES = [
   'SWARM_NODE_RANK',
   'SWARM_NOTE',
   'SWARM_NUM_NODES',
+  'SWARM_ON',
   'SWARM_OUTPUT',
   'SWARM_ROOT',
   'SWARM_RANK',

@@ -10,8 +10,18 @@ import { type Above, type GitFile, type GitRule, IGNORE_FILES, IgnoreRules, type
 /** A name that only patterns such as `*` match. */
 const ANY_NAME = '\u0001'.repeat(16)
 
+/** Holds what `swarm --on` has uploaded. Git's rules were applied at the source, which alone knows the tracked files. */
+export const SNAPSHOTS_FOLDER = 'swarm-on-snapshots'
+
+/** Where a file of such a snapshot came from. Other paths stay as they are. */
+export function originalPath(path: string): string {
+  return path.replace(new RegExp(`^.*/${SNAPSHOTS_FOLDER}/[^/]+`), '')
+}
+
 /** @param isOwn false for a folder that a node has made, to which no repository's rules apply */
 export async function readRules(path: string, above?: Above, isOwn = true): Promise<IgnoreRules> {
+  if (path.includes(`/${SNAPSHOTS_FOLDER}/`))
+    return IgnoreRules.of(['', await readPatterns(`${path}/.swarmignore`)], above)
   const texts = await Promise.all(IGNORE_FILES.map(async (name) => await readPatterns(`${path}/${name}`)))
   const hasOuter = isOwn && (above === undefined || isRepository(path))
   const outer = hasOuter ? await outerRules(await realpath(path).catch(() => path), above === undefined) : undefined

@@ -64,7 +64,8 @@ export async function askBeforeStart(
 /** Asks for a running node that knows nobody, and takes it into the open network if its owner wants that. */
 export async function askIfAlone(invocation: Invocation<object>, place: NodePlace, client: ApiClient): Promise<void> {
   const { output } = invocation
-  if (!wasNeverTold(place)) return
+  // The network of another machine's node is chosen there.
+  if (invocation.env['SWARM_ON'] || !wasNeverTold(place)) return
   const { peers } = await answer(client.peers.$get())
   const { network, provider } = await answer(client.status.$get())
   if (peers.length > 0 || network !== DEFAULT_NETWORK) return

@@ -1,24 +1,38 @@
 /** Defines `swarm start`. A node makes no other command, since all of them together take a tenth of its start. */
 import { Command, Option } from 'commander'
 import { swarmVersion, versionLine } from '../../../core/installation.ts'
-import { below, withCommonFlags } from '../../command/command.ts'
+import { type Action, below, withCommonFlags, wrapActions } from '../../command/command.ts'
 import { COMMON_GROUP, GLOBAL_GROUP } from '../../command/help.ts'
 
 /** The program without its commands. */
 export function swarm(argv: readonly string[]): Command {
   // Git is asked for the commit, which no other command should wait for.
   const version = argv.some((word) => word === '--version' || word === '-V') ? versionLine() : swarmVersion()
-  return withCommonFlags(new Command('swarm'))
+  const program = withCommonFlags(new Command('swarm'))
     .description(
       'Swarm is a peer-to-peer GPU network. Run jobs and serve models on the GPUs of other people, or lend your own.'
     )
     .optionsGroup(GLOBAL_GROUP)
+    .option('--on <HOST>', 'submit and follow work through the node on this SSH host (SWARM_ON)')
     .version(version, '-V, --version', 'show the version and commit')
     .enablePositionalOptions()
     .hook('preAction', async (_, command) => {
       if (process.platform !== 'linux' || process.getuid?.() === 0) return
       await (await import('../../connection/connect.ts')).noteRootsNode(command)
     })
+  wrapActions(program, withHostFlag)
+  return program
+}
+
+function withHostFlag(action: Action<object>, path: string): Action<{ on?: string }> {
+  return async (invocation) => {
+    const { on, ...flags } = invocation.flags
+    const host = on ?? (invocation.env['SWARM_ON'] || undefined)
+    if (host === undefined) return await action(invocation)
+    const { runsOnHost } = await import('../../remote/commands.ts')
+    if (!runsOnHost(path.replace('swarm ', ''), host, on !== undefined)) return await action(invocation)
+    return await (await import('../../remote/on-host.ts')).runOnHost(host, action, { ...invocation, flags })
+  }
 }
 
 export async function addStartCommand(program: Command, argv: readonly string[]): Promise<void> {

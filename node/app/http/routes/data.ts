@@ -31,7 +31,7 @@ export function dataRoutes({ node }: ApiContext) {
     .post('/admit', accept('json', DataAdmitSchema), async (c) => {
       const { job, path, morePaths = [], rank } = c.req.valid('json')
       // Throws if nothing can be copied there. An admission cannot be taken back.
-      memberAt(await node.findJob(job), rank)
+      if (job !== undefined) memberAt(await node.findJob(job), rank)
       for (const one of [path, ...morePaths]) checkGranted(one)
       await node.datasetRules.admit(job, [path, ...morePaths])
       return c.json({ admitted: true, paths: 1 + morePaths.length })

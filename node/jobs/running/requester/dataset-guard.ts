@@ -63,8 +63,16 @@ export class DatasetGuard implements DatasetRules {
     return { restrictedBy: rules.map(({ label }) => label), audience: audienceOf(parts.people.contacts, rules) }
   }
 
-  async admit(job: JobId, paths: readonly string[]): Promise<void> {
+  async admit(job: JobId | undefined, paths: readonly string[]): Promise<void> {
     const datasets = await this.#options.lineage.datasetsOf({ origin: { paths: [...paths] } })
+    if (job === undefined) {
+      const restricted = datasets.find(({ only }) => only !== undefined)
+      if (restricted === undefined) return
+      throw new PeopleError(
+        PeopleErrorCode.badRule,
+        `the dataset ${restricted.name} (only ${restricted.only}) restricts ${restricted.via}, and another node would not know that rule, so nothing was sent: leave the file out, or run without --on`
+      )
+    }
     const broken = datasets.find((use) => !this.#meets(job, use))
     if (broken !== undefined)
       throw new PeopleError(

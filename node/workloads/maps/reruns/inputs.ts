@@ -1,5 +1,6 @@
 /** Compares the inputs of a map with those of its last run. */
 import { existsSync } from 'node:fs'
+import { originalPath } from '../../../files/archive/ignore-files.ts'
 import { stat } from 'node:fs/promises'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 import { isPlace } from '../../../files/data/address.ts'
@@ -38,20 +39,23 @@ export function isOtherWork(before: Inputs, now: Inputs): boolean {
   const isDisjoint = ![...current].some((name) => old.has(name)) && !haveCommonNumbers(before.sources, now.sources)
   // The same pattern is a re-run, even if all of its files were replaced.
   if (isDisjoint && JSON.stringify(before.inputs) !== JSON.stringify(now.inputs)) return true
-  const isReplaced = ({ path }: InputFile): boolean => !current.has(path) && existsSync(path)
+  const isReplaced = ({ path }: InputFile): boolean => !current.has(originalPath(path)) && existsSync(path)
   return [...current].some((name) => !old.has(name)) && inputFiles(before.sources).some(isReplaced)
 }
 
 /** Whether a command has other arguments or names other data sets, as `--month february` does after `--month january`. */
 export function hasOtherArguments(before: ProgramJob, now: ProgramJob): boolean {
   const typed = ({ command, data = [] }: ProgramJob): string =>
-    JSON.stringify([command, data.map(({ name, path = '' }) => [name, isPlace(path) || isUrl(path) ? path : ''])])
+    JSON.stringify([
+      command,
+      data.map(({ name, path = '' }) => [name, isPlace(path) || isUrl(path) ? originalPath(path) : ''])
+    ])
   return typed(before) !== typed(now)
 }
 
 function namesIn(sources: readonly Source[]): Set<string> {
   const words = sources.flatMap((source) => (source.type === 'words' ? source.words : []))
-  return new Set([...words, ...inputFiles(sources).map(({ path }) => path)])
+  return new Set([...words, ...inputFiles(sources).map(({ path }) => originalPath(path))])
 }
 
 function haveCommonNumbers(some: readonly Source[], others: readonly Source[]): boolean {

@@ -1,0 +1,27 @@
+/** Describes files for a transfer in either direction. */
+import { existsSync } from 'node:fs'
+import { lstat, readdir, readlink, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import { bytesOf, nameOf } from '../../files/archive/byte-names.ts'
+import type { Entry } from './wire.ts'
+
+export async function entryAt(path: string, followsLink = false): Promise<Entry> {
+  const info = await (followsLink ? stat : lstat)(bytesOf(path))
+  if (info.isDirectory()) return { type: 'folder', path }
+  if (info.isSymbolicLink()) return { type: 'link', path, target: nameOf(await readlink(bytesOf(path), 'buffer')) }
+  return { type: 'file', path, sizeBytes: info.size, mode: info.mode & 0o777, mtimeMs: Math.round(info.mtimeMs) }
+}
+
+/** Everything below a directory, parents first, with relative paths. Empty if it does not exist. */
+export async function entriesBelow(folder: string): Promise<Entry[]> {
+  const entries: Entry[] = []
+  const queue = existsSync(folder) ? [''] : []
+  for (const parent of queue)
+    for (const name of await readdir(bytesOf(join(folder, parent)), 'buffer')) {
+      const path = join(parent, nameOf(name))
+      const entry = await entryAt(join(folder, path))
+      entries.push({ ...entry, path })
+      if (entry.type === 'folder') queue.push(path)
+    }
+  return entries
+}

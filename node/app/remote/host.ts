@@ -1,0 +1,129 @@
+/** `swarm remote-host`, which ssh starts for `--on`: passes requests to this machine's node, and moves files. */
+import { once } from 'node:events'
+import { createReadStream } from 'node:fs'
+import { performServerHandshake, type ServerHttp2Stream } from 'node:http2'
+import { connect } from 'node:net'
+import { Duplex } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import { bytesOf } from '../../files/archive/byte-names.ts'
+import type { Invocation } from '../command/command.ts'
+import { describeFailure } from '../command/errors.ts'
+import { ensureNode, waitForProviders } from '../connection/background.ts'
+import { findNode } from '../connection/connect.ts'
+import { tokenHeaders } from '../http/api-token.ts'
+import { nodeFetch } from '../http/client.ts'
+import { VERSION_HEADER } from '../http/version.ts'
+import { entriesBelow } from './entries.ts'
+import { SnapshotStore } from './snapshot-store.ts'
+import {
+  type FileEntry,
+  GREETING,
+  type Greeting,
+  SESSION_OPTIONS,
+  type Snapshots,
+  SUBMISSION,
+  WINDOW_BYTES
+} from './wire.ts'
+
+interface Exchange {
+  socket: string
+  store: SnapshotStore
+  stream: ServerHttp2Stream
+  method: string
+  url: URL
+}
+
+export async function serveRemote(invocation: Invocation<object>): Promise<void> {
+  const place = await findNode(invocation.flags, invocation.env)
+  const { socket } = place
+  const { err } = invocation.output
+  const output = { ...invocation.output, err: { ...err, line: (text = '') => err.line(`on the host: ${text.trim()}`) } }
+  const client = await ensureNode(place, { ...invocation, output })
+  await waitForProviders(client, place, output.err)
+  const status = await client.status.$get()
+  await status.arrayBuffer()
+  const [version = ''] = (status.headers.get(VERSION_HEADER) ?? '0.1.0').split(' ')
+  // A node uploads nothing from inside its data directory.
+  const root = `${place.dataDir}-remote`
+  const store = new SnapshotStore(root)
+  await store.open()
+  process.stdout.write(`${GREETING}${JSON.stringify({ version, root } satisfies Greeting)}\n`)
+  // The other side reads the greeting as text, so it speaks first.
+  await once(process.stdin, 'readable')
+  const connection = Duplex.from({ readable: process.stdin, writable: process.stdout })
+  const session = performServerHandshake(connection, SESSION_OPTIONS)
+  session.setLocalWindowSize(WINDOW_BYTES)
+  session.on('error', () => {})
+  connection.once('end', () => session.destroy())
+  session.on('stream', (stream: ServerHttp2Stream, { ':method': method = '', ':path': path = '' }) => {
+    stream.on('error', () => {})
+    handle({ socket, store, stream, method, url: new URL(path, 'http://localhost') }).catch((error: Error) => {
+      if (stream.headersSent || stream.destroyed || stream.closed) stream.destroy(error)
+      else respond(stream, describeFailure(error), 500)
+    })
+  })
+  await new Promise((resolve) => session.once('close', resolve))
+}
+
+async function handle(exchange: Exchange): Promise<void> {
+  const { socket, store, stream, method, url } = exchange
+  const argument: unknown = JSON.parse(url.searchParams.get('json') ?? 'null')
+  switch (`${method} ${url.pathname}`) {
+    case 'POST /snapshots':
+      return respond(stream, await store.begin(JSON.parse(await bodyOf(stream)) as Snapshots))
+    case 'DELETE /snapshots':
+      return respond(stream, await store.sweep(async (owner) => await isGone(socket, owner)))
+    case 'PUT /file':
+      return respond(stream, await store.receive(argument as FileEntry, stream))
+    case 'GET /entries':
+      return respond(stream, await entriesBelow(argument as string))
+    case 'GET /file':
+      stream.respond()
+      return await pipeline(createReadStream(bytesOf(argument as string)), stream)
+    case 'POST /attach': {
+      const { line, headers } = argument as { line: string; headers: Record<string, string> }
+      const fields = Object.entries({ ...headers, ...tokenHeaders(socket) }).map((field) => field.join(': '))
+      const node = connect({ path: socket, allowHalfOpen: true })
+      node.write([line, ...fields, '', ''].join('\r\n'))
+      stream.respond()
+      return await pipeline(stream, node, stream)
+    }
+    default:
+      return await askNode(exchange)
+  }
+}
+
+async function askNode({ socket, store, stream, method, url }: Exchange): Promise<void> {
+  const left = new AbortController()
+  stream.once('close', () => left.abort())
+  const body = await bodyOf(stream)
+  const isSubmission = SUBMISSION.test(`${method} ${url.pathname}`)
+  if (isSubmission) await store.build()
+  const content = body === '' ? {} : { body, headers: { 'content-type': 'application/json' } }
+  const response = await nodeFetch(socket)(url, { method, signal: left.signal, ...content })
+  if (isSubmission) {
+    const { job, name } = (await response.clone().json()) as { job?: string; name?: string }
+    await store.assign(response.ok ? `${url.pathname}/${job ?? name}` : undefined)
+  }
+  const headers = [...response.headers].filter(
+    ([name]) => !/^(?:connection|keep-alive|transfer-encoding|content-length)$/.test(name)
+  )
+  stream.respond({ ...Object.fromEntries(headers), ':status': response.status })
+  await pipeline(response.body ?? [], stream)
+}
+
+/** A workload can be resumed until it is removed. */
+async function isGone(socket: string, owner: string): Promise<boolean> {
+  const response = await nodeFetch(socket)(`http://localhost${owner}`)
+  const { phase } = (await response.json()) as { phase?: string }
+  return response.status === 404 || phase === 'ended'
+}
+
+async function bodyOf(stream: ServerHttp2Stream): Promise<string> {
+  return Buffer.concat(await Array.fromAsync<Buffer>(stream.iterator({ destroyOnReturn: false }))).toString()
+}
+
+function respond(stream: ServerHttp2Stream, value: unknown, status = 200): void {
+  stream.respond({ ':status': status, 'content-type': 'application/json' })
+  stream.end(JSON.stringify(value ?? {}))
+}

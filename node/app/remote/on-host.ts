@@ -1,0 +1,61 @@
+/** `swarm --on HOST`: the command runs here as always, but its API socket leads to the host's node. */
+import { once } from 'node:events'
+import { rmSync } from 'node:fs'
+import { mkdtemp } from 'node:fs/promises'
+import { createServer } from 'node:http'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { stateDir } from '../../core/config/paths.ts'
+import type { Action, Invocation } from '../command/command.ts'
+import { internalError, UsageError } from '../command/errors.ts'
+import { findNode } from '../connection/connect.ts'
+import { plain } from '../format/text.ts'
+import { rewriteMessages, warn } from '../terminal/output.ts'
+import { withHost } from './commands.ts'
+import { LocalRules } from './local-rules.ts'
+import { HostProxy } from './proxy.ts'
+import { Results } from './results.ts'
+import { SshLink } from './ssh-link.ts'
+
+/** After this, the host finishes its cleanup alone. */
+const CLEANUP_MS = 1000
+
+export async function runOnHost(
+  host: string,
+  action: Action<object>,
+  invocation: Invocation<{ quiet?: true }>
+): Promise<number | void> {
+  const { flags, env } = invocation
+  const { err } = invocation.output
+  if (flags.apiSocket !== undefined) throw new UsageError('--api-socket and --on name two nodes', 'remove one of them')
+  const rules = new LocalRules(await findNode(flags, env), { ...invocation, env: { ...env } })
+  using link = await SshLink.open(host)
+  const results = new Results(link, join(stateDir(), 'remote'), (text) => warn(err, plain(text)))
+  const note = (text: string): void => {
+    // A terminal shows the current step in this line.
+    if (flags.quiet !== true) err.line(err.isTerminal ? `\r\u001b[K${text}` : text)
+  }
+  const proxy = new HostProxy({ link, rules, results, note })
+  const folder = await mkdtemp(join(tmpdir(), 'swarm-on-'))
+  process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
+  const server = createServer((request, response) => void proxy.serve(request, response))
+  server.on('upgrade', (request, socket) => void proxy.attach(request, socket))
+  const socket = join(folder, 'api.sock')
+  await once(server.listen(socket), 'listening')
+  rewriteMessages((message) => withHost(message, host))
+  try {
+    const exitCode = await action({ ...invocation, env: { ...env, SWARM_API_SOCKET: socket, SWARM_ON: host } })
+    if (proxy.downloadFailure !== undefined) throw proxy.downloadFailure
+    return exitCode
+  } catch (cause) {
+    if (!link.isBroken) throw proxy.downloadFailure ?? cause
+    const hint = proxy.followCommand === undefined ? 'see what runs: swarm ps' : `follow it: ${proxy.followCommand}`
+    const problem = `the connection to ${host} was lost; what was submitted continues there`
+    throw internalError('ERR_HOST_LOST', problem, withHost(hint, host), { cause })
+  } finally {
+    server.close().closeAllConnections()
+    // The next command repeats a cleanup that fails.
+    await Promise.race([link.call('DELETE', '/snapshots').catch(() => {}), delay(CLEANUP_MS, 0, { ref: false })])
+  }
+}

@@ -1,0 +1,176 @@
+/** Stands in for a node on this machine: uploads what a request names, asks the host, and downloads what the answer names. */
+import { createReadStream } from 'node:fs'
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Duplex } from 'node:stream'
+import { text } from 'node:stream/consumers'
+import { pipeline } from 'node:stream/promises'
+import { checkResultFolder } from '../../core/disk/folder.ts'
+import { bytesOf } from '../../files/archive/byte-names.ts'
+import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
+import { findSources, inputFiles } from '../../workloads/maps/inputs/sources.ts'
+import { CliError, describeFailure } from '../command/errors.ts'
+import { ExitCode } from '../command/exit-codes.ts'
+import { plain } from '../format/text.ts'
+import { bytes, count } from '../format/units.ts'
+import type { JobContents } from '../http/exposure.ts'
+import { type LocalRules, strictest } from './local-rules.ts'
+import type { Results } from './results.ts'
+import type { SshLink } from './ssh-link.ts'
+import { notSent, partsOf, type Submission, Upload } from './upload.ts'
+import { type FileEntry, SUBMISSION, transferAll, withArgument } from './wire.ts'
+
+const RESULT = /^POST \/v1\/jobs\/[^/]+\/result$/
+const FOLLOW: Readonly<Record<string, string>> = {
+  jobs: 'job wait',
+  maps: 'map watch',
+  studies: 'tune watch',
+  steps: 'pipeline watch'
+}
+
+interface UploadNotes {
+  leftOut?: string[]
+  uploadWarnings?: string[]
+}
+
+/** What the proxy reads of the answers about a job or workload. */
+interface View extends UploadNotes {
+  job?: string
+  name?: string
+  state?: string
+  output?: string
+  archive?: UploadNotes
+}
+
+interface ProxyOptions {
+  link: SshLink
+  rules: LocalRules
+  results: Results
+  note: (text: string) => void
+}
+
+export class HostProxy {
+  /** The command that follows the work that was last asked about. */
+  followCommand: string | undefined
+  /** Commands tolerate a job without a result, but must not succeed if only its download failed. */
+  downloadFailure: CliError | undefined
+  readonly #options: ProxyOptions
+
+  constructor(options: ProxyOptions) {
+    this.#options = options
+  }
+
+  async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    try {
+      await this.#forward(request, response)
+    } catch (error) {
+      if (response.headersSent) response.destroy()
+      else response.writeHead(500).end(JSON.stringify(describeFailure(error)))
+    }
+  }
+
+  /** Connects a shell or a debugger to its job. */
+  async attach({ method, url, headers }: IncomingMessage, socket: Duplex): Promise<void> {
+    const path = withArgument('/attach', { line: `${method} ${url} HTTP/1.1`, headers })
+    try {
+      await pipeline(await this.#options.link.read('POST', path, socket), socket)
+    } catch {
+      socket.destroy()
+    }
+  }
+
+  async #forward(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { link, rules } = this.#options
+    const { method = 'GET', url = '' } = request
+    const route = `${method} ${url.split('?')[0]}`
+    const left = new AbortController()
+    response.once('close', () => left.abort())
+    const sent = await text(request)
+    const body: unknown = sent === '' ? undefined : JSON.parse(sent)
+    // "Remember this for all jobs?" changes a setting, and those stay on this machine.
+    if (route === 'PUT /v1/privacy')
+      return void response.end(JSON.stringify(await rules.saveOnly((body as { only: string }).only)))
+    const upload = SUBMISSION.test(route) ? await this.#upload(body as Submission, left.signal) : undefined
+    const answer = await link.send(method, url, JSON.stringify(await this.#forHost(route, body)), left.signal)
+    const headers = Object.fromEntries(Object.entries(answer.headers).filter(([name]) => name !== ':status'))
+    if (answer.headers['content-type']?.startsWith('application/json') !== true) {
+      response.writeHead(answer.status, headers).flushHeaders()
+      return await pipeline(answer.body, response)
+    }
+    const view = JSON.parse(await text(answer.body)) as View
+    if (upload !== undefined) {
+      const notes = view.archive ?? view
+      notes.leftOut = [...upload.leftOut, ...(notes.leftOut ?? [])]
+      if (upload.warnings.size > 0) notes.uploadWarnings = [...upload.warnings, ...(notes.uploadWarnings ?? [])]
+    }
+    await this.#collect(route, view)
+    response.writeHead(answer.status, headers).end(this.#withLocalPaths(view))
+  }
+
+  async #forHost(route: string, body: unknown): Promise<unknown> {
+    const { rules, results } = this.#options
+    const { output, caBundle, jobs = [] } = (body ?? {}) as { output?: string; caBundle?: string; jobs?: JobContents[] }
+    if (caBundle !== undefined) throw notSent(`the CA bundle ${caBundle}`, 'log in to the host, and submit there')
+    // A user with a rule has chosen already.
+    if (route === 'POST /v1/privacy/check')
+      return {
+        jobs: jobs.length > 0 && (await rules.only()) === '' ? await Promise.all(jobs.map(withInputsAsData)) : []
+      }
+    if (output === undefined) return body
+    await checkResultFolder(output)
+    return { ...(body as object), output: await results.hostFolder(output) }
+  }
+
+  async #upload(body: Submission, signal: AbortSignal): Promise<Upload> {
+    const { link, rules, note } = this.#options
+    this.followCommand = undefined
+    const jobs = partsOf(body).map(({ job }) => job)
+    for (const job of jobs.filter(({ only }) => only === undefined)) {
+      const own = await rules.only()
+      if (own === '') break
+      job.only = strictest(own, (await link.call<{ only?: string }>('GET', '/v1/privacy')).only, link.host)
+    }
+    const upload = new Upload(link.root, signal)
+    await upload.add(body)
+    await rules.checkDatasets(jobs, [...upload.files])
+    const missing = await link.call<FileEntry[]>('POST', '/snapshots', JSON.stringify(upload.snapshots))
+    const size = bytes(missing.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0))
+    note(`uploading ${missing.length} of ${count(upload.files.size, 'file')} to ${link.host}, ${size}`)
+    await transferAll(missing, async (file) => {
+      await link.call('PUT', withArgument('/file', file), createReadStream(bytesOf(file.path), { signal }))
+    })
+    return upload
+  }
+
+  /** Downloads the results of a job, or of a workload that has ended. */
+  async #collect(route: string, { job, name, state, output }: View): Promise<void> {
+    const [, , kind = ''] = route.split('/')
+    if (FOLLOW[kind] === undefined || output === undefined) return
+    this.followCommand = `swarm ${FOLLOW[kind]} ${plain(job ?? name ?? '')}`
+    if (kind === 'jobs' ? !RESULT.test(route) : state === 'running') return
+    await this.#options.results.download(output).catch((cause: Error) => {
+      const problem = `the results could not be downloaded from ${this.#options.link.host}: ${plain(cause.message)}`
+      const hint = `they are still there; try again: ${this.followCommand}`
+      this.downloadFailure = new CliError(ExitCode.badResult, 'ERR_HOST_DOWNLOAD', problem, hint, { cause })
+      throw this.downloadFailure
+    })
+  }
+
+  #withLocalPaths(view: View): string {
+    const { link, results } = this.#options
+    const prefix = new RegExp(`${RegExp.escape(link.root)}/(?:results|${SNAPSHOTS_FOLDER})/[0-9a-f]{32}`, 'g')
+    const { output = '' } = view
+    const folder = output && results.localFolder(output)
+    return JSON.stringify(view, (_, value: unknown) => {
+      if (typeof value !== 'string') return value
+      const isResult = output !== '' && `${value}/`.startsWith(`${output}/`)
+      return isResult ? folder + value.slice(output.length) : value.replaceAll(prefix, '')
+    })
+  }
+}
+
+/** The host cannot tell which inputs are files, but must warn before strangers get them. */
+async function withInputsAsData(job: JobContents): Promise<JobContents> {
+  // The submission reports inputs that are wrong.
+  const files = inputFiles(await findSources(job.inputs, { from: job.from }).catch(() => []))
+  return { ...job, inputs: [], data: [...job.data, ...files.map(({ name, path }) => ({ name, path }))] }
+}

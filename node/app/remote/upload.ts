@@ -1,0 +1,214 @@
+/**
+ * Replaces the paths of a submission with those of snapshots on the host. The working directory, each dataset and a map's
+ * inputs get a snapshot each, named by its content, so that a re-run finds what is unchanged at the same path.
+ */
+import { createHash, hash } from 'node:crypto'
+import { createReadStream, existsSync, readFileSync, statSync } from 'node:fs'
+import { isAbsolute, join, relative } from 'node:path'
+import { bytesOf } from '../../files/archive/byte-names.ts'
+import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
+import { ARCHIVE_LIMITS } from '../../files/archive/limits.ts'
+import { selectEntries } from '../../files/archive/select.ts'
+import { leftOutOfSet, scan } from '../../files/data/scan.ts'
+import { readRequirementsFile } from '../../lease/environment/packages/requirements-file.ts'
+import { sendLine, takeSendLines } from '../../lease/environment/packages/supplied.ts'
+import { outputNote } from '../../workloads/base/output-note.ts'
+import {
+  filesOf,
+  filesOfPieces,
+  findSources,
+  inputFiles,
+  leftOutOfInputs
+} from '../../workloads/maps/inputs/sources.ts'
+import { resultPaths } from '../../workloads/maps/results/result-folder.ts'
+import { UsageError } from '../command/errors.ts'
+import { entriesBelow, entryAt } from './entries.ts'
+import type { Entry, Snapshots } from './wire.ts'
+
+export interface Job {
+  command: string[]
+  only?: string
+  image?: string
+  requirements?: string
+  packages?: { text: string }
+  data?: Array<{ name: string; path?: string }>
+}
+
+interface Folder {
+  dir: string
+  without?: string[]
+  alsoFrom?: string[]
+}
+
+interface Inputs {
+  inputs: string[]
+  from: string
+}
+
+type Variables = Record<string, string>
+type Program = Folder & { job: Job; env: Variables }
+
+/** The request for a job, a study, a map or a pipeline, as far as it names files. */
+export type Submission = { output: string; check?: { program?: string[] } } & (
+  | (Job & { source: Folder; env: Variables })
+  | Program
+  | (Program & Inputs)
+  | { file?: string; steps: Array<Program & { name: string; map?: Inputs }> }
+)
+
+interface Part {
+  job: Job
+  folder: Folder
+  env: Variables
+  map?: Inputs | undefined
+}
+
+export function partsOf(body: Submission): Part[] {
+  if ('steps' in body) return body.steps.map((step) => ({ job: step.job, folder: step, env: step.env, map: step.map }))
+  if ('source' in body) return [{ job: body, folder: body.source, env: body.env }]
+  return [{ job: body.job, folder: body, env: body.env, map: 'inputs' in body ? body : undefined }]
+}
+
+export function notSent(what: string, hint: string): UsageError {
+  return new UsageError(`${what} cannot be used with --on`, hint)
+}
+
+export class Upload {
+  readonly snapshots: Snapshots = {}
+  /** All files whose content would leave this machine. */
+  readonly files = new Set<string>()
+  readonly leftOut = new Set<string>()
+  readonly warnings = new Set<string>()
+  readonly #digests = new Map<string, string>()
+  readonly #root: string
+  readonly #signal: AbortSignal | undefined
+
+  constructor(root: string, signal?: AbortSignal) {
+    this.#root = root
+    this.#signal = signal
+  }
+
+  /** Changes all paths of the body but `output`. Nothing is sent yet. @throws UsageError, and errors about files */
+  async add(body: Submission): Promise<void> {
+    if (body.check?.program !== undefined) throw notSent('--compare', 'it would run on the host; use --tolerance')
+    const results = resultPaths(body.output, 'steps' in body ? body.steps : undefined)
+    const pipelineFile = 'steps' in body ? body.file : undefined
+    for (const part of partsOf(body)) {
+      const { job, folder } = part
+      const { dir } = folder
+      if (isAbsolute(job.image ?? ''))
+        throw notSent(`the image ${job.image}`, 'push it to a registry, and pass its name')
+      await this.#addPackages(job)
+      const apart = [...(await this.#addData(job)), ...(await this.#addInputs(part, results))]
+      apart.push(body.output)
+      if (!('source' in body)) {
+        for (const note of await outputNote(dir, body.output)) this.leftOut.add(note)
+      }
+      if (dir !== '') folder.dir = await this.#addProject(dir, [...(folder.without ?? []), ...apart])
+      folder.without = []
+      if (folder.alsoFrom) folder.alsoFrom = await Promise.all(folder.alsoFrom.map((one) => this.#addWhole(one)))
+      if (
+        'steps' in body &&
+        pipelineFile !== undefined &&
+        (body.file === pipelineFile || pipelineFile.startsWith(`${dir}/`))
+      )
+        body.file = join(folder.dir.slice(0, -dir.length) || this.#root, pipelineFile)
+    }
+  }
+
+  async #addProject(dir: string, without: string[]): Promise<string> {
+    const selection = await selectEntries(dir, { maxEntries: ARCHIVE_LIMITS.maxEntries, without, signal: this.#signal })
+    for (const note of selection.leftOut) this.leftOut.add(note)
+    for (const warning of selection.warnings) this.warnings.add(warning)
+    const paths = selection.entries.map(({ path }) => join(dir, path))
+    // The host needs their `!` lines, even if git ignores the files.
+    const folders = ['', ...selection.entries.flatMap(({ type, path }) => (type === 'folder' ? path : []))]
+    const rules = folders.map((path) => join(dir, path, '.swarmignore')).filter((file) => existsSync(file))
+    return join(await this.#snapshot([dir], [...paths, ...rules], false), dir)
+  }
+
+  async #addWhole(dir: string): Promise<string> {
+    const paths = (await entriesBelow(dir)).map(({ path }) => join(dir, path))
+    return join(await this.#snapshot([dir], paths, false), dir)
+  }
+
+  async #addPackages(job: Job): Promise<void> {
+    if (job.requirements !== undefined) {
+      const files = [job.requirements]
+      await readRequirementsFile(job.requirements, (path, namedIn) => {
+        if (readFileSync(namedIn, 'utf8').includes(path))
+          throw notSent(`the absolute path ${path} in ${namedIn}`, 'make it relative')
+        files.push(path)
+      })
+      job.requirements = join(await this.#snapshot([], files), job.requirements)
+    }
+    if (job.packages === undefined) return
+    const { text, sent } = takeSendLines(job.packages.text)
+    const lines = [text]
+    for (const { folder, copyOf } of sent) {
+      if (copyOf !== undefined) this.files.add(copyOf)
+      lines.push(sendLine({ folder: await this.#addWhole(folder) }))
+    }
+    job.packages.text = lines.join('\n')
+  }
+
+  /** Returns the paths of the datasets, which are no part of the working directory. */
+  async #addData({ data = [] }: Job): Promise<string[]> {
+    const roots: string[] = []
+    for (const set of data) {
+      const root = set.path ?? ''
+      if (!isAbsolute(root)) continue
+      const found = await scan(root)
+      const files = statSync(root).isFile() ? [root] : found.map(({ path }) => join(root, path))
+      set.path = join(await this.#snapshot([], files), root)
+      for (const note of await leftOutOfSet(root)) this.leftOut.add(`of the dataset ${set.name} (${root}): ${note}`)
+      roots.push(root)
+    }
+    return roots
+  }
+
+  /** Returns the files that only their own piece gets. */
+  async #addInputs({ map, job, env }: Part, results: string[]): Promise<string[]> {
+    if (map === undefined || map.inputs.some((word) => word.startsWith('job:'))) return []
+    const place = { from: map.from, results }
+    const sources = await findSources(map.inputs, { ...place, warn: (warning) => this.warnings.add(warning) })
+    for (const note of await leftOutOfInputs(map.inputs, place)) this.leftOut.add(note)
+    const snapshot = await this.#snapshot([map.from], filesOf(sources))
+    map.from = join(snapshot, map.from)
+    // The host lacks the rules that chose among a pattern's matches, so it gets the names.
+    const words: string[][] = []
+    for (const word of map.inputs) {
+      const files = inputFiles(await findSources([word], place))
+      words.push(
+        files.length === 0
+          ? [word]
+          : files.map((file) => `${file.word === undefined ? '' : './'}${relative(place.from, file.path)}`)
+      )
+    }
+    map.inputs = words.flat()
+    return filesOfPieces(sources, job.command, env)
+  }
+
+  /** Returns the directory on the host that stands for `/`. */
+  async #snapshot(folders: string[], paths: string[], followsLinks = true): Promise<string> {
+    const entries: Entry[] = folders.map((path) => ({ type: 'folder', path }))
+    for (const path of new Set(paths)) {
+      const entry = await entryAt(path, followsLinks)
+      entries.push(entry.type === 'file' ? { ...entry, sha256: await this.#digestOf(path) } : entry)
+      if (entry.type === 'file') this.files.add(path)
+    }
+    const id = hash('sha256', JSON.stringify(entries)).slice(0, 32)
+    this.snapshots[id] = entries
+    return join(this.#root, SNAPSHOTS_FOLDER, id)
+  }
+
+  async #digestOf(path: string): Promise<string> {
+    const known = this.#digests.get(path)
+    if (known !== undefined) return known
+    const digest = createHash('sha256')
+    for await (const chunk of createReadStream(bytesOf(path), { signal: this.#signal })) digest.update(chunk as Buffer)
+    const sha256 = digest.digest('hex')
+    this.#digests.set(path, sha256)
+    return sha256
+  }
+}

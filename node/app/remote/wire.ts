@@ -1,0 +1,44 @@
+/** What both ends of `--on` agree on. They speak HTTP/2 over the standard input and output of one ssh session. */
+
+/** Begins the host's first line. Anything before it comes from the shell's startup files. */
+export const GREETING = 'swarm-remote-1 '
+
+export interface Greeting {
+  /** Of the running node. */
+  version: string
+  /** The directory for snapshots and results. */
+  root: string
+}
+
+/** Large enough to fill a fast link with a long round trip. */
+export const WINDOW_BYTES = 16 << 20
+export const SESSION_OPTIONS = { maxSessionMemory: 1024, settings: { initialWindowSize: WINDOW_BYTES } }
+
+export type Entry =
+  | { type: 'folder'; path: string }
+  | { type: 'link'; path: string; target: string }
+  | { type: 'file'; path: string; sizeBytes: number; mode: number; mtimeMs: number; sha256?: string }
+export type FileEntry = Extract<Entry, { type: 'file' }>
+
+/** The entries of snapshots by their IDs. Paths are the absolute ones of the user's machine. */
+export type Snapshots = Record<string, Entry[]>
+
+/** Requests that start a job or workload. */
+export const SUBMISSION = /^POST \/v1\/(?:jobs|maps|studies|steps)$/
+
+const PARALLEL_FILES = 32
+
+/** Transfers several files at a time, so that small ones do not cost a round trip each. */
+export async function transferAll<T>(files: readonly T[], transfer: (file: T) => Promise<void>): Promise<void> {
+  const queue = files.values()
+  const work = async (): Promise<void> => {
+    for (const file of queue) await transfer(file)
+  }
+  for (const worker of await Promise.allSettled(Array.from({ length: PARALLEL_FILES }, work)))
+    if (worker.status === 'rejected') throw worker.reason
+}
+
+/** JSON also carries file names that are not UTF-8. */
+export function withArgument(path: string, argument: unknown): string {
+  return `${path}?json=${encodeURIComponent(JSON.stringify(argument))}`
+}
