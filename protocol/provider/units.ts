@@ -79,8 +79,15 @@ export function absenceFor(turn: Turn, requester: PeerId): Pick<Bid, 'absence'> 
 
 /** Whether a lease has been without its requester for too long. An Award that needs its units ends it. */
 export function isOrphan(turn: Turn, row: LeaseRow): boolean {
+  if (row.phase === LeasePhase.running) return isPastCap(turn, row)
   if (row.phase !== LeasePhase.lapsed || row.commit === undefined) return false
   return unsignedMs(turn, row) >= survivesAbsenceMs(row.commit.terms, row.grant.absence)
+}
+
+/** Members renew each other's leases, which therefore never lapse. The owner's cap applies to them too. */
+function isPastCap(turn: Turn, { lease, grant, requester, startedMono }: LeaseRow): boolean {
+  if (!grant.absence?.maxMs || grant.payment !== undefined || startedMono === undefined) return false
+  return turn.at.monoMs - Math.max(startedMono, turn.member(lease).heard[requester] ?? 0) >= grant.absence.maxMs
 }
 
 /** Zero usage, for a lease that is not billed. Undefined if the lease never started. */

@@ -206,7 +206,14 @@ function entered(live: JobLive, job: Job): JobLive {
     }
   }
   if (job.state === JobState.awarding)
-    return { ...live, refused: {}, unreachable: [], grants: {}, ...(live.demanded && { demanded: undefined }) }
+    return {
+      ...live,
+      refused: {},
+      unreachable: [],
+      grants: {},
+      ...(live.demanded && { demanded: undefined }),
+      ...(live.unreachableSinceAt !== undefined && { unreachableSinceAt: undefined })
+    }
   return live
 }
 

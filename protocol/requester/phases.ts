@@ -87,7 +87,8 @@ export function phaseMs(state: RequesterState, job: Job, context: RequesterConte
     fetching: REFETCH_MS,
     // A restart waits for the reachable members to end, so it allows for their grace period.
     salvaging: SALVAGE_MS + (job.again === true ? (terms.graceMs ?? 0) : 0),
-    ended: Math.max(terms.retentionMs, ANSWER_TTL_MS)
+    // A provider that has missed a cancellation may return at any time in the term, and must get its Release then.
+    ended: Math.max(terms.retentionMs, ANSWER_TTL_MS, terms.unattended === true ? terms.termMs : 0)
   }
   return limits[job.state]
 }

@@ -46,7 +46,7 @@ import { onProgress } from './running/progress.ts'
 import type { RequesterRecord } from './records.ts'
 import { restartJobs } from './restart.ts'
 import { onHeartbeat, onRenewAsk, onStarted, renewLeases, renewOverdue } from './running/running.ts'
-import { noteSlowLead, onHeard, onLeadOverdue, watchMembers, witnesses } from './running/silence.ts'
+import { awaitStart, noteSlowLead, onHeard, onLeadOverdue, watchMembers, witnesses } from './running/silence.ts'
 import { noteIfBack } from './running/unreachable.ts'
 import { initialRequester, type RequesterState } from './state.ts'
 import { replaceMember } from './running/replace.ts'
@@ -244,7 +244,7 @@ const ON_PHASE_OVER: Readonly<Record<JobState, ForJob>> = Object.freeze({
   planned: onPlanStale,
   awarding: onAwardTimeout,
   committing: onCommitTimeout,
-  forming: onFormingTimeout,
+  forming: (turn, job) => (awaitStart(turn, job) ? undefined : onFormingTimeout(turn, job)),
   withdrawing: (turn, job) => finishing.attemptOver(turn, job, outcomeOf(EndCause.released, '')),
   running: (turn, job) =>
     onLeadOverdue(turn, job, EndCause.termOver, job.stopAsked ? 'it did not stop in time' : 'its term is over'),

@@ -84,7 +84,7 @@ export interface JobFields {
   after?: string | Array<string> | undefined
   /** if all matching providers are busy, stay queued for up to this long */
   wait?: string | undefined
-  /** timeout for collecting bids (bids=3s), installing packages and transferring files (prepare, estimated by the providers), starting the program (start=60s), or running while your node is offline (orphan=10m); the values shown are the defaults */
+  /** timeout for collecting bids (bids=3s), installing packages and transferring files (prepare, estimated by the providers), starting the program (start=60s), or running while your node is offline (orphan=10m, longer with friends); the values shown are the defaults */
   timeouts?:
     | {
         /** timeout for collecting bids (default: 3s) */
@@ -93,7 +93,7 @@ export interface JobFields {
         prepare?: string | undefined
         /** timeout from lease to program start, in addition to the preparation time (default: 60s) */
         start?: string | undefined
-        /** how long providers keep the job running while your node is offline (default: 10m) */
+        /** how long the job survives while your node and its providers cannot reach each other (default: 10m; with friends, the time limit of a job that cannot restart) */
         orphan?: string | undefined
       }
     | undefined

@@ -68,7 +68,7 @@ export const PHASES = {
   ),
   orphan: field(
     time('1s', formatDuration(TERMS_BOUNDS.orphanMs[1])),
-    'how long providers keep the job running while your node is offline (default: 10m)'
+    'how long the job survives while your node and its providers cannot reach each other (default: 10m; with friends, the time limit of a job that cannot restart)'
   )
 }
 
@@ -294,7 +294,7 @@ export const JOB_FIELDS = {
   }),
   timeout: field(
     kinds.times(PHASES),
-    'timeout for collecting bids (bids=3s), installing packages and transferring files (prepare, estimated by the providers), starting the program (start=60s), or running while your node is offline (orphan=10m); the values shown are the defaults',
+    'timeout for collecting bids (bids=3s), installing packages and transferring files (prepare, estimated by the providers), starting the program (start=60s), or running while your node is offline (orphan=10m, longer with friends); the values shown are the defaults',
     { topic: 'time', inFiles: 'timeouts', page: '#timeouts' }
   ),
   grace: field(

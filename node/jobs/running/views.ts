@@ -135,8 +135,10 @@ function projectChange({ plan }: Job): string | undefined {
   return 'the project itself is not installed on providers with Swarm 0.3.0 or older'
 }
 
+const AWAITS_LEAD: readonly JobState[] = [JobState.forming, JobState.running, JobState.finishing, JobState.fetching]
+
 function unreachableView({ state }: Job, { unreachableSinceAt }: JobLive): Pick<JobView, 'unreachableSinceAt'> {
-  const isAwaited = state === JobState.running || state === JobState.finishing || state === JobState.fetching
+  const isAwaited = AWAITS_LEAD.includes(state)
   return isAwaited ? given({ unreachableSinceAt }) : {}
 }
 

@@ -19,6 +19,7 @@ import type { Turn } from '../turn.ts'
 import { checkedOutcome, takeResultSync } from './sync.ts'
 import { isOriginal } from '../../messages/roster.ts'
 import { hasNewLead } from './amendment.ts'
+import { awaitsDownload } from './unreachable.ts'
 import { takeScalarSummary } from './scalars.ts'
 
 /** States in which an attempt may end without ending its job. */
@@ -112,6 +113,11 @@ export function onResultFetched(turn: Turn, report: Extract<Report, { type: 'res
     return acknowledgeResult(turn, turn.job(job.job))
   }
   if (job.state !== JobState.fetching) return
+  const gang = gangOf(job)
+  if (isWorthIt && gang?.terms.unattended === true) {
+    askStatus(turn, job)
+    if (awaitsDownload(turn, job, gang)) return
+  }
   const { fetches } = turn.live(job.job)
   if (isWorthIt && fetches + 1 < MAX_FETCHES) {
     if (fetches === 0) return turn.scheduleRepeat(job.job, true)

@@ -81,7 +81,26 @@ export function noteSlowLead(turn: Turn, peer: PeerId): void {
 export function onLeadOverdue(turn: Turn, job: Job, cause: EndCause, detail: string): void {
   if (awaitsLead(turn, job) || hasJustWoken(turn, job) || mayHaveTimeLeft(turn, job))
     return turn.timer(WATCH_EVERY_MS, job.job, 'phase')
-  loseLead(turn, job.job, cause, detail)
+  // Nobody knows whether a silent lead's program reached its time limit.
+  const isSilent = gangOf(job)?.maxSilenceMs !== undefined && turn.live(job.job).unreachableSinceAt !== undefined
+  loseLead(turn, job.job, isSilent ? EndCause.driverLost : cause, detail)
+}
+
+/**
+ * Extends the overdue start of an unattended job while this peer seems to be offline, since the program may be running.
+ * Once other providers have answered for a minute and the lead has not, the job moves. Returns whether it waits.
+ */
+export function awaitStart(turn: Turn, job: Job): boolean {
+  const gang = gangOf(job)
+  if (gang?.terms.unattended !== true) return false
+  if (!awaitsLead(turn, job) && !hasJustWoken(turn, job)) return false
+  const { monoMs } = turn.at
+  if (seemsCutOff(turn, job, gang, true)) turn.updateLive(job.job, { cutOffMonoMs: monoMs })
+  else if (monoMs - turn.live(job.job).cutOffMonoMs > LOST_ALL_MS && !hasJustWoken(turn, job)) return false
+  askStatus(turn, job)
+  askWitnesses(turn, job, MAX_WITNESSES)
+  turn.timer(HEARD_MS, job.job, 'phase')
+  return true
 }
 
 /**

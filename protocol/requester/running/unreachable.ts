@@ -3,6 +3,7 @@ import { FINISH_MS, LOST_MS } from '../../limits.ts'
 import type { Message, Signed } from '../../messages/messages.ts'
 import { type Gang, gangOf, type Job } from '../job.ts'
 import { isPaid } from '../payment/accounts.ts'
+import { JobState } from '../job-states.ts'
 import type { Turn } from '../turn.ts'
 
 /** For this long, silence alone does not end the job. Paid leases end without renewals. */
@@ -26,11 +27,21 @@ export function noteIfUnreachable(turn: Turn, job: Job, gang: Gang): void {
 
 /** Any message from the lead about the job shows that it is back. */
 export function noteIfBack(turn: Turn, { from, body }: Signed<Message>): void {
-  if (!('job' in body) || turn.state.live[body.job]?.unreachableSinceAt === undefined) return
-  const job = turn.job(body.job)
-  if (gangOf(job)?.driver !== from) return
+  const job = 'job' in body ? turn.state.jobs[body.job] : undefined
+  if (job?.spec.outlastsSilence === undefined) return
+  const gang = gangOf(job)
+  // There are no regular heartbeats before the start or after the end.
+  const isQuiet = job.state === JobState.forming || job.state === JobState.fetching
+  if (isQuiet && gang?.terms.unattended === true && job.plan.some(({ peer }) => peer === from))
+    turn.hear(job.job, [from])
+  if (gang?.driver !== from || turn.live(job.job).unreachableSinceAt === undefined) return
   turn.hear(job.job, [from], { unreachableSinceAt: undefined, leadBackMonoMs: turn.at.monoMs })
   turn.emit(job, 'job:reachable', { peer: from })
+}
+
+/** Whether files are missing only because their lead is out of reach. One in reach repeats its Result. */
+export function awaitsDownload(turn: Turn, job: Job, gang: Gang): boolean {
+  return leadSilentMs(turn, job, gang) > FINISH_MS && awaitsLead(turn, job)
 }
 
 /** Whether an overdue job may have ended well at a lead that could not report it yet. */

@@ -13,7 +13,7 @@ export const jobs = {
     kind: kinds.duration(10_000),
     default: DEFAULT_TERMS.orphanMs,
     description:
-      'How long a job can run while its requester is offline before a provider may stop it; providers allow at most one hour'
+      'How long a job can run while its requester is offline before a provider may stop it; at most one hour. With the default, friends keep a job that cannot restart until its time limit'
   }),
   measureGpus: setting<boolean>({
     kind: kinds.boolean,

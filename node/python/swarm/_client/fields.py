@@ -103,8 +103,8 @@ class Fields(TypedDict, total=False):
     # if all matching providers are busy, stay queued for up to this long
     wait: Time
     # timeout for collecting bids (bids=3s), installing packages and transferring files (prepare, estimated by the
-    # providers), starting the program (start=60s), or running while your node is offline (orphan=10m); the values
-    # shown are the defaults
+    # providers), starting the program (start=60s), or running while your node is offline (orphan=10m, longer with
+    # friends); the values shown are the defaults
     timeouts: Mapping[str, Time]
     # grace period for the program to save its work when it is stopped (default: 30s)
     grace: Time
