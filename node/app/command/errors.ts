@@ -1,6 +1,6 @@
 /** CLI errors, their output and their exit codes. */
 import { SwarmError } from '../../../protocol/errors.ts'
-import { describeError, type ErrorBody } from '../schema/errors.ts'
+import { describeError, type ErrorBody, JOB_UNREACHABLE } from '../schema/errors.ts'
 import { ExitCode, exitCodeName } from './exit-codes.ts'
 import type { Output } from '../terminal/output.ts'
 
@@ -68,12 +68,16 @@ function firstOf(error: unknown): unknown {
   return error instanceof SuppressedError ? firstOf(error.suppressed) : error
 }
 
+function exitCodeFor(code: string): ExitCode {
+  if (code === JOB_UNREACHABLE) return ExitCode.lost
+  return USAGE_CODES.has(code) ? ExitCode.usage : ExitCode.internal
+}
+
 /** Describes any error, and picks its exit code. */
 export function describeFailure(thrown: unknown): ErrorReport {
   const error = firstOf(thrown)
   const { body } = describeError(error)
-  const fallback = USAGE_CODES.has(body.code) ? ExitCode.usage : ExitCode.internal
-  const exitCode = error instanceof CliError ? error.exitCode : fallback
+  const exitCode = error instanceof CliError ? error.exitCode : exitCodeFor(body.code)
   return { ...body, exitCode, exit: exitCodeName(exitCode) }
 }
 

@@ -100,3 +100,14 @@ test('the plan shows the links that are known, and says if others are not', (t) 
   t.regex(planTable(sink, linked, []), /LINK.*\n.*38 Mbit\/s, 41 ms/)
   t.deepEqual(planNotes({}, rows, false), [])
 })
+
+test('the plan states the shortest time that a member keeps the job without this machine', (t) => {
+  const rows = [
+    row('friend', 0),
+    { ...row('older', 0), survivesAbsenceMs: 3_600_000 },
+    { ...row('capped', 0), survivesAbsenceMs: 7_200_000 },
+    { ...row('stranger', 0, 'spare'), survivesAbsenceMs: 600_000 }
+  ]
+  t.regex(planNotes({}, rows, false).join(), /^the job survives 1 h without this machine/)
+  t.deepEqual(planNotes({}, rows.slice(0, 1), false), [])
+})

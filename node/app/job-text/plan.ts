@@ -109,11 +109,21 @@ function splitNotes({ tokenRate, trustsMembers }: Partial<LogEvent>, rows: reado
   })
 }
 
+/** Empty if the job is safe for its whole time limit. */
+function absenceLines(rows: readonly PlanRow[]): string[] {
+  const chosen = rows.filter(({ role }) => role === 'member')
+  const ms = Math.min(...chosen.map(({ survivesAbsenceMs = Infinity }) => survivesAbsenceMs))
+  // The cost lines state the shorter limit of a paid job.
+  if (ms === Infinity || chosen.some(({ payment }) => payment !== undefined)) return []
+  return [`the job survives ${duration(ms)} without this machine; after that, it may be stopped`]
+}
+
 /** The notes printed with a plan. `isElastic` means that the job may restart after losing a provider. */
 export function planNotes(planned: Partial<LogEvent>, rows: readonly PlanRow[], isElastic: boolean): string[] {
   const { egress, data, driver, sync } = planned as Record<string, unknown>
   return [
     ...costLines(rows, isElastic),
+    ...absenceLines(rows),
     ...(egress === 'internet' ? ['the program has internet access through these providers'] : []),
     ...sandboxLines(rows.filter(({ role }) => role === 'member' || role === 'spare')).map(
       (line) => `${line}; see --isolation`

@@ -14,6 +14,7 @@ import { inToolWords } from './tool-words.ts'
 import { withRelation } from '../job-text/plan.ts'
 import { totalCost } from '../job-text/cost.ts'
 import { obstacleIn } from '../../../protocol/requester/payment/obstacles.ts'
+import { unreachableText } from '../../core/text/unreachable.ts'
 
 /** Longer log lines are truncated. */
 const MAX_LINE_CHARS = 4000
@@ -87,6 +88,8 @@ function stateText(view: JobView): string {
   if (view.dryRun === true) return 'is a dry run, which starts nothing'
   if (phase === JobPhase.ended && outcome !== undefined)
     return `has ended: ${outcomeText(view, outcome)} (exit code ${exitCodeOf(outcome, startedAt !== undefined)})`
+  if (view.unreachableSinceAt !== undefined)
+    return `has been ${unreachableText(view.unreachableSinceAt)}, and may still be running on ${where}`
   if (phase === JobPhase.finishing) return `has ended on ${where}, and its files are being downloaded`
   if (phase === JobPhase.running) {
     const report = progress === undefined ? '' : `; its program reports ${metricsText(progress)}`

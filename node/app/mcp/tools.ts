@@ -18,6 +18,8 @@ import { serve, serviceLine, ServeShape, servicesOf, serviceText } from './servi
 import { lookUntil, type Session } from './session.ts'
 import { poolLine, unitCounts, withoutPoolProviders } from '../format/pools.ts'
 import { formatAmount } from '../../core/text/money.ts'
+import { whileReachable } from '../connection/unreachable.ts'
+import { CANCELED_UNHEARD } from '../../core/text/unreachable.ts'
 
 /** Clients time out after a minute, and some show no progress until then. */
 const MAX_WAIT_SECONDS = 50
@@ -126,11 +128,12 @@ const TOOLS = {
         return await serviceText(client, service)
       }
       const job = await jobNamed(client, id)
-      await lookUntil(forMs, signal, async () => {
+      const hasEnded = async (): Promise<boolean> => {
         const view = await viewOf(client, job)
         tell(jobLine(view))
         return view.phase === 'ended'
-      })
+      }
+      await whileReachable(client, [job], (over) => lookUntil(forMs, AbortSignal.any([signal, over]), hasEnded))
       return await jobText(client, job, 20)
     }
   }),
@@ -177,7 +180,8 @@ const TOOLS = {
         return `service ${service} is stopped`
       }
       const job = await jobNamed(client, id)
-      await answer(client.jobs[':job'].stop.$post({ param: { job } }))
+      const { unreachableSinceAt } = await answer(client.jobs[':job'].stop.$post({ param: { job } }))
+      if (unreachableSinceAt !== undefined) return `${job} is canceled; ${inToolWords(CANCELED_UNHEARD)}`
       await lookUntil(10_000, signal, async () => (await viewOf(client, job)).phase === 'ended')
       return await jobText(client, job, 0)
     }

@@ -10,6 +10,9 @@ export interface ErrorBody {
   hint: string
 }
 
+/** The code with which a wait ends although its job may continue. */
+export const JOB_UNREACHABLE = 'ERR_JOB_UNREACHABLE'
+
 /** An error with its own status and hint. */
 export class ApiError extends SwarmError {
   readonly status: ContentfulStatusCode

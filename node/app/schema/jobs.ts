@@ -270,10 +270,19 @@ export const JobsQuery = z.object({
   plans: Flag.optional(),
   id: z.string().max(18).optional()
 })
-export const LogsQuery = z.object({ offset: Whole.optional(), follow: Flag.optional(), marks: Flag.optional() })
+const KeepWaiting = Flag.optional().describe('do not fail when the job has been unreachable for ten minutes')
+export const LogsQuery = z.object({
+  offset: Whole.optional(),
+  follow: Flag.optional(),
+  marks: Flag.optional(),
+  keepWaiting: KeepWaiting
+})
 /** `peer` is the provider whose folder has the file. */
 export const FileQuery = z.object({ peer: z.string(), path: z.string().min(1).max(4096), limit: Whole.optional() })
-export const WaitQuery = z.object({ until: z.enum(['planned', 'running', 'ended']).optional() })
+export const WaitQuery = z.object({
+  until: z.enum(['planned', 'running', 'ended']).optional(),
+  keepWaiting: KeepWaiting
+})
 export const AttachQuery = z.object({ program: z.enum(['shell', 'ssh']), rank: Whole.optional() })
 export const EventsQuery = z.object({ job: z.string().optional(), sinceAt: Whole.optional() })
 export const GivenTakenQuery = z.object({ sinceAt: Whole.optional() })

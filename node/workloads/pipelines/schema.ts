@@ -16,6 +16,7 @@ export const StepSchema = z.object({
   provider: z.string().optional(),
   output: z.string().optional(),
   pieces: z.object({ pieces: Count, done: Count, failed: Count }).optional(),
+  unreachableSinceAt: Count.optional().describe('set while its job is unreachable'),
   startedAt: Count.optional(),
   endedAt: Count.optional()
 })

@@ -22,7 +22,7 @@ export function viewOf(
     const view = jobId === undefined || step.phase !== StepPhase.running ? undefined : jobOf(jobId)
     return {
       ...{ name: step.name, phase, ...given({ provider, output: step.output, startedAt, endedAt, pieces }) },
-      ...given({ job: jobId, provider: view && providerOf(view) }),
+      ...given({ job: jobId, provider: view && providerOf(view), unreachableSinceAt: view?.unreachableSinceAt }),
       after: [...new Set([...step.after, ...readBy(step)])],
       doing: view?.phase ?? '',
       reason: waitingText(step.job, view, jobs) || reason,

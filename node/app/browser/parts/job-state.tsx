@@ -1,8 +1,11 @@
 /** In which state a job is, in a word. */
 import type { JSX } from 'preact'
 import type { JobView } from '../../../jobs/job.ts'
+import { unreachableText } from '../../../core/text/unreachable.ts'
 
-export function JobState({ job: { phase, outcome, waiting, startedAt, dryRun } }: { job: JobView }): JSX.Element {
+export function JobState({ job }: { job: JobView }): JSX.Element {
+  const { phase, outcome, waiting, startedAt, dryRun, unreachableSinceAt } = job
+  if (unreachableSinceAt !== undefined) return <span class="state warn">{unreachableText(unreachableSinceAt)}</span>
   if (phase !== 'ended' || outcome === undefined) {
     const isWaiting = waiting !== undefined || phase === 'waiting'
     return <span class={`state ${phase === 'running' ? 'good' : 'rest'}`}>{isWaiting ? 'waiting' : phase}</span>

@@ -67,7 +67,9 @@ async function followLog(
   signal: AbortSignal
 ): Promise<void> {
   const read = (follow: 'true' | 'false'): AsyncIterable<Uint8Array> =>
-    bytes(client.jobs[':job'].logs.$get({ param: { job }, query: { follow } }, { init: { signal } }))
+    bytes(
+      client.jobs[':job'].logs.$get({ param: { job }, query: { follow, keepWaiting: 'true' } }, { init: { signal } })
+    )
   let oldBytes = 0
   for await (const piece of read('false')) oldBytes += piece.length
   session.search()

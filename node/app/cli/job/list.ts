@@ -13,6 +13,7 @@ import { ago, duration } from '../../format/units.ts'
 import { printJson, type Sink } from '../../terminal/output.ts'
 import { ifGiven, time, whole } from '../../submit/job/values.ts'
 import { poolWaitText } from '../../../core/text/waiting-for-busy.ts'
+import { unreachableText } from '../../../core/text/unreachable.ts'
 
 /** How many jobs are shown unless the user says otherwise. */
 const SHOWN = 20
@@ -124,8 +125,9 @@ async function askFor(client: ApiClient, query: JobQuery, limit: number): Promis
 
 /** A job's phase or, after its end, the cause of the end. */
 export function stateOf({ colors }: Pick<Sink, 'colors'>, view: JobView): string {
-  const { phase, outcome, held } = view
+  const { phase, outcome, held, unreachableSinceAt } = view
   if (isDryRun(view)) return 'dry run'
+  if (unreachableSinceAt !== undefined) return colors.yellow(unreachableText(unreachableSinceAt))
   if (held !== undefined) return colors.red('failed, sandbox kept')
   if (phase !== 'ended' || outcome === undefined) return colors.cyan(phase)
   const { cause, exitCode } = outcome

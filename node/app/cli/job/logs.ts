@@ -5,6 +5,7 @@ import { UsageError } from '../../command/errors.ts'
 import type { Sink } from '../../terminal/output.ts'
 import { jobLogPrinter, type LogForm } from '../../job-text/labels.ts'
 import { connectToJob } from '../../connection/resolve-job.ts'
+import { hasTerminal, whileReachable } from '../../connection/unreachable.ts'
 
 export interface LogsFlags {
   follow?: true
@@ -31,11 +32,12 @@ export async function printLog(
   const param = { job }
   let view = await answer(client.jobs[':job'].$get({ param }))
   const printer = jobLogPrinter(out, () => view, form)
-  const query = { follow: follow ? ('true' as const) : ('false' as const) }
-  for await (const chunk of bytes(client.jobs[':job'].logs.$get({ param, query }))) {
-    // Another attempt may have begun.
-    if (view.phase !== 'ended') view = await answer(client.jobs[':job'].$get({ param }))
-    printer.write(chunk)
-  }
-  printer.end()
+  const query = { follow: follow ? 'true' : 'false', keepWaiting: 'true' } as const
+  await whileReachable(client, follow && !hasTerminal() ? [job] : [], async (signal) => {
+    for await (const chunk of bytes(client.jobs[':job'].logs.$get({ param, query }, { init: { signal } }))) {
+      // Another attempt may have begun.
+      if (view.phase !== 'ended') view = await answer(client.jobs[':job'].$get({ param }))
+      printer.write(chunk)
+    }
+  }).finally(() => printer.end())
 }

@@ -14,6 +14,12 @@ import { missingOutputs, printLeftBehind, printMissingOutputs } from '../../job-
 import { printJson, warn } from '../../terminal/output.ts'
 import { activeJobs } from './list.ts'
 import { listWorkloads, notAJob, stopRun, type Workload, workloadCommand } from './workloads.ts'
+import { CANCELED_UNHEARD } from '../../../core/text/unreachable.ts'
+import { within } from '../../../core/waiting.ts'
+import { GIVEN_UP } from '../../../../protocol/requester/losses.ts'
+
+/** How often a stopping job is checked for an unreachable provider. */
+const POLL_MS = 3000
 
 export interface StopFlags {
   wait: boolean
@@ -147,10 +153,14 @@ async function stopJob({ client, flags, output: { err } }: Stop, before: JobView
   }
   let view = await requestStop(client, job)
   if (flags.wait && view.phase !== 'ended') {
-    const isRunning = before.phase === 'running' && before.held === undefined
+    const isRunning = before.phase === 'running' && before.held === undefined && !isUnheard(before)
     const next = isRunning ? ': its program can save a checkpoint first, then its output is packed' : ''
     err.line(`stopping ${job}${next} …`)
-    view = await answer(client.jobs[':job'].wait.$get({ param, query: { until: 'ended' } }))
+    view = await untilEndedOrUnheard(client, job)
+  }
+  if (isUnheard(view)) {
+    err.line(`${job} is canceled; ${CANCELED_UNHEARD}`)
+    return view
   }
   if (view.phase !== 'ended') {
     err.line(`${job} is stopping`)
@@ -169,6 +179,25 @@ async function stopJob({ client, flags, output: { err } }: Stop, before: JobView
   printMissingOutputs(err, missingOutputs(result))
   printLeftBehind(err, result)
   return view
+}
+
+/** Whether the provider is silent, or was until this node gave up on it. */
+function isUnheard({ unreachableSinceAt, outcome }: JobView): boolean {
+  return unreachableSinceAt !== undefined || outcome?.detail.startsWith(GIVEN_UP) === true
+}
+
+async function untilEndedOrUnheard(client: ApiClient, job: string): Promise<JobView> {
+  const left = new AbortController()
+  const query = { until: 'ended', keepWaiting: 'true' } as const
+  const ended = answer(client.jobs[':job'].wait.$get({ param: { job }, query }, { init: { signal: left.signal } }))
+  try {
+    for (;;) {
+      const view = (await within(POLL_MS, ended)) ?? (await viewOf(client, job))
+      if (view.phase === 'ended' || isUnheard(view)) return view
+    }
+  } finally {
+    left.abort()
+  }
 }
 
 /** The job may have ended since it was found. */

@@ -174,7 +174,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
     return await printDryRun({ client, output, steps, job, needs })
   }
   const prompt = { socket: place.socket, terminal: given.terminal }
-  const watched = { ...prompt, client, output, steps, job, left: interrupt.signal, sinceAt, asks, needs }
+  const watched = { ...prompt, client, output, steps, job, left: interrupt.signal, sinceAt, asks, needs, ownsJob: true }
   return await (given.follow ?? watchJob)({ ...watched, isRawLog: given.isRawLog === true, stderr: given.stderr })
 }
 

@@ -23,6 +23,10 @@ import { noteForget } from '../../connection/forget-note.ts'
 import { chooseAudience, confirmSecrets } from '../../connection/strangers.ts'
 import { jobAddress } from '../../../files/data/address.ts'
 import { describeWorkload } from '../../submit/describe.ts'
+import { hasTerminal, isUnreachableError, whileReachable } from '../../connection/unreachable.ts'
+import { CANCELED_UNHEARD } from '../../../core/text/unreachable.ts'
+
+const FAILED_EXIT_CODE = 1
 
 /** @throws UsageError, CliError, and the node's errors */
 export async function runSteps(given: Invocation<RunFlags>): Promise<number> {
@@ -70,7 +74,21 @@ export async function startSteps(invocation: Invocation<RunFlags>, body: StepsBo
   const view = await withHubNotices(client, { data }, (text) => output.err.line(text), begin)
   printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
-  return await follow(client, output, view, flags.detach === true)
+  try {
+    return await follow(client, output, view, flags.detach === true)
+  } catch (error) {
+    if (!isUnreachableError(error)) throw error
+    return await giveUp(client, output, view.name)
+  }
+}
+
+/** Stops a pipeline whose step stays unreachable. For the script that waits, the step has failed. */
+async function giveUp(client: ApiClient, output: Output, name: string): Promise<number> {
+  warn(output.err, `stopping the pipeline because of a step: ${CANCELED_UNHEARD}; use --detach to outlast an outage`)
+  const view = await answer(client.steps[':steps'].stop.$post({ param: { steps: name } }))
+  if (output.json) printJson(output, view)
+  else output.err.line(`\n${summary(output.err, view)}`)
+  return FAILED_EXIT_CODE
 }
 
 /** Follows steps that were started earlier. */
@@ -97,9 +115,13 @@ async function follow(client: ApiClient, output: Output, first: StepsView, isDet
       'pipeline show': 'show its progress',
       'pipeline stop': 'stop it; finished steps are kept'
     },
-    next: async ({ name, version }, signal) => {
+    next: async ({ name, version, steps }, left) => {
       const asked = { param: { steps: name }, query: { since: String(version) } }
-      return await answer(client.steps[':steps'].wait.$get(asked, { init: { signal } }))
+      const silent = steps.filter((step) => step.unreachableSinceAt !== undefined).flatMap(({ job }) => job ?? [])
+      return await whileReachable(client, hasTerminal() ? [] : silent, async (over) => {
+        const signal = AbortSignal.any([left, over])
+        return await answer(client.steps[':steps'].wait.$get(asked, { init: { signal } }))
+      })
     },
     show(latest) {
       view = latest
@@ -127,5 +149,5 @@ async function follow(client: ApiClient, output: Output, first: StepsView, isDet
 /** 0 if all steps are done, and 1 if one has failed. */
 function exitCodeOf({ state }: StepsView): number {
   if (state === StepsState.stopped) return ExitCode.stopped
-  return state === StepsState.completed ? ExitCode.ok : 1
+  return state === StepsState.completed ? ExitCode.ok : FAILED_EXIT_CODE
 }

@@ -1,5 +1,6 @@
 /** Routes below `/v1/jobs`: the jobs that this node requested. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import type { HttpBindings } from '@hono/node-server'
 import { Hono } from 'hono'
 import type { TypedResponse } from 'hono/types'
 import type { LogEvent } from '../../../core/events/events.ts'
@@ -30,6 +31,7 @@ import { receiptJson } from '../../schema/receipts.ts'
 import { submitJob, submitDescribed } from '../left-out.ts'
 import { accept } from '../validate.ts'
 import { streamed, streamedEvents } from './streamed.ts'
+import { WaitLimit } from './wait-limit.ts'
 
 /** Years of jobs are too many for one text. */
 const JOBS_PER_WRITE = 200
@@ -37,6 +39,7 @@ const JOBS_PER_WRITE = 200
 export function jobRoutes(context: ApiContext) {
   const { node, dashboards, notebooks, explain } = context
   const job = accept('param', JobParam)
+  const waitLimit = new WaitLimit(node)
   return new Hono()
     .get('/', accept('query', JobsQuery), async (c) => {
       const { state: states, ...query } = c.req.valid('query')
@@ -75,15 +78,28 @@ export function jobRoutes(context: ApiContext) {
     .get('/:job/logs', job, accept('query', LogsQuery), async (c) => {
       const { job, phase } = await node.findJob(c.req.valid('param').job)
       const left = new AbortController()
-      const chunks = node.logs(job, { ...c.req.valid('query'), signal: left.signal })[Symbol.asyncIterator]()
+      const { keepWaiting, ...query } = c.req.valid('query')
+      const isLimited = query.follow === true && keepWaiting !== true
+      const overdue = isLimited ? waitLimit.errorOf(job) : undefined
+      if (overdue !== undefined && (await isEmpty(node.logs(job, { ...query, follow: false })))) throw overdue
+      const chunks = node.logs(job, { ...query, signal: left.signal })[Symbol.asyncIterator]()
       // The log of an ended job may be gone. Once the response has begun, it could not say so.
       const first = phase === JobPhase.ended ? await chunks.next() : undefined
       c.header('content-type', 'application/octet-stream')
-      return streamed(context, c, bytesOf(chunks, first), left)
+      // A clean end would pass for a complete log. After a broken connection, clients ask again and get the error.
+      const breakOff = (): void => void (c.env as HttpBindings | undefined)?.outgoing.destroy()
+      const parts = async function* (): AsyncGenerator<Uint8Array> {
+        using _watch = isLimited ? waitLimit.watch(job, breakOff) : undefined
+        yield* bytesOf(chunks, first)
+      }
+      return streamed(context, c, parts(), left)
     })
     .get('/:job/wait', job, accept('query', WaitQuery), async (c) => {
-      const { until } = c.req.valid('query')
-      const view = await node.wait(c.req.valid('param').job, { until, signal: c.req.raw.signal })
+      const { job } = c.req.valid('param')
+      const { until, keepWaiting } = c.req.valid('query')
+      const overdue = new AbortController()
+      using _watch = keepWaiting === true ? undefined : waitLimit.watch(job, (error) => overdue.abort(error))
+      const view = await node.wait(job, { until, signal: AbortSignal.any([c.req.raw.signal, overdue.signal]) })
       return c.json(await withPackageChanges(node, view))
     })
     .post('/:job/stop', job, async (c) => {
@@ -136,6 +152,11 @@ export function jobRoutes(context: ApiContext) {
 /** Messages and reports are most of the events of a long job. */
 function isOnRoad({ event }: LogEvent): boolean {
   return event.startsWith('job:') && event !== 'job:progress' && event !== 'job:scalars'
+}
+
+async function isEmpty(chunks: AsyncIterable<LogChunk>): Promise<boolean> {
+  for await (const { bytes } of chunks) if (bytes.length > 0) return false
+  return true
 }
 
 async function* bytesOf(chunks: AsyncIterator<LogChunk>, first?: IteratorResult<LogChunk>): AsyncGenerator<Uint8Array> {

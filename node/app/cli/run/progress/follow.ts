@@ -6,6 +6,7 @@ import type { LogEvent } from '../../../../core/events/events.ts'
 import type { JobView } from '../../../../jobs/job.ts'
 import { internalError } from '../../../command/errors.ts'
 import type { LogPrinter } from '../../../job-text/labels.ts'
+import { isUnreachableError } from '../../../connection/unreachable.ts'
 
 export interface FollowOptions {
   client: ApiClient
@@ -21,6 +22,8 @@ export interface FollowOptions {
   log: LogPrinter | undefined
   /** Whether the log keeps the marks around stderr. */
   marks?: boolean
+  /** Called if the job has been unreachable for too long. Unless it throws, the job is followed further. */
+  onOverdue?: (error: Error) => Promise<void>
 }
 
 /** The end of the log may arrive shortly after the event that the program ended. The event waits this long for it. */
@@ -83,9 +86,7 @@ export async function followJob(options: FollowOptions): Promise<JobView> {
   }
   try {
     const first = await readView()
-    const ended = answer(
-      client.jobs[':job'].wait.$get({ param, query: { until: 'ended' } }, { init: { signal: both } })
-    )
+    const ended = untilEnded(options, both)
     // Prevents an unhandled rejection while events are handled. `await ended` below throws the error.
     ended.catch(() => {})
     if (first.phase === 'ended') await handleAll(await pastEvents(options))
@@ -109,6 +110,20 @@ export async function followJob(options: FollowOptions): Promise<JobView> {
     throw signal.aborted ? error : nodeGoneError(error, job)
   } finally {
     over.abort()
+  }
+}
+
+async function untilEnded({ client, job, onOverdue }: FollowOptions, signal: AbortSignal): Promise<JobView> {
+  const wait = async (keepWaiting: 'true' | 'false'): Promise<JobView> =>
+    await answer(
+      client.jobs[':job'].wait.$get({ param: { job }, query: { until: 'ended', keepWaiting } }, { init: { signal } })
+    )
+  try {
+    return await wait('false')
+  } catch (error) {
+    if (!isUnreachableError(error)) throw error
+    await onOverdue?.(error)
+    return await wait('true')
   }
 }
 
@@ -137,7 +152,11 @@ async function copyLog(
   beforeWrite: () => Promise<void>
 ): Promise<void> {
   if (log === undefined) return
-  const query = { follow: 'true' as const, ...(marks === true ? { marks: 'true' as const } : {}) }
+  const query = {
+    follow: 'true' as const,
+    keepWaiting: 'true' as const,
+    ...(marks === true ? { marks: 'true' as const } : {})
+  }
   try {
     for await (const chunk of bytes(client.jobs[':job'].logs.$get({ param: { job }, query }, { init: { signal } }))) {
       await beforeWrite()

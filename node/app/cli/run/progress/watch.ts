@@ -29,6 +29,7 @@ import {
   resultPlace
 } from '../../../job-text/summary.ts'
 import { printUnfinished, unfinishedAdapter } from '../../../job-text/unfinished-adapter.ts'
+import { Outage } from './outage.ts'
 
 export interface WatchOptions extends Pick<BreakpointOptions, 'socket' | 'terminal'> {
   client: ApiClient
@@ -41,6 +42,8 @@ export interface WatchOptions extends Pick<BreakpointOptions, 'socket' | 'termin
   sinceAt: number
   /** Whether to ask before the plan is committed. */
   asks: boolean
+  /** Whether this command submitted the job. Without a terminal, it then cancels a job that stays unreachable. */
+  ownsJob?: boolean
   /** What the job asks for, if known. Needed for advice if no provider takes it. */
   needs?: Submission['needs']
   /** Whether the program's log is shown. Default: true. */
@@ -77,6 +80,7 @@ export async function watchJob(options: WatchOptions): Promise<number> {
   const { stderr } = options
   const merged = options.isRawLog === true ? asWritten(cleared) : jobLogPrinter(cleared, () => latest, 'labelled')
   const printer = stderr === undefined ? merged : byStream(merged, asWritten(stderr), hasRanks)
+  using outage = new Outage({ ...options, steps })
   try {
     const view = await followJob({
       client,
@@ -87,14 +91,16 @@ export async function watchJob(options: WatchOptions): Promise<number> {
       marks: stderr !== undefined,
       onView: (view) => {
         latest = view
+        outage.show(view)
       },
+      onOverdue: (error) => outage.onOverdue(error),
       onEvent: async (event, view, over) => {
         breakpoints.above(() => progress(event, view))
         if (ASKED_ABOUT.has(event.event) && options.asks) await confirm(event, view, over)
         options.onEvent?.(event, view)
       }
     }).finally(() => breakpoints.close())
-    return await printEnd(options, view)
+    return await printEnd(options, view, outage.hasCanceled)
   } catch (error) {
     if (!left.aborted) throw error
     steps.close()
@@ -109,7 +115,7 @@ export async function watchJob(options: WatchOptions): Promise<number> {
 }
 
 /** Prints the result, the receipts and any failure. */
-async function printEnd(options: WatchOptions, view: JobView): Promise<number> {
+async function printEnd(options: WatchOptions, view: JobView, isGivenUp: boolean): Promise<number> {
   const { client, output, steps, job } = options
   const { outcome } = view
   if (outcome === undefined) throw new Error(`${job} ended without an outcome`)
@@ -122,8 +128,10 @@ async function printEnd(options: WatchOptions, view: JobView): Promise<number> {
   const missing = hasRun(view) ? missingOutputs(result) : []
   // If the job failed, the exit code of that failure is more important.
   const isBadResult = missing.length > 0 && outcome.cause === EndCause.succeeded
-  const exitCode = isBadResult ? ExitCode.badResult : exitCodeOf(outcome, started)
-  const exit = isBadResult ? exitCodeName(exitCode) : exitNameOf(outcome, started)
+  // A script must see a lost provider, and not a stop that it never asked for.
+  const judged = isGivenUp && outcome.cause === EndCause.stopped ? { ...outcome, cause: EndCause.driverLost } : outcome
+  const exitCode = isBadResult ? ExitCode.badResult : exitCodeOf(judged, started)
+  const exit = isBadResult ? exitCodeName(exitCode) : exitNameOf(judged, started)
   const unfinished = await unfinishedAdapter(view, result)
   const { err } = output
   if (output.json)

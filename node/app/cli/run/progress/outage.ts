@@ -1,0 +1,58 @@
+/** Shows that a followed job is unreachable, and gives up on it if nobody is there to decide. */
+import { NodeErrorCode } from '../../../../core/errors.ts'
+import { CANCELED_UNHEARD, unreachableText } from '../../../../core/text/unreachable.ts'
+import type { JobView } from '../../../../jobs/job.ts'
+import { hasTerminal } from '../../../connection/unreachable.ts'
+import type { Steps } from '../../../format/steps.ts'
+import { answer, type ApiClient, NodeAnswerError } from '../../../http/client.ts'
+
+const REDRAW_MS = 1000
+
+interface OutageOptions {
+  client: ApiClient
+  job: string
+  steps: Steps
+  ownsJob?: boolean
+}
+
+export class Outage implements Disposable {
+  hasCanceled = false
+  readonly #options: OutageOptions
+  #sinceAt: number | undefined
+  #timer: NodeJS.Timeout | undefined
+
+  constructor(options: OutageOptions) {
+    this.#options = options
+  }
+
+  show({ unreachableSinceAt: sinceAt, phase }: JobView): void {
+    if (sinceAt === this.#sinceAt) return
+    const { steps, ownsJob } = this.#options
+    this.#sinceAt = sinceAt
+    clearInterval(this.#timer)
+    if (sinceAt === undefined) {
+      steps.now('')
+      if (phase === 'running') steps.note('the job is reachable again')
+      return
+    }
+    const limit = ownsJob === true && !hasTerminal() ? '; without a terminal, it is canceled after 10 min' : ''
+    steps.note(`the job has been ${unreachableText(sinceAt)}, and may still be running${limit}`)
+    this.#timer = setInterval(() => steps.now(unreachableText(sinceAt)), REDRAW_MS).unref()
+  }
+
+  /** @throws the node's error, if the job is another command's */
+  async onOverdue(error: Error): Promise<void> {
+    const { client, job, steps, ownsJob } = this.#options
+    if (hasTerminal()) return
+    if (ownsJob !== true) throw error
+    this.hasCanceled = true
+    steps.note(`canceling ${job}: ${CANCELED_UNHEARD}; use --detach for a job that should outlast an outage`)
+    await answer(client.jobs[':job'].stop.$post({ param: { job } })).catch((failure: unknown) => {
+      if (!(failure instanceof NodeAnswerError && failure.code === NodeErrorCode.jobNotRunning)) throw failure
+    })
+  }
+
+  [Symbol.dispose](): void {
+    clearInterval(this.#timer)
+  }
+}
