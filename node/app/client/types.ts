@@ -1106,6 +1106,8 @@ export interface StepsState extends WorkloadState {
           failed: number
         }
       | undefined
+    /** set while its job is unreachable */
+    unreachableSinceAt?: number | undefined
     startedAt?: number | undefined
     endedAt?: number | undefined
   }>
@@ -2567,7 +2569,12 @@ export interface Operations {
   /** Read the log from a byte offset */
   'GET /v1/jobs/:job/logs': {
     params: { job: string }
-    query?: { offset?: string | undefined; follow?: 'true' | 'false' | undefined; marks?: 'true' | 'false' | undefined }
+    query?: {
+      offset?: string | undefined
+      follow?: 'true' | 'false' | undefined
+      marks?: 'true' | 'false' | undefined
+      keepWaiting?: 'true' | 'false' | undefined
+    }
     answer: AsyncIterable<Uint8Array>
   }
   /** Get the metrics that the program reported over time, in at most 1,000 points */
@@ -2648,7 +2655,7 @@ export interface Operations {
   /** Wait until the job reaches the requested state */
   'GET /v1/jobs/:job/wait': {
     params: { job: string }
-    query?: { until?: 'planned' | 'running' | 'ended' | undefined }
+    query?: { until?: 'planned' | 'running' | 'ended' | undefined; keepWaiting?: 'true' | 'false' | undefined }
     answer: JobState
   }
   /** Stop a job */

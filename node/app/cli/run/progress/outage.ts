@@ -27,7 +27,7 @@ export class Outage implements Disposable {
 
   show({ unreachableSinceAt: sinceAt, phase }: JobView): void {
     if (sinceAt === this.#sinceAt) return
-    const { steps, ownsJob } = this.#options
+    const { steps } = this.#options
     this.#sinceAt = sinceAt
     clearInterval(this.#timer)
     if (sinceAt === undefined) {
@@ -35,8 +35,7 @@ export class Outage implements Disposable {
       if (phase === 'running') steps.note('the job is reachable again')
       return
     }
-    const limit = ownsJob === true && !hasTerminal() ? '; without a terminal, it is canceled after 10 min' : ''
-    steps.note(`the job has been ${unreachableText(sinceAt)}, and may still be running${limit}`)
+    steps.note(`the job has been ${unreachableText(sinceAt)}, and may still be running`)
     this.#timer = setInterval(() => steps.now(unreachableText(sinceAt)), REDRAW_MS).unref()
   }
 
