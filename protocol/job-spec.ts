@@ -40,6 +40,8 @@ export interface JobSpec {
    * restartable jobs, trials, replicas and dev sessions. Absent in jobs of older versions.
    */
   outlastsSilence?: boolean
+  /** The most money that all its leases may cost together. Default: only the monthly limit applies. */
+  maxCostMicro?: number
   times?: JobTimes
   /** @default fast */
   prefer?: Preference

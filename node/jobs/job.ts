@@ -123,6 +123,7 @@ export const OF_ONE_JOB = [
   'recipe',
   'notify',
   'replaceSlow',
+  'maxCostMicro',
   'after',
   'result'
 ] as const

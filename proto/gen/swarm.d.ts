@@ -3062,6 +3062,9 @@ export namespace swarm {
         /** Terms paysGrace. */
         paysGrace?: (boolean|null);
 
+        /** Terms advanceMs. */
+        advanceMs?: (number|null);
+
         /** Terms unattended. */
         unattended?: (boolean|null);
 
@@ -3132,6 +3135,9 @@ export namespace swarm {
 
             /** Terms paysGrace */
             paysGrace?: (boolean|null);
+
+            /** Terms advanceMs */
+            advanceMs?: (number|null);
 
             /** Terms unattended */
             unattended?: (boolean|null);

@@ -6075,6 +6075,7 @@ Terms.prototype.graceMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Terms.prototype.holdMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Terms.prototype.resultBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Terms.prototype.paysGrace = null;
+Terms.prototype.advanceMs = null;
 Terms.prototype.unattended = null;
 
 let $oneOfFields;
@@ -6082,6 +6083,12 @@ let $oneOfFields;
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Terms.prototype, "_paysGrace", {
 get: $util.oneOfGetter($oneOfFields = ["paysGrace"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Terms.prototype, "_advanceMs", {
+get: $util.oneOfGetter($oneOfFields = ["advanceMs"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -6120,6 +6127,8 @@ if (message.paysGrace != null && $Object.hasOwnProperty.call(message, "paysGrace
 writer.uint32(1040).bool(message.paysGrace);
 if (message.unattended != null && $Object.hasOwnProperty.call(message, "unattended"))
 writer.uint32(1080).bool(message.unattended);
+if (message.advanceMs != null && $Object.hasOwnProperty.call(message, "advanceMs"))
+writer.uint32(1120).uint64(message.advanceMs);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -6239,6 +6248,13 @@ if (wireType !== 0)
 break;
 message.paysGrace = reader.bool();
 message._paysGrace = "paysGrace";
+continue;
+}
+case 140: {
+if (wireType !== 0)
+break;
+message.advanceMs = reader.uint64();
+message._advanceMs = "advanceMs";
 continue;
 }
 case 135: {
@@ -6387,6 +6403,13 @@ if (message.paysGrace != null && $Object.hasOwnProperty.call(message, "paysGrace
 object.paysGrace = message.paysGrace;
 if (message.unattended != null && $Object.hasOwnProperty.call(message, "unattended"))
 object.unattended = message.unattended;
+if (message.advanceMs != null && $Object.hasOwnProperty.call(message, "advanceMs"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.advanceMs = typeof message.advanceMs === "number" ? $BigInt(message.advanceMs) : $util.Long.fromBits(message.advanceMs.low >>> 0, message.advanceMs.high >>> 0, true).toBigInt();
+else if (typeof message.advanceMs === "number")
+object.advanceMs = options.longs === $String ? $String(message.advanceMs) : message.advanceMs;
+else
+object.advanceMs = options.longs === $String ? $util.Long.prototype.toString.call(message.advanceMs) : options.longs === $Number ? new $util.LongBits(message.advanceMs.low >>> 0, message.advanceMs.high >>> 0).toNumber(true) : message.advanceMs;
 return object;
 };
 

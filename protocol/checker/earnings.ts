@@ -42,8 +42,8 @@ interface Work {
 }
 
 /**
- * I19: a lease never runs more than 60 s beyond its requester's signature. In a channel, a voucher with a deposit behind
- * it also covers all work but the last 60 s of each lease.
+ * I19: a lease never runs more than 60 s beyond its requester's signature or advance. In a channel, a voucher with a
+ * deposit behind it also covers all work but the last 60 s of each lease.
  */
 export function createUnpaidWorkRule(report: Report): Rule {
   const providers = new Map<string, Map<string, Work>>()
@@ -78,7 +78,7 @@ export function createUnpaidWorkRule(report: Report): Rule {
         return
       }
       if (line.event === 'sim:work-ended') work.untilMono = line.mono + line.graceMs
-      const unsignedMs = workedMs(work, line.mono) - work.signedMs
+      const unsignedMs = workedMs(work, line.mono) - Math.max(work.signedMs, work.lease.advanceMs ?? 0)
       const allowedMs = UNPAID_MS + ROUNDING_MS + (stalls.get(line.node) ?? 0)
       if (unsignedMs > allowedMs) report('I19', `${line.lease} ran ${unsignedMs} ms unpaid`, at)
       if (line.event === 'sim:usage-received') work.signedMs = Math.max(work.signedMs, line.unitMs / line.units)

@@ -13,6 +13,8 @@ export type PaidLease = {
   priceMicroPerGpuHour: number
   /** Undefined: it is billed in a statement. */
   channel: string | undefined
+  /** From its Commit, if it is billed in a statement. */
+  advanceMs?: number
 }
 
 /** A renewal, or a countersigned receipt. */

@@ -3,6 +3,7 @@ import { RefusalCode, type Requirements, type Versions } from '../messages/messa
 import { type Mismatch, mismatch } from './mismatch.ts'
 
 export const Feature = {
+  advance: 'advance',
   conda: 'conda',
   dev: 'dev',
   mpi: 'mpi',

@@ -53,7 +53,7 @@ function fullCommit(commit: Commit): Commit {
     relayCommit: signedSample('commit') as Signed<Commit>,
     amendment: { revision: 2, lost: [{ peer: alice, cause: 'provider-lost', detail: 'silent for 10 s' }] },
     readsScalars: true,
-    terms: { ...commit.terms, paysGrace: true, unattended: true },
+    terms: { ...commit.terms, paysGrace: true, advanceMs: 7_200_000, unattended: true },
     split: { layers: [37, 25], data: 'model', firstHasData: true }
   }
 }

@@ -30,6 +30,8 @@ export interface Terms {
   graceMs?: number
   /** The requester renews paid leases during their grace period. */
   paysGrace?: boolean
+  /** How much of a lease that is billed in a statement needs no further renewal, including its billed grace period. */
+  advanceMs?: number
   /** How long a failed program's lease and sandbox are kept for debugging. */
   holdMs?: number
   /**

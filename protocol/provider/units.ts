@@ -9,6 +9,9 @@ import { LeasePhase, takesUnits } from './lease-phases.ts'
 import { attemptKey, type LeaseRow, type Usage } from './state.ts'
 import type { Turn } from './turn.ts'
 import { PAID_LEASE_TTL_MS, RESTORED_GAP_MS } from '../limits.ts'
+import { billedGraceMs } from '../fit/paid-grace.ts'
+import { isReplacement } from '../messages/roster.ts'
+import { advanceAbsenceMs, takesAdvance } from '../payment/advance.ts'
 
 /** Units that a job can get now. */
 export function freeUnits(turn: Turn, settings: ProviderSettings): UnitOffer[] {
@@ -51,9 +54,24 @@ export function elapsedUnitMs(turn: Turn, row: LeaseRow): number {
   return row.grant.units.length * (turn.at.monoMs - (row.startedMono ?? turn.at.monoMs))
 }
 
-/** How much usage may be unsigned: the lease's ttl, in unit-milliseconds. */
-export function maxUnsignedUnitMs(row: LeaseRow): number {
-  return row.grant.units.length * leaseTtlMs(row)
+/** How much usage may be unsigned: the lease's ttl or the rest of its advance, in unit-milliseconds. */
+export function maxUnsignedUnitMs(turn: Turn, row: LeaseRow): number {
+  const { grant, commit, renewals } = row
+  const { length } = grant.units
+  const absenceMs = commit === undefined ? 0 : advanceAbsenceMs(commit.terms, commit.minNodes, grant.absence)
+  const advancedUnitMs = Math.min(length * advancedRunMs(turn, row) - renewals.unitMs, length * absenceMs)
+  return Math.max(length * leaseTtlMs(row), advancedUnitMs)
+}
+
+/** The lease's advance, or 0. It counts from the first renewal, which shows that the requester knows of the start. */
+export function advanceMs(turn: Turn, { grant, commit, renewals }: LeaseRow): number {
+  const applies = takesAdvance(grant) && renewals.unitMs > 0 && !isReplacement(commit, turn.options.self)
+  return applies ? (commit?.terms.advanceMs ?? 0) : 0
+}
+
+/** The part of the advance that is not kept for the grace period. */
+export function advancedRunMs(turn: Turn, row: LeaseRow): number {
+  return Math.max(0, advanceMs(turn, row) - billedGraceMs(row.commit?.terms.graceMs))
 }
 
 /** The requester chooses the terms, so a paid lease has its own cap. */

@@ -52,6 +52,11 @@ export interface PlanRow {
   graceMs?: number
   /** Without `payment`: how long the job is safe there while the requester is away. Absent: for its whole term. */
   survivesAbsenceMs?: number
+  /** With `payment`: the attempt's `Terms.advanceMs`, and the job's cost limit. */
+  advanceMs?: number
+  maxCostMicro?: number
+  /** Set if the lease ends after so long without its requester, whatever is left of its advance. */
+  maxUnsignedMs?: number
   startWaitMs: number
   /** What the provider has to fetch of the job's image. Absent if it has all of it. */
   imageBytes?: number
@@ -95,6 +100,8 @@ export interface GangMember {
   channel?: Channel
   /** Set if the lease is renewed during its grace period: the most of that period that is billed. */
   billedGraceMs?: number
+  /** Set if `Terms.advanceMs` applies to this lease. */
+  advanceMs?: number
   /** Who introduced this requester to the member, and the credit granted, in ms of the reference GPU. */
   introduced?: { by: PeerId; unitMs: number }
   /** Its units' speed relative to the reference GPU (`reputation/worth.ts`). Absent in jobs from older versions. */

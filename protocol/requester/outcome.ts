@@ -3,6 +3,8 @@ import type { JobSpec } from '../job-spec.ts'
 import { EndCause, type Outcome } from '../messages/messages.ts'
 import { outcomeOf } from '../messages/make.ts'
 import type { Job } from './job.ts'
+import { ADVANCE_USED_UP } from '../payment/advance.ts'
+import { OBSTACLES } from './payment/obstacles.ts'
 
 const ATTEMPT_CAUSES: readonly EndCause[] = [
   EndCause.notStarted,
@@ -37,7 +39,9 @@ export function isFinalFault(cause: EndCause, spec: JobSpec): boolean {
 }
 
 /** Providers know a stop for lack of money only as a stop. A program that ended by itself keeps its outcome. */
-export function withUnpaidReason({ unpaid }: Job, outcome: Outcome): Outcome {
+export function withUnpaidReason({ unpaid, spec }: Job, outcome: Outcome): Outcome {
+  const isAdvanceOver = outcome.cause === EndCause.unpaid && outcome.detail.includes(ADVANCE_USED_UP)
+  if (isAdvanceOver && spec.needs.minNodes === 0) return outcomeOf(EndCause.unpaid, OBSTACLES.maxCost)
   const isStopped = outcome.cause === EndCause.stopped || outcome.cause === EndCause.unpaid
   return unpaid !== undefined && isStopped ? outcomeOf(EndCause.unpaid, unpaid) : outcome
 }

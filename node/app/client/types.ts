@@ -72,6 +72,8 @@ export interface JobFields {
   python?: string | number | boolean | undefined
   /** stop the job after this time (default: 24h) */
   maxTime?: string | undefined
+  /** stop the job before it costs more than this, like 5USD; a job that is billed by statement then runs on while your node is offline (default: no limit) */
+  maxCost?: string | number | undefined
   /** expected run time, used to choose providers */
   duration?: string | undefined
   /** fast optimizes for the earliest finish, cheap for the lowest cost (default: fast) */
@@ -126,6 +128,7 @@ export interface TrialJob
     | 'minNodes'
     | 'perNode'
     | 'sync'
+    | 'maxCost'
     | 'by'
     | 'after'
     | 'wait'
@@ -146,6 +149,7 @@ export interface ReplicaJob
     | 'name'
     | 'minNodes'
     | 'sync'
+    | 'maxCost'
     | 'by'
     | 'after'
     | 'wait'
@@ -2470,6 +2474,7 @@ export interface Operations {
   /** Submit a job: pack it, record it in the journal and offer it to providers */
   'POST /v1/jobs': {
     body: ProgramJob & {
+      maxCostMicro?: number | undefined
       waitMs: number
       replaceSlow?: boolean | undefined
       result?: 'here' | 'provider' | 'both' | undefined
@@ -2636,6 +2641,7 @@ export interface Operations {
               | 'maxPrice'
               | 'acceptClaimed'
               | 'maxTime'
+              | 'maxCost'
               | 'duration'
               | 'wait'
               | 'prefer'
@@ -3370,6 +3376,7 @@ export interface Operations {
               | 'maxPrice'
               | 'acceptClaimed'
               | 'maxTime'
+              | 'maxCost'
               | 'duration'
               | 'wait'
               | 'prefer'
@@ -3609,6 +3616,7 @@ export interface Operations {
         name: string
         after?: Array<string> | undefined
         job: ProgramJob & {
+          maxCostMicro?: number | undefined
           waitMs: number
           replaceSlow?: boolean | undefined
           result?: 'here' | 'provider' | 'both' | undefined

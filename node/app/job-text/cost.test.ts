@@ -33,3 +33,14 @@ test('receipts are summed by unit', (t) => {
   t.is(totalCost(receipts), '0.100001 USD and 2 credits')
   t.is(totalCost([]), '0 credits')
 })
+
+test('a paid plan says how long the job runs unattended, or how it could', (t) => {
+  const statement = { payment: { currency: 'USD' }, versions: { features: ['advance'] } }
+  const text = (more: object): string => costLines([row({ ...statement, ...more })], false).join('\n')
+  t.regex(text({}), /keep this machine online.*\n.*--max-cost 5USD/)
+  t.regex(text({ versions: {} }), /swarm --on HOST.*older Swarm/)
+  t.regex(text({ payment: { currency: 'USD', chain: 'base' } }), /swarm --on HOST.*channel/)
+  const advanced = text({ maxCostMicro: 5_000_000, advanceMs: 7_230_000 })
+  t.regex(advanced, /first 2h even if this machine is offline/)
+  t.notRegex(advanced, /keep this machine online/)
+})

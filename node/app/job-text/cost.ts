@@ -8,6 +8,7 @@ import type { ReceiptJson } from '../schema/receipts.ts'
 import { billedGraceMs, FREE_GRACE_MS, KILL_UNPAID_MS, sellsGrace } from '../../../protocol/fit/paid-grace.ts'
 import { GRACE_MS } from '../../../protocol/limits.ts'
 import { formatDuration } from '../../core/text/duration.ts'
+import { takesAdvance } from '../../../protocol/payment/advance.ts'
 
 type Billed = Pick<ReceiptJson, 'amountMicro' | 'payment'>
 
@@ -29,14 +30,46 @@ export function costLines(rows: readonly PlanRow[], isElastic: boolean): string[
   const runMs = Math.max(...members.map(({ expected }) => expected?.ms ?? 0))
   const total = runMs === 0 ? '' : `, about ${costFor(paid, runMs)} for the estimated run time`
   const test = paid[0]?.payment?.currency === TEST_CURRENCY ? ' (test tokens, without value)' : ''
-  const then = isElastic ? 'the job restarts when it is back' : 'the job fails; with --min-nodes it restarts'
   return [
     `cost: ${costFor(paid, HOUR_MS)} per hour${total}${test}`,
     ...paid.map(paymentLine),
     ...graceLines(paid),
     ...spareLines(rows, Math.min(...members.map(hourlyMoney))),
-    `keep this machine online: if it sleeps, as a closed laptop does, paid leases end within a minute and ${then}`
+    ...absenceLines(paid, isElastic)
   ]
+}
+
+function absenceLines(paid: readonly PlanRow[], isElastic: boolean): string[] {
+  const { advanceMs, graceMs } = paid[0] ?? {}
+  if (advanceMs !== undefined) {
+    const minutes = Math.floor((advanceMs - billedGraceMs(graceMs) - 1) / 60_000)
+    const rest = isElastic ? '; the rest of --max-cost is kept for restarts, and needs this machine' : ''
+    return [
+      `once started, the job is paid for its first ${formatDuration(minutes * 60_000)} even if this machine is offline${rest}`,
+      `${costFor(paid, advanceMs)} of your monthly limit is reserved for that; only the time used is billed`,
+      ...paid
+        .filter(({ maxUnsignedMs = Infinity }) => maxUnsignedMs < advanceMs)
+        .map(
+          ({ name, maxUnsignedMs = 0 }) =>
+            `${plain(name)} stops the job earlier if this machine is offline for ${formatDuration(maxUnsignedMs)}`
+        )
+    ]
+  }
+  const then = isElastic ? 'the job restarts when it is back' : 'the job fails; with --min-nodes it restarts'
+  return [
+    `keep this machine online: if it sleeps, as a closed laptop does, paid leases end within a minute and ${then}`,
+    `to leave the job unattended, ${unattendedAdvice(paid)}`
+  ]
+}
+
+function unattendedAdvice(paid: readonly PlanRow[]): string {
+  const blocker = paid.find((row) => !takesAdvance(row))
+  if (blocker === undefined)
+    return paid[0]?.maxCostMicro === undefined
+      ? `give it a cost limit, like \`swarm run --max-cost 5${plain(paid[0]?.payment?.currency ?? '')}\``
+      : 'raise --max-cost'
+  const why = blocker.payment?.chain === undefined ? 'runs an older Swarm' : 'is paid through a channel'
+  return `submit it from an always-on machine with \`swarm --on HOST\`, because ${plain(blocker.name)} ${why}`
 }
 
 function graceLines(paid: readonly PlanRow[]): string[] {
@@ -44,15 +77,18 @@ function graceLines(paid: readonly PlanRow[]): string[] {
   const grace = formatDuration(graceMs)
   const free = formatDuration(FREE_GRACE_MS)
   const billedMs = billedGraceMs(graceMs)
+  const needsNode = paid[0]?.advanceMs === undefined
   if (billedMs === 0)
-    return [`grace period: ${grace}, or less if this machine is offline; a longer --grace is billed beyond ${free}`]
+    return [
+      `grace period: ${grace}${needsNode ? ', or less if this machine is offline' : ''}; a longer --grace is billed beyond ${free}`
+    ]
   const cap = formatDuration(KILL_UNPAID_MS)
   const selling = paid.filter(sellsGrace)
   const older = paid.filter((row) => !sellsGrace(row)).map(({ name }) => plain(name))
   const lines: string[] = []
   if (selling.length > 0)
     lines.push(
-      `grace period: ${grace}, or less if this machine is offline or a provider's --max-grace (default: 5m) is shorter; time used beyond ${free} is billed, and ${costFor(selling, billedMs)} is reserved for it`
+      `grace period: ${grace}, or less if ${needsNode ? 'this machine is offline or ' : ''}a provider's --max-grace (default: 5m) is shorter; time used beyond ${free} is billed, and ${costFor(selling, billedMs)} is reserved for it`
     )
   if (older.length > 0)
     lines.push(
@@ -87,7 +123,7 @@ const BOUNDS = {
   deposits: 'what other deposits leave of your monthly limit (`swarm wallet`)'
 }
 
-function paymentLine({ name, payment, allowance, depositMicro = 0 }: PlanRow): string {
+function paymentLine({ name, payment, allowance, maxCostMicro, depositMicro = 0 }: PlanRow): string {
   const money = (micro: number): string => formatAmount(micro, payment?.currency)
   const deposit =
     depositMicro === 0 ? 'from an earlier deposit' : `with a deposit of about ${money(depositMicro)} plus fees`
@@ -95,6 +131,8 @@ function paymentLine({ name, payment, allowance, depositMicro = 0 }: PlanRow): s
     payment?.chain === undefined
       ? 'bills you in a statement'
       : `is paid on the chain ${plain(payment.chain)}, ${deposit}`
+  if (maxCostMicro !== undefined && maxCostMicro <= (allowance?.micro ?? Infinity))
+    return `${plain(name)} ${how}; the job stops before ${money(maxCostMicro)}, its --max-cost`
   const bound =
     allowance === undefined ? '' : `; the job stops before ${money(allowance.micro)}, ${BOUNDS[allowance.by]}`
   return `${plain(name)} ${how}${bound}`

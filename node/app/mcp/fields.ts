@@ -11,6 +11,7 @@ const WITHHELD = {
   workingDir: true,
   maxTime: true,
   maxPrice: true,
+  maxCost: true,
   egress: true,
   // The budget is reserved for one run of `minutes` that starts now.
   after: true,

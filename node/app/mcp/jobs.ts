@@ -24,6 +24,8 @@ import { labelOf } from './tool-words.ts'
 import { findExposure } from '../connection/strangers.ts'
 import { agentOnly, PrivacyShape } from './privacy.ts'
 import { formatAmount } from '../../core/text/money.ts'
+import { MAX_UNPAID_MS } from '../../../protocol/payment/channel.ts'
+import { costMicro } from '../../../protocol/payment/money.ts'
 
 /** Refusals and mistyped commands surface within seconds, so wait this long to report them in the same call. */
 const START_MS = 10_000
@@ -103,7 +105,12 @@ export async function run(session: Session, asked: z.output<typeof RunShape>, si
   const { name: job, archive } = await spending.spend(plan, async ({ priceMicro }) => {
     most = priceMicro
     const limit = given({ maxPriceMicroPerGpuHour: priceMicro, limitUnit: spending.currency })
-    const submission: Submission = { ...read, needs: { ...read.needs, ...limit } }
+    // Price and minutes already keep `max_cost`. This lets the job run unattended, and must not stop it earlier.
+    const isUnattended = asked.max_cost !== undefined && spending.currency !== undefined
+    const maxCostMicro = isUnattended
+      ? costMicro(priceMicro, units * Math.ceil(forMs + 2 * MAX_UNPAID_MS)) + units
+      : undefined
+    const submission: Submission = { ...read, ...given({ maxCostMicro }), needs: { ...read.needs, ...limit } }
     const say = (text: string): void => invocation.output.err.line(text)
     const send = async () => await postJob(client, submission)
     const { job: name, archive } = await withHubNotices(client, submission, say, send)

@@ -204,7 +204,7 @@ export const ResultAskSchema = z.object({ output: AbsolutePath.optional(), uploa
 /** Flags of `swarm run` that another run of the same job may have otherwise. None of them names a file of this machine. */
 export const CHANGEABLE = [
   ...(['nodes', 'minNodes', 'gpus', 'cpus', 'memory', 'region', 'maxPrice', 'acceptClaimed'] as const),
-  ...(['maxTime', 'duration', 'wait', 'prefer', 'name', 'note'] as const)
+  ...(['maxTime', 'maxCost', 'duration', 'wait', 'prefer', 'name', 'note'] as const)
 ]
 /** By their names, as they would be typed. Null leaves one out. */
 export const AgainSchema = z.object({

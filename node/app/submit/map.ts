@@ -18,13 +18,16 @@ interface MapFields {
 }
 
 /** @param plan the inputs, and how they are split, checked and paid for @throws UsageError */
-export async function describeMap<Plan extends MapFields>(request: JobRequest, { maxCost, ...plan }: Plan) {
+export async function describeMap<Plan extends MapFields>(request: JobRequest, { maxCost: ofMap, ...plan }: Plan) {
+  // Wherever it is given, the limit is that of the whole map, and not of each worker.
+  const { maxCost: ofJob, ...fields } = request.fields
+  const maxCost = ofMap ?? ofJob
   if (maxCost !== undefined && plan.maxCostMicro !== undefined)
     throw new UsageError('give maxCost or maxCostMicro, not both')
   const maxCostMicro: number | undefined =
     maxCost === undefined ? plan.maxCostMicro : readAs(MAX_COST, '--max-cost', maxCost)
   const unit = maxCostMicro === undefined ? undefined : writtenUnit(maxCost ?? '')
-  const { fields, label, directory = '.' } = request
+  const { label, directory = '.' } = request
   const described = await describeJob({ ...request, fields: { ray: NO_RAY, ...fields } })
   const { reserveOutput: _, ...job } = withBudgetUnit(described.body, unit, '--max-cost')
   const { source, env, doneBy } = job

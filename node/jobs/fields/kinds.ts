@@ -108,7 +108,7 @@ export function cost(what: string, leastMicro: number): Kind<string | number, nu
   return kind(accepted, 'AMOUNT', { type: 'text', pattern: COST, orCount: true }, read, { ...WHOLE, least: leastMicro })
 }
 
-/** The cost limit of a map. */
+/** The cost limit of a job or a map. */
 export const MAX_COST: Kind<string | number, number> = cost('credits', 1)
 
 /** `90s`, `10m`, `2h` or `1d`. The value is in milliseconds. */

@@ -260,6 +260,16 @@ export const JOB_FIELDS = {
     to: 'needs.termMs',
     unset: DEFAULT_TERM_MS
   }),
+  maxCost: field(
+    kinds.MAX_COST,
+    'stop the job before it costs more than this, like 5USD; a job that is billed by statement then runs on while your node is offline (default: no limit)',
+    {
+      topic: 'selection',
+      to: 'job.maxCostMicro',
+      not: ['study', 'service', 'notebook'],
+      page: '../guides/paying.md#close-your-laptop'
+    }
+  ),
   duration: field(time(), 'expected run time, used to choose providers', {
     topic: 'selection',
     to: 'needs.durationMs',

@@ -64,7 +64,7 @@ export class StepMaps {
     try {
       await unpackArchive(archive, program, { maxUnpackedBytes: Infinity })
       return await this.#maps.begin({
-        ...{ ...plan, name: this.nameOf(name), env, output, doneBy: job.doneBy },
+        ...{ ...plan, name: this.nameOf(name), env, output, doneBy: job.doneBy, maxCostMicro: job.maxCostMicro },
         step: { code, earlier, readsStep: from !== undefined, results },
         job: { ...programJob(job), ...(data === undefined ? {} : { data }) },
         inputs: from === undefined ? inputs : inputs.map((word) => inputOfStep(word)?.file ?? word),

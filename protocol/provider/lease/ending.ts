@@ -29,7 +29,7 @@ import type { LeaseRow, Usage } from '../state.ts'
 import { isLive, isRunning, LeasePhase } from '../lease-phases.ts'
 import { distinct, timerKey, type Turn } from '../turn.ts'
 import { isKilled, resign } from './drop-out.ts'
-import { beginPaidGrace, isInPaidGrace, unpaidLeftMs } from './paid-grace.ts'
+import { beginPaidGrace, isInPaidGrace, unpaidLeftMs, withAdvancedGrace } from './paid-grace.ts'
 import { costMicro } from '../../payment/money.ts'
 import { checkReceiptPaid } from './vouchers.ts'
 
@@ -99,7 +99,7 @@ function lostMemberFields(turn: Turn, { lease }: LeaseRow): { lost?: PeerId; aft
 }
 
 /**
- * The usage up to now: the signed part, and beyond it at most the lease's ttl. What runs on after the lapse is not
+ * The usage up to now: the signed part, and beyond it at most the ttl or the advance. What runs on after the lapse is not
  * billed.
  */
 function usageOf(turn: Turn, row: LeaseRow): Usage {
@@ -107,7 +107,7 @@ function usageOf(turn: Turn, row: LeaseRow): Usage {
   const elapsed = monoMs - (row.startedMono ?? monoMs)
   const startedAt = row.startedAt ?? turn.at.wallMs
   const { unitMs: signedUnitMs } = row.renewals
-  const unitMs = Math.min(elapsedUnitMs(turn, row), signedUnitMs + maxUnsignedUnitMs(row))
+  const unitMs = Math.min(elapsedUnitMs(turn, row), signedUnitMs + maxUnsignedUnitMs(turn, row))
   return { startedAt, endedAt: startedAt + elapsed, unitMs, signedUnitMs }
 }
 
@@ -119,7 +119,7 @@ export function onStopped(turn: Turn, row: LeaseRow, report: Report & { type: 's
   }
   const { lease, epoch, job, attempt, ending } = row
   const { cause, detail } = whyEnded(ending, report.outOfMemory)
-  const receipt = ending.usage && turn.signed(receiptOf(turn, row, cause, ending.usage))
+  const receipt = ending.usage && turn.signed(receiptOf(turn, row, cause, withAdvancedGrace(turn, row, ending.usage)))
   const { output } = report
   const more = { ...(ending.apart && { apart: ending.apart }), ...(report.lost && { lost: report.lost }) }
   const end: LeaseEnd = { type: 'leaseEnd', job, attempt, epoch, cause, detail, output, receipt, ...more }

@@ -1,15 +1,17 @@
 /** A stopping lease whose requester pays for its grace period: what is billed, and how long the program may go on. */
-import { ASK_EVERY_MS } from '../../limits.ts'
+import { ASK_EVERY_MS, MAX_GRACE_MS } from '../../limits.ts'
 import { billedGraceMs, KILL_UNPAID_MS, sellsGrace } from '../../fit/paid-grace.ts'
 import { LeasePhase } from '../lease-phases.ts'
-import type { LeaseRow } from '../state.ts'
+import type { LeaseRow, Usage } from '../state.ts'
 import { timerKey, type Turn } from '../turn.ts'
-import { elapsedUnitMs, unsignedMs } from '../units.ts'
+import { advanceMs, elapsedUnitMs, unsignedMs } from '../units.ts'
 
 /** How long a stopped program may still run without another renewal. */
 export function unpaidLeftMs(turn: Turn, row: LeaseRow): number {
   if (row.grant.payment === undefined) return Infinity
-  return Math.max(0, Math.floor(KILL_UNPAID_MS - Math.max(0, unsignedMs(turn, row))))
+  const advanceLeftMs = advanceMs(turn, row) - Math.max(0, elapsedUnitMs(turn, row)) / row.grant.units.length
+  const coveredMs = Math.max(Math.min(advanceLeftMs, MAX_GRACE_MS), -Math.max(0, unsignedMs(turn, row)))
+  return Math.max(0, Math.floor(KILL_UNPAID_MS + coveredMs))
 }
 
 /** Does nothing unless both sides have agreed to it. */
@@ -47,4 +49,13 @@ export function askGraceRenewal(turn: Turn, row: LeaseRow): void {
 export function onGraceOver(turn: Turn, { lease }: LeaseRow): void {
   const { graceEndMono } = turn.member(lease)
   if (graceEndMono !== undefined) turn.updateMember(lease, { graceEndMono: Math.min(graceEndMono, turn.at.monoMs) })
+}
+
+/** Adds the part of the grace period that the advance pays for, since it needs no renewal. */
+export function withAdvancedGrace(turn: Turn, row: LeaseRow, usage: Usage): Usage {
+  if (turn.member(row.lease).graceEndMono === undefined) return usage
+  const { length } = row.grant.units
+  const unitMs = Math.min(billableUnitMs(turn, row), length * advanceMs(turn, row))
+  if (unitMs <= usage.unitMs) return usage
+  return { ...usage, unitMs, endedAt: Math.max(usage.endedAt, usage.startedAt + Math.ceil(unitMs / length)) }
 }

@@ -2,13 +2,14 @@
 import { ASK_EVERY_MS, DEFAULT_TERMS, MAX_ASK_ROUND_MS, ORPHAN_CHECK_MS, RENEWAL_LATE_MS } from '../../limits.ts'
 import { EndCause, type MessageOf, type PeerId } from '../../messages/messages.ts'
 import { endLease, endUnpaid, stopWork } from './ending.ts'
-import { unitIds, elapsedUnitMs, leaseTtlMs, maxUnsignedUnitMs, unsignedMs } from '../units.ts'
+import { advancedRunMs, unitIds, elapsedUnitMs, leaseTtlMs, maxUnsignedUnitMs, unsignedMs } from '../units.ts'
 import type { LeaseRow } from '../state.ts'
 import { isRunning, LeasePhase } from '../lease-phases.ts'
 import { distinct, timerKey, type Turn } from '../turn.ts'
 import { readDeposit } from './deposit.ts'
 import { hasDepositFor, hasVoucherFor } from './vouchers.ts'
 import { askGraceRenewal, billableUnitMs, isInPaidGrace } from './paid-grace.ts'
+import { ADVANCE_USED_UP } from '../../payment/advance.ts'
 
 /**
  * Accepts a renewal if it is the newest of its signer, signs for more than before, and leaves less than the lease's ttl
@@ -55,7 +56,7 @@ function renewalProblem(
   if (!signersOf(turn, row).includes(from)) return 'not the requester nor a delegate'
   if (body.number <= (numbers[from] ?? 0)) return 'not above the last number of this signer'
   if (Math.min(body.unitMs, most) <= unitMs) return 'no more than what was signed before'
-  if (most - body.unitMs >= maxUnsignedUnitMs(row)) return 'leaves more than the lease’s ttl unsigned'
+  if (most - body.unitMs >= maxUnsignedUnitMs(turn, row)) return 'leaves more than the lease’s ttl unsigned'
   return undefined
 }
 
@@ -66,9 +67,13 @@ export function startRenewalTimers(turn: Turn, { lease }: LeaseRow): void {
   const longestMs = row.grant.payment === undefined ? Infinity : DEFAULT_TERMS.renewEveryMs
   const renewEveryMs = Math.min(row.commit.terms.renewEveryMs, longestMs)
   const unsigned = unsignedMs(turn, row)
-  turn.setTimer(timerKey('lapse', lease), leaseTtlMs(row) - unsigned)
+  turn.setTimer(timerKey('lapse', lease), untilLapseMs(turn, row))
   turn.setTimer(timerKey('late', lease), Math.max(ASK_EVERY_MS, renewEveryMs + RENEWAL_LATE_MS - unsigned))
   turn.updateMember(lease, { renewAsks: 0 })
+}
+
+function untilLapseMs(turn: Turn, row: LeaseRow): number {
+  return maxUnsignedUnitMs(turn, row) / row.grant.units.length - unsignedMs(turn, row)
 }
 
 /** Asks the next signer for a renewal: the requester, then each delegate, with exponential backoff between rounds. */
@@ -81,8 +86,9 @@ export function askRenewal(turn: Turn, row: LeaseRow): void {
   turn.send(to, { type: 'renewAsk', job, attempt, epoch, unitMs: elapsedUnitMs(turn, row) })
   turn.updateMember(lease, { renewAsks: asked + 1 })
   const round = Math.floor(asked / signers.length)
-  // A paid lease has too little time left to back off.
-  const roundEnds = row.grant.payment === undefined && (asked + 1) % signers.length === 0
+  // Without an advance, a paid lease has too little time left to back off.
+  const hasTime = row.grant.payment === undefined || untilLapseMs(turn, row) > leaseTtlMs(row) + MAX_ASK_ROUND_MS
+  const roundEnds = hasTime && (asked + 1) % signers.length === 0
   turn.setTimer(
     timerKey('late', lease),
     roundEnds ? Math.min(MAX_ASK_ROUND_MS, ASK_EVERY_MS * 2 ** Math.min(round, 8)) : ASK_EVERY_MS
@@ -107,12 +113,19 @@ function signersOf(turn: Turn, row: LeaseRow): PeerId[] {
 /** No renewal has arrived within the lease's TTL. A paid lease ends; any other continues, unbilled. */
 export function lapse(turn: Turn, row: LeaseRow): void {
   if (row.phase !== LeasePhase.running || row.commit === undefined) return
-  if (row.grant.payment !== undefined)
-    return endUnpaid(turn, row, `no payment for ${Math.round(leaseTtlMs(row) / 1000)} s`)
+  if (row.grant.payment !== undefined) return endUnpaid(turn, row, unpaidDetail(turn, row))
   const { lease, epoch, commit } = row
   turn.record({ type: 'provider/leaseLapsed', lease, epoch, mono: turn.at.monoMs })
   turn.emit('lease:lapsed', row, { units: unitIds(row) })
   turn.setTimer(timerKey('orphan', lease), Math.max(1, commit.terms.orphanMs - leaseTtlMs(row)))
+}
+
+function unpaidDetail(turn: Turn, row: LeaseRow): string {
+  const { length } = row.grant.units
+  const unsignedUnitMs = maxUnsignedUnitMs(turn, row)
+  const advancedUnitMs = length * advancedRunMs(turn, row) - row.renewals.unitMs
+  if (advancedUnitMs > 0 && advancedUnitMs <= unsignedUnitMs) return ADVANCE_USED_UP
+  return `no payment for ${Math.round(unsignedUnitMs / length / 1000)} s`
 }
 
 /** Ends an abandoned lease: one with no renewal and no message from the lead for `orphanMs`. */

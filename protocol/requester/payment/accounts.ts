@@ -107,20 +107,43 @@ export function costOfMs(leases: Rates, ms: number): number {
  */
 export function hasPaidGrace({ job, gang, member }: PaidLease): boolean {
   const hasBegun = gang.unitMsBeforeGrace?.[member.peer] !== undefined
-  return member.billedGraceMs !== undefined && (hasBegun || isCurrent(job, gang))
+  return member.billedGraceMs !== undefined && (hasBegun || isCurrent(job, gang) || hasAdvance(gang, member))
 }
 
 function isCurrent(job: Job, gang: Gang): boolean {
   return job.state !== JobState.ended && gang.attempt === job.attempt
 }
 
-/** What a lease may still bill beyond its last renewal once it is stopped: its unpaid time and its grace period. */
+/** Whether the provider may rely on the lease's advance, which takes one renewal. */
+export function hasAdvance(gang: Gang, { peer, advanceMs }: GangMember): boolean {
+  return advanceMs !== undefined && (gang.unitMsBeforeGrace?.[peer] ?? gang.unitMs[peer] ?? 0) > 0
+}
+
+/** The reserved advance. An attempt that is given up before its first renewal leaves it to the next one. */
+export function advanceUnitMs({ job, gang, member }: PaidLease): number {
+  const mayRenew = isCurrent(job, gang) && (ACTIVE.includes(job.state) || job.state === JobState.finishing)
+  return mayRenew || hasAdvance(gang, member) ? member.units.length * (member.advanceMs ?? 0) : 0
+}
+
+/** What a lease may still bill beyond its last renewal: its unpaid time and grace period, or the rest of its advance. */
 export function reservedUnitMs(lease: PaidLease): number {
   const { gang, member } = lease
   const graceMs = hasPaidGrace(lease) ? (member.billedGraceMs ?? 0) : 0
   const signedUnitMs = gang.unitMs[member.peer] ?? 0
   const usedUnitMs = signedUnitMs - (gang.unitMsBeforeGrace?.[member.peer] ?? signedUnitMs)
-  return member.units.length * (MAX_UNPAID_MS + graceMs) - usedUnitMs
+  return Math.max(member.units.length * (MAX_UNPAID_MS + graceMs) - usedUnitMs, advanceUnitMs(lease) - signedUnitMs)
+}
+
+/** The usage up to which renewals only spend what the advance has reserved. */
+export function prepaidUnitMs(lease: PaidLease): number {
+  const { units, billedGraceMs = 0 } = lease.member
+  return Math.max(0, advanceUnitMs(lease) - units.length * (MAX_UNPAID_MS + billedGraceMs))
+}
+
+/** Whether the lease goes on for more than a minute without this node. */
+export function runsOnAdvance(lease: PaidLease): boolean {
+  const { gang, member } = lease
+  return hasAdvance(gang, member) && prepaidUnitMs(lease) > (gang.unitMs[member.peer] ?? 0)
 }
 
 /** The most that the ends of these leases cost. As in `costOfMs`, each may gain a millionth. */
@@ -130,6 +153,6 @@ export function reserveMicro(leases: readonly PaidLease[]): number {
 
 /** The jobs with a lease that ends unless this node keeps paying. */
 export function paidJobs(state: Books): JobId[] {
-  const current = openLeases(state).filter(({ job, gang }) => isCurrent(job, gang))
+  const current = openLeases(state).filter((lease) => isCurrent(lease.job, lease.gang) && !runsOnAdvance(lease))
   return [...new Set(current.map(({ job }) => job.job))]
 }

@@ -1,7 +1,7 @@
 /** How much more may be spent at a provider, and which paid bids a job takes. */
 import { type Mismatch, mismatch } from '../../fit/mismatch.ts'
 import { gpuCheck } from '../../market/measured.ts'
-import { type Bid, type PeerId, RefusalCode, type Requirements } from '../../messages/messages.ts'
+import { type PeerId, RefusalCode, type Requirements } from '../../messages/messages.ts'
 import type { Currency, Payment } from '../../messages/payment.ts'
 import { channelKey, MAX_UNPAID_MS } from '../../payment/channel.ts'
 import { CREDITS, monthOf, TEST_CURRENCY } from '../../payment/money.ts'
@@ -23,11 +23,12 @@ import {
 import type { Obstacle } from './obstacles.ts'
 import type { ChannelAccount } from '../state.ts'
 import { billedGraceMs, sellsGrace } from '../../fit/paid-grace.ts'
+import { JobState } from '../job-states.ts'
+import { advanceFor, costRoom, type Priced } from './max-cost.ts'
 
 /** More than a job leaves when it is stopped at a limit, so that its successor does not start only to be stopped. */
 const MIN_PAID_MS = 2 * MAX_UNPAID_MS
 
-type Priced = Pick<Bid, 'units' | 'priceMicroPerGpuHour' | 'payment' | 'versions'>
 export type Unpayable = Mismatch & { field: Obstacle }
 
 /** The job's requirements with what this node can pay now, whatever the submission claimed. */
@@ -112,12 +113,30 @@ export function paymentMismatch(turn: Turn, job: Job, peer: PeerId, bid: Priced)
   return check === 'passed' ? undefined : unpayable('gpuCheck', '', check)
 }
 
-/** Set if these members together cost more than is left of the monthly limit. */
+/** Set if these members together cost more than is left of the monthly limit, or of the job's own. */
 export function limitMismatch(turn: Turn, job: Job, members: readonly Priced[]): Unpayable | undefined {
   const paid = members.filter(isPaid)
   const currency = paid[0]?.payment.currency
   if (currency === undefined) return undefined
-  return shortfall({ micro: limitRoom(turn, currency), by: 'limit' }, job, paid, currency)
+  const roomMicro = limitRoom(turn, currency)
+  return (
+    shortfall({ micro: roomMicro, by: 'limit' }, job, paid, currency) ??
+    shortfall({ micro: costRoom(job), by: 'maxCost' }, job, paid, currency) ??
+    advanceShortfall(roomMicro, job, paid, currency)
+  )
+}
+
+function advanceShortfall(
+  roomMicro: number,
+  job: Job,
+  bids: readonly Priced[],
+  currency: Currency
+): Unpayable | undefined {
+  // A running job looks only for replacements, which get no advance.
+  if (job.state === JobState.running) return undefined
+  const neededMicro = costOfMs(bids, advanceFor(job, bids).advanceMs ?? 0)
+  if (neededMicro <= roomMicro) return undefined
+  return unpayable('advance', `${neededMicro / 1e6} ${currency}`, `${roomMicro / 1e6} ${currency}`)
 }
 
 function microToStart(job: Job, bids: readonly Priced[]): number {
@@ -137,7 +156,7 @@ export function isKnown({ state }: Turn, { spec }: Job, peer: PeerId): boolean {
 }
 
 function shortfall(
-  { micro, by }: Allowance,
+  { micro, by }: { micro: number; by: Obstacle },
   job: Job,
   bids: readonly Priced[],
   currency: Currency

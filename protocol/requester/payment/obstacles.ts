@@ -8,6 +8,8 @@ export const OBSTACLES = Object.freeze({
     'there is no way to pay the provider; become friends to get a statement, or run `swarm wallet setup` for its chain if it has one',
   statement: 'the provider would send a statement, but is not your friend; accept that by naming it with --only',
   limit: 'too little is left of the monthly limit; see and raise it with `swarm limit`',
+  maxCost: "too little is left of the job's --max-cost; run it again with a higher one",
+  advance: 'too little is left of the monthly limit to reserve --max-cost; lower that, or raise `swarm limit`',
   trust: "too little is left of the provider's allowance; raise it with `swarm trust PEER AMOUNT`",
   deposits:
     'the rest of the monthly limit is in deposits for other providers; run `swarm wallet withdraw`, or raise `swarm limit`',

@@ -5,6 +5,9 @@ import type { PeerId, Terms } from '../../messages/messages.ts'
 import type { Gang, Job, PlanRow } from '../job.ts'
 import { isKnown } from '../payment/allowance.ts'
 import type { Turn } from '../turn.ts'
+import { advanceAbsenceMs } from '../../payment/advance.ts'
+import { advanceFor } from '../payment/max-cost.ts'
+import type { ReceivedBid } from '../../market/bid.ts'
 
 /** Giving up on a silent provider gains nothing for a job that cannot restart. */
 function outlastsSilence({ spec }: Job): boolean {
@@ -36,4 +39,19 @@ export function withAbsence(turn: Turn, job: Job, rows: PlanRow[]): PlanRow[] {
     const ms = survivesAbsenceMs(terms, bids[row.peer]?.bid.absence)
     return row.payment === undefined && ms < job.spec.needs.termMs ? { ...row, survivesAbsenceMs: ms } : row
   })
+}
+
+/** What a paid row of a plan shows of the job's cost limit. */
+export function plannedAdvance(
+  turn: Turn,
+  job: Job,
+  { bid }: ReceivedBid,
+  members: ReceivedBid[]
+): Pick<PlanRow, 'maxCostMicro' | 'advanceMs' | 'maxUnsignedMs'> {
+  const { maxCostMicro, needs } = job.spec
+  if (maxCostMicro === undefined || bid.payment === undefined) return {}
+  const peers = members.map(({ peer }) => peer)
+  const bids = members.map((member) => member.bid)
+  const maxUnsignedMs = advanceAbsenceMs(absenceTerms(turn, job, peers), needs.minNodes, bid.absence)
+  return { maxCostMicro, ...advanceFor(job, bids), ...(maxUnsignedMs < needs.termMs && { maxUnsignedMs }) }
 }

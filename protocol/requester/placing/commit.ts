@@ -29,6 +29,8 @@ import { limitMismatch, paymentMismatch } from '../payment/allowance.ts'
 import { openChannels, paymentOf } from '../payment/deposits.ts'
 import { OBSTACLES } from '../payment/obstacles.ts'
 import { billedGraceMs, sellsGrace } from '../../fit/paid-grace.ts'
+import { takesAdvance } from '../../payment/advance.ts'
+import { advanceFor } from '../payment/max-cost.ts'
 
 /**
  * Commits to these grants, the best first. The best provider becomes the head. The second one becomes the lead, so that
@@ -163,6 +165,10 @@ function commitOf(turn: Turn, job: Job, grants: Array<Signed<LeaseGrant>>): Comm
   const layers = peers.map((peer) => rows.get(peer)?.layers ?? 0)
   const preparationMs = Math.max(...peers.map((peer) => preparation(rows.get(peer))))
   const terms = termsFor(job.spec, preparationMs, { ...turn.context.terms, ...absenceTerms(turn, job, peers) })
+  const advance = advanceFor(
+    job,
+    grants.map(({ body }) => body)
+  )
   const paysGrace = Boolean(terms.graceMs) && members.some(({ grant }) => sellsGrace(grant.body))
   return {
     type: 'commit',
@@ -173,7 +179,7 @@ function commitOf(turn: Turn, job: Job, grants: Array<Signed<LeaseGrant>>): Comm
     head,
     driver,
     delegates: [driver, ...peers.filter((peer) => peer !== driver)],
-    terms: { ...terms, ...(paysGrace && { paysGrace }) },
+    terms: { ...terms, ...(paysGrace && { paysGrace }), ...advance },
     command: job.spec.command,
     readsScalars: true,
     archive: job.spec.archive,
@@ -221,8 +227,9 @@ function preparation(row: Job['plan'][number] | undefined): number {
 }
 
 export function gangFrom(turn: Turn, commit: Commit, needs: Requirements, introducing: Introducing | undefined): Gang {
+  const { advanceMs } = commit.terms
   const members = commit.members.map(
-    ({ peer, name, index, grant }): GangMember => ({
+    ({ peer, name, index, grant, replaces }): GangMember => ({
       peer,
       name,
       index,
@@ -231,6 +238,7 @@ export function gangFrom(turn: Turn, commit: Commit, needs: Requirements, introd
       priceMicroPerGpuHour: grant.body.priceMicroPerGpuHour,
       ...paymentOf(turn, grant),
       ...(commit.terms.paysGrace && sellsGrace(grant.body) && { billedGraceMs: billedGraceMs(commit.terms.graceMs) }),
+      ...(advanceMs !== undefined && replaces === undefined && takesAdvance(grant.body) && { advanceMs }),
       speed: speedOfUnits(grant.body.units, needs),
       ...introducerOf(grant, introducing)
     })

@@ -25,7 +25,7 @@ import { poolProvidersOf } from '../state.ts'
 import { isUnproven, unprovenLast } from '../../payment/trust.ts'
 import type { Turn } from '../turn.ts'
 import { earlierStages, isSplit } from '../split.ts'
-import { withAbsence } from './absence.ts'
+import { plannedAdvance, withAbsence } from './absence.ts'
 import { splitOf } from './split.ts'
 import { tokenRate } from '../../market/token-rate.ts'
 import { isPaid } from '../payment/accounts.ts'
@@ -165,13 +165,10 @@ export function choosePlan(
 ): void {
   const { contacts, pastFailures, pastLinks } = turn.state
   const { spec } = turn.job(id)
-  const tooMuch = limitMismatch(
-    turn,
-    turn.job(id),
-    ranked.slice(0, nodes).map(({ bid }) => bid)
-  )
+  const chosen = ranked.slice(0, nodes).map(({ bid }) => bid)
+  const tooMuch = limitMismatch(turn, turn.job(id), chosen)
   if (tooMuch !== undefined) {
-    const detail = `${OBSTACLES.limit} (the ${nodes} providers need ${tooMuch.asked}, and ${tooMuch.have} is left)`
+    const detail = `${OBSTACLES[tooMuch.field]} (the ${nodes} providers need ${tooMuch.asked}, and ${tooMuch.have} is left)`
     return endJob(turn, id, outcomeOf(EndCause.unpaid, detail), { funnel })
   }
   const members = nodes > 1 ? ranked.slice(0, nodes).map(({ peer }) => peer) : []
@@ -182,6 +179,7 @@ export function choosePlan(
       ...(layers && { layers: layers[at] ?? 0 }),
       ...poolProvidersOf(turn.live(id)).find(({ peer }) => peer === row.peer),
       ...plannedPayment(turn, ranked[at] as RankedBid, ranked.slice(0, nodes), spec.times?.graceMs),
+      ...plannedAdvance(turn, turn.job(id), ranked[at] as RankedBid, ranked.slice(0, nodes)),
       ...plannedVolumes(spec, contacts, ranked[at] as RankedBid, members),
       ...(nodes > 1 && linkTo(ranked.slice(0, nodes), row.peer, pastLinks)),
       ...(agoMs === undefined ? {} : { failedAgoMs: agoMs }),

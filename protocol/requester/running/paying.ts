@@ -5,11 +5,14 @@ import { costMicro } from '../../payment/money.ts'
 import type { PolicyReport } from '../../payment/policy.ts'
 import {
   accountOf,
+  advanceUnitMs,
+  hasAdvance,
   isActive,
   leasesOn,
   openLeases,
   outgoingChannels,
   type PaidLease,
+  prepaidUnitMs,
   renewedMicro
 } from '../payment/accounts.ts'
 import { allowanceAt, limitRoom, trustRoom } from '../payment/allowance.ts'
@@ -21,6 +24,7 @@ import { signPending } from './receipts.ts'
 import { stopJob } from './stop.ts'
 import { endKey } from '../job.ts'
 import { LOST_MS, PAID_LEASE_TTL_MS } from '../../limits.ts'
+import { costRoom } from '../payment/max-cost.ts'
 
 /** Books a renewal, and returns the part of it that pays. Undefined if it must not be signed. */
 export function payRenewal(turn: Turn, lease: PaidLease, unitMs: number): { voucher?: Voucher } | undefined {
@@ -28,13 +32,17 @@ export function payRenewal(turn: Turn, lease: PaidLease, unitMs: number): { vouc
   // Only the provider knows how much of a grace period is billed, so it asks.
   if (gang.unitMsBeforeGrace?.[member.peer] !== undefined) return undefined
   const addedUnitMs = unitMs - (gang.unitMs[member.peer] ?? 0)
-  // After a longer gap, such as a closed laptop, the provider has ended the lease.
-  const isOver = addedUnitMs > member.units.length * PAID_LEASE_TTL_MS || endKey(gang.attempt, member.peer) in job.ends
+  // After a longer gap, such as a closed laptop, the provider has ended the lease, unless it asks within its advance.
+  const askedUnitMs = turn.live(job.job).asks[member.peer] ?? 0
+  const hasRunOn = hasAdvance(gang, member) && unitMs <= Math.min(askedUnitMs, advanceUnitMs(lease))
+  const hasLapsed = addedUnitMs > member.units.length * PAID_LEASE_TTL_MS && !hasRunOn
+  const isOver = hasLapsed || endKey(gang.attempt, member.peer) in job.ends
   // A silent member may be dead. If it is not, it asks.
   const isSilent = turn.at.monoMs - (turn.live(job.job).heard[member.peer] ?? -Infinity) > LOST_MS
   if (isOver || isSilent || addedUnitMs < 0 || !isReadyToPay(turn, member)) return undefined
   const leaseMicro = costMicro(member.priceMicroPerGpuHour, unitMs)
-  return secure(turn, lease, leaseMicro - renewedMicro(lease)) ? pay(turn, lease, leaseMicro) : undefined
+  const securedMicro = Math.max(renewedMicro(lease), costMicro(member.priceMicroPerGpuHour, prepaidUnitMs(lease)))
+  return secure(turn, lease, Math.max(0, leaseMicro - securedMicro)) ? pay(turn, lease, leaseMicro) : undefined
 }
 
 export function onPolicy(turn: Turn, report: PolicyReport): void {
@@ -74,7 +82,12 @@ function secure(turn: Turn, lease: PaidLease, addedMicro: number): boolean {
   return reason === undefined && (account === undefined || channelRoom(turn, account) >= addedMicro)
 }
 
-function limitReached(turn: Turn, { member: { peer, payment } }: PaidLease, addedMicro: number): string | undefined {
+function limitReached(
+  turn: Turn,
+  { job, member: { peer, payment } }: PaidLease,
+  addedMicro: number
+): string | undefined {
+  if (costRoom(turn.job(job.job)) < addedMicro) return OBSTACLES.maxCost
   if (limitRoom(turn, payment.currency) < addedMicro) return OBSTACLES.limit
   return trustRoom(turn, peer, payment) < addedMicro ? obstacleAt('trust', peer) : undefined
 }

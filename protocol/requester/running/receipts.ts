@@ -11,7 +11,7 @@ import type { Turn } from '../turn.ts'
 import type { Voucher } from '../../messages/payment.ts'
 import { MAX_UNPAID_MS } from '../../payment/channel.ts'
 import { costMicro, isSamePayment } from '../../payment/money.ts'
-import { accountOf, isPaid, reservedUnitMs } from '../payment/accounts.ts'
+import { accountOf, hasAdvance, isPaid, reservedUnitMs } from '../payment/accounts.ts'
 import { pay } from '../payment/vouchers.ts'
 
 /** How late the timer of a busy provider may end a term. */
@@ -127,13 +127,13 @@ export function receiptFault(
   const { termMs, leaseTtlMs } = gang.terms
   // Only a grace period is billed after the term, however late the LeaseEnd comes.
   const { at } = gang.lost?.[member.peer] ?? {}
-  // Renewals of a lost member end with its loss, so it may claim at most one more ttl of its lease.
-  const untilLostMs = at === undefined ? Infinity : at - gang.committedAt + leaseTtlMs
+  // Renewals of a lost member end with its loss, so it may claim at most one more ttl, or its advance.
+  const untilLostMs = at === undefined || hasAdvance(gang, member) ? Infinity : at - gang.committedAt + leaseTtlMs
   const untilStopMs = Math.min(ownMs(member, untilLostMs), termMs + TERM_SLACK_MS)
   const sinceMs = Math.min(ownMs(member, sinceCommitMs(gang, wallMs)), untilStopMs + (member.billedGraceMs ?? 0))
   const mostMs = member.units.length * (sinceMs + USAGE_TOLERANCE_MS)
   if (body.unitMs > mostMs) return `${body.unitMs} unit-ms, at most ${mostMs} since the commit`
-  const unsignedMs = member.units.length * leaseTtlMs
+  const unsignedMs = member.units.length * Math.max(leaseTtlMs, member.advanceMs ?? 0)
   if (body.unitMs - body.signedUnitMs > unsignedMs)
     return `${body.unitMs - body.signedUnitMs} unit-ms that nobody signed for, at most ${unsignedMs}`
   if (body.signedUnitMs > body.unitMs) return `${body.signedUnitMs} unit-ms signed of ${body.unitMs}`
@@ -146,7 +146,8 @@ function amountFault(job: Job, gang: Gang, member: GangMember, body: UsageReceip
   if (!isSamePayment(body.payment, member.payment)) return 'another currency or chain than agreed'
   if (isPaid(member)) {
     // Nobody else renews a paid lease, and no more than this was reserved.
-    const unsignedUnitMs = Math.min(member.units.length * MAX_UNPAID_MS, reservedUnitMs({ job, gang, member }))
+    const unpaidMs = member.advanceMs ?? MAX_UNPAID_MS
+    const unsignedUnitMs = Math.min(member.units.length * unpaidMs, reservedUnitMs({ job, gang, member }))
     const mostMs = (gang.unitMs[member.peer] ?? 0) + unsignedUnitMs
     if (body.unitMs > mostMs) return `${body.unitMs} unit-ms, at most ${mostMs} after the last renewal`
     const dueMicro = costMicro(body.priceMicroPerGpuHour, body.unitMs)

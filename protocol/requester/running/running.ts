@@ -22,6 +22,9 @@ import { renewGrace } from './paid-grace.ts'
 /** States in which the current attempt's leases may be running, so RenewAsks are answered. */
 const WORKING: readonly JobState[] = [JobState.committing, JobState.forming, JobState.running, JobState.finishing]
 
+/** An advance counts from the first renewal, so that one is sent early. */
+const CONFIRM_ADVANCE_MS = 1_000
+
 /** The lead reports that all members are ready and the program starts. It must show the leases of all members. */
 export function onStarted(turn: Turn, message: Signed<Started>): void {
   const { body: started, from } = message
@@ -58,7 +61,7 @@ export function beginRunning(turn: Turn, id: JobId): void {
   turn.hear(id, peers, { watchedMonoMs: turn.at.monoMs })
   if (!hasNewLead(gang)) turn.effects.push({ type: 'followLogs', job: id, attempt: job.attempt, from: gang.driver })
   turn.timer(WATCH_EVERY_MS, id, 'watch')
-  turn.timer(gang.terms.renewEveryMs, id, 'renew')
+  turn.timer(gang.terms.advanceMs === undefined ? gang.terms.renewEveryMs : CONFIRM_ADVANCE_MS, id, 'renew')
   turn.exitTimer(id)
 }
 
@@ -120,8 +123,18 @@ export function renewLeases(turn: Turn, job: Job): void {
   const elapsed = elapsedMs(turn.state, job.job, turn.at.monoMs)
   const open = presentMembers(job, gang).filter(isRenewedUnasked)
   const unitMs = Object.fromEntries(open.map((member) => [member.peer, member.units.length * ownMs(member, elapsed)]))
-  sign(turn, job, gang, elapsed, unitMs)
+  if (job.spec.maxCostMicro === undefined) sign(turn, job, gang, elapsed, unitMs)
+  else signOneByOne(turn, job.job, elapsed, unitMs)
   turn.timer(gang.terms.renewEveryMs, job.job, 'renew')
+}
+
+/** A job's cost follows from its journaled renewals, so each must be recorded before the next is checked. */
+function signOneByOne(turn: Turn, id: JobId, elapsed: number, wanted: Record<PeerId, number>): void {
+  for (const [peer, total] of Object.entries(wanted)) {
+    const job = turn.job(id)
+    const gang = gangOf(job)
+    if (gang !== undefined) sign(turn, job, gang, elapsed, { [peer]: total })
+  }
 }
 
 /** Only a replacement knows when its lease started, and a voucher for its preparation could not be taken back. */

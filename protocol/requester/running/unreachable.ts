@@ -2,13 +2,14 @@
 import { FINISH_MS, LOST_MS } from '../../limits.ts'
 import type { Message, Signed } from '../../messages/messages.ts'
 import { type Gang, gangOf, type Job } from '../job.ts'
-import { isPaid } from '../payment/accounts.ts'
 import { JobState } from '../job-states.ts'
+import { hasAdvance, isPaid } from '../payment/accounts.ts'
 import type { Turn } from '../turn.ts'
 
-/** For this long, silence alone does not end the job. Paid leases end without renewals. */
-export function bearableSilenceMs({ stopAsked }: Job, { members, maxSilenceMs = 0 }: Gang): number {
-  return stopAsked || members.some(isPaid) ? 0 : maxSilenceMs
+/** For this long, silence alone does not end the job. Paid leases end without renewals or an advance. */
+export function bearableSilenceMs({ stopAsked }: Job, gang: Gang): number {
+  const needsRenewals = gang.members.some((member) => isPaid(member) && !hasAdvance(gang, member))
+  return stopAsked || needsRenewals ? 0 : (gang.maxSilenceMs ?? 0)
 }
 
 function leadSilentMs(turn: Turn, { job }: Job, { driver }: Gang): number {

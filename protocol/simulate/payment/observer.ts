@@ -2,7 +2,7 @@
 import type { PaidLease, PaymentEvent, SignedUsage } from '../../checker/payments.ts'
 import type { Input } from '../../inputs.ts'
 import type { Decision } from '../../machine.ts'
-import type { LeaseGrant, Message, PeerId, UsageReceipt } from '../../messages/messages.ts'
+import type { Commit, LeaseGrant, Message, PeerId, UsageReceipt } from '../../messages/messages.ts'
 import type { Address, Voucher } from '../../messages/payment.ts'
 import { type Channel, channelKey } from '../../payment/channel.ts'
 import type { PeerRecord, PeerState } from '../../peer.ts'
@@ -61,6 +61,7 @@ export class PaymentObserver {
 
   #sent(self: PeerId, to: PeerId, body: Message): PaymentEvent[] {
     if (body.type === 'leaseGrant') this.#noteGrant(self, body)
+    if (body.type === 'commit') this.#noteAdvance(to, body)
     if (body.type === 'leaseEnd' && body.receipt?.body.payment) this.receipts.set(nameOf(body, self), body.receipt.body)
     const { usage, voucher } = this.#carriedBy(body, to)
     const { limitMicro = 0, ceilingMicro = 0 } = this.#wallets[self] ?? {}
@@ -92,12 +93,20 @@ export class PaymentObserver {
     }
   }
 
+  #noteAdvance(provider: PeerId, commit: Commit): void {
+    const { paid, channel } = this.#grants.get(nameOf(commit, provider)) ?? {}
+    const { advanceMs } = commit.terms
+    if (paid && !channel && advanceMs !== undefined && !commit.amendment) paid.advanceMs = advanceMs
+  }
+
   #noteGrant(provider: PeerId, grant: LeaseGrant): void {
     const { payment, payee, requester, priceMicroPerGpuHour, units } = grant
     if (payment === undefined) return
     const channel = payee && { ...payee, chain: payment.chain ?? '', payer: addressOf(requester), requester, provider }
     const lease = nameOf(grant, provider)
     const paid = {
+      // A repeated grant may follow the Commit.
+      ...this.#grants.get(lease)?.paid,
       lease,
       requester,
       units: units.length,

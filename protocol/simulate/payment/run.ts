@@ -72,6 +72,10 @@ class Payments implements RunExtension {
     for (const wallet of this.#wallets.values()) wallet.claim()
     for (const { lease, requester } of this.#observer.leases)
       if (!this.#wallets.has(requester)) fail(`I17 ${requester} has no limit, and got the paid lease ${lease}`)
+    for (const { job, spec } of this.#scenario.jobs) {
+      const billed = totalOf(this.receipts.filter((receipt) => receipt.job === job))
+      if (billed > (spec.maxCostMicro ?? Infinity)) fail(`I17 ${job} cost ${billed}, above its ${spec.maxCostMicro}`)
+    }
     for (const { node } of this.#wallets.values()) {
       for (const provider of this.#wallets.keys()) this.#compare(node.self, provider)
       this.#checkBooks(node)

@@ -51,10 +51,47 @@ export function drawPaidScenario(seed: number, faulty: boolean, hash: Hash): Pai
   }
 }
 
+/** A faulty scenario whose jobs have cost limits, and whose requesters sleep. Most are billed in statements. */
+export function drawAdvanceScenario(seed: number, hash: Hash): PaidScenario {
+  const rng = createRng(seed).fork('advance')
+  const paid = drawPaidScenario(seed, true, hash)
+  const isOffChain = rng.below(5) > 0
+  const sleeps = paid.jobs.slice(0, 1).map(({ requester, atMs }) => ({
+    type: 'suspend' as const,
+    peer: requester,
+    atMs: atMs + rng.below(60_000),
+    forMs: 60_000 + rng.below(300_000),
+    offlineMs: rng.below(20_000),
+    countsSleep: rng.below(2) === 0
+  }))
+  // The simulator cannot suspend a host with leases, so a requester that is also a provider is shut down.
+  const absences = sleeps.map((sleep): FaultPlan => {
+    const { peer, atMs, forMs } = sleep
+    const isProvider = paid.nodes.some(({ self, settings }) => self === peer && settings.offering)
+    return isProvider ? { type: 'crash', peer, atMs, downMs: forMs } : sleep
+  })
+  return {
+    ...paid,
+    isPrivate: true,
+    wallets: Object.fromEntries(
+      Object.entries(paid.wallets).map(([peer, plan]) => [
+        peer,
+        { ...plan, isOffChain, limitMicro: plan.limitMicro * 3 }
+      ])
+    ),
+    jobs: paid.jobs.map((job) => ({
+      ...job,
+      spec: { ...job.spec, outlastsSilence: true, maxCostMicro: job.spec.needs.nodes * (14_000 + rng.below(30_000)) }
+    })),
+    faults: [...paid.faults, ...absences],
+    healAtMs: Math.max(paid.healAtMs, ...sleeps.map(({ atMs, forMs, offlineMs }) => atMs + forMs + offlineMs))
+  }
+}
+
 /** Without this, a provider is like one of release 0.5. */
 export function withPaidGrace(node: NodePlan): NodePlan {
   const { versions } = node.settings
-  const features = [...(versions.features ?? []), Feature.paidGrace]
+  const features = [...(versions.features ?? []), Feature.paidGrace, Feature.advance]
   return { ...node, settings: { ...node.settings, versions: { ...versions, features } } }
 }
 

@@ -32,6 +32,17 @@ function priceUnit(maxPrice: FieldFlags['maxPrice']): Pick<NeedsInput, 'limitUni
   return maxPrice === undefined || Number(maxPrice) > 0 ? {} : { limitUnit: writtenUnit(maxPrice) }
 }
 
+/** @throws UsageError for credits, which delegates sign for too, so that the requester cannot cap them */
+function costCurrency({ maxCost }: FieldFlags, label: LabelOf): string | undefined {
+  if (maxCost === undefined) return undefined
+  const unit = writtenUnit(maxCost)
+  if (unit !== CREDITS) return unit
+  throw new UsageError(
+    `${label('maxCost')} of a job must be an amount of money, like 5USD`,
+    'to limit credits, use --max-price and --max-time'
+  )
+}
+
 /** Gives a job the unit of its workload's budget, if there is one. @throws UsageError if its price limit has another */
 export function withBudgetUnit<Job extends { needs: Limited }>(job: Job, unit: string | undefined, flag: string): Job {
   if (unit === undefined) return job
@@ -43,7 +54,8 @@ export function withBudgetUnit<Job extends { needs: Limited }>(job: Job, unit: s
 
 /** @throws UsageError */
 export function readNeeds(flags: FieldFlags, label: LabelOf = flagLabel): NeedsInput {
-  const typed = withSync({ ...readPart('needs', flags, label), ...priceUnit(flags.maxPrice) })
+  const priced = { ...readPart('needs', flags, label), ...priceUnit(flags.maxPrice) }
+  const typed = withSync(withBudgetUnit({ needs: priced }, costCurrency(flags, label), label('maxCost')).needs)
   // An explicit `--egress none` means that the user relies on it, so require network isolation.
   const needs = flags.egress === 'none' ? withGuarantee(typed, 'network') : typed
   if (needs.sync !== undefined && flags.perNode === false)

@@ -86,6 +86,7 @@ export function hostSettings(
         ...(levelHas(isolation.sandbox, 'copies') ? [] : [Feature.mpi]),
         ...(packs ? [Feature.packing] : []),
         Feature.paidGrace,
+        Feature.advance,
         Feature.slurm,
         Feature.slurmSignal,
         Feature.split,

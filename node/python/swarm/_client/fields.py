@@ -90,6 +90,9 @@ class Fields(TypedDict, total=False):
     python: str
     # stop the job after this time (default: 24h)
     max_time: Time
+    # stop the job before it costs more than this, like 5USD; a job that is billed by statement then runs on while
+    # your node is offline (default: no limit)
+    max_cost: Union[float, str]
     # expected run time, used to choose providers
     duration: Time
     # fast optimizes for the earliest finish, cheap for the lowest cost (default: fast)

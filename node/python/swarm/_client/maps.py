@@ -34,7 +34,7 @@ _CLOSE_S = 60
 
 class MapFields(Fields, total=False):
     check: float | None
-    max_cost: float | str | None
+    max_cost: float | str | None  # type: ignore[misc]  # A map also takes None.
 
 
 def map(

@@ -107,15 +107,18 @@ export function identityOf({ job, contents, env, code }: RunParts, ...more: unkn
   const maxPriceMicroPerGpuHour = limitCurrency(job.needs) === undefined ? job.needs.maxPriceMicroPerGpuHour : 0
   const needs = { ...job.needs, maxPriceMicroPerGpuHour, limitUnit: undefined }
   const fields = Object.entries(withoutHints(withoutPacking({ ...job, needs }))).filter(
-    ([name]) => ![...SCHEDULING_FIELDS, ...PATH_FIELDS].includes(name)
+    ([name]) => ![...SCHEDULING_FIELDS, ...PATH_FIELDS, 'maxCostMicro'].includes(name)
   )
   const variables = Object.entries(env).toSorted(([a], [b]) => (a < b ? -1 : 1))
   return digestOf([Object.fromEntries(fields), contents.requirements, contents.data, variables, code, ...more])
 }
 
 /** Work that still runs needs new jobs when this changes, even under the same identity. */
-export function priceLimitOf({ needs }: Pick<ProgramJob, 'needs'>): string {
-  return JSON.stringify([needs.maxPriceMicroPerGpuHour, needs.limitUnit])
+export function priceLimitOf({
+  needs,
+  maxCostMicro
+}: Pick<ProgramJob, 'needs'> & { maxCostMicro?: number | undefined }): string {
+  return JSON.stringify([needs.maxPriceMicroPerGpuHour, needs.limitUnit, maxCostMicro])
 }
 
 /** These follow from the project's files. Results of 0.4.0 were stored without them, and must still be found. */
