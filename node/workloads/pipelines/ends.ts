@@ -33,6 +33,8 @@ export function afterJob(step: SavedStep, view: JobView, { providers }: JobResul
   if (obstacle !== '') return failed(known, `${reason}; ${obstacle}`)
   // If data did not arrive, the next submission finds out whether the provider that had it is gone.
   const isLost = outcome.cause === EndCause.dataFailed ? readBy(step).length > 0 : ANEW.includes(end)
+  if (isLost && step.job.maxCostMicro !== undefined && view.startedAt !== undefined)
+    return failed(known, `${reason}; a new job could exceed the step's maxCost, so run the pipeline again to retry`)
   return isLost && outcome.cause !== EndCause.noProvider ? again(known, reason) : failed(known, reason)
 }
 
