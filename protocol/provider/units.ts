@@ -11,7 +11,7 @@ import type { Turn } from './turn.ts'
 import { PAID_LEASE_TTL_MS, RESTORED_GAP_MS } from '../limits.ts'
 import { billedGraceMs } from '../fit/paid-grace.ts'
 import { isReplacement } from '../messages/roster.ts'
-import { advanceAbsenceMs, takesAdvance } from '../payment/advance.ts'
+import { advanceAbsenceMs, takesAdvance } from '../fit/advance.ts'
 
 /** Units that a job can get now. */
 export function freeUnits(turn: Turn, settings: ProviderSettings): UnitOffer[] {

@@ -3,7 +3,7 @@ import type { JobSpec } from '../job-spec.ts'
 import { EndCause, type Outcome } from '../messages/messages.ts'
 import { outcomeOf } from '../messages/make.ts'
 import type { Job } from './job.ts'
-import { ADVANCE_USED_UP } from '../payment/advance.ts'
+import { ADVANCE_USED_UP } from '../fit/advance.ts'
 import { OBSTACLES } from './payment/obstacles.ts'
 
 const ATTEMPT_CAUSES: readonly EndCause[] = [

@@ -8,7 +8,7 @@ import type { ReceiptJson } from '../schema/receipts.ts'
 import { billedGraceMs, FREE_GRACE_MS, KILL_UNPAID_MS, sellsGrace } from '../../../protocol/fit/paid-grace.ts'
 import { GRACE_MS } from '../../../protocol/limits.ts'
 import { formatDuration } from '../../core/text/duration.ts'
-import { takesAdvance } from '../../../protocol/payment/advance.ts'
+import { takesAdvance } from '../../../protocol/fit/advance.ts'
 
 type Billed = Pick<ReceiptJson, 'amountMicro' | 'payment'>
 

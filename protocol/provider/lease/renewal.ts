@@ -9,7 +9,7 @@ import { distinct, timerKey, type Turn } from '../turn.ts'
 import { readDeposit } from './deposit.ts'
 import { hasDepositFor, hasVoucherFor } from './vouchers.ts'
 import { askGraceRenewal, billableUnitMs, isInPaidGrace } from './paid-grace.ts'
-import { ADVANCE_USED_UP } from '../../payment/advance.ts'
+import { ADVANCE_USED_UP } from '../../fit/advance.ts'
 
 /**
  * Accepts a renewal if it is the newest of its signer, signs for more than before, and leaves less than the lease's ttl

@@ -1,7 +1,7 @@
 /** A job's own cost limit, and the advance that an attempt gets out of it. */
 import { billedGraceMs } from '../../fit/paid-grace.ts'
 import type { Bid } from '../../messages/messages.ts'
-import { takesAdvance } from '../../payment/advance.ts'
+import { takesAdvance } from '../../fit/advance.ts'
 import { MAX_UNPAID_MS } from '../../payment/channel.ts'
 import { endKey, type Job } from '../job.ts'
 import { costOfMs, isPaid, type PaidLease, renewedMicro, reserveMicro } from './accounts.ts'

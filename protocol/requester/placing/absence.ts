@@ -5,7 +5,7 @@ import type { PeerId, Terms } from '../../messages/messages.ts'
 import type { Gang, Job, PlanRow } from '../job.ts'
 import { isKnown } from '../payment/allowance.ts'
 import type { Turn } from '../turn.ts'
-import { advanceAbsenceMs } from '../../payment/advance.ts'
+import { advanceAbsenceMs } from '../../fit/advance.ts'
 import { advanceFor } from '../payment/max-cost.ts'
 import type { ReceivedBid } from '../../market/bid.ts'
 

@@ -29,7 +29,7 @@ import { limitMismatch, paymentMismatch } from '../payment/allowance.ts'
 import { openChannels, paymentOf } from '../payment/deposits.ts'
 import { OBSTACLES } from '../payment/obstacles.ts'
 import { billedGraceMs, sellsGrace } from '../../fit/paid-grace.ts'
-import { takesAdvance } from '../../payment/advance.ts'
+import { takesAdvance } from '../../fit/advance.ts'
 import { advanceFor } from '../payment/max-cost.ts'
 
 /**

@@ -26,3 +26,10 @@ test('--replace-slow needs a job that may start again', (t) => {
   t.true(submit({ minNodes: '2' }).replaceSlow)
   t.throws(() => submit({}), { instanceOf: UsageError, message: /^--replace-slow restarts the program/ })
 })
+
+test('--max-cost limits a job to its currency, and takes no credits', (t) => {
+  const submit = (flags: object) => readSubmission({ workingDir: import.meta.dirname, ...flags }, ['ls'], {}, false)
+  t.like(submit({ maxCost: '5USD' }), { maxCostMicro: 5_000_000, needs: { limitUnit: 'USD' } })
+  t.throws(() => submit({ maxCost: '5' }), { message: /amount of money/ })
+  t.throws(() => submit({ maxCost: '5USD', maxPrice: '1EUR' }), { message: /price limit is in EUR/ })
+})

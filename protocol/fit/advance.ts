@@ -1,7 +1,7 @@
 /** The advance: time of a lease that its requester promises to pay for without renewals (README, section 6.4). */
-import { Feature } from '../fit/features.ts'
+import { Feature } from './features.ts'
 import type { Bid } from '../messages/messages.ts'
-import { type AbsenceTerms, survivesAbsenceMs, UNATTENDED_TERMS } from '../fit/absence.ts'
+import { type AbsenceTerms, survivesAbsenceMs, UNATTENDED_TERMS } from './absence.ts'
 import { DEFAULT_TERMS } from '../limits.ts'
 
 /** The detail with which a provider ends a lease at the end of its advance. */
