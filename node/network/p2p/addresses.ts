@@ -126,18 +126,22 @@ export function createAddressRules(
   let trusted = new Set(configured.map(withoutPeer))
   const first = new Set(announced.map(withoutPeer))
   const near = nearby(interfaces, localNetworks)
+  // Peers replace their stored addresses by the announced ones, so these must be right as soon as a link is back.
+  const nearNow = (ip: string): boolean => near(ip) || nearby(interfaces, localNetworks)(ip)
   let vpn = vpnNetworks([...configured, ...announced])
-  const allowed = (address: Multiaddr): boolean => {
+  const allowed = (address: Multiaddr, isNear: (ip: string) => boolean): boolean => {
     const kind = addressKind(address)
     if (kind === 'public' || kind === 'name') return true
     if (kind === 'unusable') return hostOf(address)?.isName === true && trusted.has(withoutPeer(firstHop(address)))
     if (kind === 'overlay') return vpn.has(hostOf(address)?.host ?? '')
     if (profile === 'testnet' || trusted.has(withoutPeer(firstHop(address)))) return true
-    return kind === 'private' && near(hostOf(address)?.host ?? '')
+    return kind === 'private' && isNear(hostOf(address)?.host ?? '')
   }
   const rank = (address: Multiaddr): number => (first.has(withoutPeer(address)) ? -1 : dialRank(address))
   return {
-    mayDial: allowed,
+    mayDial: (address: Multiaddr): boolean => allowed(address, near),
+    /** The peer store filters a record again on each write, also while this host is away from that peer's LAN. */
+    mayStore: (address: Multiaddr): boolean => allowed(address, () => true),
     /** Trusts the addresses that a configured DNS name resolved to. */
     trust: (addresses: readonly Multiaddr[]): void => {
       trusted = new Set([...configured, ...addresses].map(withoutPeer))
@@ -147,7 +151,7 @@ export function createAddressRules(
     announce: (addresses: Multiaddr[]) =>
       withWebSocketSecond(
         [...new Map(addresses.map((address) => [address.toString(), address])).values()]
-          .filter((address) => first.has(withoutPeer(address)) || allowed(address))
+          .filter((address) => first.has(withoutPeer(address)) || allowed(address, nearNow))
           .sort((a, b) => rank(a) - rank(b))
       ).slice(0, MAX_ANNOUNCED)
   }

@@ -14,6 +14,10 @@ const DIAL_MS = 10_000
 /** Limits for rediscovering a peer: how many relays are tried, and the DHT lookup's timeout. */
 const MAX_RELAYS = 8
 const LOOKUP_MS = 4000
+/** Long enough for each address of an advert to time out in turn. */
+const SEARCH_MS = 60_000
+/** Leaves most of libp2p's dial slots to dials that somebody waits for. */
+const MAX_SEARCHES = 8
 
 /** Opens a stream to a peer. Throws `UnreachableError`. */
 export type OpenStream = (to: PeerId, protocol: string, signal?: AbortSignal) => Promise<Stream>
@@ -51,11 +55,29 @@ export function createOpenStream(
       { signal }
     )
   }
+  const searches = new Set<PeerId>()
+  /**
+   * Addresses are dialed in a fixed order, so after a move two dead ones would use up every dial's timeout. This tries
+   * all of them and then the DHT in the background, for the caller's next attempt. Stopping libp2p aborts it.
+   */
+  const search = (to: Libp2pPeerId): void => {
+    const id = to.toString()
+    if (searches.has(id) || searches.size >= MAX_SEARCHES || node.status !== 'started') return
+    searches.add(id)
+    node
+      .dial(to, { signal: AbortSignal.timeout(SEARCH_MS) })
+      .catch(async () => {
+        if (node.status === 'started' && node.getPeers().length > 0) await findAgain(to, AbortSignal.timeout(DIAL_MS))
+      })
+      .catch(() => undefined)
+      .finally(() => searches.delete(id))
+  }
 
   return async (to, protocol, signal) => {
     await memory.ready(to)
     const peer = peerIdFromString(to)
     if (await isUnknown(peer)) throw new UnreachableError(to, [])
+    const startedMs = performance.now()
     const limit = AbortSignal.timeout(DIAL_MS)
     const options = {
       signal: signal === undefined ? limit : AbortSignal.any([signal, limit]),
@@ -64,6 +86,8 @@ export function createOpenStream(
     try {
       return await node.dialProtocol(peer, protocol, options)
     } catch (cause) {
+      // A caller that gives up early, such as a lookup, does not need this particular peer.
+      if (options.signal.aborted && performance.now() - startedMs > DIAL_MS / 2) search(peer)
       const isLost = node.getConnections(peer).length === 0 && node.getPeers().length > 0
       if (!isLost || options.signal.aborted) throw new UnreachableError(to, [reasonOf(cause)], { cause })
       try {

@@ -130,7 +130,7 @@ export async function composeLibp2p(options: CompositionOptions): Promise<SwarmL
       denyInboundEncryptedConnection: (peer) => bans.isBanned(peer.toString()),
       denyInboundRelayedConnection: (relay, peer) =>
         bans.isBanned(peer.toString()) || countThrough(relay.toString()) >= MAX_THROUGH_RELAY,
-      filterMultiaddrForPeer: (_, address) => rules.mayDial(address)
+      filterMultiaddrForPeer: (_, address) => rules.mayStore(address)
     },
     ...(await metricsOf(options.registry)),
     ...(options.mdns ? { peerDiscovery: [await localDiscovery(network)] } : {}),

@@ -66,10 +66,10 @@ export function createPeerMemory(node: SwarmLibp2p, rules: AddressRules) {
       if (peer === self || touch(peer)) return
       merge(peer, { tags: { [PROVIDER_TAG]: { value: 1, ttl: PROVIDER_MS } } })
     },
-    /** Stores addresses that a peer signed, except those that may not be dialled. */
+    /** Stores addresses that a peer signed, except those that may never be dialed. */
     learn: (peer: PeerId, addrs: string[]): void => {
       if (peer === self || isStored(peer, addrs.join())) return
-      const multiaddrs = addrs.slice(0, MAX_ADDRESSES).flatMap(readAddress).filter(rules.mayDial)
+      const multiaddrs = addrs.slice(0, MAX_ADDRESSES).flatMap(readAddress).filter(rules.mayStore)
       if (multiaddrs.length > 0) merge(peer, { multiaddrs })
     }
   }
