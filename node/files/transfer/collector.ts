@@ -11,6 +11,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Effect } from '../../../protocol/effects.ts'
 import type { JobId, Output } from '../../../protocol/messages/messages.ts'
 import type { ReportTo } from '../../network/interpreter/world.ts'
+import { isTransient } from './errors.ts'
 import type { JobRecord, LogPart } from './job-files.ts'
 import { copyLogFile, missingLines } from './log-marks.ts'
 import { type OutputFetcherOptions, OutputFetcher } from './output-fetcher.ts'
@@ -145,8 +146,9 @@ export class Collector {
     // A problem with the log or its folder must not keep the outputs from being fetched: their providers delete them
     // after this.
     const { job, log } = effect
-    if (this.#placedLogs.get(job) !== log.sha256)
+    const fetchLog = async (): Promise<'interrupted' | 'done' | void> =>
       await this.#fetchLog(effect, signal).catch((error: unknown) => this.#reportFailure(effect, error))
+    const isLogInterrupted = this.#placedLogs.get(job) !== log.sha256 && (await fetchLog()) === 'interrupted'
     await this.#options.resultUploads?.tryDirect(effect, signal)
     const fetched = await Promise.all(
       effect.outputs.map(async (output) => await this.#outputs.fetch(effect, output, files.get(job) ?? record, signal))
@@ -154,6 +156,8 @@ export class Collector {
     await files.save({ ...(files.get(effect.job) ?? record), unpacked: fetched.map(({ row }) => row) })
     const missing = effect.outputs.filter((_, index) => fetched[index]?.row.missing)
     const isFinal = !fetched.some(({ isRetryable }) => isRetryable)
+    // The link may have come back between the log and the outputs, and no further round follows.
+    if (isFinal && isLogInterrupted) await fetchLog()
     if (isFinal) this.#placedLogs.delete(job)
     // The job ends after the upload, so a restart repeats it.
     if (isFinal) await this.#options.resultUploads?.finish(job)
@@ -164,7 +168,10 @@ export class Collector {
    * Fetches the rest of the log and verifies the whole. If it has no digest, because its holder is gone, the log is
    * what arrived live.
    */
-  async #fetchLog({ job, attempt, log, holders, outputs }: FetchResult, signal: AbortSignal): Promise<void> {
+  async #fetchLog(
+    { job, attempt, log, holders, outputs }: FetchResult,
+    signal: AbortSignal
+  ): Promise<'interrupted' | 'done'> {
     const { client, files } = this.#options
     const following = this.#following.get(job)
     following?.stop.abort()
@@ -173,6 +180,7 @@ export class Collector {
     const base = await files.beginLog(job, attempt, this.#options.membersOf?.(job, attempt))
     const file = files.logFile(job)
     try {
+      let isInterrupted = false
       let isWhole = log.sizeBytes > 0 && log.sizeBytes <= MAX_LOG_BYTES && log.sha256 !== ''
       const complete = async (tail: string): Promise<void> =>
         await client.fetchBlob({ kind: 'blob', job, attempt, blob: log }, holders, tail, signal)
@@ -180,10 +188,12 @@ export class Collector {
       if (isWhole)
         await finish(file, base, complete).catch((error: unknown) => {
           isWhole = false
+          isInterrupted = isTransient(error)
           this.#reportFailure({ job, attempt }, error, log.sha256)
         })
       await this.copyLog(job, outputs)
       if (isWhole) this.#placedLogs.set(job, log.sha256)
+      return isInterrupted ? 'interrupted' : 'done'
     } finally {
       files.log(job).complete()
     }

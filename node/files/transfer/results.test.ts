@@ -131,6 +131,25 @@ test('a result of an older provider may unpack to more than this node takes of a
   t.like(files.get(JOB)?.unpacked[0], { missing: false, reason: '' })
 })
 
+test('the log is whole if the link comes back between the log and the outputs', async (t) => {
+  const { parts, reported, files, dir, offer } = await setUp(t)
+  const blob = offer(await readFile(writeArchive(join(dir, 'archive'), rawTar([{ path: 'model.pt', content: 'w' }]))))
+  await files.create({ job: JOB, output: join(dir, 'out'), archive: blob, files: 1, logAttempt: 1, unpacked: [] }, {})
+  await writeFile(files.logFile(JOB), 'before\n')
+  const log = offer(Buffer.from('before\nmeanwhile\n'))
+  let requests = 0
+  const fetchBlob: TransferClient['fetchBlob'] = async (...args) => {
+    if (requests++ === 0) throw new TransferError(TransferErrorCode.unreachable, 'no route')
+    await parts.client.fetchBlob(...args)
+  }
+  const report = reported()
+  const outputs = [{ peer: 'b', name: 'b', blob }]
+  const collector = new Collector({ ...parts, client: { fetchBlob } as TransferClient })
+  collector.fetch({ type: 'fetchResult', job: JOB, attempt: 1, log, holders: ['b'], outputs })
+  t.like(await report, { isFinal: true })
+  t.is(await readFile(join(dir, 'out', 'log.txt'), 'utf8'), 'before\nmeanwhile\n')
+})
+
 /** Fetches a result with one valid output, and a log that is valid or not. */
 async function collect(t: ExecutionContext, log: Blob | 'wrong', output: (dir: string) => Promise<string>) {
   const world = await setUp(t)

@@ -7,13 +7,14 @@ import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import type { EventLog, LogEvent } from '../../core/events/events.ts'
+import { UnreachableError } from '../../network/p2p/errors.ts'
 import { type PairView, usedCandidate } from '../../network/paths/view.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
 
 const RETRY_MS = 500
 const MAX_RETRY_MS = 30_000
-/** Consecutive failures after which a member is no longer asked. */
+/** Consecutive failures after which a member is no longer asked, unless it is only unreachable. */
 const MAX_TRIES = 8
 /** How long after an attempt's end to wait for its members' final reports. */
 const GRACE_MS = 10_000
@@ -84,7 +85,7 @@ export class PathFollower {
     const { job, attempt, stop } = followed
     const reported: MemberPaths = { pairs: new Map(), written: 0 }
     followed.reported.set(member, reported)
-    for (let tries = 0; !stop.signal.aborted && tries < MAX_TRIES; tries++) {
+    for (let tries = 0; !stop.signal.aborted; tries++) {
       try {
         for await (const pairs of this.#options.client.followPaths(member, job, attempt, stop.signal)) {
           tries = 0
@@ -96,6 +97,7 @@ export class PathFollower {
           this.#emit(followed, member, { event: 'network:untold', reason: 'its version of Swarm does not report this' })
           break
         }
+        if (tries + 1 >= MAX_TRIES && !(error instanceof UnreachableError)) break
       }
       await delay(Math.min(MAX_RETRY_MS, RETRY_MS * 2 ** tries), undefined, { signal: stop.signal }).catch(() => {})
     }
