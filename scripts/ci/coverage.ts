@@ -20,6 +20,7 @@ const ENGINES = [
   'testnet/tuning/serving.system.test.ts'
 ]
 const GUARANTEES = 'testnet/guarantees'
+const SILENCE = 'testnet/guarantees/silence.system.test.ts'
 const RAY = local('job', 'ray-libraries', 'launchers', 'world')
 
 /** From a directory or file to the tests, or directories of tests, that cover it besides those inside it. */
@@ -37,7 +38,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'protocol/payment': local('payment'),
   'protocol/pool': ['testnet/clusters'],
   'protocol/provider': [...LOSSES, ...local('users', 'hold'), GUARANTEES],
-  'protocol/requester': [...LOSSES, ...local('users'), ...cli('strangers')],
+  'protocol/requester': [...LOSSES, ...local('users'), ...cli('strangers'), SILENCE],
   'protocol/requester/payment': [...local('payment'), GUARANTEES],
 
   'node/app/backup': cli('backup/backup'),
@@ -126,7 +127,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/machine/privileged': [...local('job'), 'testnet/rootless', 'node/lease', GUARANTEES],
   'node/machine/privileged/monitor': local('confined-offer'),
 
-  'node/network': [...NAT, ...local('released')],
+  'node/network': [...NAT, ...local('released'), SILENCE],
   'node/network/login-relay': ['testnet/clusters/relay.system.test.ts'],
   'node/network/maintainers': cli('maintainer/maintainer', 'open-network'),
   'node/network/p2p': [...local('closed-network', 'mdns', 'proxy'), ...cli('network/network'), 'testnet/virtual'],

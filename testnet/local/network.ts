@@ -121,6 +121,14 @@ export async function setConnected(plan: NetworkPlan, index: number, connected: 
   await command('ip', ['-n', bridge, 'link', 'set', placePort(index), connected ? 'up' : 'down'])
 }
 
+/** Cuts the uplink of some nodes on the bridge, or repairs it. They keep their carrier and still reach each other. */
+export async function setUplink(plan: NetworkPlan, indexes: readonly number[], connected: boolean): Promise<void> {
+  const island = `island${indexes[0]}`
+  const moves = indexes.map((index) => `link set ${placePort(index)} master ${connected ? 'br0' : island}`)
+  const lines = connected ? [...moves, `link del ${island}`] : [`link add ${island} up type bridge`, ...moves]
+  await command('ip', ['-n', plan.bridge, '-batch', '-'], `${lines.join('\n')}\n`)
+}
+
 /** Cuts the line between a router and the internet, or repairs it. The router notices nothing and keeps its mappings. */
 export async function setLine(plan: NetworkPlan, router: number, connected: boolean): Promise<void> {
   await command('ip', ['-n', plan.bridge, 'link', 'set', routerPort(router), connected ? 'up' : 'down'])

@@ -17,7 +17,7 @@ import {
 } from '../../node/machine/privileged/host/process-table.ts'
 import { command, TestnetError } from './command.ts'
 import { nextAddress } from './homes-plan.ts'
-import { createNetwork, destroyNetwork, routerOf, setConnected, setLine } from './network.ts'
+import { createNetwork, destroyNetwork, routerOf, setConnected, setLine, setUplink } from './network.ts'
 import { logTail, startNode } from './node-process.ts'
 import { type NodePlan, planTestnet, type TestnetOptions } from './plan.ts'
 import { waitForProviders } from './providers.ts'
@@ -228,6 +228,12 @@ export class Testnet {
   /** Cuts a node off the network, or connects it again. */
   async setConnected(node: NodePlan, connected: boolean): Promise<void> {
     await setConnected(this.#state.plan.network, node.index, connected)
+  }
+
+  /** Cuts nodes off from all but each other, or connects them again. */
+  async setUplink(nodes: readonly NodePlan[], connected: boolean): Promise<void> {
+    const indexes = nodes.map(({ index }) => index)
+    await setUplink(this.#state.plan.network, indexes, connected)
   }
 
   /** The router that a node is behind, if any. */
