@@ -27,7 +27,7 @@ export interface DatasetRules {
    * Call it before files are sent into a job that is already running. From then on the job carries their datasets.
    * @throws PeopleError badRule if the job may run on a provider that one of these datasets excludes
    */
-  admit(job: JobId, paths: readonly string[]): Promise<void>
+  admit(job: JobId | undefined, paths: readonly string[]): Promise<void>
   /** Applies a dataset that was just added to the jobs that have not ended. */
   apply(name: string): Promise<WiderJob[]>
 }

@@ -70,6 +70,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/app/http': [...cli('commands'), 'node/app/mcp', 'node/app/client', ...local('job')],
   'node/app/job-text': cli('run'),
   'node/app/mcp': [...cli('commands'), 'node/app/client'],
+  'node/app/remote': cli('run/on-host'),
   'node/app/schema': [...cli('commands'), 'node/app/client'],
   'node/app/service': cli('own-node/start-to-removal'),
   'node/app/setup': [

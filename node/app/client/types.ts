@@ -3443,7 +3443,7 @@ export interface Operations {
         | undefined
     }
   }
-  /** Check files against the rules of datasets before you send them into a running job */
+  /** Check files against the rules of datasets before you send them into a running job or to another node */
   'POST /v1/data/admit': {
     body: {
       /** without a job, every restricted file is refused */

@@ -308,7 +308,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'GET /v1/data': ['List named datasets and the size of the cache', DataListSchema],
     'POST /v1/data': ['Register a named dataset and hash it; `only` gives it a rule', DataAddedSchema, 201],
     'POST /v1/data/admit': [
-      'Check files against the rules of datasets before you send them into a running job',
+      'Check files against the rules of datasets before you send them into a running job or to another node',
       z.object({ admitted: z.boolean(), paths: z.int().optional() })
     ],
     'DELETE /v1/data/:name': ['Remove the name and the rule of a dataset', done('removed')],

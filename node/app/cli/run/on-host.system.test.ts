@@ -1,0 +1,161 @@
+/** `swarm --on` through real ssh. The host's mount namespace hides the laptop's project. */
+import { execFileSync } from 'node:child_process'
+import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { MAIN, makePlace, start } from '../_harness.ts'
+
+const SSHD = '/usr/sbin/sshd'
+const withSshd = process.getuid?.() === 0 && existsSync(SSHD) ? test.serial : test.serial.skip
+const SMALL = ['--ray', 'none', '--cpus', '1', '--memory', '300MB']
+const OFFLINE = {
+  SWARM_NETWORK: 'on-host',
+  SWARM_MDNS: 'false',
+  SWARM_MAP_PORTS: 'false',
+  SWARM_PUBLIC_DHT: 'false',
+  SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0'
+}
+
+function write(folder: string, files: Record<string, string>): void {
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true })
+    writeFileSync(join(folder, name), text, { mode: 0o755 })
+  }
+}
+
+function laptopAndHost(t: ExecutionContext) {
+  t.timeout(300_000)
+  const { dir, workDir, env: own } = makePlace(t)
+  const hostSettings = {
+    ...OFFLINE,
+    SWARM_DATA_DIR: `${dir}/host`,
+    SWARM_NAME: 'lab',
+    SWARM_CPUS: '2',
+    SWARM_MEMORY_MIB: '2000',
+    SWARM_MESH_PORTS: '53720-53739'
+  }
+  const variables = Object.entries(hostSettings).map((pair) => pair.join('='))
+  execFileSync('ssh-keygen', ['-q', '-N', '', '-t', 'ed25519', '-f', `${dir}/key`])
+  mkdirSync('/run/sshd', { recursive: true })
+  write(dir, {
+    sshd_config: `HostKey ${dir}/key\nAuthorizedKeysFile ${dir}/key.pub\nStrictModes no\nUsePAM yes\nForceCommand ${dir}/session\n`,
+    ssh_config: `ProxyCommand ${SSHD} -i -f ${dir}/sshd_config\nIdentityFile ${dir}/key\nUserKnownHostsFile ${dir}/known\nStrictHostKeyChecking accept-new\n`,
+    session: `#!/bin/sh\nprintf 'a noisy rc file'\nPATH=${dir}/host-bin:$PATH exec sh -c "$SSH_ORIGINAL_COMMAND"\n`,
+    'bin/ssh': `#!/bin/sh\necho $$ >${dir}/ssh.pid\nexec /usr/bin/ssh -F ${dir}/ssh_config "$@"\n`,
+    'host-bin/swarm': `#!/bin/sh\nexec unshare --mount sh -c 'mount -t tmpfs none ${workDir} && exec "$@"' sh env ${variables.join(' ')} ${process.execPath} -- ${MAIN} "$@"\n`
+  })
+  const env = {
+    ...own,
+    ...OFFLINE,
+    XDG_STATE_HOME: `${dir}/state`,
+    PATH: `${dir}/bin:${own['PATH']}`,
+    SWARM_ON: 'lab',
+    TOKEN: 'of the laptop'
+  }
+  const begin = (...args: string[]) => start(args, { cwd: workDir, env })
+  const run = async (code: number, ...args: string[]) => {
+    const ended = await begin(...args).ended
+    t.is(ended.code, code, ended.stderr)
+    return ended
+  }
+  const startHost = (): void => {
+    t.teardown(async () => {
+      await begin('stop').ended
+      execFileSync(`${dir}/host-bin/swarm`, ['stop', '--force'], { stdio: 'pipe' })
+    })
+    execFileSync(`${dir}/host-bin/swarm`, ['start', '--detach'], { stdio: 'pipe' })
+  }
+  const read = (pattern: string): string[] => globSync(join(workDir, pattern)).map((file) => readFileSync(file, 'utf8'))
+  return { dir, workDir, begin, run, startHost, read }
+}
+
+withSshd(
+  'a job gets the files, variables and rules of the laptop, and outlives the link [needs root, sshd]',
+  async (t) => {
+    const { dir, workDir, begin, run, startHost, read } = laptopAndHost(t)
+    startHost()
+    write(workDir, {
+      '.gitignore': '*.bin\nset/\n',
+      '.env': 'KEY=private',
+      'tracked.bin': 'tracked\n',
+      'ignored.bin': 'ignored\n',
+      'set/rows': 'rows\n',
+      'job.sh': '{ cat *.bin "$SWARM_DATA/set/rows"; echo "$TOKEN $1"; } >seen; exit 3'
+    })
+    execFileSync('sh', ['-c', 'git init -q && git add -f tracked.bin'], { cwd: workDir })
+    const text = `$(id) 'a' "b";`
+    await run(3, 'run', ...SMALL, '-e', 'TOKEN', '--data', 'set=set', '--', 'sh', 'job.sh', text)
+    t.deepEqual(read('swarm-results/*/lab/seen'), [`tracked\nrows\nof the laptop ${text}\n`])
+
+    const waiting = begin(
+      'run',
+      ...SMALL,
+      '--name',
+      'long',
+      '--',
+      'sh',
+      '-c',
+      'echo ready; until [ -e go ]; do sleep 0.1; done; echo late >file'
+    )
+    await waiting.printed('stdout', /ready/)
+    process.kill(Number(readFileSync(`${dir}/ssh.pid`, 'utf8')))
+    const lost = await waiting.ended
+    t.is(lost.code, 120)
+    t.regex(lost.stderr, /uploading 0 of 4 files.*follow it: swarm --on lab job wait j-/s)
+    await run(0, 'exec', 'long', '--', 'true')
+    await begin('exec', 'long', '--', 'touch', 'go').ended
+    await run(0, 'job', 'wait', 'long')
+    await run(0, 'job', 'result', 'long', '-o', '../copy')
+    t.deepEqual([...read('swarm-results/long-*/lab/file'), ...read('../copy/lab/file')], ['late\n', 'late\n'])
+    t.deepEqual(globSync(`${dir}/host-remote/*snapshots/*`), [])
+    rmSync(`${dir}/copy/lab`, { recursive: true })
+    write(dir, { 'copy/lab': 'in the way' })
+    await run(125, 'job', 'result', 'long', '-o', '../copy')
+
+    await run(0, 'only', 'mine')
+    const { stdout } = await run(0, 'run', '--json', ...SMALL, '--', 'true')
+    t.regex(stdout, /"restrictedBy":\["--only mine"\]/)
+    write(workDir, { 'patients.csv': 'private' })
+    await run(0, 'data', 'add', 'patients', 'patients.csv', '--only', 'mine')
+    t.regex((await run(2, 'run', ...SMALL, '--', 'true')).stderr, /restricts .*patients\.csv/)
+    t.notRegex(read('../host-remote/cache/*').join(), /private|ignored/)
+  }
+)
+
+withSshd('a pipeline, a study and a map are collected later [needs root, sshd]', async (t) => {
+  const { workDir, run, startHost, read } = laptopAndHost(t)
+  startHost()
+  write(workDir, {
+    '.gitignore': 'in/\n',
+    'in/a': 'a\n',
+    'in/b': 'b\n',
+    'step.sh': 'echo first >first',
+    'steps.yaml': 'steps: {one: {command: sh step.sh}}',
+    'trial.py': 'from swarm import trial\ntrial.report(1, loss=0.125)',
+    'study.yaml':
+      'name: rates\njob: {command: python trial.py, ray: none, cpus: 1, memory: 300MB}\nspace: {rate: {type: log, min: 0.1, max: 1}}\nsearcher: {name: random}\nmetric: loss\ntrials: 1'
+  })
+  await run(0, 'run', '--detach', ...SMALL, 'steps.yaml')
+  await run(0, 'tune', '--detach', 'study.yaml')
+  write(workDir, { 'step.sh': 'echo second >second' })
+  await run(0, 'pipeline', 'watch', 'steps')
+  t.deepEqual(read('swarm-results/steps/one/lab/*'), ['first\n'])
+  await run(0, 'tune', 'watch', 'rates')
+  t.regex(read('swarm-results/rates-*/best.json').join(), /0\.125/)
+  await run(0, 'run', ...SMALL, 'steps.yaml')
+  t.deepEqual(read('swarm-results/steps/one/lab/*'), ['second\n'])
+  await run(0, 'map', '--detach', '--name', 'each', '--memory', '300MB', 'in/*', '--', 'cat', '{}')
+  t.is((await run(0, 'map', 'watch', 'each')).stdout, 'a\nb\n')
+})
+
+withSshd('other commands, and hosts without a current Swarm, are refused by name [needs root, sshd]', async (t) => {
+  const { dir, run } = laptopAndHost(t)
+  t.regex((await run(2, '--on', 'lab', 'stop')).stderr, /--on does not apply to `swarm stop`/)
+  t.regex((await run(2, 'serve', 'list')).stderr, /SWARM_ON does not apply/)
+  t.regex((await run(2, '--on=-V', 'ps')).stderr, /'-V' is not a host/)
+  t.false(existsSync(`${dir}/ssh.pid`))
+  write(dir, { 'host-bin/swarm': '#!/bin/sh\nexit 2' })
+  t.regex((await run(120, 'ps')).stderr, /Swarm on lab is too old/)
+  write(dir, { 'host-bin/swarm': '#!/bin/sh\nexec no-such-program' })
+  t.regex((await run(120, 'ps')).stderr, /Swarm is not installed on lab/)
+})
