@@ -141,3 +141,16 @@ test('a job ends within seconds if its other member has lost the lead too', (t) 
     t.true(timeOf(run(t, { nodes: 2, leavesAtMs: 20 * MINUTE_MS, faults }).first('job:ended')) < 1.5 * MINUTE_MS)
   }
 })
+
+test('a job moves to another friend if its provider dies before the start', (t) => {
+  const drawn = drawNight(3, OPTIONS)
+  const job = drawn.jobs[0] as JobPlan
+  const spec = { ...job.spec, command: ['5000', '0'], needs: { ...job.spec.needs, nodes: 1 } }
+  const logOf = (faults: FaultPlan[]): LogLine[] =>
+    simulate(3, { hash, faulty: false, scenario: { ...drawn, jobs: [{ ...job, spec }], faults }, keepLog: true }).log
+  const lease = logOf([]).find(({ event }) => event === 'job:lease')
+  const log = logOf([{ type: 'crash', peer: String(lease?.['peer']), atMs: timeOf(lease), downMs: 20 * MINUTE_MS }])
+  const ended = log.find(({ event }) => event === 'job:ended')
+  t.like(ended, { cause: 'succeeded' })
+  t.true(timeOf(ended) < 5 * MINUTE_MS)
+})
