@@ -156,9 +156,10 @@ async function stopJob({ client, flags, output: { err } }: Stop, before: JobView
     const isRunning = before.phase === 'running' && before.held === undefined && !isUnheard(before)
     const next = isRunning ? ': its program can save a checkpoint first, then its output is packed' : ''
     err.line(`stopping ${job}${next} …`)
-    view = await untilEndedOrUnheard(client, job)
+    view = await untilEndedOrUnheard(client, before)
   }
-  if (isUnheard(view)) {
+  // A job that was stopped before its start no longer reports its outage.
+  if (isUnheard(view) || (isUnheard(before) && view.phase !== 'ended')) {
     err.line(`${job} is canceled; ${CANCELED_UNHEARD}`)
     return view
   }
@@ -186,14 +187,15 @@ function isUnheard({ unreachableSinceAt, outcome }: JobView): boolean {
   return unreachableSinceAt !== undefined || outcome?.detail.startsWith(GIVEN_UP) === true
 }
 
-async function untilEndedOrUnheard(client: ApiClient, job: string): Promise<JobView> {
+async function untilEndedOrUnheard(client: ApiClient, before: JobView): Promise<JobView> {
+  const { job } = before
   const left = new AbortController()
   const query = { until: 'ended', keepWaiting: 'true' } as const
   const ended = answer(client.jobs[':job'].wait.$get({ param: { job }, query }, { init: { signal: left.signal } }))
   try {
     for (;;) {
       const view = (await within(POLL_MS, ended)) ?? (await viewOf(client, job))
-      if (view.phase === 'ended' || isUnheard(view)) return view
+      if (view.phase === 'ended' || isUnheard(before) || isUnheard(view)) return view
     }
   } finally {
     left.abort()

@@ -79,7 +79,7 @@ test.serial('a client gets the log so far, and then the error', async (t) => {
 test.serial('ps shows the outage, and cancel returns without an answer from the provider', async (t) => {
   const { node, cli } = await unreachableJob(t)
   t.regex((await cli('ps')).stdout, /unreachable for \d+ min/)
-  node.stop = async () => {}
+  node.stop = async () => node.change({ phase: 'finishing', unreachableSinceAt: undefined })
   const { code, stderr } = await cli('cancel', JOB)
   t.is(code, 0)
   t.regex(stderr, /is canceled; its provider is unreachable, so the program may run on/)
