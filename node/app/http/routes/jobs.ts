@@ -89,7 +89,7 @@ export function jobRoutes(context: ApiContext) {
       // A clean end would pass for a complete log. After a broken connection, clients ask again and get the error.
       const breakOff = (): void => void (c.env as HttpBindings | undefined)?.outgoing.destroy()
       const parts = async function* (): AsyncGenerator<Uint8Array> {
-        using _watch = isLimited ? waitLimit.watch(job, breakOff) : undefined
+        using _ = isLimited ? waitLimit.watch(job, breakOff) : undefined
         yield* bytesOf(chunks, first)
       }
       return streamed(context, c, parts(), left)
@@ -98,7 +98,7 @@ export function jobRoutes(context: ApiContext) {
       const { job } = c.req.valid('param')
       const { until, keepWaiting } = c.req.valid('query')
       const overdue = new AbortController()
-      using _watch = keepWaiting === true ? undefined : waitLimit.watch(job, (error) => overdue.abort(error))
+      using _ = keepWaiting === true ? undefined : waitLimit.watch(job, (error) => overdue.abort(error))
       const view = await node.wait(job, { until, signal: AbortSignal.any([c.req.raw.signal, overdue.signal]) })
       return c.json(await withPackageChanges(node, view))
     })

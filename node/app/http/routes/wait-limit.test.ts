@@ -14,7 +14,7 @@ function outage(t: ExecutionContext) {
   const limit = new WaitLimit(node)
   const errors: string[] = []
   const wait = (minutes: number): void => {
-    using _watch = limit.watch(JOB, ({ message }) => void errors.push(message))
+    using _ = limit.watch(JOB, ({ message }) => void errors.push(message))
     for (let second = 0; second < minutes * 60; second++) {
       now += 1000
       mock.timers.tick(1000)

@@ -26,7 +26,7 @@ interface Watch {
 export class WaitLimit {
   readonly #node: Pick<SwarmNode, 'job' | 'closed'>
   readonly #watches = new Map<string, Watch>()
-  #closing: Promise<void> | undefined
+  #isClosingWithNode = false
 
   constructor(node: Pick<SwarmNode, 'job' | 'closed'>) {
     this.#node = node
@@ -55,7 +55,8 @@ export class WaitLimit {
     const close = (): void => {
       for (const each of this.#watches.keys()) this.#forget(each)
     }
-    this.#closing ??= this.#node.closed.then(close, close)
+    if (!this.#isClosingWithNode) this.#node.closed.then(close, close)
+    this.#isClosingWithNode = true
     const timer = setInterval(() => this.#tick(job, watch), TICK_MS).unref()
     const watch: Watch = { waiters: new Set(), timer, tickedAt: Date.now(), sinceAt: undefined, awakeMs: 0 }
     this.#watches.set(job, watch)
