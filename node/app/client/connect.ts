@@ -66,6 +66,7 @@ export async function connect({
   }
   /** Sends what needs providers. A node that has just started knows none, and the first job would find nobody. */
   const send = async <Made>(job: Sending, submit: () => Promise<Made>, inputs: string[] = []): Promise<Made> => {
+    if (process.env['SWARM_ON']) warn(["SWARM_ON applies only to the CLI; this machine's node manages this work"])
     await waitForProviders(client, place, err)
     await warnOfStrangers(job, inputs)
     const { image, apt, data = {}, output } = job
