@@ -39,8 +39,6 @@ def submit(command: list[str], fields: Mapping[str, Any]) -> str:
     """Starts a program, and returns the id of its job."""
     _ensure_node(fields)
     _log_in(fields)
-    if os.environ.get("SWARM_ON"):
-        notices.say(["warning: SWARM_ON applies only to the CLI; this machine's node manages this work"])
     _warn_of_strangers(fields)
     answer = node.ask("POST", "run/job", _asked(command, fields))
     _report_upload(answer)
@@ -149,6 +147,8 @@ def _value(name: str, value: Any) -> Any:
 
 
 def _ensure_node(fields: Mapping[str, Any]) -> None:
+    if os.environ.get("SWARM_ON"):
+        notices.say(["warning: SWARM_ON applies only to the CLI; this machine's node manages this work"])
     check_names(fields)
     if not node.ensure():
         return
