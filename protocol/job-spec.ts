@@ -40,6 +40,8 @@ export interface JobSpec {
    * restartable jobs, trials, replicas and dev sessions. Absent in jobs of older versions.
    */
   outlastsSilence?: boolean
+  /** Its workload submits it again if it is lost, so it outlasts silence only while no other provider is in reach. */
+  isRetried?: boolean
   /** The most money that all its leases may cost together. Default: only the monthly limit applies. */
   maxCostMicro?: number
   times?: JobTimes

@@ -71,6 +71,8 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   leadBackMonoMs?: number
   /** Since when other members have been reachable without hearing the lead. */
   leadMissedMonoMs?: number | undefined
+  /** Since when a provider that could take a retry has been reachable while the lead has not. */
+  alternativeMonoMs?: number | undefined
   /** The straggler that has been reported to the user. */
   slow?: PeerId
   /** When bids were last requested to replace the straggler. */

@@ -154,3 +154,19 @@ test('a job moves to another friend if its provider dies before the start', (t) 
   t.like(ended, { cause: 'succeeded' })
   t.true(timeOf(ended) < 5 * MINUTE_MS)
 })
+
+test('a job that its workload retries gives up a dead provider, but outlasts its requester’s absence', (t) => {
+  const drawn = drawNight(3, OPTIONS)
+  const job = drawn.jobs[0] as JobPlan
+  const spec = { ...job.spec, isRetried: true, needs: { ...job.spec.needs, nodes: 1 } }
+  const first = (event: string, faults: FaultPlan[]): LogLine | undefined => {
+    const scenario = { ...drawn, jobs: [{ ...job, spec }], faults, healAtMs: 60 * MINUTE_MS }
+    return simulate(3, { hash, faulty: false, scenario, keepLog: true }).log.find((line) => line.event === event)
+  }
+  const peer = String(first('job:lease', [])?.['peer'])
+  const ended = first('job:ended', [{ type: 'crash', peer, atMs: MINUTE_MS, downMs: 45 * MINUTE_MS }])
+  t.like(ended, { cause: 'driver-lost' })
+  t.is(Math.round(timeOf(ended) / MINUTE_MS), 11)
+  for (const how of ABSENCES)
+    t.like(first('job:ended', drawAbsence(createRng(3), how, MINUTE_MS, 45 * MINUTE_MS)), { cause: 'succeeded' }, how)
+})

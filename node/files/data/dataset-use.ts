@@ -25,6 +25,8 @@ export interface JobOrigin {
   setting?: string | undefined
   /** Its workload replaces it if it is stopped. */
   isReplica?: boolean
+  /** Its workload submits it again if its provider is lost. */
+  isRetried?: boolean
   /** The study of which it is a trial. */
   study?: string
   /** Its workload's file with the commits of the models that are loaded by name, relative to the data directory. */

@@ -38,6 +38,11 @@ export function afterJob(step: SavedStep, view: JobView, { providers }: JobResul
   return isLost && outcome.cause !== EndCause.noProvider ? again(known, reason) : failed(known, reason)
 }
 
+/** Whether a step whose program has started gets a new job if its provider is lost. */
+export function isRetried({ job, losses }: SavedStep): boolean {
+  return job.maxCostMicro === undefined && losses < MAX_LOSSES
+}
+
 /** Whether its program did not end by itself. What it saved then may be a checkpoint, which no retry may delete. */
 export function wasInterrupted({ outcome }: JobView): boolean {
   return outcome?.cause !== EndCause.succeeded && outcome?.cause !== EndCause.failed

@@ -14,7 +14,7 @@ import { changeSince, type IdentityNode } from '../base/reruns/identity.ts'
 import { resultPaths } from '../maps/results/result-folder.ts'
 import type { MapView } from '../maps/setup.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
-import { afterJob, afterMap, again, failed, wasInterrupted } from './ends.ts'
+import { afterJob, afterMap, again, failed, isRetried, wasInterrupted } from './ends.ts'
 import { isWanted, stepOfInputs, stepsBefore } from './order.ts'
 import { type SavedStep, type StepsSetup, StepsState, type StepsView } from './setup.ts'
 import type { StepFolders } from './step-folders.ts'
@@ -247,7 +247,8 @@ export class StepRun implements Run<StepsView> {
     const { node } = this.#options
     const step = this.#step(name)
     if (step.jobId !== undefined) return step.jobId
-    const submission = submissionOf(step, this.setup.steps, this.#options.archive(step.archive))
+    const described = submissionOf(step, this.setup.steps, this.#options.archive(step.archive))
+    const submission = { ...described, origin: { ...described.origin, isRetried: isRetried(step) } }
     const own = this.#jobsIn(step.output).find(({ submittedAt }) => submittedAt >= (step.startedAt ?? 0))
     if (own === undefined) await this.#makeRoom(step)
     const { job: jobId, archive } =

@@ -61,11 +61,26 @@ interface Silence {
 function judgeSilence(turn: Turn, job: Job, gang: Gang, { silentMs, isOverdue, isMissed }: Silence): boolean {
   if (gang.maxSilenceMs === undefined) return isOverdue
   if (job.stopAsked) return isOverdue || silentMs > LOST_ALL_MS
+  if (job.spec.isRetried === true && watchAlternatives(turn, job, gang, silentMs) > CUT_OFF_MS) return true
   const { monoMs } = turn.at
   const { leadMissedMonoMs = monoMs } = turn.live(job.job)
   turn.updateLive(job.job, { leadMissedMonoMs: isMissed ? leadMissedMonoMs : undefined })
   // After an outage, a member's first message may come before the heartbeat in which it vouches for the lead.
   return isOverdue && (silentMs > bearableSilenceMs(job, gang) || (isMissed && monoMs - leadMissedMonoMs > HEARD_MS))
+}
+
+/** Probes the other bidders and their pools. Returns for how long one of them has answered while the lead has not. */
+function watchAlternatives(turn: Turn, job: Job, gang: Gang, silentMs: number): number {
+  const { monoMs } = turn.at
+  const { heard, leadSeenMonoMs, alternativeMonoMs = monoMs } = turn.live(job.job)
+  const isMissing = silentMs > LOST_MS && (gang.members.length === 1 || monoMs - leadSeenMonoMs > LOST_MS)
+  const couldRetry = (witness: PeerId): boolean => job.plan.some(({ peer, pool }) => [peer, pool].includes(witness))
+  const peers = isMissing ? witnesses(turn, job).filter(couldRetry).slice(0, MAX_LATE_WITNESSES) : []
+  if (silentMs % LOST_MS < WATCH_EVERY_MS)
+    for (const peer of peers) turn.send(peer, { type: 'statusAsk', job: job.job, attempt: job.attempt })
+  const isInReach = peers.some((peer) => monoMs - (heard[peer] ?? -Infinity) <= LOST_ALL_MS)
+  turn.updateLive(job.job, { alternativeMonoMs: isInReach ? alternativeMonoMs : undefined })
+  return isInReach ? monoMs - alternativeMonoMs : 0
 }
 
 /** A lead that is only slow gets as much time as one that other members still hear. */
