@@ -74,6 +74,10 @@ export function phaseMs(state: RequesterState, job: Job, context: RequesterConte
   const terms = gangOf(job)?.terms ?? { ...DEFAULT_TERMS, ...context.terms, termMs: job.spec.needs.termMs }
   const { enteredMonoMs } = liveOf(state, job.job)
   const termLeftMs = job.stopAsked ? 0 : Math.max(1, terms.termMs - elapsedMs(state, job.job, monoMs))
+  // A lost provider of any attempt may use up its advance before it sends its receipt.
+  const billableMs = Object.values(job.gangs).map(({ terms: { advanceMs, retentionMs } }) =>
+    advanceMs === undefined ? 0 : advanceMs + Math.max(retentionMs, ANSWER_TTL_MS)
+  )
   const limits: Record<JobState, number> = {
     waiting: job.waitMs,
     offered: job.spec.times?.bidsMs ?? BID_WINDOW_MS,
@@ -88,7 +92,7 @@ export function phaseMs(state: RequesterState, job: Job, context: RequesterConte
     // A restart waits for the reachable members to end, so it allows for their grace period.
     salvaging: SALVAGE_MS + (job.again === true ? (terms.graceMs ?? 0) : 0),
     // A provider that has missed a cancellation may return at any time in the term, and must get its Release then.
-    ended: Math.max(terms.retentionMs, ANSWER_TTL_MS, terms.unattended === true ? terms.termMs : 0)
+    ended: Math.max(terms.retentionMs, ANSWER_TTL_MS, terms.unattended === true ? terms.termMs : 0, ...billableMs)
   }
   return limits[job.state]
 }

@@ -88,3 +88,11 @@ test('an explicit orphan timeout ends a lease within its advance', (t) => {
   const [receipt] = runPaid(t, [{ ...job, spec }], { payer, faults: [sleep(500_000)] }).receipts
   t.is(receipt && receipt.unitMs - receipt.signedUnitMs, 100_000)
 })
+
+test('a job with a short retention is remembered for as long as its advance may be billed', (t) => {
+  const job = jobOf(100, 1_500_000, { minNodes: 1, termMs: 3_600_000 })
+  const spec = { ...job.spec, maxCostMicro: 400_000, times: { retentionMs: 60_000 } }
+  const faults: FaultPlan[] = [{ type: 'cut', from: ['p0', 'r'], to: ['p0', 'r'], atMs: 15_000, forMs: 1_200_000 }]
+  const { log } = runPaid(t, [{ ...job, spec, stopAtMs: 30_000 }], { payer, providers: 1, faults, healAtMs: 1_300_000 })
+  t.true(log.some(({ node, event }) => node === 'p0' && event === 'receipt:countersigned'))
+})
