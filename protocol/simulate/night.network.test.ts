@@ -166,7 +166,7 @@ test('a job that its workload retries gives up a dead provider, but outlasts its
   const peer = String(first('job:lease', [])?.['peer'])
   const ended = first('job:ended', [{ type: 'crash', peer, atMs: MINUTE_MS, downMs: 45 * MINUTE_MS }])
   t.like(ended, { cause: 'driver-lost' })
-  t.is(Math.round(timeOf(ended) / MINUTE_MS), 11)
+  t.is(Math.round(timeOf(ended) / MINUTE_MS), 6)
   for (const how of ABSENCES)
     t.like(first('job:ended', drawAbsence(createRng(3), how, MINUTE_MS, 45 * MINUTE_MS)), { cause: 'succeeded' }, how)
 })

@@ -49,6 +49,9 @@ export function watchMembers(turn: Turn, job: Job): void {
   turn.timer(WATCH_EVERY_MS, job.job, 'watch')
 }
 
+/** Longer than a router's restart, and shorter than the ten minutes after which a waiting script gives up. */
+const RETRY_AFTER_MS = 300_000
+
 interface Silence {
   silentMs: number
   /** The usual timeouts have passed. */
@@ -61,7 +64,7 @@ interface Silence {
 function judgeSilence(turn: Turn, job: Job, gang: Gang, { silentMs, isOverdue, isMissed }: Silence): boolean {
   if (gang.maxSilenceMs === undefined) return isOverdue
   if (job.stopAsked) return isOverdue || silentMs > LOST_ALL_MS
-  if (job.spec.isRetried === true && watchAlternatives(turn, job, gang, silentMs) > CUT_OFF_MS) return true
+  if (job.spec.isRetried === true && watchAlternatives(turn, job, gang, silentMs) > RETRY_AFTER_MS) return true
   const { monoMs } = turn.at
   const { leadMissedMonoMs = monoMs } = turn.live(job.job)
   turn.updateLive(job.job, { leadMissedMonoMs: isMissed ? leadMissedMonoMs : undefined })
