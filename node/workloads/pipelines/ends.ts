@@ -14,6 +14,7 @@ import { unpayableText } from '../base/replicas/replica-progress.ts'
 const MAX_LOSSES = 3
 /** For these ends, somebody else can be asked at once. */
 const ANEW = ['lost', 'unplaced']
+const BEYOND_MAX_COST = "a new job could exceed the step's maxCost, so run the pipeline again to retry"
 
 export function afterJob(step: SavedStep, view: JobView, { providers }: JobResult): SavedStep {
   const { outcome } = view
@@ -34,8 +35,14 @@ export function afterJob(step: SavedStep, view: JobView, { providers }: JobResul
   // If data did not arrive, the next submission finds out whether the provider that had it is gone.
   const isLost = outcome.cause === EndCause.dataFailed ? readBy(step).length > 0 : ANEW.includes(end)
   if (isLost && step.job.maxCostMicro !== undefined && view.startedAt !== undefined)
-    return failed(known, `${reason}; a new job could exceed the step's maxCost, so run the pipeline again to retry`)
+    return failed(known, `${reason}; ${BEYOND_MAX_COST}`)
   return isLost && outcome.cause !== EndCause.noProvider ? again(known, reason) : failed(known, reason)
+}
+
+/** What becomes of a step when the result of `source` is gone. If it waits, `source` runs again. */
+export function afterLostInput(step: SavedStep, source: SavedStep | undefined, reason: string): SavedStep {
+  if (source === undefined) return failed(step, reason)
+  return source.job.maxCostMicro === undefined ? again(step, reason) : failed(step, `${reason}; ${BEYOND_MAX_COST}`)
 }
 
 /** Whether a step whose program has started gets a new job if its provider is lost. */

@@ -14,7 +14,7 @@ import { changeSince, type IdentityNode } from '../base/reruns/identity.ts'
 import { resultPaths } from '../maps/results/result-folder.ts'
 import type { MapView } from '../maps/setup.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
-import { afterJob, afterMap, again, failed, isRetried, wasInterrupted } from './ends.ts'
+import { afterJob, afterLostInput, afterMap, failed, isRetried, wasInterrupted } from './ends.ts'
 import { isWanted, stepOfInputs, stepsBefore } from './order.ts'
 import { type SavedStep, type StepsSetup, StepsState, type StepsView } from './setup.ts'
 import type { StepFolders } from './step-folders.ts'
@@ -299,7 +299,7 @@ export class StepRun implements Run<StepsView> {
     await this.#state.settle((state) => {
       const step = state.steps.find((one) => one.name === name)
       if (step?.phase !== StepPhase.running) return undefined
-      const next = before === undefined ? failed(step, reason) : again(step, reason)
+      const next = afterLostInput(step, before, reason)
       const steps = state.steps.map((one): SavedStep => {
         if (one.name === name) return next
         return one.jobId === lost && next.phase === StepPhase.waiting ? { ...one, phase: StepPhase.waiting } : one

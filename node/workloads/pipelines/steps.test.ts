@@ -15,7 +15,8 @@ const needs = { termMs: 1000, nodes: 1 }
 function stepOf(dir: string, text: string): StepsSubmission['steps'][number] {
   const [, name = '', program = '', reads, after] = /^(\w+)(?:: ([^<,]+?))?(?: < (\w+))?(?:, (\w+))?$/.exec(text) ?? []
   const data = reads === undefined ? [] : [{ name: 'input', path: `job:${reads}` }]
-  const job = { needs, command: ['python', program || `${name}.py`], data, waitMs: 0 }
+  const limit = name === 'limited' ? { maxCostMicro: 5_000_000 } : {}
+  const job = { needs, command: ['python', program || `${name}.py`], data, waitMs: 0, ...limit }
   return { name, after: after === undefined ? [] : [after], job, dir, env: {} } as never
 }
 
@@ -179,6 +180,16 @@ test('if a result is gone with its provider, the step before is repeated first',
   end('train')
   await until('done done')
   t.is(submitted(), 'prepare prepare train train')
+})
+
+test('a step with a cost limit is not paid for again when its result is gone', async (t) => {
+  const { refused, begin, until, end, submitted } = setUp(t)
+  refused.set('train', new ResultGoneError('input', 'j-1'))
+  await begin('limited', 'train < limited')
+  await until('running waiting')
+  end('limited')
+  t.regex((await until('done failed')).steps[1]?.reason ?? '', /maxCost/)
+  t.is(submitted(), 'limited')
 })
 
 test('steps go on with their jobs after a restart of the node, and stop with them', async (t) => {

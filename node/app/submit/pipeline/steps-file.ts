@@ -54,6 +54,11 @@ export function stepsBody(
   own: NodeJS.ProcessEnv
 ): StepsBody {
   const { steps, name: named, output, ...shared } = value
+  if ((flags.maxCost ?? (shared as JobFile).maxCost) !== undefined && Object.keys(steps).length > 1)
+    throw new UsageError(
+      `${flags.maxCost === undefined ? at(['maxCost']) : '--max-cost'}: this cannot limit the total of a pipeline`,
+      'give each step its own limit, like maxCost: 5USD'
+    )
   const fromFile = basename(file).replace(/\.ya?ml$/i, '')
   const name =
     flags.name === undefined
