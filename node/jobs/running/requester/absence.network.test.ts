@@ -4,7 +4,7 @@ import type { JobSubmission } from '../../job.ts'
 import { needs, TestNetwork } from '../_network.ts'
 
 test('on its own machine, only a job that nothing could replace is planned to survive for its whole term', async (t) => {
-  const network = await TestNetwork.create(t)
+  const network = await TestNetwork.create(t, { program: async () => 0 })
   const node = await network.start('one', 'provider')
   const oneDay = { ...needs, nodes: 1, termMs: 86_400_000 }
   const survivesMs = async (fields: Partial<JobSubmission>): Promise<number | undefined> => {
