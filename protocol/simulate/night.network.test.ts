@@ -97,6 +97,16 @@ for (const nodes of [1, 2] as const) {
   })
 }
 
+test('a cancellation reaches a provider that returns hours later', (t) => {
+  const { needs } = (drawNight(1, OPTIONS).jobs[0] as JobPlan).spec
+  const spec = { command: [String(240 * MINUTE_MS), '0'], needs: { ...needs, termMs: 300 * MINUTE_MS } }
+  const { cause, first } = run(t, { spec, stopAtMs: 3 * MINUTE_MS, awayMs: 180 * MINUTE_MS })
+  t.is(cause, 'stopped')
+  t.like(first('lease:ended'), { cause: 'stopped' })
+  const minutes = timeOf(first('lease:ended')) / MINUTE_MS
+  t.true(minutes > 180 && minutes < 185, `${minutes} min`)
+})
+
 test('a stranger’s job is evicted after ten minutes, whatever the requester takes the provider for', (t) => {
   for (const night of [{ areFriends: false }, { settings: { friends: [] } }]) {
     const { cause, first } = run(t, { ...night, how: 'suspended', rivalAtMs: 5 * MINUTE_MS })

@@ -36,7 +36,8 @@ export function noteIfBack(turn: Turn, { from, body }: Signed<Message>): void {
   if (isQuiet && gang?.terms.unattended === true && job.plan.some(({ peer }) => peer === from))
     turn.hear(job.job, [from])
   if (gang?.driver !== from || turn.live(job.job).unreachableSinceAt === undefined) return
-  turn.hear(job.job, [from], { unreachableSinceAt: undefined, leadBackMonoMs: turn.at.monoMs })
+  // Downloads that failed in this outage must not use up the tries for the next one.
+  turn.hear(job.job, [from], { unreachableSinceAt: undefined, leadBackMonoMs: turn.at.monoMs, fetches: 0 })
   turn.emit(job, 'job:reachable', { peer: from })
 }
 
