@@ -35,6 +35,7 @@ const MAX_LOG_BYTES = 256 * 1024 * 1024
  * state machine then asks for another round, which goes on where this one was.
  */
 const FETCH_MS = 600_000
+const INCOMPLETE_LOG = '\n[swarm: the end of this log could not be downloaded]\n'
 /** Owner of the archive of a requester's job. */
 export const archiveOwner = (job: JobId): string => job
 
@@ -157,7 +158,8 @@ export class Collector {
     const missing = effect.outputs.filter((_, index) => fetched[index]?.row.missing)
     const isFinal = !fetched.some(({ isRetryable }) => isRetryable)
     // The link may have come back between the log and the outputs, and no further round follows.
-    if (isFinal && isLogInterrupted) await fetchLog()
+    if (isFinal && isLogInterrupted && (await fetchLog()) === 'interrupted')
+      await this.#markLogIncomplete(job).catch((error: unknown) => this.#reportFailure(effect, error))
     if (isFinal) this.#placedLogs.delete(job)
     // The job ends after the upload, so a restart repeats it.
     if (isFinal) await this.#options.resultUploads?.finish(job)
@@ -197,6 +199,11 @@ export class Collector {
     } finally {
       files.log(job).complete()
     }
+  }
+
+  async #markLogIncomplete(job: JobId): Promise<void> {
+    const record = this.#options.files.get(job)
+    if (record?.logName !== undefined) await appendFile(join(record.output, record.logName), INCOMPLETE_LOG)
   }
 
   /** Copies the log into the result's folder. When it is fetched again, it keeps the name that it got there. */

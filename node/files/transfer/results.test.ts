@@ -131,7 +131,8 @@ test('a result of an older provider may unpack to more than this node takes of a
   t.like(files.get(JOB)?.unpacked[0], { missing: false, reason: '' })
 })
 
-test('the log is whole if the link comes back between the log and the outputs', async (t) => {
+/** The result's log.txt, if the first downloads of the log fail. */
+async function logAfterFailures(t: ExecutionContext, failures: number): Promise<string> {
   const { parts, reported, files, dir, offer } = await setUp(t)
   const blob = offer(await readFile(writeArchive(join(dir, 'archive'), rawTar([{ path: 'model.pt', content: 'w' }]))))
   await files.create({ job: JOB, output: join(dir, 'out'), archive: blob, files: 1, logAttempt: 1, unpacked: [] }, {})
@@ -139,7 +140,8 @@ test('the log is whole if the link comes back between the log and the outputs', 
   const log = offer(Buffer.from('before\nmeanwhile\n'))
   let requests = 0
   const fetchBlob: TransferClient['fetchBlob'] = async (...args) => {
-    if (requests++ === 0) throw new TransferError(TransferErrorCode.unreachable, 'no route')
+    if (args[0].blob === log && requests++ < failures)
+      throw new TransferError(TransferErrorCode.unreachable, 'no route')
     await parts.client.fetchBlob(...args)
   }
   const report = reported()
@@ -147,7 +149,15 @@ test('the log is whole if the link comes back between the log and the outputs', 
   const collector = new Collector({ ...parts, client: { fetchBlob } as TransferClient })
   collector.fetch({ type: 'fetchResult', job: JOB, attempt: 1, log, holders: ['b'], outputs })
   t.like(await report, { isFinal: true })
-  t.is(await readFile(join(dir, 'out', 'log.txt'), 'utf8'), 'before\nmeanwhile\n')
+  return await readFile(join(dir, 'out', 'log.txt'), 'utf8')
+}
+
+test('the log is whole if the link comes back between the log and the outputs', async (t) => {
+  t.is(await logAfterFailures(t, 1), 'before\nmeanwhile\n')
+})
+
+test('a log whose end cannot be downloaded says so', async (t) => {
+  t.regex(await logAfterFailures(t, Infinity), /^before\n\n.*could not be downloaded/)
 })
 
 /** Fetches a result with one valid output, and a log that is valid or not. */
