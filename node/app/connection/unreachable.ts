@@ -1,5 +1,6 @@
 /** What commands do when the node ends their wait for an unreachable job. The rule is in `http/routes/wait-limit.ts`. */
 import { isatty } from 'node:tty'
+import type { JobView } from '../../jobs/job.ts'
 import { answer, type ApiClient, NodeAnswerError } from '../http/client.ts'
 import { JOB_UNREACHABLE } from '../schema/errors.ts'
 
@@ -12,6 +13,20 @@ export function isUnreachableError(error: unknown): error is NodeAnswerError {
   return error instanceof NodeAnswerError && error.code === JOB_UNREACHABLE
 }
 
+/** Waits for a job's end. Throws the node's error only if it still holds: a suspended command may read it hours late. */
+export async function waitUnlessOverdue(client: ApiClient, job: string, signal: AbortSignal): Promise<JobView> {
+  const param = { job }
+  for (;;) {
+    try {
+      return await answer(client.jobs[':job'].wait.$get({ param, query: { until: 'ended' } }, { init: { signal } }))
+    } catch (error) {
+      if (!isUnreachableError(error)) throw error
+      const view = await answer(client.jobs[':job'].$get({ param }, { init: { signal } }))
+      if (view.unreachableSinceAt !== undefined) throw error
+    }
+  }
+}
+
 /** Runs `work`, but aborts it and throws the node's error once one of the jobs has been unreachable for too long. */
 export async function whileReachable<T>(
   client: ApiClient,
@@ -22,11 +37,9 @@ export async function whileReachable<T>(
   const { signal } = over
   const overdue = Promise.withResolvers<never>()
   for (const job of jobs)
-    answer(client.jobs[':job'].wait.$get({ param: { job }, query: {} }, { init: { signal } })).catch(
-      (error: unknown) => {
-        // Other failures, such as a node that stops, reach `work` too.
-        if (isUnreachableError(error)) overdue.reject(error)
-      }
-    )
+    waitUnlessOverdue(client, job, signal).catch((error: unknown) => {
+      // Other failures, such as a node that stops, reach `work` too.
+      if (isUnreachableError(error)) overdue.reject(error)
+    })
   return await Promise.race([work(signal), overdue.promise]).finally(() => over.abort())
 }

@@ -6,7 +6,7 @@ import type { LogEvent } from '../../../../core/events/events.ts'
 import type { JobView } from '../../../../jobs/job.ts'
 import { internalError } from '../../../command/errors.ts'
 import type { LogPrinter } from '../../../job-text/labels.ts'
-import { isUnreachableError } from '../../../connection/unreachable.ts'
+import { isUnreachableError, waitUnlessOverdue } from '../../../connection/unreachable.ts'
 
 export interface FollowOptions {
   client: ApiClient
@@ -114,16 +114,13 @@ export async function followJob(options: FollowOptions): Promise<JobView> {
 }
 
 async function untilEnded({ client, job, onOverdue }: FollowOptions, signal: AbortSignal): Promise<JobView> {
-  const wait = async (keepWaiting: 'true' | 'false'): Promise<JobView> =>
-    await answer(
-      client.jobs[':job'].wait.$get({ param: { job }, query: { until: 'ended', keepWaiting } }, { init: { signal } })
-    )
   try {
-    return await wait('false')
+    return await waitUnlessOverdue(client, job, signal)
   } catch (error) {
     if (!isUnreachableError(error)) throw error
     await onOverdue?.(error)
-    return await wait('true')
+    const query = { until: 'ended', keepWaiting: 'true' } as const
+    return await answer(client.jobs[':job'].wait.$get({ param: { job }, query }, { init: { signal } }))
   }
 }
 

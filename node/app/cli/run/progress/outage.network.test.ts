@@ -2,6 +2,8 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { mock } from 'node:test'
 import test, { type ExecutionContext } from 'ava'
+import { outcomeOf } from '../../../../../protocol/messages/make.ts'
+import { EndCause } from '../../../../../protocol/messages/messages.ts'
 import { within } from '../../../../core/waiting.ts'
 import { jobOf } from '../../../client/job.ts'
 import { JOB } from '../../../http/_samples.ts'
@@ -46,6 +48,23 @@ test.serial('run without a terminal cancels its job, and exits as for a lost pro
   t.like(JSON.parse(stdout), { job: JOB, exitCode: 123, exit: 'lost' })
   t.regex(stderr, /unreachable for \d+ min/)
   t.true(isCanceled())
+})
+
+test.serial('run leaves a job alone that is back by the time it reads the error', async (t) => {
+  const { node, cli, isCanceled } = await unreachableJob(t)
+  const wait = node.wait.bind(node)
+  let isBack = false
+  node.wait = async (...args) => {
+    if (isBack) node.change({ phase: 'ended', outcome: outcomeOf(EndCause.succeeded, '') })
+    return await wait(...args).catch((error: unknown) => {
+      isBack = true
+      node.change({ unreachableSinceAt: undefined })
+      throw error
+    })
+  }
+  const { stderr } = await cli('run', '--yes', '--', 'python', 'train.py')
+  t.false(isCanceled())
+  t.regex(stderr, /succeeded/)
 })
 
 test.serial('a pipeline without a terminal is stopped, and exits as for a failed step', async (t) => {
