@@ -8,7 +8,7 @@ import type { ClientResponse } from 'hono/client'
 import { answer, type ApiClient, apiClient, noteDataDir } from '../http/client.ts'
 import { isAlive, socketPath } from '../http/socket.ts'
 import type { Action, CommonFlags, Invocation } from '../command/command.ts'
-import { type CliError, internalError } from '../command/errors.ts'
+import { type CliError, internalError, UsageError } from '../command/errors.ts'
 import { shellWord } from '../format/text.ts'
 import { noteOtherVersion } from './other-version.ts'
 import { findRootsNode, type RootsNode, rootsNodeNote, withSudo } from './roots-node.ts'
@@ -32,8 +32,23 @@ export function configuredSocket({ dataDir, apiSocket }: Pick<Config, 'dataDir' 
   return socket
 }
 
+let pinnedFlags: CommonFlags | undefined
+
+/** For `--on`, which chooses the nodes before the flags after a job file or a map's inputs are parsed. */
+export function pinNodeFlags(flags: CommonFlags): void {
+  pinnedFlags = { ...flags }
+}
+
+function checkPinnedFlags({ dataDir, apiSocket }: CommonFlags): void {
+  if (pinnedFlags === undefined) return
+  if (apiSocket !== undefined) throw new UsageError('--api-socket and --on name two nodes', 'remove one of them')
+  if (dataDir !== undefined && dataDir !== pinnedFlags.dataDir)
+    throw new UsageError('with --on, --data-dir cannot follow a file', 'put it directly after `swarm`')
+}
+
 /** Finds the node by flags, variables and config.json. @throws ConfigError */
 export async function findNode(flags: CommonFlags, env: NodeJS.ProcessEnv): Promise<NodePlace> {
+  checkPinnedFlags(flags)
   const { loadConfig } = await import('../../core/config/load.ts')
   const { dataDir, apiSocket } = flags
   const { config, sources } = loadConfig({ dataDir, apiSocket }, env)

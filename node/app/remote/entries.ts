@@ -1,7 +1,7 @@
 /** Describes files for a transfer in either direction. */
 import { existsSync } from 'node:fs'
 import { lstat, readdir, readlink, stat } from 'node:fs/promises'
-import { join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { bytesOf, nameOf } from '../../files/archive/byte-names.ts'
 import type { Entry } from './wire.ts'
 
@@ -10,6 +10,13 @@ export async function entryAt(path: string, followsLink = false): Promise<Entry>
   if (info.isDirectory()) return { type: 'folder', path }
   if (info.isSymbolicLink()) return { type: 'link', path, target: nameOf(await readlink(bytesOf(path), 'buffer')) }
   return { type: 'file', path, sizeBytes: info.size, mode: info.mode & 0o777, mtimeMs: Math.round(info.mtimeMs) }
+}
+
+/** Each N for which `FOLDER.earlier-N` exists. */
+export async function earlierNumbers(folder: string): Promise<number[]> {
+  const prefix = `${basename(folder)}.earlier-`
+  const names = existsSync(dirname(folder)) ? await readdir(dirname(folder)) : []
+  return names.flatMap((name) => (name.startsWith(prefix) ? Number(name.slice(prefix.length)) || [] : []))
 }
 
 /** Everything below a directory, parents first, with relative paths. Empty if it does not exist. */

@@ -13,8 +13,8 @@ import { findNode } from '../connection/connect.ts'
 import { tokenHeaders } from '../http/api-token.ts'
 import { nodeFetch } from '../http/client.ts'
 import { VERSION_HEADER } from '../http/version.ts'
-import { entriesBelow } from './entries.ts'
-import { SnapshotStore } from './snapshot-store.ts'
+import { earlierNumbers, entriesBelow } from './entries.ts'
+import { type OwnerState, SnapshotStore } from './snapshot-store.ts'
 import {
   type FileEntry,
   GREETING,
@@ -55,14 +55,20 @@ export async function serveRemote(invocation: Invocation<object>): Promise<void>
   session.setLocalWindowSize(WINDOW_BYTES)
   session.on('error', () => {})
   connection.once('end', () => session.destroy())
+  const submissions: Array<Promise<void>> = []
   session.on('stream', (stream: ServerHttp2Stream, { ':method': method = '', ':path': path = '' }) => {
     stream.on('error', () => {})
-    handle({ socket, store, stream, method, url: new URL(path, 'http://localhost') }).catch((error: Error) => {
-      if (stream.headersSent || stream.destroyed || stream.closed) stream.destroy(error)
-      else respond(stream, describeFailure(error), 500)
-    })
+    const handled = handle({ socket, store, stream, method, url: new URL(path, 'http://localhost') }).catch(
+      (error: Error) => {
+        if (stream.headersSent || stream.destroyed || stream.closed) stream.destroy(error)
+        else respond(stream, describeFailure(error), 500)
+      }
+    )
+    if (SUBMISSION.test(`${method} ${path}`)) submissions.push(handled)
   })
   await new Promise((resolve) => session.once('close', resolve))
+  await Promise.all(submissions)
+  await store.close()
 }
 
 async function handle(exchange: Exchange): Promise<void> {
@@ -72,11 +78,13 @@ async function handle(exchange: Exchange): Promise<void> {
     case 'POST /snapshots':
       return respond(stream, await store.begin(JSON.parse(await bodyOf(stream)) as Snapshots))
     case 'DELETE /snapshots':
-      return respond(stream, await store.sweep(async (owner) => await isGone(socket, owner)))
+      return respond(stream, await store.sweep(async (owner) => await stateOf(socket, owner)))
     case 'PUT /file':
       return respond(stream, await store.receive(argument as FileEntry, stream))
     case 'GET /entries':
       return respond(stream, await entriesBelow(argument as string))
+    case 'GET /earlier':
+      return respond(stream, await earlierNumbers(argument as string))
     case 'GET /file':
       stream.respond()
       return await pipeline(createReadStream(bytesOf(argument as string)), stream)
@@ -93,18 +101,21 @@ async function handle(exchange: Exchange): Promise<void> {
   }
 }
 
-async function askNode({ socket, store, stream, method, url }: Exchange): Promise<void> {
+export async function askNode({ socket, store, stream, method, url }: Exchange): Promise<void> {
   const left = new AbortController()
   stream.once('close', () => left.abort())
   const body = await bodyOf(stream)
   const isSubmission = SUBMISSION.test(`${method} ${url.pathname}`)
-  if (isSubmission) await store.build()
   const content = body === '' ? {} : { body, headers: { 'content-type': 'application/json' } }
-  const response = await nodeFetch(socket)(url, { method, signal: left.signal, ...content })
-  if (isSubmission) {
+  // The node drops a job whose caller has left, but starts a workload anyway, whose name the claim needs.
+  const signal = isSubmission && url.pathname !== '/v1/jobs' ? null : left.signal
+  const send = async (): Promise<{ response: Response; owner: string | undefined }> => {
+    const response = await nodeFetch(socket)(url, { method, signal, ...content })
+    if (!isSubmission || !response.ok) return { response, owner: undefined }
     const { job, name } = (await response.clone().json()) as { job?: string; name?: string }
-    await store.assign(response.ok ? `${url.pathname}/${job ?? name}` : undefined)
+    return { response, owner: `${url.pathname}/${job ?? name}` }
   }
+  const { response } = await (isSubmission ? store.submit(send) : send())
   const headers = [...response.headers].filter(
     ([name]) => !/^(?:connection|keep-alive|transfer-encoding|content-length)$/.test(name)
   )
@@ -112,11 +123,11 @@ async function askNode({ socket, store, stream, method, url }: Exchange): Promis
   await pipeline(response.body ?? [], stream)
 }
 
-/** A workload can be resumed until it is removed. */
-async function isGone(socket: string, owner: string): Promise<boolean> {
+async function stateOf(socket: string, owner: string): Promise<OwnerState> {
   const response = await nodeFetch(socket)(`http://localhost${owner}`)
-  const { phase } = (await response.json()) as { phase?: string }
-  return response.status === 404 || phase === 'ended'
+  const { phase, state = 'running' } = (await response.json()) as { phase?: string; state?: string }
+  if (response.status === 404 || phase === 'ended') return 'gone'
+  return state === 'running' ? 'running' : 'idle'
 }
 
 async function bodyOf(stream: ServerHttp2Stream): Promise<string> {

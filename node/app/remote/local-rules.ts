@@ -1,5 +1,5 @@
 /** This machine's `only` setting and dataset rules, of which the host's node knows nothing. */
-import { stricterOf } from '../../core/text/only.ts'
+import { isWithin, stricterOf } from '../../core/text/only.ts'
 import { isNodeFolder } from '../../files/archive/node-folder.ts'
 import type { Invocation } from '../command/command.ts'
 import { UsageError } from '../command/errors.ts'
@@ -58,8 +58,13 @@ export class LocalRules {
   }
 }
 
+/** A job's `only` replaces the host's setting, also a later one, so it is sent only if that setting is too wide. */
+export function onlyToSend(own: string, ofHost: string, host: string): string | undefined {
+  return isWithin(ofHost, own) ? undefined : strictest(own, ofHost, host)
+}
+
 /** @throws UsageError if neither rule includes the other */
-export function strictest(own: string | undefined, other: string | undefined, whose: string): string {
+function strictest(own: string | undefined, other: string | undefined, whose: string): string {
   const only = own && other ? stricterOf(own, other) : own || other || ''
   if (only !== undefined) return only
   throw new UsageError(`your setting 'only ${own}' conflicts with 'only ${other}' of ${whose}`, 'choose with --only')

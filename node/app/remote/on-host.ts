@@ -8,8 +8,8 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { stateDir } from '../../core/config/paths.ts'
 import type { Action, Invocation } from '../command/command.ts'
-import { internalError, UsageError } from '../command/errors.ts'
-import { findNode } from '../connection/connect.ts'
+import { internalError } from '../command/errors.ts'
+import { findNode, pinNodeFlags } from '../connection/connect.ts'
 import { plain } from '../format/text.ts'
 import { rewriteMessages, warn } from '../terminal/output.ts'
 import { withHost } from './commands.ts'
@@ -28,14 +28,14 @@ export async function runOnHost(
 ): Promise<number | void> {
   const { flags, env } = invocation
   const { err } = invocation.output
-  if (flags.apiSocket !== undefined) throw new UsageError('--api-socket and --on name two nodes', 'remove one of them')
+  pinNodeFlags(flags)
   const rules = new LocalRules(await findNode(flags, env), { ...invocation, env: { ...env } })
   using link = await SshLink.open(host)
-  const results = new Results(link, join(stateDir(), 'remote'), (text) => warn(err, plain(text)))
   const note = (text: string): void => {
     // A terminal shows the current step in this line.
     if (flags.quiet !== true) err.line(err.isTerminal ? `\r\u001b[K${text}` : text)
   }
+  const results = new Results(link, join(stateDir(), 'remote'), { note, warn: (text) => warn(err, plain(text)) })
   const proxy = new HostProxy({ link, rules, results, note })
   const folder = await mkdtemp(join(tmpdir(), 'swarm-on-'))
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }))

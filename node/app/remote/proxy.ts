@@ -1,5 +1,5 @@
 /** Stands in for a node on this machine: uploads what a request names, asks the host, and downloads what the answer names. */
-import { createReadStream } from 'node:fs'
+import { createReadStream, existsSync } from 'node:fs'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { text } from 'node:stream/consumers'
@@ -13,13 +13,14 @@ import { ExitCode } from '../command/exit-codes.ts'
 import { plain } from '../format/text.ts'
 import { bytes, count } from '../format/units.ts'
 import type { JobContents } from '../http/exposure.ts'
-import { type LocalRules, strictest } from './local-rules.ts'
+import { type LocalRules, onlyToSend } from './local-rules.ts'
 import type { Results } from './results.ts'
 import type { SshLink } from './ssh-link.ts'
 import { notSent, partsOf, type Submission, Upload } from './upload.ts'
 import { type FileEntry, SUBMISSION, transferAll, withArgument } from './wire.ts'
 
 const RESULT = /^POST \/v1\/jobs\/[^/]+\/result$/
+const WORKLOAD = /^GET \/v1\/(?:maps|studies|steps)\/[^/]+$/
 const FOLLOW: Readonly<Record<string, string>> = {
   jobs: 'job wait',
   maps: 'map watch',
@@ -39,6 +40,8 @@ interface View extends UploadNotes {
   state?: string
   output?: string
   archive?: UploadNotes
+  upload?: object
+  providers?: Array<{ folder: string; sizeBytes: number; reason: string }>
 }
 
 interface ProxyOptions {
@@ -54,6 +57,7 @@ export class HostProxy {
   /** Commands tolerate a job without a result, but must not succeed if only its download failed. */
   downloadFailure: CliError | undefined
   readonly #options: ProxyOptions
+  #hasNotedRunning = false
 
   constructor(options: ProxyOptions) {
     this.#options = options
@@ -103,7 +107,9 @@ export class HostProxy {
       if (upload.warnings.size > 0) notes.uploadWarnings = [...upload.warnings, ...(notes.uploadWarnings ?? [])]
     }
     await this.#collect(route, view)
-    response.writeHead(answer.status, headers).end(this.#withLocalPaths(view))
+    const local = JSON.parse(this.#withLocalPaths(view)) as View
+    if (RESULT.test(route)) markDeleted(local, link.host)
+    response.writeHead(answer.status, headers).end(JSON.stringify(local))
   }
 
   async #forHost(route: string, body: unknown): Promise<unknown> {
@@ -127,7 +133,8 @@ export class HostProxy {
     for (const job of jobs.filter(({ only }) => only === undefined)) {
       const own = await rules.only()
       if (own === '') break
-      job.only = strictest(own, (await link.call<{ only?: string }>('GET', '/v1/privacy')).only, link.host)
+      const only = onlyToSend(own, (await link.call<{ only: string }>('GET', '/v1/privacy')).only, link.host)
+      if (only !== undefined) job.only = only
     }
     const upload = new Upload(link.root, signal)
     await upload.add(body)
@@ -146,6 +153,11 @@ export class HostProxy {
     const [, , kind = ''] = route.split('/')
     if (FOLLOW[kind] === undefined || output === undefined) return
     this.followCommand = `swarm ${FOLLOW[kind]} ${plain(job ?? name ?? '')}`
+    if (state === 'running' && WORKLOAD.test(route) && !this.#hasNotedRunning) {
+      this.#hasNotedRunning = true
+      const { note, link } = this.#options
+      note(`the results are still on ${link.host}; \`show\` and \`watch\` download them once the work has ended`)
+    }
     if (kind === 'jobs' ? !RESULT.test(route) : state === 'running') return
     await this.#options.results.download(output).catch((cause: Error) => {
       const problem = `the results could not be downloaded from ${this.#options.link.host}: ${plain(cause.message)}`
@@ -167,6 +179,16 @@ export class HostProxy {
       return isResult ? folder + value.slice(output.length) : value.replaceAll(prefix, '')
     })
   }
+}
+
+/** Makes a downloaded result incomplete if its files exist on neither machine. */
+function markDeleted({ job, upload, providers = [] }: View, host: string): void {
+  // The files of such a result are in a bucket.
+  if (upload !== undefined) return
+  const again = `swarm --on ${host} job result ${job} --output DIR`
+  for (const provider of providers)
+    if (provider.folder !== '' && provider.sizeBytes > 0 && !existsSync(provider.folder))
+      provider.reason ||= `its files are neither here nor on ${host}; try to unpack them again: ${again}`
 }
 
 /** The host cannot tell which inputs are files, but must warn before strangers get them. */

@@ -21,6 +21,9 @@ interface Claim {
   owner?: string
 }
 
+/** An idle workload has ended, but can be resumed. */
+export type OwnerState = 'running' | 'idle' | 'gone'
+
 export class SnapshotStore {
   readonly #root: string
   #pending: { file: string; claim: Claim; snapshots: Snapshots } | undefined
@@ -61,8 +64,28 @@ export class SnapshotStore {
     }
   }
 
-  async build(): Promise<void> {
-    for (const [id, entries] of Object.entries(this.#pending?.snapshots ?? {})) {
+  /**
+   * Builds the claimed snapshots and submits them. If `send` fails, the node may have accepted them, so the claim stays.
+   * @param send resolves with the owner, or with none if the node refused
+   */
+  async submit<T extends { owner: string | undefined }>(send: () => Promise<T>): Promise<T> {
+    if (this.#pending === undefined) return await send()
+    const { file, claim, snapshots } = this.#pending
+    await this.#build(snapshots)
+    this.#pending = undefined
+    const sent = await send()
+    if (sent.owner === undefined) await rm(file, { force: true })
+    else await replaceFile(file, JSON.stringify({ ...claim, claimedAt: Date.now(), owner: sent.owner }))
+    return sent
+  }
+
+  /** Gives up an upload that was not submitted. */
+  async close(): Promise<void> {
+    if (this.#pending !== undefined) await rm(this.#pending.file, { force: true })
+  }
+
+  async #build(snapshots: Snapshots): Promise<void> {
+    for (const [id, entries] of Object.entries(snapshots)) {
       const snapshot = join(this.#root, SNAPSHOTS_FOLDER, id)
       if (existsSync(snapshot)) continue
       const partial = this.#partial()
@@ -77,19 +100,17 @@ export class SnapshotStore {
     }
   }
 
-  /** @param owner undefined if the submission was refused */
-  async assign(owner: string | undefined): Promise<void> {
-    if (this.#pending === undefined) return
-    const { file, claim } = this.#pending
-    this.#pending = undefined
-    if (owner === undefined) await rm(file, { force: true })
-    else await replaceFile(file, JSON.stringify({ ...claim, owner }))
-  }
-
-  /** Removes the snapshots whose owners are all gone, and files that have long been unused. */
-  async sweep(isGone: (owner: string) => Promise<boolean>, now = Date.now()): Promise<void> {
-    for (const { file, owner, claimedAt } of this.#claims())
-      if (owner === undefined ? now - claimedAt > UNUSED_MS : await isGone(owner)) await rm(file, { force: true })
+  /** Removes the snapshots that no owner needs, and files that have long been unused. */
+  async sweep(stateOf: (owner: string) => Promise<OwnerState>, now = Date.now()): Promise<void> {
+    for (const [owner, claims] of Map.groupBy(this.#claims(), (claim) => claim.owner)) {
+      const state = owner === undefined ? undefined : await stateOf(owner)
+      // Its jobs may still read the snapshots of an earlier submission.
+      if (state === 'running') continue
+      const latestAt = Math.max(...claims.map(({ claimedAt }) => claimedAt))
+      const keptFromAt = state === 'idle' ? latestAt : now - UNUSED_MS
+      for (const { file, claimedAt } of claims)
+        if (state === 'gone' || claimedAt < keptFromAt) await rm(file, { force: true })
+    }
     for (const id of await readdir(join(this.#root, SNAPSHOTS_FOLDER))) {
       // Another command may have claimed it a moment ago.
       if (this.#claims().some(({ snapshots }) => snapshots.includes(id))) continue
@@ -99,7 +120,8 @@ export class SnapshotStore {
       await rm(removed, { recursive: true })
     }
     // An upload in progress counts on the cache.
-    if (this.#claims().some(({ owner }) => owner === undefined)) return
+    const unsubmitted = this.#claims().flatMap(({ owner, snapshots }) => (owner === undefined ? snapshots : []))
+    if (unsubmitted.some((id) => !existsSync(join(this.#root, SNAPSHOTS_FOLDER, id)))) return
     for (const folder of ['cache', 'partial'])
       for (const name of await readdir(join(this.#root, folder))) {
         const path = join(this.#root, folder, name)
@@ -122,9 +144,9 @@ export class SnapshotStore {
     if (entry.type === 'file') await link(this.#cached(entry), bytesOf(path))
   }
 
-  /** Hard links share their mode and time, so those are part of the key. */
-  #cached({ path, sha256, mode, mtimeMs }: FileEntry): string {
-    return join(this.#root, 'cache', hash('sha256', JSON.stringify([path, sha256, mode, mtimeMs])))
+  /** Hard links share their mode, so it is part of the key. A file keeps the time of its first upload. */
+  #cached({ path, sha256, mode }: FileEntry): string {
+    return join(this.#root, 'cache', hash('sha256', JSON.stringify([path, sha256, mode])))
   }
 
   #partial(): string {

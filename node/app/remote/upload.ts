@@ -197,7 +197,8 @@ export class Upload {
       entries.push(entry.type === 'file' ? { ...entry, sha256: await this.#digestOf(path) } : entry)
       if (entry.type === 'file') this.files.add(path)
     }
-    const id = hash('sha256', JSON.stringify(entries)).slice(0, 32)
+    const content = entries.map((entry) => ({ ...entry, mtimeMs: undefined }))
+    const id = hash('sha256', JSON.stringify(content)).slice(0, 32)
     this.snapshots[id] = entries
     return join(this.#root, SNAPSHOTS_FOLDER, id)
   }

@@ -112,6 +112,11 @@ withSshd(
     write(dir, { 'copy/lab': 'in the way' })
     await run(125, 'job', 'result', 'long', '-o', '../copy')
 
+    rmSync(`${dir}/host-remote/results`, { recursive: true })
+    await run(0, 'job', 'result', 'long')
+    rmSync(`${workDir}/swarm-results`, { recursive: true })
+    t.regex((await run(125, 'job', 'result', 'long')).stderr, /neither here nor on lab/)
+
     await run(0, 'only', 'mine')
     const { stdout } = await run(0, 'run', '--json', ...SMALL, '--', 'true')
     t.regex(stdout, /"restrictedBy":\["--only mine"\]/)
@@ -135,6 +140,8 @@ withSshd('a pipeline, a study and a map are collected later [needs root, sshd]',
     'study.yaml':
       'name: rates\njob: {command: python trial.py, ray: none, cpus: 1, memory: 300MB}\nspace: {rate: {type: log, min: 0.1, max: 1}}\nsearcher: {name: random}\nmetric: loss\ntrials: 1'
   })
+  t.regex((await run(2, 'run', 'steps.yaml', '--data-dir', '../other')).stderr, /cannot follow a file/)
+  t.regex((await run(2, 'map', 'in/a', '--api-socket', '../other.sock', '--', 'cat', '{}')).stderr, /two nodes/)
   await run(0, 'run', '--detach', ...SMALL, 'steps.yaml')
   await run(0, 'tune', '--detach', 'study.yaml')
   write(workDir, { 'step.sh': 'echo second >second' })

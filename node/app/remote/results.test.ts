@@ -1,0 +1,67 @@
+import { createReadStream, globSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { scratch } from '../../files/data/_sets.ts'
+import { earlierNumbers, entriesBelow } from './entries.ts'
+import { Results } from './results.ts'
+
+async function hostIn(dir: string, name: string) {
+  const argumentOf = (path: string): string => JSON.parse(decodeURIComponent(path.split('=')[1] ?? '')) as string
+  const link = {
+    root: join(dir, name),
+    call: async <T>(_: string, path: string) =>
+      (await (path.startsWith('/earlier') ? earlierNumbers : entriesBelow)(argumentOf(path))) as T,
+    read: async (_: string, path: string) => createReadStream(argumentOf(path))
+  }
+  const messages: string[] = []
+  const note = (text: string): void => void messages.push(text)
+  const results = new Results(link, join(dir, 'records'), { note, warn: note })
+  const folder = await results.hostFolder(join(dir, 'swarm-results/map'))
+  const write = (files: Record<string, string>): void => {
+    mkdirSync(folder, { recursive: true })
+    for (const [file, text] of Object.entries(files)) writeFileSync(join(folder, file), text)
+  }
+  return { folder, messages, write, download: async () => await results.download(folder) }
+}
+
+async function laptop(t: ExecutionContext) {
+  const dir = await scratch(t)
+  const read = (pattern: string): string[] =>
+    globSync(join(dir, 'swarm-results', pattern))
+      .map((file) => readFileSync(file, 'utf8'))
+      .sort()
+  return { dir, read, host: await hostIn(dir, 'lab') }
+}
+
+test('results that the host moved aside arrive once, whether or not they were downloaded before', async (t) => {
+  const { host, read } = await laptop(t)
+  host.write({ a: 'january', b: 'winter' })
+  await host.download()
+  t.regex(host.messages.join(), /downloading 2 files, 13 /)
+  renameSync(host.folder, `${host.folder}.earlier-1`)
+  host.write({ a: 'february' })
+  renameSync(host.folder, `${host.folder}.earlier-2`)
+  host.write({ a: 'march' })
+  await host.download()
+  t.deepEqual(read('map/*'), ['march'])
+  t.deepEqual(read('map.earlier-1/*'), ['january', 'winter'])
+  t.deepEqual(read('map.earlier-*/*'), ['february', 'january', 'winter'])
+})
+
+test('a cleared host and a second host destroy neither results nor edits', async (t) => {
+  const { dir, host, read } = await laptop(t)
+  host.write({ a: 'first', b: 'dropped', c: 'plain' })
+  await host.download()
+  writeFileSync(join(dir, 'swarm-results/map/c'), 'edited')
+  await host.download()
+  t.deepEqual(read('map/c'), ['edited'])
+  rmSync(host.folder, { recursive: true })
+  host.write({ a: 'second', c: 'new' })
+  await host.download()
+  const other = await hostIn(dir, 'other')
+  other.write({ a: 'the third' })
+  await other.download()
+  t.deepEqual(read('map/*'), ['the third'])
+  t.deepEqual(read('map.earlier-*/*'), ['dropped', 'edited', 'first', 'new', 'second'])
+  t.regex(other.messages.join(), /were moved to/)
+})
