@@ -24,7 +24,12 @@ export function runsOnHost(command: string, host: string, isTyped: boolean): boo
   )
 }
 
-/** Adds the flag to the commands that a message suggests. */
+/** Advice about the node that submits. `swarm doctor --gpu` is advice for a provider's owner. */
+const ABOUT_NODE = /`(swarm (?:peers|doctor|status|(?:limit|wallet|trust)\b[^`]*))`/g
+
+/** Adds the host to the commands that a message suggests. */
 export function withHost(message: string, host: string): string {
-  return message.replaceAll(new RegExp(`\\bswarm (?=(?:${ON_HOST})\\b)`, 'g'), `swarm --on ${host} `)
+  return message
+    .replaceAll(new RegExp(`\\bswarm (?=(?:${ON_HOST})\\b)`, 'g'), `swarm --on ${host} `)
+    .replaceAll(ABOUT_NODE, `\`ssh ${host} $1\``)
 }

@@ -50,6 +50,8 @@ export async function serveRemote(invocation: Invocation<object>): Promise<void>
   process.stdout.write(`${GREETING}${JSON.stringify({ version, root } satisfies Greeting)}\n`)
   // The other side reads the greeting as text, so it speaks first.
   await once(process.stdin, 'readable')
+  // A closed pipe ends other commands at once, but this one must still settle its claim.
+  process.stdout.removeAllListeners('error').on('error', () => {})
   const connection = Duplex.from({ readable: process.stdin, writable: process.stdout })
   const session = performServerHandshake(connection, SESSION_OPTIONS)
   session.setLocalWindowSize(WINDOW_BYTES)

@@ -20,6 +20,7 @@ import { SshLink } from './ssh-link.ts'
 
 /** After this, the host finishes its cleanup alone. */
 const CLEANUP_MS = 1000
+const STATUS_MS = 3000
 
 export async function runOnHost(
   host: string,
@@ -49,8 +50,12 @@ export async function runOnHost(
     if (proxy.downloadFailure !== undefined) throw proxy.downloadFailure
     return exitCode
   } catch (cause) {
-    if (!link.isBroken) throw proxy.downloadFailure ?? cause
     const hint = proxy.followCommand === undefined ? 'see what runs: swarm ps' : `follow it: ${proxy.followCommand}`
+    if (await hasNodeStopped(link)) {
+      const next = withHost(`any command with --on starts it again; ${hint}`, host)
+      throw internalError('ERR_NODE_UNREACHABLE', `the node on ${host} has stopped`, next, { cause })
+    }
+    if (!link.isBroken) throw proxy.downloadFailure ?? cause
     const problem = `the connection to ${host} was lost; what was submitted continues there`
     throw internalError('ERR_HOST_LOST', problem, withHost(hint, host), { cause })
   } finally {
@@ -58,4 +63,12 @@ export async function runOnHost(
     // The next command repeats a cleanup that fails.
     await Promise.race([link.call('DELETE', '/snapshots').catch(() => {}), delay(CLEANUP_MS, 0, { ref: false })])
   }
+}
+
+async function hasNodeStopped(link: SshLink): Promise<boolean> {
+  const hasStopped = link.call('GET', '/v1/status').then(
+    () => false,
+    ({ code }: { code?: string }) => code === 'ERR_NODE_UNREACHABLE'
+  )
+  return await Promise.race([hasStopped, delay(STATUS_MS, false, { ref: false })])
 }

@@ -128,7 +128,7 @@ withSshd(
 )
 
 withSshd('a pipeline, a study and a map are collected later [needs root, sshd]', async (t) => {
-  const { workDir, run, startHost, read } = laptopAndHost(t)
+  const { dir, workDir, begin, run, startHost, read } = laptopAndHost(t)
   startHost()
   write(workDir, {
     '.gitignore': 'in/\n',
@@ -153,6 +153,13 @@ withSshd('a pipeline, a study and a map are collected later [needs root, sshd]',
   t.deepEqual(read('swarm-results/steps/one/lab/*'), ['second\n'])
   await run(0, 'map', '--detach', '--name', 'each', '--memory', '300MB', 'in/*', '--', 'cat', '{}')
   t.is((await run(0, 'map', 'watch', 'each')).stdout, 'a\nb\n')
+
+  await run(0, 'map', '--detach', '--name', 'slow', '--memory', '300MB', '600..601', '--', 'sleep', '{}')
+  const watching = begin('map', 'watch', 'slow')
+  await watching.printed('stderr', /the results are still on lab/)
+  execFileSync(`${dir}/host-bin/swarm`, ['stop', '--force'], { stdio: 'pipe' })
+  t.regex((await watching.ended).stderr, /the node on lab has stopped.*swarm --on lab map watch slow/s)
+  await run(0, 'map', 'stop', 'slow')
 })
 
 withSshd('other commands, and hosts without a current Swarm, are refused by name [needs root, sshd]', async (t) => {
