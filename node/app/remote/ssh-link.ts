@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process'
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2'
 import { Duplex, PassThrough, pipeline, type Readable } from 'node:stream'
 import { json } from 'node:stream/consumers'
+import { isAtLeast } from '../../../protocol/fit/nvidia.ts'
 import { swarmVersion } from '../../core/installation.ts'
 import { type CliError, internalError } from '../command/errors.ts'
 import { plain } from '../format/text.ts'
@@ -60,7 +61,7 @@ export class SshLink implements Disposable {
     const line = await greeted.promise.finally(() => clearTimeout(deadline))
     ssh.stdout.off('data', read).pause()
     const { version, root } = JSON.parse(line) as Greeting
-    if (version.localeCompare(swarmVersion(), 'en', { numeric: true }) < 0) {
+    if (!isAtLeast(releaseOf(version), releaseOf(swarmVersion()))) {
       endSsh()
       throw tooOld(host, `its node runs ${plain(version)}, and this command is ${swarmVersion()}`)
     }
@@ -100,6 +101,11 @@ export class SshLink implements Disposable {
     this.#session.destroy()
     this.#endSsh()
   }
+}
+
+/** `0.6.0` for `0.6.0-dev`. */
+function releaseOf(version: string): string {
+  return version.replace(/-.*/, '')
 }
 
 function startFailure(host: string, code: number | null): CliError {
