@@ -41,7 +41,8 @@ export async function stopJobs(invocation: Invocation<StopFlags>): Promise<numbe
   const stop: Stop = { ...invocation, args, client: await connect(invocation), failures: [] }
   const report = flags.all === true ? await stopAll(stop) : await stopGiven(stop)
   if (output.json) printJson(output, report)
-  return stop.failures.reduce<number>((_, error) => printFailure(error, { ...output, json: false }, false), ExitCode.ok)
+  const exitCodes = stop.failures.map((error) => printFailure(error, { ...output, json: false }, false))
+  return exitCodes.at(-1) ?? ExitCode.ok
 }
 
 /** With `--json`, one job is an object and several are `{"jobs": […]}`. */
@@ -78,21 +79,12 @@ async function stopAll(stop: Stop): Promise<object> {
   const { client, flags, output } = stop
   const { jobs: found, runs, services } = await select(stop)
   // A run that is still going would replace its queued jobs, or count them as failed.
-  await stopQueued(
-    client,
-    found.filter((view) => !belongsTo(runs, view))
-  )
+  const standalone = found.filter((view) => !belongsTo(runs, view))
+  await stopQueued(client, standalone)
   // Pipelines go first, since they stop their own maps.
-  const workloads = [
-    ...(await stopRuns(
-      stop,
-      runs.filter(({ kind }) => kind === 'pipeline')
-    )),
-    ...(await stopRuns(
-      stop,
-      runs.filter(({ kind }) => kind !== 'pipeline')
-    ))
-  ]
+  const pipelines = runs.filter(({ kind }) => kind === 'pipeline')
+  const others = runs.filter(({ kind }) => kind !== 'pipeline')
+  const workloads = [...(await stopRuns(stop, pipelines)), ...(await stopRuns(stop, others))]
   const jobs = await forEach(stop, found, (view) => stopJob(stop, view))
   if (found.length === 0 && runs.length === 0) output.err.line('no jobs to stop')
   for (const service of services) {
