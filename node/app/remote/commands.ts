@@ -27,9 +27,13 @@ export function runsOnHost(command: string, host: string, isTyped: boolean): boo
 /** Advice about the node that submits. `swarm doctor --gpu` is advice for a provider's owner. */
 const ABOUT_NODE = /`(swarm (?:peers|doctor|status|(?:limit|wallet|trust)\b[^`]*))`/g
 
-/** Adds the host to the commands that a message suggests. */
+/** Where a plan means the machine that manages the job. Elsewhere, "this machine" is the one with the user's files. */
+const MANAGING_MACHINE = /(?<=\b(?:without|needs|are copied to) )this machine\b|\bthis machine(?= online| is offline)/g
+
+/** Names the host in a message, and in the commands that it suggests. */
 export function withHost(message: string, host: string): string {
   return message
     .replaceAll(new RegExp(`\\bswarm (?=(?:${ON_HOST})\\b)`, 'g'), `swarm --on ${host} `)
     .replaceAll(ABOUT_NODE, `\`ssh ${host} $1\``)
+    .replaceAll(MANAGING_MACHINE, host)
 }
