@@ -1,5 +1,14 @@
 import { once } from 'node:events'
-import { createReadStream, readdirSync, utimesSync, writeFileSync } from 'node:fs'
+import {
+  createReadStream,
+  lstatSync,
+  lutimesSync,
+  mkdirSync,
+  readdirSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync
+} from 'node:fs'
 import { createServer } from 'node:http'
 import type { ServerHttp2Stream } from 'node:http2'
 import { join } from 'node:path'
@@ -27,7 +36,7 @@ async function openStore(t: ExecutionContext) {
     for (const file of missing) await store.receive(file, createReadStream(file.path))
     return { ids: Object.keys(upload.snapshots), missing }
   }
-  return { root, store, send, list: (folder = SNAPSHOTS_FOLDER) => readdirSync(join(root, folder)) }
+  return { root, dir, store, send, list: (folder = SNAPSHOTS_FOLDER) => readdirSync(join(root, folder)) }
 }
 
 test('a touched file keeps its snapshot and is not uploaded again', async (t) => {
@@ -35,6 +44,20 @@ test('a touched file keeps its snapshot and is not uploaded again', async (t) =>
   const { ids } = await send('one')
   t.deepEqual(await send('one', 2000), { ids, missing: [] })
   t.notDeepEqual((await send('two')).ids, ids)
+})
+
+test('directories and links keep their times, so that an unchanged project packs the same', async (t) => {
+  const { root, dir, store, send } = await openStore(t)
+  const folder = join(dir, 'folder')
+  const link = join(folder, 'link')
+  mkdirSync(folder)
+  symlinkSync('../file', link)
+  lutimesSync(link, 2000, 2000)
+  lutimesSync(folder, 3000, 3000)
+  const { ids } = await send('one')
+  await store.submit(async () => ({ owner: '/v1/maps/each' }))
+  const secondsOf = (path: string): number => lstatSync(join(root, SNAPSHOTS_FOLDER, ...ids, path)).mtimeMs / 1000
+  t.deepEqual([join(dir, 'file'), link, folder].map(secondsOf), [1000, 2000, 3000])
 })
 
 test('a workload that has ended keeps only the snapshots of its last run', async (t) => {

@@ -1,7 +1,7 @@
 /** The host's snapshots: trees of hard links into a cache of files. A claim keeps a snapshot for a job or workload. */
 import { createHash, hash, randomUUID } from 'node:crypto'
 import { createWriteStream, existsSync, readdirSync, readFileSync, renameSync } from 'node:fs'
-import { chmod, link, mkdir, readdir, rename, rm, stat, symlink, utimes } from 'node:fs/promises'
+import { chmod, link, lutimes, mkdir, readdir, rename, rm, stat, symlink, utimes } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
@@ -91,6 +91,10 @@ export class SnapshotStore {
       const partial = this.#partial()
       try {
         for (const entry of entries) await this.#place(entry, join(partial, entry.path))
+        // Archives contain these times. They are set last, since adding a file changes its directory's.
+        for (const { type, path, mtimeMs } of entries)
+          if (type !== 'file' && mtimeMs !== undefined)
+            await lutimes(bytesOf(join(partial, path)), new Date(), new Date(mtimeMs))
         await rename(partial, snapshot)
       } catch (error) {
         await rm(partial, { recursive: true, force: true })

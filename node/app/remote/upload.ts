@@ -3,7 +3,7 @@
  * inputs get a snapshot each, named by its content, so that a re-run finds what is unchanged at the same path.
  */
 import { createHash, hash } from 'node:crypto'
-import { createReadStream, existsSync, readFileSync, statSync } from 'node:fs'
+import { createReadStream, existsSync, lstatSync, readFileSync, statSync } from 'node:fs'
 import { isAbsolute, join, relative } from 'node:path'
 import { bytesOf } from '../../files/archive/byte-names.ts'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
@@ -197,6 +197,7 @@ export class Upload {
       entries.push(entry.type === 'file' ? { ...entry, sha256: await this.#digestOf(path) } : entry)
       if (entry.type === 'file') this.files.add(path)
     }
+    for (const entry of entries) entry.mtimeMs ??= Math.round(lstatSync(bytesOf(entry.path)).mtimeMs)
     const content = entries.map((entry) => ({ ...entry, mtimeMs: undefined }))
     const id = hash('sha256', JSON.stringify(content)).slice(0, 32)
     this.snapshots[id] = entries

@@ -15,8 +15,8 @@ export const WINDOW_BYTES = 16 << 20
 export const SESSION_OPTIONS = { maxSessionMemory: 1024, settings: { initialWindowSize: WINDOW_BYTES } }
 
 export type Entry =
-  | { type: 'folder'; path: string }
-  | { type: 'link'; path: string; target: string }
+  | { type: 'folder'; path: string; mtimeMs?: number }
+  | { type: 'link'; path: string; target: string; mtimeMs?: number }
   | { type: 'file'; path: string; sizeBytes: number; mode: number; mtimeMs: number; sha256?: string }
 export type FileEntry = Extract<Entry, { type: 'file' }>
 
