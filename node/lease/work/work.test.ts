@@ -11,6 +11,16 @@ import { jobName, memberAddresses, overlayPrefix } from './names.ts'
 
 const gate = () => Promise.withResolvers<void>()
 
+async function runProgram(world: Awaited<ReturnType<typeof testWork>>) {
+  world.prepare()
+  world.join()
+  world.start()
+  await world.reported('workReady')
+  world.work.handle({ type: 'startProgram', lease, epoch, command: ['python', 'main.py'], requester: 'asker' })
+  while (!world.events.some(({ event }) => event === 'program:running'))
+    await new Promise((resolve) => setImmediate(resolve))
+}
+
 /** Runs a lease from the hold until its program has succeeded. */
 async function runToEnd(world: Awaited<ReturnType<typeof testWork>>): Promise<void> {
   const { work, exit, reported, prepare, join: joinMesh, start } = world
@@ -108,13 +118,7 @@ test('a stopped program that fills the disk while it saves its work is ended at 
   // The watch does not keep the process alive, so the test has to.
   const alive = setInterval(() => {}, 60_000)
   t.teardown(() => clearInterval(alive))
-  world.prepare()
-  world.join()
-  world.start()
-  await world.reported('workReady')
-  world.work.handle({ type: 'startProgram', lease, epoch, command: ['python', 'main.py'], requester: 'asker' })
-  while (!world.events.some(({ event }) => event === 'program:running'))
-    await new Promise((resolve) => setImmediate(resolve))
+  await runProgram(world)
   world.stop(true, 30_000)
   while (world.graces.length === 0) await new Promise((resolve) => setImmediate(resolve))
   freeMib = 10
@@ -131,13 +135,7 @@ test('a stopped program that fills the disk while it saves its work is ended at 
 test('a program that fails on a full disk is not blamed for it', async (t) => {
   let freeMib = 90_000
   const world = await testWork(t, { freeMib: () => freeMib })
-  world.prepare()
-  world.join()
-  world.start()
-  await world.reported('workReady')
-  world.work.handle({ type: 'startProgram', lease, epoch, command: ['python', 'main.py'], requester: 'asker' })
-  while (!world.events.some(({ event }) => event === 'program:running'))
-    await new Promise((resolve) => setImmediate(resolve))
+  await runProgram(world)
   freeMib = 0
   const lastLines = ['OSError: [Errno 28] No space left on device']
   world.exit({ code: 1, signal: null, oomKilled: false, logLimitHit: false, lastLines, summary: 'exit code 1' })
@@ -293,13 +291,7 @@ test('names and addresses of members are the same on every node', (t) => {
 
 test('the deadline of a paid lease kills a program that is still saving', async (t) => {
   const world = await testWork(t)
-  world.prepare()
-  world.join()
-  world.start()
-  await world.reported('workReady')
-  world.work.handle({ type: 'startProgram', lease, epoch, command: ['python', 'main.py'], requester: 'asker' })
-  while (!world.events.some(({ event }) => event === 'program:running'))
-    await new Promise((resolve) => setImmediate(resolve))
+  await runProgram(world)
   world.work.handle({ type: 'stopWork', lease, epoch, pack: true, graceMs: 600_000, withinMs: 50 })
   while (world.graces.length < 2) await new Promise((resolve) => setImmediate(resolve))
   t.is(world.graces[1], 0)
@@ -309,13 +301,7 @@ test('the deadline of a paid lease kills a program that is still saving', async 
 
 test('a payment moves the deadline, and the end of the program is reported', async (t) => {
   const world = await testWork(t)
-  world.prepare()
-  world.join()
-  world.start()
-  await world.reported('workReady')
-  world.work.handle({ type: 'startProgram', lease, epoch, command: ['python', 'main.py'], requester: 'asker' })
-  while (!world.events.some(({ event }) => event === 'program:running'))
-    await new Promise((resolve) => setImmediate(resolve))
+  await runProgram(world)
   for (const withinMs of [1, 57_000])
     world.work.handle({ type: 'stopWork', lease, epoch, pack: true, graceMs: 50_000, withinMs })
   // Timers fire in order, so the first deadline has passed after this one.
