@@ -2,9 +2,10 @@
  * Replaces the paths of a submission with those of snapshots on the host. The working directory, each dataset and a map's
  * inputs get a snapshot each, named by its content, so that a re-run finds what is unchanged at the same path.
  */
-import { createHash, hash } from 'node:crypto'
-import { createReadStream, existsSync, lstatSync, readFileSync, statSync } from 'node:fs'
+import { hash } from 'node:crypto'
+import { existsSync, lstatSync, readFileSync, statSync } from 'node:fs'
 import { isAbsolute, join, relative } from 'node:path'
+import { digestOfFile } from '../../core/disk/file-bytes.ts'
 import { bytesOf } from '../../files/archive/byte-names.ts'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
 import { ARCHIVE_LIMITS } from '../../files/archive/limits.ts'
@@ -207,9 +208,7 @@ export class Upload {
   async #digestOf(path: string): Promise<string> {
     const known = this.#digests.get(path)
     if (known !== undefined) return known
-    const digest = createHash('sha256')
-    for await (const chunk of createReadStream(bytesOf(path), { signal: this.#signal })) digest.update(chunk as Buffer)
-    const sha256 = digest.digest('hex')
+    const sha256 = await digestOfFile(bytesOf(path), this.#signal)
     this.#digests.set(path, sha256)
     return sha256
   }

@@ -6,9 +6,9 @@ import { pipeline } from 'node:stream/promises'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 
 /** The SHA-256 of a whole file. */
-export async function digestOfFile(file: string): Promise<Digest> {
+export async function digestOfFile(file: string | Buffer, signal?: AbortSignal): Promise<Digest> {
   const hash = createHash('sha256')
-  await pipeline(createReadStream(file, { highWaterMark: 1 << 20 }), hash)
+  await pipeline(createReadStream(file, { highWaterMark: 1 << 20, signal }), hash)
   return hash.digest('hex')
 }
 

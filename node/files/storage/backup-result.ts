@@ -3,11 +3,10 @@ import { constants } from 'node:fs'
 import { copyFile, readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import * as z from 'zod'
-import type { Output } from '../../../protocol/messages/messages.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { pathProblem } from '../archive/names.ts'
 import type { UnpackedOutput } from '../transfer/job-files.ts'
-import { fillFresh, outputFolderName } from '../transfer/output-folder.ts'
+import { fillFresh, outputFolderName, type Provider } from '../transfer/output-folder.ts'
 import type { DiskStore } from './disk-store.ts'
 import type { StorageEntry } from './entry.ts'
 
@@ -21,7 +20,7 @@ const ENDED = 'the job ended before it could restart'
 /** Copies the files of a job's only provider to a new folder in `parent`. Undefined if the backup has none. */
 export async function unpackBackup(
   store: DiskStore,
-  { peer, name }: Pick<Output, 'peer' | 'name'>,
+  { peer, name }: Provider,
   parent: string,
   maxBytes: number
 ): Promise<UnpackedOutput | undefined> {
@@ -31,8 +30,7 @@ export async function unpackBackup(
     if (files.size === 0) return undefined
     const sizeBytes = [...files.values()].reduce((sum, entry) => sum + entry.sizeBytes, 0)
     if (sizeBytes > maxBytes) throw new Error('it exceeds --max-result-mib')
-    const output = { peer, name, blob: { sha256: '', sizeBytes } }
-    const { folder } = await fillFresh(parent, outputFolderName(output, [output]), 1, async (partial) => {
+    const { folder } = await fillFresh(parent, outputFolderName(row, [row]), 1, async (partial) => {
       for (const [path, { sha256 }] of files) {
         await makeFolder(dirname(join(partial, path)))
         await copyFile(store.path(sha256), join(partial, path), constants.COPYFILE_FICLONE)
