@@ -8,7 +8,7 @@ import type { CondaSpec } from '../lease/environment/conda/spec.ts'
 import type { Digest, JobId, Requirements } from '../../protocol/messages/messages.ts'
 import type { JobTimes } from '../../protocol/job-spec.ts'
 import type { DatasetUse, JobOrigin } from '../files/data/dataset-use.ts'
-import type { JobRecipe } from '../files/transfer/job-files.ts'
+import type { JobInputs, JobRecipe } from '../files/transfer/job-files.ts'
 import type { PartOf } from './fields/parts.ts'
 import type { Location } from '../files/buckets/logins.ts'
 import type { RequestedData } from '../files/data/own-sets.ts'
@@ -143,6 +143,12 @@ export interface EarlierSubmission extends JobRecipe {
   variables: string[]
   /** Digest of the working directory as it was sent. */
   archive: Digest
+  /** Nodes up to 0.5.0 report neither this nor the following fields. */
+  data?: Array<{ name: string; sha256: Digest }> | undefined
+  /** Its container image, or else its Debian packages. */
+  image?: { name: string; sha256: Digest } | undefined
+  /** Present if the node can compare the values of the job's variables. */
+  inputs?: Omit<JobInputs, 'variables'> | undefined
 }
 
 /** A job that somebody thinks of. */

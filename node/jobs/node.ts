@@ -175,6 +175,8 @@ export interface SwarmNode {
   listJobs(query?: JobQuery): Promise<JobPage>
   /** How a job was asked for. Rejects with ERR_JOB_UNKNOWN if that is not known. */
   submission(job: JobId): Promise<EarlierSubmission>
+  /** Returns those of the `valueHash`es that stand for values of the job's variables. Only the node's owner may ask. */
+  matchVariables(job: JobId, hashes: readonly string[]): Promise<string[]>
   story(job: JobId): Promise<JobEventHistory>
   /** All events of a job in this node's log, oldest first. Other nodes are not asked. */
   history(job: JobId): Promise<LogEvent[]>

@@ -177,6 +177,7 @@ export function createNodeDouble(): NodeDouble {
     job: view,
     findJob: async (job) => view(job),
     listJobs: async (query = {}) => pageOf([...node.state.jobs.values()], query),
+    matchVariables: async () => [],
     async submission(job) {
       const { earlier } = node.state
       if (earlier === undefined) throw new NodeError(NodeErrorCode.jobUnknown, `the flags of ${job} are not known`)

@@ -28,6 +28,20 @@ export interface JobRecipe {
   command?: string[] | undefined
   /** For `JobView.typedCommand`. */
   typedCommand?: string[] | undefined
+  /** Absolute paths that were kept out of the upload, such as env files. */
+  without?: string[] | undefined
+}
+
+/** What a job ran with, beside its archive, datasets and image. */
+export interface JobInputs {
+  /** Keyed digests of the values, by name. */
+  variables: Record<string, string>
+  /** Keyed digest of the requested packages and their Python version. */
+  packages: string
+  /** The jobs of `--after`. */
+  after: string[]
+  /** The datasets that are results of jobs. */
+  results: Array<{ name: string; job: JobId }>
 }
 
 /** One provider's output, and the folder that it was unpacked into. */
@@ -84,6 +98,8 @@ export interface JobRecord {
   packageChanges?: string[]
   /** How to ask for the same again. Absent if the job was not submitted by the command line. */
   recipe?: JobRecipe
+  /** Absent without a recipe, and in jobs of 0.5.0 and older. */
+  inputs?: JobInputs
   /** The attempt whose log is at the end of the log file. */
   logAttempt: number
   /**

@@ -12,6 +12,7 @@ import { listJobs } from '../../history/pages.ts'
 import { PastRuns } from '../../history/past-runs.ts'
 import { forecastOf } from './forecast.ts'
 import { openDashboard } from './dashboard.ts'
+import { earlierSubmission, matchingValues } from './job-inputs.ts'
 import { type LogOptions, readLog } from './logs.ts'
 import { openNotebook } from './notebook.ts'
 import type { NodeParts } from '../parts.ts'
@@ -205,14 +206,11 @@ export class RequesterSide {
   }
 
   async submission(job: JobId): Promise<Job.EarlierSubmission> {
-    const { view, record } = await this.#find(job)
-    const { recipe, archive, variables = [] } = record ?? {}
-    if (recipe === undefined || archive === undefined)
-      throw new NodeError(
-        NodeErrorCode.jobUnknown,
-        `this node does not know the flags of ${job}: it is from an older version, or was not submitted by \`swarm run\``
-      )
-    return { ...recipe, job, command: recipe.command ?? view.command, variables, archive: archive.sha256 }
+    return earlierSubmission(await this.#find(job))
+  }
+
+  async matchVariables(job: JobId, hashes: readonly string[]): Promise<string[]> {
+    return matchingValues(await this.#find(job), hashes, this.parts.identity.privateKey.raw)
   }
 
   async story(job: JobId): Promise<Job.JobEventHistory> {

@@ -36,6 +36,7 @@ import { decodeFields, encodeFields } from '../../../lease/work/private-fields.t
 import { archiveOwner } from '../../../files/transfer/collector.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
+import { inputsOf } from './job-inputs.ts'
 import { type Lineage, originOf } from './lineage.ts'
 import { withSentSources } from './sent-sources.ts'
 import { syncProblem, withSync } from '../../fields/sync.ts'
@@ -128,6 +129,7 @@ async function packAndKeep(
     const upload = submission.uploadTo && pendingUpload(submission.uploadTo)
     const more = {
       variables: Object.keys(env),
+      ...inputsOf(job, submission, candidates, secret),
       ...keepOf(submission),
       ...given({ recipe, datasets, upload, image: system })
     }
