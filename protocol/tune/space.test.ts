@@ -59,3 +59,9 @@ test('programs get a number as a whole one or not, as the study has it, and with
   for (const [at, seed] of ([1, 0.5, '6687881544318117707', '1.0'] as const).entries())
     t.is(paramsJson(space, { ...params, seed }), `${others},"seed":${written[at]}}`)
 })
+
+test('a grid over more whole numbers than fit in memory gives its points', (t) => {
+  const space: Space = { seed: { type: 'int', min: 1, max: 2 ** 32 }, kind: { type: 'choice', values: ['a', 'b'] } }
+  t.deepEqual(gridPoint(space, 5), { seed: 3, kind: 'b' })
+  t.deepEqual(gridPoint(space, 2 ** 33 - 2), { seed: 2 ** 32, kind: 'a' })
+})

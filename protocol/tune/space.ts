@@ -36,6 +36,20 @@ export const DISTRIBUTION_TYPES = ['float', 'log', 'int', 'choice'] as const
 /** How often a logarithmic range is halved. A double has 52 bits of fraction. */
 const LOG_BITS = 52
 
+/** The bound that keeps a range from giving values of its type, and what is accepted there. */
+export function rangeProblem({
+  type,
+  min,
+  max
+}: RangeDistribution): { bound: 'min' | 'max'; accepted: string } | undefined {
+  if (type === 'int' && !Number.isSafeInteger(min)) return { bound: 'min', accepted: 'a whole number' }
+  if (type === 'int' && !Number.isSafeInteger(max)) return { bound: 'max', accepted: 'a whole number' }
+  if (type === 'log' && min <= 0) return { bound: 'min', accepted: 'a number above 0, as a logarithm needs' }
+  if (max < min) return { bound: 'max', accepted: `a number above min (${min})` }
+  if (!Number.isFinite(max - min)) return { bound: 'max', accepted: `a number closer to min (${min})` }
+  return undefined
+}
+
 /** A random number in [0, 1) with 53 bits. */
 function unit(rng: Rng): number {
   return ((rng.uint32() >>> 5) * 67_108_864 + (rng.uint32() >>> 6)) / 9_007_199_254_740_992
@@ -72,18 +86,16 @@ function draw(distribution: Distribution, rng: Rng): ParameterValue {
 }
 
 /**
- * The values that a grid takes from a distribution: all values of a choice, and `points` values of a range, including
- * its bounds. An `int` range without `points` gives all of its numbers.
+ * One of the values that a grid takes from a distribution: all values of a choice, and `points` values of a range,
+ * including its bounds. An `int` range without `points` gives all of its numbers, which may be too many for a list.
  */
-export function gridValues(distribution: Distribution): readonly ParameterValue[] {
-  if (distribution.type === 'choice') return distribution.values
+function gridValue(distribution: Distribution, at: number): ParameterValue {
+  if (distribution.type === 'choice') return distribution.values[at] ?? ''
   const { type, min, max } = distribution
-  const whole = type === 'int' ? max - min + 1 : Number.POSITIVE_INFINITY
-  const points = Math.min(whole, distribution.points ?? whole)
-  if (points <= 1) return [min]
-  if (type === 'int')
-    return Array.from({ length: points }, (_, at) => min + Math.round((at * (max - min)) / (points - 1)))
-  return Array.from({ length: points }, (_, at) => valueAt(distribution, at / (points - 1)))
+  const points = countOf(distribution)
+  if (points <= 1) return min
+  if (type === 'int') return min + Math.round((at * (max - min)) / (points - 1))
+  return valueAt(distribution, at / (points - 1))
 }
 
 /**
@@ -108,6 +120,11 @@ export function gridSize(space: Space): number {
   return Object.values(space).reduce((size, distribution) => size * countOf(distribution), 1)
 }
 
+/** The first parameter of which a grid would have infinitely many values. */
+export function parameterWithoutPoints(space: Space): string | undefined {
+  return Object.entries(space).find(([, distribution]) => !Number.isFinite(countOf(distribution)))?.[0]
+}
+
 function countOf(distribution: Distribution): number {
   if (distribution.type === 'choice') return distribution.values.length
   const whole = distribution.type === 'int' ? distribution.max - distribution.min + 1 : Number.POSITIVE_INFINITY
@@ -120,9 +137,9 @@ export function gridPoint(space: Space, index: number): Params | undefined {
   let rest = index
   const chosen: Array<[string, ParameterValue]> = []
   for (const [name, distribution] of Object.entries(space).reverse()) {
-    const values = gridValues(distribution)
-    chosen.unshift([name, values[rest % values.length] ?? ''])
-    rest = Math.floor(rest / values.length)
+    const count = countOf(distribution)
+    chosen.unshift([name, gridValue(distribution, rest % count)])
+    rest = Math.floor(rest / count)
   }
   return Object.fromEntries(chosen)
 }

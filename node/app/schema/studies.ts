@@ -1,6 +1,11 @@
 /** Schemas of the request that starts a study. */
 import * as z from 'zod'
-import type { Distribution } from '../../../protocol/tune/space.ts'
+import {
+  type Distribution,
+  parameterWithoutPoints,
+  type RangeDistribution,
+  rangeProblem
+} from '../../../protocol/tune/space.ts'
 import { SEARCHERS } from '../../../protocol/tune/searcher.ts'
 import type { StudyPlan } from '../../../protocol/tune/study.ts'
 import { valueIn } from '../../core/text/json.ts'
@@ -10,12 +15,17 @@ import { Count } from '../../core/schema.ts'
 import { AshaSchema, Steps, Value } from '../../workloads/studies/schema.ts'
 
 const DistributionSchema: z.ZodType<Distribution> = z.union([
-  z.object({
-    type: z.enum(['float', 'log', 'int']),
-    min: z.number(),
-    max: z.number(),
-    points: Steps.optional()
-  }) as unknown as z.ZodType<Distribution>,
+  z
+    .object({
+      type: z.enum(['float', 'log', 'int']),
+      min: z.number(),
+      max: z.number(),
+      points: Steps.optional()
+    })
+    .superRefine((range, context) => {
+      const problem = rangeProblem(range as RangeDistribution)
+      if (problem !== undefined) context.addIssue({ code: 'custom', path: [problem.bound], message: problem.accepted })
+    }) as unknown as z.ZodType<Distribution>,
   z.object({
     type: z.literal('choice'),
     values: z.array(Value).min(1),
@@ -23,17 +33,23 @@ const DistributionSchema: z.ZodType<Distribution> = z.union([
   }) as unknown as z.ZodType<Distribution>
 ])
 
-const PlanSchema = z.object({
-  space: z.record(z.string(), DistributionSchema),
-  searcher: z.object({ name: z.enum(SEARCHERS), seed: Count }),
-  metric: z.string(),
-  mode: z.enum(['min', 'max']),
-  trials: Steps,
-  asha: AshaSchema.optional(),
-  parallel: Count,
-  maxLosses: Count,
-  maxFailures: Steps
-}) as unknown as z.ZodType<StudyPlan>
+const PlanSchema = z
+  .object({
+    space: z.record(z.string(), DistributionSchema),
+    searcher: z.object({ name: z.enum(SEARCHERS), seed: Count }),
+    metric: z.string(),
+    mode: z.enum(['min', 'max']),
+    trials: Steps,
+    asha: AshaSchema.optional(),
+    parallel: Count,
+    maxLosses: Count,
+    maxFailures: Steps
+  })
+  .superRefine(({ space, searcher }, context) => {
+    const name = searcher.name === 'grid' ? parameterWithoutPoints(space) : undefined
+    if (name !== undefined)
+      context.addIssue({ code: 'custom', path: ['space', name, 'points'], message: 'set for a grid search' })
+  }) as unknown as z.ZodType<StudyPlan>
 
 export const StudySubmitSchema = z.object({
   name: ProgramName,

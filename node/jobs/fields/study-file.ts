@@ -4,7 +4,13 @@
  */
 import * as z from 'zod'
 import { SEARCHERS } from '../../../protocol/tune/searcher.ts'
-import { DISTRIBUTION_TYPES, gridSize, type Space } from '../../../protocol/tune/space.ts'
+import {
+  DISTRIBUTION_TYPES,
+  parameterWithoutPoints,
+  type RangeDistribution,
+  rangeProblem,
+  type Space
+} from '../../../protocol/tune/space.ts'
 import { plainName, time } from './kinds.ts'
 import { fileSchema, jobSchema, wholeNumber } from './schema.ts'
 
@@ -46,10 +52,9 @@ const distribution = z
     if (given.type === 'choice') return
     const wrong = (path: string, accepted: string): void =>
       context.addIssue({ code: 'custom', path: [path], message: accepted })
-    if (given.type === 'int' && !Number.isSafeInteger(given.min)) return wrong('min', 'a whole number')
-    if (given.type === 'int' && !Number.isSafeInteger(given.max)) return wrong('max', 'a whole number')
-    if (given.type === 'log' && given.min <= 0) return wrong('min', 'a number above 0, as a logarithm needs')
-    if (given.max <= given.min) return wrong('max', `a number above min (${given.min})`)
+    const problem = rangeProblem(given as RangeDistribution)
+    if (problem !== undefined) return wrong(problem.bound, problem.accepted)
+    if (given.max === given.min) return wrong('max', `a number above min (${given.min})`)
   })
 
 const parameter = z.string().regex(/^[A-Za-z_][A-Za-z0-9_.-]{0,63}$/, { error: SPACE })
@@ -128,8 +133,8 @@ export const StudyFileSchema = z
   )
   .superRefine(({ space, searcher }, context) => {
     const name = typeof searcher === 'string' ? searcher : searcher.name
-    if (name !== 'grid' || Number.isFinite(gridSize(space as Space))) return
-    const infinite = Object.entries(space).find(([, one]) => !Number.isFinite(gridSize({ one } as Space)))?.[0] ?? ''
+    const infinite = name === 'grid' ? parameterWithoutPoints(space as Space) : undefined
+    if (infinite === undefined) return
     context.addIssue({
       code: 'custom',
       path: ['space', infinite],
