@@ -16,6 +16,10 @@ test('metrics may be any double, also NaN, infinities and counts beyond 2^53', (
   t.is(trip({ step: Number.MAX_SAFE_INTEGER }).step, Number.MAX_SAFE_INTEGER)
 })
 
+test('a metric can be called `constructor`', (t) => {
+  t.deepEqual(Object.entries(trip({ metrics: { constructor: 1 } }).metrics), [['constructor', 1]])
+})
+
 test('a Result contains the last report, also with a diverged loss', (t) => {
   const lastReport = { number: 4, metrics: { loss: NaN, epoch: 2 }, step: 200 }
   const bytes = encodeBody({ ...(samples.result as Result), lastReport }, nested)

@@ -388,6 +388,19 @@ const hostile: Array<[field: string, message: Partial<Message> & { type: Message
   ['tunnelAnswer.token', { type: 'tunnelAnswer', token: new Uint8Array(1) }],
   ['refusal.code', { type: 'refusal', code: 'busy\u001b[2J' }],
   ['leaseEnd.cause', { type: 'leaseEnd', cause: '__proto__' }],
+  ['leaseEnd.cause', { type: 'leaseEnd', cause: 'constructor' }],
+  ['refusal.code', { type: 'refusal', code: 'constructor' }],
+  ['lease.units', { type: 'lease', units: ['toString'] }],
+  ['result.outputs.peer', { type: 'result', holders: ['__proto__'] }],
+  ['usageReceipt.provider', { type: 'usageReceipt', provider: 'constructor' }],
+  ['leaseGrant.requester', { type: 'leaseGrant', requester: 'valueOf' }],
+  [
+    'finish.outcome.peer',
+    {
+      type: 'finish',
+      outcome: { cause: 'failed', exitCode: 1, signal: '', peer: '__proto__', detail: '', lastLines: [] }
+    }
+  ],
   [
     'finish.outcome.cause',
     { type: 'finish', outcome: { cause: 'a\nb', exitCode: 0, signal: '', peer: '', detail: '', lastLines: [] } }

@@ -43,17 +43,17 @@ const SECRET_BYTES = 32
 /** The first value of a decoded body that does not have its shape, or undefined. Optional values may be absent. */
 export function shapeProblem(body: Message): Malformed | undefined {
   if ('job' in body && !JOB_PATTERN.test(body.job)) return malformed(body, 'job', 'is not j- and 16 hex digits')
-  if ('units' in body && !body.units.every((unit) => UNIT_PATTERN.test(typeof unit === 'string' ? unit : unit.unit)))
+  if ('units' in body && !body.units.every((unit) => isKey(UNIT_PATTERN, typeof unit === 'string' ? unit : unit.unit)))
     return malformed(body, 'units', 'is not plain ASCII')
-  if ('cause' in body && !WORD_PATTERN.test(body.cause)) return malformed(body, 'cause', 'is not a cause')
+  if ('cause' in body && !isKey(WORD_PATTERN, body.cause)) return malformed(body, 'cause', 'is not a cause')
   const wrongOutcome = 'outcome' in body ? outcomeProblem(body, 'outcome', body.outcome) : undefined
-  return wrongOutcome ?? paymentProblem(body) ?? ownFieldsProblem(body)
+  return wrongOutcome ?? partiesProblem(body) ?? paymentProblem(body) ?? ownFieldsProblem(body)
 }
 
 function ownFieldsProblem(body: Message): Malformed | undefined {
   switch (body.type) {
     case 'refusal':
-      return WORD_PATTERN.test(body.code) ? undefined : malformed(body, 'code', 'is not a code')
+      return isKey(WORD_PATTERN, body.code) ? undefined : malformed(body, 'code', 'is not a code')
     case 'heartbeat':
       return body.held && outcomeProblem(body, 'held.outcome', body.held.outcome)
     case 'award':
@@ -114,8 +114,20 @@ function ownFieldsProblem(body: Message): Malformed | undefined {
   }
 }
 
+/** Whether a text has the pattern, and can be a key of a table: every object inherits `constructor` and the like. */
+function isKey(pattern: RegExp, text: string): boolean {
+  return pattern.test(text) && !(text in Object.prototype)
+}
+
 function malformed({ type }: Message, field: string, reason: string): Malformed {
   return { field: `${type}.${field}`, reason }
+}
+
+const PARTIES = ['requester', 'provider', 'introducedBy'] as const
+
+function partiesProblem(body: Message): Malformed | undefined {
+  const parties = body as Partial<Record<(typeof PARTIES)[number], string>>
+  return PARTIES.map((field) => optionalPeerProblem(body, field, parties[field])).find((problem) => problem)
 }
 
 type PaymentFields = Partial<{ needs: Requirements; payment: Payment; payer: Address; payee: Payee; voucher: Voucher }>
@@ -145,15 +157,16 @@ function poolProblem(body: PoolStatus): Malformed | undefined {
 }
 
 function lossesProblem(body: Message, lost: Loss[]): Malformed | undefined {
-  if (!lost.every(({ cause }) => WORD_PATTERN.test(cause))) return malformed(body, 'lost.cause', 'is not a cause')
+  if (!lost.every(({ cause }) => isKey(WORD_PATTERN, cause))) return malformed(body, 'lost.cause', 'is not a cause')
   const peers = lost.map(({ peer }) => peer)
   return peersProblem(body, 'lost.peer', peers)
 }
 
 function outcomeProblem(body: Message, field: string, outcome: Outcome | undefined): Malformed | undefined {
   if (outcome === undefined) return malformed(body, field, 'is required')
-  if (!WORD_PATTERN.test(outcome.cause)) return malformed(body, `${field}.cause`, 'is not a cause')
-  return SIGNAL_PATTERN.test(outcome.signal) ? undefined : malformed(body, `${field}.signal`, 'is not a signal')
+  if (!isKey(WORD_PATTERN, outcome.cause)) return malformed(body, `${field}.cause`, 'is not a cause')
+  if (!SIGNAL_PATTERN.test(outcome.signal)) return malformed(body, `${field}.signal`, 'is not a signal')
+  return optionalPeerProblem(body, `${field}.peer`, outcome.peer)
 }
 
 function blobProblem(body: Message, field: string, blob: Blob | undefined, mayBeEmpty = false): Malformed | undefined {
@@ -221,7 +234,11 @@ function curvesProblem(body: Message, field: string, { curves }: ScalarBatch): M
 }
 
 function peersProblem(body: Message, field: string, peers: string[]): Malformed | undefined {
-  return peers.every((peer) => PEER_PATTERN.test(peer)) ? undefined : malformed(body, field, 'is not a peer id')
+  return peers.every((peer) => isKey(PEER_PATTERN, peer)) ? undefined : malformed(body, field, 'is not a peer id')
+}
+
+function optionalPeerProblem(body: Message, field: string, peer = ''): Malformed | undefined {
+  return peer === '' ? undefined : peersProblem(body, field, [peer])
 }
 
 function secretProblem(body: Message, field: string, bytes: Uint8Array, mayBeEmpty = false): Malformed | undefined {
