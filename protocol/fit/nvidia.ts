@@ -1,4 +1,5 @@
 /** Whether a provider's NVIDIA driver is new enough for a job. What its GPUs can do is compared in `units.ts`. */
+import { ownValue } from '../own-value.ts'
 import { type GpuRequest, RefusalCode, type Requirements, type UnitOffer, type Versions } from '../messages/messages.ts'
 import { isDataCenterClass } from './gpu-models.ts'
 import type { Mismatch } from './mismatch.ts'
@@ -83,7 +84,7 @@ const NAMES: Readonly<Record<string, string>> = Object.freeze({
 
 /** Why something does not fit, in a few words: `gpus: asked 40GB, have 24GB`, or `needs driver 580, has 572`. */
 export function mismatchText({ field, asked, have }: Omit<Mismatch, 'code'>): string {
-  const name = Object.hasOwn(NAMES, field) ? NAMES[field] : undefined
+  const name = ownValue(NAMES, field)
   if (name === undefined) return `${field}: ${asked === '' ? '' : `asked ${asked}, `}have ${have}`
   return `needs ${name} ${asked}, ${have === UNSTATED ? 'which it does not state' : `has ${have}`}`
 }

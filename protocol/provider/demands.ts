@@ -1,4 +1,5 @@
 /** Checks a job's requirements other than units: packages, image, datasets and internet access. */
+import { ownValue } from '../own-value.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
 import { forbiddenIndex } from '../fit/indexes.ts'
 import { type Commit, type PeerId, RefusalCode, type Requirements, Egress } from '../messages/messages.ts'
@@ -37,7 +38,7 @@ export function startWaitMs(settings: ProviderSettings, needs: Requirements): nu
   const { versions, environments = [], installedPythons = {} } = settings
   const built = satisfiesMinor(needs.python, versions.python)
     ? environments
-    : installedPythons[minorVersion(needs.python)]
+    : ownValue(installedPythons, minorVersion(needs.python))
   const isBuilt = needs.requirements === '' || built?.includes(needs.requirements) === true
   return (built === undefined ? ASSUMED_PYTHON_MS : 0) + (isBuilt ? 0 : remainingBuildMs(settings, needs))
 }

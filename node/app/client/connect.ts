@@ -1,6 +1,7 @@
 /** Connects a program to a node, the same way as the CLI. */
 import { join, resolve } from 'node:path'
 import picocolors from 'picocolors'
+import { ownValue } from '../../../protocol/own-value.ts'
 import { COMMANDS_FOLDER } from '../../core/installation.ts'
 import { isPlace } from '../../files/data/address.ts'
 import { ensureNode, waitForProviders } from '../connection/background.ts'
@@ -133,7 +134,7 @@ function outgoingOf({ only, env = {}, envFile = [], data = {} }: Sending, inputs
 function withVariables<Fields extends Pick<JobFields, 'env'>>(job: Fields): Fields {
   const { env } = job
   if (env === undefined) return job
-  const values = Object.entries(env).map(([name, value]) => [name, value ?? process.env[name] ?? null])
+  const values = Object.entries(env).map(([name, value]) => [name, value ?? ownValue(process.env, name) ?? null])
   return { ...job, env: Object.fromEntries(values) as NonNullable<typeof env> }
 }
 

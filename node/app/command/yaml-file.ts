@@ -21,7 +21,7 @@ import {
 import type * as z from 'zod'
 import { nearestName } from '../../core/config/errors.ts'
 import { decodeText } from '../../core/disk/text-file.ts'
-import { type FieldPath, innerIssues, keysAt } from '../../core/text/schema-fields.ts'
+import { type FieldPath, hasProtoKey, innerIssues, keysAt, PROTO_KEY_PROBLEM } from '../../core/text/schema-fields.ts'
 import { UsageError } from './errors.ts'
 import { readGivenBytes } from './given-file.ts'
 import { pastedLines } from '../../core/text/pasted.ts'
@@ -79,6 +79,7 @@ export function readYamlFile<T>(file: string, schema: z.ZodType<T>, options: Yam
   const digits = (path: FieldPath): string | undefined => numbers.get(document.getIn(path, true))
   if (value === null || typeof value !== 'object' || Array.isArray(value))
     throw new UsageError(`${name}: a map of fields is expected, like\n${options.example ?? EXAMPLE}`)
+  if (hasProtoKey(value)) throw new UsageError(`${name}: ${PROTO_KEY_PROBLEM}`)
   const parsed = schema.safeParse(value)
   if (parsed.success) return { value: parsed.data, at, digits }
   const issues = options.intoAlternatives === true ? parsed.error.issues.flatMap(innerIssues) : parsed.error.issues

@@ -430,3 +430,31 @@ test('files of a result come as pictures or as files to save, and never as pages
   t.regex(picture.headers.get('content-security-policy') ?? '', /default-src 'none'.*sandbox/)
   t.is((await read('../a')).status, 404)
 })
+
+test('a study whose search space gives no valid values is refused, with the field that is wrong', async (t) => {
+  const { send } = setUp()
+  const rows: Array<[searcher: string, lr: object, message: string]> = [
+    ['random', { type: 'log', min: -1, max: 1 }, 'lr.min: must be a number above 0'],
+    ['random', { type: 'int', min: 0.5, max: 3 }, 'lr.min: must be a whole number'],
+    ['random', { type: 'float', min: 2, max: 1 }, 'lr.max: must be a number above min (2)'],
+    ['random', { type: 'float', min: -1e308, max: 1e308 }, 'lr.max: must be a number closer to min'],
+    ['grid', { type: 'float', min: 0, max: 1 }, 'lr.points: must be set for a grid search']
+  ]
+  for (const [name, lr, message] of rows) {
+    const limits = { trials: 1, parallel: 1, maxLosses: 1, maxFailures: 1 }
+    const plan = { ...limits, space: { lr }, searcher: { name, seed: 0 }, metric: 'loss', mode: 'min' }
+    const response = await send('POST', '/v1/studies', { plan })
+    const text = await response.text()
+    t.is(response.status, 400)
+    t.true(text.includes(`plan.space.${message}`), text)
+  }
+})
+
+test('a variable called `constructor` reaches the node, and `__proto__` is refused instead of dropped', async (t) => {
+  const { node, send } = setUp()
+  const refusal = await send('POST', '/v1/jobs', { ...SUBMISSION, env: { ['__proto__']: 'a' } })
+  t.is(refusal.status, 400)
+  t.regex(await refusal.text(), /the name __proto__ is reserved/)
+  await send('POST', '/v1/jobs', { ...SUBMISSION, env: { constructor: 'a' } })
+  t.like(node.calls.find(([name]) => name === 'submit')?.[1], { env: { constructor: 'a' } })
+})

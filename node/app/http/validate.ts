@@ -4,7 +4,7 @@ import * as z from 'zod'
 import { decodeText, TextFileError } from '../../core/disk/text-file.ts'
 import { parseExactly, RoundedNumberError } from '../../core/text/exact-json.ts'
 import { nearestName } from '../../core/config/errors.ts'
-import { type FieldPath, innerIssues, keysAt } from '../../core/text/schema-fields.ts'
+import { type FieldPath, hasProtoKey, innerIssues, keysAt, PROTO_KEY_PROBLEM } from '../../core/text/schema-fields.ts'
 import { ApiError } from '../schema/errors.ts'
 
 type Target = 'json' | 'query' | 'param'
@@ -34,6 +34,7 @@ export const acceptBytes = Object.assign(async (_: Context, next: Next) => await
 
 /** Parses a part of a request that has no route. @throws as `accept` does */
 export function check<S extends z.ZodType>(schema: S, value: unknown): z.output<S> {
+  if (hasProtoKey(value)) throw new ApiError(400, 'ERR_BAD_REQUEST', PROTO_KEY_PROBLEM)
   const result = schema.safeParse(value)
   if (!result.success) throw new ApiError(400, 'ERR_BAD_REQUEST', problemText(schema, result.error))
   return result.data

@@ -1,4 +1,5 @@
 /** Rewrites the flag names in CLI advice as MCP tool arguments. */
+import { ownValue } from '../../../protocol/own-value.ts'
 import { JOB_FIELDS } from '../../jobs/fields/table.ts'
 import { flagLabel, type LabelOf } from '../submit/job/needs.ts'
 
@@ -10,7 +11,8 @@ const LABELS: Readonly<Record<string, string>> = {
   egress: 'internet'
 }
 
-export const labelOf: LabelOf = (key) => LABELS[key] ?? (key in JOB_FIELDS ? key : flagLabel(key).replace('--', ''))
+export const labelOf: LabelOf = (key) =>
+  ownValue(LABELS, key) ?? (Object.hasOwn(JOB_FIELDS, key) ? key : flagLabel(key).replace('--', ''))
 
 /** `--max-time` → `minutes` */
 export function inToolWords(text: string): string {

@@ -1,6 +1,7 @@
 /** Recovers the fields and variables of an earlier job, to run it again. */
 import { existsSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { ownValue } from '../../../protocol/own-value.ts'
 import type { EarlierSubmission, JobView } from '../../jobs/job.ts'
 import { UsageError } from '../command/errors.ts'
 import { type Described, describeJob } from './describe.ts'
@@ -55,7 +56,7 @@ export function variablesAgain(
 ): VariablesAgain {
   const before = flags as RunFlags
   const [there, gone] = [true, false].map((is) => (before.envFile ?? []).filter((file) => existsSync(file) === is))
-  const env = [...(before.env ?? []).filter((name) => own[name] !== undefined), ...(typed.env ?? [])]
+  const env = [...(before.env ?? []).filter((name) => ownValue(own, name) !== undefined), ...(typed.env ?? [])]
   const envFile = [...(there ?? []), ...(typed.envFile ?? [])]
   const given = readEnvironment(env, envFile, own)
   const wanted = variables.filter((name) => !Object.hasOwn(given, name))

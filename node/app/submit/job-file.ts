@@ -1,5 +1,6 @@
 /** Reads job files. Their fields become flags, which the command line can override. */
 import { dirname, resolve } from 'node:path'
+import { ownValue } from '../../../protocol/own-value.ts'
 import { ALL_FIELDS, type FieldName, type JobFile } from '../../jobs/fields/parts.ts'
 import { type Field, JOB_FIELDS } from '../../jobs/fields/table.ts'
 import { UsageError } from '../command/errors.ts'
@@ -84,7 +85,7 @@ export function jobParts(
   readNeeds(flags, label)
   readExtras(flags, label)
   const { env = {}, envFile = [] } = value
-  const missing = Object.keys(env).find((name) => env[name] === null && own[name] === undefined)
+  const missing = Object.keys(env).find((name) => env[name] === null && ownValue(own, name) === undefined)
   if (missing !== undefined)
     throw new UsageError(
       `${at(['env', missing])}: this environment variable is not set`,

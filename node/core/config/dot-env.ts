@@ -1,4 +1,5 @@
 /** Settings in the file `.env` of a clone. */
+import { ownValue } from '../../../protocol/own-value.ts'
 import { parseEnvFile } from '../disk/env-file.ts'
 import { readTextFile } from '../disk/text-file.ts'
 
@@ -14,5 +15,6 @@ export function takeDotEnv(env: NodeJS.ProcessEnv): void {
   const file = env[VARIABLE]
   delete env[VARIABLE]
   if (file === undefined) return
-  for (const { name, value } of parseEnvFile(readTextFile(file), file)) if (value !== undefined) env[name] ??= value
+  for (const { name, value } of parseEnvFile(readTextFile(file), file))
+    if (value !== undefined) env[name] = ownValue(env, name) ?? value
 }

@@ -5,6 +5,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { ownValue } from '../../../protocol/own-value.ts'
 import { NETWORK_NAME, NETWORK_NAME_IN_WORDS, OPEN_NETWORK, DEFAULT_NETWORK } from '../../../protocol/network/names.ts'
 import { configFileOf, patchConfigFile, readConfigFile } from '../config/index.ts'
 import { makeFolderSync } from '../disk/folder.ts'
@@ -42,7 +43,7 @@ export function markOf(secret: Uint8Array): string {
 /** The closed network with this name, or undefined if the node has no secret for it. @throws NetworkError */
 export function knownNetwork(dataDir: string, name: string): ClosedNetwork | undefined {
   const stored = read(fileIn(dataDir))
-  const found = Object.hasOwn(stored, name) ? stored[name] : undefined
+  const found = ownValue(stored, name)
   return found && { secret: Buffer.from(found.secret, 'base64url'), addresses: found.addresses }
 }
 

@@ -1,5 +1,6 @@
 /** Finds the fields of a zod schema and what is wrong with a value, for messages that help. */
 import type * as z from 'zod'
+import { ownValue } from '../../../protocol/own-value.ts'
 
 /** The path of a value: keys and indices from the root. */
 export type FieldPath = ReadonlyArray<string | number>
@@ -15,12 +16,26 @@ export function innerIssues(issue: z.core.$ZodIssue): z.core.$ZodIssue[] {
   return within[0] ?? [issue]
 }
 
+export const PROTO_KEY_PROBLEM = 'the name __proto__ is reserved; choose another one'
+
+/** Zod silently drops the key `__proto__` from a map, so input that has one must be refused before it is parsed. */
+export function hasProtoKey(input: unknown): boolean {
+  const values = new Set([input])
+  for (const value of values) {
+    if (typeof value !== 'object' || value === null) continue
+    if (Object.hasOwn(value, '__proto__')) return true
+    for (const each of Object.values(value)) if (typeof each === 'object') values.add(each)
+  }
+  return false
+}
+
 /** The names of the fields that the schema has at a path. */
 export function keysAt(schema: z.ZodType, path: FieldPath): string[] {
   let here: unknown = schema
   // Indices of lists are skipped, because `inner` unwraps a list to its elements.
   for (const key of path)
-    if (typeof key === 'string') here = fieldsOf(here)[key] ?? (inner(here) as { valueType?: unknown }).valueType
+    if (typeof key === 'string')
+      here = ownValue(fieldsOf(here), key) ?? (inner(here) as { valueType?: unknown }).valueType
   return Object.keys(fieldsOf(here))
 }
 

@@ -1,3 +1,4 @@
+import { ownValue } from '../../../protocol/own-value.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { errorsNamed } from '../../../protocol/errors.ts'
 
@@ -57,6 +58,6 @@ export function failureOf(name: string, error: unknown, isFromHub: boolean): Dat
     'disk-full': DataErrorCode.full,
     'gate-failed': DataErrorCode.gate
   }
-  const kind = own[code ?? ''] ?? (isFromHub ? DataErrorCode.hub : DataErrorCode.source)
+  const kind = ownValue(own, code ?? '') ?? (isFromHub ? DataErrorCode.hub : DataErrorCode.source)
   return new DataError(kind, `dataset ${name}: ${message}`, { cause: error })
 }

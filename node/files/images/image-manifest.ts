@@ -3,6 +3,7 @@
  * which names one manifest for each platform. Both exist in a form of Docker and in one of OCI.
  */
 import * as z from 'zod'
+import { ownValue } from '../../../protocol/own-value.ts'
 import { fieldsIn, textIn } from '../../core/text/json.ts'
 import { ImageError, ImageErrorCode } from './errors.ts'
 
@@ -131,7 +132,7 @@ const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'amd64', arm64: '
 
 /** A processor as images name it, by its name in Node: `amd64` for `x64`. */
 export function imageArchitecture(arch: string): string {
-  return ARCHITECTURES[arch] ?? arch
+  return ownValue(ARCHITECTURES, arch) ?? arch
 }
 
 /** The reverse of `imageArchitecture`. */

@@ -3,6 +3,7 @@
  * they become many, so they stay on the disk and are read in slices.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { ownValue } from '../../../protocol/own-value.ts'
 import { sealEnvelope, type Sign } from '../../../protocol/messages/envelope.ts'
 import type { Message, ReceiptSignature, Signed, UsageReceipt } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
@@ -170,7 +171,7 @@ function* receiptsIn({ requester, provider }: PeerState, job: string | undefined
   for (const { job: of, end, signature, dispute = '' } of Object.values(provider.table.leases))
     if ((job === undefined || of === job) && end?.receipt !== undefined)
       yield { receipt: end.receipt, signature, dispute: signature === undefined ? dispute : '' }
-  const own = job === undefined ? Object.values(requester.jobs) : [requester.jobs[job]]
+  const own = job === undefined ? Object.values(requester.jobs) : [ownValue(requester.jobs, job)]
   // A receipt in another provider's name could take the place of a real one.
   for (const { ends } of own.flatMap((each) => each ?? []))
     for (const { peer, end, signature, dispute } of Object.values(ends))

@@ -110,7 +110,7 @@ function ofOneMember(reports: readonly Report[]): readonly Report[] {
 }
 
 function curveOf({ name, reports }: Run, metric: string): Curve[] {
-  const known = reports.filter(({ metrics }) => metrics[metric] !== undefined)
+  const known = reports.filter(({ metrics }) => Object.hasOwn(metrics, metric))
   if (known.length === 0) return []
   // After a restart a program comes to the same steps again.
   const bySteps = new Map(known.map(({ step, metrics }) => [step, metrics[metric] ?? null]))

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto'
 import { lstat, mkdtemp, readdir, readlink, rm } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
+import { ownValue } from '../../../../protocol/own-value.ts'
 import { isAlive } from '../../../core/disk/file-lock.ts'
 import { makeFolder } from '../../../core/disk/folder.ts'
 import { holderOf } from '../../../core/store/holder.ts'
@@ -20,7 +21,7 @@ const DELETE_MS = 120_000
  */
 export function localDisk(given: string, env: NodeJS.ProcessEnv): string {
   const expanded = given.replaceAll(/\$(?:\w+|\{\w+\})/g, (word) => {
-    const value = env[word.replaceAll(/\W/g, '')]
+    const value = ownValue(env, word.replaceAll(/\W/g, ''))
     if (!value) throw new SlurmError(`--scratch: ${word} is not set on ${hostname()}`)
     return value
   })

@@ -55,3 +55,12 @@ test('a mistake in a file is refused with its line, and its text is never shown'
     t.false(error?.message.includes('canary'))
   }
 })
+
+test('a variable called `constructor` is set or unset like any other', (t) => {
+  t.deepEqual(readEnvironment(['constructor', 'toString=b'], [], { constructor: 'a' }), {
+    constructor: 'a',
+    toString: 'b'
+  })
+  t.throws(() => readEnvironment(['constructor'], [], process.env), { message: /variable is not set/ })
+  t.throws(() => read(t, 'constructor'), { message: /line 1: expected K=V/ })
+})

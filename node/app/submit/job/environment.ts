@@ -1,4 +1,5 @@
 /** Reads the program's variables from `--env K=V`, `--env K` and `--env-file`. No message ever shows a value. */
+import { ownValue } from '../../../../protocol/own-value.ts'
 import { parseEnvFile } from '../../../core/disk/env-file.ts'
 import { UsageError } from '../../command/errors.ts'
 import { readGivenText } from '../../command/given-file.ts'
@@ -22,7 +23,7 @@ export function readEnvironment(
   for (const pair of pairs) {
     const at = pair.indexOf('=')
     const name = checkName('--env', at < 0 ? pair : pair.slice(0, at))
-    const value = at < 0 ? own[name] : pair.slice(at + 1)
+    const value = at < 0 ? ownValue(own, name) : pair.slice(at + 1)
     if (value === undefined)
       throw new UsageError(
         `--env ${name}: this environment variable is not set`,
@@ -36,7 +37,7 @@ export function readEnvironment(
 function readEnvFile(file: string, flag: string, own: NodeJS.ProcessEnv): Record<string, string> {
   const label = `${flag} ${file}`
   const env: Record<string, string> = {}
-  for (const { line, name, value = own[name] } of parseEnvFile(readGivenText(file, label), label)) {
+  for (const { line, name, value = ownValue(own, name) } of parseEnvFile(readGivenText(file, label), label)) {
     if (value === undefined)
       throw new UsageError(
         `${label}, line ${line}: expected K=V or the name of an environment variable that is set`,

@@ -216,3 +216,13 @@ test('a study file with `by` is taken, with one warning that it has no effect', 
   t.is(warnings.length, 1)
   t.regex(warnings.join(), /study\.yaml:4.*job\.by has no effect .*; remove it/)
 })
+
+test('a parameter or variable can be called `constructor`, and `__proto__` is refused instead of dropped', (t) => {
+  const named = (parameter: string, variable: string) =>
+    readStudyFile(fileOf(t, WHOLE.replace('kind:', `${parameter}:`).replace('LEVEL:', `${variable}:`)), {}, {})
+  const { plan, env } = named('constructor', 'constructor')
+  t.deepEqual(Object.entries(plan.space).at(-1), ['constructor', { type: 'choice', values: ['tanh', 'relu'] }])
+  t.deepEqual(Object.entries(env), [['constructor', 'debug']])
+  t.throws(() => named('__proto__', 'LEVEL'), { message: /study\.yaml: the name __proto__ is reserved/ })
+  t.throws(() => named('kind', '__proto__'), { message: /study\.yaml: the name __proto__ is reserved/ })
+})

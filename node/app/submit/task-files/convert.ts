@@ -45,5 +45,7 @@ export function jobFileOf({ job, map, typed }: Conversion): Document {
 
 /** In a job file `env` overrides `envFile`, whereas `--env-file` overrides the task. */
 function withoutTyped(flag: string, pairs: unknown, { variables }: Typed): object {
-  return Object.fromEntries(Object.entries(pairs ?? {}).filter(([name]) => flag !== 'env' || !(name in variables)))
+  return Object.fromEntries(
+    Object.entries(pairs ?? {}).filter(([name]) => flag !== 'env' || !Object.hasOwn(variables, name))
+  )
 }

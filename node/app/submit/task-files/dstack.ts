@@ -137,7 +137,10 @@ function convertVariables(task: Conversion, written: NonNullable<Task['env']>, p
   const pairs = Array.isArray(written) ? written.map((pair) => pair.split(/=(.*)/s)) : Object.entries(written)
   const values = pairs.map(([name, value = null]) => {
     if (!value?.includes('${{')) return [name, value]
-    if (/^\$\{\{\s*(?:secrets|env)\.(\w+)\s*\}\}$/.exec(value)?.[1] !== name && !(String(name) in task.typed.variables))
+    if (
+      /^\$\{\{\s*(?:secrets|env)\.(\w+)\s*\}\}$/.exec(value)?.[1] !== name &&
+      !Object.hasOwn(task.typed.variables, String(name))
+    )
       task.refuse(`${place}.${name}`, `dstack's secrets are not available; pass --env ${name}=…`)
     return [name, null]
   })

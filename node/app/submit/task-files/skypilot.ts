@@ -2,6 +2,7 @@
 import { parse } from 'node:path'
 import { type Document, isScalar, parseAllDocuments } from 'yaml'
 import * as z from 'zod'
+import { ownValue } from '../../../../protocol/own-value.ts'
 import { readGivenText } from '../../command/given-file.ts'
 import { readYamlFile } from '../../command/yaml-file.ts'
 import { shellWord } from '../../format/text.ts'
@@ -116,7 +117,7 @@ function expand({ job, typed }: Conversion, text: string): string {
   const values = new Map(Object.entries({ ...job.env, ...typed.variables }))
   return text.replace(/\$(?:\{(\w+)\}|(\w+))/g, (all, braced?: string, bare?: string) => {
     const name = braced ?? bare ?? ''
-    return values.has(name) ? String(values.get(name) ?? typed.own[name] ?? all) : all
+    return values.has(name) ? String(values.get(name) ?? ownValue(typed.own, name) ?? all) : all
   })
 }
 

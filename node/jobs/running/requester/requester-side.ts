@@ -1,5 +1,6 @@
 /** The requester of a running node: its jobs, from their submission to their results. */
 import type { Duplex } from 'node:stream'
+import { ownValue } from '../../../../protocol/own-value.ts'
 import type { JobId, PeerId, Requirements } from '../../../../protocol/messages/messages.ts'
 import type { AudienceRule } from '../../../../protocol/job-spec.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
@@ -182,7 +183,7 @@ export class RequesterSide {
   }
 
   job(job: JobId): Job.JobView {
-    const found = this.#state.requester.jobs[job]
+    const found = ownValue(this.#state.requester.jobs, job)
     if (found === undefined)
       throw new NodeError(NodeErrorCode.jobUnknown, `this node has no job ${job}; \`swarm job list\` shows its jobs`)
     return jobView(this.#state, found, this.parts.files.get(job))
@@ -199,7 +200,7 @@ export class RequesterSide {
 
   /** A job in the state, or one that ended long ago. */
   async #find(job: JobId): Promise<FoundJob> {
-    const isRecent = this.#state.requester.jobs[job] !== undefined
+    const isRecent = Object.hasOwn(this.#state.requester.jobs, job)
     const past = isRecent ? undefined : await this.parts.history.get(job)
     if (past !== undefined) return { view: past.view, record: past.record, isPast: true }
     return { view: this.job(job), record: this.parts.files.get(job), isPast: false }

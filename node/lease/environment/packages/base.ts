@@ -102,7 +102,7 @@ export async function checkRay(
   if (replacing.length === 0) return
   const asked = replacing.map(({ name, version }) => `${name}==${version}`)
   const refused = await askPython<Record<string, string>>(environment.python, ASK_RAY, ...asked)
-  const first = replacing.find(({ name }) => name in refused)
+  const first = replacing.find(({ name }) => Object.hasOwn(refused, name))
   if (first !== undefined)
     throw clash(first, `Ray ${base.get('ray')}, which needs ${first.name}${refused[first.name]}`, base)
 }

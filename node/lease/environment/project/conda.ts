@@ -5,6 +5,7 @@
 import { dirname, resolve } from 'node:path'
 import { parse } from 'yaml'
 import * as z from 'zod'
+import { ownValue } from '../../../../protocol/own-value.ts'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { readRequirementsFile } from '../packages/requirements-file.ts'
 import { logicalLines, normalName } from '../packages/requirements.ts'
@@ -75,7 +76,7 @@ export async function readEnvironmentYml(path: string, wanted: Wanted): Promise<
     }
     const found = fromConda(each)
     if (found === undefined) continue
-    const name = PYPI_NAMES[found.name] ?? normalName(found.name)
+    const name = ownValue(PYPI_NAMES, found.name) ?? normalName(found.name)
     const from = /^(.*)::/.exec(each)?.slice(1) ?? channels ?? []
     if (INSTALLERS.test(name) && !wanted.uses.some((use) => provides(name, use))) continue
     if (found.name === 'python') python = pythonWithin(found.version)

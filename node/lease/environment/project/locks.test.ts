@@ -205,3 +205,14 @@ optional-dependencies = { big-runs = [{ name = "tqdm" }] }\ndev-dependencies = {
     await t.notThrowsAsync(findProject(dir, [...run, 'import numpy']))
   }
 })
+
+test('a package or an extra called `constructor` is read like any other', async (t) => {
+  const lines = async (project: Record<string, string>): Promise<string[]> =>
+    linesIn(await findProject(projectFolder(t, { ...project, 'a.py': 'import constructor' }), ['python', 'a.py']))
+  t.deepEqual(await lines({ 'environment.yml': 'dependencies:\n- constructor=3.9' }), ['constructor==3.9.*'])
+  const poetry = '[[package]]\nname = "constructor"\nversion = "3.9"\n[metadata]\nlock-version = "1.1"'
+  t.deepEqual(await lines({ 'poetry.lock': poetry }), ['constructor==3.9'])
+  const withExtra = (extra: string): string =>
+    UV_LOCK.replace('[package.dev-dependencies]', `[package.metadata]\nprovides-extras = ["${extra}"]\n$&`)
+  t.deepEqual(await lines({ 'uv.lock': withExtra('constructor') }), await lines({ 'uv.lock': withExtra('empty') }))
+})

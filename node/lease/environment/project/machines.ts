@@ -2,6 +2,7 @@
  * The kinds of machines that providers are, as far as the packages of a lock differ between them. The lock of a project is
  * for all systems. Each condition in it is tried for each kind, so that what is sent has only the few that are left.
  */
+import { ownValue } from '../../../../protocol/own-value.ts'
 import { satisfies } from '../packages/version-ranges.ts'
 import { LOCKED_ARCHITECTURES, LOCKED_PYTHONS } from '../python-lock.ts'
 
@@ -99,7 +100,7 @@ class Marker {
 
   #read(token: string): string {
     if (/^['"]/.test(token)) return token.slice(1, -1)
-    const value = this.#values[token]
+    const value = ownValue(this.#values, token)
     if (value === undefined) throw new Error(`unknown: ${token}`)
     return value
   }

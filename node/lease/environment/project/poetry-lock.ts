@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
+import { ownValue } from '../../../../protocol/own-value.ts'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
 import { FROM_GIT, FROM_URL, itself, local, type ProjectFile } from './declared.ts'
@@ -55,7 +56,7 @@ export async function readPoetryLock(path: string, wanted: Wanted): Promise<Proj
     rows
       .filter(({ optional, groups, category }) => !optional && groups.includes('main') && category === 'main')
       .map(({ name }) => ({ name }))
-  const packages = rows.map((row) => lockedOf(row, row.files ?? metadata?.files[row.name] ?? []))
+  const packages = rows.map((row) => lockedOf(row, row.files ?? ownValue(metadata?.files, row.name) ?? []))
   const python = rangeOf(metadata?.['python-versions'] ?? '*')
   const sets = own?.sets.map((set) => (set.kind === 'extra' ? { ...set, inMarkers: normalName(set.name) } : set)) ?? []
   const all = sets.flatMap(({ kind, name }) => (kind === 'group' ? name : []))
@@ -82,7 +83,7 @@ function fromOf({ name, source }: z.infer<typeof Package>): LockedPackage['from'
 function lockedOf(row: z.infer<typeof Package>, files: ReadonlyArray<z.infer<typeof File>>): LockedPackage {
   const { name, version, groups, source, 'python-versions': python } = row
   // A table of markers leaves out the groups that need the package everywhere.
-  const markers = groups.map((group) => (typeof row.markers === 'string' ? row.markers : row.markers?.[group]))
+  const markers = groups.map((group) => (typeof row.markers === 'string' ? row.markers : ownValue(row.markers, group)))
   return {
     name,
     version,

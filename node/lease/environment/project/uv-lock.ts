@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
+import { ownValue } from '../../../../protocol/own-value.ts'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
 import { excluding } from '../packages/wish-format.ts'
@@ -143,7 +144,7 @@ function setsOf(row: Package, kind: LockedSet['kind']): LockedSet[] {
   return [...new Set([...Object.keys(locked), ...named])].map((name) => ({
     kind,
     name,
-    needs: locked[name]?.map(needOf) ?? [],
+    needs: ownValue(locked, name)?.map(needOf) ?? [],
     inMarkers: `${kind}-${row.name.length}-${row.name}-${name}`
   }))
 }

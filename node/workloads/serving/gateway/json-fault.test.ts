@@ -17,6 +17,10 @@ test('a fault is named with its place, in the words of somebody who writes by ha
   for (const [text, fault] of Object.entries(faults)) t.is(jsonFault(text), fault)
 })
 
+test('the word `constructor` is a fault like any other word', (t) => {
+  t.is(jsonFault('{"a": constructor}'), jsonFault('{"a": destructors}')?.replace('destructors', 'constructor'))
+})
+
 test('whatever JSON.parse takes has no fault, and whatever it refuses has one', (t) => {
   const isSame = (text: string): void => {
     let isValid = true

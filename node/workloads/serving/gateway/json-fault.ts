@@ -35,7 +35,7 @@ export function jsonFault(text: string): string | undefined {
     } else if (next === 'more' && word === ',') next = inside === '{' ? 'name' : 'value'
     else if (next === 'colon' && word === ':') next = 'value'
     else if (next === 'name' && word.length > 1 && isText) next = 'colon'
-    else if (next === 'value' && CLOSING[word] !== undefined) {
+    else if (next === 'value' && Object.hasOwn(CLOSING, word)) {
       open.push(word)
       next = word === '{' ? 'name' : 'value'
     } else if (next === 'value' && (isText ? word.length > 1 : /^(?:-?\d|true$|false$|null$)/.test(word))) next = 'more'
