@@ -57,6 +57,30 @@ test('an agent runs a program, and what that writes cannot pass for the words of
   t.deepEqual(await once(child, 'exit'), [0, null])
 })
 
+test('every optional argument of every tool can be null, and then has its default', async (t) => {
+  const { dataDir, workDir, env } = makePlace(t)
+  const node = await serveDouble(t, dataDir)
+  node.state.jobs.clear()
+  node.onSubmit = () => node.change({ ...jobOf(), phase: 'running', startedAt: Date.now() })
+  const { ask, call } = await startAgent(t, workDir, env)
+  const { tools } = (await ask('tools/list', {})) as {
+    tools: Array<{ name: string; inputSchema: { properties: object; required?: string[] } }>
+  }
+  const nullsOf = (tool: string): object => {
+    const { properties = {} } = tools.find(({ name }) => name === tool)?.inputSchema ?? {}
+    return Object.fromEntries(Object.keys(properties).map((name) => [name, null]))
+  }
+  for (const { name, inputSchema } of tools) {
+    const refused = [...(await call(name, nullsOf(name))).matchAll(/(\w+): Invalid input/g)].map(
+      ([, argument]) => argument
+    )
+    t.deepEqual(refused, inputSchema.required ?? [], name)
+  }
+  t.regex(await call('run', { ...nullsOf('run'), command: 'python train.py' }), new RegExp(`^${JOB} `))
+  t.like(node.calls.find(([name]) => name === 'submit')?.[1], { needs: { nodes: 1, termMs: 60 * 60_000 } })
+  t.regex(await call('run', { command: 'ls', env: { ['__proto__']: 'a' } }), /the name __proto__ is reserved/)
+})
+
 test('no answer is too long for a client, and its pages add up to the whole log, file or list', async (t) => {
   const { dataDir, workDir, env } = makePlace(t)
   const node = await serveDouble(t, dataDir)

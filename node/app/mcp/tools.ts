@@ -18,6 +18,7 @@ import { serve, serviceLine, ServeShape, servicesOf, serviceText } from './servi
 import { lookUntil, type Session } from './session.ts'
 import { poolLine, unitCounts, withoutPoolProviders } from '../format/pools.ts'
 import { formatAmount } from '../../core/text/money.ts'
+import { hasProtoKey, PROTO_KEY_PROBLEM } from '../../core/text/schema-fields.ts'
 import { whileReachable } from '../connection/unreachable.ts'
 import { CANCELED_UNHEARD } from '../../core/text/unreachable.ts'
 
@@ -204,7 +205,7 @@ const TOOLS = {
 export function registerTools(server: McpServer, session: Session): void {
   for (const [name, made] of Object.entries(TOOLS)) {
     const { description, shape, isReadOnly, call } = made as unknown as Tool<z.ZodObject>
-    const config = { description, inputSchema: shape, annotations: { readOnlyHint: isReadOnly } }
+    const config = { description, inputSchema: argumentsSchema(shape), annotations: { readOnlyHint: isReadOnly } }
     server.registerTool(name, config, async (asked, { mcpReq }) => {
       const { _meta: about, signal } = mcpReq
       const token = about?.progressToken
@@ -225,6 +226,14 @@ export function registerTools(server: McpServer, session: Session): void {
       }
     })
   }
+}
+
+/** Treats `null` as an absent argument, because models often send it for one that they mean to leave out. */
+function argumentsSchema(shape: z.ZodObject): z.ZodType<z.output<z.ZodObject>> {
+  return z.preprocess((asked: object, context) => {
+    if (hasProtoKey(asked)) context.addIssue({ code: 'custom', message: PROTO_KEY_PROBLEM })
+    return Object.fromEntries(Object.entries(asked).filter(([, value]) => value !== null))
+  }, shape)
 }
 
 /** @throws UsageError */
