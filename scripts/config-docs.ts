@@ -91,21 +91,24 @@ function line(...cells: string[]): string {
 
 /** A page with its tables of fields, which stand behind comments that say so. */
 function pageOfFields(file: string): string {
-  const rowOf = ([name, { meaning, inFiles = name, page }]: [string, Field]): string =>
+  const rowOf = ([name, { kind, meaning, inFiles = name, page }]: [string, Field]): string =>
     line(
       page === undefined ? `\`${inFiles}\`` : `[\`${inFiles}\`](${page})`,
       name === 'command' ? 'after `--`' : `\`${flagLabel(name)}\``,
+      name === 'command' || kind.written.type === 'switch' ? '' : kind.repeat,
       meaning
     )
   const rows = {
     job: Object.entries<Field>(JOB_FIELDS).map(rowOf),
     service: Object.entries<Field>(SERVICE_FIELDS).map(rowOf),
-    phase: Object.entries(PHASES).map(([name, { meaning }]) => line(`\`${name}\``, `\`--timeout ${name}=…\``, meaning))
+    phase: Object.entries(PHASES).map(([name, { kind, meaning }]) =>
+      line(`\`${name}\``, `\`--timeout ${name}=…\``, kind.repeat, meaning)
+    )
   }
   return read(file).replaceAll(
     /(<!-- `npm run gen` writes the fields of a (job|service|phase) .*-->\n\n)(?:\|.*\n)*/g,
     (_, comment: string, which: keyof typeof rows) =>
-      `${comment}${['| field | flag | description |', '|---|---|---|', ...rows[which]].join('\n')}\n`
+      `${comment}${['| field | flag | if repeated | description |', '|---|---|---|---|', ...rows[which]].join('\n')}\n`
   )
 }
 

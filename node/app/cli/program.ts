@@ -16,7 +16,7 @@ import { addMaintainerCommands } from './maintainer/commands.ts'
 import { addSlurmCommands } from './slurm/commands.ts'
 import { addMapCommands } from './map/commands.ts'
 import { addPeopleCommands } from './people/commands.ts'
-import { addFlags, addRunFileFlags, addRunFlags, several } from '../submit/job/flags.ts'
+import { addFlags, addRunFileFlags, addRunFlags, onceWithCommas, several } from '../submit/job/flags.ts'
 import { SHORT_RUN_HELP } from './run/short-help.ts'
 import { addServeCommands } from './serve/commands.ts'
 import { addShortcuts } from './shortcuts/commands.ts'
@@ -199,6 +199,7 @@ function addNotebookCommand(program: Command): void {
 /** Flags of `swarm run` that say nothing about a notebook, or that a notebook sets itself. */
 const NOT_FOR_NOTEBOOKS: ReadonlySet<string> = new Set([
   ...ALL_FIELDS.filter(([, { not = [] }]) => not.includes('notebook')).map(([name]) => name),
+  'unset',
   'dryRun',
   'quiet'
 ])
@@ -206,7 +207,8 @@ const NOT_FOR_NOTEBOOKS: ReadonlySet<string> = new Set([
 /** What some flags mean here. */
 const IN_NOTEBOOKS: Readonly<Record<string, string>> = {
   memory: 'memory per node, like 16GB (default: 2GB)',
-  requirements: 'pip requirements file with packages to install in addition to JupyterLab, Ray and numpy',
+  requirements:
+    'pip requirements file with packages to install in addition to JupyterLab, Ray and numpy; can be repeated',
   env: 'environment variable for the notebook; K alone copies the value from this shell; can be repeated',
   name: 'job name (default: notebook)',
   detach: 'print the URL and leave the notebook running'
@@ -289,7 +291,11 @@ function addDataCommands(program: Command): void {
     .runs(load, 'addData')
     .argument('<name>', '1 to 32 letters, digits, dots, dashes or underscores')
     .argument('<path>', 'file or directory')
-    .option('--only <who>', "providers that may get it and results derived from it: mine, friends, or friends' names")
+    .option(
+      '--only <who>',
+      "providers that may get it and results derived from it: mine, friends, or friends' names",
+      onceWithCommas('--only')
+    )
   add('list', 'list named datasets').runs(load, 'listData').alias('ls')
   add('login', "give the node this shell's AWS settings, to renew the keys of running jobs")
     .runs(load, 'logInToBuckets')

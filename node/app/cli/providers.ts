@@ -53,7 +53,7 @@ export async function showProviders(invocation: Invocation<ProvidersFlags>): Pro
   for (const failure of flags.wide === true ? found.failed : briefFailures(found.failed))
     err.line(`${err.colors.yellow('not queried:')} ${plain(failure)}`)
   if (found.seen === 0) {
-    const isNarrow = needs.gpus !== undefined || flags.region !== undefined
+    const isNarrow = needs.gpus !== undefined || needs.region !== ''
     for (const { name } of isNarrow ? [] : pools)
       err.line(`pool ${plain(name)} has joined; if it has just started, it is listed in a few seconds`)
     const wider = isNarrow ? 'without these flags all providers are listed; ' : ''

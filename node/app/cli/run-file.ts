@@ -4,6 +4,7 @@ import type { Invocation } from '../command/command.ts'
 import { plain, shellWord } from '../format/text.ts'
 import { isYamlFile } from '../submit/after-file.ts'
 import type { RunFileFlags } from '../submit/job/flags.ts'
+import { refuseUnset } from '../submit/job/unset.ts'
 import { notConvertible, taskOf, toolOf } from '../submit/task-files/detect.ts'
 import { warn } from '../terminal/output.ts'
 
@@ -23,6 +24,6 @@ export async function runProgramOrSteps(given: Invocation<RunFileFlags>): Promis
   if (isYamlFile(first)) {
     const { hasSteps } = await import('../submit/pipeline/steps-file.ts')
     if (hasSteps(withShipped(first))) return await (await import('./step-runs/run.ts')).runSteps(given)
-  }
+  } else refuseUnset(given.flags)
   return await (await import('./run/run.ts')).run(given)
 }

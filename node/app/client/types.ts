@@ -45,7 +45,7 @@ export interface JobFields {
   /** Debian 12 packages to install, like ffmpeg,git (default: none) */
   apt?: string | undefined
   /** file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock file, requirements.txt, … in the working directory) */
-  requirements?: string | undefined
+  requirements?: string | Array<string> | undefined
   /** package to install in addition to the project's, like tqdm or numpy==2.1.0 */
   with?: string | Array<string> | undefined
   /** extra of pyproject.toml to install (default: the smallest one that covers the imports) */
@@ -53,7 +53,7 @@ export interface JobFields {
   /** project dependency group to install, like dev (default: the smallest one that covers the imports) */
   group?: string | Array<string> | undefined
   /** bash script that runs once on each provider before the program, like 'make' */
-  setup?: string | undefined
+  setup?: string | Array<string> | undefined
   /** file, directory or pattern that --setup depends on; its result is reused when only other files change (default: all uploaded files) */
   setupInputs?: string | Array<string> | undefined
   /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a URL (s3://BUCKET/PREFIX, https://…), a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */

@@ -36,7 +36,7 @@ test('small models of common kinds run with llama.cpp on CPUs, unless the user n
   const ofLlama = { architectures: ['LlamaForCausalLM'] }
   const smol = chat(ofLlama, 'GPT2Tokenizer')
   t.is(programOf('hf:a/b', smol), llama)
-  t.regex(readFileSync(serve(smol).flags.requirements!, 'utf8'), /^xllamacpp==.*\ngguf==/)
+  t.regex(readFileSync(serve(smol).flags.requirements as string, 'utf8'), /^xllamacpp==.*\ngguf==/)
   t.is(programOf('hf:a/b', chat({ architectures: ['Qwen3ForCausalLM'] }, 'Qwen2Tokenizer')), llama)
   t.is(programOf('hf:a/b', chat({ architectures: ['GPT2LMHeadModel'] }, undefined)), llama)
   const llama3 = { ...ofLlama, vocab_size: 128_256, rope_scaling: { rope_type: 'llama3' } }
@@ -86,7 +86,7 @@ test('too little memory for the weights is said with numbers before anything sta
 
 test('the versions of vLLM and torch say which drivers and GPUs they need, before a provider is asked', (t) => {
   const { requirements = '' } = serve(undefined, { gpus: '1' }).flags
-  t.like(cudaNeed(parseRequirements(readFileSync(requirements, 'utf8'))), { driver: '580', codeFrom: '7.5' })
+  t.like(cudaNeed(parseRequirements(readFileSync(String(requirements), 'utf8'))), { driver: '580', codeFrom: '7.5' })
 })
 
 test('vLLM chooses a context that fits, unless it is a version of the user that may not know how', (t) => {

@@ -9,8 +9,9 @@ import {
   SERVICE_FIELDS
 } from '../../jobs/fields/table.ts'
 import type { ServicePlan } from '../../workloads/serving/setup.ts'
-import { addFlags, withPrivacyQuestion } from '../submit/job/flags.ts'
+import { addFlags, once, withPrivacyQuestion } from '../submit/job/flags.ts'
 import type { RunFlags } from '../submit/job/submission.ts'
+import { fieldsFor, unsetOption } from '../submit/job/unset.ts'
 
 /** The flags as commander returns them. They replace fields of the file. */
 export interface ServeFlags extends RunFlags, AsFlags<typeof SERVICE_FIELDS> {
@@ -27,7 +28,14 @@ export function addServeFlags<C extends Command>(serve: C): C {
       "service name; reusing a name updates that service without downtime (default: the program's name)"
     )
     .option('--replicas <N>', 'number of replicas (one job each), or an autoscaling range like 1..8 (default: 1)')
-    .option('--adapter <DIR>', 'LoRA adapter to apply to the model, as `swarm finetune` or PEFT saves it')
+    .option(
+      '--adapter <DIR>',
+      'LoRA adapter to apply to the model, as `swarm finetune` or PEFT saves it',
+      once('Pass --adapter once, and start another service for the second adapter.')
+    )
+    .addOption(
+      unsetOption([...fieldsFor('service'), ...Object.keys(SERVICE_FIELDS), 'name', 'replicas'], 'the service file')
+    )
   const ofReplica = reworded({
     maxTime: `replace a replica after this time (default: ${DEFAULT_TERM})`,
     grace: 'grace period for a replica to shut down when it is stopped (default: 30s)',

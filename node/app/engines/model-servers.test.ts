@@ -38,7 +38,7 @@ test('models that do not chat get a server of their kind, by what their files sa
     const { command, flags } = serve(model)
     t.deepEqual(command, ['python', '-m', `model_servers.${kind}`, 'a/b'])
     t.true(existsSync(join(flags.workingDir!, 'model_servers', `${kind}.py`)), kind)
-    t.true(existsSync(flags.requirements!), kind)
+    t.true(existsSync(flags.requirements as string), kind)
   }
   t.is(serve(FASTER).command[2], 'model_servers.transcription')
   t.is(serve(KOKORO).command[2], 'model_servers.speech')
@@ -50,12 +50,12 @@ test('models that do not chat get a server of their kind, by what their files sa
 
 test('on GPUs vLLM compares texts and hears speech, and models that would not use them are refused', (t) => {
   for (const model of [MINILM, RERANKER, WHISPER]) t.is(serve(model, { gpus: '1' }).command[0], 'vllm')
-  const hearing = readFileSync(serve(WHISPER, { gpus: '1' }).flags.requirements!, 'utf8')
-  const usual = readFileSync(serve(MINILM, { gpus: '1' }).flags.requirements!, 'utf8')
+  const hearing = readFileSync(serve(WHISPER, { gpus: '1' }).flags.requirements as string, 'utf8')
+  const usual = readFileSync(serve(MINILM, { gpus: '1' }).flags.requirements as string, 'utf8')
   t.is(hearing.replace('[audio]', ''), usual, 'the same versions, with what reads sound')
   t.not(hearing, usual)
-  t.regex(serve(PAINTER, { gpus: '1' }).flags.requirements!, /pictures\.txt$/)
-  t.regex(serve(PAINTER).flags.requirements!, /pictures-cpu\.txt$/)
+  t.regex(serve(PAINTER, { gpus: '1' }).flags.requirements as string, /pictures\.txt$/)
+  t.regex(serve(PAINTER).flags.requirements as string, /pictures-cpu\.txt$/)
   for (const model of [FASTER, PIPER, KOKORO])
     t.throws(() => serve(model, { gpus: '1' }), { code: 'ERR_USAGE', message: /would leave the GPUs idle/ })
   t.throws(() => serve(MINILM, { nodes: '2' }), { code: 'ERR_USAGE', message: /runs on one provider/ })

@@ -54,9 +54,12 @@ export function vllmServe({ repository, flags, model }: Wanted): string[] {
   return [...serve, '--max-model-len', 'auto', ...(model === undefined ? [] : parserFlags(model))]
 }
 
-/** Whether the user's requirements file pins a vLLM version that may lack newer flags. */
-function isOld(file: string | undefined): boolean {
-  if (file === undefined) return false
-  const [, version = ''] = /^\s*vllm(?:-cpu)?\s*==\s*([\d.]+)/m.exec(peekText(file)) ?? []
+/** Whether the user's requirements files pin a vLLM version that may lack newer flags. */
+function isOld(files: string | string[] = []): boolean {
+  const text = [files]
+    .flat()
+    .map((file) => peekText(file))
+    .join('\n')
+  const [, version = ''] = /^\s*vllm(?:-cpu)?\s*==\s*([\d.]+)/m.exec(text) ?? []
   return isVersion(version) && !isAtLeast(version, OLDEST_KNOWN)
 }

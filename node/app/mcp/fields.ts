@@ -37,7 +37,8 @@ export const FieldShape = {
       nodes: 'number of providers, which become one Ray cluster (default: 1)',
       minNodes: 'keep running after losing providers, as long as this many remain. The program is never restarted',
       image: "container image from a registry, like python:3.12 (default: the provider's own system)",
-      requirements: "a .txt file in folder that lists the packages to install, or none (default: the project's)"
+      requirements:
+        "a .txt file in folder that lists the packages to install, a list of such files, or none (default: the project's)"
     })
   )
 }
@@ -52,8 +53,10 @@ export function refuseLocalAccess({ image, with: added = [], requirements }: Job
   if ([added].flat().some((line) => LOCAL_PACKAGE.test(line)))
     throw new UsageError('with: agents can add only packages from an index', 'name one, like numpy==2.1.0')
   if (requirements === undefined || isNone(requirements, folder)) return
-  const path = resolve(folder, requirements)
-  const real = existsSync(path) ? realpathSync(path) : ''
-  if (!real.endsWith('.txt') || !real.startsWith(`${realpathSync(folder)}/`))
-    throw new UsageError(`requirements: ${requirements} is not a .txt file in ${folder}`, 'name one, or none')
+  for (const file of [requirements].flat()) {
+    const path = resolve(folder, file)
+    const real = existsSync(path) ? realpathSync(path) : ''
+    if (!real.endsWith('.txt') || !real.startsWith(`${realpathSync(folder)}/`))
+      throw new UsageError(`requirements: ${file} is not a .txt file in ${folder}`, 'name one, or none')
+  }
 }

@@ -63,7 +63,7 @@ const RecipeSchema = z.object({
   flags: z
     .record(
       z.string().max(64),
-      z.union([z.string().max(MAX_SCRIPT_CHARS), z.boolean(), z.array(z.string().max(4096)).max(256)])
+      z.union([z.string().max(MAX_SCRIPT_CHARS), z.boolean(), z.array(z.string().max(MAX_SCRIPT_CHARS)).max(256)])
     )
     .refine((flags) => Object.keys(flags).length <= 64, 'must have at most 64 flags'),
   jobFile: AbsolutePath.optional(),

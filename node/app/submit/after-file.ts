@@ -1,6 +1,5 @@
 /** Parses the flags after a job or service file, since commander stops looking for flags at the first argument. */
 import { Command } from 'commander'
-import { ALL_FIELDS, isRepeated } from '../../jobs/fields/parts.ts'
 import { withCommonFlags } from '../command/command.ts'
 import type { RunFlags } from './job/submission.ts'
 
@@ -25,15 +24,16 @@ export function flagsAroundFile<F extends RunFlags>(
   const command = addFlags(withCommonFlags(new Command(name)))
     .argument('[program...]')
     .passThroughOptions()
-  command.parse(after, { from: 'user' })
-  return { flags: mergeFlags(before, command.opts<F>()), args: command.args }
+  return continueParsing(command, before, after)
 }
 
-/** The values of repeatable flags are concatenated. */
-function mergeFlags<F extends RunFlags>(before: F, after: F): F {
-  const all = { ...before, ...after }
-  for (const [name, field] of ALL_FIELDS)
-    if (isRepeated(field) && before[name] && after[name])
-      Object.assign(all, { [name]: [before[name], after[name]].flat() })
-  return all
+/** Parses the rest of a command line, so that a repeated flag acts the same wherever it stands. */
+export function continueParsing<F extends RunFlags>(
+  command: Command,
+  before: F,
+  after: readonly string[]
+): { flags: F; args: string[] } {
+  for (const [name, value] of Object.entries(before)) command.setOptionValue(name, value)
+  command.parse(after, { from: 'user' })
+  return { flags: command.opts<F>(), args: command.args }
 }

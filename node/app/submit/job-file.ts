@@ -12,6 +12,7 @@ import { readExtras } from './job/extras.ts'
 import { JobFileSchema } from './job-schema.ts'
 import { type LabelOf, flagLabel, readNeeds } from './job/needs.ts'
 import type { RunFlags } from './job/submission.ts'
+import { withoutUnset } from './job/unset.ts'
 import type { Conversion } from './task-files/conversion.ts'
 import { convert } from './task-files/convert.ts'
 import { toolOf } from './task-files/detect.ts'
@@ -46,11 +47,11 @@ function isAsWritten({ kind }: Field): boolean {
 export function readJobFile(
   file: string,
   own: NodeJS.ProcessEnv,
-  flags: Pick<RunFlags, 'env' | 'envFile'> = {}
+  flags: Pick<RunFlags, 'env' | 'envFile' | 'unset'> = {}
 ): JobFileParts {
   const { value, at } = readYamlFile(file, JobFileSchema, { asWritten: AS_WRITTEN, secret: ['env'] })
   const set = readEnvironment(flags.env ?? [], flags.envFile ?? [], own)
-  return jobParts(value, resolve(file), at, { ...own, ...set })
+  return jobParts(withoutUnset(value, flags), resolve(file), at, { ...own, ...set })
 }
 
 /** Reads a converted task like a job file in the current directory. */

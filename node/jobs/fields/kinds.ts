@@ -27,6 +27,12 @@ export type Form =
   | { type: 'map'; names: RegExp; of: Form; accepted: string }
   | { type: 'fields'; fields: Readonly<Record<string, Described>> }
 
+/**
+ * What a second flag on one command line does. It is refused where it might be meant to add to a restriction, which the
+ * last value alone would loosen.
+ */
+export type Repeat = 'adds' | 'last wins' | 'refused'
+
 /** What a person writes becomes a value for the node. */
 export interface Kind<Written, Value> {
   /** Completes the sentence "… is not accepted; use …". */
@@ -35,12 +41,24 @@ export interface Kind<Written, Value> {
   placeholder: string
   /** How it stands in files. Numbers may also be texts there, as they are in flags. */
   written: Form
+  repeat: Repeat
+  /** How a repeated flag adds its value. Default: the values form a list, even a single one. */
+  add?: (value: string, before: Several | undefined) => Several
   /** What the node gets. Default: what is written. */
   value?: Form
   /** Undefined if it is not accepted. Absent if code of its own reads the field. */
   read?: (written: Written) => Value | undefined
   /** What a file in this folder says, as a flag that means the same everywhere. Default: the same. */
   flagOf?: (written: Written, folder: string) => string | string[]
+}
+
+type Several = string | string[]
+
+/** A single value stays text, as stored recipes and sessions have it. */
+type OneOrSeveral<Value> = Kind<Several, Value> & Required<Pick<Kind<Several, Value>, 'add'>>
+
+function oneOrSeveral(value: string, before: Several | undefined): Several {
+  return before === undefined ? value : [before, value].flat()
 }
 
 export interface Described {
@@ -78,7 +96,7 @@ function kind<Written, Value>(
   read: (written: Written) => Value | undefined,
   value: Form = written
 ): Kind<Written, Value> {
-  return { accepted, placeholder, written, value, read }
+  return { accepted, placeholder, written, repeat: 'last wins', value, read }
 }
 
 export function whole(least: number, most: number): Kind<string | number, number> {
@@ -189,21 +207,24 @@ export const jobName: Kind<string, string> = {
 /** The name of a study, a service or a data set. Names of these stand in addresses, or are folders in a sandbox. */
 export const plainName = text(DATASET_PATTERN, '1 to 32 Latin letters, digits, dots, dashes or underscores', 'NAME')
 
-export const only: Kind<string, string> = text(ONLY_PATTERN, ONLY, 'WHO')
+export const only: Kind<string, string> = { ...text(ONLY_PATTERN, ONLY, 'WHO'), repeat: 'refused' }
 
 const GUARANTEE = `(${GUARANTEES.join('|')})`
-export const isolation: Kind<string, string> = text(
-  new RegExp(`^(any|full|${GUARANTEE}(,${GUARANTEE}){0,${GUARANTEES.length}})$`),
-  `any, full, or some of ${GUARANTEES.join()}`,
-  'WHAT'
-)
+export const isolation: Kind<string, string> = {
+  ...text(
+    new RegExp(`^(any|full|${GUARANTEE}(,${GUARANTEE}){0,${GUARANTEES.length}})$`),
+    `any, full, or some of ${GUARANTEES.join()}`,
+    'WHAT'
+  ),
+  repeat: 'refused'
+}
 
-export const region = text(
-  /^(?=.{1,64}$)[a-z0-9]+(-[a-z0-9]+)*$/,
-  'lower-case words joined by dashes, like eu or us-west',
-  'REGION',
-  { type: 'text', most: 64 }
-)
+const REGION = /^(?=.{1,64}$)[a-z0-9]+(-[a-z0-9]+)*$/
+/** For the node, any region is the empty one. */
+export const region: Kind<string, string> = {
+  ...text(REGION, 'lower-case words joined by dashes, like eu or us-west', 'REGION', { type: 'text', most: 64 }),
+  read: (written) => (written === 'any' ? '' : REGION.test(written) ? written : undefined)
+}
 
 /** A version of a driver or of CUDA, or a compute capability. */
 export const version: Kind<string, string> = {
@@ -224,7 +245,8 @@ function other<Written>(
   written: Form,
   flagOf?: Kind<Written, never>['flagOf']
 ): Kind<Written, never> {
-  return { accepted, placeholder, written, ...(flagOf === undefined ? {} : { flagOf }) }
+  const repeat = ['list', 'map', 'fields'].includes(written.type) ? 'adds' : 'last wins'
+  return { accepted, placeholder, written, repeat, ...(flagOf === undefined ? {} : { flagOf }) }
 }
 
 /** The syntax is in `protocol/fit/gpu-grammar.ts`. */
@@ -243,9 +265,13 @@ export const folder = other(PATH, 'DIR', TEXT, inFolder)
 export const folderOrNone = other(PATH, 'DIR', TEXT, (written: string, at) =>
   isNone(written, at) ? written : inFolder(written, at)
 )
-export const requirements = other(PATH, 'FILE', TEXT, (written: string, at) =>
-  isNone(written, at) ? written : inFolder(written, at)
-)
+export const requirements: OneOrSeveral<never> = {
+  ...other(`${PATH}, or a list of them`, 'FILE', { type: 'list', of: TEXT, least: 1 }, (written: Several, at) => {
+    const place = (one: string): string => (isNone(one, at) ? one : inFolder(one, at))
+    return typeof written === 'string' ? place(written) : written.map(place)
+  }),
+  add: oneOrSeveral
+}
 
 /** What a file is called that `docker save` and others write. */
 const IMAGE_FILE = /\.(tar|tgz|tar\.\w{1,4})$/
@@ -266,32 +292,50 @@ export const image: Kind<string, string> = {
 }
 
 /** Packages of Debian. What the node has pinned ends with the digest of their list. */
-export const apt = text(
-  /^[a-z0-9][a-z0-9+., -]{0,2000}(@[0-9a-f]{64})?$/,
-  'package names separated by commas, like ffmpeg,git',
-  'NAMES'
-)
-
-/** Whether nothing is to be installed. A file of this name is taken all the same. */
-export function isNone(written: string, at = '.'): boolean {
-  return written === 'none' && !existsSync(resolve(at, written))
+export const apt: Kind<string, string> = {
+  ...text(
+    /^[a-z0-9][a-z0-9+., -]{0,2000}(@[0-9a-f]{64})?$/,
+    'package names separated by commas, like ffmpeg,git',
+    'NAMES'
+  ),
+  repeat: 'adds',
+  add: (value, before = []) => [before, value].flat().join()
 }
 
-type Several = string | string[]
+/** Whether nothing is to be installed. A file of this name is taken all the same. */
+export function isNone(written: Several, at = '.'): boolean {
+  return [written].flat().every((one) => one === 'none' && !existsSync(resolve(at, one)))
+}
+
 type Named = Readonly<Record<string, string | null>>
 
 /** Linux limits one argument to 128 KiB, and a character takes up to three bytes. */
 export const MAX_SCRIPT_CHARS = 40_000
-export const script = text(
-  new RegExp(`^[^\\0]{1,${MAX_SCRIPT_CHARS}}$`),
-  `a bash script of up to ${MAX_SCRIPT_CHARS} characters, like 'make'`,
-  'SCRIPT'
-)
+const SCRIPT = new RegExp(`^[^\\0]{1,${MAX_SCRIPT_CHARS}}$`)
+export const script: OneOrSeveral<string> = {
+  accepted: `a bash script of up to ${MAX_SCRIPT_CHARS} characters, like 'make'`,
+  placeholder: 'SCRIPT',
+  written: { type: 'list', of: { type: 'written', pattern: SCRIPT }, least: 1 },
+  repeat: 'adds',
+  add: oneOrSeveral,
+  value: { type: 'text', pattern: SCRIPT },
+  read: (written) => {
+    const scripts = [written].flat()
+    const all = scripts.length === 1 ? scripts.join() : scripts.map(inSubshell).join('\n')
+    return [...scripts, all].every((one) => SCRIPT.test(one)) ? all : undefined
+  }
+}
+
+/** A script ends as it would alone: its `exit 0` skips no later one, and a failed `a && b` in its last line is a failure. */
+function inSubshell(script: string): string {
+  return `(eval '${script.replaceAll("'", `'\\''`)}')`
+}
 
 const INNER_PATH = /^(?!\/|(.*\/)?\.\.(\/|$))[^\0\n]{1,1024}$/
 export const innerPaths: Kind<Several, Several> = {
   accepted: 'paths or patterns inside the working directory, like Makefile or src/*.c',
   placeholder: 'PATH',
+  repeat: 'adds',
   written: { type: 'list', of: { type: 'text', pattern: INNER_PATH }, least: 0 },
   read: (written) => ([written].flat().every((path) => INNER_PATH.test(path)) ? [written].flat() : undefined),
   flagOf: (written) => [written].flat()
@@ -302,6 +346,7 @@ export const volumes: Kind<Several, Several> = {
   accepted:
     'NAME:PATH like models:/models or tokens:./tokens, with a name of up to 32 Latin letters, digits, dots, dashes or underscores; or none',
   placeholder: 'NAME:PATH',
+  repeat: 'adds',
   written: { type: 'list', of: { type: 'text', pattern: VOLUME }, least: 0 },
   read: (written) => ([written].flat().every((one) => VOLUME.test(one)) ? [written].flat() : undefined),
   flagOf: (written) => [written].flat()

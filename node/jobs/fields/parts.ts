@@ -1,5 +1,5 @@
 /** The fields as files, flags and the node have them. All of it follows from the tables. */
-import type { Described, Kind } from './kinds.ts'
+import type { Kind } from './kinds.ts'
 import { type Field, JOB_FIELDS, SERVICE_FIELDS } from './table.ts'
 
 type Job = typeof JOB_FIELDS
@@ -19,19 +19,15 @@ export type JobFile = InFile<Job>
 
 /** Fields as flags have them. One that can be repeated is a list, with `NAME=VALUE` for each of a map. */
 export type AsFlags<Fields> = {
-  [K in keyof Fields]?: [Written<Fields[K]>] extends [string | number | boolean] ? Written<Fields[K]> : string[]
+  [K in keyof Fields]?: Fields[K] extends { kind: { add: unknown } } ? Written<Fields[K]> : AsFlag<Written<Fields[K]>>
 }
+type AsFlag<W> = [W] extends [string | number | boolean] ? W : string[]
 export type FieldFlags = AsFlags<Job>
 
 /** Fields of a job with the meaning that they have for another command. */
 export function reworded<Name extends FieldName>(meanings: Record<Name, string>): Pick<Job, Name> {
   const fields = Object.entries(meanings).map(([name, meaning]) => [name, { ...JOB_FIELDS[name as Name], meaning }])
   return Object.fromEntries(fields) as Pick<Job, Name>
-}
-
-/** Whether a flag can be repeated. */
-export function isRepeated({ kind: { written } }: Described): boolean {
-  return written.type === 'list' || written.type === 'map' || written.type === 'fields'
 }
 
 /** The fields that the node gets in one place, such as `times`. */

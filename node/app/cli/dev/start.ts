@@ -14,7 +14,7 @@ import { shellWord } from '../../format/text.ts'
 import { watchJob, type WatchOptions } from '../run/progress/watch.ts'
 import { submitAndFollow } from '../run/run.ts'
 import { readEnvironment } from '../../submit/job/environment.ts'
-import { readExtras } from '../../submit/job/extras.ts'
+import { readExtras, requirementsFiles } from '../../submit/job/extras.ts'
 import { flagLabel } from '../../submit/job/needs.ts'
 import { workingFolder } from '../../submit/job/source.ts'
 import type { RunFlags } from '../../submit/job/submission.ts'
@@ -139,9 +139,8 @@ export async function startSession(place: Place, invocation: Invocation<DevFlags
   const { requirements, packages, data, image } = readExtras(flags)
   const envFiles = (flags.envFile ?? []).map((file) => resolve(file))
   const ofProject = image === undefined ? ENVIRONMENT_FILES : ['Dockerfile']
-  const files = [...(requirements === undefined ? ofProject : [requirements]), ...envFiles].map((file) =>
-    resolve(dir, file)
-  )
+  const named = requirementsFiles({ requirements, packages })
+  const files = [...(named.length === 0 ? ofProject : named), ...envFiles].map((file) => resolve(dir, file))
   const inputs = inputDigests(files)
   let started: Session | undefined
   const follow = async (options: WatchOptions): Promise<number> => {

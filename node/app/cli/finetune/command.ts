@@ -1,18 +1,19 @@
 /** Defines `swarm finetune`. */
 import { Command } from 'commander'
 import { below } from '../../command/command.ts'
-import { addFlags, addRunFlags } from '../../submit/job/flags.ts'
+import { addFlags, addRunFlags, once } from '../../submit/job/flags.ts'
 import { TRAINING_FIELDS } from './flags.ts'
 
 /** Flags of `swarm run` that describe a program of the user's own. */
 const WITHHELD =
-  'nodes minNodes perNode sync replaceSlow workingDir data ray image extra group setup setupInputs'.split(' ')
+  'nodes minNodes perNode sync replaceSlow workingDir data ray image extra group setup setupInputs unset'.split(' ')
 
 const REWORDED: Readonly<Record<string, string>> = {
   name: 'job name (default: finetune)',
   gpus: '1 finds a GPU that fits, or splits the model across providers; a size like 24GB.. never splits (default: train on CPUs)',
   memory: 'memory per provider, like 16GB (default: estimated from the model)',
-  requirements: 'pip requirements file that replaces the tested versions of torch, transformers, PEFT and bitsandbytes',
+  requirements:
+    'pip requirements file that replaces the tested versions of torch, transformers, PEFT and bitsandbytes; can be repeated',
   restarts: 'fail after this many consecutive restarts without progress (default: 10)'
 }
 
@@ -25,7 +26,11 @@ export function addFinetuneCommand(program: Command): void {
     .addHelpText('after', '\nExample:\n  swarm finetune hf:Qwen/Qwen3-0.6B examples.jsonl --gpus 1')
     .optionsGroup('Training:')
     .option('--resume <JOB>', 'continue a stopped fine-tuning, with its model, examples and flags')
-    .option('--validation <FILE>', 'held-out examples, whose loss is reported after each epoch')
+    .option(
+      '--validation <FILE>',
+      'held-out examples, whose loss is reported after each epoch',
+      once('Pass --validation once, with all examples in one file.')
+    )
   addFlags(finetune, TRAINING_FIELDS)
   for (const option of addRunFlags(new Command()).options) {
     const name = option.attributeName()

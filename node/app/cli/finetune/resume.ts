@@ -180,7 +180,8 @@ function changedFlags(before: Record<string, string | undefined>, typed: Finetun
 function jobFlags(earlier: EarlierSubmission, { flags: typed, env }: Command): FinetuneFlags {
   const { after: _after, by: _by, ...before } = flagsAgain(earlier).flags
   // An update may have moved Swarm's own requirements.
-  if (dirname(before.requirements ?? '') === before.workingDir) delete before.requirements
+  if (typeof before.requirements === 'string' && dirname(before.requirements) === before.workingDir)
+    delete before.requirements
   // The estimate depends on whether a GPU holds the model.
   if (usesGpu(typed.gpus ?? before.gpus) !== usesGpu(before.gpus)) delete before.memory
   const ofUser = earlier.variables.filter((name) => !OWN_VARIABLES.includes(name))

@@ -10,6 +10,7 @@ import { withFlags } from '../../submit/job-file.ts'
 import { flagLabel, type LabelOf } from '../../submit/job/needs.ts'
 import { submitAndFollow } from '../run/run.ts'
 import type { RunFlags } from '../../submit/job/submission.ts'
+import { earlierWithoutUnset } from '../../submit/job/unset.ts'
 import { connectToJob } from '../../connection/resolve-job.ts'
 import { flagsAgain, lostVariables, variablesAgain } from '../../submit/again.ts'
 import { ownRecipe } from '../../connection/own-recipes.ts'
@@ -19,7 +20,7 @@ export async function runAgain(invocation: Invocation<RunFlags>): Promise<number
   const { flags: typed, args, output } = invocation
   const [word, ...program] = args
   const { client, job } = await connectToJob(invocation)
-  const earlier = await ownRecipe(client, job)
+  const earlier = earlierWithoutUnset(await ownRecipe(client, job), typed)
   if (earlier.variables.includes(NOTEBOOK_TOKEN))
     throw new UsageError(
       `${job} is a notebook, and \`swarm job again\` repeats only programs`,

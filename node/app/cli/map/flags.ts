@@ -4,6 +4,7 @@ import { reworded } from '../../../jobs/fields/parts.ts'
 import { FIELD_HEADINGS, MACHINE_FIELDS, PROGRAM_FIELDS } from '../../../jobs/fields/table.ts'
 import { type CommonFlags, withCommonFlags } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
+import { continueParsing } from '../../submit/after-file.ts'
 import { addFlags, withPrivacyQuestion } from '../../submit/job/flags.ts'
 import type { RunFlags } from '../../submit/job/submission.ts'
 
@@ -59,9 +60,9 @@ export function readTyped(before: MapFlags, args: readonly string[]): Typed {
   if (dashes < 0)
     throw new UsageError('the inputs or the program are missing', `separate them with two dashes, ${example}`)
   const rest = addMapFlags(withCommonFlags(new Command('map'))).argument('[input...]')
-  rest.parse(args.slice(0, dashes), { from: 'user' })
+  const { flags, args: inputs } = continueParsing(rest, before, args.slice(0, dashes))
   const program = args.slice(dashes + 1)
-  if (rest.args.length === 0) throw new UsageError('there are no inputs', `list them before two dashes, ${example}`)
+  if (inputs.length === 0) throw new UsageError('there are no inputs', `list them before two dashes, ${example}`)
   if (program.length === 0) throw new UsageError('there is no program', `put it after two dashes, ${example}`)
-  return { flags: { ...before, ...rest.opts<MapFlags>() }, inputs: rest.args, program }
+  return { flags, inputs, program }
 }

@@ -2,12 +2,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { isCondaFile } from '../../submit/job/conda.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { connectToJob } from '../../connection/resolve-job.ts'
-import { readExtras } from '../../submit/job/extras.ts'
+import { isCondaFile, readExtras, requirementsFiles } from '../../submit/job/extras.ts'
 import { refuseBesideImage } from '../../submit/job/image.ts'
 import { flagLabel } from '../../submit/job/needs.ts'
 import { submitAndFollow } from '../run/run.ts'
@@ -43,7 +42,8 @@ export async function openNotebook(invocation: Invocation<NotebookFlags>): Promi
   const folder = mkdtempSync(join(tmpdir(), 'swarm-notebook-'))
   try {
     const file = join(folder, 'requirements.txt')
-    writeFileSync(file, `${JUPYTERLAB}\n${requirements === undefined ? '' : `-r ${requirements}\n`}`)
+    const includes = requirementsFiles({ requirements, packages }).map((path) => `-r ${path}\n`)
+    writeFileSync(file, `${JUPYTERLAB}\n${includes.join('')}`)
     const { idle: _, browser, detach, ...run } = flags
     return await submitAndFollow(
       {

@@ -3,6 +3,7 @@ import { Argument, type Command, Option } from 'commander'
 import { JOB_FIELDS, MACHINE_FIELDS } from '../../../jobs/fields/table.ts'
 import { below } from '../../command/command.ts'
 import { addFlags, withPrivacyQuestion } from '../../submit/job/flags.ts'
+import { fieldsFor, unsetOption } from '../../submit/job/unset.ts'
 
 const STUDY = new Argument('<study>', 'name of a study')
 const DETACH = new Option('-d, --detach', 'do not wait; the study keeps running in the background')
@@ -30,6 +31,7 @@ export function addTuneCommands(program: Command): void {
   })
     .option('--parallel <N>', 'maximum concurrent trials (default: as many as the providers can run)')
     .option('-o, --output <DIR>', 'directory for the trial table, plot and results (default: swarm-results/NAME-TIME)')
+    .addOption(unsetOption([...fieldsFor('study'), 'parallel', 'output'], 'the study file'))
     .addHelpText(
       'after',
       '\nRay Tune can also run as one multi-node job:\n  swarm run --nodes 3 --requirements requirements.txt -- python tune.py'

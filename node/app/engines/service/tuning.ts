@@ -10,6 +10,7 @@ import { UsageError } from '../../command/errors.ts'
 import { jobParts } from '../../submit/job-file.ts'
 import type { JobFile } from '../../../jobs/fields/parts.ts'
 import { MACHINE_FIELDS } from '../../../jobs/fields/table.ts'
+import { requirementsFiles } from '../../submit/job/extras.ts'
 import { JobFileSchema } from '../../submit/job-schema.ts'
 import { readSubmission, type RunFlags, type Submission } from '../../submit/job/submission.ts'
 import { ifGiven } from '../../submit/job/values.ts'
@@ -97,6 +98,12 @@ export function readTuning({ section, job, typed, file, at, env }: TuningFile, m
     workingDir: PROGRAM_FOLDER
   }
   const read = readSubmission(flags, parts.command, env, false, { label: parts.label })
+  // The node gets no project for this job, only the path of a file.
+  if (requirementsFiles(read).length > 1)
+    throw new UsageError(
+      `${label('job', 'requirements')}: this takes one file`,
+      'include the others in it with -r FILE'
+    )
   const { needs, requirements, times, maxRestarts, only } = read
   const program = ifGiven(section.program, (path) => programOf(path, file, label('program')))
   const trains = { needs, command: parts.command, data, ...given({ times, requirements, maxRestarts, only }) }

@@ -7,10 +7,8 @@ import type { CondaSpec } from '../../../lease/environment/conda/spec.ts'
 import { UsageError } from '../../command/errors.ts'
 import { plain } from '../../format/text.ts'
 import { count, listed } from '../../format/units.ts'
-import type { PackageChoice } from './extras.ts'
+import { isCondaFile, type PackageChoice, PIXI_LOCK } from './extras.ts'
 import type { Submission } from './submission.ts'
-
-const PIXI_LOCK = 'pixi.lock'
 
 export interface FoundConda {
   from: string
@@ -25,10 +23,6 @@ export interface FoundConda {
 type CondaFields = Pick<Submission, 'requirements' | 'packages' | 'command' | 'image'> & {
   data?: ReadonlyArray<{ path?: string | undefined }> | undefined
   needs?: object | undefined
-}
-
-export function isCondaFile(requirements: string | undefined): boolean {
-  return /\.ya?ml$/i.test(requirements ?? '') || basename(requirements ?? '') === PIXI_LOCK
 }
 
 /** @throws UsageError if `--requirements` names a conda file that cannot be installed, or `conda run` another environment */

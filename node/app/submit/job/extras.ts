@@ -1,6 +1,6 @@
 /** Reads the flags of `swarm run` for requirements, datasets and per-phase timeouts. */
 import { statSync } from 'node:fs'
-import { resolve } from 'node:path'
+import { basename, resolve } from 'node:path'
 import type { JobTimes } from '../../../../protocol/job-spec.ts'
 import { MAX_DATASETS } from '../../../../protocol/messages/shape.ts'
 import { isPlace } from '../../../files/data/address.ts'
@@ -27,6 +27,8 @@ export interface PackageChoice {
   /** Set if the project's files are read. */
   sets?: PackageSets | undefined
   runner?: ReturnType<typeof runnerOf>
+  /** The requirements files after the first. */
+  moreFiles?: string[] | undefined
   /** The lines of `--with`. */
   added?: string[] | undefined
   /** Set if a script's inline metadata replaces the project's files, as for `uv run`. */
@@ -46,29 +48,59 @@ const PHASE = oneOf(Object.keys(PHASES) as Array<keyof typeof PHASES>)
 /** @throws UsageError for a value that is not accepted, and for a file that does not exist */
 export function readExtras(flags: FieldFlags, label: LabelOf = flagLabel, typed: readonly string[] = []): Extras {
   const [prefersScript, condaName] = [readsScriptMetadata(typed), condaRunName(typed)]
-  const { requirements } = flags
+  const isOff = flags.requirements !== undefined && isNone(flags.requirements)
+  const [requirements, ...moreFiles] = isOff ? [] : readRequirements(flags, label('requirements'))
   const added = readAdded(flags, label('with'))
   const runner = runnerOf(typed)
   const choice = {
     ...(runner && { runner }),
+    ...(moreFiles.length > 0 && { moreFiles }),
     ...(added.length > 0 && { added }),
     ...(prefersScript && { prefersScript }),
     ...(condaName !== undefined && { condaName })
   }
   const hasChoice = Object.keys(choice).length > 0
-  const detects = hasChoice && !isNone(requirements ?? '')
+  const detects = hasChoice && !isOff
   const sets = readSets(flags, label) ?? (detects ? { extras: [], groups: [] } : undefined)
   return {
     ...readPart('job', flags, label),
-    ...(requirements === undefined
-      ? {}
-      : isNone(requirements)
-        ? { packages: { text: '' } }
-        : { requirements: existing(label('requirements'), requirements, 'file') }),
-    ...((sets !== undefined || hasChoice) && { packages: { text: '', ...(sets && { sets }), ...choice } }),
+    ...(requirements !== undefined && { requirements }),
+    ...((isOff || sets !== undefined || hasChoice) && { packages: { text: '', ...(sets && { sets }), ...choice } }),
     data: readData(flags.data ?? [], label('data')),
     times: { ...readTimeouts(flags.timeout ?? [], label('timeout')), ...readPart('times', flags, label) }
   }
+}
+
+export const PIXI_LOCK = 'pixi.lock'
+
+export function isCondaFile(requirements: string | undefined): boolean {
+  return /\.ya?ml$/i.test(requirements ?? '') || basename(requirements ?? '') === PIXI_LOCK
+}
+
+function readRequirements({ requirements = [] }: FieldFlags, flag: string): string[] {
+  const written = [requirements].flat()
+  if (written.some((one) => isNone(one)))
+    throw new UsageError(`${flag}: none cannot be combined with a file`, 'remove one of them')
+  const files = [...new Set(written.map((one) => existing(flag, one, 'file')))]
+  const conda = files.find(isCondaFile)
+  if (conda !== undefined && files.length > 1)
+    throw new UsageError(
+      `${flag}: the conda environment ${conda} cannot be combined with another file`,
+      'list all packages in that environment'
+    )
+  return files
+}
+
+/** All requirements files of a job whose project has not been read yet. */
+export function requirementsFiles({
+  requirements,
+  packages
+}: {
+  requirements?: string | undefined
+  packages?: object | undefined
+}): string[] {
+  const { moreFiles = [] }: PackageChoice = packages ?? {}
+  return requirements === undefined ? [] : [requirements, ...moreFiles]
 }
 
 /** As for uv, a comma separates packages unless it is part of extras or of a version range. */

@@ -1,19 +1,26 @@
 /** The flags of `swarm run`, which are also accepted after a job file. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { isRepeated } from '../../../jobs/fields/parts.ts'
 import { type Field, FIELD_HEADINGS, JOB_FIELDS } from '../../../jobs/fields/table.ts'
 import { flagLabel } from './needs.ts'
 import type { RunFlags } from './submission.ts'
+import { unsetOption } from './unset.ts'
 
 /** Collects the values of a flag that can be repeated. */
 export function several(value: string, before?: string[]): string[] {
   return [...(before ?? []), value]
 }
 
-/** The last value of a flag usually wins, which here could silently loosen a restriction. */
-function onlyOnce(value: string, before?: string): string {
-  if (before === undefined || before === value) return value
-  throw new InvalidArgumentError('Pass --only once, and separate names with commas.')
+/** Refuses a second value, for a flag whose first one must not be dropped. */
+export function once(advice: string): (value: string, before?: string) => string {
+  return (value, before) => {
+    if (before === undefined || before === value) return value
+    throw new InvalidArgumentError(advice)
+  }
+}
+
+/** For a flag that takes a list with commas. */
+export function onceWithCommas(flag: string): ReturnType<typeof once> {
+  return once(`Pass ${flag} once, and separate names with commas.`)
 }
 
 /** Adds a flag for each field, under the heading of its topic. */
@@ -23,10 +30,9 @@ export function addFlags<C extends Command>(command: C, fields: Readonly<Record<
     const { kind, meaning, short, topic } = field
     const value = kind.placeholder === '' ? '' : ` <${kind.placeholder}>`
     const flags = `${short === undefined ? '' : `${short}, `}${flagLabel(name)}${value}`
-    const option = isRepeated(field)
-      ? new Option(flags, `${meaning}; can be repeated`).argParser(several)
-      : new Option(flags, meaning)
-    if (name === 'only') option.argParser(onlyOnce)
+    const option = new Option(flags, kind.repeat === 'adds' ? `${meaning}; can be repeated` : meaning)
+    if (kind.repeat === 'adds') option.argParser<string[]>((kind.add as typeof several | undefined) ?? several)
+    if (kind.repeat === 'refused') option.argParser(onceWithCommas(flagLabel(name)))
     command.addOption(topic === undefined ? option : option.helpGroup(FIELD_HEADINGS[topic]))
   }
   return command
@@ -44,6 +50,7 @@ export function addRunFlags<C extends Command>(run: C): C {
     .optionsGroup(FIELD_HEADINGS.multiNode)
     .option('--no-per-node', 'run the program only once, even if the job file sets perNode')
     .optionsGroup(FIELD_HEADINGS.common)
+    .addOption(unsetOption(Object.keys(fields), 'the job file or the earlier job'))
     .option('--dry-run', 'show the plan without running anything')
     .option('-d, --detach', 'print the job ID and return without waiting')
     .option('-q, --quiet', "print only the program's output unless the run fails; useful for cron")

@@ -1,7 +1,8 @@
 /** Detects the packages of the project in the working directory, adds them to the job, and reports them. */
 import { existsSync } from 'node:fs'
-import { basename, resolve } from 'node:path'
-import { devNull } from 'node:os'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { basename, join, resolve } from 'node:path'
+import { devNull, tmpdir } from 'node:os'
 import { LayerError } from '../../../lease/environment/errors.ts'
 import type { FoundProject, ProjectOptions } from '../../../lease/environment/project/packages.ts'
 import { readScriptMetadata, type ScriptMetadata } from '../../../lease/environment/project/program/script-metadata.ts'
@@ -12,8 +13,8 @@ import { UsageError } from '../../command/errors.ts'
 import { plain } from '../../format/text.ts'
 import { bytes, count, listed } from '../../format/units.ts'
 import { printDetail, type Sink } from '../../terminal/output.ts'
-import { condaLine, findConda, isCondaFile } from './conda.ts'
-import type { Extras } from './extras.ts'
+import { condaLine, findConda } from './conda.ts'
+import { type Extras, isCondaFile, requirementsFiles } from './extras.ts'
 import type { Submission } from './submission.ts'
 
 /** More names would fill the screen. */
@@ -76,7 +77,7 @@ async function withWheels<T extends ProjectFields>(
   isOpen: boolean,
   env: NodeJS.ProcessEnv
 ): Promise<{ job: T; project: FoundProject; notes: string[] }> {
-  if (dir === undefined || dir === '') return { job, project: { leftOut: [] }, notes: [] }
+  if (dir === undefined || dir === '') return await withoutDirectory(job, env)
   const { findProject, NOT_NEEDED, UNREAD_WHY } = await import('../../../lease/environment/project/packages.ts')
   const { sets, added, prefersScript, runner } = (job.packages as Extras['packages']) ?? {}
   const isReplaced = job.image !== undefined || (job.requirements !== undefined && !isOpen)
@@ -94,7 +95,8 @@ async function withWheels<T extends ProjectFields>(
   const isInImage = job.image !== undefined
   const options = { wantsPackages, isOpen, isInImage, without, pythonPath: job.env?.['PYTHONPATH'], ...sets }
   const requirements = isInImage ? undefined : job.requirements
-  const named = requirements === undefined ? undefined : await namedFile(requirements, dir, env).catch(asUsageError)
+  const files = requirementsFiles(job)
+  const named = requirements === undefined ? undefined : await namedFiles(files, dir, env).catch(asUsageError)
   const exported = isScriptAlone && script?.problem !== undefined ? await exportedScript(script, dir, env) : undefined
   const project = await findProject(dir, job.command, {
     ...options,
@@ -123,10 +125,7 @@ async function withWheels<T extends ProjectFields>(
   const mayInstall =
     detects && !isScriptAlone && ['pyproject.toml', 'setup.py'].some((name) => existsSync(resolve(dir, name)))
   const own = mayInstall
-    ? await (await import('../../../lease/environment/project/installable.ts')).installableProject(
-        dir,
-        job.requirements
-      )
+    ? await (await import('../../../lease/environment/project/installable.ts')).installableProject(dir, files)
     : {}
   const found = given({
     project: own.project,
@@ -150,10 +149,26 @@ async function withWheels<T extends ProjectFields>(
   }
 }
 
-async function namedFile(path: string, dir: string, env: NodeJS.ProcessEnv): Promise<ProjectOptions['named']> {
-  const { readNamedFile } = await import('../../../lease/environment/project/named-file.ts')
-  const file = await readNamedFile(path, dir, env)
-  return file && { from: basename(path), file }
+/** A job that uploads no directory has no project, but still gets the packages that the user has named. */
+async function withoutDirectory<T extends ProjectFields>(
+  job: T,
+  env: NodeJS.ProcessEnv
+): Promise<{ job: T; project: FoundProject; notes: string[] }> {
+  const { added, moreFiles } = (job.packages as Extras['packages']) ?? {}
+  if ((added ?? moreFiles) === undefined) return { job, project: { leftOut: [] }, notes: [] }
+  const empty = await mkdtemp(join(tmpdir(), 'swarm-no-project-'))
+  try {
+    return await withWheels(job, empty, false, env)
+  } finally {
+    await rm(empty, { recursive: true, force: true })
+  }
+}
+
+async function namedFiles(paths: string[], dir: string, env: NodeJS.ProcessEnv): Promise<ProjectOptions['named']> {
+  const { readNamedFiles } = await import('../../../lease/environment/project/named-file.ts')
+  const file = await readNamedFiles(paths, dir, env)
+  const [from = '', ...alsoFrom] = paths.map((path) => basename(path))
+  return file && { from, file: { ...file, alsoFrom } }
 }
 
 async function exportedScript(

@@ -6,6 +6,7 @@ import { given } from '../../../core/given.ts'
 import { parseTarget } from '../../../core/notify/target.ts'
 import { ALL_FIELDS } from '../../../jobs/fields/parts.ts'
 import { plain, shellWord } from '../../format/text.ts'
+import { requirementsFiles } from './extras.ts'
 import { flagLabel } from './needs.ts'
 import type { RunFlags, Submission } from './submission.ts'
 
@@ -34,7 +35,7 @@ export function recipeOf(flags: RunFlags, typed: string[], submission: Submissio
   const paths = {
     workingDir: 'dir' in source && source.dir !== '' ? source.dir : undefined,
     image,
-    requirements,
+    requirements: Array.isArray(flags.requirements) && requirements ? requirementsFiles(submission) : requirements,
     output: flags.output === undefined ? undefined : (submission.uploadTo?.url ?? output),
     data: data.map(({ name, path }) => (path === undefined ? name : `${name}=${path}`)),
     env: (flags.env ?? []).filter((pair) => !pair.includes('=')),

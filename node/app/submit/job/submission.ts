@@ -20,11 +20,12 @@ import { jobOutput } from './result-folder.ts'
 import { liftUvOptions } from './runner-options.ts'
 import { entryPoint, jobName, workingFolder } from './source.ts'
 import { typedCommand } from './typed-command.ts'
+import type { UnsetFlag } from './unset.ts'
 import { readAs } from './values.ts'
 import { syncProblem } from '../../../jobs/fields/sync.ts'
 
 /** The flags as commander returns them. */
-export interface RunFlags extends FieldFlags {
+export interface RunFlags extends FieldFlags, UnsetFlag {
   dryRun?: true
   detach?: true
   yes?: true

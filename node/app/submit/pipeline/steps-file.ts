@@ -14,6 +14,7 @@ import { commandWords } from '../command-words.ts'
 import { AS_WRITTEN, jobParts, withFlags } from '../job-file.ts'
 import { outputFolder } from '../job/result-folder.ts'
 import { readSubmission, type RunFlags } from '../job/submission.ts'
+import { withoutUnset } from '../job/unset.ts'
 import { readAs } from '../job/values.ts'
 import { readYamlFile, type YamlFile } from '../../command/yaml-file.ts'
 import { StepsFileSchema } from './steps-schema.ts'
@@ -53,7 +54,7 @@ export function stepsBody(
   flags: RunFlags,
   own: NodeJS.ProcessEnv
 ): StepsBody {
-  const { steps, name: named, output, ...shared } = value
+  const { steps, name: named, output, ...shared } = withoutUnset(value, flags)
   if ((flags.maxCost ?? (shared as JobFile).maxCost) !== undefined && Object.keys(steps).length > 1)
     throw new UsageError(
       `${flags.maxCost === undefined ? at(['maxCost']) : '--max-cost'}: this cannot limit the total of a pipeline`,
@@ -76,7 +77,12 @@ export function stepsBody(
       const { map, chunk, header, ...stepFields } = fields as StepFields
       const place = (path: FieldPath): string =>
         at(Object.hasOwn(fields, String(path[0])) || path.length === 0 ? ['steps', step, ...path] : path)
-      const all = { ...withShared(shared as JobFile, stepFields), map, chunk, header }
+      if (stepFields.only !== undefined && flags.unset?.includes('only'))
+        throw new UsageError(
+          `${place(['only'])}: --unset cannot lift a step's own restriction`,
+          'remove it from the file'
+        )
+      const all = { ...withShared(shared as JobFile, withoutUnset(stepFields, flags)), map, chunk, header }
       return readStep(step, all, {
         file: resolve(file),
         place,

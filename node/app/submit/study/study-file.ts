@@ -10,6 +10,7 @@ import { AS_WRITTEN, jobParts, type Warn, warnOfIgnored } from '../job-file.ts'
 import { type LabelOf, flagLabel } from '../job/needs.ts'
 import { outputFolder } from '../job/result-folder.ts'
 import { readSubmission } from '../job/submission.ts'
+import { type UnsetFlag, withoutUnset } from '../job/unset.ts'
 import { time, whole } from '../job/values.ts'
 import { readYamlFile, type YamlFile } from '../../command/yaml-file.ts'
 import { type StudyFileContent, StudyFileSchema } from '../../../jobs/fields/study-file.ts'
@@ -17,7 +18,7 @@ import { given } from '../../../core/given.ts'
 import { inFolder } from '../../../jobs/fields/kinds.ts'
 
 /** Flags of `swarm tune`, which replace fields of the file. */
-export interface TuneFlags {
+export interface TuneFlags extends UnsetFlag {
   maxTrials?: string
   maxPrice?: string
   parallel?: string
@@ -43,14 +44,15 @@ export function readStudyFile(file: string, flags: TuneFlags, own: NodeJS.Proces
 
 /** Builds the request from a parsed study file. @throws UsageError */
 export function studyBody(
-  { value, at, digits }: YamlFile<StudyFileContent>,
+  { value: written, at, digits }: YamlFile<StudyFileContent>,
   file: string,
   flags: TuneFlags,
   own: NodeJS.ProcessEnv,
   warn?: Warn
 ): StudyBody {
+  const value = withoutUnset(written, flags)
   const folder = dirname(resolve(file))
-  const parts = jobParts(value.job, resolve(file), (path) => at(['job', ...path]), own)
+  const parts = jobParts(withoutUnset(value.job, flags), resolve(file), (path) => at(['job', ...path]), own)
   warnOfIgnored(parts, warn)
   if (parts.command.length === 0 && parts.flags.image === undefined)
     throw new UsageError(`${at(['job', 'command'])}: no program specified`, 'add: command: python trial.py')

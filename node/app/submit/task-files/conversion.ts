@@ -49,9 +49,14 @@ export class Conversion {
   readonly at = ([field = '', ...rest]: FieldPath): string =>
     [this.#places.get(String(field)) ?? `${this.file}: ${field}`, ...rest].join('.')
 
+  /** Whether a flag replaces or unsets the file's value. */
+  isOverridden(field: keyof RunFlags): boolean {
+    return this.typed.flags[field] !== undefined || this.typed.flags.unset?.includes(field) === true
+  }
+
   /** Sets a field, unless a flag overrides it. */
   set<F extends keyof JobFile & keyof RunFlags>(field: F, place: string, value: JobFile[F] | undefined): void {
-    if (value === undefined || (field !== 'env' && this.typed.flags[field] !== undefined)) return
+    if (value === undefined || (field !== 'env' && this.isOverridden(field))) return
     this.job[field] = value
     this.#places.set(field, place)
   }
@@ -64,7 +69,7 @@ export class Conversion {
 
   /** @param unless the flag that replaces the refused value */
   refuse(place: string, why: string, unless?: keyof RunFlags): undefined {
-    if (unless === undefined || this.typed.flags[unless] === undefined) this.refusals.push(`${place}: ${why}`)
+    if (unless === undefined || !this.isOverridden(unless)) this.refusals.push(`${place}: ${why}`)
     return undefined
   }
 

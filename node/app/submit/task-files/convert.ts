@@ -9,12 +9,21 @@ import { convertSlurm } from './slurm.ts'
 
 const CONVERTERS = { SkyPilot: convertSkyPilot, dstack: convertDstack, Slurm: convertSlurm }
 
+/** The converted command relies on these fields. */
+const NEEDED_FIELDS = ['perNode', 'workingDir', 'data']
+
 /** The caller reports `refusals`. @throws UsageError if the file is malformed */
 export function convert(tool: Tool, file: string, typed: Typed): Conversion {
   const task = new Conversion(file, typed)
   CONVERTERS[tool](task)
   if (typed.flags.perNode === false)
     task.refuse('--no-per-node', `${tool} decides what each node runs; remove the flag`)
+  for (const [name, { inFiles = name }] of ALL_FIELDS) {
+    if (typed.flags.unset?.includes(name) !== true) continue
+    if (NEEDED_FIELDS.includes(name))
+      task.refuse(`--unset ${name}`, 'the script relies on this field; change the file instead')
+    else delete task.job[inFiles as keyof typeof task.job]
+  }
   if (task.ignored.length > 0)
     task.notes.unshift(`ignored, because they have no meaning in Swarm: ${task.ignored.join(', ')}`)
   return task

@@ -200,7 +200,7 @@ function convertResources(task: Conversion, { cpu, memory, gpu, ...others }: z.i
   task.sortOthers(others, { ignored: ['disk', 'shm_size'], refused: {} }, at)
   if (isSet(cpu)) setCount(task, 'cpus', at('cpu'), Number(least(cpu.replace(/^x86:/, ''))))
   if (isSet(memory)) setMemory(task, at('memory'), sizeMib(least(memory), 'G'))
-  if (!isSet(gpu) || task.typed.flags.gpus !== undefined) return
+  if (!isSet(gpu) || task.isOverridden('gpus')) return
   const {
     vendor,
     name,

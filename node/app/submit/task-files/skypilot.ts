@@ -146,8 +146,7 @@ function convertResources(task: Conversion, resources: z.infer<typeof Resources>
   const least = (amount: unknown): string => String(amount).replace(/\+$/, '')
   if (isSet(cpus)) setCount(task, 'cpus', at('cpus'), Math.ceil(Number(least(cpus))))
   if (isSet(memory)) setMemory(task, at('memory'), sizeMib(least(memory), 'G'))
-  if (isSet(accelerators) && task.typed.flags.gpus === undefined)
-    convertAccelerators(task, accelerators, at('accelerators'))
+  if (isSet(accelerators) && !task.isOverridden('gpus')) convertAccelerators(task, accelerators, at('accelerators'))
   if (isSet(instance_type)) {
     task.ignored.push('instance_type')
     if (!isSet(accelerators)) task.refuse(at('instance_type'), 'state its GPUs with --gpus, or pass --gpus 0', 'gpus')

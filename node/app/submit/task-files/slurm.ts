@@ -106,7 +106,7 @@ function convertResources(task: Conversion, script: BatchScript): Variables {
     setMemory(task, at(name), mib * times)
     variables[`SLURM_MEM_PER_${per}`] = mib || undefined
   }
-  if (isNoGpu(task.typed.flags.gpus)) return variables
+  if (task.isOverridden('gpus') && isNoGpu(task.typed.flags.gpus ?? 0)) return variables
   for (const name of ['gpus', 'gpus-per-node', 'gpus-per-task'])
     variables[`SLURM_${name.toUpperCase().replaceAll('-', '_')}`] = options[name] && shellWord(options[name])
   return variables
@@ -142,7 +142,7 @@ function convertTime(task: Conversion, { options: { time }, at }: BatchScript): 
   const { maxTime } = task.typed.flags
   if (maxTime !== undefined)
     return task.map === undefined ? [] : [`--seconds=${readAs(JOB_FIELDS.maxTime.kind, '--max-time', maxTime) / 1000}`]
-  if (time === undefined) return []
+  if (time === undefined || task.isOverridden('maxTime')) return []
   const minutes = limitMinutes(time)
   if (!(minutes > 0)) return task.refuse(at('time'), 'a job needs a time limit; pass one, such as --max-time 12h') ?? []
   if (task.map !== undefined) return [`--seconds=${minutes * 60}`]

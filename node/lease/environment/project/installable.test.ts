@@ -22,7 +22,7 @@ const CASES: Array<[string, boolean, Record<string, string>]> = [
 for (const [what, isInstalled, files] of CASES)
   test(`a directory with ${what} is ${isInstalled ? '' : 'not '}installed`, async (t) => {
     const dir = projectFolder(t, files)
-    t.deepEqual(await installableProject(dir, join(dir, 'named.txt')), isInstalled ? { project: {} } : {})
+    t.deepEqual(await installableProject(dir, [join(dir, 'named.txt')]), isInstalled ? { project: {} } : {})
   })
 
 test("a private build requirement is not taken from the provider's index", async (t) => {

@@ -36,11 +36,11 @@ export interface InstallableProject {
 
 /**
  * `why` says why a package is not installed. Both are absent if the directory is no package.
- * @param requirements path of the file that the user has named. If it lists the project, she wants that release.
+ * @param requirements paths of the files that the user has named. If one lists the project, she wants that release.
  */
 export async function installableProject(
   dir: string,
-  requirements?: string
+  requirements: readonly string[] = []
 ): Promise<{ project?: InstallableProject; why?: string }> {
   const [toml = '', script = '', config = ''] = await Promise.all(
     ['pyproject.toml', 'setup.py', 'setup.cfg'].map((name) => textOf(join(dir, name)))
@@ -52,7 +52,7 @@ export async function installableProject(
   if (pyproject === undefined || !isPackage(dir, pyproject, hasScript, config)) return {}
   const name =
     pyproject.project?.name ?? pyproject.tool?.poetry?.name ?? /\bname\s*=\s*["']?([\w.-]+)/.exec(config + script)?.[1]
-  const listed = requirements === undefined ? [] : ((await textOf(requirements)).match(/^\w[\w.-]*/gm) ?? [])
+  const listed = (await Promise.all(requirements.map(textOf))).join('\n').match(/^\w[\w.-]*/gm) ?? []
   if (['ray', ...listed.map(normalName)].includes(normalName(name ?? ''))) return {}
   const why = await whyNotBuilt(dir, pyproject['build-system']?.requires ?? [])
   if (why !== undefined) return { why }

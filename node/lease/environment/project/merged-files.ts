@@ -1,6 +1,6 @@
 /** Joins two files of a project, such as `requirements.txt` and `pyproject.toml`. */
 import { rangeIn, satisfies } from '../packages/version-ranges.ts'
-import { type Declared, extrasAndMarker, nameIn, type ProjectFile } from './declared.ts'
+import { type Declared, extrasAndMarker, nameIn, type Origin, type ProjectFile } from './declared.ts'
 
 /** What tells builds of one package apart, such as `onnxruntime-gpu`. Installing two would mix their files. */
 const BUILD = /-(cpu|gpu|headless|nightly|cu\d+|cuda\d+x)\b|(?<=psycopg2)-binary|(?<=opencv)-contrib/g
@@ -29,6 +29,13 @@ export function mergeFiles(main: ProjectFile, other: ProjectFile, otherName: str
     if (builds === undefined) return [each]
     const [first, second] = builds.filter(({ name }) => name === each.name)
     if (first === undefined) changes.push(`${builds[0]?.name}, although ${otherName} asks for ${each.name}`)
+    else if (
+      each.line !== '' &&
+      first.origin !== undefined &&
+      hasSource(first) &&
+      !isKnownToSatisfy(first.origin, rangeIn(each.line))
+    )
+      changes.push(`${each.name} from its source, although ${otherName} asks for ${each.name}${rangeIn(each.line)}`)
     if (first === undefined || first.line === '' || each.line === '' || first.line === each.line) return []
     const [range, { extras, marker }] = [rangeIn(each.line), extrasAndMarker(each.line)]
     const pin = /^==\s*([\d.]*\d)(?!\.?[\d*])/.exec(rangeIn(first.line))?.[1]
@@ -54,6 +61,12 @@ export function mergeFiles(main: ProjectFile, other: ProjectFile, otherName: str
     isExact: false,
     changes
   }
+}
+
+/** Only the name of a wheel tells its version before it is built. */
+function isKnownToSatisfy({ path, url }: Origin, range: string): boolean {
+  const version = /(?:^|\/)[^/-]+-(\d+(?:\.\d+)*)[-+][^/]*\.whl$/.exec(path ?? url ?? '')?.[1]
+  return range === '' || (version !== undefined && satisfies(version, range))
 }
 
 function hasSource({ problem, indexes, isMention, folder }: Declared): boolean {

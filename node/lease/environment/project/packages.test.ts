@@ -183,6 +183,20 @@ test('a pin that gives way to the source in another file is reported', async (t)
   t.deepEqual(changes, ['tqdm from its source in pyproject.toml, instead of tqdm==4.60.0'])
 })
 
+test('a wheel in requirements.txt is reported if it may contradict pyproject.toml', async (t) => {
+  const changesFor = async (range: string) => {
+    const wheel = 'ownpkg-2.0-py3-none-any.whl'
+    const dir = projectFolder(t, {
+      [wheel]: '',
+      'requirements.txt': `rich\n./${wheel}`,
+      'pyproject.toml': `[project]\nname = "x"\ndependencies = ["ownpkg${range}"]`
+    })
+    return (await findProject(dir, ['make'])).changes
+  }
+  t.deepEqual(await changesFor('==1.0'), ['ownpkg from its source, although pyproject.toml asks for ownpkg==1.0'])
+  for (const range of ['', '==2.0', '>=1']) t.is(await changesFor(range), undefined, range)
+})
+
 test('beside requirements.txt, uv run keeps the pins and constraints of pyproject.toml, and no command loses its fork', async (t) => {
   const find = async (rest: string, options = {}) => {
     const files = { 'requirements.txt': 'tqdm==4.60\nrich', 'pyproject.toml': `[project]\ndependencies = ${rest}` }

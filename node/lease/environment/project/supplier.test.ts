@@ -9,7 +9,7 @@ import test, { type ExecutionContext } from 'ava'
 import { takeSendLines } from '../packages/supplied.ts'
 import { wishIn, withWish } from '../packages/wish-format.ts'
 import { projectFolder } from './_project.ts'
-import { readNamedFile } from './named-file.ts'
+import { readNamedFiles } from './named-file.ts'
 import { findProject } from './packages.ts'
 import { entriesIn } from './fetch/source-store.ts'
 
@@ -120,7 +120,7 @@ test('providers find the dependencies that only a build can tell', async (t) => 
 
 test('a requirements file with paths is refused if it has an option that would be ignored', async (t) => {
   const dir = projectFolder(t, { 'r.txt': './lab\n--no-binary tqdm' })
-  await t.throwsAsync(readNamedFile(join(dir, 'r.txt'), dir, {}), { message: /line 2: '--no-binary'/ })
+  await t.throwsAsync(readNamedFiles([join(dir, 'r.txt')], dir, {}), { message: /line 2: '--no-binary'/ })
 })
 
 test('a fetched package cannot use the variables, index logins or files of this machine', async (t) => {

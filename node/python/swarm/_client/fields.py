@@ -59,7 +59,7 @@ class Fields(TypedDict, total=False):
     apt: str
     # file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock
     # file, requirements.txt, … in the working directory)
-    requirements: Text
+    requirements: Union[Text, Sequence[Text]]
     # package to install in addition to the project's, like tqdm or numpy==2.1.0
     with_: Union[Text, Sequence[Text]]
     # extra of pyproject.toml to install (default: the smallest one that covers the imports)
@@ -67,7 +67,7 @@ class Fields(TypedDict, total=False):
     # project dependency group to install, like dev (default: the smallest one that covers the imports)
     group: Union[Text, Sequence[Text]]
     # bash script that runs once on each provider before the program, like 'make'
-    setup: str
+    setup: Union[str, Sequence[str]]
     # file, directory or pattern that setup depends on; its result is reused when only other files change (default:
     # all uploaded files)
     setup_inputs: Union[Text, Sequence[Text]]

@@ -1,0 +1,59 @@
+/** `--unset FIELD`, which removes a field of a file or of an earlier job. Flags for that field still apply. */
+import { InvalidArgumentError, Option } from 'commander'
+import { ALL_FIELDS } from '../../../jobs/fields/parts.ts'
+import type { EarlierSubmission } from '../../../jobs/job.ts'
+import { UsageError } from '../../command/errors.ts'
+import { flagLabel } from './needs.ts'
+
+export interface UnsetFlag {
+  /** Fields by the names of their flags, such as `maxTime`. */
+  unset?: string[]
+}
+
+/** @param fields those that the command can unset @param origin what gives them, for the help */
+export function unsetOption(fields: readonly string[], origin: string): Option {
+  const read = (word: string): string => {
+    const field = fields.find((name) =>
+      [name, nameInFiles(name), flagLabel(name)].some((it) => it === word || it === `--${word}`)
+    )
+    if (field !== undefined) return field
+    throw new InvalidArgumentError(`Use one of these fields: ${fields.map(nameInFiles).toSorted().join(', ')}.`)
+  }
+  return new Option(
+    '--unset <FIELD>',
+    `ignore this field of ${origin}, like gpus or maxTime; can be repeated`
+  ).argParser((value, before: string[] = []) => [...before, ...value.split(',').map(read)])
+}
+
+/** The job fields that a kind of file can have, without the command. */
+export function fieldsFor(use: 'study' | 'service'): string[] {
+  return ALL_FIELDS.filter(([name, { not = [] }]) => name !== 'command' && !not.includes(use)).map(([name]) => name)
+}
+
+function nameInFiles(name: string): string {
+  return ALL_FIELDS.find(([flag]) => flag === name)?.[1].inFiles ?? name
+}
+
+/** @param fields as a file or as flags have them */
+export function withoutUnset<Fields extends object>(fields: Fields, { unset = [] }: UnsetFlag): Fields {
+  const names = new Set([...unset, ...unset.map(nameInFiles)])
+  return Object.fromEntries(Object.entries(fields).filter(([name]) => !names.has(name))) as Fields
+}
+
+/** A job stores only the names of its variables, so they can be unset only together. @throws UsageError */
+export function earlierWithoutUnset(earlier: EarlierSubmission, { unset = [] }: UnsetFlag): EarlierSubmission {
+  if (unset.includes('env'))
+    return { ...earlier, flags: withoutUnset(earlier.flags, { unset: [...unset, 'envFile'] }), variables: [] }
+  if (unset.includes('envFile'))
+    throw new UsageError(
+      `--unset envFile: the variables of ${earlier.job} can be unset only together`,
+      'use --unset env, and pass those to keep with -e'
+    )
+  return { ...earlier, flags: withoutUnset(earlier.flags, { unset }) }
+}
+
+/** For a command without a file. @throws UsageError */
+export function refuseUnset({ unset }: UnsetFlag): void {
+  if (unset !== undefined)
+    throw new UsageError('--unset removes a field of a file, but this command has none', 'remove the flag')
+}
