@@ -2,7 +2,7 @@
 import type { Contacts } from './contacts.ts'
 import type { LeaseKey } from './effects.ts'
 import type { MismatchCount } from './fit/advert.ts'
-import type { AudienceRule, JobSpec } from './job-spec.ts'
+import type { AudienceRule, AwaitedJob, JobSpec } from './job-spec.ts'
 import type { PastLinks } from './market/links.ts'
 import type { PastFailures } from './market/past-failures.ts'
 import type { SeenRun } from './market/speeds.ts'
@@ -42,6 +42,11 @@ export type Input =
 export type Command =
   /** `job` must be the id that `jobIdOf` gives for this peer and the trace: providers accept no other. */
   | { type: 'submitJob'; job: JobId; trace: string; spec: JobSpec }
+  /** Creates a job that waits for other jobs. It is not offered before `offerDeferred`. */
+  | { type: 'deferJob'; job: JobId; trace: string; spec: JobSpec; waitsFor: AwaitedJob[] }
+  | { type: 'offerDeferred'; job: JobId; spec: JobSpec }
+  /** Ends a deferred job that cannot start. */
+  | { type: 'refuseDeferred'; job: JobId; detail: string }
   | { type: 'confirmPlan'; job: JobId; accept: boolean }
   | { type: 'stopJob'; job: JobId }
   /** Replaces `peer` with another provider, either `now` or after the program's next checkpoint. */

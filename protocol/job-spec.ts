@@ -1,7 +1,7 @@
 /** A job as its requester describes it. */
 import type { Preference } from './market/ranker.ts'
 import type { JobVolume } from './market/volumes.ts'
-import type { Blob, Dataset, PeerId, Requirements } from './messages/messages.ts'
+import type { Blob, Dataset, JobId, PeerId, Requirements } from './messages/messages.ts'
 import type { Split, Stage } from './fit/split.ts'
 
 /** What the user asked for, as the requester's node stores it. */
@@ -61,6 +61,12 @@ export interface JobSpec {
   earlierStages?: Stage[]
   /** Members can run code in each other's sandboxes, so the plan warns about strangers. */
   trustsMembers?: boolean
+}
+
+/** A job that must succeed before another is offered. */
+export interface AwaitedJob {
+  job: JobId
+  name: string
 }
 
 /** Allows the providers that any of its fields names. */

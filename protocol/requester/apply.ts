@@ -11,6 +11,12 @@ import { RECORD_EVENTS } from './records.ts'
 import { emptyLive, type JobLive, liveOf, type RequesterState } from './state.ts'
 import { asSplit, asUnsplit, isSplit } from './split.ts'
 
+/**
+ * The timeout of a deferred job, which is renewed: the jobs that it waits for end by themselves. It is long so that a
+ * node that was downgraded to 0.5.0 does not offer the job.
+ */
+const DEFERRED_MS = 2 ** 31 - 1
+
 /** The state after a record. A record about an unknown job has no effect. */
 export function applyRequester(state: RequesterState, record: RequesterRecord): RequesterState {
   if ('volatile' in record) return applyVolatile(state, record)
@@ -54,7 +60,10 @@ function changeOf(
   record: RequesterDurable
 ): { id: JobId; job: Job | undefined } | undefined {
   const id = record.job
-  if (record.type === 'requester/submitted') return { id, job: newJob(record) }
+  if (record.type === 'requester/submitted')
+    return { id, job: { ...newJob(record), ...(record.readyAt !== undefined && { readyAt: record.readyAt }) } }
+  if (record.type === 'requester/deferred')
+    return { id, job: { ...newJob(record), waitsFor: record.waitsFor, waitMs: DEFERRED_MS } }
   if (record.type === 'requester/forgotten') return { id, job: undefined }
   const job = jobs[id]
   if (job === undefined) return undefined
@@ -170,6 +179,7 @@ function applyJob(job: Job, record: RequesterDurable): Job {
     case 'requester/filesCame':
       return { ...job, missing: record.missing, awaitsFiles: undefined }
     case 'requester/submitted':
+    case 'requester/deferred':
     case 'requester/forgotten':
       return job
   }
@@ -217,7 +227,7 @@ function entered(live: JobLive, job: Job): JobLive {
   return live
 }
 
-function newJob(record: Extract<RequesterRecord, { type: 'requester/submitted' }>): Job {
+function newJob(record: Extract<RequesterRecord, { type: 'requester/submitted' | 'requester/deferred' }>): Job {
   return {
     job: record.job,
     spec: record.spec,

@@ -24,7 +24,7 @@ export const JOB_TRANSITIONS = transitions({
 })
 
 /**
- * - `waiting`: between two attempts, or until fitting providers are free again
+ * - `waiting`: between two attempts, until fitting providers are free again, or until other jobs have succeeded
  * - `withdrawing`: a committed attempt was given up. No other one begins before its lead has answered
  * - `fetching`: the result is known, and its files are being fetched
  * - `salvaging`: the lead is lost, or with `minNodes` the whole attempt. The other members end; then their outputs are

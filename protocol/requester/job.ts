@@ -4,7 +4,7 @@ import type { Funnel } from '../market/funnel.ts'
 import type { Link } from '../market/links.ts'
 import type { RunTime } from '../market/run-time.ts'
 import type { Relation } from '../contacts.ts'
-import type { Demands, JobSpec } from '../job-spec.ts'
+import type { AwaitedJob, Demands, JobSpec } from '../job-spec.ts'
 import type {
   Commit,
   Digest,
@@ -203,6 +203,10 @@ export interface Job {
   /** This peer's wall clock, like `endedAt`. */
   submittedAt: number
   endedAt: number | undefined
+  /** Set until the job is offered, if it waits for other jobs. */
+  waitsFor?: readonly AwaitedJob[]
+  /** When that wait was over. */
+  readyAt?: number
   state: JobState
   attempt: number
   /** Attempts that failed for a reason other than busy providers. At most `MAX_FAILED_ATTEMPTS`. */
@@ -301,4 +305,12 @@ export function relaxed(job: Job, { attempt, lostPackages }: { attempt: number; 
     failures: 0,
     ...(keepsPackages(job, next) && !losesConda ? {} : { excluded: {}, lastFailure: undefined })
   }
+}
+
+/** When the job began to look for providers. */
+export function queuedAt({
+  readyAt,
+  submittedAt
+}: Pick<Job, 'submittedAt'> & { readyAt?: number | undefined }): number {
+  return readyAt ?? submittedAt
 }

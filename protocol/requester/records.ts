@@ -1,6 +1,6 @@
 /** The records of a requester. */
 import type { Funnel } from '../market/funnel.ts'
-import type { JobSpec } from '../job-spec.ts'
+import type { AwaitedJob, JobSpec } from '../job-spec.ts'
 import type { Commit, Digest, JobId, Loss, Outcome, Output, PeerId, Result } from '../messages/messages.ts'
 import type { Introduced } from '../reputation/ledger.ts'
 import type { EndedLease, Exclusion, Gang, GangMember, Headway, PlanRow, Replacing } from './job.ts'
@@ -15,7 +15,9 @@ export interface Judged {
 
 /** Records that are journalled. Wall-clock times end in `At` or are called `at`. */
 export type RequesterDurable =
-  | { type: 'requester/submitted'; job: JobId; spec: JobSpec; trace: string; at: number }
+  | { type: 'requester/submitted'; job: JobId; spec: JobSpec; trace: string; at: number; readyAt?: number }
+  /** The job waits for other jobs. `submitted` replaces it when the wait is over. */
+  | { type: 'requester/deferred'; job: JobId; spec: JobSpec; trace: string; at: number; waitsFor: AwaitedJob[] }
   | { type: 'requester/offered'; job: JobId; attempt: number; isSplit?: true }
   | { type: 'requester/planned'; job: JobId; attempt: number; plan: PlanRow[]; funnel: Funnel; nodes?: number }
   | { type: 'requester/awarded'; job: JobId; attempt: number; peers: PeerId[] }

@@ -10,6 +10,7 @@ import { EndCause, RefusalCode } from '../messages/messages.ts'
 import { restartWhenEnded, onMembers } from './running/recovery.ts'
 import { failAttempt, repeatWithdrawal } from './attempt.ts'
 import { applyRequester } from './apply.ts'
+import { deferJob, offerDeferred, refuseDeferred } from './placing/deferred.ts'
 import { onFree } from './placing/free.ts'
 import {
   onAwardRefused,
@@ -100,6 +101,12 @@ function onCommand(turn: Turn, command: Command): void {
   switch (command.type) {
     case 'submitJob':
       return submitJob(turn, command)
+    case 'deferJob':
+      return deferJob(turn, command)
+    case 'offerDeferred':
+      return offerDeferred(turn, command)
+    case 'refuseDeferred':
+      return refuseDeferred(turn, command.job, command.detail)
     case 'confirmPlan':
       return onConfirm(turn, command.job, command.accept)
     case 'stopJob':
@@ -239,7 +246,7 @@ const ON_TIMER: Readonly<Record<TimerName, ForJob>> = Object.freeze({
 
 /** What happens when a state lasts too long. */
 const ON_PHASE_OVER: Readonly<Record<JobState, ForJob>> = Object.freeze({
-  waiting: (turn, { job }) => nextAttempt(turn, job),
+  waiting: (turn, job) => (job.waitsFor === undefined ? nextAttempt(turn, job.job) : turn.exitTimer(job.job)),
   offered: (turn, { job }) => closeBids(turn, job),
   planned: onPlanStale,
   awarding: onAwardTimeout,

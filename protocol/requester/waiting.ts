@@ -3,7 +3,7 @@ import { MAX_BUSY_MS } from '../limits.ts'
 import type { Funnel } from '../market/funnel.ts'
 import { EndCause, type JobId, type PeerId, type Refusal } from '../messages/messages.ts'
 import { retryAttempt } from './attempt.ts'
-import { type Job, memberOf } from './job.ts'
+import { type Job, memberOf, queuedAt } from './job.ts'
 import { restartsOf } from './losses.ts'
 import type { Turn } from './turn.ts'
 
@@ -14,7 +14,7 @@ const CLEANUP_MS = 10_000
 
 /** How much of the job's `waitMs` is left. */
 export function waitLeftMs(turn: Turn, job: Job): number {
-  return job.spec.waitMs - Math.max(0, turn.at.wallMs - job.submittedAt)
+  return job.spec.waitMs - Math.max(0, turn.at.wallMs - queuedAt(job))
 }
 
 /** Whether the job waits for busy providers. It always does after a failure, restart or fallback. */
@@ -28,7 +28,7 @@ export function isCleaningUp(turn: Turn, job: Job, [peer, { retryAfterMs }]: [Pe
   return Object.values(turn.state.jobs).some(
     ({ endedAt, outcome, gangs }) =>
       endedAt !== undefined &&
-      endedAt <= job.submittedAt &&
+      endedAt <= queuedAt(job) &&
       Math.abs(turn.at.wallMs - endedAt) < CLEANUP_MS &&
       outcome?.cause !== EndCause.succeeded &&
       Object.values(gangs).some((gang) => memberOf(gang, peer) !== undefined)

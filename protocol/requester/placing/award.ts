@@ -9,7 +9,7 @@ import type { Award, JobId, LeaseGrant, PeerId, Refusal, Requirements, Signed } 
 import { EndCause, RefusalCode } from '../../messages/messages.ts'
 import { failAttempt, release, retryAttempt } from '../attempt.ts'
 import { commitGang, onCommitRefused } from './commit.ts'
-import { type Job, memberOf, type PlanRow } from '../job.ts'
+import { type Job, memberOf, type PlanRow, queuedAt } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { chosenNodes, fewestNodes, restartsOf } from '../losses.ts'
 import { outcomeOf, refusal } from '../../messages/make.ts'
@@ -199,7 +199,7 @@ function fail(turn: Turn, job: Job, soft: PeerId[], outcome: ReturnType<typeof o
  * attempt.
  */
 function mayWait(turn: Turn, job: Job): boolean {
-  return turn.at.wallMs - job.submittedAt < job.spec.waitMs
+  return turn.at.wallMs - queuedAt(job) < job.spec.waitMs
 }
 
 export function grantFault(turn: Turn, job: Job, grant: LeaseGrant, from: PeerId): RefusalCode | undefined {

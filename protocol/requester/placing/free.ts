@@ -13,6 +13,8 @@ import { isSplit } from '../split.ts'
 /** Offers the job to the sender again, or declines so that it can notify the next requester. */
 export function onFree(turn: Turn, { from, body }: MessageOf<'free'>): void {
   const job = turn.state.jobs[body.job]
+  // No provider knows of a job that waits for other jobs, and none may start it.
+  if (job?.waitsFor !== undefined) return
   if (job !== undefined && !job.stopAsked && !isRuledOut(job, from) && turn.allows(job, from)) {
     // Ignore Free for an earlier attempt. It is a duplicate, or it raced with another Free, in which case all providers
     // are asked again shortly.

@@ -1,0 +1,38 @@
+/**
+ * A job that waits for other jobs of its requester (README, section 5.6). The node decides when the wait is over,
+ * because only it can read their results.
+ */
+import type { Command } from '../../inputs.ts'
+import { outcomeOf } from '../../messages/make.ts'
+import { EndCause, type JobId } from '../../messages/messages.ts'
+import { endJob } from '../attempt.ts'
+import type { Job } from '../job.ts'
+import { JobState } from '../job-states.ts'
+import { openOffer } from './offer.ts'
+import type { Turn } from '../turn.ts'
+
+type CommandOf<T extends Command['type']> = Extract<Command, { type: T }>
+
+export function isDeferred(job: Job | undefined): job is Job & Required<Pick<Job, 'waitsFor'>> {
+  return job?.waitsFor !== undefined && job.state === JobState.waiting
+}
+
+/** Creates a job without offering it. The command may be repeated. */
+export function deferJob(turn: Turn, { job: id, trace, spec, waitsFor }: CommandOf<'deferJob'>): void {
+  if (turn.state.jobs[id] !== undefined) return
+  turn.record({ type: 'requester/deferred', job: id, spec, trace, at: turn.at.wallMs, waitsFor })
+  turn.emit(turn.job(id), 'job:submitted', { name: spec.name, nodes: spec.needs.nodes, dryRun: spec.dryRun, waitsFor })
+}
+
+/** Offers the job with its final spec, which has the results of the other jobs. */
+export function offerDeferred(turn: Turn, { job: id, spec }: CommandOf<'offerDeferred'>): void {
+  const job = turn.state.jobs[id]
+  if (!isDeferred(job)) return
+  const { trace, submittedAt } = job
+  turn.record({ type: 'requester/submitted', job: id, spec, trace, at: submittedAt, readyAt: turn.at.wallMs })
+  openOffer(turn, id)
+}
+
+export function refuseDeferred(turn: Turn, id: JobId, detail: string): void {
+  if (isDeferred(turn.state.jobs[id])) endJob(turn, id, outcomeOf(EndCause.notStarted, detail))
+}
