@@ -238,7 +238,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     limit,
     trust,
     stopping: new AbortController(),
-    data: createDataNode(parts.library, clock, bulk.cache, parts.models, parts.images, parts.buckets),
+    data: createDataNode(parts.library, clock, bulk.cache, parts.models, parts.images, parts.buckets, parts.pinnedSets),
     teardown: async () => await teardown.disposeAsync()
   })
   ready.provider = node.provider
@@ -257,5 +257,6 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     await node.close()
     throw refusal
   })
+  node.resumeDeferred()
   return node
 }

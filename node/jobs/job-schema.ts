@@ -124,7 +124,17 @@ export const JobSchema = z.object({
     .optional()
     .describe('set while the sandbox of a failed program is kept for debugging'),
   unreachableSinceAt: Count.optional().describe("set while the job's lead is silent: when it was last heard"),
-  waiting: WaitingSchema.optional().describe('set while the job waits for busy providers or for pools')
+  waiting: WaitingSchema.optional().describe('set while the job waits for busy providers or for pools'),
+  waitsFor: z
+    .array(z.object(all(z.string(), 'job', 'name')))
+    .optional()
+    .describe('in the phase `waiting`: the jobs that must succeed before this one is offered'),
+  readyAt: Count.optional().describe('when its wait for other jobs was over'),
+  refusal: z
+    .object(all(z.string(), 'code', 'message'))
+    .optional()
+    .describe('the error that ended a job which waited for other jobs, as a submission would have got it'),
+  leftOut: z.array(z.string()).optional().describe('what is missing from the results that it waited for')
 })
 
 export const JobsSchema = z.object({

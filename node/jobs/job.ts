@@ -59,6 +59,8 @@ export interface JobSubmission extends PartOf<'job'> {
   confirm?: boolean | undefined
   /** Absolute path of the requirements file. Default: the program needs nothing beyond Ray and numpy. */
   requirements?: string | undefined
+  /** Its text at the submission, with the files that it includes. Default: it is read now. */
+  requirementsText?: string | undefined
   /**
    * Packages that were found in the working directory, as the text of a requirements file, and the Python that they are made
    * for. If no provider has that Python, the `otherPythons` are tried, and then any. An empty text is the same as none.
@@ -95,7 +97,7 @@ export interface JobSubmission extends PartOf<'job'> {
   datasets?: DatasetUse[] | undefined
   /** Set by workloads, so that the node finds those datasets. */
   origin?: JobOrigin | undefined
-  /** Names or ids of jobs that have to end well before. The submission waits for them. Default: none */
+  /** Names or ids of jobs that have to succeed before this one is offered. Default: none */
   after?: string[] | undefined
   /** These three are described in `JobSpec`. Engines and workloads set them. */
   split?: Split | undefined

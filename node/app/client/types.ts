@@ -773,6 +773,24 @@ export interface JobState {
           | undefined
       }
     | undefined
+  /** in the phase `waiting`: the jobs that must succeed before this one is offered */
+  waitsFor?:
+    | Array<{
+        job: string
+        name: string
+      }>
+    | undefined
+  /** when its wait for other jobs was over */
+  readyAt?: number | undefined
+  /** the error that ended a job which waited for other jobs, as a submission would have got it */
+  refusal?:
+    | {
+        code: string
+        message: string
+      }
+    | undefined
+  /** what is missing from the results that it waited for */
+  leftOut?: Array<string> | undefined
 }
 
 /** The usage record of a lease, signed by both sides. */
@@ -1109,6 +1127,13 @@ export interface StepsState extends WorkloadState {
           done: number
           failed: number
         }
+      | undefined
+    /** set while its job waits for jobs outside the pipeline */
+    waitsFor?:
+      | Array<{
+          job: string
+          name: string
+        }>
       | undefined
     /** set while its job is unreachable */
     unreachableSinceAt?: number | undefined

@@ -4,7 +4,6 @@ import { isAbsolute } from 'node:path'
 import type { Config } from '../../core/config/index.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import { type ApiClient, serverEvents } from '../http/client.ts'
-import { jobInAddress } from '../../files/data/address.ts'
 import { isHubAddress, parseHubAddress } from '../../files/models/address.ts'
 import { parseImageName } from '../../files/images/name.ts'
 import { personalToken } from '../../files/models/named-hub.ts'
@@ -17,7 +16,7 @@ import { isUrl } from '../../files/buckets/address.ts'
 import { giveBucketLogin } from './bucket-login.ts'
 
 /** What a job takes from elsewhere. */
-type Fetched = Pick<Submission, 'data' | 'image' | 'apt' | 'after' | 'uploadTo'>
+type Fetched = Pick<Submission, 'data' | 'image' | 'apt' | 'uploadTo'>
 
 /** Events that say why a list of files takes longer: the words before their text, and the field that has it. */
 const NEWS: Readonly<Record<string, [word: string, field: string]>> = {
@@ -33,15 +32,15 @@ const NEWS: Readonly<Record<string, [word: string, field: string]>> = {
  */
 export async function withHubNotices<T>(
   client: ApiClient,
-  { data = [], image, apt, after = [], uploadTo }: Fetched,
+  { data = [], image, apt, uploadTo }: Fetched,
   say: (text: string) => void,
   work: () => Promise<T>,
   env: NodeJS.ProcessEnv = process.env
 ): Promise<T> {
   await giveBucketLogin(client, [...data.map(({ path }) => path), uploadTo?.url], env)
   const hasModels = data.some(({ path = '' }) => isHubAddress(path))
-  const waits = after.length > 0 || data.some(({ path = '' }) => jobInAddress(path) !== undefined || isUrl(path))
-  if (!hasModels && !waits && image === undefined && apt === undefined) return await work()
+  const hasUrls = data.some(({ path = '' }) => isUrl(path))
+  if (!hasModels && !hasUrls && image === undefined && apt === undefined) return await work()
   if (hasModels) await giveToken(client, data, env)
   const problem = image === undefined ? undefined : await giveLogin(client, image, env)
   const over = new AbortController()

@@ -324,7 +324,7 @@ export function createNodeDouble(): NodeDouble {
         return set
       },
       pin: async (address) => address,
-      digest: async () => '0'.repeat(64),
+      pinFiles: async () => '0'.repeat(64),
       leftOut: async () => [],
       useBucketLogin: (urls, login) => void node.calls.push(['useBucketLogin', urls, login]),
       forgetBucketLogins: () => {},

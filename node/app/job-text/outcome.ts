@@ -78,13 +78,14 @@ function unpaidText({ peer }: Outcome, on: string, why: string): string {
 }
 
 /** One sentence: `the program exited with 3 on alice`. */
-export function outcomeText(view: Pick<JobView, 'members' | 'startedAt'>, outcome: Outcome): string {
+export function outcomeText(view: Pick<JobView, 'members' | 'startedAt' | 'refusal'>, outcome: Outcome): string {
   const { cause, exitCode, signal } = outcome
   // Drop a detail that only repeats the exit code or signal.
   const detail = [`exit code ${exitCode}`, `ended by ${signal}`].includes(outcome.detail) ? '' : outcome.detail
   const where = providerOf(view, outcome)
   const on = where === '' ? '' : ` on ${where}`
   const why = detail === '' ? '' : `: ${plain(detail)}`
+  if (view.refusal !== undefined) return plain(view.refusal.message)
   // The detail names both providers.
   if (isApart(outcome)) return `two providers could not connect to each other${placed(why, where)}`
   if (detail.startsWith(SETUP_FAILURE)) {

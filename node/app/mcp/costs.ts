@@ -1,4 +1,5 @@
 /** The actual and worst-case costs of agents' jobs and services. */
+import { queuedAt } from '../../../protocol/requester/job.ts'
 import type { JobView } from '../../jobs/job.ts'
 import { hourlyCost } from '../../workloads/base/replicas/budget.ts'
 import { answer, type ApiClient, NodeAnswerError } from '../http/client.ts'
@@ -41,7 +42,7 @@ async function paid(client: ApiClient, view: JobView, currency: Expense['currenc
   if (view.startedAt === undefined) return { micro: billed, isOver: true }
   const endedAt = view.endedAt ?? Date.now()
   const unsigned = view.members.filter(({ peer }) => !receipts.some(({ provider }) => provider === peer))
-  const more = (hourlyCost(unsigned, currency) * (endedAt - view.submittedAt)) / HOUR_MS
+  const more = (hourlyCost(unsigned, currency) * (endedAt - queuedAt(view))) / HOUR_MS
   return { micro: billed + Math.ceil(more), isOver: more === 0 || Date.now() > endedAt + RECEIPT_MS }
 }
 
@@ -51,7 +52,7 @@ async function costOfService(client: ApiClient, { name, startedAt, endsAt, curre
   const costs = await Promise.all(
     jobs.map(async (view) => {
       if (view.phase === 'ended') return await paid(client, view, currency)
-      return { micro: (hourlyCost(view.members, currency) * (Date.now() - view.submittedAt)) / HOUR_MS, isOver: false }
+      return { micro: (hourlyCost(view.members, currency) * (Date.now() - queuedAt(view))) / HOUR_MS, isOver: false }
     })
   )
   const soFar = Math.ceil(costs.reduce((sum, { micro }) => sum + micro, 0))

@@ -95,6 +95,7 @@ function stateText(view: JobView): string {
     const report = progress === undefined ? '' : `; its program reports ${metricsText(progress)}`
     return `has run for ${duration(Date.now() - (startedAt ?? Date.now()))} on ${where}${report}`
   }
+  if (view.waitsFor !== undefined) return `is waiting for ${listed(view.waitsFor.map(({ job }) => job))} to succeed`
   if (waiting?.pools !== undefined) return 'is waiting for a pool to start providers'
   if (waiting !== undefined) return `is queued for a free provider: ${nameText(waiting.why)}`
   if (preparing !== undefined) return `is being prepared on ${where}: ${nameText(preparing)}`

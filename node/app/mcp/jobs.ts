@@ -145,6 +145,6 @@ export async function viewOf(client: ApiClient, job: string): Promise<JobView> {
 }
 
 /** Whether the job has reached a state that lasts long enough to be worth reporting. */
-function hasBegun({ phase, waiting, preparing }: JobView): boolean {
-  return phase === 'running' || phase === 'ended' || waiting !== undefined || preparing !== undefined
+function hasBegun({ phase, waiting, waitsFor, preparing }: JobView): boolean {
+  return phase === 'running' || phase === 'ended' || (waiting ?? waitsFor ?? preparing) !== undefined
 }

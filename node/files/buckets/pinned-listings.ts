@@ -1,4 +1,4 @@
-/** The listings of workloads. Their later jobs need them after the bucket has grown, and after a restart. */
+/** The listings of workloads. Their later jobs need them after a dataset has grown, and after a restart. */
 import { mkdir, readdir, readFile, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Digest } from '../../../protocol/messages/messages.ts'

@@ -8,6 +8,8 @@ import type { Asking, Models } from '../models/models.ts'
 import { isPlace } from './address.ts'
 import type { DataLibrary, NamedData } from './library.ts'
 import type { RequestedData } from './own-sets.ts'
+import { ofDataset } from './errors.ts'
+import type { PinnedSets } from './pinned-sets.ts'
 import { leftOutOfSet } from './scan.ts'
 import type { Buckets } from '../buckets/buckets.ts'
 import type { BucketLogin } from '../buckets/logins.ts'
@@ -27,8 +29,10 @@ export interface DataNode {
   add(name: string, path: string, only?: string): Promise<DataView>
   /** Forgets the name and its rule. The files stay. */
   remove(name: string): Promise<void>
-  /** Stands for the content of a file or folder, or of the set with this name. Rejects with `DataError`. */
-  digest(name: string, path?: string, isResult?: boolean): Promise<Digest>
+  /**
+   * Pins the files of a local dataset, and returns its `listing`. If it has one, checks that those files are unchanged.
+   */
+  pinFiles(set: RequestedData): Promise<Digest>
   /** One sentence for each credential file that is left out of these data sets. */
   leftOut(sets: readonly RequestedData[]): Promise<string[]>
   /** The address of a model with the commit that it means now. Rejects with `ModelError`. */
@@ -52,7 +56,8 @@ export function createDataNode(
   cache: BlobCache,
   models: Pick<Models, 'list' | 'describe' | 'useToken'>,
   images: Pick<DataNode, 'useLogin'>,
-  buckets: Buckets
+  buckets: Buckets,
+  pinnedSets: PinnedSets
 ): DataNode {
   return {
     list: async () => ({
@@ -61,7 +66,11 @@ export function createDataNode(
     }),
     add: async (name, path, only) => await viewOf(library, await library.add(name, path, clock.wallMs(), only)),
     remove: async (name) => await library.remove(name),
-    digest: async (name, path, isResult) => (await library.hash(path ?? library.path(name), isResult)).sealed.digest,
+    async pinFiles({ name, path = library.path(name), listing, isResult }) {
+      if (listing === undefined) return await ofDataset(name, pinnedSets.pin(path, isResult))
+      await ofDataset(name, pinnedSets.open(path, listing, isResult))
+      return listing
+    },
     leftOut: async (sets) => await leftOutOf(library, sets),
     pin: async (address, asking) => (await models.list(address, asking)).address,
     describe: async (address, hub) => await models.describe(address, undefined, hub),

@@ -45,6 +45,15 @@ export class ResultGoneError extends DataError {
   }
 }
 
+/** Names the dataset in the `DataError` of some work on its files. */
+export async function ofDataset<T>(name: string, work: Promise<T>): Promise<T> {
+  return await work.catch((error: unknown) => {
+    throw error instanceof DataError
+      ? new DataError(error.code, `dataset ${name}: ${error.message}`, { cause: error })
+      : error
+  })
+}
+
 /** The name of a set for people. That of an image ends with its digest. */
 export function withoutDigest(name: string): string {
   return name.replace(/@sha256:\w+$/, '')

@@ -20,7 +20,8 @@ import {
 import { type Section, SYNCED } from '../../core/store/database.ts'
 import { DataError, DataErrorCode } from './errors.ts'
 import { hashFile, InPlaceSet, type PlacedFile } from './in-place.ts'
-import { type FileStamp, type FoundFile, sameStamp, scan } from './scan.ts'
+import { type FileStamp, type FoundFile, sameStamp, scan, stampOf } from './scan.ts'
+import { checkGranted } from '../../core/disk/granted.ts'
 import { given } from '../../core/given.ts'
 
 /** Longest path of a set's root, which is part of a key in the store. */
@@ -164,10 +165,30 @@ export class DataLibrary {
    */
   async saved(root: string, digest: Digest): Promise<InPlaceSet | undefined> {
     const sealed = await this.list(root, digest)
-    if (sealed === undefined) return undefined
-    const isFile = (await stat(root)).isFile()
-    const files = sealed.files.map(({ path }) => ({ file: isFile ? root : join(root, path) }))
-    return this.#inPlace(root, sealed, files)
+    return sealed && (await this.placed(root, sealed))
+  }
+
+  /** The files of an earlier `hash`, whatever was added beside them. */
+  async placed(root: string, sealed: Manifest): Promise<InPlaceSet> {
+    return this.#inPlace(root, sealed, await filesAt(root, sealed))
+  }
+
+  /** The first file of an earlier `hash` that is gone or has other content. Reads only files without stored digests. */
+  async firstChanged(root: string, sealed: Manifest): Promise<string | undefined> {
+    checkGranted(root)
+    const chunkBytes = chunkBytesFor(sealed.files)
+    const placed = await filesAt(root, sealed).catch(() => undefined)
+    if (placed === undefined) return root
+    for (const [at, { sizeBytes, firstChunk, chunkCount }] of sealed.files.entries()) {
+      const { file } = placed[at]!
+      const stats = await stat(file, { bigint: true }).catch(() => undefined)
+      if (stats?.isFile() !== true || Number(stats.size) !== sizeBytes) return file
+      const found = { file, stamp: stampOf(stats) }
+      const digests = (await this.known(found, chunkBytes)) ?? (await this.#read(found, chunkBytes))
+      const expected = sealed.chunks.slice(firstChunk, firstChunk + chunkCount).map(({ sha256 }) => sha256)
+      if (Buffer.from(digests).toString('hex') !== expected.join('')) return file
+    }
+    return undefined
   }
 
   /**
@@ -193,7 +214,7 @@ export class DataLibrary {
     return new InPlaceSet(root, sealed, files, async (file) => await this.#forget([file]))
   }
 
-  async #read({ file, stamp }: FoundFile, chunkBytes: number): Promise<Uint8Array> {
+  async #read({ file, stamp }: Omit<FoundFile, 'path'>, chunkBytes: number): Promise<Uint8Array> {
     const digests = await hashFile(file, stamp, chunkBytes)
     const record: KnownFile = { ...stamp, chunkBytes, digests: Buffer.from(digests).toString('base64') }
     await this.#section.put(`file ${file}`, Buffer.from(JSON.stringify(record)))
@@ -223,6 +244,12 @@ export class DataLibrary {
     }
     return files
   }
+}
+
+/** Where the files of a manifest are on this disk. */
+async function filesAt(root: string, { files }: Manifest): Promise<PlacedFile[]> {
+  const isDirectory = (await stat(root)).isDirectory()
+  return files.map(({ path }) => ({ file: isDirectory ? join(root, path) : root }))
 }
 
 /** Key for a set at a path. */

@@ -7,14 +7,15 @@ import { BlobError, BlobErrorCode } from '../blob/errors.ts'
 import { fetchManifest } from '../blob/fetch-manifest.ts'
 import type { Manifest } from '../blob/manifest.ts'
 import { isHubAddress } from '../models/address.ts'
-import type { Asking, Models } from '../models/models.ts'
+import type { Models } from '../models/models.ts'
 import { jobAddress } from './address.ts'
-import { DataError, DataErrorCode, ResultGoneError } from './errors.ts'
+import { DataError, DataErrorCode, ofDataset, ResultGoneError } from './errors.ts'
 import type { InPlaceSet } from './in-place.ts'
 import type { KeptResult } from './kept-result.ts'
 import { checkName, type DataLibrary, keyOf } from './library.ts'
 import { isUrl, shownUrl } from '../buckets/address.ts'
 import type { Buckets } from '../buckets/buckets.ts'
+import type { PinnedSets } from './pinned-sets.ts'
 import { checkPaths } from './scan.ts'
 import { given } from '../../core/given.ts'
 
@@ -27,10 +28,12 @@ export interface RequestedData {
   hub?: string | undefined
   /** The server of its bucket, see `Location`. */
   endpoint?: string | undefined
-  /** The digest of the listing that all jobs of a workload get for its URL. */
+  /** The digest of its files at the submission, if they were pinned then. */
   listing?: Digest | undefined
   /** Whether providers have written the folder, so that no file of it is left out. */
   isResult?: boolean
+  /** An earlier job has yet to write it, so it is left out for now. */
+  isPending?: true
   /** The job whose result it is. `path` has it if it came here. */
   from?: JobId
   /** That result, if it has stayed with its provider. */
@@ -63,6 +66,8 @@ export interface OwnSetsOptions {
   models?: Pick<Models, 'list' | 'hubOf' | 'passedOn'>
   /** Absent only in tests. */
   buckets?: Pick<Buckets, 'list' | 'holding' | 'locate' | 'pinned'>
+  /** Absent only in tests. */
+  pinnedSets?: Pick<PinnedSets, 'open'>
   /** The results that a provider keeps. Absent only in tests. */
   keptSource?: (peer: PeerId) => BlobSource
   /** What was stored of a job's sets; undefined if the job is not known. */
@@ -102,12 +107,12 @@ export class OwnSets {
       )
     const sets: JobData[] = []
     for (const each of asked) {
-      const { name, path, hub: named, from, isResult } = each
+      const { name, path, from } = each
       checkName(name)
+      if (each.isPending === true) continue
       const found =
         from === undefined
-          ? ((await this.#findStored(each, signal)) ??
-            (await this.#find(name, path ?? library.path(name), { command, hub: named }, isResult)))
+          ? ((await this.#findStored(each, signal)) ?? (await this.#find(each, path ?? library.path(name), command)))
           : await this.#findResult(each, from)
       const { root, sealed, holding, hub, keptBy, endpoint } = found
       const manifest: Blob = { sha256: sealed.digest, sizeBytes: sealed.bytes.length }
@@ -143,8 +148,10 @@ export class OwnSets {
   }
 
   /** Hashes the files at a path, or asks the hub for the list of a model's files. */
-  async #find(name: string, path: string, asking: Asking, isResult = false): Promise<FoundSet> {
-    const { library, models } = this.#options
+  async #find(asked: RequestedData, path: string, command: readonly string[] = []): Promise<FoundSet> {
+    const { library, models, pinnedSets } = this.#options
+    const { name, listing, isResult } = asked
+    const asking = { command, hub: asked.hub }
     if (isHubAddress(path) && models !== undefined) {
       // The files of a commit never change. So another replica of a service starts even while the hub is away.
       const known = await library.listAt(path)
@@ -153,16 +160,13 @@ export class OwnSets {
       const hub = models.hubOf(asking.hub)
       return { root: address, sealed: manifest, holding: this.#listed(manifest, hub), hub }
     }
-    const set = await library.hash(path, isResult).catch((error: unknown) => {
-      throw error instanceof DataError
-        ? new DataError(error.code, `dataset ${name}: ${error.message}`, { cause: error })
-        : error
-    })
+    const pinned = listing === undefined ? undefined : pinnedSets?.open(path, listing, isResult)
+    const set = await ofDataset(name, pinned ?? library.hash(path, isResult))
     return { root: path, sealed: set.sealed, holding: this.#watch(set) }
   }
 
   /** Asks the provider that keeps the result of a job for the list of its files. If that is gone, the copy on this disk counts. */
-  async #findResult({ name, path, kept }: RequestedData, job: JobId): Promise<FoundSet> {
+  async #findResult({ name, path, kept, listing }: RequestedData, job: JobId): Promise<FoundSet> {
     const { keptSource } = this.#options
     let gone: unknown
     if (kept !== undefined && keptSource !== undefined) {
@@ -177,7 +181,7 @@ export class OwnSets {
       }
     }
     if (path === undefined) throw new ResultGoneError(name, job, { cause: gone })
-    return await this.#find(name, path, {}, true).catch((error: unknown) => {
+    return await this.#find({ name, listing, isResult: true }, path).catch((error: unknown) => {
       if (!(error instanceof DataError) || error.code !== DataErrorCode.empty) throw error
       const message = `dataset ${name}: the job ${job} produced no files: write files that later jobs need to $SWARM_OUTPUT`
       throw new DataError(error.code, message, { cause: error })

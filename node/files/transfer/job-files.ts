@@ -100,6 +100,10 @@ export interface JobRecord {
   recipe?: JobRecipe
   /** Absent without a recipe, and in jobs of 0.5.0 and older. */
   inputs?: JobInputs
+  /** Why a job that waited for other jobs was refused afterwards. */
+  refusal?: { code: string; message: string }
+  /** What is missing from the results that it waited for. */
+  leftOut?: string[]
   /** The attempt whose log is at the end of the log file. */
   logAttempt: number
   /**
@@ -128,6 +132,8 @@ export function onlyInBucket(record: JobRecord | undefined): string | undefined 
 /** The files of a job that may have secrets: the program's variables, and who is told of its end. */
 const ENV = 'env.json'
 const NOTIFY = 'notify.json'
+/** The directory with the submission of a job that waits for other jobs. */
+const DEFERRED = 'deferred'
 
 /** The least that a file or folder takes on most disks. */
 const BLOCK_BYTES = 4096
@@ -188,9 +194,13 @@ export class JobFiles {
     return JSON.parse(text) as string[]
   }
 
-  /** Deletes the program's variables when the job is over. */
+  /** Deletes the program's variables, and a deferred submission, when the job is over. */
   async forgetEnv(job: JobId): Promise<void> {
-    await rm(this.#file(job, ENV), { force: true })
+    for (const name of [ENV, DEFERRED]) await rm(this.#file(job, name), { recursive: true, force: true })
+  }
+
+  deferredDir(job: JobId): string {
+    return this.#file(job, DEFERRED)
   }
 
   /** The commits of the models that the job has loaded by name. */
@@ -223,8 +233,8 @@ export class JobFiles {
 
   /** The history has these jobs now. Their logs stay until `remove`, and nothing that may be secret does. */
   async release(jobs: readonly JobId[]): Promise<void> {
-    const secrets = jobs.flatMap((job) => [this.#file(job, ENV), this.#file(job, NOTIFY)])
-    await Promise.all(secrets.map(async (file) => await rm(file, { force: true })))
+    const secrets = jobs.flatMap((job) => [ENV, NOTIFY, DEFERRED].map((name) => this.#file(job, name)))
+    await Promise.all(secrets.map(async (file) => await rm(file, { recursive: true, force: true })))
     await this.#section.batch(jobs.map((key) => ({ type: 'del', key })))
     for (const job of jobs) this.#forget(job)
   }

@@ -2,6 +2,7 @@
  * What a node tells its owner without being asked. Each rule looks at the same facts and names what is wrong. The page, `swarm
  * status`, `swarm doctor`, `--notify` and the rules for Prometheus all follow from this table.
  */
+import { queuedAt } from '../../../protocol/requester/job.ts'
 import { DAY_MS, MINUTE_MS } from '../../core/text/duration.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { isProviderFault } from '../../../protocol/market/past-failures.ts'
@@ -167,9 +168,7 @@ export const RULES = {
   'job-waits': {
     summary: 'One of your jobs is waiting for a provider',
     find: ({ jobs, nowAt }) => {
-      const waiting = jobs.find(
-        ({ waiting, submittedAt }) => waiting !== undefined && nowAt - submittedAt > LONG_WAIT_MS
-      )
+      const waiting = jobs.find((job) => job.waiting !== undefined && nowAt - queuedAt(job) > LONG_WAIT_MS)
       return (
         waiting &&
         found(`${waiting.name} has waited for a provider for more than half an hour`, `swarm job show ${waiting.job}`)

@@ -9,7 +9,6 @@ import type { Maintainers } from '../../network/maintainers/maintainers.ts'
 import { twinWarning } from '../../network/twin.ts'
 import { given } from '../../core/given.ts'
 import { installedView } from '../../core/code/installed.ts'
-import type { DataNode } from '../../files/data/data-node.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import { markOf } from '../../core/networks/networks.ts'
 import type { LogEvent } from '../../core/events/events.ts'
@@ -45,7 +44,6 @@ const INSTALLED_FRESH_MS = 600_000
 export class RunningNode extends RequesterSide implements Node.SwarmNode {
   readonly peer: PeerId
   readonly closed: Promise<void>
-  readonly data: DataNode
   readonly audit: AuditNode
   readonly volumes: VolumesNode
   readonly invited: Invited
@@ -65,7 +63,6 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   constructor(parts: NodeParts) {
     super(parts)
     this.peer = parts.p2p.self
-    this.data = parts.data
     this.audit = parts.audit
     this.volumes = parts.ownVolumes
     this.invited = parts.invited

@@ -6,6 +6,7 @@ import { isInAudience } from '../../../protocol/requester/audience.ts'
 import { systemOf } from '../../../protocol/requester/placing/plan.ts'
 import { funnelOf, type JobLive, type JobProgress, liveOf, rulesOf } from '../../../protocol/requester/state.ts'
 import { endKey, type Gang, gangOf, type Job } from '../../../protocol/requester/job.ts'
+import { isDeferred } from '../../../protocol/requester/placing/deferred.ts'
 import { JobState } from '../../../protocol/requester/job-states.ts'
 import { lastStarted } from '../../../protocol/requester/losses.ts'
 import type { Funnel } from '../../../protocol/market/funnel.ts'
@@ -56,6 +57,10 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     ...(job.spec.dryRun && { dryRun: true }),
     ...systemOf(job.spec),
     ...given({
+      waitsFor: awaitedJobs(state, job),
+      readyAt: job.readyAt,
+      refusal: job.state === JobState.ended ? record?.refusal : undefined,
+      leftOut: record?.leftOut,
       tokenRate: tokenRate(job.spec.split, job.plan, state.requester.pastLinks),
       typedCommand: record?.recipe?.typedCommand,
       packageChanges: plannedChanges(job, record),
@@ -76,6 +81,15 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     ...unreachableView(job, live),
     ...waitingView(job, live)
   }
+}
+
+/** Those that have ended are left out, except in the moment between the end of the last one and the offer. */
+function awaitedJobs({ requester }: PeerState, job: Job): JobView['waitsFor'] {
+  if (!isDeferred(job)) return undefined
+  const unfinished = job.waitsFor.filter(
+    ({ job: id }) => (requester.jobs[id]?.state ?? JobState.ended) !== JobState.ended
+  )
+  return unfinished.length > 0 ? unfinished : [...job.waitsFor]
 }
 
 /** What explains the absent files of an ended job. */

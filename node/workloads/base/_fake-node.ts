@@ -7,7 +7,7 @@ import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import { Invited } from '../../jobs/invitations/invited.ts'
-import type { JobSubmission, JobView, PortTarget } from '../../jobs/job.ts'
+import type { JobResult, JobSubmission, JobView, PortTarget } from '../../jobs/job.ts'
 import { createIdentity, createVerify } from '../../network/p2p/identity.ts'
 import { TransferError, type TransferErrorCode } from '../../files/transfer/errors.ts'
 import type { ReplicaNode } from './replicas/replica.ts'
@@ -45,6 +45,7 @@ export class FakeNode implements ReplicaNode {
   readonly data = {
     pin: async (address: string) => `${address}@${'c0'.repeat(20)}`,
     pinUrl: async () => ({}),
+    pinFiles: async () => 'c0'.repeat(32),
     describe: async () => undefined
   }
   /** What each provider asks for a GPU hour, in millionths of a credit. */
@@ -88,6 +89,14 @@ export class FakeNode implements ReplicaNode {
 
   async findJob(job: string): Promise<JobView> {
     return this.job(job)
+  }
+
+  async findNamed(word: string): Promise<string | undefined> {
+    return this.jobs().findLast(({ job, name }) => job === word || name === word)?.job
+  }
+
+  async result(job: string): Promise<JobResult> {
+    throw new Error(`${job} has no result`)
   }
 
   noteEvent(event: SwarmEvent): void {

@@ -2,44 +2,20 @@
 import { isPlace } from '../../files/data/address.ts'
 import { given } from '../../core/given.ts'
 import { imageFiles } from '../../files/images/own-images.ts'
-import { isHubAddress } from '../../files/models/address.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { JobSubmission, JobView, OfOneJob } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
-import { isUrl } from '../../files/buckets/address.ts'
 
 /** What all jobs of the program have in common, except for its variables. Maps set `notify`, as their jobs are no news. */
 export type ProgramJob = Omit<JobSubmission, OfOneJob> & Pick<JobSubmission, 'notify'>
 
-/** What fixes an image, packages of Debian or a model. */
-export type PinningNode = Pick<SwarmNode, 'pinImage' | 'pinPackages'> & {
-  data: Pick<SwarmNode['data'], 'pin' | 'pinUrl'>
-}
-
-/**
- * Names the image, the packages of Debian and the models and URLs of `--data` as they are now, so that all jobs of a program get the
- * same, whatever their names mean later. @throws ImageError, PackageError, ModelError
- */
-export async function withPinnedNames(node: PinningNode, job: ProgramJob): Promise<ProgramJob> {
-  const { image, apt } = job
-  const pinned = { image: image && (await node.pinImage(image)), apt: apt && (await node.pinPackages(apt)) }
-  return { ...(await withPinnedModels(node, job)), ...given(pinned) }
-}
-
-async function withPinnedModels(node: PinningNode, job: ProgramJob): Promise<ProgramJob> {
-  if (job.data === undefined) return job
-  const data = job.data.map(async (set) => {
-    const { path = '', hub } = set
-    if (isUrl(path) && set.listing === undefined) return { ...set, ...(await node.data.pinUrl(path)) }
-    return isHubAddress(path) ? { ...set, path: await node.data.pin(path, { command: job.command, hub }) } : set
-  })
-  return { ...job, data: await Promise.all(data) }
-}
-
-/** Gives a job the listings that other jobs have pinned for its URLs, since a second listing may differ. */
+/** Gives a job the listings that other jobs have pinned for the same datasets, since a second listing may differ. */
 export function withListingsOf<Job extends ProgramJob>(job: Job, others: readonly ProgramJob[]): Job {
   const pinned = others.flatMap(({ data = [] }) => data).filter(({ listing }) => listing !== undefined)
-  const data = job.data?.map((set) => ({ ...pinned.find(({ path }) => path === set.path), ...set }))
+  const data = job.data?.map((set) => ({
+    ...pinned.find(({ name, path }) => (path ?? name) === (set.path ?? set.name)),
+    ...set
+  }))
   return { ...job, ...given({ data }) }
 }
 

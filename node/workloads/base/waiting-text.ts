@@ -4,6 +4,7 @@ import { JobPhase, type JobView } from '../../jobs/job.ts'
 import type { ProgramJob } from './program-job.ts'
 import { crowdText, unpayableText } from './replicas/replica-progress.ts'
 import { poolWaitText } from '../../core/text/waiting-for-busy.ts'
+import { waitsForText } from '../../core/text/waits-for.ts'
 
 const MB_PER_MIB = 1.048_576
 
@@ -13,6 +14,7 @@ const MB_PER_MIB = 1.048_576
  */
 export function waitingText({ needs }: ProgramJob, job: JobView | undefined, jobs: () => readonly JobView[]): string {
   if (job === undefined || (job.phase !== JobPhase.waiting && job.waiting === undefined)) return ''
+  if (job.waitsFor !== undefined) return waitsForText(job.waitsFor)
   if (poolWaitText(job.waiting) !== '') return poolWaitText(job.waiting)
   if (!job.funnel.refusals.some(({ code }) => code === RefusalCode.busy)) return unpayableText(job.funnel)
   const providers = needs.nodes === 1 ? 'a provider' : `${needs.nodes} providers`

@@ -73,7 +73,7 @@ export class TuningNode extends FakeNode {
     this.#listeners.delete(listener)
   }
 
-  async result(job: string): Promise<JobResult> {
+  override async result(job: string): Promise<JobResult> {
     const { output } = this.views.get(job) as JobView
     return { providers: [{ missing: false, folder: join(output, 'provider-1') }] } as unknown as JobResult
   }

@@ -449,5 +449,6 @@ test("a job on any GPU is sized by its model and may be split, unless its progra
   t.true(Number(sized?.needs.gpus?.minMemoryGb) > 40 && Number(sized?.env['GPU_MIB_FOR_16_BITS']) > 140_000)
   const unsized = { split: undefined, needs: { gpus: { minMemoryGb: 0 } }, env: { GPU_MIB_FOR_16_BITS: undefined } }
   t.like(await submit(join(dir, 'main.py')), unsized)
+  await writeFile(join(dir, 'requirements.txt'), 'peft')
   t.like(await submit(undefined, join(dir, 'requirements.txt')), unsized)
 })

@@ -1,11 +1,11 @@
 /** Fine-tuning jobs of this node: each is a Swarm job that trains, and then an adapter in the replicas of its service. */
 import { randomInt } from 'node:crypto'
-import { basename, join } from 'node:path'
+import { join } from 'node:path'
 import { type ClientFiles, newId, nowS } from '../client-files/client-files.ts'
 import { createdMsOf, nextCreatedMs } from '../client-files/creation-order.ts'
 import { RefusedError } from '../base/api-errors.ts'
 import { Workloads } from '../base/workloads.ts'
-import type { ServiceSetup } from '../serving/setup.ts'
+import { baseOf, type ServiceSetup } from '../serving/setup.ts'
 import { type AdapterNode, Adapters, type TunedServices } from './adapters.ts'
 import type { CreateRequest } from './create-request.ts'
 import { JobFolder } from './job-folder.ts'
@@ -185,10 +185,4 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
     else if (job.fine_tuned_model !== null || job.unfinished !== undefined) this.#adapters.renew(service)
     return run
   }
-}
-
-/** Adapters only fit the model for which they were trained. */
-function baseOf({ model, job }: NonNullable<ServiceSetup['tuning']>): string {
-  const set = job.data?.find(({ name }) => name === model)
-  return `${model} ${set?.path === undefined ? '' : basename(set.path)}`
 }

@@ -1,5 +1,5 @@
 /** Submits the Swarm job that trains an adapter. */
-import { copyFile, cp, readFile } from 'node:fs/promises'
+import { copyFile, cp, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { JobId } from '../../../protocol/messages/messages.ts'
@@ -51,7 +51,8 @@ export async function submitTraining(
   await makeFolder(dir, 0o700)
   // An edited copy of `finetune.py` imports the modules beside it.
   await cp(PROGRAM_FOLDER, dir, { recursive: true })
-  if (plan.program !== undefined) await copyFile(plan.program, join(dir, 'finetune.py'))
+  if (plan.programText !== undefined) await writeFile(join(dir, 'finetune.py'), plan.programText)
+  else if (plan.program !== undefined) await copyFile(plan.program, join(dir, 'finetune.py'))
   const isData = plan.job.data?.some(({ name }) => name === plan.model) === true
   const chosen = Object.entries(hyperparameters).filter(([, value]) => value !== 'auto')
   const job = asPrivateAs(service.setup.job, plan.job)

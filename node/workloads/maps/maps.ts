@@ -3,6 +3,8 @@ import { copyFile, readFile, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { makeFolder, makeResultFolder } from '../../core/disk/folder.ts'
+import { isPlace } from '../../files/data/address.ts'
+import { pinJob, type PinningNode, withRequirementsText } from '../../jobs/snapshot.ts'
 import { isStopping } from '../base/errors.ts'
 import { filesBeside } from '../base/program-job.ts'
 import { outputNote } from '../base/output-note.ts'
@@ -13,9 +15,8 @@ import { filesOf, filesOfPieces, findSources, inputFiles, type Source } from './
 import { inputWarnings } from './inputs/warnings.ts'
 import type { MapRun } from './map-run.ts'
 import { changesBetween, digestOfCode, readsPieceNumber, reuseWarnings } from '../base/reruns/code.ts'
-import { contentsOf, type IdentityNode, identityOf, pinJob, priceLimitOf } from '../base/reruns/identity.ts'
+import { identityOf, priceLimitOf, withStoredContents } from '../base/reruns/identity.ts'
 import { addDigests, hasOtherArguments, isOtherWork } from './reruns/inputs.ts'
-import { checkUnchanged, withUnchangedContents } from './reruns/unchanged.ts'
 import { isDefaultFolder, ResultFolder, resultPaths } from './results/result-folder.ts'
 import type { MapNode } from './workers/workers.ts'
 import { INPUT_LIST, type MapPlan, type MapSetup, type MapView } from './setup.ts'
@@ -44,15 +45,22 @@ export interface MapSubmission extends MapPlan {
   /** Absolute paths of folders whose files are packed too, as if they lay at the top of `dir`. */
   alsoFrom?: string[]
   env: Record<string, string>
-  /**
-   * For the map of a step: the digest of the files that its program can use, where earlier results go, whether `from` is the
-   * result of another step, and the `resultPaths` of the pipeline.
-   */
-  step?: { code: string | undefined; earlier: string; readsStep: boolean; results: string[] }
+  step?: {
+    /** The digest of the files that its program can use. */
+    code: string | undefined
+    /** Where earlier results go. */
+    earlier: string
+    /** Whether `from` is the result of another step. */
+    readsStep: boolean
+    /** The `resultPaths` of the pipeline. */
+    results: string[]
+    /** The inputs as they were when the pipeline was submitted. Absent if another step makes them. */
+    sources?: Source[] | undefined
+  }
 }
 
 export interface MapsOptions {
-  node: MapNode & IdentityNode & RulesNode
+  node: MapNode & PinningNode & RulesNode
   dataDir: string
   maxArchiveBytes: () => number
 }
@@ -83,39 +91,40 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
     return await this.take(submission.name, async () => {
       const { dir, from, without = [], alsoFrom = [], env, step, ...given } = submission
       const { node } = this.#options
-      const pinned = this.withPins(given.name, await pinJob(node, given.job))
-      const plan = { ...given, earlier: step?.earlier, job: withOrigin(node, pinned, dir) }
-      const { name, job, output } = plan
+      const asked = withOrigin(node, this.withPins(given.name, await withRequirementsText(given.job)), dir)
+      const plan = { ...given, earlier: step?.earlier, job: asked }
+      const { name, output } = plan
       const folder = this.folder(name)
       const known = await folder.read()
       this.checkOutput(name, output, known?.output)
-      if (known !== undefined && step === undefined) checkPrivacyKept('map', name, job, [known.job])
+      if (known !== undefined && step === undefined) checkPrivacyKept('map', name, asked, [known.job])
       await this.#checkFolder(plan)
       const place = { from, isResult: step?.readsStep, results: step?.results ?? resultPaths(output) }
       const warnings: string[] = []
       const warn = (warning: string): void => void warnings.push(warning)
-      const sources = await findSources(plan.inputs, { ...place, warn, chunk: plan.chunk, header: plan.header })
-      await addDigests(sources, known?.sources)
-      const contents = await contentsOf(node, job)
-      warnings.push(...(await inputWarnings(sources, from)), ...commandWarnings(job.command))
+      const sources =
+        step?.sources ?? (await findSources(plan.inputs, { ...place, warn, chunk: plan.chunk, header: plan.header }))
+      warnings.push(...(await inputWarnings(sources, from)), ...commandWarnings(asked.command))
       const limits = {
         maxBytes: this.#options.maxArchiveBytes(),
         alsoFrom: [await this.#ownFiles(), ...alsoFrom],
         // Each provider gets only the files of its own pieces.
-        without: [...without, ...(await filesBeside(job)), output, ...filesOfPieces(sources, job.command, env)]
+        without: [...without, ...(await filesBeside(asked)), output, ...filesOfPieces(sources, asked.command, env)]
       }
       const notes = await outputNote(dir, output)
       let rules: string[] = []
       const { leftOut, uploadWarnings } = await folder.pack(dir, limits, async ({ file: archive }) => {
+        const texts = [...Object.values(env), ...plan.inputs]
+        const { command, project } = asked
+        const program = { dir, command, setup: asked.setup, project, given: texts, inputs: inputFiles(sources) }
+        const code = step?.code ?? (await digestOfCode(program, archive, limits.without))
+        const isNumbered = await readsPieceNumber(command, [dir, ...alsoFrom], limits.without)
+        const job = await pinJob(node, asked)
+        if (step?.sources === undefined) await addDigests(sources, known?.sources)
         const origin = { ...job.origin, paths: filesOf(sources) }
         rules = (await node.datasetRules.check({ ...job, origin }, archive)).restrictedBy
-        const texts = [...Object.values(env), ...plan.inputs]
-        const { command, project } = job
-        const program = { dir, command, setup: job.setup, project, given: texts, inputs: inputFiles(sources) }
-        const code = step?.code ?? (await digestOfCode(program, archive, limits.without))
-        const identity = identityOf({ job, contents, env, code }, sharedByPieces(plan))
-        const isNumbered = await readsPieceNumber(job.command, [dir, ...alsoFrom], limits.without)
-        const setup = { ...plan, sources, warnings, identity, contents, isNumbered, openedAt: Date.now() }
+        const identity = identityOf({ job, env, code }, sharedByPieces(plan))
+        const setup = { ...plan, job, sources, warnings, identity, isNumbered, openedAt: Date.now() }
         const isSame = known !== undefined && known.identity === identity
         const current = this.get(name)
         const isRunning = current !== undefined && current.setup.end === undefined
@@ -147,7 +156,8 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
     return await this.take(name, async () => {
       const { end, ...setup } = await this.read(name)
       if (end === undefined) throw this.error('RUNNING', `the map ${name} is already running`)
-      await checkUnchanged(this.#options.node, setup)
+      const { data = [] } = withStoredContents(setup.job, setup.contents)
+      for (const set of data) if (isPlace(set.path ?? '')) await this.#options.node.data.pinFiles(set)
       await this.#checkFolder(setup)
       await this.get(name)?.left
       this.drop(name)
@@ -189,8 +199,9 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
     await new ResultFolder(this.folder(name).dir, plan).check()
   }
 
-  async #start(setup: MapSetup, isResumed: boolean): Promise<void> {
-    const node = withUnchangedContents(this.#options.node, setup)
+  async #start(stored: MapSetup, isResumed: boolean): Promise<void> {
+    const { node } = this.#options
+    const setup = { ...stored, job: withStoredContents(stored.job, stored.contents) }
     const folder = this.folder(setup.name)
     const inputList = join(folder.dir, INPUT_LIST)
     const inputs = JSON.stringify(filesOf(setup.sources))

@@ -54,8 +54,9 @@ export interface MapSetup extends MapPlan {
   name: string
   openedAt: number
   sources: Source[]
-  /** Stands for all that decides about the result of a piece, except for its input. Absent in maps of 0.3.0, like `contents`. */
+  /** Stands for all that decides about the result of a piece, except for its input. Absent in maps of 0.3.0. */
   identity?: string | undefined
+  /** Only in maps of 0.4.0 and 0.5.0, whose jobs were not pinned. */
   contents?: Contents | undefined
   /** Whether the program may read the number of its piece. */
   isNumbered?: boolean | undefined

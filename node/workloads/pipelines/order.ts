@@ -19,9 +19,13 @@ export function stepOfInputs({ map }: Pick<StepSubmission, 'map'>): string | und
 }
 
 /** The inputs of a map, as far as they are there before the steps begin. @throws EntryError INPUT */
-export async function sourcesOf({ map }: Pick<StepSubmission, 'map'>, results: readonly string[]): Promise<Source[]> {
+export async function sourcesOf(
+  { map }: Pick<StepSubmission, 'map'>,
+  results: readonly string[],
+  warn: (warning: string) => void
+): Promise<Source[]> {
   if (map === undefined || stepOfInputs({ map }) !== undefined) return []
-  return await findSources(map.inputs, { ...map, results })
+  return await findSources(map.inputs, { ...map, results, warn })
 }
 
 /** The names of steps or jobs whose results a step reads. */

@@ -2,6 +2,7 @@
 import * as z from 'zod'
 import { StepPhase } from '../../../protocol/steps/order.ts'
 import { Count } from '../../core/schema.ts'
+import { JobSchema } from '../../jobs/job-schema.ts'
 import { WorkloadSchema } from '../base/schema.ts'
 import { MapState } from '../maps/state.ts'
 
@@ -16,6 +17,7 @@ export const StepSchema = z.object({
   provider: z.string().optional(),
   output: z.string().optional(),
   pieces: z.object({ pieces: Count, done: Count, failed: Count }).optional(),
+  waitsFor: JobSchema.shape.waitsFor.describe('set while its job waits for jobs outside the pipeline'),
   unreachableSinceAt: Count.optional().describe('set while its job is unreachable'),
   startedAt: Count.optional(),
   endedAt: Count.optional()

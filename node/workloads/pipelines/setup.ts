@@ -56,10 +56,13 @@ export interface SavedStep extends Omit<StepSubmission, 'dir' | 'without'> {
   archive: Digest
   /** Stands for all that decides about its result. If it is the same, the step is not repeated. */
   key: string
-  /** The digest of the files that its program can use, and what else `key` was made of. Absent in pipelines of 0.3.0. */
+  /** The digest of the files that its program can use. Absent in pipelines of 0.3.0. */
   code?: string | undefined
+  /** For a map: names its inputs in `StepPrograms`. Absent if another step makes them, and in pipelines of 0.5.0. */
+  inputList?: string | undefined
+  /** Only in pipelines of 0.4.0 and 0.5.0, whose jobs were not pinned. */
   contents?: Contents | undefined
-  /** Its contents had changed when it started, so `key` does not describe its result. */
+  /** Only there: its contents had changed when it started, so `key` does not describe its result. */
   isStale?: true | undefined
   /** Its result was not downloaded. */
   isOnlyAtProvider?: boolean | undefined

@@ -21,6 +21,8 @@ type NodeMaps = Pick<
 interface Beginning {
   /** The packed program. */
   archive: string
+  /** The inputs as they were at the submission. Undefined if another step makes them. */
+  sources: Source[] | undefined
   data: SavedStep['job']['data']
   /** The folder in which the files of an earlier step lie. Undefined if the inputs are none of these. */
   from: string | undefined
@@ -55,7 +57,7 @@ export class StepMaps {
   }
 
   /** Starts the map of a step. If it has one, only what is missing or has changed is done. @throws EntryError, ArchiveError */
-  async begin(step: SavedStep, { archive, data, from, earlier, results }: Beginning): Promise<MapView> {
+  async begin(step: SavedStep, { archive, sources, data, from, earlier, results }: Beginning): Promise<MapView> {
     const { map, env, output = '', name, job, code } = step
     const { inputs = [], ...plan } = map ?? {}
     const program = `${archive}-${name}`
@@ -65,7 +67,7 @@ export class StepMaps {
       await unpackArchive(archive, program, { maxUnpackedBytes: Infinity })
       return await this.#maps.begin({
         ...{ ...plan, name: this.nameOf(name), env, output, doneBy: job.doneBy, maxCostMicro: job.maxCostMicro },
-        step: { code, earlier, readsStep: from !== undefined, results },
+        step: { code, earlier, readsStep: from !== undefined, results, sources },
         job: { ...programJob(job), ...(data === undefined ? {} : { data }) },
         inputs: from === undefined ? inputs : inputs.map((word) => inputOfStep(word)?.file ?? word),
         from: from ?? map?.from ?? '',

@@ -10,7 +10,6 @@ import { knownJob } from '../base/program-job.ts'
 import type { Run } from '../base/runs.ts'
 import { SavedState } from '../base/saved-state.ts'
 import { JobPhase, type JobView } from '../../jobs/job.ts'
-import { changeSince, type IdentityNode } from '../base/reruns/identity.ts'
 import { resultPaths } from '../maps/results/result-folder.ts'
 import type { MapView } from '../maps/setup.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
@@ -19,21 +18,21 @@ import { isWanted, stepOfInputs, stepsBefore } from './order.ts'
 import { type SavedStep, type StepsSetup, StepsState, type StepsView } from './setup.ts'
 import type { StepFolders } from './step-folders.ts'
 import type { StepMaps } from './step-maps.ts'
+import type { StepPrograms } from './step-programs.ts'
 import { storedResults } from './stored-results.ts'
 import { dataOf, submissionOf } from './submission.ts'
 import { viewOf } from './view.ts'
 import { MapState } from '../maps/state.ts'
 
 export interface StepRunOptions {
-  node: Pick<SwarmNode, 'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'events' | 'logs' | 'findJob'> & IdentityNode
+  node: Pick<SwarmNode, 'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'events' | 'logs' | 'findJob' | 'result'>
   /** Reports whether all steps are done with an intermediate result. A re-run can need it again. */
   releaseResult?: ((job: JobId, isReleased: boolean) => Promise<void>) | undefined
   maps: StepMaps
   folders: StepFolders
   folder: WorkloadFolder<StepsSetup>
   setup: StepsSetup
-  /** The packed working directory with this digest. */
-  archive: (digest: string) => string
+  programs: StepPrograms
   onChange: () => void
 }
 
@@ -195,6 +194,7 @@ export class StepRun implements Run<StepsView> {
       const job = await this.#jobOf(name)
       const view = await this.#options.node.wait(job, { signal })
       if (view.phase !== JobPhase.ended) return
+      if (view.refusal !== undefined) throw new Error(view.refusal.message)
       const result = await this.#options.node.result(job)
       // Without a record, as on a full disk, the next run moves the result aside and does not delete it.
       if (!wasInterrupted(view)) await this.#options.folders.record(name, result).catch(() => {})
@@ -208,12 +208,13 @@ export class StepRun implements Run<StepsView> {
   }
 
   async #mapToEnd(name: string): Promise<void> {
-    const { maps, archive, folders } = this.#options
+    const { maps, programs, folders } = this.#options
     const { signal } = this.#leaving
     const step = this.#step(name)
     const begin = async (): Promise<MapView> => {
       const place = {
-        archive: archive(step.archive),
+        archive: programs.archive(step.archive),
+        sources: await programs.inputs(step),
         data: dataOf(step, this.setup.steps),
         from: await this.#folderOfInputs(step),
         results: resultPaths(this.setup.output, this.setup.steps)
@@ -221,7 +222,6 @@ export class StepRun implements Run<StepsView> {
       const source = this.setup.steps.find((other) => other.name === stepOfInputs(step))?.jobId
       const job = source === undefined ? step.job : { ...step.job, origin: { ...step.job.origin, jobs: [source] } }
       const view = await maps.begin({ ...step, job }, { ...place, earlier: folders.earlierOf(name) })
-      await this.#checkContents(step)
       // It was given up in the meantime.
       if (this.#step(name).phase !== StepPhase.running) await maps.stop(step)
       return view
@@ -247,14 +247,13 @@ export class StepRun implements Run<StepsView> {
     const { node } = this.#options
     const step = this.#step(name)
     if (step.jobId !== undefined) return step.jobId
-    const described = submissionOf(step, this.setup.steps, this.#options.archive(step.archive))
+    const described = submissionOf(step, this.setup.steps, this.#options.programs.archive(step.archive))
     const submission = { ...described, origin: { ...described.origin, isRetried: isRetried(step) } }
     const own = this.#jobsIn(step.output).find(({ submittedAt }) => submittedAt >= (step.startedAt ?? 0))
     if (own === undefined) await this.#makeRoom(step)
     const { job: jobId, archive } =
       own === undefined ? await node.submit(submission, this.#leaving.signal) : { job: own.job, archive: undefined }
     await this.#warn((archive?.leftOut ?? []).map((note) => `${name}: left out ${note}`))
-    await this.#checkContents(step)
     await this.#change(name, (current) => ({ ...current, jobId, isOnlyAtProvider: submission.result === 'provider' }))
     // It was given up in the meantime.
     if (this.#step(name).phase !== StepPhase.running) await node.stop(jobId).catch(() => {})
@@ -270,18 +269,6 @@ export class StepRun implements Run<StepsView> {
       await node.wait(job, { signal: this.#leaving.signal })
     }
     await this.#warn(await folders.clear(step))
-  }
-
-  /** A step can start hours after the command. If it has read other data than its key stands for, the next run repeats it. */
-  async #checkContents({ name, job, contents }: SavedStep): Promise<void> {
-    if (contents === undefined) return
-    const names = this.setup.steps.map((step) => step.name)
-    const change = await changeSince(contents, this.#options.node, job, names).catch(() => 'its input')
-    if (change === undefined) return
-    await this.#change(name, (step) => ({ ...step, isStale: true }))
-    await this.#warn([
-      `${change} changed before the step ${name} started, so earlier steps may have read another version`
-    ])
   }
 
   async #warn(warnings: readonly string[]): Promise<void> {

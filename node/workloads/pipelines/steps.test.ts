@@ -38,8 +38,7 @@ function setUp(t: ExecutionContext) {
     submit,
     events: async function* () {},
     findNamed: async (word: string) => (word === 'earlier' ? 'j-earlier' : undefined),
-    result: async (job: string) => ({ log: join(node.job(job).output, 'log.txt'), providers: [] }),
-    data: { ...node.data, digest: async () => 'same' }
+    result: async (job: string) => ({ log: join(node.job(job).output, 'log.txt'), providers: [] })
   }
   const released = new Map<string, boolean>()
   const open = (): Steps => {
@@ -273,23 +272,19 @@ test('the retry of a step whose provider left keeps what the step had saved', as
   t.deepEqual(globSync('**/checkpoint', { cwd: top }), ['results/earlier-1/train/amber/checkpoint'])
 })
 
-test('a step that has read a data set which changed after the command is not reused, even if the change is undone', async (t) => {
+test('a later step gets the dataset and the earlier job of the submission', async (t) => {
   const { node, steps, top, until, end } = setUp(t)
   let content = 'first'
-  Object.assign(node.data, { digest: async () => content })
-  const [prepare, train] = [stepOf('', 'prepare'), stepOf('', 'train, prepare')]
+  Object.assign(node.data, { pinFiles: async () => content })
+  const train = stepOf('', 'train, prepare')
+  train.after.push('earlier')
   train.job.data = [{ name: 'corpus' }]
-  const submission = { name: 'all', output: join(top, 'results'), steps: [prepare, train] }
-  await steps.begin(submission)
+  await steps.begin({ name: 'all', output: join(top, 'results'), steps: [stepOf('', 'prepare'), train] })
   await until('running waiting')
   content = 'second'
   end('prepare')
   await until('done running')
-  end('train')
-  t.regex((await until('done done')).warnings?.join() ?? '', /the dataset corpus changed before the step train started/)
-  content = 'first'
-  await steps.begin(submission)
-  await until('done running', 3)
+  t.like(node.submitted[1], { data: [{ name: 'corpus', listing: 'first' }], after: ['j-earlier'] })
 })
 
 test('steps whose state cannot be saved say why, and go on once it can', async (t) => {

@@ -1,32 +1,27 @@
 /** All steps of this node: starts, continues, shows, stops and removes them. Those of one file have a name together. */
-import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { JobId } from '../../../protocol/messages/messages.ts'
-import { inOrder, StepPhase } from '../../../protocol/steps/order.ts'
-import { makeFolder, makeResultFolder } from '../../core/disk/folder.ts'
+import { StepPhase } from '../../../protocol/steps/order.ts'
+import { makeResultFolder } from '../../core/disk/folder.ts'
 import { packageWarnings } from '../../jobs/package-changes.ts'
-import { filesBeside, withListingsOf } from '../base/program-job.ts'
-import { outputNote } from '../base/output-note.ts'
+import type { PinningNode } from '../../jobs/snapshot.ts'
 import { Runs } from '../base/runs.ts'
-import { filesOf, filesOfPieces, inputFiles } from '../maps/inputs/sources.ts'
 import type { Maps } from '../maps/maps.ts'
-import { resultPaths } from '../maps/results/result-folder.ts'
-import { changesBetween, digestOfCode, reuseWarnings } from '../base/reruns/code.ts'
-import { contentsOf, digestOf, identityOf, pinJob, priceLimitOf } from '../base/reruns/identity.ts'
-import { addDigests, contentText } from '../maps/reruns/inputs.ts'
-import { checkOrder, isNeededHere, isWanted, sourcesOf, stepsBefore } from './order.ts'
+import { changesBetween, reuseWarnings } from '../base/reruns/code.ts'
+import { priceLimitOf, withStoredContents } from '../base/reruns/identity.ts'
+import { checkOrder, isNeededHere, isWanted } from './order.ts'
+import { ordered, type PackedPipeline, type PackedStep, packPipeline } from './packing.ts'
 import type { SavedStep, StepsSetup, StepsSubmission, StepsView } from './setup.ts'
 import { StepFolders } from './step-folders.ts'
 import { StepMaps } from './step-maps.ts'
+import { StepPrograms } from './step-programs.ts'
 import { type StepRunOptions, StepRun, stopWork } from './step-run.ts'
 import { storedResults } from './stored-results.ts'
 import { viewOf } from './view.ts'
-import { moveIntoPlace } from '../../core/disk/sync.ts'
 import { checkPrivacyKept, mayBeStricter, restrictions, withOrigin, type RulesNode } from '../base/privacy.ts'
-import { jobInAddress } from '../../files/data/address.ts'
 
 export interface StepsOptions extends Pick<StepRunOptions, 'releaseResult'> {
-  node: StepRunOptions['node'] & RulesNode
+  node: StepRunOptions['node'] & PinningNode & RulesNode
   maps: Maps
   dataDir: string
   maxArchiveBytes: () => number
@@ -45,7 +40,8 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     // The node was killed before it could end these.
     const left = setup.steps.filter(({ phase }) => phase !== StepPhase.running)
     await stopWork({ node: this.#options.node, maps: this.#maps(setup.name) }, left)
-    if (setup.end === undefined) this.#start(setup)
+    const steps = setup.steps.map((step) => ({ ...step, job: withStoredContents(step.job, step.contents) }))
+    if (setup.end === undefined) this.#start({ ...setup, steps })
   }
 
   protected override viewOf(setup: StepsSetup): StepsView {
@@ -91,7 +87,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
       const left = (known?.steps ?? []).filter((step) => !goesOn(step))
       await stopWork({ node: this.#options.node, maps: this.#maps(name) }, left)
       const warnings = [...(await this.#resultWarnings(setup)), ...(await this.#reuseWarnings(setup, known))]
-      await this.#prune(setup)
+      await this.#programs(name).prune(setup.steps)
       warnings.push(...(await this.#removeResults(setup, left)))
       this.#start(warnings.length === 0 ? setup : { ...setup, warnings })
       return {
@@ -127,14 +123,14 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
       ...{ node: this.#options.node, folder: this.folder(setup.name), setup, maps: this.#maps(setup.name) },
       folders: this.#folders(setup),
       releaseResult: this.#options.releaseResult,
-      archive: (digest) => this.#archive(setup.name, digest),
+      programs: this.#programs(setup.name),
       onChange: () => this.changes.tell()
     })
     this.add(setup.name, run)
   }
 
   /** The steps as they go on: what is done stays done and what runs goes on, unless it or a step before it has changed. */
-  async #merge(submission: StepsSubmission, packed: readonly Packed[], known?: StepsSetup): Promise<SavedStep[]> {
+  async #merge(submission: StepsSubmission, packed: readonly PackedStep[], known?: StepsSetup): Promise<SavedStep[]> {
     const merged = new Map<string, SavedStep>()
     for (const { step, after } of ordered(packed)) {
       const before = known?.steps.find(({ name }) => name === step.name)
@@ -177,6 +173,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
   }
 
   async #reuseWarnings({ name, steps }: StepsSetup, known: StepsSetup | undefined): Promise<string[]> {
+    const programs = this.#programs(name)
     const commands = steps.map(({ job }) => job.command)
     // Steps in one directory have the same archives.
     const changes = new Map<string, string[]>()
@@ -188,8 +185,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
       if (before === undefined || before.code !== step.code || isRepeated) continue
       const pair = `${before.archive} ${step.archive}`
       const changed =
-        changes.get(pair) ??
-        (await changesBetween(this.#archive(name, before.archive), this.#archive(name, step.archive)))
+        changes.get(pair) ?? (await changesBetween(programs.archive(before.archive), programs.archive(step.archive)))
       changes.set(pair, changed)
       warnings.push(...reuseWarnings(`step ${step.name}`, changed, commands, `swarm pipeline remove ${name}`))
     }
@@ -215,83 +211,23 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     return warnings
   }
 
-  /** Packs all programs, and finds out what decides about their results. */
-  async #pack({
-    name,
-    output,
-    steps,
-    file: pipelineFile
-  }: StepsSubmission): Promise<{ packed: Packed[]; leftOut: string[]; uploadWarnings: string[]; rules: string[] }> {
-    const { node } = this.#options
-    const names = steps.map((step) => step.name)
-    const { packDirectory } = await import('../../files/archive/pack.ts')
-    const into = join(this.root, name, '.packed')
-    const leftOut = new Set<string>()
-    const warnings = new Set<string>()
-    const packed: Packed[] = []
-    const rules: string[] = []
-    const jobs: Array<(typeof steps)[number]['job']> = []
-    try {
-      for (const { dir, without = [], ...step } of steps) {
-        const job = withOrigin(
-          node,
-          this.withPins(name, await pinJob(node, withListingsOf(step.job, jobs), names)),
-          dir
-        )
-        jobs.push(job)
-        const sources = await sourcesOf(step, resultPaths(output, steps))
-        if (sources.length > 0) await addDigests(sources, await this.#maps(name).lastSources(step.name))
-        const limits = {
-          maxBytes: this.#options.maxArchiveBytes(),
-          // Each provider gets only the files of its own pieces.
-          without: [...without, ...(await filesBeside(job)), output, ...filesOfPieces(sources, job.command, step.env)]
-        }
-        const {
-          file,
-          sha256: archive,
-          leftOut: left,
-          uploadWarnings = []
-        } = await packDirectory(dir, { ...limits, into })
-        // The results of other steps do not exist yet. Their rules are added when this one starts.
-        const data = (job.data ?? []).filter(({ path = '' }) => !names.includes(jobInAddress(path) ?? ''))
-        const origin = { ...job.origin, paths: filesOf(sources) }
-        rules.push(...(await node.datasetRules.check({ ...job, data, origin }, file)).restrictedBy)
-        await makeFolder(join(this.root, name, 'programs'), 0o700)
-        await moveIntoPlace(file, this.#archive(name, archive))
-        for (const one of [...left, ...(await outputNote(dir, output))]) leftOut.add(one)
-        for (const one of uploadWarnings) warnings.add(one)
-        const { env, map } = step
-        const given = [...Object.values(env), ...(map?.inputs ?? [])]
-        const otherCommands = steps.map((other) => other.job.command)
-        const program = { dir, command: job.command, given, inputs: inputFiles(sources), pipelineFile, otherCommands }
-        const code = await digestOfCode(
-          { ...program, setup: job.setup, project: job.project },
-          this.#archive(name, archive),
-          limits.without
-        )
-        const contents = await contentsOf(node, job, names)
-        const key = identityOf({ job, contents, env, code }, ...(map === undefined ? [] : [map, contentText(sources)]))
-        packed.push({ ...step, job, archive, code, contents, key })
+  async #pack(submission: StepsSubmission): Promise<PackedPipeline> {
+    const { node, maxArchiveBytes } = this.#options
+    const { name } = submission
+    const steps = submission.steps.map((step) => ({
+      ...step,
+      job: withOrigin(node, this.withPins(name, step.job), step.dir)
+    }))
+    return await packPipeline(
+      { ...submission, steps },
+      {
+        node,
+        maps: this.#maps(name),
+        programs: this.#programs(name),
+        into: join(this.root, name, '.packed'),
+        maxBytes: maxArchiveBytes()
       }
-    } finally {
-      await rm(into, { recursive: true, force: true })
-    }
-    const keys = new Map<string, string>()
-    for (const { step, after } of ordered(packed))
-      keys.set(step.name, after.length === 0 ? step.key : digestOf([step.key, after.map((before) => keys.get(before))]))
-    return {
-      packed: packed.map((step) => ({ ...step, key: keys.get(step.name)! })),
-      leftOut: [...leftOut],
-      uploadWarnings: [...warnings],
-      rules
-    }
-  }
-
-  async #prune({ name, steps }: StepsSetup): Promise<void> {
-    const folder = join(this.root, name, 'programs')
-    const needed = new Set(steps.map(({ archive }) => this.#archive(name, archive)))
-    for (const file of await readdir(folder))
-      if (!needed.has(join(folder, file))) await rm(join(folder, file), { recursive: true, force: true })
+    )
   }
 
   #maps(name: string): StepMaps {
@@ -302,15 +238,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     return new StepFolders(join(this.root, name), output)
   }
 
-  #archive(name: string, digest: string): string {
-    return join(this.root, name, 'programs', `${digest}.tar.zst`)
+  #programs(name: string): StepPrograms {
+    return new StepPrograms(join(this.root, name))
   }
-}
-
-/** A step that is packed, with all that decides about its result. */
-type Packed = Pick<SavedStep, 'name' | 'after' | 'job' | 'map' | 'env' | 'archive' | 'key' | 'code' | 'contents'>
-
-/** Each step comes after those that it needs. */
-function ordered(steps: readonly Packed[]): Array<{ step: Packed; after: string[] }> {
-  return inOrder(steps.map((step) => ({ step, name: step.name, after: stepsBefore(step, steps) })))
 }

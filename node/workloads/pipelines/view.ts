@@ -24,6 +24,7 @@ export function viewOf(
       ...{ name: step.name, phase, ...given({ provider, output: step.output, startedAt, endedAt, pieces }) },
       ...given({ job: jobId, provider: view && providerOf(view), unreachableSinceAt: view?.unreachableSinceAt }),
       after: [...new Set([...step.after, ...readBy(step)])],
+      ...given({ waitsFor: view?.waitsFor }),
       doing: view?.phase ?? '',
       reason: waitingText(step.job, view, jobs) || reason,
       ...(map === undefined ? {} : { map: maps.nameOf(step.name), ...running(maps.viewOf(step.name)) })

@@ -279,7 +279,7 @@ test('replicas that start later get the same commit of a model, and the same ima
   await until(services, (view) => readyCount(view) === 2)
   const pinned = { name: 'model', path: `hf:a/b@${'c0'.repeat(20)}` }
   for (const submission of node.submitted) {
-    t.deepEqual(submission.data, [pinned, { name: 'other' }])
+    t.deepEqual(submission.data, [pinned, { name: 'other', listing: 'c0'.repeat(32) }])
     t.is(submission.image, `vllm@sha256:${'c0'.repeat(32)}`)
     t.is(submission.apt, `git@${'c0'.repeat(32)}`)
   }

@@ -1,14 +1,16 @@
 /** All services of this node: starts, changes, shows and stops them, and has one address for all. */
 import { randomUUID } from 'node:crypto'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { replicasDir } from '../../core/config/paths.ts'
 import { isOwnerOnly } from '../../core/disk/recoveries.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
+import { pinJob, type PinningNode, withRequirementsText } from '../../jobs/snapshot.ts'
 import { checkTrainingPrivacy } from './training-privacy.ts'
 import type { WorkloadFolder } from '../base/workload-folder.ts'
 import { Workloads } from '../base/workloads.ts'
 import { WorkloadError } from '../base/errors.ts'
-import { filesBeside, type PinningNode, withListingsOf, withPinnedNames } from '../base/program-job.ts'
+import { filesBeside, withListingsOf } from '../base/program-job.ts'
 import { type Access, type Listener, ServiceAddress } from './address.ts'
 import { JoinedServices } from './joined-services.ts'
 import type { JoinedView } from './joined.ts'
@@ -16,7 +18,14 @@ import type { ReplicaNode } from '../base/replicas/replica.ts'
 import { Service } from './service.ts'
 import { Sharing } from './sharing.ts'
 import { ShownBatches } from './shown-batches.ts'
-import type { BatchView, ServiceChange, ServicePlan, ServiceSetup, ServiceView } from './setup.ts'
+import {
+  baseOf,
+  type BatchView,
+  type ServiceChange,
+  type ServicePlan,
+  type ServiceSetup,
+  type ServiceView
+} from './setup.ts'
 import type { Served } from './gateway/target.ts'
 import { checkPrivacyKept, restrictions, withOrigin, type RulesNode } from '../base/privacy.ts'
 
@@ -122,7 +131,9 @@ export class Services extends Workloads<Service, ServiceSetup> {
       const message = `a service ${name} already exists and does not serve ${namedAfter}: add --name with another name to start a second one, or with this name to update it`
       throw new WorkloadError('service', 'NAME_TAKEN', message)
     }
-    const asked = await this.#pinned(plan, dir)
+    // An update resolves names anew, and a rollback needs the earlier commits.
+    const job = this.withPins(name, await withRequirementsText(plan.job), `hub-pins-${randomUUID()}.json`)
+    const asked = { ...plan, job: withOrigin(this.#options.node, job, dir) }
     if (known !== undefined) {
       checkPrivacyKept('service', name, asked.job, [known.setup.job])
       checkTrainingPrivacy(asked, known.setup, this.#options.node.jobs())
@@ -136,23 +147,26 @@ export class Services extends Workloads<Service, ServiceSetup> {
     }
     let rules: string[] = []
     const { leftOut, uploadWarnings } = await folder.pack(dir, limits, async ({ file: archive }) => {
-      rules = (await this.#options.node.datasetRules.check(asked.job, archive)).restrictedBy
-      if (known !== undefined) return await known.replace(() => asked, { archive, env })
-      const setup = { ...asked, generation: 1, openedAt: Date.now() }
+      const pinned = await this.#pinned(asked)
+      rules = (await this.#options.node.datasetRules.check(pinned.job, archive)).restrictedBy
+      if (known !== undefined) return await known.replace(() => pinned, { archive, env })
+      const setup = { ...pinned, generation: 1, openedAt: Date.now() }
       await folder.save(setup, { archive, env })
       this.#start(folder, setup, true)
     })
     return { ...(await this.view(name)), uploadWarnings, leftOut, ...restrictions(rules) }
   }
 
-  /** Pins the models, the image and the packages, so that later replicas get the same. @throws SwarmError */
-  async #pinned(plan: ServicePlan & { name: string }, dir: string): Promise<typeof plan> {
+  /** Pins what later replicas and fine-tuning jobs get. @throws SwarmError */
+  async #pinned<Plan extends ServicePlan>(plan: Plan): Promise<Plan> {
     const { node } = this.#options
-    // An update resolves names anew, and a rollback needs the earlier commits.
-    const job = this.withPins(plan.name, await withPinnedNames(node, plan.job), `hub-pins-${randomUUID()}.json`)
+    const { tuning } = plan
+    const programText = tuning?.program && (await readFile(tuning.program, 'utf8'))
+    const job = await pinJob(node, plan.job)
+    if (tuning === undefined) return { ...plan, job }
     // Adapters must be trained on the model that is served.
-    const tuning = plan.tuning && { tuning: { ...plan.tuning, job: withListingsOf(plan.tuning.job, [job]) } }
-    return { ...plan, ...tuning, job: withOrigin(node, job, dir) }
+    const training = await pinJob(node, withListingsOf(tuning.job, [job]))
+    return { ...plan, job, tuning: { ...tuning, base: baseOf(tuning), job: training, programText } }
   }
 
   async list(): Promise<ServiceList> {

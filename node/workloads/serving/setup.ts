@@ -1,4 +1,5 @@
 /** Services as a user asks for them, and as the API shows them. Times in `At` are wall clock, those in `Ms` durations. */
+import { basename } from 'node:path'
 import type * as z from 'zod'
 import type { ProgramJob } from '../base/program-job.ts'
 import type { ReplicaRange, ReplicaSetPlan, ReplicaSetSetup } from '../base/replicas/plan.ts'
@@ -68,4 +69,14 @@ export interface TuningPlan {
   job: ProgramJob
   /** Absolute path of a program that is used instead of Swarm's own. */
   program?: string | undefined
+  /** Its content when the service was submitted. Absent in services of 0.5.0, like `base`. */
+  programText?: string | undefined
+  /** `baseOf` the plan before its model was pinned. */
+  base?: string | undefined
+}
+
+/** Adapters only fit the model for which they were trained. */
+export function baseOf({ model, job, base }: TuningPlan): string {
+  const set = job.data?.find(({ name }) => name === model)
+  return base ?? `${model} ${set?.path === undefined ? '' : basename(set.path)}`
 }

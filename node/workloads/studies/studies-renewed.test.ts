@@ -61,18 +61,27 @@ test('new trials of a running study use changed files if it is submitted again, 
   t.is((await studies.begin(submission())).note, '')
   writeFileSync(join(dir, 'trial.py'), 'print(2)\n')
   const asked = submission()
-  const job = { ...asked.job, data: [{ name: 'corpus', path: '/corpus' }], requirements: '/needs.txt' }
+  const requirements = join(dir, '..', 'needs.txt')
+  writeFileSync(requirements, 'six')
+  const job = { ...asked.job, data: [{ name: 'corpus', path: '/corpus' }], requirements }
+  let listing = 'first'
+  Object.assign(node, { data: { pinFiles: async () => listing } })
   const renewed = await studies.begin({ ...asked, job })
   t.regex(renewed.note, /^from trial \d+ on with the changed program directory, data, requirements$/)
+  listing = 'second'
+  writeFileSync(requirements, 'idna')
   isHeld = false
   const { trials } = await until(studies, isOver)
   t.is(trials.length, 12)
   t.is(node.submitted.length, 12, 'none twice')
   t.deepEqual([programs[0], programs.at(-1)], ['print(1)\n', 'print(2)\n'])
-  t.like(node.submitted.at(-1), { data: job.data, requirements: job.requirements })
+  t.like(node.submitted.at(-1), { data: [{ listing: 'first' }], requirementsText: 'six' })
   writeFileSync(join(dir, 'trial.py'), 'print(3)\n')
   t.is((await studies.resume('digits')).note, renewed.note)
-  t.is((await studies.begin({ ...submission({ trials: 3 }), job })).wanted, 12, 'trials that exist stay')
+  writeFileSync(join(dir, 'trial.py'), 'print(2)\n')
+  const again = await studies.begin({ ...submission({ trials: 3 }), job })
+  t.is(again.wanted, 12, 'trials that exist stay')
+  t.regex(again.note, /with the changed data, requirements$/)
 })
 
 test('a grid has at most as many trials as points', async (t) => {

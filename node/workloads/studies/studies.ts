@@ -2,10 +2,11 @@
 import { join } from 'node:path'
 import { makeResultFolder } from '../../core/disk/folder.ts'
 import type { PackedProgram } from '../base/workload-folder.ts'
-import { filesBeside, type ProgramJob, withoutPacking, withPinnedNames } from '../base/program-job.ts'
+import { filesBeside, type ProgramJob, withoutPacking } from '../base/program-job.ts'
 import { outputNote } from '../base/output-note.ts'
 import { Runs } from '../base/runs.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
+import { pinJob, withRequirementsText } from '../../jobs/snapshot.ts'
 import type { StudyRun, StudyRunOptions, StudyStart } from './study-run.ts'
 import type { StudySetup, StudyView } from './view.ts'
 import { checkPrivacyKept, mayBeStricter, restrictions, withOrigin } from '../base/privacy.ts'
@@ -57,8 +58,8 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
     return await this.take(submission.name, async () => {
       const { dir, without = [], env, ...given } = submission
       const { node } = this.#options
-      const pinned = this.withPins(given.name, await withPinnedNames(node, given.job))
-      const asked = { ...given, job: withOrigin(node, pinned, dir) }
+      const described = this.withPins(given.name, await withRequirementsText(given.job))
+      const asked = { ...given, job: withOrigin(node, described, dir) }
       const { name, plan, job, output, reportTimeoutMs } = asked
       const folder = this.folder(name)
       const known = await folder.read()
@@ -79,18 +80,19 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
       const notes = await outputNote(dir, output)
       let rules: string[] = []
       const { leftOut, uploadWarnings } = await folder.pack(dir, limits, async ({ file: archive }) => {
-        rules = (await this.#options.node.datasetRules.check(job, archive)).restrictedBy
+        const pinned = await pinJob(node, job)
+        rules = (await node.datasetRules.check(pinned, archive)).restrictedBy
         const program = { archive, env }
         if (known === undefined) {
           await makeResultFolder(output)
-          const setup = { ...asked, openedAt: Date.now() }
+          const setup = { ...asked, job: pinned, openedAt: Date.now() }
           await folder.save(setup, program)
           this.#start(await this.#runOf(setup))
         } else {
           const { digestOfContent } = await import('../../files/archive/content-digest.ts')
           const hasOtherFiles = (await digestOfContent(folder.archive)) !== (await digestOfContent(archive))
-          const changed = changes(known.job, job, hasOtherFiles)
-          await this.#continue({ ...known, plan, job, reportTimeoutMs }, program, changed)
+          const changed = changes(known.job, pinned, hasOtherFiles)
+          await this.#continue({ ...known, plan, job: pinned, reportTimeoutMs }, program, changed)
         }
       })
       return { ...(await this.view(name)), uploadWarnings, leftOut: [...leftOut, ...notes], ...restrictions(rules) }
@@ -181,19 +183,17 @@ function shouldRetry({ end, view: { trials, best } }: StudyRun, isChanged: boole
   return end === 'failed' || (isChanged && best === undefined && trials.some(({ phase }) => phase === 'failed'))
 }
 
-/** What may differ between new trials and earlier ones, in words. */
-const RENEWABLE = {
-  data: 'data',
-  requirements: 'requirements',
-  image: 'image',
-  apt: 'packages',
-  setup: 'setup script'
-} as const
-
 /** Names what differs between new trials and earlier ones. */
 function changes(known: ProgramJob, asked: ProgramJob, isOtherFolder: boolean): string[] {
-  const textOf = (part: unknown): string => JSON.stringify(part ?? [])
-  const names = Object.keys(RENEWABLE) as Array<keyof typeof RENEWABLE>
-  const changed = names.filter((name) => textOf(known[name]) !== textOf(asked[name]))
-  return [...(isOtherFolder ? ['program directory'] : []), ...changed.map((name) => RENEWABLE[name])]
+  // Studies of 0.5.0 pinned neither local datasets nor the requirements file, so only their paths can be compared.
+  const partsOf = ({ data = [], requirements, requirementsText, image, apt, setup }: ProgramJob) => ({
+    data: data.map(({ listing, ...set }, at) => (known.data?.[at]?.listing === undefined ? set : [set.name, listing])),
+    requirements: known.requirementsText === undefined ? requirements : requirementsText,
+    image,
+    packages: apt,
+    'setup script': setup
+  })
+  const before: Record<string, unknown> = partsOf(known)
+  const changed = Object.entries(partsOf(asked)).filter(([name, part]) => contentOf(part) !== contentOf(before[name]))
+  return [...(isOtherFolder ? ['program directory'] : []), ...changed.map(([name]) => name)]
 }

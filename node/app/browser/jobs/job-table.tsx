@@ -1,4 +1,5 @@
 /** Jobs as rows: what runs where, how far it is, and why it failed. */
+import { waitsForText } from '../../../core/text/waits-for.ts'
 import type { JSX } from 'preact'
 import type { JobView } from '../../../jobs/job.ts'
 import { scalarsText } from '../../format/scalars.ts'
@@ -71,6 +72,7 @@ function stateText(job: JobView): string {
   const failure = failureOf(job)
   if (failure !== undefined) return outcomeText(job, failure)
   if (phase === 'ended') return ''
+  if (job.waitsFor !== undefined) return waitsForText(job.waitsFor)
   return waiting?.why ?? preparing ?? (progress ? metricsText(progress) : scalarsText(scalars, SHOWN_SCALARS))
 }
 

@@ -1,4 +1,5 @@
 /** Why no provider takes a job, and what would change that. */
+import { waitsForText } from '../../../core/text/waits-for.ts'
 import type { JSX } from 'preact'
 import { obstacleIn } from '../../../../protocol/requester/payment/obstacles.ts'
 import { funnelAdvice, poolProblemLines, refusalLines } from '../../job-text/refusals.ts'
@@ -21,6 +22,12 @@ const REMEDIES: Readonly<Record<string, [text: string, flags: Record<string, str
 export function Nobody({ view }: { view: JobView }): JSX.Element | null {
   const { funnel, outcome, phase, nodes, job, waiting } = view
   if (outcome?.cause !== 'no-provider' && waiting === undefined && phase !== 'waiting') return null
+  if (view.waitsFor !== undefined)
+    return (
+      <Card title="Waiting for other jobs">
+        <p>{capitalised(waitsForText(view.waitsFor))}</p>
+      </Card>
+    )
   if (isPoolStarting(waiting))
     return (
       <Card title="Waiting for a pool">

@@ -125,9 +125,10 @@ async function askFor(client: ApiClient, query: JobQuery, limit: number): Promis
 
 /** A job's phase or, after its end, the cause of the end. */
 export function stateOf({ colors }: Pick<Sink, 'colors'>, view: JobView): string {
-  const { phase, outcome, held, unreachableSinceAt } = view
+  const { phase, outcome, held, unreachableSinceAt, waitsFor } = view
   if (isDryRun(view)) return 'dry run'
   if (unreachableSinceAt !== undefined) return colors.yellow(unreachableText(unreachableSinceAt))
+  if (waitsFor !== undefined) return colors.cyan(`waiting for ${waitsFor.map(({ name }) => plain(name)).join(', ')}`)
   if (held !== undefined) return colors.red('failed, sandbox kept')
   if (phase !== 'ended' || outcome === undefined) return colors.cyan(phase)
   const { cause, exitCode } = outcome

@@ -1,4 +1,5 @@
 /** `swarm job show JOB`: prints everything that is known about a job. */
+import { awaitedText } from '../../../core/text/waits-for.ts'
 import { answer } from '../../http/client.ts'
 import type { ReceiptJson } from '../../schema/receipts.ts'
 import type { LogEvent } from '../../../core/events/events.ts'
@@ -123,7 +124,9 @@ function summary(sink: Sink, { view, receipts, events, idle }: Story, flags: str
         ? ''
         : `${dateTime(endedAt)}${startedAt === undefined ? '' : `  (ran ${duration(endedAt - startedAt)})`}`,
     attempt: `${view.attempt}${restarts(events)}`,
-    'waiting for': view.waiting === undefined ? '' : waitingText(view.waiting, Date.now()),
+    'waiting for':
+      view.waiting === undefined ? plain(awaitedText(view.waitsFor ?? [])) : waitingText(view.waiting, Date.now()),
+    'left out': (view.leftOut ?? []).map(plain).join('\n'),
     reported: lastReport(view, events),
     attached: attachments(view, events),
     waits: idle === undefined ? '' : sink.colors.yellow(idleText(idle, (peer) => nameOf(view, peer))),

@@ -6,6 +6,7 @@ import { plain } from '../../format/text.ts'
 import { duration } from '../../format/units.ts'
 import type { Sink } from '../../terminal/output.ts'
 import { shortPath } from '../../job-text/summary.ts'
+import { waitsForText } from '../../../core/text/waits-for.ts'
 import { unreachableText } from '../../../core/text/unreachable.ts'
 
 /** All steps in a table, in the order of their file. */
@@ -32,10 +33,11 @@ const DOING: Readonly<Record<string, string>> = {
 }
 
 /** `running`, `looking for a provider`, `failed: exit code 1` */
-export function stateText({ phase, doing, reason, unreachableSinceAt }: StepView): string {
+export function stateText({ phase, doing, reason, unreachableSinceAt, waitsFor }: StepView): string {
   if (unreachableSinceAt !== undefined) return unreachableText(unreachableSinceAt)
   const why = reason === '' ? '' : `: ${plain(reason)}`
   if (phase !== StepPhase.running) return `${phase}${why}`
+  if (waitsFor !== undefined) return plain(waitsForText(waitsFor))
   return `${DOING[doing] ?? 'starting'}${doing === 'waiting' ? why : ''}`
 }
 
@@ -74,7 +76,7 @@ export function summary(sink: Sink, view: StepsView): string {
 }
 
 /** Lines without a terminal tell of these. A step passes through all others within seconds. */
-const TOLD = /^(running|unreachable|waiting for a provider|done|failed|skipped|stopped)/
+const TOLD = /^(running|unreachable|waiting for |done|failed|skipped|stopped)/
 
 /**
  * One line for each step that is in another state than was told before, and one for a new note.

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { Trail } from '../../audit/trail.ts'
 import { type PeerState, withoutVolatile } from '../../../../protocol/peer.ts'
 import { DataLibrary } from '../../../files/data/library.ts'
+import { PinnedSets } from '../../../files/data/pinned-sets.ts'
 import { OwnSets, type OwnSetsOptions } from '../../../files/data/own-sets.ts'
 import { Images } from '../../../files/images/images.ts'
 import { DebianPackages } from '../../../files/debian/debian-packages.ts'
@@ -55,11 +56,13 @@ export async function openRecords(
     onWait: (reason) => events.emit({ event: 'submission:waiting', reason })
   })
   cleanup.defer(() => buckets.close())
+  const pinnedSets = new PinnedSets(library, join(config.dataDir, 'dataset-listings'))
   /** Datasets of this node's own jobs. */
   const ownSets = new OwnSets({
     library,
     models,
     buckets,
+    pinnedSets,
     keptSource,
     dataOf: (job) => files.get(job)?.data,
     onChanged: (file) => events.emit({ event: 'data:changed', file })
@@ -118,7 +121,20 @@ export async function openRecords(
   cleanup.defer(events.subscribe((event) => links.onEvent(event)))
   const jobs = { trail, links, files, history, endedJobs, hosted, contacted, passedBy, claims }
   return {
-    records: { ...jobs, blobs, receipts, library, models, buckets, ownSets, images, packages, ownImages, machine },
+    records: {
+      ...jobs,
+      blobs,
+      receipts,
+      library,
+      models,
+      buckets,
+      pinnedSets,
+      ownSets,
+      images,
+      packages,
+      ownImages,
+      machine
+    },
     state
   }
 }

@@ -88,7 +88,9 @@ export class DatasetGuard implements DatasetRules {
     if (set === undefined) return []
     await lineage.trackEarlier(set)
     const wider: WiderJob[] = []
-    for (const { job, name: jobName } of node.jobs().filter(({ phase }) => phase !== JobPhase.ended)) {
+    // A job that waits for others gets the rules when it is offered.
+    const offered = node.jobs().filter(({ phase, waitsFor }) => phase !== JobPhase.ended && waitsFor === undefined)
+    for (const { job, name: jobName } of offered) {
       const record = parts.files.get(job)
       const use = record && (await lineage.datasetsOfJob(record)).find((one) => one.name === name)
       if (use === undefined) continue

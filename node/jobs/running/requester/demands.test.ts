@@ -6,6 +6,7 @@ import type { GpuRequest } from '../../../../protocol/messages/messages.ts'
 import type { PinnedImage } from '../../../files/images/images.ts'
 import type { JobSubmission } from '../../job.ts'
 import { needs } from '../_network.ts'
+import { withRequirementsText } from '../../snapshot.ts'
 import { demandsOf, packCandidates } from './demands.ts'
 import { rejectAlpineForGpuJob } from './image-demands.ts'
 
@@ -15,7 +16,7 @@ async function demands(t: ExecutionContext, asked: Partial<JobSubmission>, image
   const into = mkdtempSync(join(tmpdir(), 'swarm-demands-'))
   t.teardown(() => rmSync(into, { recursive: true, force: true }))
   const submission = { name: 'x', needs, command: ['python'], env: {}, source: { dir: '' }, ...asked } as JobSubmission
-  const candidates = await packCandidates(submission, into)
+  const candidates = await packCandidates(await withRequirementsText(submission), into)
   const texts = candidates.map(({ packed }) => (packed === undefined ? undefined : readFileSync(packed.file, 'utf8')))
   return { all: demandsOf(submission, { archive, data: [], image, candidates }, 'me'), texts, into }
 }

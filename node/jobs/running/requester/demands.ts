@@ -19,7 +19,6 @@ import { LayerError, LayerErrorCode } from '../../../lease/environment/errors.ts
 import { type CudaNeed, cudaNeed, cudaReason, withCuda } from '../../../lease/environment/packages/cuda.ts'
 import { cudaOfIndex, takeIndexes } from '../../../lease/environment/packages/indexes.ts'
 import { markedRayless } from '../../../lease/environment/packages/ray-use.ts'
-import { readRequirementsFile } from '../../../lease/environment/packages/requirements-file.ts'
 import { parseRequirements, pinnedRay } from '../../../lease/environment/packages/requirements.ts'
 import { parseVolumes } from '../../../lease/volumes/spec.ts'
 import { takeSendLines } from '../../../lease/environment/packages/supplied.ts'
@@ -62,16 +61,16 @@ export interface Candidate {
  * @throws LayerError requirements, with the file or the line
  */
 export async function packCandidates(
-  { needs, requirements, packages }: Pick<JobSubmission, 'needs' | 'requirements' | 'packages'>,
+  { needs, requirementsText, packages }: Pick<JobSubmission, 'needs' | 'requirementsText' | 'packages'>,
   into: string,
   secret?: Uint8Array
 ): Promise<[Candidate, ...Candidate[]]> {
-  if (requirements !== undefined && packages?.conda !== undefined)
+  if (requirementsText !== undefined && packages?.conda !== undefined)
     throw new LayerError(
       LayerErrorCode.requirements,
       'a job cannot have both a requirements file and a conda environment'
     )
-  const named = requirements === undefined ? '' : await readRequirementsFile(requirements)
+  const named = requirementsText ?? ''
   const { text = '', python, otherPythons = [], raylessImports } = packages ?? {}
   const all = text === '' ? named : withWish(named, takeSendLines(text).text)
   const marked = raylessImports === undefined || needs.ray !== '' ? all : markedRayless(all, raylessImports)

@@ -1,29 +1,31 @@
 /** Jobs that another one waits for, or whose results it reads as a dataset: `--data prep=job:prepare`. */
 import { readdir } from 'node:fs/promises'
 import { basename } from 'node:path'
+import type { AwaitedJob } from '../../../../protocol/job-spec.ts'
 import { EndCause, type JobId } from '../../../../protocol/messages/messages.ts'
 import { JOB_PATTERN } from '../../../../protocol/messages/shape.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
-import { jobInAddress } from '../../../files/data/address.ts'
+import { isPlace, jobAddress, jobInAddress } from '../../../files/data/address.ts'
 import { DataError, DataErrorCode } from '../../../files/data/errors.ts'
+import { type DataLibrary, isBelow } from '../../../files/data/library.ts'
 import type { RequestedData } from '../../../files/data/own-sets.ts'
 import { leftOutOfResult } from '../../../files/data/result-notes.ts'
 import { type JobRecord, LOG_NAME, onlyInBucket } from '../../../files/transfer/job-files.ts'
 import { JobPhase, type JobPage, type JobQuery, type JobSubmission, type JobView } from '../../job.ts'
 import { endDetail } from '../../job-end.ts'
+import { jobNamed } from '../../snapshot.ts'
 import type { History } from '../../history/history.ts'
 import { lostOutputs } from './results/lost-outputs.ts'
 import { replacedBy } from './results/replaced-download.ts'
 
 export interface EarlierJobsOptions {
   history: Pick<History, 'newestFirst'>
+  library: Pick<DataLibrary, 'path'>
   listJobs: (query: JobQuery) => Promise<JobPage>
   /** @throws NodeError unknown */
   find: (job: JobId) => Promise<{ view: JobView; record: JobRecord | undefined }>
   /** Resolves once a job has ended. */
   ended: (job: JobId, signal?: AbortSignal) => Promise<JobView>
-  /** Called with the name of a job that is waited for. */
-  onWait: (name: string) => void
   isDeletionPending?: (job: JobId) => boolean
 }
 
@@ -54,64 +56,94 @@ export class EarlierJobs {
     return (await this.#options.listJobs({ ...query, plans: false, limit: 1 })).jobs[0]?.job
   }
 
-  /** Waits for the jobs that have to succeed before this one, and finds their results. @throws NodeError, DataError */
-  async before(submission: JobSubmission, signal?: AbortSignal): Promise<JobSubmission> {
-    if (submission.dryRun !== true) for (const word of submission.after ?? []) await this.#untilUploaded(word, signal)
-    const data: RequestedData[] = []
-    for (const set of submission.data ?? []) {
+  /**
+   * Replaces the names of jobs with their ids, once. Marks the datasets that unfinished jobs may still write as pending.
+   * @throws NodeError jobUnknown
+   */
+  async resolve(asked: JobSubmission): Promise<{ submission: JobSubmission; waitsFor: AwaitedJob[] }> {
+    const node = { findNamed: async (word: string) => await this.named(word) }
+    const after: string[] = []
+    // A script can try a whole chain with --dry-run, before any of its jobs exists.
+    for (const word of asked.after ?? [])
+      after.push(asked.dryRun === true ? ((await this.named(word)) ?? word) : await jobNamed(node, word))
+    const sets: RequestedData[] = []
+    for (const set of asked.data ?? []) {
       const word = jobInAddress(set.path ?? '')
-      data.push(word === undefined ? set : { name: set.name, ...(await this.#resultOf(word, signal)) })
+      sets.push(word === undefined ? set : { ...set, path: jobAddress(await jobNamed(node, word)) })
     }
-    const jobs = [...(submission.origin?.jobs ?? []), ...data.flatMap(({ from }) => from ?? [])]
-    return { ...submission, data, ...(jobs.length === 0 ? {} : { origin: { ...submission.origin, jobs } }) }
+    const read = sets.flatMap(({ path = '' }) => jobInAddress(path) ?? [])
+    const unfinished = await this.#unfinished([...(asked.dryRun === true ? [] : after), ...read])
+    const outputs = await this.#outputsOf(unfinished)
+    const data = sets.map((set) =>
+      mayBeWritten(set.path ?? this.#options.library.path(set.name), unfinished, outputs)
+        ? { ...set, isPending: true as const }
+        : set
+    )
+    const jobs = [...(asked.origin?.jobs ?? []), ...read]
+    return {
+      submission: { ...asked, after, data, ...(jobs.length > 0 && { origin: { ...asked.origin, jobs } }) },
+      waitsFor: unfinished.map(({ job, name }) => ({ job, name }))
+    }
   }
 
-  /** The next job may read the bucket, and would find older objects there. */
-  async #untilUploaded(word: string, signal: AbortSignal | undefined): Promise<void> {
-    const job = await this.#untilDone(word, signal)
-    const { upload } = (await this.#options.find(job)).record ?? {}
-    if (upload?.problem !== undefined)
+  async #unfinished(jobs: readonly JobId[]): Promise<JobView[]> {
+    const found = await Promise.all([...new Set(jobs)].map(async (job) => await this.#options.find(job)))
+    return found.map(({ view }) => view).filter(({ phase }) => phase !== JobPhase.ended)
+  }
+
+  /** The result directories of these jobs, and of those that they wait for. */
+  async #outputsOf(views: readonly JobView[]): Promise<string[]> {
+    const outputs = new Map(views.map((view) => [view.job, view]))
+    // The map grows while it is read.
+    for (const { waitsFor = [] } of outputs.values())
+      for (const view of await this.#unfinished(waitsFor.map(({ job }) => job))) outputs.set(view.job, view)
+    return [...outputs.values()].map(({ output }) => output)
+  }
+
+  /** Checks the jobs of a resolved submission that have ended, and finds their results. @throws NodeError, DataError */
+  async withResults(submission: JobSubmission): Promise<JobSubmission> {
+    if (submission.dryRun !== true) for (const job of submission.after ?? []) await this.#checkIfEnded(job)
+    const data: RequestedData[] = []
+    for (const set of submission.data ?? []) {
+      const job = set.isPending === true ? undefined : jobInAddress(set.path ?? '')
+      data.push(job === undefined ? set : { name: set.name, listing: set.listing, ...(await this.#resultOf(job)) })
+    }
+    return { ...submission, data }
+  }
+
+  /** @throws NodeError earlierFailed */
+  async untilSucceeded(job: JobId, signal: AbortSignal): Promise<void> {
+    checkSucceeded(await this.#options.ended(job, signal))
+  }
+
+  async #checkIfEnded(job: JobId): Promise<void> {
+    const { view, record } = await this.#options.find(job)
+    if (view.phase !== JobPhase.ended) return
+    checkSucceeded(view)
+    // The next job may read the bucket, and would find older objects there.
+    if (record?.upload?.problem !== undefined)
       throw new NodeError(
         NodeErrorCode.earlierFailed,
-        `this job will not start, because the result of ${word} was not uploaded; see \`swarm job result ${job}\``
+        `this job will not start, because the result of ${view.name} was not uploaded; see \`swarm job result ${job}\``
       )
   }
 
-  async #untilDone(word: string, signal: AbortSignal | undefined): Promise<JobId> {
-    const job = await this.named(word)
-    if (job === undefined)
-      throw new NodeError(NodeErrorCode.jobUnknown, `this node has no job ${word}; \`swarm job list\` shows its jobs`)
-    const { find, ended, onWait } = this.#options
-    let { view } = await find(job)
-    if (view.phase !== JobPhase.ended) {
-      onWait(word)
-      view = await ended(job, signal)
-    }
-    const { outcome } = view
-    if (outcome?.cause === EndCause.succeeded) return job
-    const why = outcome === undefined ? '' : `: ${endDetail(outcome)}`
-    throw new NodeError(
-      NodeErrorCode.earlierFailed,
-      `this job will not start, because ${word} did not succeed${why}; rerun that job, for example with \`swarm job again ${job}\``
-    )
-  }
-
   /** Where the result of a job is: with its provider, on this disk, or at both places. */
-  async #resultOf(word: string, signal: AbortSignal | undefined): Promise<Omit<RequestedData, 'name'>> {
-    const job = await this.#untilDone(word, signal)
+  async #resultOf(job: JobId): Promise<Omit<RequestedData, 'name'>> {
     const { view, record } = await this.#options.find(job)
+    checkSucceeded(view)
     const url = onlyInBucket(record)
     if (url !== undefined)
       throw new DataError(
         DataErrorCode.missing,
-        `the result of ${word} was uploaded directly to its bucket: use --after ${job} --data NAME=${url}`
+        `the result of ${view.name} was uploaded directly to its bucket: use --after ${job} --data NAME=${url}`
       )
     const rows = record?.unpacked ?? []
     const [first, ...others] = rows
     const absent = rows.find(({ missing }) => missing) ?? lostOutputs(view, view.outcome, rows)[0]
     if (record === undefined || first === undefined || absent !== undefined) {
       const why = absent === undefined ? '' : ` (${absent.reason})`
-      throw new DataError(DataErrorCode.missing, `no result was received from job ${word}${why}: run it again`)
+      throw new DataError(DataErrorCode.missing, `no result was received from job ${view.name}${why}: run it again`)
     }
     const later = await replacedBy(
       this.#options.history,
@@ -132,6 +164,24 @@ export class EarlierJobs {
       ...(kept === undefined ? {} : { kept: { ...kept, peer } })
     }
   }
+}
+
+/** @throws NodeError earlierFailed */
+function checkSucceeded({ job, name, outcome }: JobView): void {
+  if (outcome?.cause === EndCause.succeeded) return
+  const why = outcome === undefined ? '' : `: ${endDetail(outcome)}`
+  throw new NodeError(
+    NodeErrorCode.earlierFailed,
+    `this job will not start, because ${name} did not succeed${why}; rerun that job, for example with \`swarm job again ${job}\``
+  )
+}
+
+/** Any job can write to a bucket or a hub, but on this machine only to its result directory. */
+function mayBeWritten(path: string, jobs: readonly JobView[], outputs: readonly string[]): boolean {
+  if (jobs.length === 0) return false
+  const from = jobInAddress(path)
+  if (from !== undefined) return jobs.some(({ job }) => job === from)
+  return !isPlace(path) || outputs.some((output) => isBelow(path, output) || isBelow(output, path))
 }
 
 function downloadAgain(job: JobId): string {

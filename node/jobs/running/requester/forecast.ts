@@ -1,4 +1,5 @@
 /** Estimates a job's start and run time from earlier runs, before there are any bids. */
+import { queuedAt } from '../../../../protocol/requester/job.ts'
 import { transferMs } from '../../../../protocol/market/ranker.ts'
 import { expectedRun, type RunTime } from '../../../../protocol/market/run-time.ts'
 import { learnSpeeds, type SeenRun } from '../../../../protocol/market/speeds.ts'
@@ -14,7 +15,7 @@ const STARTS = 15
 /** @param jobs the newest first @param runs the speeds measured in them */
 export function forecastOf(
   intended: IntendedRun,
-  jobs: readonly Pick<JobView, 'job' | 'command' | 'submittedAt' | 'startedAt'>[],
+  jobs: readonly Pick<JobView, 'job' | 'command' | 'submittedAt' | 'readyAt' | 'startedAt'>[],
   runs: ReadonlyMap<JobId, SeenRun>
 ): Forecast {
   const program = programOf(intended.command)
@@ -37,8 +38,8 @@ function programOf(command: readonly string[]): string {
 }
 
 /** The median, since some jobs were queued. */
-function medianStart(jobs: readonly Pick<JobView, 'submittedAt' | 'startedAt'>[]): number | undefined {
-  const starts = jobs.flatMap(({ submittedAt, startedAt }) => (startedAt === undefined ? [] : startedAt - submittedAt))
+function medianStart(jobs: readonly Pick<JobView, 'submittedAt' | 'readyAt' | 'startedAt'>[]): number | undefined {
+  const starts = jobs.flatMap((job) => (job.startedAt === undefined ? [] : job.startedAt - queuedAt(job)))
   const newest = starts.slice(0, STARTS).sort((a, b) => a - b)
   return newest[newest.length >> 1]
 }

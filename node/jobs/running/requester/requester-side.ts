@@ -2,9 +2,10 @@
 import type { Duplex } from 'node:stream'
 import { ownValue } from '../../../../protocol/own-value.ts'
 import type { JobId, PeerId, Requirements } from '../../../../protocol/messages/messages.ts'
-import type { AudienceRule } from '../../../../protocol/job-spec.ts'
+import type { AudienceRule, JobSpec } from '../../../../protocol/job-spec.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
+import type { DataNode } from '../../../files/data/data-node.ts'
 import * as Job from '../../job.ts'
 import type { ProviderQueryResult } from '../../node.ts'
 import { packageChanges } from '../../package-changes.ts'
@@ -19,19 +20,19 @@ import { openNotebook } from './notebook.ts'
 import type { NodeParts } from '../parts.ts'
 import { attachTo, JobPorts } from './ports.ts'
 import { memberToReplace } from './replacement.ts'
-import { EarlierJobs, leftOutOfResults } from './earlier-jobs.ts'
+import { EarlierJobs } from './earlier-jobs.ts'
 import { findProviders, type ProviderSearch } from './provider-search.ts'
 import { reportPastFailures } from './past-failures.ts'
 import { jobResult } from './results/results.ts'
 import { trackStoredResult } from './results/stored-result.ts'
 import { type FoundJob, jobEventHistory } from './event-history.ts'
-import { packJob } from './submit.ts'
+import { Submitter } from './submitter.ts'
 import { jobView, jobViews } from '../views.ts'
 import type { DatasetRules } from '../../dataset-rules.ts'
 import { DatasetGuard } from './dataset-guard.ts'
 import { Lineage } from './lineage.ts'
 import { rulesOf } from '../../../../protocol/requester/state.ts'
-import { uploadAgain, withBuckets } from './buckets.ts'
+import { uploadAgain } from './buckets.ts'
 
 /** Orders phases by progress. `JobPhase` lists them in order, except for `waiting`. */
 function phaseIndex(phase: Job.JobPhase): number {
@@ -43,15 +44,18 @@ const JOBS_COMPARED = 500
 
 /** Implements the job methods of `SwarmNode`. `RunningNode` adds the rest. */
 export class RequesterSide {
+  readonly data: DataNode
   readonly datasetRules: DatasetRules
   protected readonly parts: NodeParts
   readonly #pastRuns: PastRuns
   readonly #ports: JobPorts
   readonly #earlier: EarlierJobs
   readonly #lineage: Lineage
+  readonly #submitter: Submitter
 
   constructor(parts: NodeParts) {
     this.parts = parts
+    this.data = parts.data
     this.#lineage = new Lineage(parts)
     this.datasetRules = new DatasetGuard({ parts, node: this, lineage: this.#lineage, rulesOf: this.#rulesOf })
     this.#pastRuns = new PastRuns(parts.history)
@@ -62,11 +66,19 @@ export class RequesterSide {
     })
     this.#earlier = new EarlierJobs({
       history: parts.history,
+      library: parts.library,
       isDeletionPending: (job) => this.parts.trail.pending.has(job),
       listJobs: async (query) => await this.listJobs(query),
       find: async (job) => await this.#find(job),
-      ended: async (job, signal) => await this.wait(job, signal === undefined ? {} : { signal }),
-      onWait: (name) => parts.events.emit({ event: 'submission:waiting', reason: `for ${name} to finish` })
+      ended: async (job, signal) => await this.wait(job, signal === undefined ? {} : { signal })
+    })
+    this.#submitter = new Submitter({
+      parts,
+      node: this,
+      earlier: this.#earlier,
+      lineage: this.#lineage,
+      rulesOf: this.#rulesOf,
+      beforeOffer: async (spec) => await this.#reportExperience(spec)
     })
     // A split's expected speed and its next attempt use the links that its members have just measured.
     const unsubscribe = parts.events.subscribe(({ event, job = '' }) => {
@@ -84,52 +96,23 @@ export class RequesterSide {
     return this.parts.interpreter.state
   }
 
-  /** @param signal aborts when the caller disconnects. The job is stopped then, because nobody learned its id. */
   async submit(asked: Job.JobSubmission, signal?: AbortSignal): Promise<Job.SubmittedJob> {
-    this.parts.stopping.signal.throwIfAborted()
-    // Reject an invalid rule before waiting for earlier jobs.
-    this.#rulesOf(asked)
-    const submission = await this.#earlier.before(await withBuckets(asked, this.parts), signal)
-    const { interpreter, files, clock, p2p } = this.parts
-    const startMono = clock.monoMs()
-    const { maxArchiveBytes } = this.#state.provider.live.settings ?? {}
-    const { config } = this.parts
-    // `swarm provider set` may have changed this setting since startup.
-    const maxArchiveMib = maxArchiveBytes === undefined ? config.maxArchiveMib : maxArchiveBytes / 2 ** 20
-    const lacking = await leftOutOfResults(submission.data)
-    const secret = this.parts.identity.privateKey.raw
-    const packing = { ...this.parts, self: p2p.self, secret, config: { maxArchiveMib }, rulesOf: this.#rulesOf }
-    const { job, trace, spec, ...packed } = await packJob(submission, { ...packing, lineage: this.#lineage }, signal)
-    Object.assign(spec, await this.parts.ownVolumes.additionsTo(spec))
-    // Skipped for restricted jobs: the lookup would reveal their requirements to DHT servers.
-    if (spec.only === undefined) await this.parts.measured.beforeJob(submission.needs, signal)
+    return await this.#submitter.submit(asked, signal)
+  }
+
+  /** To be called once the node runs. */
+  resumeDeferred(): void {
+    this.#submitter.resumeDeferred()
+  }
+
+  /** Reports what this node knows of providers, by which the protocol ranks the bids for a job. */
+  async #reportExperience({ needs, split }: JobSpec): Promise<void> {
+    const { interpreter, people } = this.parts
     await reportPastFailures(this.parts, this)
-    if (spec.needs.nodes > 1 || spec.split !== undefined) this.#reportLinks()
+    if (needs.nodes > 1 || split !== undefined) this.#reportLinks()
     interpreter.report({ type: 'pastRuns', runs: await this.#pastRuns.all(this.#state.requester) })
-    interpreter.report({ type: 'contacts', contacts: this.parts.people.contacts })
-    this.parts.stopping.signal.throwIfAborted()
-    if (signal?.aborted === true) {
-      await files.remove(job)
-      signal.throwIfAborted()
-    }
-    // The dataset rules changed during packing and have not been applied to this job, so start over.
-    if (files.get(job)?.origin?.checkedWith !== this.parts.library.version) {
-      await files.remove(job)
-      return await this.submit(asked, signal)
-    }
+    interpreter.report({ type: 'contacts', contacts: people.contacts })
     this.reportNetworkSize()
-    interpreter.input({ type: 'command', command: { type: 'submitJob', job, trace, spec } })
-    await interpreter.written()
-    if (this.#state.requester.jobs[job] === undefined) {
-      await files.remove(job)
-      throw new NodeError(NodeErrorCode.failed, "this node did not accept the job; see the node's event log")
-    }
-    if (signal?.aborted === true) {
-      await this.stop(job)
-      signal.throwIfAborted()
-    }
-    interpreter.emit({ event: 'span', step: 'offer', job, attempt: 1, startMono, ms: clock.monoMs() - startMono })
-    return { job, ...packed, archive: { ...packed.archive, leftOut: [...packed.archive.leftOut, ...lacking] } }
   }
 
   readonly #rulesOf = (job: Pick<Job.JobSubmission, 'only' | 'datasets' | 'origin'>): AudienceRule[] => {

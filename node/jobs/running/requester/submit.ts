@@ -1,26 +1,21 @@
 /** Turns a submission into a job: packs its files, gives it an id, and keeps both on this disk until it is offered. */
 import { hash, randomBytes } from 'node:crypto'
-import { copyFile, mkdtemp, rm, stat } from 'node:fs/promises'
+import { mkdtemp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { GRACE_MS, MAX_RETENTION_MS } from '../../../../protocol/limits.ts'
 import { SwarmError } from '../../../../protocol/errors.ts'
 import { jobIdOf } from '../../../../protocol/job-id.ts'
 import type { AudienceRule, Demands, JobSpec } from '../../../../protocol/job-spec.ts'
-import type { Blob, Dataset, PeerId } from '../../../../protocol/messages/messages.ts'
+import type { Dataset, PeerId } from '../../../../protocol/messages/messages.ts'
 import { given } from '../../../core/given.ts'
-import type { Config } from '../../../core/config/index.ts'
-import type { PackCache } from '../../../files/archive/pack-cache.ts'
-import type { JobData } from '../../../files/data/own-sets.ts'
 import type { PinnedImage } from '../../../files/images/images.ts'
 import {
   fullName,
-  imageFiles,
   jobImage,
   jobPackages,
   type OwnImages,
   type PinnedPackages
 } from '../../../files/images/own-images.ts'
-import { isPlace } from '../../../files/data/address.ts'
 import { isDiskFull } from '../../../core/disk/disk-space.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { checkResultFolder } from '../../../core/disk/folder.ts'
@@ -35,17 +30,15 @@ import { Inside } from '../../../lease/sandbox/spec.ts'
 import { decodeFields, encodeFields } from '../../../lease/work/private-fields.ts'
 import { archiveOwner } from '../../../files/transfer/collector.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
-import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 import { inputsOf } from './job-inputs.ts'
 import { type Lineage, originOf } from './lineage.ts'
-import { withSentSources } from './sent-sources.ts'
+import { packSource, type SourceOptions } from './source.ts'
+import { withRequirementsText } from '../../snapshot.ts'
 import { syncProblem, withSync } from '../../fields/sync.ts'
 import { pendingUpload } from '../result-uploads.ts'
 import { isolationOf } from '../../fields/isolation.ts'
 import { refuseHiddenTargets } from '../../../core/notify/confined.ts'
 import { isConfined } from '../../../machine/privileged/monitor/confined.ts'
-
-const MIB = 1024 * 1024
 
 /** A job that is on this disk and not yet offered. */
 export interface PackedJob extends SubmittedJob {
@@ -54,10 +47,12 @@ export interface PackedJob extends SubmittedJob {
 }
 
 /** The parts of the node that keep a packed job. `self` is the requester. */
-export interface SubmitOptions extends Pick<NodeParts, 'self' | 'blobs' | 'files' | 'clock' | 'ownSets' | 'library'> {
+export interface SubmitOptions
+  extends SourceOptions,
+    Pick<NodeParts, 'self' | 'blobs' | 'files' | 'clock' | 'ownSets'> {
+  /** Default: a new one. */
+  id?: Pick<PackedJob, 'job' | 'trace'>
   lineage: Lineage
-  uploader: NodeParts['uploader']
-  config: Pick<Config, 'maxArchiveMib'>
   ownImages: Pick<OwnImages, 'resolve' | 'resolvePackages'>
   secret?: Uint8Array
   /** Returns the rules that restrict the job's providers. Throws if no provider meets those rules. */
@@ -90,24 +85,28 @@ export async function packJob(
 }
 
 async function packAndKeep(
-  asked: JobSubmission,
-  { self, secret, blobs, files, clock, config, ownSets, ownImages, rulesOf, library, lineage, uploader }: SubmitOptions,
+  described: JobSubmission,
+  options: SubmitOptions,
   signal: AbortSignal | undefined
 ): Promise<PackedJob> {
+  const { self, secret, blobs, files, clock, ownSets, ownImages, rulesOf, library, lineage, uploader } = options
   // A grant would create the directory.
-  if (!(asked.dryRun && isConfined())) await checkResultFolder(asked.output)
-  rejectImageWithApt(asked)
-  const image = asked.image === undefined ? undefined : await ownImages.resolve(asked.image, signal)
-  if (image !== undefined && asked.needs.gpus !== undefined) rejectAlpineForGpuJob(image)
-  const packages = asked.apt === undefined ? undefined : await ownImages.resolvePackages(asked.apt, signal)
-  const submission = image === undefined ? asked : { ...asked, command: commandIn(image, asked.command) }
-  const { job, trace } = newJob(self)
+  if (!(described.dryRun && isConfined())) await checkResultFolder(described.output)
+  rejectImageWithApt(described)
+  const asked = described.image === undefined ? await withRequirementsText(described) : described
+  const { job, trace } = options.id ?? newJob(self)
   const into = await mkdtemp(join(blobs.dir, '.packing-'))
+  // Packed at once: hashing a dataset or building an image can take minutes, in which the user goes on editing.
+  const abandoned = new AbortController()
+  const packing = packSource(asked, into, options, abandoned.signal)
+  const isPackingOver = Promise.allSettled([packing])
   try {
+    const image = asked.image === undefined ? undefined : await ownImages.resolve(asked.image, signal)
+    if (image !== undefined && asked.needs.gpus !== undefined) rejectAlpineForGpuJob(image)
+    const packages = asked.apt === undefined ? undefined : await ownImages.resolvePackages(asked.apt, signal)
+    const submission = image === undefined ? asked : { ...asked, command: commandIn(image, asked.command) }
     const data = await ownSets.resolve(submission.data ?? [], submission.command, signal)
-    const maxBytes = config.maxArchiveMib * MIB
-    const source = await packSource(submission, data, into, maxBytes, uploader.packCache)
-    const { file, blob, count, ...notes } = await withSentSources(source, submission.packages?.text, maxBytes)
+    const { file, blob, count, ...notes } = await packing
     const system = systemOf(image, packages)
     const checkedFor = Object.fromEntries(library.names().map(({ name, addedAt }) => [name, addedAt]))
     const origin = { ...(await originOf(submission, data)), checkedWith: library.version, checkedFor }
@@ -165,6 +164,8 @@ async function packAndKeep(
       ...given({ image: image && submittedImage(image), apt: packages && submittedPackages(packages) })
     }
   } finally {
+    abandoned.abort()
+    await isPackingOver
     await rm(into, { recursive: true, force: true })
   }
 }
@@ -215,54 +216,9 @@ function torchrunTimeout({ times }: JobSubmission): string | undefined {
 }
 
 /** A trace of 128 random bits, and the job id that follows from it. */
-function newJob(self: PeerId): Pick<PackedJob, 'job' | 'trace'> {
+export function newJob(self: PeerId): Pick<PackedJob, 'job' | 'trace'> {
   const trace = randomBytes(16).toString('hex')
   return { job: jobIdOf((data) => hash('sha256', data, 'buffer'), self, trace), trace }
-}
-
-async function packSource(
-  { source, output, image }: JobSubmission,
-  data: readonly JobData[],
-  into: string,
-  maxBytes: number,
-  cache: PackCache
-): Promise<{ file: string; blob: Blob; count: number; leftOut: string[]; uploadWarnings?: string[] | undefined }> {
-  // Imported only when there is something to pack, which saves an idle node 9 MB.
-  const { inspectArchive } = await import('../../../files/archive/inspect.ts')
-  const { packDirectory } = await import('../../../files/archive/pack.ts')
-  if ('dir' in source) {
-    await checkSource(source.dir, 'directory')
-    // Exclude datasets, which are transferred separately, and earlier results.
-    const without = [
-      ...(source.without ?? []),
-      ...data.map(({ root }) => root).filter(isPlace),
-      ...(await imageFiles(image)),
-      output
-    ]
-    const { file, sha256, sizeBytes, files, ...notes } = await packDirectory(source.dir, {
-      ...{ into, maxBytes, without, cache },
-      alsoFrom: source.alsoFrom
-    })
-    return { file, blob: { sha256, sizeBytes }, count: files, ...notes }
-  }
-  await checkSource(source.archive, 'file')
-  const { positions } = await inspectArchive(source.archive, { maxBytes })
-  const file = join(into, 'archive')
-  await copyFile(source.archive, file)
-  const blob = { sha256: await digestOfFile(file), sizeBytes: (await stat(file)).size }
-  return { file, blob, count: positions.size, leftOut: [] }
-}
-
-async function checkSource(path: string, kind: 'directory' | 'file'): Promise<void> {
-  if (path === '') return
-  const found = await stat(path).catch(() => undefined)
-  if (found === undefined)
-    throw new NodeError(
-      NodeErrorCode.sourceMissing,
-      `working ${kind} ${path} does not exist: specify one with --working-dir`
-    )
-  if (kind === 'directory' ? !found.isDirectory() : !found.isFile())
-    throw new NodeError(NodeErrorCode.sourceMissing, `${path} is not a ${kind}: specify one with --working-dir`)
 }
 
 function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): JobSpec {

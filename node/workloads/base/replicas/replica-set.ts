@@ -5,6 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { EndCause, type JobId } from '../../../../protocol/messages/messages.ts'
 import { unitsPerNode } from '../../../../protocol/market/bid.ts'
 import type { WorkloadFolder } from '../workload-folder.ts'
+import { DataError, DataErrorCode } from '../../../files/data/errors.ts'
 import { isStopping } from '../errors.ts'
 import { jobEnd } from '../../../jobs/job-end.ts'
 import { type Cost, evadesBudget, priceLimit, spent } from './budget.ts'
@@ -240,7 +241,7 @@ export class ReplicaSet {
       await this.#removeOldResults()
     } catch (error) {
       if (isStopping(error)) this.#left.abort()
-      if (!signal.aborted) await this.#onFailure((error as Error).message)
+      if (!signal.aborted) await this.#onRefusal(error as Error)
     }
     this.#starting = undefined
     if (!signal.aborted) this.#options.onChange()
@@ -317,6 +318,15 @@ export class ReplicaSet {
           `no allowed provider accepts it: ${detail}. Check that one is online and fits, then run the command again`
         )
     }
+  }
+
+  /** A pinned dataset that has changed is not the program's fault, and would stop the next replica too. */
+  async #onRefusal(error: Error): Promise<void> {
+    if (!(error instanceof DataError) || error.code !== DataErrorCode.changed)
+      return await this.#onFailure(error.message)
+    this.#trouble = error.message
+    this.#ends += 1
+    await this.#giveUp(error.message)
   }
 
   async #onFailure(detail: string): Promise<void> {

@@ -11,6 +11,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
+import { DataError, DataErrorCode } from '../../../files/data/errors.ts'
 import { setUp } from '../_maps.ts'
 import type { MapSubmission } from '../maps.ts'
 
@@ -80,15 +81,19 @@ test('files of the user stay: a results.txt refuses the map, and the file of a p
 
 test('a map starts no worker with a data set that has changed since it began, and is not resumed with it', async (t) => {
   const { begin, ended, node, maps } = setUp(t)
-  let asked = 0
-  Object.assign(node.data, { digest: async () => (asked++ === 0 ? 'old' : 'new') })
+  const changed = new DataError(DataErrorCode.changed, 'dataset model: weights.bin was changed')
+  const pinFiles = async ({ listing }: { listing?: string }) =>
+    listing === undefined ? 'old' : Promise.reject(changed)
+  Object.assign(node.data, { pinFiles })
+  const submit = node.submit.bind(node)
+  node.submit = async (job) => (await pinFiles(job.data?.[0] as never), await submit(job))
   const job = {
     needs: { termMs: 86_400_000, nodes: 1, maxPriceMicroPerGpuHour: 0 },
     command: COPY,
     data: [{ name: 'model' }]
   }
   await begin(['a'], [], { job: job as unknown as MapSubmission['job'] })
-  const message = /the dataset model has changed since the map started: run the same command again/
+  const message = /^dataset model: weights.bin was changed/
   t.regex((await ended()).reason, message)
   await t.throwsAsync(maps.resume('test'), { message })
   t.deepEqual(node.submitted, [])

@@ -7,7 +7,7 @@ import { withSlurm } from '../../../../protocol/fit/features.ts'
 import { packageWarnings } from '../../../jobs/package-changes.ts'
 import { markedAsWorker } from '../../../lease/image/map-worker.ts'
 import { isDirect } from '../../../network/direct.ts'
-import { knownJob, type PinningNode } from '../../base/program-job.ts'
+import { knownJob } from '../../base/program-job.ts'
 import { withoutDefaultVolume } from '../../../lease/volumes/spec.ts'
 import { waitingText } from '../../base/waiting-text.ts'
 import type { Turn } from '../../base/replicas/load.ts'
@@ -41,7 +41,7 @@ export interface Origin {
 }
 
 /** The part of a node that maps use. */
-export type MapNode = ReplicaNode & Pick<SwarmNode, 'peers' | 'foundWrong' | 'logs' | 'findJob'> & PinningNode
+export type MapNode = ReplicaNode & Pick<SwarmNode, 'peers' | 'foundWrong' | 'logs' | 'findJob'>
 
 export interface WorkersOptions
   extends Pick<WorkerLinkOptions, 'list' | 'arriving' | 'isWanted' | 'onNoInput' | 'onWarning' | 'onLoopProblem'> {

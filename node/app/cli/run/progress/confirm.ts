@@ -15,7 +15,10 @@ const MAY_START = 'Start the job when providers are available, without asking ag
 /** A pool has no bids to show before its providers run. */
 const MAY_START_ON_POOL = 'Start the job when the pool is ready, without confirming its plan?'
 
-/** Handles one `job:planned` or `job:waiting` event. Aborting `over` withdraws the question. */
+/** The user may be away when the wait is over, and plans expire. */
+const MAY_START_LATER = 'Start the job after that, without confirming its plan?'
+
+/** Handles one `job:submitted`, `job:planned` or `job:waiting` event. Aborting `over` withdraws the question. */
 export type Confirmer = (event: LogEvent, view: JobView, over: AbortSignal) => Promise<void>
 
 /** @param ask asks the user; replaced in tests */
@@ -25,9 +28,10 @@ export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask 
   /** Whether the job may start as soon as a busy provider calls. Undefined: not asked yet. */
   let mayStart: boolean | undefined
   return async (event, view, over) => {
-    if (event.event === 'job:waiting') {
-      if (view.waiting === undefined || mayStart !== undefined) return
-      mayStart = await ask(sink, isPoolStarting(view.waiting) ? MAY_START_ON_POOL : MAY_START, true, over)
+    if (event.event !== 'job:planned') {
+      const question = questionBeforeWait(event, view)
+      if (question === undefined || mayStart !== undefined) return
+      mayStart = await ask(sink, question, true, over)
       if (!mayStart && !over.aborted)
         sink.line(`the job keeps waiting, and you will be asked about its plan; to cancel it: swarm cancel ${job}`)
       return
@@ -54,6 +58,12 @@ export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask 
       sink.line(EXPIRED)
     }
   }
+}
+
+function questionBeforeWait({ event }: LogEvent, { waitsFor, waiting }: JobView): string | undefined {
+  if (event === 'job:submitted') return waitsFor === undefined ? undefined : MAY_START_LATER
+  if (waiting === undefined) return undefined
+  return isPoolStarting(waiting) ? MAY_START_ON_POOL : MAY_START
 }
 
 /** Other rows can replace a member without another question, which matters if they cost money. */

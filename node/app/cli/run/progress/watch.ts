@@ -1,4 +1,4 @@
-/** Shows a job until it ends, for `swarm run` and `swarm job wait`. After Ctrl+C the job continues in the background. */
+/** Shows a job until it ends, for `swarm run` and `swarm job wait`. After Ctrl+C a job that was offered continues. */
 import { answer, type ApiClient } from '../../../http/client.ts'
 import type { ReceiptJson } from '../../../schema/receipts.ts'
 import type { LogEvent } from '../../../../core/events/events.ts'
@@ -9,7 +9,7 @@ import { INTERRUPT_EXIT_CODE } from '../../../terminal/interrupt.ts'
 import { type Output, printJson, type Sink } from '../../../terminal/output.ts'
 import { type BreakpointOptions, Breakpoints } from './breakpoints.ts'
 import { createConfirmer } from './confirm.ts'
-
+import { Deferral, throwIfRefused } from './deferral.ts'
 import { deletionLines, holdersOf, retentionText, waitForAnswers } from './deletion.ts'
 import { followJob } from './follow.ts'
 import { jobLogPrinter, type LogPrinter, logPrinter } from '../../../job-text/labels.ts'
@@ -59,7 +59,7 @@ export interface WatchOptions extends Pick<BreakpointOptions, 'socket' | 'termin
 }
 
 /** Events with a question for the user. */
-const ASKED_ABOUT: ReadonlySet<string> = new Set(['job:planned', 'job:waiting'])
+const ASKED_ABOUT: ReadonlySet<string> = new Set(['job:submitted', 'job:planned', 'job:waiting'])
 
 /** Resolves with the exit code of the program, or with one of Swarm's own. */
 export async function watchJob(options: WatchOptions): Promise<number> {
@@ -80,6 +80,7 @@ export async function watchJob(options: WatchOptions): Promise<number> {
   const { stderr } = options
   const merged = options.isRawLog === true ? asWritten(cleared) : jobLogPrinter(cleared, () => latest, 'labelled')
   const printer = stderr === undefined ? merged : byStream(merged, asWritten(stderr), hasRanks)
+  const deferral = new Deferral({ ...options, steps })
   using outage = new Outage({ ...options, steps })
   try {
     const view = await followJob({
@@ -92,6 +93,7 @@ export async function watchJob(options: WatchOptions): Promise<number> {
       onView: (view) => {
         latest = view
         outage.show(view)
+        deferral.show(view)
       },
       onOverdue: (error) => outage.onOverdue(error),
       onEvent: async (event, view, over) => {
@@ -100,11 +102,13 @@ export async function watchJob(options: WatchOptions): Promise<number> {
         options.onEvent?.(event, view)
       }
     }).finally(() => breakpoints.close())
+    throwIfRefused(view)
     return await printEnd(options, view, outage.hasCanceled)
   } catch (error) {
     if (!left.aborted) throw error
     steps.close()
     output.err.line()
+    if (options.ownsJob === true && (await deferral.cancel())) return INTERRUPT_EXIT_CODE
     if (options.onLeft !== undefined) return await options.onLeft()
     printJobGoesOn(output.err, job)
     if (output.json) printJson(output, { job, output: latest?.output, detached: true })

@@ -52,7 +52,7 @@ test('a result without the files of a member is no dataset, unless the job conti
       listJobs: async () => ({ jobs: [view] }),
       find: async () => ({ view, record: { unpacked: [{ peer: 'p1', folder: '/out/one', reason: '' }] } })
     } as unknown as EarlierJobsOptions)
-    return await earlier.before({ data: [{ name: 'rows', path: 'job:prepare' }] } as JobSubmission)
+    return await earlier.withResults({ data: [{ name: 'rows', path: 'job:j-1' }] } as JobSubmission)
   }
   await t.throwsAsync(useResult({ peer: 'p2' }), { message: /stopped before packing/ })
   t.like((await useResult({ peer: 'p2', lost: {} })).data, [{ path: '/out/one' }])

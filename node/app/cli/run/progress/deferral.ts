@@ -1,0 +1,56 @@
+/** Shows a job's wait for other jobs, and what ends it. */
+import { SwarmError } from '../../../../../protocol/errors.ts'
+import { waitsForText } from '../../../../core/text/waits-for.ts'
+import type { JobView } from '../../../../jobs/job.ts'
+import type { Steps } from '../../../format/steps.ts'
+import { plain } from '../../../format/text.ts'
+import { answer, type ApiClient } from '../../../http/client.ts'
+import { type Output, warn } from '../../../terminal/output.ts'
+
+export interface DeferralOptions {
+  client: ApiClient
+  job: string
+  steps: Steps
+  output: Output
+  /** Where warnings go while `--quiet` holds back the rest. */
+  terminal?: Output | undefined
+}
+
+export class Deferral {
+  readonly #options: DeferralOptions
+  #isWaitShown = false
+  #isLeftOutShown = false
+
+  constructor(options: DeferralOptions) {
+    this.#options = options
+  }
+
+  show({ waitsFor, leftOut }: JobView): void {
+    const { steps, output, terminal = output } = this.#options
+    if (waitsFor !== undefined && !this.#isWaitShown) {
+      this.#isWaitShown = true
+      steps.note(plain(waitsForText(waitsFor)))
+    }
+    if (leftOut !== undefined && !this.#isLeftOutShown) {
+      this.#isLeftOutShown = true
+      steps.clear()
+      for (const note of leftOut) warn(terminal.err, `left out ${plain(note)}`)
+    }
+  }
+
+  /** Stops the job if it still waits for other jobs. Resolves with whether it did. */
+  async cancel(): Promise<boolean> {
+    const { client, job, output } = this.#options
+    const param = { job }
+    const { waitsFor } = await answer(client.jobs[':job'].$get({ param }))
+    if (waitsFor === undefined) return false
+    await answer(client.jobs[':job'].stop.$post({ param }))
+    output.err.line(`interrupted while waiting; job ${job} was canceled, and nothing was started`)
+    return true
+  }
+}
+
+/** A job that is refused after its wait fails with the error and exit code that its submission would get now. */
+export function throwIfRefused({ refusal }: JobView): void {
+  if (refusal !== undefined) throw new SwarmError('NodeError', refusal.code, refusal.message)
+}

@@ -1,0 +1,44 @@
+/** Pins local datasets by digest, so that later jobs get the files of the submission or none. Nothing is copied. */
+import type { Digest } from '../../../protocol/messages/messages.ts'
+import { PinnedListings } from '../buckets/pinned-listings.ts'
+import { DataError, DataErrorCode } from './errors.ts'
+import type { InPlaceSet } from './in-place.ts'
+import type { DataLibrary } from './library.ts'
+
+export class PinnedSets {
+  readonly #library: DataLibrary
+  readonly #listings: PinnedListings
+
+  constructor(library: DataLibrary, dir: string) {
+    this.#library = library
+    this.#listings = new PinnedListings(dir)
+  }
+
+  /** The digest of the files as they are now. @param isResult see `scan` @throws DataError */
+  async pin(root: string, isResult?: boolean): Promise<Digest> {
+    const { sealed } = await this.#library.hash(root, isResult)
+    await this.#listings.add(sealed)
+    return sealed.digest
+  }
+
+  /** The pinned files, without those that were added since. @throws DataError changed, which names the file */
+  async open(root: string, digest: Digest, isResult?: boolean): Promise<InPlaceSet> {
+    const pinned = await this.#listings.get(digest)
+    if (pinned !== undefined) {
+      const file = await this.#library.firstChanged(root, pinned)
+      if (file !== undefined) throw changed(file)
+      return await this.#library.placed(root, pinned)
+    }
+    // Maps and pipelines of 0.5.0 stored only the digest, and old listings are evicted.
+    const set = await this.#library.hash(root, isResult)
+    if (set.sealed.digest !== digest) throw changed(root)
+    return set
+  }
+}
+
+function changed(path: string): DataError {
+  return new DataError(
+    DataErrorCode.changed,
+    `${path} was changed or removed after the submission: restore it, or run the command again to use the current files`
+  )
+}

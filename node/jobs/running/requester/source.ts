@@ -1,0 +1,88 @@
+/** Packs what a job uploads: its working directory, and the packages that the requester has fetched. */
+import { copyFile, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Blob } from '../../../../protocol/messages/messages.ts'
+import type { Config } from '../../../core/config/index.ts'
+import { digestOfFile } from '../../../core/disk/file-bytes.ts'
+import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
+import { given } from '../../../core/given.ts'
+import type { PackOptions } from '../../../files/archive/pack.ts'
+import { isPlace } from '../../../files/data/address.ts'
+import { imageFiles } from '../../../files/images/own-images.ts'
+import type { JobSubmission } from '../../job.ts'
+import type { NodeParts } from '../parts.ts'
+import { withSentSources } from './sent-sources.ts'
+
+const MIB = 1024 * 1024
+
+export interface SourceOptions extends Pick<NodeParts, 'library' | 'uploader'> {
+  config: Pick<Config, 'maxArchiveMib'>
+}
+
+export interface SourceArchive {
+  file: string
+  blob: Blob
+  count: number
+  leftOut: string[]
+  uploadWarnings?: string[] | undefined
+}
+
+/**
+ * @param into the directory for the archive
+ * @throws NodeError sourceMissing, ArchiveError, DataError, LayerError
+ */
+export async function packSource(
+  submission: JobSubmission,
+  into: string,
+  { library, uploader, config }: SourceOptions,
+  signal?: AbortSignal
+): Promise<SourceArchive> {
+  const maxBytes = config.maxArchiveMib * MIB
+  const archive = await packFiles(submission, library, {
+    into,
+    maxBytes,
+    cache: uploader.packCache,
+    ...given({ signal })
+  })
+  return await withSentSources(archive, submission.packages?.text, maxBytes)
+}
+
+async function packFiles(
+  { source, output, image, data = [] }: JobSubmission,
+  library: SourceOptions['library'],
+  options: PackOptions & { maxBytes: number }
+): Promise<SourceArchive> {
+  // Imported only when there is something to pack, which saves an idle node 9 MB.
+  const { inspectArchive } = await import('../../../files/archive/inspect.ts')
+  const { packDirectory } = await import('../../../files/archive/pack.ts')
+  if ('dir' in source) {
+    await checkSource(source.dir, 'directory')
+    // Exclude datasets, which are transferred separately, and earlier results.
+    const roots = data.flatMap((set) => set.path ?? ('from' in set ? [] : library.path(set.name)))
+    const without = [...(source.without ?? []), ...roots.filter(isPlace), ...(await imageFiles(image)), output]
+    const { file, sha256, sizeBytes, files, ...notes } = await packDirectory(source.dir, {
+      ...options,
+      without,
+      alsoFrom: source.alsoFrom
+    })
+    return { file, blob: { sha256, sizeBytes }, count: files, ...notes }
+  }
+  await checkSource(source.archive, 'file')
+  const { positions } = await inspectArchive(source.archive, { maxBytes: options.maxBytes })
+  const file = join(options.into, 'archive')
+  await copyFile(source.archive, file)
+  const blob = { sha256: await digestOfFile(file), sizeBytes: (await stat(file)).size }
+  return { file, blob, count: positions.size, leftOut: [] }
+}
+
+async function checkSource(path: string, kind: 'directory' | 'file'): Promise<void> {
+  if (path === '') return
+  const found = await stat(path).catch(() => undefined)
+  if (found === undefined)
+    throw new NodeError(
+      NodeErrorCode.sourceMissing,
+      `working ${kind} ${path} does not exist: specify one with --working-dir`
+    )
+  if (kind === 'directory' ? !found.isDirectory() : !found.isFile())
+    throw new NodeError(NodeErrorCode.sourceMissing, `${path} is not a ${kind}: specify one with --working-dir`)
+}

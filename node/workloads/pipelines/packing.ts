@@ -1,0 +1,136 @@
+/** Takes the snapshot of a pipeline: packs and pins each step, and finds out what decides about its result. */
+import { rm } from 'node:fs/promises'
+import { inOrder } from '../../../protocol/steps/order.ts'
+import { jobInAddress } from '../../files/data/address.ts'
+import type { RequestedData } from '../../files/data/own-sets.ts'
+import { jobNamed, pinJob, type PinningNode, withRequirementsText } from '../../jobs/snapshot.ts'
+import { outputNote } from '../base/output-note.ts'
+import type { RulesNode } from '../base/privacy.ts'
+import { filesBeside, withListingsOf } from '../base/program-job.ts'
+import { digestOfCode } from '../base/reruns/code.ts'
+import { digestOf, identityOf } from '../base/reruns/identity.ts'
+import { filesOf, filesOfPieces, inputFiles, type Source } from '../maps/inputs/sources.ts'
+import { addDigests, contentText } from '../maps/reruns/inputs.ts'
+import { resultPaths } from '../maps/results/result-folder.ts'
+import { sourcesOf, stepsBefore } from './order.ts'
+import type { SavedStep, StepsSubmission, StepSubmission } from './setup.ts'
+import type { StepMaps } from './step-maps.ts'
+import type { StepPrograms } from './step-programs.ts'
+
+export type PackedStep = Pick<
+  SavedStep,
+  'name' | 'after' | 'job' | 'map' | 'env' | 'archive' | 'key' | 'code' | 'inputList'
+>
+
+export interface PackedPipeline {
+  packed: PackedStep[]
+  leftOut: string[]
+  uploadWarnings: string[]
+  rules: string[]
+}
+
+export interface PackingOptions {
+  node: PinningNode & RulesNode
+  maps: Pick<StepMaps, 'lastSources'>
+  programs: StepPrograms
+  /** A directory for unfinished archives, which is removed afterwards. */
+  into: string
+  maxBytes: number
+}
+
+interface Program extends Pick<PackedPipeline, 'leftOut' | 'uploadWarnings'> {
+  step: Omit<PackedStep, 'key' | 'inputList'> & { code: string }
+  sources: Source[]
+}
+
+export async function packPipeline(submission: StepsSubmission, options: PackingOptions): Promise<PackedPipeline> {
+  const { node, maps, programs } = options
+  // All code comes first: hashing a dataset or building an image can take minutes, in which the user goes on editing.
+  const all: Program[] = []
+  try {
+    for (const step of submission.steps) all.push(await packProgram(step, submission, options))
+  } finally {
+    await rm(options.into, { recursive: true, force: true })
+  }
+
+  const names = submission.steps.map(({ name }) => name)
+  const isOfStep = ({ path = '' }: RequestedData): boolean => names.includes(jobInAddress(path) ?? '')
+  const packed: PackedStep[] = []
+  const rules: string[] = []
+  for (const { step, sources } of all) {
+    const { name, env, code, map } = step
+    const after = await Promise.all(
+      step.after.map(async (word) => (names.includes(word) ? word : jobNamed(node, word)))
+    )
+    const others = packed.map(({ job }) => job)
+    const job = await pinJob(node, withListingsOf(step.job, others), isOfStep)
+    if (sources.length > 0) await addDigests(sources, await maps.lastSources(name))
+    // The results of other steps do not exist yet. Their rules are added when this one starts.
+    const data = (job.data ?? []).filter((set) => !isOfStep(set))
+    const origin = { ...job.origin, paths: filesOf(sources) }
+    rules.push(
+      ...(await node.datasetRules.check({ ...job, data, origin }, programs.archive(step.archive))).restrictedBy
+    )
+    const key = identityOf({ job, env, code }, ...(map === undefined ? [] : [map, contentText(sources)]))
+    packed.push({
+      ...step,
+      after,
+      job,
+      key,
+      inputList: sources.length > 0 ? await programs.addInputs(sources) : undefined
+    })
+  }
+  return {
+    packed: withChainedKeys(packed),
+    leftOut: [...new Set(all.flatMap(({ leftOut }) => leftOut))],
+    uploadWarnings: [...new Set(all.flatMap(({ uploadWarnings }) => uploadWarnings))],
+    rules
+  }
+}
+
+async function packProgram(
+  { dir, without: secrets = [], ...step }: StepSubmission,
+  { output, steps, file: pipelineFile }: StepsSubmission,
+  { programs, into, maxBytes }: PackingOptions
+): Promise<Program> {
+  const { packDirectory } = await import('../../files/archive/pack.ts')
+  const { env, map } = step
+  const job = await withRequirementsText(step.job)
+  const { command, setup, project } = job
+  const warnings: string[] = []
+  const sources = await sourcesOf(step, resultPaths(output, steps), (warning) => warnings.push(warning))
+  // Each provider gets only the files of its own pieces.
+  const without = [...secrets, ...(await filesBeside(job)), output, ...filesOfPieces(sources, command, env)]
+  const { file, sha256: archive, leftOut, uploadWarnings = [] } = await packDirectory(dir, { maxBytes, without, into })
+  await programs.addArchive(file, archive)
+  const program = {
+    dir,
+    command,
+    setup,
+    project,
+    pipelineFile,
+    given: [...Object.values(env), ...(map?.inputs ?? [])],
+    inputs: inputFiles(sources),
+    otherCommands: steps.map((other) => other.job.command)
+  }
+  const code = await digestOfCode(program, programs.archive(archive), without)
+  return {
+    step: { ...step, job, archive, code },
+    sources,
+    leftOut: [...leftOut, ...(await outputNote(dir, output))],
+    uploadWarnings: [...uploadWarnings, ...warnings]
+  }
+}
+
+/** A step is repeated if a step before it is. */
+function withChainedKeys(steps: readonly PackedStep[]): PackedStep[] {
+  const keys = new Map<string, string>()
+  for (const { step, after } of ordered(steps))
+    keys.set(step.name, after.length === 0 ? step.key : digestOf([step.key, after.map((before) => keys.get(before))]))
+  return steps.map((step) => ({ ...step, key: keys.get(step.name)! }))
+}
+
+/** Each step comes after those that it needs. */
+export function ordered(steps: readonly PackedStep[]): Array<{ step: PackedStep; after: string[] }> {
+  return inOrder(steps.map((step) => ({ step, name: step.name, after: stepsBefore(step, steps) })))
+}
