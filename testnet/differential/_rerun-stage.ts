@@ -62,7 +62,7 @@ export class RerunStage {
       pinImage: async (asked: string) => (asked.includes('@') ? asked : `${asked}@${this.image}`),
       findNamed: async (word: string) => (word === 'earlier' ? this.earlier : word),
       data: {
-        digest: async (_: string, path = this.named) => hash('sha256', JSON.stringify(filesIn(path)))
+        pinFiles: async ({ path = this.named }) => hash('sha256', JSON.stringify(filesIn(path)))
       },
       result: async (job: string) => {
         const { folder = '', isHere = false, output = '' } = this.#results.get(job) ?? {}

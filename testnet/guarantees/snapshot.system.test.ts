@@ -1,0 +1,156 @@
+/**
+ * Each workload is submitted to a busy provider. Its user then edits all its files, and it runs as submitted or fails.
+ * `TEST_ROWS='map|trial'` runs only the rows whose titles match.
+ */
+import { appendFileSync, globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import ava from 'ava'
+import { stringify } from 'yaml'
+import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
+import { NEEDS, test } from '../rootless/_test.ts'
+import { output } from '../rootless/command.ts'
+import { siteMissing } from '../rootless/site.ts'
+import { Network, type Placement, providersOf } from './_network.ts'
+import { JOB, type Submission, SUBMISSIONS } from './_snapshot-rows.ts'
+import { FILE, type WorkloadName, WORKLOADS } from './_workloads.ts'
+
+interface Row extends Placement {
+  kind: keyof typeof SUBMISSIONS
+  /** What happens to the dataset. All other files are edited in every row. */
+  edit: 'a file is added' | 'a file is changed'
+  name: string
+}
+
+const ROW_TEXT = '{"prompt": "0123", "completion": "3210"}'
+const POLL_MS = 1000
+const TIMEOUT_MS = 600_000
+
+// The requester takes the snapshot. Sandboxes differ only in whether they stream a dataset or download it first.
+const ROWS = (Object.keys(SUBMISSIONS) as Array<Row['kind']>)
+  .flatMap((kind, at) =>
+    (['a file is added', 'a file is changed'] as const).map(
+      (edit, column): Row => ({
+        kind,
+        edit,
+        workload: Object.hasOwn(WORKLOADS, kind) ? (kind as WorkloadName) : 'job',
+        sandbox: (at + column) % 2 === 0 ? 'full' : 'userns',
+        name: `r${at}${column}`
+      })
+    )
+  )
+  .filter((row) => new RegExp(process.env['TEST_ROWS'] ?? '').test(titleOf(row)))
+
+let network: Network
+const submissions = new Map<Row, Submission>()
+
+if (siteMissing().length === 0) {
+  ava.before(async (t) => {
+    t.timeout(DOWNLOAD_MS)
+    network = new Network()
+    await network.up(ROWS)
+    const providers = [...new Set(ROWS.map((row) => providersOf(row)[0]))]
+    for (const provider of providers) await occupy(provider)
+    for (const row of ROWS) await submitAndEdit(row)
+    for (const provider of providers) await network.requester.ok('job', 'exec', `busy-${provider}`, '--', 'touch', 'go')
+  })
+  ava.after.always(async () => await network.down())
+}
+
+for (const row of ROWS)
+  test(`${NEEDS} ${titleOf(row)}`, async (t) => {
+    t.timeout(DOWNLOAD_MS)
+    const { runs } = submissions.get(row)!
+    const { isDone, text } = await settled(row)
+    const lines = await linesOf(row)
+    if (row.kind === 'service') await network.requester.ok('serve', 'stop', row.name)
+    const submitted =
+      row.kind === 'fine-tuning'
+        ? 'ran field=submitted env=submitted'
+        : `ran code=submitted field=submitted env=submitted data=${rowsOf(row)}`
+    if (row.edit === 'a file is added') {
+      t.true(isDone, text)
+      t.deepEqual(lines, Array(runs).fill(submitted))
+    } else {
+      t.false(isDone, text)
+      t.true(text.includes(join(row.name, 'dataset', 'rows.txt')), text)
+      t.deepEqual(
+        lines.filter((line) => line !== submitted),
+        []
+      )
+    }
+  })
+
+function titleOf({ kind, sandbox, edit }: Row): string {
+  const outcome = edit === 'a file is added' ? 'it runs as submitted' : 'it fails and names the file'
+  return `${kind}, ${sandbox}: if ${edit}, ${outcome}`
+}
+
+/** Differs between rows, so that no provider has it already. */
+function rowsOf({ name }: Row): string {
+  return ROW_TEXT.replace('0123', name)
+}
+
+/** Resolves once a job has all that the provider offers. It ends when the file `go` appears. */
+async function occupy(provider: string): Promise<void> {
+  const units = provider === 'full' ? [] : ['--gpus=Fake:4', '--accept-claimed']
+  const flags = [`--name=busy-${provider}`, `--only=${provider}`, '--working-dir=none', '--ray=none', ...units]
+  await network.requester.ok('run', '-dy', '--wait=10m', ...flags, '--', 'until [ -e go ]; do sleep 0.2; done')
+  await until(async () => (await network.jobs(`busy-${provider}`))[0]?.phase === 'running' || undefined)
+}
+
+async function submitAndEdit(row: Row): Promise<void> {
+  const folder = network.folderOf(row.name)
+  const providers = providersOf(row)
+  const submission = SUBMISSIONS[row.kind](row.name, { ...JOB, only: providers.join() }, `busy-${providers[0]}`)
+  submissions.set(row, submission)
+  const files = {
+    [FILE]: stringify(submission.file ?? {}),
+    'probe.py': readFileSync(join(import.meta.dirname, 'probe.py'), 'utf8'),
+    'variables.txt': 'VARIABLE=submitted\n',
+    'packages.txt': '# nothing yet\n',
+    'dataset/rows.txt': rowsOf(row)
+  }
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, path)), { recursive: true })
+    writeFileSync(join(folder, path), text)
+  }
+  const [verb = '', ...rest] = submission.args
+  await output(network.requester.command(['env', '-C', folder, 'swarm', verb, '--detach', '--yes', ...rest]))
+
+  for (const [path, text] of Object.entries(files))
+    if (text.includes('submitted')) writeFileSync(join(folder, path), text.replaceAll('submitted', 'edited'))
+  appendFileSync(join(folder, 'packages.txt'), 'this is no package\n')
+  // The same size, so that only the content tells the two apart.
+  const edited = rowsOf(row).replace('3210', 'EDIT')
+  writeFileSync(join(folder, 'dataset', row.edit === 'a file is added' ? 'more.txt' : 'rows.txt'), edited)
+  for (const command of submission.later ?? []) await network.requester.swarm(...command)
+}
+
+/** Resolves when the workload has ended, or a service is ready or has given up. */
+async function settled(row: Row): Promise<{ isDone: boolean; text: string }> {
+  return await until(async () => {
+    const { stdout: text } = await network.requester.swarm(...submissions.get(row)!.show, row.name, '--json')
+    const shown = JSON.parse(text)
+    const state = shown.state ?? (shown.view ?? shown).outcome?.cause
+    if (state === undefined || ['running', 'starting'].includes(state)) return undefined
+    return { isDone: ['succeeded', 'completed', 'ready'].includes(state), text }
+  })
+}
+
+/** What its programs have printed. */
+async function linesOf({ name, kind }: Row): Promise<string[]> {
+  const folder = network.folderOf(name)
+  const paths = globSync('**/{log,results}.txt', { cwd: folder }).map((path) => join(folder, path))
+  const texts = paths.filter((path) => statSync(path).isFile()).map((path) => readFileSync(path, 'utf8'))
+  if (kind === 'service') for (const { job } of await network.jobs(name)) texts.push(await network.log(job))
+  return texts.flatMap((text) => text.match(/ran (?:code|field)=[^$].*/g) ?? [])
+}
+
+async function until<T>(find: () => Promise<T | undefined>): Promise<T> {
+  for (const deadline = performance.now() + TIMEOUT_MS; performance.now() < deadline; await delay(POLL_MS)) {
+    const found = await find()
+    if (found !== undefined) return found
+  }
+  throw new Error(`still waiting after ${TIMEOUT_MS} ms:\n${await network.requester.ok('ps')}`)
+}
