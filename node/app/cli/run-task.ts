@@ -58,7 +58,8 @@ export async function runTask(tool: Tool, given: Invocation<RunFileFlags>): Prom
       passwordWarnings: await passwordsInMounts(task),
       typedCommand: args.length === 0 ? [file] : [file, '--', ...args],
       variables: parts.env,
-      ...(tool === 'Slurm' ? {} : { secretFiles: [resolve(file)], jobFile: resolve(file) })
+      secretFiles: tool === 'Slurm' ? [] : [resolve(file)],
+      jobFile: tool === 'Slurm' && task.job.env === undefined ? undefined : resolve(file)
     }
   )
 }

@@ -2529,6 +2529,7 @@ export interface Operations {
             jobFile?: string | undefined
             command?: Array<string> | undefined
             typedCommand?: Array<string> | undefined
+            without?: Array<string> | undefined
           }
         | undefined
       notify?: Array<string> | undefined
@@ -2582,9 +2583,36 @@ export interface Operations {
       jobFile?: string | undefined
       command: Array<string>
       typedCommand?: Array<string> | undefined
+      without?: Array<string> | undefined
       job: string
       variables: Array<string>
       archive: string
+      data?:
+        | Array<{
+            name: string
+            sha256: string
+          }>
+        | undefined
+      /** its container image, or else its Debian packages */
+      image?:
+        | {
+            name: string
+            sha256: string
+          }
+        | undefined
+      /** absent for jobs of 0.5.0 and older */
+      inputs?:
+        | {
+            /** a digest of the requested packages */
+            packages: string
+            after: Array<string>
+            /** the datasets that are results of jobs */
+            results: Array<{
+              name: string
+              job: string
+            }>
+          }
+        | undefined
     }
   }
   /** Get a job's full event history: events, spans and receipts */
@@ -2676,11 +2704,27 @@ export interface Operations {
             >
           >
         | undefined
+      /** only plan the job, and list its `differences` */
+      dryRun?: boolean | undefined
     }
     answer: SubmittedJob & {
       output: string
       /** where the command behaves differently than on this machine */
       warnings?: Array<string> | undefined
+      /** what differs from the earlier job, or could not be compared */
+      differences: Array<string>
+    }
+  }
+  /** Select the `hashes` that stand for values of the job's environment variables */
+  'POST /v1/jobs/:job/variables/match': {
+    params: { job: string }
+    body: {
+      /** for each value, the SHA-256 of the compact JSON array `[job, name, value]` */
+      hashes: Array<string>
+    }
+    answer: {
+      /** for each value, the SHA-256 of the compact JSON array `[job, name, value]` */
+      hashes: Array<string>
     }
   }
   /** Wait until the job reaches the requested state */

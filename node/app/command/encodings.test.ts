@@ -10,7 +10,7 @@ import { checkExamples } from '../../workloads/fine-tuning/examples.ts'
 import { PieceList } from '../../workloads/maps/inputs/piece-list.ts'
 import { findSources } from '../../workloads/maps/inputs/sources.ts'
 import { readPassphrase } from '../cli/backup/passphrase.ts'
-import { readFileVariables } from '../submit/job-file.ts'
+import { readFileFields } from '../submit/earlier-variables.ts'
 import { readEnvironment } from '../submit/job/environment.ts'
 import { convert } from '../submit/task-files/convert.ts'
 import { toolOf } from '../submit/task-files/detect.ts'
@@ -45,7 +45,7 @@ function check(
   })
 }
 
-const variables = (file: string): unknown => readFileVariables(file, {}, {})['CITY']
+const variables = (file: string): unknown => readFileFields(file, {}, {}).env?.['CITY']
 check('job.yaml', 'command: ls\nenv: {CITY: Zürich}\n', variables, 'Zürich')
 check('skypilot.yaml', 'run: ls\nenvs: {CITY: Zürich}\n', variables, 'Zürich')
 check('dstack.yaml', 'type: task\ncommands: [ls]\nenv: {CITY: Zürich}\n', variables, 'Zürich')

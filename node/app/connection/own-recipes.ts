@@ -11,6 +11,9 @@ import { UsageError } from '../command/errors.ts'
 import { dataDirs } from '../../core/disk/node-written.ts'
 import type { EarlierSubmission } from '../../jobs/job.ts'
 import { answer, type ApiClient } from '../http/client.ts'
+import type { Invocation } from '../command/command.ts'
+import type { Caller } from '../submit/earlier-variables.ts'
+import type { RunFlags } from '../submit/job/submission.ts'
 
 interface Recipe {
   flags: object
@@ -41,6 +44,23 @@ export async function ownRecipe(client: ApiClient, job: string): Promise<Earlier
   const recipe = await answer(client.jobs[':job'].submission.$get({ param: { job } }))
   for (const dataDir of dataDirs.values()) checkRecipe(dataDir, job, recipe)
   return recipe
+}
+
+/** The user of a command that repeats or resumes a job. */
+export function callerOf(
+  client: ApiClient,
+  job: string,
+  { flags, env }: Pick<Invocation<RunFlags>, 'flags' | 'env'>,
+  commandWith: Caller['commandWith']
+): Caller {
+  return {
+    typed: flags,
+    own: env,
+    match: async (hashes) =>
+      (await answer(client.jobs[':job'].variables.match.$post({ param: { job }, json: { hashes } }))).hashes,
+    distrustsNode: [...dataDirs.values()].some((dataDir) => hasRootSettings(dataDir)),
+    commandWith
+  }
 }
 
 function checkRecipe(dataDir: string, job: string, recipe: Recipe): void {

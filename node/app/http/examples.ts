@@ -36,7 +36,7 @@ const VALUES: Readonly<Record<string, string>> = {
   currency: 'USD',
   ...all(ADDRESS, 'address', 'addrs'),
   ...all('j-00112233445566aa', 'activeJobs', 'ending', 'job', 'paidJobs', 'running'),
-  ...all(SHA256, 'archive', 'digest', 'sha256'),
+  ...all(SHA256, 'archive', 'digest', 'hashes', 'sha256'),
   only: 'friends',
   ...all(FOLDER, 'dir', 'folder', 'from'),
   ...all('CgVzd2FybQ==', 'envelope', 'file', 'login', 'signature'),

@@ -6,7 +6,7 @@ import * as z from 'zod'
 import * as jobs from '../schema/jobs.ts'
 import * as people from '../schema/people.ts'
 import { VolumesSchema } from '../../jobs/volumes/schema.ts'
-import { RunningSchema, WARNINGS } from '../schema/run.ts'
+import { RepeatedSchema, RunningSchema, WARNINGS } from '../schema/run.ts'
 import * as sharing from '../schema/sharing.ts'
 import * as node from '../schema/status.ts'
 import { TrustSchema } from '../../jobs/trust/schema.ts'
@@ -240,7 +240,11 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       200,
       'application/octet-stream'
     ],
-    'POST /v1/jobs/:job/again': ['Resubmit a `swarm run` job with different `flags`', RunningSchema, 201],
+    'POST /v1/jobs/:job/again': ['Resubmit a `swarm run` job with different `flags`', RepeatedSchema, 201],
+    'POST /v1/jobs/:job/variables/match': [
+      "Select the `hashes` that stand for values of the job's environment variables",
+      jobs.ValueHashesSchema
+    ],
     'GET /v1/jobs/:job/wait': ['Wait until the job reaches the requested state', JobSchema],
     'POST /v1/jobs/:job/stop': ['Stop a job', JobSchema],
     'POST /v1/jobs/:job/confirm': ['Accept or decline a plan', JobSchema],

@@ -4,15 +4,12 @@ import type { JobResult, JobView } from '../../jobs/job.ts'
 import { shellWord } from '../format/text.ts'
 import { type Sink, warn } from '../terminal/output.ts'
 import { shortPath } from './summary.ts'
+import { isFinetune } from '../submit/job/recipe.ts'
 
 export interface UnfinishedAdapter {
   adapter: string
   step: number
   totalSteps: number
-}
-
-export function isFinetune({ typedCommand }: Pick<JobView, 'typedCommand'>): boolean {
-  return typedCommand?.slice(0, 2).join(' ') === 'swarm finetune'
 }
 
 export async function unfinishedAdapter(view: JobView, result?: JobResult): Promise<UnfinishedAdapter | undefined> {

@@ -68,7 +68,8 @@ const RecipeSchema = z.object({
     .refine((flags) => Object.keys(flags).length <= 64, 'must have at most 64 flags'),
   jobFile: AbsolutePath.optional(),
   command: z.array(z.string()).max(1024).optional(),
-  typedCommand: z.array(z.string()).max(1024).optional()
+  typedCommand: z.array(z.string()).max(1024).optional(),
+  without: z.array(AbsolutePath).optional()
 })
 
 const UploadTo = z.object({ url: BucketUrl })
@@ -181,11 +182,29 @@ export const StepJobSchema = SubmitFields.omit({
   after: true
 })
 
+const NamedDigest = z.object(all(z.string(), 'name', 'sha256'))
+
 export const EarlierSubmissionSchema: z.ZodType<EarlierSubmission> = RecipeSchema.extend({
   job: z.string(),
   command: z.array(z.string()),
   variables: z.array(z.string()),
-  archive: z.string()
+  archive: z.string(),
+  data: z.array(NamedDigest).optional(),
+  image: NamedDigest.optional().describe('its container image, or else its Debian packages'),
+  inputs: z
+    .object({
+      packages: z.string().describe('a digest of the requested packages'),
+      after: z.array(z.string()),
+      results: z.array(z.object(all(z.string(), 'name', 'job'))).describe('the datasets that are results of jobs')
+    })
+    .optional()
+    .describe('absent for jobs of 0.5.0 and older')
+})
+
+export const ValueHashesSchema = z.object({
+  hashes: z
+    .array(z.hash('sha256'))
+    .describe('for each value, the SHA-256 of the compact JSON array `[job, name, value]`')
 })
 
 const CURVE_NAME = all(z.string(), 'run', 'tag')
@@ -208,7 +227,8 @@ export const CHANGEABLE = [
 ]
 /** By their names, as they would be typed. Null leaves one out. */
 export const AgainSchema = z.object({
-  flags: z.partialRecord(z.enum(CHANGEABLE), z.union([z.string().max(256), z.boolean(), z.null()])).default({})
+  flags: z.partialRecord(z.enum(CHANGEABLE), z.union([z.string().max(256), z.boolean(), z.null()])).default({}),
+  dryRun: z.boolean().default(false).describe('only plan the job, and list its `differences`')
 })
 export const ReportsSchema = z.object({
   reports: z.array(

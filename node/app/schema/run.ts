@@ -47,3 +47,6 @@ export const WARNINGS = {
 }
 /** `output` is the folder for the results. */
 export const RunningSchema = SubmittedSchema.extend({ output: z.string(), ...WARNINGS })
+export const RepeatedSchema = RunningSchema.extend({
+  differences: z.array(z.string()).describe('what differs from the earlier job, or could not be compared')
+})

@@ -3,11 +3,10 @@ import type { FoundProject } from '../../lease/environment/project/packages.ts'
 import { isMpiLocal, mpiWarning } from '../../lease/mpi/command.ts'
 import { scratchWarning } from './job/differences.ts'
 import { type ProjectFields, withProject } from './job/packages.ts'
-import { recipeOf } from './job/recipe.ts'
+import { recipeOf, type RecipeOrigin } from './job/recipe.ts'
 import { type FieldOrigin, readSubmission, type RunFlags, type Submission } from './job/submission.ts'
 
-export interface JobOptions extends FieldOrigin {
-  jobFile?: string | undefined
+export interface JobOptions extends FieldOrigin, RecipeOrigin {
   /** Shown in job lists instead of a generated command. */
   typedCommand?: string[] | undefined
   /** Whether anything in the directory may be imported later, as in a notebook. */
@@ -43,7 +42,7 @@ export async function describeJob(request: JobRequest): Promise<Described<Submis
   const probe = imports && { command: ['python', '-c', imports.map((name) => `import ${name}`).join('\n')] }
   const { job, project, notes } = await withProject({ ...read, ...probe }, dir, request.isOpen, env)
   const program = { command: probe === undefined ? job.command : read.command }
-  const recipe = recipeOf(fields, request.typedCommand ?? command, { ...read, ...program }, request.jobFile)
+  const recipe = recipeOf(fields, request.typedCommand ?? command, { ...read, ...program }, request)
   const isDefaultOutput = fields.output === undefined || read.uploadTo !== undefined
   const body = { ...job, ...program, recipe, ...(isDefaultOutput && { reserveOutput: true }) }
   return { body, project, notes, warnings: commandWarnings(read, dir, read.env) }

@@ -14,8 +14,6 @@ import { type LabelOf, flagLabel, readNeeds } from './job/needs.ts'
 import type { RunFlags } from './job/submission.ts'
 import { withoutUnset } from './job/unset.ts'
 import type { Conversion } from './task-files/conversion.ts'
-import { convert } from './task-files/convert.ts'
-import { toolOf } from './task-files/detect.ts'
 import { checkGranted } from '../../core/disk/granted.ts'
 
 /** The content of a job file. */
@@ -57,15 +55,6 @@ export function readJobFile(
 /** Reads a converted task like a job file in the current directory. */
 export function taskParts({ job, at }: Pick<Conversion, 'job' | 'at'>, own: NodeJS.ProcessEnv): JobFileParts {
   return { ...jobParts(job, resolve('job.yaml'), at, own), secretFiles: [] }
-}
-
-/** The variables of a job file or task file. */
-export function readFileVariables(file: string, own: NodeJS.ProcessEnv, flags: RunFlags): Record<string, string> {
-  const tool = toolOf(file)
-  if (tool === undefined) return readJobFile(file, own, flags).env
-  const variables = readEnvironment(flags.env ?? [], flags.envFile ?? [], own)
-  const { job, at } = convert(tool, file, { flags, args: [], variables, own })
-  return taskParts({ job: { env: job.env ?? {} }, at }, { ...own, ...variables }).env
 }
 
 /**

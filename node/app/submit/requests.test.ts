@@ -3,6 +3,7 @@ import { homedir, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
 import type { JobFile } from '../../jobs/fields/parts.ts'
+import type { JobView } from '../../jobs/job.ts'
 import { repeatedJob } from './again.ts'
 import { requestedJob, requestedMap, requestedStudy, uploadedJob } from './requests.ts'
 import { projectFolder } from '../../lease/environment/project/_project.ts'
@@ -56,10 +57,11 @@ test('a rerun gets a folder of its own, which the next rerun does not inherit, u
   t.teardown(() => rmSync(folder, { recursive: true }))
   const earlier = { job: 'j-1', command: ['true'], variables: [], archive: '', flags: { workingDir: folder } }
   const view = { name: 'true', output: join(folder, 'swarm-results', 'first') }
-  const { body } = await repeatedJob(earlier, view, {}, env)
+  const node = { submission: async () => earlier, findJob: async () => view as JobView, matchVariables: async () => [] }
+  const { body } = await repeatedJob(node, earlier.job, {}, env)
   t.true(body.output.startsWith(join(folder, 'swarm-results', 'true-')))
   t.deepEqual([body.reserveOutput, body.recipe?.flags['output']], [true, undefined])
-  const named = await repeatedJob(earlier, view, { output: view.output }, env)
+  const named = await repeatedJob(node, earlier.job, { output: view.output }, env)
   t.deepEqual([named.body.reserveOutput, named.body.output], [undefined, view.output])
 })
 

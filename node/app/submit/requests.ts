@@ -40,7 +40,8 @@ export function jobRequest({ job, folder, imports }: RunRequest, env: NodeJS.Pro
   const { flags, command, label, ...parts } = jobParts(job, join(folder, 'job'), (path) => path.join('.'), {})
   // Skip the first entry, the job file, which an API request does not have.
   const secretFiles = parts.secretFiles.slice(1)
-  return { fields: flags, command, directory: folder, env, label, variables: parts.env, secretFiles, imports }
+  const origin = { label, variables: parts.env, variableSources: { envFile: secretFiles }, secretFiles }
+  return { ...origin, fields: flags, command, directory: folder, env, imports }
 }
 
 export async function requestedJob(asked: RunRequest, env: NodeJS.ProcessEnv): Promise<Described<Submission>> {

@@ -8,10 +8,13 @@ export type TimelineView = Omit<JobEventHistory, 'receipts'>
 /** Notes on the uploads of this page, by job. The node sends them only once. */
 export const uploadNotes: Map<string, string[]> = new Map()
 
+type Submitted = SubmittedJob & { warnings?: string[]; differences?: string[] }
+
 /** Submits a job and shows it. */
 export async function submitAndShow(path: string, body: object): Promise<void> {
-  const { job, archive, warnings } = await ask<SubmittedJob & { warnings?: string[] }>('POST', path, body)
+  const { job, archive, warnings, differences } = await ask<Submitted>('POST', path, body)
   uploadNotes.set(job, [
+    ...(differences ?? []),
     ...archive.leftOut.map((note) => `Left out ${note}`),
     ...(archive.uploadWarnings ?? []),
     ...(warnings ?? [])

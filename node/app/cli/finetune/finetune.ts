@@ -31,7 +31,8 @@ export async function finetune(invocation: Invocation<FinetuneFlags>): Promise<n
   const [named] = invocation.args
   if (named !== undefined && !isHubAddress(named))
     throw new UsageError(`'${plain(named)}' is not the address of a model`, USAGE)
-  const { flags: typed, args } = invocation.flags.resume === undefined ? invocation : await resumed(invocation)
+  const continued = invocation.flags.resume === undefined ? undefined : await resumed(invocation)
+  const { flags: typed, args } = continued ?? invocation
   const [address, file] = args
   if (address === undefined || file === undefined)
     throw new UsageError(`missing required argument '${address === undefined ? 'model' : 'examples'}'`, USAGE)
@@ -41,6 +42,7 @@ export async function finetune(invocation: Invocation<FinetuneFlags>): Promise<n
   return await submitAndFollow(
     { ...invocation, flags, args: ['python', 'finetune.py'] },
     {
+      ...continued?.options,
       variables,
       hasOwnVariables: true,
       typedCommand: ['swarm', 'finetune', address, file],

@@ -99,10 +99,8 @@ test('a model whose commit is unknown gets a warning', (t) => {
   }
 })
 
-test('lost variables and a linked checkpoint are refused', (t) => {
-  const { earlier, file, checkpoint, resume } = stoppedJob(t)
-  earlier.variables.push('TOKEN')
-  t.throws(resume, { message: /not stored: TOKEN$/ })
+test('a linked checkpoint is refused', (t) => {
+  const { file, checkpoint, resume } = stoppedJob(t)
   rmSync(checkpoint)
   symlinkSync(file, checkpoint)
   t.throws(resume, { message: /has no checkpoint/ })

@@ -15,15 +15,17 @@ import { UsageError } from '../../command/errors.ts'
 import { readGivenBytes } from '../../command/given-file.ts'
 import { ensureNode } from '../../connection/background.ts'
 import { findNode } from '../../connection/connect.ts'
-import { ownRecipe } from '../../connection/own-recipes.ts'
+import { callerOf, ownRecipe } from '../../connection/own-recipes.ts'
 import { resolveJob } from '../../connection/resolve-job.ts'
 import { MODEL_SET } from '../../engines/engine.ts'
 import { plain } from '../../format/text.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
-import { isFinetune } from '../../job-text/unfinished-adapter.ts'
-import { flagsAgain, lostVariables, variablesAgain } from '../../submit/again.ts'
+import { flagsAgain } from '../../submit/again.ts'
+import type { JobOptions } from '../../submit/describe.ts'
+import { earlierVariables } from '../../submit/earlier-variables.ts'
 import { withFlags } from '../../submit/job-file.ts'
 import { flagLabel } from '../../submit/job/needs.ts'
+import { isFinetune } from '../../submit/job/recipe.ts'
 import { warn } from '../../terminal/output.ts'
 import type { FinetuneFlags } from './flags.ts'
 import { LEARNING_RATE, OWN_VARIABLES } from './request.ts'
@@ -48,7 +50,7 @@ type Settings = z.infer<typeof SettingsSchema>
 type Command = Pick<Invocation<FinetuneFlags>, 'flags' | 'args' | 'env'>
 
 /** Resolves with the command that continues the job. @throws UsageError, and the node's errors */
-export async function resumed(invocation: Invocation<FinetuneFlags>): Promise<Command> {
+export async function resumed(invocation: Invocation<FinetuneFlags>): Promise<Command & { options: JobOptions }> {
   const { flags, env, output } = invocation
   const client = await ensureNode(await findNode(flags, env), invocation)
   const job = await resolveJob(client, flags.resume)
@@ -60,7 +62,14 @@ export async function resumed(invocation: Invocation<FinetuneFlags>): Promise<Co
   const earlier = await ownRecipe(client, job)
   if (flagsAgain(earlier).hasLostWebhook && flags.notify === undefined)
     warn(output.err, `the webhook URL of ${job} is not stored; pass it again with --notify`)
-  return continuation(earlier, await downloadedOutput(client, job), invocation, (text) => warn(output.err, text))
+  const command = continuation(earlier, await downloadedOutput(client, job), invocation, (text) =>
+    warn(output.err, text)
+  )
+  const caller = callerOf(client, job, invocation, (more) => `swarm finetune --resume ${job} ${more}`)
+  const { values, options, differences } = await earlierVariables(earlier, caller, OWN_VARIABLES)
+  for (const difference of differences) warn(output.err, plain(difference))
+  const pairs = Object.entries(values).map(([name, value]) => `${name}=${value}`)
+  return { ...command, flags: { ...command.flags, env: [...pairs, ...(flags.env ?? [])] }, options }
 }
 
 /** Downloads the result if it was deleted, replaced by another job's, or left on its provider. */
@@ -177,21 +186,14 @@ function changedFlags(before: Record<string, string | undefined>, typed: Finetun
 }
 
 /** The earlier flags of `swarm run`, such as `--only`. Typed ones take precedence. */
-function jobFlags(earlier: EarlierSubmission, { flags: typed, env }: Command): FinetuneFlags {
+function jobFlags(earlier: EarlierSubmission, { flags: typed }: Command): FinetuneFlags {
   const { after: _after, by: _by, ...before } = flagsAgain(earlier).flags
   // An update may have moved Swarm's own requirements.
   if (typeof before.requirements === 'string' && dirname(before.requirements) === before.workingDir)
     delete before.requirements
   // The estimate depends on whether a GPU holds the model.
   if (usesGpu(typed.gpus ?? before.gpus) !== usesGpu(before.gpus)) delete before.memory
-  const ofUser = earlier.variables.filter((name) => !OWN_VARIABLES.includes(name))
-  const variables = variablesAgain({ ...earlier, variables: ofUser }, typed, env)
-  if (variables.missing.length > 0) {
-    const again = variables.missing.map((name) => `-e ${name}=…`).join(' ')
-    throw lostVariables(earlier, variables, `swarm finetune --resume ${earlier.job} ${again}`)
-  }
-  const { flags } = withFlags({ flags: before, label: flagLabel }, typed)
-  return { ...flags, env: variables.env, envFile: variables.envFile }
+  return withFlags({ flags: before, label: flagLabel }, typed).flags
 }
 
 function usesGpu(gpus: FinetuneFlags['gpus']): boolean {

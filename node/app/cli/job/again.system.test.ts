@@ -7,7 +7,7 @@ import type { EarlierSubmission, JobSubmission } from '../../../jobs/job.ts'
 import { DONE, setUp } from '../_ended-job.ts'
 import { swarm } from '../_harness.ts'
 
-test('a job is run again with the same program and flags, and what changed meanwhile is said', async (t) => {
+test('a job without digests is run again with the same program and flags', async (t) => {
   const { node, run, place } = await setUp(t)
   const { workDir, env } = place
   const submitted = (): JobSubmission => node.calls.findLast(([name]) => name === 'submit')?.[1] as JobSubmission
@@ -42,7 +42,6 @@ test('a job is run again with the same program and flags, and what changed meanw
   const elsewhere = { cwd: place.dir, env: { ...env, USER_KEY: 'k2' } }
   const again = await swarm(['job', 'again', 'train', '--detach', '-e', 'LR=0.2', '--nodes', '3'], elsewhere)
   t.is(again.code, 0, again.stderr)
-  t.notRegex(again.stderr, /has changed/)
   t.deepEqual(submitted().env, { TOKEN: 'hidden', USER_KEY: 'k2', LR: '0.2' })
   t.deepEqual(submitted().command, command)
   t.like(submitted(), { source: { dir: workDir, without: [envFile] }, needs: { ...needs, nodes: 3 } })
@@ -52,10 +51,8 @@ test('a job is run again with the same program and flags, and what changed meanw
     'and it can be run again'
   )
 
-  node.state.earlier = { ...earlier, archive: 'b'.repeat(64) }
   const more = ['-e', 'LR=1', '-e', 'USER_KEY=x', '--detach']
-  const changed = await run('job', 'again', JOB, ...more, '--', 'python', 'train.py', '--lr', '3')
-  t.regex(changed.stderr, /work has changed since j-\w+; its current files are uploaded/)
+  await run('job', 'again', JOB, ...more, '--', 'python', 'train.py', '--lr', '3')
   t.deepEqual(submitted().command, ['python', 'train.py', '--lr', '3'])
   node.state.earlier = { ...earlier, flags: { ...earlier.flags, notify: ['https://'] } }
   t.regex((await run('job', 'again', JOB, ...more)).stderr, /webhook URL .* is not stored/)

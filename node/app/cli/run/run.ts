@@ -71,7 +71,9 @@ export interface Given extends JobOptions {
   /** Follows the job instead of `watchJob`. */
   follow?: (options: WatchOptions) => Promise<number>
   /** Called once the working directory is packed. */
-  onPacked?: (archive: { sha256: string } & UploadNotes) => void
+  onPacked?: (archive: UploadNotes) => void
+  /** Called once the node has the job, before its plan is shown. */
+  onSubmitted?: (job: string) => Promise<void>
 }
 
 /** Submits a job and follows it, unless its flags say otherwise. */
@@ -81,10 +83,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   const stderr = invocation.output.json ? undefined : invocation.output.err
   if (quiet === true) {
     // A program may succeed without a file, such as its `.env`, so this is not held back.
-    const onPacked: NonNullable<Given['onPacked']> = (archive) => {
-      given.onPacked?.(archive)
-      printUploadNotes(invocation.output.err, archive, warn)
-    }
+    const onPacked = (archive: UploadNotes): void => printUploadNotes(invocation.output.err, archive, warn)
     return await quietly(
       invocation.output,
       async (output) =>
@@ -140,6 +139,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   }
   const { job, archive, image, apt } = submitted
   noteRecipe(place.dataDir, job, { ...recipe, command: recipe.command ?? submission.command })
+  await given.onSubmitted?.(job)
   const { needs } = submission
   warnOfAptModules(err, apt)
   // With `--quiet` and `--detach`, nobody sees the lines about packages.

@@ -10,8 +10,18 @@ import { requirementsFiles } from './extras.ts'
 import { flagLabel } from './needs.ts'
 import type { RunFlags, Submission } from './submission.ts'
 
+export interface RecipeOrigin {
+  jobFile?: string | undefined
+  /** Where variables came from that are not in the flags, so that a repeat of the job looks there. */
+  variableSources?: Pick<RunFlags, 'env' | 'envFile'>
+}
+
 /** Placeholder for a redacted webhook URL. */
 export const LOST_WEBHOOK = 'https://'
+
+export function isFinetune({ typedCommand }: Pick<JobRecipe, 'typedCommand'>): boolean {
+  return typedCommand?.slice(0, 2).join(' ') === 'swarm finetune'
+}
 
 /** Formats the flags as a command line. */
 export function recipeText({ flags }: Pick<JobRecipe, 'flags'>): string {
@@ -26,7 +36,12 @@ export function recipeText({ flags }: Pick<JobRecipe, 'flags'>): string {
  * Makes paths absolute, so that the flags work from any directory. `--env K=V` is not stored, because V may be secret.
  * `--env K` is, since it takes its value from the shell.
  */
-export function recipeOf(flags: RunFlags, typed: string[], submission: Submission, jobFile?: string): JobRecipe {
+export function recipeOf(
+  flags: RunFlags,
+  typed: string[],
+  submission: Submission,
+  { jobFile, variableSources = {} }: RecipeOrigin = {}
+): JobRecipe {
   const kept = ALL_FIELDS.map(([name]) => {
     const value = flags[name]
     return [name, typeof value === 'number' ? String(value) : value]
@@ -38,15 +53,24 @@ export function recipeOf(flags: RunFlags, typed: string[], submission: Submissio
     requirements: Array.isArray(flags.requirements) && requirements ? requirementsFiles(submission) : requirements,
     output: flags.output === undefined ? undefined : (submission.uploadTo?.url ?? output),
     data: data.map(({ name, path }) => (path === undefined ? name : `${name}=${path}`)),
-    env: (flags.env ?? []).filter((pair) => !pair.includes('=')),
+    env: withEarlier(variableSources.env, flags.env).filter((pair) => !pair.includes('=')),
     // Webhook URLs often contain a secret.
     notify: notify?.map((how) => (parseTarget(how)?.type === 'webhook' ? LOST_WEBHOOK : how)),
-    envFile: (flags.envFile ?? []).map((file) => resolve(file))
+    envFile: withEarlier(
+      variableSources.envFile,
+      flags.envFile?.map((file) => resolve(file))
+    )
   }
   const command = typed[1] === 'run' ? typed : undefined
   const typedCommand = isDeepStrictEqual(typed, submission.command) ? undefined : typed
   return {
     flags: given({ ...Object.fromEntries(kept), ...given(paths) }) as JobRecipe['flags'],
-    ...given({ jobFile, command, typedCommand })
+    ...given({ jobFile, command, typedCommand }),
+    without: [...new Set('dir' in source ? source.without : [])]
   }
+}
+
+/** A value that is given again moves to the end, where it takes precedence. */
+function withEarlier(earlier: readonly string[] = [], now: readonly string[] = []): string[] {
+  return [...earlier.filter((each) => !now.includes(each)), ...now]
 }

@@ -9,7 +9,8 @@ import { CODE_FOLDER } from '../../../core/installation.ts'
 import { rankVariables } from '../../../lease/work/rank-variables.ts'
 import { fillCommand } from '../../../workloads/maps/inputs/placeholders.ts'
 import { readStepsFile } from '../pipeline/steps-file.ts'
-import { readFileVariables, readJobFile } from '../job-file.ts'
+import { readFileFields } from '../earlier-variables.ts'
+import { readJobFile } from '../job-file.ts'
 import type { RunFlags } from '../job/submission.ts'
 import type { Conversion } from './conversion.ts'
 import { convert, jobFileOf } from './convert.ts'
@@ -55,7 +56,7 @@ test('SkyPilot: each node runs the script to its end, without launcher defaults'
   const task = converted(t, `envs: {V: 3.10}\nrun: ${script}`, { nodes: '2' })
   t.like(await run(task), [{ stdout: '0 2 3.10', exitCode: 3 }, { stdout: '1 2 3.10' }])
   t.is(task.job.workingDir, 'none')
-  t.deepEqual(readFileVariables(task.file, {}, {}), { V: '3.10' })
+  t.deepEqual(readFileFields(task.file, {}, {}).env, { V: '3.10' })
 })
 
 test('dstack: commands share a shell, take arguments, and stop at a failure', async (t) => {
