@@ -86,6 +86,10 @@ withSshd(
     const text = `$(id) 'a' "b";`
     await run(3, 'run', ...SMALL, '-e', 'TOKEN', '--data', 'set=set', '--', 'sh', 'job.sh', text)
     t.deepEqual(read('swarm-results/*/lab/seen'), [`tracked\nrows\nof the laptop ${text}\n`])
+    write(workDir, { 'set/rows': 'more rows\n' })
+    const again = await run(0, 'job', 'again', 'job', '--dry-run')
+    t.regex(again.stderr, /the dataset set has changed/)
+    t.notRegex(again.stderr, /work has changed|compared/)
 
     const waiting = begin(
       'run',
