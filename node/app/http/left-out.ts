@@ -12,7 +12,7 @@ import type { Submission } from '../submit/job/submission.ts'
 import { checkGranted, GrantError } from '../../core/disk/granted.ts'
 import { isConfined } from '../../machine/privileged/monitor/confined.ts'
 
-type Uploading = Pick<JobSubmission, 'data' | 'image'>
+type Uploading = Pick<JobSubmission, 'data' | 'image'> & { command?: readonly string[] }
 
 type UploadNotes = Partial<Record<'leftOut' | 'uploadWarnings', string[] | undefined>>
 
@@ -81,8 +81,8 @@ function partsOf(asked: Workload): ReadonlyArray<{ job: Uploading; map?: Inputs 
   return 'job' in asked ? [{ job: asked.job, map: asked }] : asked.steps
 }
 
-async function leftOutOf(node: SwarmNode, { data = [], image = '' }: Uploading): Promise<string[]> {
-  const notes = data.length === 0 ? [] : await node.data.leftOut(data)
+async function leftOutOf(node: SwarmNode, { data = [], image = '', command }: Uploading): Promise<string[]> {
+  const notes = data.length === 0 ? [] : await node.data.leftOut(data, command)
   if (!isAbsolute(image)) return notes
   checkGranted(image)
   const { leftOutOfImage } = await import('../../files/images/file/build.ts')

@@ -10,6 +10,7 @@ import { bytesOf } from '../../files/archive/byte-names.ts'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
 import { ARCHIVE_LIMITS } from '../../files/archive/limits.ts'
 import { selectEntries } from '../../files/archive/select.ts'
+import { isMounted } from '../../files/data/mounted.ts'
 import { leftOutOfSet, scan } from '../../files/data/scan.ts'
 import { readRequirementsFile } from '../../lease/environment/packages/requirements-file.ts'
 import { sendLine, takeSendLines } from '../../lease/environment/packages/supplied.ts'
@@ -154,7 +155,7 @@ export class Upload {
   }
 
   /** Returns the paths of the datasets, which are no part of the working directory. */
-  async #addData({ data = [] }: Job): Promise<string[]> {
+  async #addData({ data = [], command }: Job): Promise<string[]> {
     const roots: string[] = []
     for (const set of data) {
       const root = set.path ?? ''
@@ -162,7 +163,8 @@ export class Upload {
       const found = await scan(root)
       const files = statSync(root).isFile() ? [root] : found.map(({ path }) => join(root, path))
       set.path = join(await this.#snapshot([], files), root)
-      for (const note of await leftOutOfSet(root)) this.leftOut.add(`of the dataset ${set.name} (${root}): ${note}`)
+      for (const note of await leftOutOfSet(root, isMounted(set.name, command)))
+        this.leftOut.add(`of the dataset ${set.name} (${root}): ${note}`)
       roots.push(root)
     }
     return roots

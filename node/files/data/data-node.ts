@@ -10,6 +10,7 @@ import type { DataLibrary, NamedData } from './library.ts'
 import type { RequestedData } from './own-sets.ts'
 import { ofDataset } from './errors.ts'
 import type { PinnedSets } from './pinned-sets.ts'
+import { isMounted } from './mounted.ts'
 import { leftOutOfSet } from './scan.ts'
 import type { Buckets } from '../buckets/buckets.ts'
 import type { BucketLogin } from '../buckets/logins.ts'
@@ -34,7 +35,7 @@ export interface DataNode {
    */
   pinFiles(set: RequestedData): Promise<Digest>
   /** One sentence for each credential file that is left out of these data sets. */
-  leftOut(sets: readonly RequestedData[]): Promise<string[]>
+  leftOut(sets: readonly RequestedData[], command?: readonly string[]): Promise<string[]>
   /** The address of a model with the commit that it means now. Rejects with `ModelError`. */
   pin(address: string, asking: Asking): Promise<string>
   /** A model's config and file sizes. Undefined if the hub does not give them. */
@@ -71,7 +72,7 @@ export function createDataNode(
       await ofDataset(name, pinnedSets.open(path, listing, isResult))
       return listing
     },
-    leftOut: async (sets) => await leftOutOf(library, sets),
+    leftOut: async (sets, command = []) => await leftOutOf(library, sets, command),
     pin: async (address, asking) => (await models.list(address, asking)).address,
     describe: async (address, hub) => await models.describe(address, undefined, hub),
     useBucketLogin: (urls, login) => buckets.logins.set(urls, login),
@@ -87,11 +88,16 @@ export function createDataNode(
   }
 }
 
-async function leftOutOf(library: DataLibrary, data: readonly RequestedData[]): Promise<string[]> {
+async function leftOutOf(
+  library: DataLibrary,
+  data: readonly RequestedData[],
+  command: readonly string[]
+): Promise<string[]> {
   const notes: string[] = []
   for (const { name, path = library.names().find((named) => named.name === name)?.path } of data)
     if (path !== undefined && isPlace(path))
-      for (const note of await leftOutOfSet(path)) notes.push(`of the dataset ${name} (${path}): ${note}`)
+      for (const note of await leftOutOfSet(path, isMounted(name, command)))
+        notes.push(`of the dataset ${name} (${path}): ${note}`)
   return notes
 }
 

@@ -125,8 +125,9 @@ async function walk(folder: string, path: string, { above, files, refuse, filter
 /**
  * What `scan` leaves out: one sentence for each credential file, and one for the empty directories. It is much quicker,
  * and leaves all errors to `scan`.
+ * @param isMount whether the job's command makes the empty directories
  */
-export async function leftOutOfSet(root: string): Promise<string[]> {
+export async function leftOutOfSet(root: string, isMount = false): Promise<string[]> {
   const filter = await CredentialFilter.of(root)
   const empty: string[] = []
   let seen = 0
@@ -148,7 +149,7 @@ export async function leftOutOfSet(root: string): Promise<string[]> {
   }
   const top = await realpath(root).catch(() => root)
   await search('', top, [top])
-  return [...filter.notes(), ...emptyNotes(empty)]
+  return [...filter.notes(), ...(isMount ? [] : emptyNotes(empty))]
 }
 
 /** A program that numbers its classes by their directories gets other labels without the empty ones. */

@@ -11,7 +11,7 @@ import { fillCommand } from '../../../workloads/maps/inputs/placeholders.ts'
 import { readStepsFile } from '../pipeline/steps-file.ts'
 import { readFileFields } from '../earlier-variables.ts'
 import { readJobFile } from '../job-file.ts'
-import type { RunFlags } from '../job/submission.ts'
+import { type RunFlags, readSubmission } from '../job/submission.ts'
 import type { Conversion } from './conversion.ts'
 import { convert, jobFileOf } from './convert.ts'
 import { notConvertible, type Tool, taskOf, toolOf } from './detect.ts'
@@ -89,6 +89,8 @@ test('a mount may be empty, and names its passwords and how it differs from the 
   mkdirSync(folder)
   t.deepEqual(mounted('~/m').job.data, {})
   t.like(await run(mounted('~/m')), [{ exitCode: 0 }])
+  mkdirSync(join(folder, 'a/b'), { recursive: true })
+  t.like(await run(converted(t, `run: cd ~/m/a/b\nfile_mounts: {~/m: ${folder}}`)), [{ exitCode: 0 }])
   writeFileSync(join(folder, 'x.sh'), 'echo https://ann:s3cret@example.org', { mode: 0o755 })
   t.deepEqual(mounted('~/m').warnings, [])
   t.regex(mounted('/data/m').warnings.join(), /extra file \.complete, and no executable bit on x\.sh/)
@@ -98,7 +100,25 @@ test('a mount may be empty, and names its passwords and how it differs from the 
   t.deepEqual(await passwordsInMounts(mounted('~/m')), [])
   symlinkSync('x.sh', join(folder, 'link'))
   mkdirSync(join(folder, '.empty'))
-  t.regex(mounted('~/m').warnings.join(), /copies of their targets: link,.*missing: \.empty,.*excludes nothing/)
+  t.regex(mounted('~/m').warnings.join(), /^\.swarmignore excludes nothing/)
+  t.regex(mounted('/data/m').warnings.join(), /copies instead of the symlinks link, and no empty directories/)
+  symlinkSync(join(folder, 'x.sh'), join(folder, 'absolute'))
+  t.regex(mounted('~/m').warnings.join(), /copies of their targets: absolute,/)
+  for (let count = 0; count < 300; count++) symlinkSync('x.sh', join(folder, String(count).padEnd(100, '-')))
+  t.regex(mounted('~/m').warnings.join(), /symlinks become copies of their targets, because there are too many/)
+})
+
+test('a converted task is refused once a link in its mount has another target', (t) => {
+  const folder = `${converted(t, 'run: x').file}.m`
+  mkdirSync(folder)
+  writeFileSync(join(folder, 'v1'), '')
+  symlinkSync('v1', join(folder, 'latest'))
+  const { flags, command } = readJobFile(printed(converted(t, `run: x\nfile_mounts: {~/m: ${folder}}`)), {})
+  writeFileSync(join(folder, 'v2'), '')
+  t.notThrows(() => readSubmission(flags, command, {}, false))
+  rmSync(join(folder, 'latest'))
+  symlinkSync('v2', join(folder, 'latest'))
+  t.throws(() => readSubmission(flags, command, {}, false), { message: /have changed since its task was converted/ })
 })
 
 test('the three tools request the same resources in their own words', (t) => {

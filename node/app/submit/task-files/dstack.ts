@@ -5,11 +5,11 @@ import { readYamlFile } from '../../command/yaml-file.ts'
 import { shellWord } from '../../format/text.ts'
 import { commandWords } from '../command-words.ts'
 import { type Conversion, isSet, names, type OtherFields, setCount, setMemory, sizeMib } from './conversion.ts'
+import { type Mount, mountLines } from './mounts.ts'
 import {
   exportLines,
   indexLines,
   localPath,
-  mountLines,
   NODE_IPS,
   noteDifferences,
   remotePath,
@@ -181,14 +181,13 @@ function directoryLines(task: Conversion, { repos, files, working_dir: start }: 
     task.startDir = start
     lines.push(`mkdir -p ${remotePath(start)} && cd ${remotePath(start)} || exit`)
   } else if (isSet(start)) task.notes.push(`the working directory is /work instead of ${start}`)
-  return lines.concat(
-    (files ?? []).flatMap((mapping, index) => {
-      if (mapping === whole) return []
-      const [from, to] = pathsOf(mapping)
-      if (from === undefined) return task.refuse(at('files', index), 'name a local path') ?? []
-      return mountLines(task, at('files', index), to ?? from, localPath(from, folder))
-    })
-  )
+  const mounts = (files ?? []).flatMap((mapping, index): Mount[] => {
+    if (mapping === whole) return []
+    const [from, to] = pathsOf(mapping)
+    if (from === undefined) return task.refuse(at('files', index), 'name a local path') ?? []
+    return [{ place: at('files', index), target: to ?? from, source: localPath(from, folder) }]
+  })
+  return [...lines, ...mountLines(task, mounts).command]
 }
 
 /** The lower end of `2..8`, or the only end of `..8`. */

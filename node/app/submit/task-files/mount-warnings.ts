@@ -1,30 +1,32 @@
 /** Warns where a mount, which is uploaded as a dataset, differs from the local files or contains passwords. */
-import { existsSync, lstatSync, readdirSync, statSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import { existsSync, statSync } from 'node:fs'
+import { basename, dirname, join, resolve } from 'node:path'
 import { peekText } from '../../../core/disk/text-file.ts'
 import { passwordWarnings } from '../../../files/archive/passwords.ts'
+import type { MountTree } from '../../../files/data/mount-tree.ts'
 import { scan, somePaths } from '../../../files/data/scan.ts'
 import type { Conversion } from './conversion.ts'
 
-/** @param paths every path under the directory `source` */
-export function directoryWarnings(source: string, paths: readonly string[], target: string): string[] {
-  const statsOf = (path: string) => lstatSync(join(source, path), { throwIfNoEntry: false })
-  const links = paths.filter((path) => statsOf(path)?.isSymbolicLink())
-  // Only hidden ones: the node already reports the other empty directories of a dataset.
-  const empty = paths.filter(
-    (path) => /(^|\/)\./.test(path) && statsOf(path)?.isDirectory() && readdirSync(join(source, path)).length === 0
-  )
-  const warnings: string[] = []
-  if (links.length > 0) warnings.push(`in ${target}, symlinks become copies of their targets: ${somePaths(links)}`)
-  if (empty.length > 0) warnings.push(`in ${target}, empty directories are missing: ${somePaths(empty)}`)
-  if (paths.some((path) => /(^|\/)\.swarmignore$/.test(path) && /^[^\s#!]/m.test(peekText(join(source, path)))))
-    warnings.push(`.swarmignore excludes nothing from a mount; move what must stay here out of ${source}`)
-  return warnings
+export function copiedLinksWarnings({ outwardLinks }: MountTree, target: string): string[] {
+  if (outwardLinks.length === 0) return []
+  return [
+    `in ${target}, symlinks that lead out of the mount become copies of their targets: ${somePaths(outwardLinks)}`
+  ]
 }
 
-export function readOnlyWarning(target: string, programs: readonly string[]): string {
-  const modes = programs.length === 0 ? '' : `, and no executable bit on ${somePaths(programs)}`
-  return `${target} is a read-only dataset, so it has an extra file .complete${modes}; to avoid that, mount it below ~ or /tmp`
+export function swarmignoreWarnings({ files }: MountTree, source: string): string[] {
+  const excludes = (path: string): boolean =>
+    basename(path) === '.swarmignore' && /^[^\s#!]/m.test(peekText(join(source, path)))
+  if (!files.some(excludes)) return []
+  return [`.swarmignore excludes nothing from a mount; move what must stay here out of ${source}`]
+}
+
+export function readOnlyWarning({ programs, links, emptyFolders }: MountTree, target: string): string {
+  const differences = ['an extra file .complete']
+  if (programs.length > 0) differences.push(`no executable bit on ${somePaths(programs)}`)
+  if (links.length > 0) differences.push(`copies instead of the symlinks ${somePaths(links.map(({ path }) => path))}`)
+  if (emptyFolders.length > 0) differences.push('no empty directories')
+  return `${target} is a read-only dataset, so it has ${differences.join(', and ')}; to avoid that, mount it below ~ or /tmp`
 }
 
 export async function passwordsInMounts({ job }: Conversion): Promise<string[]> {

@@ -7,11 +7,11 @@ import { readGivenText } from '../../command/given-file.ts'
 import { readYamlFile } from '../../command/yaml-file.ts'
 import { shellWord } from '../../format/text.ts'
 import { type Conversion, isSet, names, type OtherFields, setCount, setMemory, sizeMib } from './conversion.ts'
+import { type Mount, mountLines } from './mounts.ts'
 import {
   exportLines,
   indexLines,
   localPath,
-  mountLines,
   NODE_IPS,
   noteDifferences,
   setWorkingDir,
@@ -65,11 +65,13 @@ export function convertSkyPilot(task: Conversion): void {
   convertWorkdir(task, workdir, at(['workdir']))
   const script = typed.args.length > 0 ? typed.args.map(shellWord).join(' ') : run
   if (!script) task.refuse(file, 'it has no run section; add one, or put a command after --')
-  const before = [
+  const mounts = mountLines(
+    task,
+    Object.entries(file_mounts ?? {}).map(([target, from]) => mountOf(task, target, from, at(['file_mounts', target])))
+  )
+  const before = (copies: string[]): string[] => [
     `[ -e ~/sky_workdir ] || ln -s ${WORK} ~/sky_workdir`,
-    ...Object.entries(file_mounts ?? {}).flatMap(([target, from]) =>
-      mount(task, target, from, at(['file_mounts', target]))
-    ),
+    ...copies,
     '[ ! -f ~/.bashrc ] || . ~/.bashrc',
     `cd ${WORK}`
   ]
@@ -90,13 +92,13 @@ export function convertSkyPilot(task: Conversion): void {
     task.set(
       'setup',
       at(['setup']),
-      ['set +e +o pipefail', unsetLauncherDefaults(task), ...own, ...before, setup].join('\n')
+      ['set +e +o pipefail', unsetLauncherDefaults(task), ...own, ...before(mounts.setup), setup].join('\n')
     )
   }
   job.command = [
     'bash',
     '-c',
-    [unsetLauncherDefaults(task), ...indexLines(task), ...variables, ...before, script].join('\n')
+    [unsetLauncherDefaults(task), ...indexLines(task), ...variables, ...before(mounts.command), script].join('\n')
   ]
   noteDifferences(task, `${setup}\n${script}`, resources?.['ports'])
 }
@@ -128,12 +130,12 @@ function convertWorkdir(task: Conversion, workdir: unknown, place: string): void
   setWorkingDir(task, place, localPath(expand(task, workdir)))
 }
 
-function mount(task: Conversion, written: string, from: unknown, place: string): string[] {
+function mountOf(task: Conversion, written: string, from: unknown, place: string): Mount {
   const copied = z.object({ source: z.string(), mode: z.string().regex(/^copy$/i) }).safeParse(from).data?.source
   const source = expand(task, typeof from === 'string' ? from : (copied ?? ''))
   const local = source === '' || source.includes('://') ? undefined : localPath(source)
   const target = expand(task, written)
-  return mountLines(task, place, /^[/~]/.test(target) ? target : `~/sky_workdir/${target}`, local)
+  return { place, target: /^[/~]/.test(target) ? target : `~/sky_workdir/${target}`, source: local }
 }
 
 function convertResources(task: Conversion, resources: z.infer<typeof Resources>, at: (key: string) => string): void {
