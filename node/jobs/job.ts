@@ -229,6 +229,8 @@ export type JobResult = z.infer<typeof ResultSchema>
 
 export interface ResultOptions {
   output?: string
+  /** The caller's current directory, whose later uploads must not contain `output`. */
+  folder?: string
   /** A bucket to upload the result to. */
   uploadTo?: Location | undefined
   /** A pipeline step has yet to read the provider's copy, so this download does not allow its deletion. */

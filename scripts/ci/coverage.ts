@@ -78,7 +78,12 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
     ...rootless('userns'),
     'scripts/bootstrap.system.test.ts'
   ],
-  'node/app/submit': [...cli('run', 'strangers'), differential('run'), 'testnet/examples', 'node/app/client'],
+  'node/app/submit': [
+    ...cli('run', 'run/mounts', 'strangers'),
+    differential('run'),
+    'testnet/examples',
+    'node/app/client'
+  ],
   'node/app/terminal': cli('strangers', 'network/questions'),
 
   'node/core': [...cli('node', 'commands'), 'node/jobs/power-cut.system.test.ts', 'testnet/soak'],

@@ -309,7 +309,7 @@ test('flags and variables reach the node, and the default result folder gets a .
       acceptClaimed: true
     }
   })
-  t.is(readFileSync(join(place.workDir, 'swarm-results', '.gitignore'), 'utf8'), '*\n')
+  t.regex(readFileSync(join(place.workDir, 'swarm-results', '.gitignore'), 'utf8'), /^\*$/m)
 })
 
 test('flags before and after a job file, and a command after it, take precedence over its fields', async (t) => {

@@ -2757,6 +2757,8 @@ export interface Operations {
     params: { job: string }
     body: {
       output?: string | undefined
+      /** the caller's current directory; a new `output` in it, or in the job's working directory, gets a .gitignore */
+      folder?: string | undefined
       uploadTo?:
         | {
             url: string

@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { createWriteStream, existsSync } from 'node:fs'
 import { mkdir, rename, rm, rmdir, stat, symlink, utimes, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { RESULT_MARK } from '../../files/archive/git-ignored.ts'
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { bytesOf } from '../../files/archive/byte-names.ts'
@@ -115,7 +116,7 @@ export class Download {
     while (existsSync(`${prefix}-${number}`)) number++
     const folder = `${prefix}-${number}`
     await mkdir(folder)
-    await writeFile(join(folder, '.gitignore'), '*\n')
+    await writeFile(join(folder, '.gitignore'), RESULT_MARK)
     warn(`earlier or edited results in ${top} were moved to ${folder}`)
     return folder
   }

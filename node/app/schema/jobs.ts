@@ -219,7 +219,13 @@ export const ForecastAskSchema = z.object({
 })
 
 /** `output` is a folder into which the result is unpacked once more. */
-export const ResultAskSchema = z.object({ output: AbsolutePath.optional(), uploadTo: UploadTo.optional() })
+export const ResultAskSchema = z.object({
+  output: AbsolutePath.optional(),
+  folder: AbsolutePath.optional().describe(
+    "the caller's current directory; a new `output` in it, or in the job's working directory, gets a .gitignore"
+  ),
+  uploadTo: UploadTo.optional()
+})
 /** Flags of `swarm run` that another run of the same job may have otherwise. None of them names a file of this machine. */
 export const CHANGEABLE = [
   ...(['nodes', 'minNodes', 'gpus', 'cpus', 'memory', 'region', 'maxPrice', 'acceptClaimed'] as const),

@@ -25,7 +25,7 @@ test('paths of a described job are relative to its folder, which also gets the r
   t.like(made, { command: ['python', 'train.py'], env: { LEVEL: '1', TOKEN: 'secret' } })
   t.deepEqual(made.source, { dir: folder, without: [join(folder, 'keys')] })
   t.true(made.output.startsWith(join(folder, 'swarm-results', 'train-')))
-  t.is(readFileSync(join(folder, 'swarm-results', '.gitignore'), 'utf8'), '*\n')
+  t.regex(readFileSync(join(folder, 'swarm-results', '.gitignore'), 'utf8'), /^\*$/m)
   t.is((await jobDescribed({ command: 'true', output: 'out' }, folder)).body.output, join(folder, 'out'))
   writeFileSync(join(folder, 'requirements.txt'), 'pandas')
   const { body: imports } = await jobDescribed({ command: ['python', '-m', 'other'] }, folder, ['pandas'])

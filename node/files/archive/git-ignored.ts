@@ -4,6 +4,7 @@
  */
 import { readdir, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
+import { peekText } from '../../core/disk/text-file.ts'
 import { someNames } from '../../core/text/some-names.ts'
 import { pathIn, shownName } from './byte-names.ts'
 import { isCredentialFile } from './credential-files.ts'
@@ -13,6 +14,9 @@ import { ruleText } from './ignore-files.ts'
 /** Hidden files, and what tools make for themselves. */
 const OF_TOOLS = /^\.|^(__pycache__|node_modules|swarm-results)$|\.(pyc|egg-info)$/
 const MAX_NAMES = 10
+
+/** The `.gitignore` of a result directory. The comment tells it from the bare `*` with which users mark their data. */
+export const RESULT_MARK = '# Results of Swarm jobs\n*\n'
 
 export class GitIgnored {
   /** Ignored credential files, which have advice of their own. */
@@ -44,9 +48,11 @@ export class GitIgnored {
       this.#paths.push({ path: `${isPartly ? 'the rest of ' : ''}${path}${slash}`, rule })
   }
 
-  /** Whether nobody misses an entry: it is hidden, a cache or a virtual environment. */
+  /** Whether nobody misses an entry: it is hidden, a cache, a virtual environment or a result directory. */
   async isOfTool(path: string, isFolder: boolean): Promise<boolean> {
-    return OF_TOOLS.test(basename(path)) || (isFolder && (await this.#isEnvironment(path)))
+    if (OF_TOOLS.test(basename(path))) return true
+    if (!isFolder) return false
+    return peekText(join(this.#top, path, '.gitignore')) === RESULT_MARK || (await this.#isEnvironment(path))
   }
 
   /** One sentence, or none. The paths nearest to the top come first. */

@@ -12,7 +12,7 @@ import { printUnfinished, unfinishedAdapter } from '../../job-text/unfinished-ad
 import { watchJob } from '../run/progress/watch.ts'
 import { createSteps } from '../../format/steps.ts'
 import { connectToJob } from '../../connection/resolve-job.ts'
-import { isUrl, parseBucketUrl } from '../../../files/buckets/address.ts'
+import { jobOutput } from '../../submit/job/result-folder.ts'
 import { giveBucketLogin } from '../../connection/bucket-login.ts'
 
 export async function replaceProvider(invocation: Invocation<{ now?: true }>): Promise<void> {
@@ -60,14 +60,20 @@ export async function waitForJob(invocation: Invocation<unknown>): Promise<numbe
   })
 }
 
+/** Reads `--output` as `swarm run` does. */
+function resultRequest(given: string | undefined): { output?: string; folder?: string; uploadTo?: { url: string } } {
+  if (given === undefined) return {}
+  const { output, uploadTo } = jobOutput(given, 'result', '--output')
+  return uploadTo === undefined ? { output, folder: resolve('.') } : { uploadTo }
+}
+
 /** With `--output`, unpacks the result into another folder too. The exit code is 0 only if the result is complete. */
 export async function showResult(invocation: Invocation<{ output?: string }>): Promise<number> {
   const { flags, output } = invocation
+  const json = resultRequest(flags.output)
   const { client, job } = await connectToJob(invocation)
-  const { output: to } = flags
-  const json = to === undefined ? {} : isUrl(to) ? { uploadTo: { url: to } } : { output: resolve(to) }
   if (json.uploadTo !== undefined) {
-    parseBucketUrl(json.uploadTo.url)
+    const to = json.uploadTo.url
     await giveBucketLogin(client, [to], invocation.env)
     if (!output.json) output.err.line(`uploading the result to ${to} …`)
   }

@@ -26,7 +26,7 @@ import {
 import { npmNote } from '../../submit/job/npm-packages.ts'
 import { printPackages } from '../../submit/job/packages.ts'
 import { quietly } from './quiet.ts'
-import { keepOutOfArchives } from '../../submit/job/result-folder.ts'
+import { keepOutOfArchives } from '../../../files/ignored-results.ts'
 import { liftVariables } from '../../submit/job/runner-options.ts'
 import { createSteps } from '../../format/steps.ts'
 import type { RunFlags, Submission } from '../../submit/job/submission.ts'

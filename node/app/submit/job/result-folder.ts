@@ -1,13 +1,9 @@
-/** A job's result directory, which is excluded from Git and from the uploads of later jobs. */
-import { readdirSync, statSync, writeFileSync } from 'node:fs'
-import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
-import { makeFolder } from '../../../core/disk/folder.ts'
+/** Reads `--output`: where a job's results go. */
+import { statSync } from 'node:fs'
+import { join, resolve } from 'node:path'
 import { UsageError } from '../../command/errors.ts'
 import { isUrl, parseBucketUrl, shownUrl } from '../../../files/buckets/address.ts'
-import { realPathOf } from '../../../files/data/disk-files.ts'
-
-/** The default parent of result directories, relative to the current directory. */
-const RESULTS_FOLDER = 'swarm-results'
+import { RESULTS_FOLDER } from '../../../files/ignored-results.ts'
 
 /**
  * The absolute path of the folder for results. Default: `swarm-results/NAME-TIME` in the current folder.
@@ -44,30 +40,4 @@ export function jobOutput(
   if (given === undefined || !isUrl(given)) return { output: outputFolder(given, name, new Date(), flag, from) }
   parseBucketUrl(given)
   return { output: outputFolder(undefined, name, new Date(), flag, from), uploadTo: { url: given } }
-}
-
-/**
- * Makes the folder and puts a `.gitignore` into it, or into `swarm-results` as a whole. A folder that already holds something
- * stays as it is.
- * @param output absolute
- * @param packed the working directory; a folder outside of it is in no archive and needs no `.gitignore`
- * @param from the current folder
- */
-export async function keepOutOfArchives(output: string, packed: string, from = '.'): Promise<void> {
-  const shared = resolve(from, RESULTS_FOLDER)
-  const folder = dirname(output) === shared ? shared : output
-  // A link that leads out may be one that a confined node has planted.
-  if (folder !== shared && !(isBelow(folder, packed) && isBelow(await realPathOf(folder), await realPathOf(packed))))
-    return
-  try {
-    await makeFolder(folder)
-    if (readdirSync(folder).length === 0) writeFileSync(join(folder, '.gitignore'), '*\n', { flag: 'wx' })
-  } catch {
-    // If the folder cannot be written, the node refuses the job and says what to do.
-  }
-}
-
-function isBelow(folder: string, top: string): boolean {
-  const path = relative(top, folder)
-  return path !== '' && !path.startsWith('..') && !isAbsolute(path)
 }

@@ -267,9 +267,9 @@ export class RequesterSide {
       )
     }
     const { outcome } = view
-    const resultIn = async (folder?: string): Promise<Job.JobResult> =>
-      await jobResult(view, outcome, record, this.parts, folder)
-    const result = await resultIn(options.output)
+    const resultIn = async (folder?: string, projects?: string[]): Promise<Job.JobResult> =>
+      await jobResult(view, outcome, record, this.parts, folder, projects)
+    const result = await resultIn(options.output, [options.folder ?? [], record?.origin?.dirs ?? []].flat())
     await this.parts.resultUploads.settled(job)
     const { upload } = this.parts.files.get(job) ?? record ?? {}
     if (options.uploadTo !== undefined) result.upload = await uploadAgain(this.parts, options.uploadTo, resultIn)

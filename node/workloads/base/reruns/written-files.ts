@@ -5,6 +5,7 @@
 import { appendFileSync, existsSync, lstatSync, readFileSync } from 'node:fs'
 import { rename, rm, rmdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { RESULT_MARK } from '../../../files/archive/git-ignored.ts'
 import { makeFolder } from '../../../core/disk/folder.ts'
 import { replaceFile } from '../../../core/disk/replace-file.ts'
 import { syncAll } from '../../../core/disk/sync.ts'
@@ -136,7 +137,7 @@ async function makeNumbered(prefix: string): Promise<string> {
     const folder = `${prefix}-${number}`
     if (existsSync(folder)) continue
     await makeFolder(folder)
-    await writeFile(join(folder, '.gitignore'), '*\n')
+    await writeFile(join(folder, '.gitignore'), RESULT_MARK)
     return folder
   }
 }

@@ -5,6 +5,7 @@ import type { JobId, Outcome } from '../../../../../protocol/messages/messages.t
 import { makeResultFolder } from '../../../../core/disk/folder.ts'
 import { refused } from '../../../../files/buckets/errors.ts'
 import { fetchResult } from '../../../../files/data/kept-result.ts'
+import { keepOutOfArchives } from '../../../../files/ignored-results.ts'
 import type { JobResult, JobView } from '../../../job.ts'
 import { type JobRecord, LOG_NAME, onlyInBucket, type UnpackedOutput } from '../../../../files/transfer/job-files.ts'
 import { resultOwner } from '../../../../files/transfer/output-fetcher.ts'
@@ -23,19 +24,23 @@ import { failedDownload } from './stored-result.ts'
 
 type ResultParts = Pick<NodeParts, 'files' | 'blobs' | 'bulk' | 'stopping' | 'trail' | 'clock' | 'history'>
 
-/** @param elsewhere a folder into which everything is unpacked once more, with a copy of the log */
+/**
+ * @param elsewhere a folder into which everything is unpacked once more, with a copy of the log
+ * @param projects the directories whose later uploads must not contain that folder
+ */
 export async function jobResult(
   view: JobView,
   outcome: Outcome,
   record: JobRecord | undefined,
   parts: ResultParts,
-  elsewhere?: string
+  elsewhere?: string,
+  projects: readonly string[] = []
 ): Promise<JobResult> {
   const { job, output } = view
   const { unpacked = [], logName = LOG_NAME } = record ?? {}
   const here = { log: join(output, logName), providers: unpacked.map(rowOf) }
   const { log, providers } =
-    elsewhere === undefined ? here : await unpackElsewhere(job, record, parts, elsewhere, here.log)
+    elsewhere === undefined ? here : await unpackElsewhere(job, record, parts, elsewhere, here.log, projects)
   const lost = lostOutputs(view, outcome, providers)
   const dropped = droppedOutputs(view, outcome, providers)
   return {
@@ -67,7 +72,8 @@ async function unpackElsewhere(
   record: JobRecord | undefined,
   { files, blobs, bulk, stopping, trail, clock, history }: ResultParts,
   parent: string,
-  logBefore: string
+  logBefore: string,
+  projects: readonly string[]
 ): Promise<Pick<JobResult, 'log' | 'providers'>> {
   const { unpacked = [], hasLogMarks } = record ?? {}
   const url = onlyInBucket(record)
@@ -75,6 +81,8 @@ async function unpackElsewhere(
     throw refused(
       `the result of ${job} was uploaded directly to ${url}: copy it from there with \`aws s3 sync\` or rclone`
     )
+  // Before the directory is made, since swarm-results gets its .gitignore only while it is empty.
+  for (const project of projects) await keepOutOfArchives(parent, project, project)
   await makeResultFolder(parent)
   const outputs = unpacked.map(({ peer, name, sha256, sizeBytes }) => ({ peer, name, blob: { sha256, sizeBytes } }))
   const folders = outputs.map((each) => outputFolderName(each, outputs))

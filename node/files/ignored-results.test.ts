@@ -2,7 +2,8 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { keepOutOfArchives } from './result-folder.ts'
+import { RESULT_MARK } from './archive/git-ignored.ts'
+import { keepOutOfArchives } from './ignored-results.ts'
 
 test('a new result folder gets a .gitignore that keeps it out of archives; an existing one with files does not', async (t) => {
   const work = mkdtempSync(join(tmpdir(), 'swarm-result-folder-'))
@@ -16,8 +17,8 @@ test('a new result folder gets a .gitignore that keeps it out of archives; an ex
   mkdirSync(join(work, 'program', 'empty'), { recursive: true })
   mkdirSync(join(work, 'program', 'mine'))
   writeFileSync(join(work, 'program', 'mine', 'notes.txt'), '')
-  t.is(await ignoredIn('program', 'runs', '1'), '*\n', 'it did not exist')
-  t.is(await ignoredIn('program', 'empty'), '*\n')
+  t.is(await ignoredIn('program', 'runs', '1'), RESULT_MARK, 'it did not exist')
+  t.is(await ignoredIn('program', 'empty'), RESULT_MARK)
   t.is(await ignoredIn('program', 'mine'), undefined, 'it has files')
   t.is(await ignoredIn('program'), undefined)
   t.is(await ignoredIn('elsewhere'), undefined, 'it is in no archive')
