@@ -78,7 +78,9 @@ function isolated(folder: string): NodeJS.ProcessEnv {
     SWARM_PUBLIC_DHT: 'false',
     SWARM_MAP_PORTS: 'false',
     SWARM_MODEL_HUB: 'http://127.0.0.1:1',
-    SWARM_APT_MIRROR: 'http://127.0.0.1:1'
+    SWARM_APT_MIRROR: 'http://127.0.0.1:1',
+    // A study installs Optuna.
+    PIP_INDEX_URL: 'http://127.0.0.1:1'
   }
 }
 

@@ -21,6 +21,7 @@ const NUMBERS = [
   'NaN',
   '1.5',
   '__proto__',
+  'constructor',
   '\uFEFF',
   '\u0000',
   '\n',

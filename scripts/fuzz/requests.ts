@@ -50,6 +50,8 @@ export interface Asked {
 const LEFT_OUT = new Set(['POST /v1/shutdown', 'POST /v1/drain', 'POST /v1/people/friends', 'POST /v1/sharing/joined'])
 /** Fields that name programs of this machine or other machines, or with which jobs would run here. */
 const FIELDS_LEFT_OUT = new Set(['notify', 'image', 'hub', 'check', 'program', 'tuning', 'offering'])
+/** An ordinary word that every JavaScript object has as a property. */
+const INHERITED = 'constructor'
 /** Fields with names of what requests make. There are two, so that later ones meet what earlier ones have made. */
 const NAMES = /^(name|map|study|service|services|who)$/
 /** Fields that name a place on this machine. */
@@ -58,7 +60,7 @@ const FOLDERS = /^(dir|folder|from|workingDir|alsoFrom)$/
 /** What is wrong in one place of every second body. As a path, none of them leads out of the folder. */
 const ODD: unknown[] = [
   ...[null, true, -1, 0.5, 1e300, '', ' ', '\0', '\ud800', '../missing', '__proto__', '💥'.repeat(2000), [], {}],
-  ...[[[]], JSON.parse('{"__proto__": 1, "constructor": 2}'), 2 ** 53, '-9', 'NaN', '%00', '\r\nx: y']
+  ...[[[]], JSON.parse('{"__proto__": 1, "constructor": 2}'), 2 ** 53, '-9', 'NaN', '%00', '\r\nx: y', INHERITED]
 ]
 
 /** @param folder the only one that requests name; it has a file `train.py` */
@@ -93,7 +95,7 @@ export function requestsFor({ paths, components }: Document, folder: string): fc
     if (name === 'host') return fc.constant('127.0.0.1')
     if (name === 'inputs') return fc.constantFrom('1..3', 'word', `${folder}/*.py`, `${folder}/missing`)
     if (PATHS.test(name) && pattern === undefined) return placeFor(name)
-    if (NAMES.test(name)) return fc.constantFrom('a', 'b')
+    if (NAMES.test(name)) return fc.constantFrom('a', INHERITED)
     const usual = fc.constant(String(exampleOf({ type: 'string' }, name)).padEnd(minLength, 'a'))
     // fast-check cannot look ahead.
     if (/\(\?[=!]/.test(pattern ?? '')) return usual
@@ -106,7 +108,8 @@ export function requestsFor({ paths, components }: Document, folder: string): fc
     const fields = Object.entries(properties).filter(([key]) => !FIELDS_LEFT_OUT.has(key))
     if (fields.length === 0 && typeof additionalProperties === 'object') {
       const key = propertyNames === undefined ? fc.constantFrom('a', 'b', 'lr') : valueOf(propertyNames, '')
-      return fc.dictionary(key as fc.Arbitrary<string>, valueOf(additionalProperties, name), { minKeys: 1, maxKeys: 3 })
+      const keys = fc.oneof({ weight: 4, arbitrary: key as fc.Arbitrary<string> }, fc.constant(INHERITED))
+      return fc.dictionary(keys, valueOf(additionalProperties, name), { minKeys: 1, maxKeys: 3 })
     }
     const [needed, others] = [true, false].map((isNeeded) =>
       fields.filter(([key]) => required.includes(key) === isNeeded)
