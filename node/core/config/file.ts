@@ -51,15 +51,7 @@ function adviceFor(path: string): string {
  * @throws ConfigError for a value that is not accepted, before anything is written
  */
 export function patchConfigFile(path: string, patch: Partial<Config>): void {
-  if ((patch.sandbox ?? 'full') !== 'full' && hasRootSettings(dirname(path)))
-    throw new ConfigError('sandbox', '', '`swarm config set confine false` first', {
-      problem: 'a confined node needs the full sandbox'
-    })
-  const next = readSavedSettings(path)
-  for (const [key, value] of Object.entries(patch) as [ConfigKey, unknown][]) {
-    delete next[key]
-    if (value !== undefined) next[key] = toJson(key, value)
-  }
+  const next = patchedSettings(path, patch)
   try {
     makeFolderSync(dirname(path), 0o700)
     if (hasRootSettings(dirname(path))) saveRootSettings(dirname(path), next)
@@ -70,10 +62,22 @@ export function patchConfigFile(path: string, patch: Partial<Config>): void {
   }
 }
 
-/** @throws ConfigError for a value that `patchConfigFile` would not accept */
-export function checkConfigPatch(patch: Partial<Config>): void {
-  for (const [key, value] of Object.entries(patch) as [ConfigKey, unknown][])
-    if (value !== undefined) toJson(key, value)
+/** For a command that changes something else first. @throws ConfigError if `patchConfigFile` would */
+export function checkConfigPatch(path: string, patch: Partial<Config>): void {
+  patchedSettings(path, patch)
+}
+
+function patchedSettings(path: string, patch: Partial<Config>): Record<string, unknown> {
+  if ((patch.sandbox ?? 'full') !== 'full' && hasRootSettings(dirname(path)))
+    throw new ConfigError('sandbox', '', '`swarm config set confine false` first', {
+      problem: 'a confined node needs the full sandbox'
+    })
+  const next = readSavedSettings(path)
+  for (const [key, value] of Object.entries(patch) as [ConfigKey, unknown][]) {
+    delete next[key]
+    if (value !== undefined) next[key] = toJson(key, value)
+  }
+  return next
 }
 
 /** Numbers, booleans and lists are written as JSON has them, everything else as the text that a flag would take. */

@@ -1,6 +1,6 @@
 /** The settings of a node. One table defines them, and flags, variables, documents and messages are derived from it. */
 export { ConfigError } from './errors.ts'
-export { patchConfigFile, readConfigFile } from './file.ts'
+export { checkConfigPatch, patchConfigFile, readConfigFile } from './file.ts'
 export type { PortRange } from './kinds.ts'
 export type { ConfigInputs, ConfigSource, LoadedConfig } from './load.ts'
 export { loadConfig, resolveConfig } from './load.ts'

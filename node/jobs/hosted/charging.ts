@@ -3,6 +3,7 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { TEST_CURRENCY } from '../../../protocol/payment/money.ts'
 import { isExempt, listPrice } from '../../../protocol/provider/price.ts'
 import type { ProviderLive } from '../../../protocol/provider/state.ts'
+import { ConfigError } from '../../core/config/errors.ts'
 import type { Config } from '../../core/config/index.ts'
 import { membershipIn } from '../../core/config/membership.ts'
 import { EVERYBODY, FRIENDS, ME } from '../../core/offering/allowed.ts'
@@ -11,6 +12,12 @@ import { isPaid, type OwnPrice } from '../../core/offering/price.ts'
 export function whyNotChargeable(config: Config, price: OwnPrice): string | undefined {
   if (!isPaid(price) || (config.pool === undefined && membershipIn(config) === undefined)) return undefined
   return 'pools and providers with a join token cannot charge money, because their receipts are lost when they exit'
+}
+
+/** @throws ConfigError if the node could not collect this price */
+export function checkChargeable(config: Config, price: Partial<OwnPrice>): void {
+  const problem = whyNotChargeable(config, { priceMicroPerGpuHour: 0, ...price })
+  if (problem !== undefined) throw new ConfigError('price', '', 'a price in credits', { problem })
 }
 
 /** Warns of a price that nobody pays, or that some of the allowed requesters cannot pay. */

@@ -25,8 +25,7 @@ import { type WhyNot, whyNotOffered } from './why-not-offered.ts'
 import { isOwnerOnly } from '../../core/disk/recoveries.ts'
 import { narrowAudience } from '../../core/offering/sandbox.ts'
 import { replicasDir } from '../../core/config/paths.ts'
-import { ConfigError } from '../../core/config/errors.ts'
-import { whyNotChargeable } from '../hosted/charging.ts'
+import { checkChargeable } from '../hosted/charging.ts'
 
 /** Caps the advertised relay count. More make no difference, and the count would change with each connection. */
 const MAX_ADVERTISED_RELAYS = 3
@@ -113,8 +112,7 @@ export class ProviderSide implements Provider {
     const { offering, hours, dataHosts: _, ...settings } = patch
     const { stopping, config, self } = this.#parts
     stopping.signal.throwIfAborted()
-    const problem = whyNotChargeable(config, { priceMicroPerGpuHour: 0, ...settings })
-    if (problem !== undefined) throw new ConfigError('price', '', 'a price in credits', { problem })
+    checkChargeable(config, settings)
     if (offering !== undefined) this.#wanted = offering
     if (hours !== undefined) this.#times.setHours(hours)
     // Update the config too, so that parts that are opened later see the same values as after a restart.

@@ -1,6 +1,7 @@
 /** `swarm service`: starts the node at boot and after a crash, and lets the jobs of others end when it is stopped. */
 import { join } from 'node:path'
 import {
+  checkConfigPatch,
   type Config,
   configFileOf,
   givenFlags,
@@ -44,10 +45,12 @@ export async function installService(invocation: Invocation<InstallFlags>): Prom
   const isSame = service.isCurrent(options)
   service.throwWithoutManager(options)
   checkOwnership(loaded.config.dataDir)
-  await takeJoinToken(loaded, env, output.err)
   // There `swarm provider set` can change them later. In the service's own file they would always win.
   const kept = givenSettings(loaded)
-  if (Object.keys(kept).length > 0) patchConfigFile(configFileOf(loaded.config.dataDir), kept)
+  const file = configFileOf(loaded.config.dataDir)
+  checkConfigPatch(file, kept)
+  await takeJoinToken(loaded, env, output.err)
+  if (Object.keys(kept).length > 0) patchConfigFile(file, kept)
   // Only now, because the node reads its settings once, when it starts.
   await service.install(options, !runsByHand)
   const state = await service.state()

@@ -1,6 +1,6 @@
 /** `swarm invite`, `join`, `friends`, `friend remove`, `ban` and `unban`: whose jobs run on this machine. */
 import { LET_FRIENDS_IN, servesFriends } from '../../../core/offering/allowed.ts'
-import type { Friend } from '../../../jobs/people/people.ts'
+import { type Friend, FRIEND_NAME } from '../../../jobs/people/people.ts'
 import { isDirect } from '../../../network/direct.ts'
 import { answer, type ApiClient, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
@@ -28,6 +28,7 @@ const USUAL_TERM_MS = 7 * DAY_MS
 export async function inviteFriend(invocation: Invocation<{ expires?: string }>): Promise<void> {
   const { flags, args, output } = invocation
   const [name = ''] = args
+  checkFriendName(name)
   const termMs = flags.expires === undefined ? USUAL_TERM_MS : time('--expires', flags.expires, ['1m', '365d'])
   const expiresAt = Date.now() + termMs
   const client = await ownNode(invocation)
@@ -62,6 +63,7 @@ export async function join(invocation: Invocation<JoinFlags>): Promise<void> {
     throw new UsageError('this is an address, not an invitation', 'join through it: swarm start --bootstrap ADDRESS')
   const { isForNetwork, joinNetwork } = await import('../network/join.ts')
   if (isForNetwork(invitation)) return await joinNetwork(invocation, invitation)
+  if (flags.name !== undefined) checkFriendName(flags.name)
   const client = await nodeFor(invitation, invocation)
   const json = { invitation, ...(flags.name === undefined ? {} : { name: flags.name }) }
   const friend = (await answer(client.people.friends.$post({ json }))) as Friend
@@ -80,6 +82,15 @@ export async function join(invocation: Invocation<JoinFlags>): Promise<void> {
   )
   const { askDefaultAudience } = await import('../network/questions.ts')
   await askDefaultAudience(client, output, flags.yes !== true)
+}
+
+/** The node checks it too, but by then it may have been started, or moved to the friend's network. */
+function checkFriendName(name: string): void {
+  if (FRIEND_NAME.test(name)) return
+  throw new UsageError(
+    `'${plain(name)}' is not accepted as a friend's name`,
+    'use 1 to 32 letters, digits, dots, dashes or underscores'
+  )
 }
 
 /** The node of this machine, in the network of the friend if its owner agrees. */

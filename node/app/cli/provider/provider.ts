@@ -2,6 +2,7 @@
 import type { InferRequestType } from 'hono/client'
 import { commaList } from '../../../core/text/comma-list.ts'
 import { ALLOWED, allowedEntry, changeAllowed, EVERYBODY, FRIENDS, ME } from '../../../core/offering/allowed.ts'
+import { checkChargeable } from '../../../jobs/hosted/charging.ts'
 import { savedOffer } from '../../../jobs/saved-offer.ts'
 import { withheldText } from '../../../lease/gpus/withheld.ts'
 import { answer, type ApiClient, apiClient } from '../../http/client.ts'
@@ -46,7 +47,9 @@ export async function showProvider(invocation: Invocation<unknown>): Promise<voi
 /** Changes the running node, if there is one, and config.json for later starts. */
 export async function setProvider(invocation: Invocation<ProviderFlags>): Promise<void> {
   const { flags, env, output } = invocation
-  const { ConfigError, configFileOf, loadConfig, patchConfigFile } = await import('../../../core/config/index.ts')
+  const { checkConfigPatch, ConfigError, configFileOf, loadConfig, patchConfigFile } = await import(
+    '../../../core/config/index.ts'
+  )
   const place = await findNode(flags, env)
   const client = (await isAlive(place.socket)) ? apiClient(place.socket) : undefined
   // Saved for this user's node, the change would leave the machine's offer as it is.
@@ -58,6 +61,9 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
   const later = readPatch(flags, saved.allow, before?.peer)
   const patch = before === undefined ? later : readPatch(flags, before.provider.settings.allow, before.peer)
   const file = configFileOf(place.dataDir)
+  // The sandbox, the running node and the file change one after the other, so the later checks come first.
+  checkConfigPatch(file, savedOffer(later))
+  if (client !== undefined) checkChargeable(saved, patch)
   if (flags.sandbox !== undefined)
     await (await import('./sandbox.ts')).setSandbox(flags.sandbox, place, client, output.err)
   const view = client === undefined ? undefined : await answer(client.provider.$patch({ json: patch }))

@@ -1,10 +1,9 @@
 /** Routes about this node as a provider, and about the providers in the network. */
 import { Hono } from 'hono'
-import { configFileOf, patchConfigFile } from '../../../core/config/index.ts'
+import { checkConfigPatch, configFileOf, patchConfigFile } from '../../../core/config/index.ts'
 import { savedOffer } from '../../../jobs/saved-offer.ts'
-import { checkConfigPatch } from '../../../core/config/file.ts'
+import { parseSetting } from '../../../core/config/setting.ts'
 import { shownValue } from '../../../core/config/options.ts'
-import { given } from '../../../core/given.ts'
 import type { ApiContext } from '../context.ts'
 import { ProviderQuerySchema } from '../../schema/providers.ts'
 import { EndJobSchema, HostedQuery, MissedQuery, PauseSchema, ProviderPatchSchema } from '../../schema/status.ts'
@@ -32,12 +31,14 @@ export function providerRoutes({ node, settings }: ApiContext) {
     .patch('/provider', accept('json', ProviderPatchSchema), async (c) => {
       const { save, ...patch } = c.req.valid('json')
       const changed = savedOffer(patch)
+      const file = save === true ? configFileOf((await node.status()).dataDir) : undefined
       // Checked first, so that a refused request changes nothing. Numbers that are not saved may be outside a setting's range.
-      checkConfigPatch(save === true ? changed : given({ region: patch.region || undefined }))
+      if (file !== undefined) checkConfigPatch(file, changed)
+      else if (patch.region !== undefined) parseSetting('region', patch.region, 'region')
       const view = await node.provider.set(patch)
       // Otherwise `swarm config` would go on showing the flags of the start.
       for (const row of settings) if (row.key in changed) row.value = shownValue(row.key, changed[row.key])
-      if (save === true) patchConfigFile(configFileOf((await node.status()).dataDir), changed)
+      if (file !== undefined) patchConfigFile(file, changed)
       return c.json(view)
     })
     .post('/provider/pause', accept('json', PauseSchema), (c) => c.json(node.provider.pause(c.req.valid('json'))))
