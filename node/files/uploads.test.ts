@@ -24,3 +24,19 @@ test('an uploaded folder has its files and nothing outside of it, and goes when 
   t.false(existsSync(folder))
   t.throws(() => uploads.folder(id), { code: 'ERR_UPLOAD_GONE' })
 })
+
+test('a file whose transfer breaks off is not kept, and can be sent again', async (t) => {
+  const top = mkdtempSync(join(tmpdir(), 'swarm-uploads-'))
+  t.teardown(() => rmSync(top, { recursive: true }))
+  const uploads = new Uploads(top)
+  const id = await uploads.begin()
+  const broken = new ReadableStream({
+    start: (controller) => controller.enqueue(Buffer.from('print(')),
+    pull: (controller) => controller.error(new Error('connection lost'))
+  })
+  await t.throwsAsync(uploads.add(id, 'main.py', broken as never), { message: 'connection lost' })
+  t.false(existsSync(join(uploads.folder(id), 'main.py')))
+  await uploads.add(id, 'main.py', content('print(1)'))
+  t.is(readFileSync(join(uploads.folder(id), 'main.py'), 'utf8'), 'print(1)')
+  await uploads.close()
+})

@@ -3,8 +3,7 @@
  * nobody has added to it for an hour, or the node ends.
  */
 import { randomBytes } from 'node:crypto'
-import { createWriteStream } from 'node:fs'
-import { mkdir, rm } from 'node:fs/promises'
+import { mkdir, open, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { Readable, Transform } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
@@ -49,18 +48,29 @@ export class Uploads {
     if (problem !== undefined)
       throw new SwarmError('UploadError', 'ERR_UPLOAD', `${path} cannot be uploaded: ${problem}`)
     upload.timer.refresh()
-    upload.files += 1
     const file = join(this.folder(id), path)
     await mkdir(dirname(file), { recursive: true, mode: 0o700 })
+    // Nothing is replaced, so that no path can lead through a file that came before.
+    const handle = await open(file, 'wx', 0o600)
+    upload.files += 1
+    let bytes = 0
     const counter = new Transform({
       transform(chunk: Uint8Array, _, done) {
+        bytes += chunk.length
         upload.bytes += chunk.length
         done(upload.bytes > MOST_BYTES || upload.files > MOST_FILES ? tooLarge() : null, chunk)
       }
     })
-    // Nothing is replaced, so that no path can lead through a file that came before.
-    const to = createWriteStream(file, { flags: 'wx', mode: 0o600 })
-    await pipeline(content === null ? Readable.from([]) : Readable.fromWeb(content), counter, to)
+    try {
+      const from = content === null ? Readable.from([]) : Readable.fromWeb(content)
+      await pipeline(from, counter, handle.createWriteStream())
+    } catch (error) {
+      // A job would run with a part of the file.
+      upload.files -= 1
+      upload.bytes -= bytes
+      await rm(file, { force: true })
+      throw error
+    }
   }
 
   /** @throws SwarmError if there is no such upload */

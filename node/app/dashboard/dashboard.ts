@@ -54,9 +54,10 @@ export class NodeDashboard {
       throw new SwarmError('PageError', 'ERR_PAGE_ADDRESS', message)
     }
     return await this.#turns.run(async () => {
-      if (this.#network?.host !== host) await this.#endNetwork()
-      this.#network ??= await this.#listenAt(host, folder)
-      const { listener, fingerprint } = this.#network
+      const network = this.#network?.host === host ? this.#network : await this.#listenAt(host, folder)
+      if (network !== this.#network) await this.#endNetwork()
+      this.#network = network
+      const { listener, fingerprint } = network
       return { url: listener.newUrl(), fingerprint }
     })
   }

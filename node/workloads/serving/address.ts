@@ -3,6 +3,8 @@
  * one. Port and key stay the same after a restart, so that they can stand in the settings of other programs.
  */
 import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { createServer } from 'node:net'
 import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -98,6 +100,7 @@ export class ServiceAddress {
 
   /** Lets programs of other machines in at this address, or at none. @throws EntryError ADDRESS */
   async listen(wanted: Listener | undefined): Promise<Access> {
+    if (wanted !== undefined) await checkListener(wanted, (await this.#file.read())?.network)
     const opened = await this.#open()
     return await this.#listening.run(async () => {
       const { gateway } = opened
@@ -167,15 +170,30 @@ export class ServiceAddress {
   }
 }
 
+/** Tries an address first, because a change ends the requests at the current one. @throws EntryError ADDRESS */
+async function checkListener(wanted: Listener, current: Listener | undefined): Promise<void> {
+  // The current port becomes free with the change.
+  const port = wanted.port === current?.port ? 0 : wanted.port
+  const server = createServer((socket) => socket.destroy()).listen(port, wanted.host)
+  try {
+    await once(server, 'listening')
+  } catch (cause) {
+    throw cannotListen(wanted, cause)
+  }
+  await once(server.close(), 'close')
+}
+
 async function openNetwork(gateway: Gateway, { host, port }: Listener): Promise<Listener> {
   try {
     return { host, port: await gateway.listenOnNetwork(host, port) }
   } catch (cause) {
-    const fix =
-      isConfined() && port < 1024
-        ? 'a confined node needs a port from 1024 on'
-        : 'choose another address of this machine'
-    const message = `cannot listen on ${host}:${port} (${(cause as Error).message}): ${fix}`
-    throw new WorkloadError('service', 'ADDRESS', message, { cause })
+    throw cannotListen({ host, port }, cause)
   }
+}
+
+function cannotListen({ host, port }: Listener, cause: unknown): WorkloadError {
+  const fix =
+    isConfined() && port < 1024 ? 'a confined node needs a port from 1024 on' : 'choose another address of this machine'
+  const message = `cannot listen on ${host}:${port} (${(cause as Error).message}): ${fix}`
+  return new WorkloadError('service', 'ADDRESS', message, { cause })
 }

@@ -57,6 +57,11 @@ export function uploadRoutes({ node, uploads }: ApiContext) {
       const { notebookIn } = await import('../../submit/notebook.ts')
       const make = async (dir: string) =>
         await notebookIn(dir, given({ gpus: gpus || undefined, ...privacy }), process.env)
-      return c.json(await submit(await uploads.begin(), make, c.req.raw.signal), 201)
+      const id = await uploads.begin()
+      try {
+        return c.json(await submit(id, make, c.req.raw.signal), 201)
+      } finally {
+        await uploads.remove(id)
+      }
     })
 }
