@@ -97,7 +97,6 @@ export async function run(session: Session, asked: z.output<typeof RunShape>, si
   const client = await session.client()
   await waitForProviders(client, place, invocation.output.err)
   const exposure = await findExposure(client, [{ job: read, variables: Object.keys(read.env) }])
-  await keepOutOfArchives(read.output, folder, folder)
   const units = read.needs.nodes * unitsPerNode(read.needs)
   const isElastic = fields.minNodes !== undefined
   const plan = { kind: 'job', isElastic, units, forMs, wishMicro: microOf(asked.max_cost) } as const
@@ -113,7 +112,8 @@ export async function run(session: Session, asked: z.output<typeof RunShape>, si
     const submission: Submission = { ...read, ...given({ maxCostMicro }), needs: { ...read.needs, ...limit } }
     const say = (text: string): void => invocation.output.err.line(text)
     const send = async () => await postJob(client, submission)
-    const { job: name, archive } = await withHubNotices(client, submission, say, send)
+    const onRefused = await keepOutOfArchives(read.output, folder, folder)
+    const { job: name, archive } = await withHubNotices(client, submission, say, send).catch(onRefused)
     return { name, archive }
   })
   await lookUntil(START_MS, signal, async () => hasBegun(await viewOf(client, job)))

@@ -12,7 +12,7 @@ import { preferringPython } from '../../jobs/preferred-python.ts'
 import { UsageError } from '../command/errors.ts'
 import { type Described, describeJob, describeWorkload, type JobRequest, workingDirOf } from './describe.ts'
 import { jobParts } from './job-file.ts'
-import { keepOutOfArchives } from '../../files/ignored-results.ts'
+import { keepOutOfArchives, type OnRefused } from '../../files/ignored-results.ts'
 import { outputFolder } from './job/result-folder.ts'
 import type { RunFlags, Submission } from './job/submission.ts'
 import { describeMap } from './map.ts'
@@ -26,6 +26,9 @@ export interface RunRequest {
   imports?: readonly string[] | undefined
   callerPython?: string | undefined
 }
+
+/** A description whose result directory is prepared. */
+export type Requested<Body> = Described<Body> & { onRefused: OnRefused }
 
 /** Field overrides by name. Null removes a field. */
 export type FieldChange = Readonly<Record<string, string | boolean | null>>
@@ -45,14 +48,14 @@ export function jobRequest({ job, folder, imports }: RunRequest, env: NodeJS.Pro
   return { ...origin, fields: flags, command, directory: folder, env, imports }
 }
 
-export async function requestedJob(asked: RunRequest, env: NodeJS.ProcessEnv): Promise<Described<Submission>> {
+export async function requestedJob(asked: RunRequest, env: NodeJS.ProcessEnv): Promise<Requested<Submission>> {
   const { folder, alsoFrom = [], callerPython } = asked
   const described = await describeJob(jobRequest(asked, env))
   const body = preferringPython(described.body, callerPython)
   const dir = workingDirOf(body)
-  if (dir !== '') await keepOutOfArchives(body.output, dir, folder)
-  if (alsoFrom.length === 0) return { ...described, body }
-  return { ...described, body: { ...withoutRecipe(body), source: { ...body.source, dir, alsoFrom } } }
+  const onRefused = await keepOutOfArchives(body.output, dir === '' ? [] : dir, folder)
+  if (alsoFrom.length === 0) return { ...described, onRefused, body }
+  return { ...described, onRefused, body: { ...withoutRecipe(body), source: { ...body.source, dir, alsoFrom } } }
 }
 
 export async function requestedMap(
@@ -62,21 +65,20 @@ export async function requestedMap(
   if (isUrl(job.output ?? '')) throw refused('output: a map cannot write to a bucket; name a directory')
   const { body, ...described } = await describeMap(jobRequest({ job, folder, imports }, env), plan)
   const dir = body.dir || folder
-  await keepOutOfArchives(body.output, dir, folder)
-  return { ...described, body: { ...body, dir, job: preferringPython(body.job, callerPython) } }
+  const onRefused = await keepOutOfArchives(body.output, dir, folder)
+  return { ...described, onRefused, body: { ...body, dir, job: preferringPython(body.job, callerPython) } }
 }
 
 export async function requestedStudy(
   { folder, ...value }: StudyFileContent & { folder: string },
   env: NodeJS.ProcessEnv
-): Promise<Described<StudyBody>> {
+): Promise<Requested<StudyBody>> {
   const file = { value, at: (path: ReadonlyArray<string | number>) => path.join('.'), digits: () => undefined }
   // Only the hub, because variables without a value must not get the node's.
   const read = studyBody(file, join(folder, 'study'), {}, { HF_ENDPOINT: env['HF_ENDPOINT'] })
   if (value.output === undefined) read.output = outputFolder(undefined, value.name, new Date(), 'output', folder)
   const described = await describeWorkload(read, env)
-  await keepOutOfArchives(read.output, read.dir, folder)
-  return described
+  return { ...described, onRefused: await keepOutOfArchives(read.output, read.dir, folder) }
 }
 
 /** A program in a folder that a browser has uploaded. Its results go to the home directory. */

@@ -70,15 +70,25 @@ export async function makeResultFolder(path: string): Promise<void> {
  * @throws NodeError outputBlocked
  */
 export async function checkResultFolder(path: string): Promise<void> {
-  const made: string[] = []
-  for (let folder = path; !(await isFolder(folder)) && dirname(folder) !== folder; folder = dirname(folder))
-    made.push(folder)
+  const missing = await missingFolders(path)
   try {
     await makeResultFolder(path)
   } finally {
-    // Another job may have put something there in the meantime, and then it stays.
-    for (const folder of made) await rmdir(folder).catch(() => {})
+    await removeEmptyFolders(missing)
   }
+}
+
+/** The folders that `makeFolder` would make, the deepest first. */
+export async function missingFolders(path: string): Promise<string[]> {
+  const missing: string[] = []
+  for (let folder = path; !(await isFolder(folder)) && dirname(folder) !== folder; folder = dirname(folder))
+    missing.push(folder)
+  return missing
+}
+
+/** Another job may have put something there in the meantime, and then it stays. */
+export async function removeEmptyFolders(folders: readonly string[]): Promise<void> {
+  for (const folder of folders) await rmdir(folder).catch(() => {})
 }
 
 async function isFolder(path: string): Promise<boolean> {

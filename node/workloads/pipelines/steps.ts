@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { StepPhase } from '../../../protocol/steps/order.ts'
-import { makeResultFolder } from '../../core/disk/folder.ts'
+import { checkResultFolder, makeResultFolder } from '../../core/disk/folder.ts'
 import { packageWarnings } from '../../jobs/package-changes.ts'
 import type { PinningNode } from '../../jobs/snapshot.ts'
 import { Runs } from '../base/runs.ts'
@@ -66,14 +66,9 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
       await checkOrder(steps, async (job) => (await this.#options.node.findNamed(job)) !== undefined)
       const before = await this.folder(name).read()
       this.checkOutput(name, output, before?.output)
+      await checkResultFolder(output)
+      const { packed, leftOut, uploadWarnings, rules } = await this.#packChecked(submission, before)
       await makeResultFolder(output)
-      const { packed, leftOut, uploadWarnings, rules } = await this.#pack(submission)
-      for (const step of packed) {
-        // A new or renamed step must keep what all steps had.
-        const same = before?.steps.find((one) => one.name === step.name)
-        const jobs = same === undefined ? (before?.steps ?? []).map(({ job }) => job) : [same.job]
-        checkPrivacyKept('steps', `${name} (step ${step.name})`, step.job, jobs)
-      }
       const current = this.get(name)
       await current?.leave()
       this.drop(name)
@@ -209,6 +204,24 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
       }
     }
     return warnings
+  }
+
+  /** A refusal removes what was packed up to then. */
+  async #packChecked(submission: StepsSubmission, before: StepsSetup | undefined): Promise<PackedPipeline> {
+    const { name } = submission
+    try {
+      const pipeline = await this.#pack(submission)
+      for (const step of pipeline.packed) {
+        // A new or renamed step must keep what all steps had.
+        const same = before?.steps.find((one) => one.name === step.name)
+        const jobs = same === undefined ? (before?.steps ?? []).map(({ job }) => job) : [same.job]
+        checkPrivacyKept('steps', `${name} (step ${step.name})`, step.job, jobs)
+      }
+      return pipeline
+    } catch (error) {
+      await (before === undefined ? this.folder(name).remove() : this.#programs(name).prune(before.steps))
+      throw error
+    }
   }
 
   async #pack(submission: StepsSubmission): Promise<PackedPipeline> {

@@ -214,15 +214,15 @@ type Submitted = Pick<SubmittedJob, 'job' | 'image' | 'apt' | 'restrictedBy'> & 
 
 /** Submits a job. Undefined if the user left before its id was known, in which case the node drops the job. */
 async function submit(client: ApiClient, submission: Submission, left: AbortSignal): Promise<Submitted | undefined> {
-  if ('dir' in submission.source && submission.source.dir !== '' && !submission.dryRun)
-    await keepOutOfArchives(submission.output, submission.source.dir)
+  const dir = workingDirOf(submission)
+  const onRefused = await keepOutOfArchives(submission.output, dir === '' || submission.dryRun ? [] : dir)
   const timeout = new AbortController()
   left.addEventListener('abort', () => void setTimeout(() => timeout.abort(), ID_TIMEOUT_MS).unref())
   try {
     return await postJob(client, submission, timeout.signal)
   } catch (error) {
     if (timeout.signal.aborted) return undefined
-    throw error
+    return await onRefused(error)
   }
 }
 

@@ -66,12 +66,13 @@ export async function startSteps(invocation: Invocation<RunFlags>, body: StepsBo
     const { body: described, project, warnings } = await describeWorkload(step, env)
     for (const warning of warnings) warn(output.err, `${step.name}: ${warning}`)
     step.job = { ...chosen, ...described.job }
-    if (step.dir !== '') await keepOutOfArchives(body.output, step.dir)
     printPackages(output.err, project)
   }
   const data = body.steps.flatMap(({ job }) => job.data ?? [])
+  const dirs = body.steps.map(({ dir }) => dir).filter((dir) => dir !== '')
+  const onRefused = await keepOutOfArchives(body.output, dirs)
   const begin = async (): Promise<StepsView> => await answer(client.steps.$post({ json: body }))
-  const view = await withHubNotices(client, { data }, (text) => output.err.line(text), begin)
+  const view = await withHubNotices(client, { data }, (text) => output.err.line(text), begin).catch(onRefused)
   printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
   try {

@@ -46,9 +46,9 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
   const chosen = await chooseAudience(client, invocation, [{ job, variables: Object.keys(read.env) }])
   noteForget(output.err, [job])
   body.job = { ...job, ...chosen }
-  await keepOutOfArchives(body.output, body.dir)
+  const onRefused = await keepOutOfArchives(body.output, body.dir)
   const begin = async (): Promise<StudyView> => await answer(client.studies.$post({ json: body }))
-  const view = await withHubNotices(client, body.job, (text) => output.err.line(text), begin)
+  const view = await withHubNotices(client, body.job, (text) => output.err.line(text), begin).catch(onRefused)
   printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
   printPackages(output.err, project)

@@ -15,18 +15,20 @@ export function runRoutes({ node, modelHub, maps, studies, services }: ApiContex
     .post('/job', accept('json', RunJobSchema), async (c) => {
       const { requestedJob } = await import('../../submit/requests.ts')
       const described = await requestedJob(c.req.valid('json'), requestEnv())
-      return c.json(await submitDescribed(node, described, c.req.raw.signal), 201)
+      return c.json(await submitDescribed(node, described, c.req.raw.signal).catch(described.onRefused), 201)
     })
     .post('/map', accept('json', RunMapSchema), async (c) => {
       const { requestedMap } = await import('../../submit/requests.ts')
-      const { body, notes, warnings } = await requestedMap(c.req.valid('json'), requestEnv())
-      const view = await beginWorkload(node, maps, check(MapSubmitSchema, body), notes)
+      const { body, notes, warnings, onRefused } = await requestedMap(c.req.valid('json'), requestEnv())
+      const begin = async () => await beginWorkload(node, maps, check(MapSubmitSchema, body), notes)
+      const view = await begin().catch(onRefused)
       return c.json({ ...view, warnings: [...warnings, ...(view.warnings ?? [])] }, 201)
     })
     .post('/study', accept('json', RunStudySchema), async (c) => {
       const { requestedStudy } = await import('../../submit/requests.ts')
-      const { body, notes, warnings } = await requestedStudy(c.req.valid('json'), requestEnv())
-      return c.json({ ...(await beginWorkload(node, studies, check(StudySubmitSchema, body), notes)), warnings }, 201)
+      const { body, notes, warnings, onRefused } = await requestedStudy(c.req.valid('json'), requestEnv())
+      const begin = async () => await beginWorkload(node, studies, check(StudySubmitSchema, body), notes)
+      return c.json({ ...(await begin().catch(onRefused)), warnings }, 201)
     })
     .post('/service', accept('json', RunServiceSchema), async (c) => {
       const { requestedService } = await import('../../engines/service/describe.ts')
