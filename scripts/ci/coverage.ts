@@ -20,6 +20,7 @@ const ENGINES = [
   'testnet/tuning/serving.system.test.ts'
 ]
 const GUARANTEES = 'testnet/guarantees'
+const REFUSALS = 'testnet/guarantees/refusals.system.test.ts'
 const SILENCE = 'testnet/guarantees/silence.system.test.ts'
 const RAY = local('job', 'ray-libraries', 'launchers', 'world')
 
@@ -43,7 +44,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
 
   'node/app/backup': cli('backup/backup'),
   'node/app/browser': [...local('dashboard'), 'node/app/client'],
-  'node/app/cli': local('job', 'users'),
+  'node/app/cli': [...local('job', 'users'), REFUSALS],
   'node/app/cli/attach': local('attach', 'ports'),
   'node/app/cli/debug': local('debug'),
   'node/app/cli/dev': local('dev'),
@@ -67,11 +68,11 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/app/doctor': [...cli('own-node/doctor-report'), ...rootless('levels', 'gpu-doctor')],
   'node/app/engines': ENGINES,
   'node/app/format': cli('commands'),
-  'node/app/http': [...cli('commands'), 'node/app/mcp', 'node/app/client', ...local('job')],
+  'node/app/http': [...cli('commands'), 'node/app/mcp', 'node/app/client', ...local('job'), REFUSALS],
   'node/app/job-text': cli('run'),
   'node/app/mcp': [...cli('commands'), 'node/app/client'],
   'node/app/remote': cli('run/on-host'),
-  'node/app/schema': [...cli('commands'), 'node/app/client'],
+  'node/app/schema': [...cli('commands'), 'node/app/client', REFUSALS],
   'node/app/service': cli('own-node/start-to-removal'),
   'node/app/setup': [
     ...cli('own-node/start-to-removal', 'own-node/distrust'),
@@ -89,6 +90,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/core': [...cli('node', 'commands'), 'node/jobs/power-cut.system.test.ts', 'testnet/soak'],
   'node/core/chain': local('payment'),
   'node/core/code': [...cli('update/update'), ...PACKAGE],
+  'node/core/config': [REFUSALS],
   'node/core/disk': ['node/jobs/failing-disk.system.test.ts'],
   'node/core/networks': [...local('closed-network'), ...cli('network/network')],
   'node/core/offering': cli('provider/provider', 'provider/pause'),

@@ -31,7 +31,7 @@ export interface Running {
 }
 
 /** Makes a folder for one test, with a data folder, a home and a working directory. It is removed when the test ends. */
-export function makePlace(t: ExecutionContext): {
+export function makePlace(t: { teardown: (step: () => void) => void }): {
   dir: string
   dataDir: string
   workDir: string
