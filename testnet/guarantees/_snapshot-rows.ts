@@ -7,7 +7,7 @@ export interface Submission {
   file?: object
   /** Commands after the edits. */
   later?: string[][]
-  /** How often its program runs. */
+  /** How often `probe.py` runs. */
   runs: number
   /** The command that shows it as JSON, without its name. */
   show: string[]
@@ -79,10 +79,9 @@ export const SUBMISSIONS: Record<WorkloadName | 'waiting job' | 'map step', Subm
       ...FLAGS.filter((flag) => !flag.startsWith('--data')),
       '--epochs=1',
       '--wait=1h',
-      '--timeout=start=200s',
-      '--setup=echo "ran field=$FIELD env=$VARIABLE"'
+      '--timeout=start=200s'
     ],
-    runs: 1,
+    runs: 0,
     show: ['job', 'show']
   })
 }

@@ -64,10 +64,7 @@ for (const row of ROWS)
     const { isDone, text } = await settled(row)
     const lines = await linesOf(row)
     if (row.kind === 'service') await network.requester.ok('serve', 'stop', row.name)
-    const submitted =
-      row.kind === 'fine-tuning'
-        ? 'ran field=submitted env=submitted'
-        : `ran code=submitted field=submitted env=submitted data=${rowsOf(row)}`
+    const submitted = `ran code=submitted field=submitted env=submitted data=${rowsOf(row)}`
     if (row.edit === 'a file is added') {
       t.true(isDone, text)
       t.deepEqual(lines, Array(runs).fill(submitted))
@@ -120,6 +117,8 @@ async function submitAndEdit(row: Row): Promise<void> {
 
   for (const [path, text] of Object.entries(files))
     if (text.includes('submitted')) writeFileSync(join(folder, path), text.replaceAll('submitted', 'edited'))
+  // These two would also stop Swarm's own fine-tuning program.
+  appendFileSync(join(folder, 'variables.txt'), 'PYTHONHOME=/nowhere\n')
   appendFileSync(join(folder, 'packages.txt'), 'this is no package\n')
   // The same size, so that only the content tells the two apart.
   const edited = rowsOf(row).replace('3210', 'EDIT')
@@ -144,7 +143,7 @@ async function linesOf({ name, kind }: Row): Promise<string[]> {
   const paths = globSync('**/{log,results}.txt', { cwd: folder }).map((path) => join(folder, path))
   const texts = paths.filter((path) => statSync(path).isFile()).map((path) => readFileSync(path, 'utf8'))
   if (kind === 'service') for (const { job } of await network.jobs(name)) texts.push(await network.log(job))
-  return texts.flatMap((text) => text.match(/ran (?:code|field)=[^$].*/g) ?? [])
+  return texts.flatMap((text) => text.match(/ran code=.*/g) ?? [])
 }
 
 async function until<T>(find: () => Promise<T | undefined>): Promise<T> {

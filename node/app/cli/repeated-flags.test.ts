@@ -180,6 +180,20 @@ for (const [kind, [text, needs]] of Object.entries(KINDS_OF_FILES))
     t.like(needs(file, { unset: ['gpus'] }), { gpus: undefined, cpus: 3 })
   })
 
+test('an env file that is unset, or that a step replaces, is still not uploaded', (t) => {
+  const unset = { unset: ['envFile'] }
+  const job = '{command: ls, envFile: secret.txt}'
+  const keptOut = [
+    readJobFile(fileWith(t, job), {}, unset).secretFiles,
+    readStepsFile(fileWith(t, `steps: {a: ${job}}`), unset, {}).steps[0]?.without,
+    readStepsFile(fileWith(t, 'envFile: secret.txt\nsteps: {a: {command: ls}}'), unset, {}).steps[0]?.without,
+    readStepsFile(fileWith(t, 'envFile: secret.txt\nsteps: {a: {command: ls, envFile: []}}'), {}, {}).steps[0]?.without,
+    readStudyFile(fileWith(t, STUDY.replace(JOB, job)), unset, {}).without,
+    readService(unset as ServeFlags, [fileWith(t, `name: s\njob: ${job}`)], {}).without
+  ]
+  for (const paths of keptOut) t.regex(paths?.join() ?? '', /\/secret\.txt/)
+})
+
 test("--unset is refused without a file, and for a step's own restriction", (t) => {
   t.throws(() => readService({ unset: ['gpus'] }, ['ls'], {}), { message: /this command has none/ })
   const file = fileWith(t, 'steps: {a: {command: ls, only: mine}}')

@@ -218,6 +218,8 @@ export function failureLines(
 ): string[] {
   const { outcome, funnel } = view
   if (outcome === undefined || outcome.cause === EndCause.succeeded || outcome.cause === EndCause.stopped) return []
+  // No provider was asked, and the outcome has the next step.
+  if (view.refusal !== undefined) return []
   const lines: string[] = []
   if (isApart(outcome))
     lines.push(`${colors.dim('→')} ${UDP_ADVICE}. \`swarm job show ${view.job} --network\` shows what was tried`)

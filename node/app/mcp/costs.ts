@@ -24,8 +24,13 @@ export function costsOf(client: () => Promise<ApiClient>): CostOf {
 }
 
 async function costOfJob(client: ApiClient, expense: Expense): ReturnType<CostOf> {
-  const { name: job, startedAt, endsAt, mostMicro, currency, isElastic = false } = expense
-  const view = await answer(client.jobs[':job'].$get({ param: { job } }))
+  const view = await answer(client.jobs[':job'].$get({ param: { job: expense.name } }))
+  const delayMs = (view.waitsFor === undefined ? queuedAt(view) : Date.now()) - view.submittedAt
+  return { ...(await costOfView(client, expense, view)), delayMs }
+}
+
+async function costOfView(client: ApiClient, expense: Expense, view: JobView): ReturnType<CostOf> {
+  const { startedAt, endsAt, mostMicro, currency, isElastic = false } = expense
   if (view.phase === 'ended') return await paid(client, view, currency)
   // Until the program starts, the providers and their prices can still change.
   if (view.startedAt === undefined || isElastic) return { micro: mostMicro, isOver: false }

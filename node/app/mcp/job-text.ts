@@ -114,6 +114,7 @@ export async function jobText(client: ApiClient, job: string, mostLines: number)
     ...quoted(`last lines of the program's output`, lines)
   ]
   if (view.phase !== JobPhase.ended) return [jobLine(view), ...log, `next: wait for ${job}, or stop it`].join('\n')
+  if (view.refusal !== undefined) return jobLine(view)
   const { cause } = view.outcome ?? {}
   if (cause === EndCause.noProvider || cause === EndCause.notStarted) return await whyNone(client, view)
   const advice = programAdvice(lines, view.image !== undefined)

@@ -32,12 +32,14 @@ export interface Expense {
   mostMicro: number
   /** Whether its providers, and so its price, can change while it runs. */
   isElastic?: boolean | undefined
+  /** How much later it ends, because it has waited for other jobs. */
+  delayMs?: number | undefined
   /** The final cost. Absent until it is settled. */
   paidMicro?: number
 }
 
 /** The node's current figure for an expense: its worst-case cost, or its final cost if `isOver`. */
-export type CostOf = (expense: Expense) => Promise<{ micro: number; isOver: boolean }>
+export type CostOf = (expense: Expense) => Promise<{ micro: number; isOver: boolean; delayMs?: number }>
 
 export interface SpendingOptions {
   file: string
@@ -133,13 +135,13 @@ export class Spending {
 
   async #updated(expense: Expense): Promise<Expense> {
     if (expense.paidMicro !== undefined || expense.name === '') return expense
-    const { micro, isOver } = await this.#costOf(expense)
+    const { micro, isOver, delayMs } = await this.#costOf(expense)
     return isOver
-      ? { ...expense, paidMicro: micro, endsAt: Math.min(expense.endsAt, Date.now()) }
-      : { ...expense, mostMicro: micro }
+      ? { ...expense, delayMs, paidMicro: micro, endsAt: Math.min(expense.endsAt, Date.now() - (delayMs ?? 0)) }
+      : { ...expense, delayMs, mostMicro: micro }
   }
 }
 
-function isRecent({ endsAt }: Expense): boolean {
-  return endsAt > Date.now() - WINDOW_MS
+function isRecent({ endsAt, delayMs = 0 }: Expense): boolean {
+  return endsAt + delayMs > Date.now() - WINDOW_MS
 }

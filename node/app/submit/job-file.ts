@@ -12,7 +12,7 @@ import { readExtras } from './job/extras.ts'
 import { JobFileSchema } from './job-schema.ts'
 import { type LabelOf, flagLabel, readNeeds } from './job/needs.ts'
 import type { RunFlags } from './job/submission.ts'
-import { withoutUnset } from './job/unset.ts'
+import { jobWithoutUnset, type UnreadFiles } from './job/unset.ts'
 import type { Conversion } from './task-files/conversion.ts'
 import { checkGranted } from '../../core/disk/granted.ts'
 
@@ -49,7 +49,7 @@ export function readJobFile(
 ): JobFileParts {
   const { value, at } = readYamlFile(file, JobFileSchema, { asWritten: AS_WRITTEN, secret: ['env'] })
   const set = readEnvironment(flags.env ?? [], flags.envFile ?? [], own)
-  return jobParts(withoutUnset(value, flags), resolve(file), at, { ...own, ...set })
+  return jobParts(jobWithoutUnset(value, flags), resolve(file), at, { ...own, ...set })
 }
 
 /** Reads a converted task like a job file in the current directory. */
@@ -63,7 +63,7 @@ export function taskParts({ job, at }: Pick<Conversion, 'job' | 'at'>, own: Node
  * @param at returns file, line and field of a path, for messages
  */
 export function jobParts(
-  value: JobFile,
+  { unreadEnvFiles = [], ...value }: JobFile & UnreadFiles,
   file: string,
   at: (path: FieldPath) => string,
   own: NodeJS.ProcessEnv
@@ -89,7 +89,7 @@ export function jobParts(
     command: commandWords(value.command, at(['command'])),
     env: readEnvironment(pairs, files, own, at(['envFile'])),
     label,
-    secretFiles: [file, ...files]
+    secretFiles: [file, ...files, ...unreadEnvFiles.map((path) => resolve(folder, path))]
   }
 }
 

@@ -8,7 +8,7 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 /** The first Ctrl+C aborts `signal`, a second one ends the process. Disposing of the result stops listening. */
 export function listenForInterrupt(): Disposable & { signal: AbortSignal } {
   const interrupted = new AbortController()
-  const onSignal = (): void => interrupted.abort()
+  const onSignal = (name: string): void => interrupted.abort(new DOMException(name, 'AbortError'))
   for (const name of SIGNALS) process.once(name, onSignal)
   return {
     signal: interrupted.signal,
@@ -16,4 +16,9 @@ export function listenForInterrupt(): Disposable & { signal: AbortSignal } {
       for (const name of SIGNALS) process.off(name, onSignal)
     }
   }
+}
+
+/** Whether it was Ctrl+C that aborted this signal, and not a closed terminal or a shutdown. */
+export function isCtrlC({ reason }: AbortSignal): boolean {
+  return reason instanceof DOMException && reason.message === 'SIGINT'
 }

@@ -45,6 +45,10 @@ export class ResultGoneError extends DataError {
   }
 }
 
+export function isChangedData(error: unknown): boolean {
+  return error instanceof DataError && error.code === DataErrorCode.changed
+}
+
 /** Names the dataset in the `DataError` of some work on its files. */
 export async function ofDataset<T>(name: string, work: Promise<T>): Promise<T> {
   return await work.catch((error: unknown) => {

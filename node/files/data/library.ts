@@ -279,3 +279,8 @@ function chunkBytesOf(root: string, found: readonly FoundFile[]): number {
 export function isBelow(file: string, root: string): boolean {
   return file === root || file.startsWith(root.endsWith('/') ? root : `${root}/`)
 }
+
+/** Whether one path is, or contains, the other. */
+export function overlap(a: string, b: string): boolean {
+  return isBelow(a, b) || isBelow(b, a)
+}

@@ -1,9 +1,15 @@
 /** Takes the snapshot of a pipeline: packs and pins each step, and finds out what decides about its result. */
 import { rm } from 'node:fs/promises'
+import { isAbsolute } from 'node:path'
+import type { JobId } from '../../../protocol/messages/messages.ts'
 import { inOrder } from '../../../protocol/steps/order.ts'
 import { jobInAddress } from '../../files/data/address.ts'
+import { overlap } from '../../files/data/library.ts'
 import type { RequestedData } from '../../files/data/own-sets.ts'
+import { JobPhase } from '../../jobs/job.ts'
+import type { SwarmNode } from '../../jobs/node.ts'
 import { jobNamed, pinJob, type PinningNode, withRequirementsText } from '../../jobs/snapshot.ts'
+import { WorkloadError } from '../base/errors.ts'
 import { outputNote } from '../base/output-note.ts'
 import type { RulesNode } from '../base/privacy.ts'
 import { filesBeside, withListingsOf } from '../base/program-job.ts'
@@ -30,7 +36,7 @@ export interface PackedPipeline {
 }
 
 export interface PackingOptions {
-  node: PinningNode & RulesNode
+  node: PinningNode & RulesNode & Pick<SwarmNode, 'findJob'>
   maps: Pick<StepMaps, 'lastSources'>
   programs: StepPrograms
   /** A directory for unfinished archives, which is removed afterwards. */
@@ -62,6 +68,7 @@ export async function packPipeline(submission: StepsSubmission, options: Packing
     const after = await Promise.all(
       step.after.map(async (word) => (names.includes(word) ? word : jobNamed(node, word)))
     )
+    for (const job of after.filter((word) => !names.includes(word))) await refuseUnwrittenData(node, step, job)
     const others = packed.map(({ job }) => job)
     const job = await pinJob(node, withListingsOf(step.job, others), isOfStep)
     if (sources.length > 0) await addDigests(sources, await maps.lastSources(name))
@@ -119,6 +126,16 @@ async function packProgram(
     sources,
     leftOut: [...leftOut, ...(await outputNote(dir, output))],
     uploadWarnings: [...uploadWarnings, ...warnings]
+  }
+}
+
+/** The step would be pinned to the files from before that job's result. @throws WorkloadError ORDER */
+async function refuseUnwrittenData(node: PackingOptions['node'], step: Program['step'], job: JobId): Promise<void> {
+  for (const { name, path = '' } of step.job.data ?? []) {
+    const other = isAbsolute(path) ? await node.findJob(job) : undefined
+    if (other === undefined || other.phase === JobPhase.ended || !overlap(path, other.output)) continue
+    const message = `the step ${step.name} reads ${path}, where the job ${other.name} has yet to write its results: use \`${name}: job:${other.name}\` in its data`
+    throw new WorkloadError('steps', 'ORDER', message)
   }
 }
 

@@ -287,6 +287,16 @@ test('a later step gets the dataset and the earlier job of the submission', asyn
   t.like(node.submitted[1], { data: [{ name: 'corpus', listing: 'first' }], after: ['j-earlier'] })
 })
 
+test('a step may not be pinned to a directory where the job before it has yet to write', async (t) => {
+  const { node, steps, top } = setUp(t)
+  node.views.set('j-earlier', { name: 'earlier', phase: 'running', output: join(top, 'data-set', 'new') } as never)
+  const train = stepOf('', 'train, earlier')
+  train.job.data = [{ name: 'rows', path: join(top, 'data-set') }]
+  await t.throwsAsync(steps.begin({ name: 'all', output: join(top, 'results'), steps: [train] }), {
+    message: /use `rows: job:earlier` in its data/
+  })
+})
+
 test('steps whose state cannot be saved say why, and go on once it can', async (t) => {
   const { top, steps, begin, until, end } = setUp(t)
   await begin('prepare', 'train, prepare')

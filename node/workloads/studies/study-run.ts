@@ -18,6 +18,7 @@ import { hasJob, isOver } from '../../../protocol/tune/trial-phases.ts'
 import { JobPhase, type JobView } from '../../jobs/job.ts'
 import { Queue } from '../../core/turns.ts'
 import type { WorkloadFolder } from '../base/workload-folder.ts'
+import { isChangedData } from '../../files/data/errors.ts'
 import { isStopping } from '../base/errors.ts'
 import type { Run } from '../base/runs.ts'
 import { noProviderReason, noProviderText, Placement } from './placement.ts'
@@ -168,11 +169,12 @@ export class StudyRun implements Run<StudyView> {
     this.#runTasks()
   }
 
-  /** If the node is stopping or the disk is full, that is not the study's fault, and its trials continue. */
+  /** If the node is stopping, the disk is full or a dataset has changed, that is not the study's fault, and its trials continue. */
   #fail(error: unknown): void {
     const { message } = error as Error
     if (isStopping(error)) void this.leave().catch(() => {})
     else if (isDiskFull(error)) this.#giveUp(`the disk cannot be written (${message})`)
+    else if (isChangedData(error)) this.#interrupt(`${message}; running trials continue meanwhile`)
     else this.#input({ type: 'fail', reason: message })
   }
 

@@ -12,7 +12,7 @@ import { withShipped } from '../../../core/installation.ts'
 import { isYamlFile } from '../../submit/after-file.ts'
 import { AS_WRITTEN, jobParts, type Warn, warnOfIgnored, withFlags } from '../../submit/job-file.ts'
 import { flagLabel, type LabelOf, readPart, withBudgetUnit } from '../../submit/job/needs.ts'
-import { refuseUnset, withoutUnset } from '../../submit/job/unset.ts'
+import { jobWithoutUnset, refuseUnset, withoutUnset } from '../../submit/job/unset.ts'
 import { readAs } from '../../submit/job/values.ts'
 import { readSubmission, type Submission } from '../../submit/job/submission.ts'
 import { readYamlFile } from '../../command/yaml-file.ts'
@@ -121,7 +121,7 @@ function readFile(file: string, typed: ServeFlags, command: string[], env: NodeJ
   const fields = AS_WRITTEN.flatMap((field) => [`job.${field}`, `fineTuning.job.${field}`])
   const { value, at } = readYamlFile(withShipped(file), ServiceFileSchema, { asWritten: fields, secret: ['job.env'] })
   const { job: written, fineTuning: section, ...ofService } = withoutUnset(value, typed)
-  const job = withoutUnset(written, typed)
+  const job = jobWithoutUnset(written, typed)
   const parts = jobParts(job, resolve(file), (path) => at(['job', ...path]), env)
   warnOfIgnored(parts, warn)
   const label: LabelOf = (key) => (Object.hasOwn(ofService, key) ? at([key]) : parts.label(key))

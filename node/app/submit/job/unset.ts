@@ -10,6 +10,10 @@ export interface UnsetFlag {
   unset?: string[]
 }
 
+export interface UnreadFiles {
+  unreadEnvFiles?: string[]
+}
+
 /** @param fields those that the command can unset @param origin what gives them, for the help */
 export function unsetOption(fields: readonly string[], origin: string): Option {
   const read = (word: string): string => {
@@ -38,6 +42,15 @@ function nameInFiles(name: string): string {
 export function withoutUnset<Fields extends object>(fields: Fields, { unset = [] }: UnsetFlag): Fields {
   const names = new Set([...unset, ...unset.map(nameInFiles)])
   return Object.fromEntries(Object.entries(fields).filter(([name]) => !names.has(name))) as Fields
+}
+
+/** Like `withoutUnset`, for the job fields of a file. An env file that is no longer read must still not be uploaded. */
+export function jobWithoutUnset<Fields extends { envFile?: string | string[] | undefined }>(
+  fields: Fields,
+  flags: UnsetFlag
+): Fields & UnreadFiles {
+  const left = withoutUnset(fields, flags)
+  return left.envFile === fields.envFile ? left : { ...left, unreadEnvFiles: [fields.envFile ?? []].flat() }
 }
 
 /** A job stores only the names of its variables, so they can be unset only together. @throws UsageError */

@@ -14,7 +14,7 @@ import { commandWords } from '../command-words.ts'
 import { AS_WRITTEN, jobParts, withFlags } from '../job-file.ts'
 import { outputFolder } from '../job/result-folder.ts'
 import { readSubmission, type RunFlags } from '../job/submission.ts'
-import { withoutUnset } from '../job/unset.ts'
+import { jobWithoutUnset, type UnreadFiles } from '../job/unset.ts'
 import { readAs } from '../job/values.ts'
 import { readYamlFile, type YamlFile } from '../../command/yaml-file.ts'
 import { StepsFileSchema } from './steps-schema.ts'
@@ -54,7 +54,7 @@ export function stepsBody(
   flags: RunFlags,
   own: NodeJS.ProcessEnv
 ): StepsBody {
-  const { steps, name: named, output, ...shared } = withoutUnset(value, flags)
+  const { steps, name: named, output, ...shared } = jobWithoutUnset(value, flags)
   if ((flags.maxCost ?? (shared as JobFile).maxCost) !== undefined && Object.keys(steps).length > 1)
     throw new UsageError(
       `${flags.maxCost === undefined ? at(['maxCost']) : '--max-cost'}: this cannot limit the total of a pipeline`,
@@ -82,7 +82,7 @@ export function stepsBody(
           `${place(['only'])}: --unset cannot lift a step's own restriction`,
           'remove it from the file'
         )
-      const all = { ...withShared(shared as JobFile, withoutUnset(stepFields, flags)), map, chunk, header }
+      const all = { ...withShared(shared as JobFile, jobWithoutUnset(stepFields, flags)), map, chunk, header }
       return readStep(step, all, {
         file: resolve(file),
         place,
@@ -112,12 +112,13 @@ function namesIn(file: string): string[] {
 }
 
 /** Top-level fields are defaults for each step. Variables and datasets are merged. */
-function withShared(shared: JobFile, step: JobFile): JobFile {
+function withShared(shared: JobFile & UnreadFiles, step: JobFile & UnreadFiles): JobFile & UnreadFiles {
   const env = { ...shared.env, ...step.env }
   const data = { ...shared.data, ...step.data }
   return {
     ...shared,
     ...step,
+    unreadEnvFiles: [shared.unreadEnvFiles, step.unreadEnvFiles, shared.envFile].flatMap((files) => files ?? []),
     ...(Object.keys(env).length === 0 ? {} : { env }),
     ...(Object.keys(data).length === 0 ? {} : { data })
   }

@@ -10,7 +10,7 @@ import { AS_WRITTEN, jobParts, type Warn, warnOfIgnored } from '../job-file.ts'
 import { type LabelOf, flagLabel } from '../job/needs.ts'
 import { outputFolder } from '../job/result-folder.ts'
 import { readSubmission } from '../job/submission.ts'
-import { type UnsetFlag, withoutUnset } from '../job/unset.ts'
+import { jobWithoutUnset, type UnsetFlag, withoutUnset } from '../job/unset.ts'
 import { time, whole } from '../job/values.ts'
 import { readYamlFile, type YamlFile } from '../../command/yaml-file.ts'
 import { type StudyFileContent, StudyFileSchema } from '../../../jobs/fields/study-file.ts'
@@ -52,7 +52,7 @@ export function studyBody(
 ): StudyBody {
   const value = withoutUnset(written, flags)
   const folder = dirname(resolve(file))
-  const parts = jobParts(withoutUnset(value.job, flags), resolve(file), (path) => at(['job', ...path]), own)
+  const parts = jobParts(jobWithoutUnset(value.job, flags), resolve(file), (path) => at(['job', ...path]), own)
   warnOfIgnored(parts, warn)
   if (parts.command.length === 0 && parts.flags.image === undefined)
     throw new UsageError(`${at(['job', 'command'])}: no program specified`, 'add: command: python trial.py')

@@ -1,13 +1,14 @@
 /** Jobs that another one waits for, or whose results it reads as a dataset: `--data prep=job:prepare`. */
+import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
-import { basename } from 'node:path'
+import { basename, dirname, isAbsolute, join } from 'node:path'
 import type { AwaitedJob } from '../../../../protocol/job-spec.ts'
 import { EndCause, type JobId } from '../../../../protocol/messages/messages.ts'
 import { JOB_PATTERN } from '../../../../protocol/messages/shape.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { isPlace, jobAddress, jobInAddress } from '../../../files/data/address.ts'
 import { DataError, DataErrorCode } from '../../../files/data/errors.ts'
-import { type DataLibrary, isBelow } from '../../../files/data/library.ts'
+import { type DataLibrary, isBelow, overlap } from '../../../files/data/library.ts'
 import type { RequestedData } from '../../../files/data/own-sets.ts'
 import { leftOutOfResult } from '../../../files/data/result-notes.ts'
 import { type JobRecord, LOG_NAME, onlyInBucket } from '../../../files/transfer/job-files.ts'
@@ -60,7 +61,9 @@ export class EarlierJobs {
    * Replaces the names of jobs with their ids, once. Marks the datasets that unfinished jobs may still write as pending.
    * @throws NodeError jobUnknown
    */
-  async resolve(asked: JobSubmission): Promise<{ submission: JobSubmission; waitsFor: AwaitedJob[] }> {
+  async resolve(
+    asked: JobSubmission
+  ): Promise<{ submission: JobSubmission; waitsFor: AwaitedJob[]; warnings: string[] }> {
     const node = { findNamed: async (word: string) => await this.named(word) }
     const after: string[] = []
     // A script can try a whole chain with --dry-run, before any of its jobs exists.
@@ -82,7 +85,8 @@ export class EarlierJobs {
     const jobs = [...(asked.origin?.jobs ?? []), ...read]
     return {
       submission: { ...asked, after, data, ...(jobs.length > 0 && { origin: { ...asked.origin, jobs } }) },
-      waitsFor: unfinished.map(({ job, name }) => ({ job, name }))
+      waitsFor: unfinished.map(({ job, name }) => ({ job, name })),
+      warnings: unfinished.filter(({ job }) => !read.includes(job)).flatMap((view) => staleResultWarning(view, asked))
     }
   }
 
@@ -181,7 +185,17 @@ function mayBeWritten(path: string, jobs: readonly JobView[], outputs: readonly 
   if (jobs.length === 0) return false
   const from = jobInAddress(path)
   if (from !== undefined) return jobs.some(({ job }) => job === from)
-  return !isPlace(path) || outputs.some((output) => isBelow(path, output) || isBelow(output, path))
+  return !isPlace(path) || outputs.some((output) => overlap(path, output))
+}
+
+/** Swarm marks its own result directories with a `.gitignore`. Any other is uploaded, with the files of an earlier run. */
+function staleResultWarning({ name, output }: JobView, { source, data = [] }: JobSubmission): string[] {
+  if (!('dir' in source) || source.dir === '' || !isBelow(output, source.dir)) return []
+  const isMarked = [output, dirname(output)].some((dir) => dir !== source.dir && existsSync(join(dir, '.gitignore')))
+  if (isMarked || data.some(({ path = '' }) => isAbsolute(path) && overlap(path, output))) return []
+  return [
+    `${output} is uploaded as it is now, without the results that ${name} will write there: to read those, add --data NAME=job:${name}`
+  ]
 }
 
 function downloadAgain(job: JobId): string {

@@ -213,7 +213,8 @@ export class RequesterSide {
   }
 
   async confirm(job: JobId, accept: boolean): Promise<void> {
-    const { phase } = await this.findJob(job)
+    const { phase, waitsFor } = await this.findJob(job)
+    if (waitsFor !== undefined && accept) return await this.#submitter.confirmInAdvance(job)
     if (phase !== 'planned')
       throw new NodeError(NodeErrorCode.notConfirmable, `job ${job} is not waiting for confirmation: it is ${phase}`)
     this.parts.interpreter.input({ type: 'command', command: { type: 'confirmPlan', job, accept } })

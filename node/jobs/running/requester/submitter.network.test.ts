@@ -106,6 +106,26 @@ test('a rule that a dataset gets during the wait restricts the job', async (t) =
   t.deepEqual(ran, ['prepare'])
 })
 
+test('a job that was accepted in advance starts without anybody confirming its plan', async (t) => {
+  const { ben, submit, finish } = await setUp(t)
+  await submit('prepare')
+  const { job } = await submit('train', { after: ['prepare'], confirm: true })
+  await ben().confirm(job, true)
+  for (const name of ['prepare', 'train']) finish(name)
+  t.is((await ben().wait(job)).outcome?.cause, 'succeeded')
+})
+
+test('a job is warned if the one before it writes into a directory that it uploads', async (t) => {
+  const { network, submit } = await setUp(t)
+  const dir = await writeSet(join(network.dir, 'project'), { 'data/anna/rows.txt': 'old', 'marked/.gitignore': '*' })
+  const warningsWith = async (name: string) => {
+    await submit(name, { output: join(dir, name) })
+    return (await submit('train', { after: [name], source: { dir } })).archive.uploadWarnings ?? []
+  }
+  t.regex((await warningsWith('data')).join(), /data is uploaded as it is now.* --data NAME=job:data$/)
+  t.deepEqual(await warningsWith('marked'), [])
+})
+
 test('a dry run waits for nothing', async (t) => {
   const { ben, submit, finish } = await setUp(t)
   const first = await submit('prepare')

@@ -12,7 +12,7 @@ import type { SwarmNode } from '../../node.ts'
 import type { PinningNode } from '../../snapshot.ts'
 import type { NodeParts } from '../parts.ts'
 import { withBuckets } from './buckets.ts'
-import { readDeferred, saveDeferred, withSnapshot } from './deferred-submission.ts'
+import { confirmDeferred, readDeferred, saveDeferred, withSnapshot } from './deferred-submission.ts'
 import { type EarlierJobs, leftOutOfResults } from './earlier-jobs.ts'
 import { newJob, type PackedJob, packJob, type SubmitOptions } from './submit.ts'
 
@@ -42,7 +42,7 @@ export class Submitter {
     stopping.signal.throwIfAborted()
     // Reject an invalid rule before any slow work.
     rulesOf(asked)
-    const { submission, waitsFor } = await earlier.resolve(await withBuckets(asked, this.#parts))
+    const { submission, waitsFor, warnings } = await earlier.resolve(await withBuckets(asked, this.#parts))
     const isWaiting = waitsFor.length > 0 && submission.dryRun !== true
     const startMono = clock.monoMs()
     const id = newJob(self)
@@ -67,13 +67,20 @@ export class Submitter {
     if (isWaiting) void this.#offerAfter(id, waitsFor)
     else interpreter.emit({ event: 'span', step: 'offer', job, attempt: 1, startMono, ms: clock.monoMs() - startMono })
     const { trace: _, spec: __, ...submitted } = packed
-    return submitted
+    if (warnings.length === 0) return submitted
+    const uploadWarnings = [...(packed.archive.uploadWarnings ?? []), ...warnings]
+    return { ...submitted, archive: { ...packed.archive, uploadWarnings } }
   }
 
   /** Continues to wait for the jobs that were deferred when the node last stopped. */
   resumeDeferred(): void {
     for (const job of Object.values(this.#parts.interpreter.state.requester.jobs))
       if (isDeferred(job)) void this.#offerAfter(job, job.waitsFor)
+  }
+
+  /** Lets a deferred job start without a confirmation of its plan. */
+  async confirmInAdvance(job: JobId): Promise<void> {
+    await confirmDeferred(this.#parts.files.deferredDir(job))
   }
 
   async #command(command: Command): Promise<void> {

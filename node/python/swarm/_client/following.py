@@ -93,5 +93,7 @@ def _status(job: Job[Any]) -> str:
     view = job.view
     if view["phase"] == "running":
         return ""
+    if view.get("waitsFor"):
+        return f"swarm: {view['name']}: waiting for {', '.join(other['name'] for other in view['waitsFor'])}"
     text = view.get("preparing") or (view.get("waiting") or {}).get("why") or _PHASES.get(view["phase"], view["phase"])
     return f"swarm: {view['name']}: {text}"

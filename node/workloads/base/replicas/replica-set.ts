@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { EndCause, type JobId } from '../../../../protocol/messages/messages.ts'
 import { unitsPerNode } from '../../../../protocol/market/bid.ts'
 import type { WorkloadFolder } from '../workload-folder.ts'
-import { DataError, DataErrorCode } from '../../../files/data/errors.ts'
+import { isChangedData } from '../../../files/data/errors.ts'
 import { isStopping } from '../errors.ts'
 import { jobEnd } from '../../../jobs/job-end.ts'
 import { type Cost, evadesBudget, priceLimit, spent } from './budget.ts'
@@ -322,8 +322,7 @@ export class ReplicaSet {
 
   /** A pinned dataset that has changed is not the program's fault, and would stop the next replica too. */
   async #onRefusal(error: Error): Promise<void> {
-    if (!(error instanceof DataError) || error.code !== DataErrorCode.changed)
-      return await this.#onFailure(error.message)
+    if (!isChangedData(error)) return await this.#onFailure(error.message)
     this.#trouble = error.message
     this.#ends += 1
     await this.#giveUp(error.message)

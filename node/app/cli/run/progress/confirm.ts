@@ -28,10 +28,16 @@ export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask 
   /** Whether the job may start as soon as a busy provider calls. Undefined: not asked yet. */
   let mayStart: boolean | undefined
   return async (event, view, over) => {
-    if (event.event !== 'job:planned') {
-      const question = questionBeforeWait(event, view)
-      if (question === undefined || mayStart !== undefined) return
-      mayStart = await ask(sink, question, true, over)
+    if (event.event === 'job:submitted') {
+      if (view.waitsFor === undefined) return
+      mayStart = await ask(sink, MAY_START_LATER, true, over, true)
+      // The node keeps the answer, since this command may be gone when the wait is over.
+      if (mayStart) await client.jobs[':job'].confirm.$post({ param: { job }, json: { accept: true } })
+      return
+    }
+    if (event.event === 'job:waiting') {
+      if (view.waiting === undefined || mayStart !== undefined) return
+      mayStart = await ask(sink, isPoolStarting(view.waiting) ? MAY_START_ON_POOL : MAY_START, true, over)
       if (!mayStart && !over.aborted)
         sink.line(`the job keeps waiting, and you will be asked about its plan; to cancel it: swarm cancel ${job}`)
       return
@@ -60,12 +66,6 @@ export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask 
   }
 }
 
-function questionBeforeWait({ event }: LogEvent, { waitsFor, waiting }: JobView): string | undefined {
-  if (event === 'job:submitted') return waitsFor === undefined ? undefined : MAY_START_LATER
-  if (waiting === undefined) return undefined
-  return isPoolStarting(waiting) ? MAY_START_ON_POOL : MAY_START
-}
-
 /** Other rows can replace a member without another question, which matters if they cost money. */
 function isToConfirm({ role, payment }: PlanRow): boolean {
   return role === 'member' || payment !== undefined
@@ -84,7 +84,14 @@ function costsNoMore(rows: readonly PlanRow[], accepted: readonly PlanRow[]): bo
  * Asks a yes-or-no question. Ctrl+C and Ctrl+D mean no.
  * @param fallback the answer if the user only presses Enter
  * @param over withdraws the question; the answer is a no then, and has no meaning
+ * @param isConsent see `askWord`
  */
-export async function askYesNo(sink: Sink, question: string, fallback: boolean, over: AbortSignal): Promise<boolean> {
-  return (await askWord(sink, `${question} [${fallback ? 'Y/n' : 'y/N'}]`, YES_NO, fallback, over)) ?? false
+export async function askYesNo(
+  sink: Sink,
+  question: string,
+  fallback: boolean,
+  over: AbortSignal,
+  isConsent = false
+): Promise<boolean> {
+  return (await askWord(sink, `${question} [${fallback ? 'Y/n' : 'y/N'}]`, YES_NO, fallback, over, isConsent)) ?? false
 }

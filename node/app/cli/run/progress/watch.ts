@@ -5,7 +5,7 @@ import type { LogEvent } from '../../../../core/events/events.ts'
 import type { JobResult, JobView } from '../../../../jobs/job.ts'
 import { EndCause } from '../../../../../protocol/messages/messages.ts'
 import { ExitCode, exitCodeName } from '../../../command/exit-codes.ts'
-import { INTERRUPT_EXIT_CODE } from '../../../terminal/interrupt.ts'
+import { INTERRUPT_EXIT_CODE, isCtrlC } from '../../../terminal/interrupt.ts'
 import { type Output, printJson, type Sink } from '../../../terminal/output.ts'
 import { type BreakpointOptions, Breakpoints } from './breakpoints.ts'
 import { createConfirmer } from './confirm.ts'
@@ -108,7 +108,7 @@ export async function watchJob(options: WatchOptions): Promise<number> {
     if (!left.aborted) throw error
     steps.close()
     output.err.line()
-    if (options.ownsJob === true && (await deferral.cancel())) return INTERRUPT_EXIT_CODE
+    if (options.ownsJob === true && isCtrlC(left) && (await deferral.cancel())) return INTERRUPT_EXIT_CODE
     if (options.onLeft !== undefined) return await options.onLeft()
     printJobGoesOn(output.err, job)
     if (output.json) printJson(output, { job, output: latest?.output, detached: true })
