@@ -2735,7 +2735,7 @@ export interface Operations {
   }
   /** Stop a job */
   'POST /v1/jobs/:job/stop': { params: { job: string }; answer: JobState }
-  /** Accept or decline a plan */
+  /** Accept or decline a plan; a job that waits for other jobs can be accepted in advance */
   'POST /v1/jobs/:job/confirm': {
     params: { job: string }
     body: {
