@@ -3,6 +3,14 @@ import { readFileSync } from 'node:fs'
 import { decodeText } from '../../core/disk/text-file.ts'
 import { UsageError } from './errors.ts'
 
+/** What was read from `isDescriptor` paths. A second read of a pipe would find it empty. */
+const piped = new Map<string, Buffer>()
+
+/** Whether a path means an open file of this process, such as the pipe of `<(command)`. */
+export function isDescriptor(file: string): boolean {
+  return /^\/(?:dev\/stdin|(?:dev|proc\/self)\/fd\/\d+)$/.test(file)
+}
+
 /**
  * The bytes of a file.
  * @param name its label in error messages, for example with the flag that named it
@@ -10,7 +18,9 @@ import { UsageError } from './errors.ts'
  */
 export function readGivenBytes(file: string, name: string = file): Buffer {
   try {
-    return readFileSync(file)
+    const bytes = piped.get(file) ?? readFileSync(file)
+    if (isDescriptor(file)) piped.set(file, bytes)
+    return bytes
   } catch (cause) {
     throw new UsageError(`${name}: cannot be read (${(cause as NodeJS.ErrnoException).code})`, '', { cause })
   }

@@ -178,7 +178,8 @@ test.serial('the shell supplies only the same value, and a passed one is used an
   const again = `job again ${job} --detach`
   t.like(await cli(again, { NAMED: 'a', TYPED: 'b' }), { env: { NAMED: 'a', TYPED: 'b' } })
   await t.throwsAsync(cli(again, { NAMED: 'x', TYPED: 'b' }), {
-    message: /environment has another value for NAMED\n.*swarm job again j-\w+ -e NAMED=… --detach/
+    message:
+      /environment has another value for NAMED\n.*swarm job again j-\w+ -e NAMED=… --detach; or take the current values with -e NAMED/
   })
   const chosen = await cli(`${again} --quiet -e NAMED -e TYPED=b`, { NAMED: 'x' })
   t.like(chosen.env, { NAMED: 'x', TYPED: 'b' })
@@ -197,7 +198,9 @@ test.serial('the env file of unset variables is not uploaded', async (t) => {
 test.serial('a replaced dataset is not uploaded as code', async (t) => {
   const { cli } = await setUp(t, { 'private/a': '1', 'public/a': '2' })
   const { job } = await cli(`run ${SMALL} --data rows=private ${PROGRAM}`)
-  t.deepEqual((await cli(`job again ${job} --detach --data rows=public`)).files, ['main.py'])
+  const { files, said } = await cli(`job again ${job} --detach --data rows=public`)
+  t.deepEqual(files, ['main.py'])
+  t.regex(said, /private is not uploaded with the code/)
 })
 
 test.serial('a name that means another job by now is reported, also while the job waits for it', async (t) => {

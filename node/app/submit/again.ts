@@ -1,6 +1,7 @@
 /** Repeats an earlier job for every interface, and lists what differs from it. */
 import { basename, dirname, isAbsolute, join } from 'node:path'
 import { isDevSession } from '../../../protocol/fit/features.ts'
+import { isBelow } from '../../files/data/library.ts'
 import { imageFiles } from '../../files/images/own-images.ts'
 import type { EarlierSubmission } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
@@ -134,6 +135,9 @@ function changedInputs(before: EarlierSubmission, now: EarlierSubmission): strin
   }
   for (const pair of flags.data ?? []) {
     const [name = ''] = pair.split('=', 1)
+    const path = pair.slice(name.length + 1)
+    if (!((now.flags as RunFlags).data ?? []).includes(pair) && isAbsolute(path) && isBelow(path, dir))
+      changes.push(`${path} is not uploaded with the code, because it was a dataset of ${job}`)
     const from = resultIn(before, name)
     const to = resultIn(now, name)
     if (from !== undefined && to !== undefined && from !== to)

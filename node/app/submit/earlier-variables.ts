@@ -9,8 +9,9 @@ import type { JobFile } from '../../jobs/fields/parts.ts'
 import type { EarlierSubmission } from '../../jobs/job.ts'
 import { valueHash } from '../../jobs/running/requester/job-inputs.ts'
 import { UsageError } from '../command/errors.ts'
-import { readGivenText } from '../command/given-file.ts'
+import { isDescriptor, readGivenText } from '../command/given-file.ts'
 import { readYamlFile } from '../command/yaml-file.ts'
+import { shellWord } from '../format/text.ts'
 import { AS_WRITTEN } from './job-file.ts'
 import { JobFileSchema } from './job-schema.ts'
 import { convert } from './task-files/convert.ts'
@@ -96,7 +97,7 @@ export async function earlierVariables(
       [`the values of these environment variables of ${job} are not stored: ${missing.join(', ')}`, ...reasons].join(
         '; '
       ),
-      `pass them again: ${caller.commandWith(missing.map((name) => `-e ${name}=…`).join(' '))}`
+      `pass them again: ${caller.commandWith(missing.map((name) => `-e ${name}=…`).join(' '))}${currentValuesHint(others, envFiles)}`
     )
   }
 
@@ -125,7 +126,17 @@ export async function earlierVariables(
   }
 }
 
+/** A token that was rotated should not have to be typed on a command line. */
+function currentValuesHint(others: ReadonlyMap<string, Array<{ name: string }>>, envFiles: readonly string[]): string {
+  const flags = [...others].flatMap(([label, rows]) => {
+    if (label === SHELL) return rows.map(({ name }) => `-e ${name}`)
+    return envFiles.includes(label) ? [`--env-file ${shellWord(label)}`] : []
+  })
+  return flags.length === 0 ? '' : `; or take the current values with ${flags.join(' ')}`
+}
+
 function fileProblem(file: string): string {
+  if (isDescriptor(file)) return `${file} was a pipe`
   return `${file} ${existsSync(file) ? 'cannot be read' : 'no longer exists'}`
 }
 
@@ -168,6 +179,8 @@ export function readFileFields(file: string, flags: RunFlags, own: NodeJS.Proces
 
 /** A file may be broken by now. That matters only if no other source has its values. */
 function ifReadable<T>(file: string, read: () => T): T | undefined {
+  // It was a pipe of the earlier command, and is now something else, such as a terminal.
+  if (isDescriptor(file)) return undefined
   try {
     checkGranted(file)
     return read()

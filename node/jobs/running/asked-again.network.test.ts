@@ -30,11 +30,14 @@ test('a job that has ended is told to its user, and its flags are kept without i
   }
   const { name, command } = ended
   t.is(await readFile(join(told, 'text'), 'utf8'), `succeeded: ${name} (${job}) has succeeded\n`)
-  t.deepEqual(await requester.submission(job), {
+  const { inputs, ...submission } = await requester.submission(job)
+  t.deepEqual(Object.keys(inputs ?? {}), ['packages', 'after', 'results'], 'not even digests of the values')
+  t.deepEqual(submission, {
     ...recipe,
     job,
     command,
     variables: ['SECRET'],
-    archive: archive.sha256
+    archive: archive.sha256,
+    data: []
   })
 })

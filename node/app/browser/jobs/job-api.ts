@@ -22,7 +22,9 @@ export async function submitAndShow(path: string, body: object): Promise<void> {
   location.hash = `#/jobs/${job}`
 }
 
-/** Submits the job once more and shows the new one. Null leaves a flag out. */
+/** Submits the job once more and shows the new one. It asks first if something differs. Null leaves a flag out. */
 export async function runAgain(job: string, flags: Record<string, string | boolean | null> = {}): Promise<void> {
+  const { differences = [] } = await ask<Submitted>('POST', `jobs/${job}/again`, { flags, dryRun: true })
+  if (differences.length > 0 && !confirm([...differences, 'Run it anyway?'].join('\n\n'))) return
   await submitAndShow(`jobs/${job}/again`, { flags })
 }
