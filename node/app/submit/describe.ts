@@ -2,6 +2,7 @@
 import type { FoundProject } from '../../lease/environment/project/packages.ts'
 import { isMpiLocal, mpiWarning } from '../../lease/mpi/command.ts'
 import { scratchWarning } from './job/differences.ts'
+import { mountWarnings } from './job/outdated-mounts.ts'
 import { type ProjectFields, withProject } from './job/packages.ts'
 import { recipeOf, type RecipeOrigin } from './job/recipe.ts'
 import { type FieldOrigin, readSubmission, type RunFlags, type Submission } from './job/submission.ts'
@@ -45,17 +46,22 @@ export async function describeJob(request: JobRequest): Promise<Described<Submis
   const recipe = recipeOf(fields, request.typedCommand ?? command, { ...read, ...program }, request)
   const isDefaultOutput = fields.output === undefined || read.uploadTo !== undefined
   const body = { ...job, ...program, recipe, ...(isDefaultOutput && { reserveOutput: true }) }
-  return { body, project, notes, warnings: commandWarnings(read, dir, read.env) }
+  return { body, project, notes, warnings: [...commandWarnings(read, dir, read.env), ...mountWarnings(read)] }
 }
 
 type Program = Pick<Submission, 'command' | 'needs'>
 
 /** Like `describeJob`, for a study or pipeline step already parsed by `readSubmission`. @throws UsageError */
 export async function describeWorkload<
-  Body extends { job: ProjectFields & Program; dir: string; env: Submission['env'] }
+  Body extends { job: ProjectFields & Program & Pick<Submission, 'data'>; dir: string; env: Submission['env'] }
 >(read: Body, env: NodeJS.ProcessEnv): Promise<Described<Body>> {
   const { job, project, notes } = await withProject(read.job, read.dir, false, env)
-  return { body: { ...read, job }, project, notes, warnings: commandWarnings(read.job, read.dir, read.env) }
+  return {
+    body: { ...read, job },
+    project,
+    notes,
+    warnings: [...commandWarnings(read.job, read.dir, read.env), ...mountWarnings(read.job)]
+  }
 }
 
 /** Empty if no directory is uploaded. */

@@ -9,8 +9,6 @@ import { isNone } from '../../../jobs/fields/kinds.ts'
 import { type FieldFlags } from '../../../jobs/fields/parts.ts'
 import { JOB_FIELDS } from '../../../jobs/fields/table.ts'
 import { absoluteTarget, parseTarget, TARGETS } from '../../../core/notify/target.ts'
-import { isPlace } from '../../../files/data/address.ts'
-import { isOutdatedMount } from '../../../files/data/mounted.ts'
 import { UsageError } from '../../command/errors.ts'
 import { shellWord } from '../../format/text.ts'
 import { parseVolumes, volumesProblem } from '../../../lease/volumes/spec.ts'
@@ -101,7 +99,6 @@ export function readSubmission(
     volumesProblem(parseVolumes(readAs(JOB_FIELDS.volume.kind, label('volume'), flags.volume ?? [])))
   if (problem !== undefined) throw new UsageError(...problem)
   const extras = withHub(readExtras(flags, label, image === undefined ? typed : []), env)
-  refuseOutdatedMounts(extras, command)
   return {
     name,
     needs,
@@ -117,16 +114,6 @@ export function readSubmission(
     ...(flags.notify === undefined ? {} : { notify: flags.notify.map((how) => notifyTarget(label('notify'), how)) }),
     ...extras
   }
-}
-
-/** A converted job file or a repeated job would make the links of an earlier day. @throws UsageError */
-function refuseOutdatedMounts({ data }: Extras, command: readonly string[]): void {
-  for (const { name, path = '' } of data)
-    if (isPlace(path) && isOutdatedMount(name, path, command))
-      throw new UsageError(
-        `the symlinks, empty directories or executables in the mount ${path} have changed since its task was converted`,
-        'run the task file itself, or convert it again'
-      )
 }
 
 /** Adds the user's configured model hub to `hf:` datasets. @throws UsageError */

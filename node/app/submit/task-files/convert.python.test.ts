@@ -10,6 +10,7 @@ import { rankVariables } from '../../../lease/work/rank-variables.ts'
 import { fillCommand } from '../../../workloads/maps/inputs/placeholders.ts'
 import { readStepsFile } from '../pipeline/steps-file.ts'
 import { readFileFields } from '../earlier-variables.ts'
+import { mountWarnings } from '../job/outdated-mounts.ts'
 import { readJobFile } from '../job-file.ts'
 import { type RunFlags, readSubmission } from '../job/submission.ts'
 import type { Conversion } from './conversion.ts'
@@ -115,10 +116,29 @@ test('a converted task is refused once a link in its mount has another target', 
   symlinkSync('v1', join(folder, 'latest'))
   const { flags, command } = readJobFile(printed(converted(t, `run: x\nfile_mounts: {~/m: ${folder}}`)), {})
   writeFileSync(join(folder, 'v2'), '')
-  t.notThrows(() => readSubmission(flags, command, {}, false))
+  const warnings = () => mountWarnings(readSubmission(flags, command, {}, false))
+  t.deepEqual(warnings(), [])
+  mkdirSync(join(folder, 'logs'))
+  t.regex(warnings().join(), /the empty directories or executables in the mount .* have changed/)
   rmSync(join(folder, 'latest'))
   symlinkSync('v2', join(folder, 'latest'))
-  t.throws(() => readSubmission(flags, command, {}, false), { message: /have changed since its task was converted/ })
+  t.throws(warnings, { message: /the symlinks in the mount .* have changed since its task was converted/ })
+})
+
+test('a mount is not copied through a link that is already at its target', async (t) => {
+  const top = `${converted(t, 'run: x').file}.m`
+  const source = join(top, 'data', 'weights')
+  const target = join(top, 'weights')
+  for (const folder of [source, target]) mkdirSync(folder, { recursive: true })
+  // As a dataset has it: a copy in the place of the link.
+  writeFileSync(join(source, 'last'), 'c100')
+  writeFileSync(join(target, 'c900'), 'c900')
+  symlinkSync('c900', join(target, 'last'))
+  const task = converted(
+    t,
+    `envs: {SWARM_DATA: ${top}/data}\nfile_mounts: {${target}: ${source}}\nrun: cat ${target}/c900`
+  )
+  t.like(await run(task), [{ stdout: 'c900' }])
 })
 
 test('the three tools request the same resources in their own words', (t) => {

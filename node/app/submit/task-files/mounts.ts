@@ -142,7 +142,11 @@ function copyLines(
     return [`mkdir -p ${remotePath(posix.dirname(target))} && ${copy} || exit`]
   }
   const commands = [`mkdir -p ${to}`]
-  if (tree.files.length > 0) commands.push(`cp -R ${from}/. ${to}`, `chmod -R u+w ${to}`, `rm -f ${to}/.complete`)
+  if (Object.hasOwn(task.job.data ?? {}, name)) {
+    // cp would write through a link that a restart has restored, into another checkpoint.
+    const unlink = `(cd ${to} && find . -type l -exec sh -c '[ ! -e "$0/$1" ] || rm "$1"' ${from} {} \\; 2> /dev/null || :)`
+    commands.push(unlink, `cp -R ${from}/. ${to}`, `chmod -R u+w ${to}`, `rm -f ${to}/.complete`)
+  }
   const restore = restoreCommands(task, tree, target, fits)
   if (restore.length > 0) commands.push(`(cd ${to} && ${restore.join(' && ')})`)
   return [mountComment(name, tree), `${commands.join(' && ')} || exit`]
