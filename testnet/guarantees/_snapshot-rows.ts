@@ -7,7 +7,7 @@ export interface Submission {
   file?: object
   /** Commands after the edits. */
   later?: string[][]
-  /** How often `probe.py` runs. */
+  /** How often `report_inputs.py` runs. */
   runs: number
   /** The command that shows it as JSON, without its name. */
   show: string[]
@@ -17,7 +17,7 @@ type Fields = Record<string, unknown>
 type Submit = (name: string, job: Fields, blocker: string) => Submission
 
 export const JOB = {
-  command: 'python3 probe.py',
+  command: 'python3 report_inputs.py',
   ray: 'none',
   cpus: 0.1,
   memory: '700MB',

@@ -103,7 +103,7 @@ async function submitAndEdit(row: Row): Promise<void> {
   submissions.set(row, submission)
   const files = {
     [FILE]: stringify(submission.file ?? {}),
-    'probe.py': readFileSync(join(import.meta.dirname, 'probe.py'), 'utf8'),
+    'report_inputs.py': readFileSync(join(import.meta.dirname, 'report_inputs.py'), 'utf8'),
     'variables.txt': 'VARIABLE=submitted\n',
     'packages.txt': '# nothing yet\n',
     'dataset/rows.txt': rowsOf(row)
@@ -131,7 +131,8 @@ async function settled(row: Row): Promise<{ isDone: boolean; text: string }> {
   return await until(async () => {
     const { stdout: text } = await network.requester.swarm(...submissions.get(row)!.show, row.name, '--json')
     const shown = JSON.parse(text)
-    const state = shown.state ?? (shown.view ?? shown).outcome?.cause
+    const job = shown.view ?? shown
+    const state = shown.state ?? (job.phase === 'ended' ? job.outcome.cause : undefined)
     if (state === undefined || ['running', 'starting'].includes(state)) return undefined
     return { isDone: ['succeeded', 'completed', 'ready'].includes(state), text }
   })
