@@ -8,7 +8,7 @@ export const MARKER_FILE = 'managed-by-swarm.txt'
 
 /** They have keys, variables of jobs, or what only this node may know. */
 const PRIVATE = `
-  identity(?:-\\w+)?\\.key config\\.json networks\\.json hub-tokens\\.json bucket-logins\\.json bucket-listings
+  identity(?:-\\w+)?\\.key config\\.json networks\\.json hub-tokens\\.json bucket-logins\\.json (?:bucket|dataset)-listings
   people\\.json guests\\.json projects\\.json tokens\\.json trust\\.json owner\\.json swarm\\.sock\\.token
   wallet\\.key wallet\\.json
   events\\.ndjson(?:\\.\\d+)? node\\.log(?:\\.1)? store store\\.pid swarm\\.sock offered pause\\.json forwarded-ports\\.json traffic\\.json
