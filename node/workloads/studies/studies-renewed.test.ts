@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
+import { DataError, DataErrorCode } from '../../files/data/errors.ts'
 import { unpackArchive } from '../../files/archive/unpack.ts'
 import type { FakeNode } from './_fake-node.ts'
 import { isOver, learning, setUp, until } from './_studies.ts'
@@ -82,6 +83,28 @@ test('new trials of a running study use changed files if it is submitted again, 
   const again = await studies.begin({ ...submission({ trials: 3 }), job })
   t.is(again.wanted, 12, 'trials that exist stay')
   t.regex(again.note, /with the changed data, requirements$/)
+})
+
+test('after a dataset has changed, the running trials finish, and then the study fails', async (t) => {
+  const end = Promise.withResolvers<void>()
+  const { node, make, submission } = setUp(t, { end: end.promise })
+  const submit = node.submit.bind(node)
+  const changed = new DataError(DataErrorCode.changed, 'rows.csv was changed')
+  node.submit = async (job) => (node.submitted.length === 0 ? await submit(job) : Promise.reject(changed))
+  const studies = make()
+  await studies.begin(submission())
+  t.like(await until(studies, ({ note }) => note.includes('rows.csv')), { state: 'running' })
+  end.resolve()
+  const { state, trials } = await until(studies, isOver)
+  t.deepEqual([state, trials[0]?.phase, node.stopped], ['failed', 'completed', []])
+})
+
+test('a study says when its new trials get other variables', async (t) => {
+  const { make, submission } = setUp(t)
+  const studies = make()
+  await studies.begin(submission())
+  await until(studies, isOver)
+  t.regex((await studies.begin({ ...submission(), env: { LR: '0.5' } })).note, /with the changed variables$/)
 })
 
 test('a grid has at most as many trials as points', async (t) => {

@@ -1,5 +1,6 @@
 /** All studies of this node: starts, continues, shows, stops and removes them. */
 import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { makeResultFolder } from '../../core/disk/folder.ts'
 import type { PackedProgram } from '../base/workload-folder.ts'
 import { filesBeside, type ProgramJob, withoutPacking } from '../base/program-job.ts'
@@ -92,6 +93,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
           const { digestOfContent } = await import('../../files/archive/content-digest.ts')
           const hasOtherFiles = (await digestOfContent(folder.archive)) !== (await digestOfContent(archive))
           const changed = changes(known.job, pinned, hasOtherFiles)
+          if (!isDeepStrictEqual(await folder.env(), env)) changed.push('variables')
           await this.#continue({ ...known, plan, job: pinned, reportTimeoutMs }, program, changed)
         }
       })
@@ -109,7 +111,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
 
   /**
    * Running trials keep the program with which they began. If one loses its provider, its next job has the new program.
-   * @param program replaces the one before. Its variables may have changed even if its files have not, for example a token.
+   * @param program replaces the one before
    * @param changed what differs between new trials and earlier ones, in words
    */
   async #continue(setup: StudySetup, program?: PackedProgram, changed: readonly string[] = []): Promise<void> {

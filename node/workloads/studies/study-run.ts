@@ -44,6 +44,7 @@ export type StudyStart = Pick<Extract<StudyInput, { type: 'open' }>, 'retry' | '
 
 /** If a job has not ended this long after it was stopped, it is stopped again. */
 const STOP_RETRY_MS = 30_000
+const CHANGED_DATA_RETRY_MS = 2_000
 
 export class StudyRun implements Run<StudyView> {
   readonly setup: StudySetup
@@ -169,12 +170,11 @@ export class StudyRun implements Run<StudyView> {
     this.#runTasks()
   }
 
-  /** If the node is stopping, the disk is full or a dataset has changed, that is not the study's fault, and its trials continue. */
+  /** If the node is stopping or the disk is full, that is not the study's fault, and its trials continue. */
   #fail(error: unknown): void {
     const { message } = error as Error
     if (isStopping(error)) void this.leave().catch(() => {})
     else if (isDiskFull(error)) this.#giveUp(`the disk cannot be written (${message})`)
-    else if (isChangedData(error)) this.#interrupt(`${message}; running trials continue meanwhile`)
     else this.#input({ type: 'fail', reason: message })
   }
 
@@ -265,7 +265,14 @@ export class StudyRun implements Run<StudyView> {
   async #submit(trial: Trial): Promise<void> {
     const submission = this.#submitJob(trial)
     this.#submitting.add(submission)
-    await submission.finally(() => this.#submitting.delete(submission))
+    try {
+      await submission.finally(() => this.#submitting.delete(submission))
+    } catch (error) {
+      // The trials that run have the right data, so the study fails only after them. The task becomes due again.
+      if (!isChangedData(error) || this.#activeJobs.length === 0) throw error
+      this.#setNote(`no more trials start: ${(error as Error).message}`)
+      await this.#pause(CHANGED_DATA_RETRY_MS)
+    }
   }
 
   async #submitJob(trial: Trial): Promise<void> {
