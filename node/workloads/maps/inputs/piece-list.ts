@@ -1,6 +1,8 @@
 /** All pieces of a map: what each is, and a key by which it is known again when the same command is entered later. */
 import { hash } from 'node:crypto'
-import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs'
+import { closeSync, createReadStream, fstatSync, openSync, readSync, type Stats } from 'node:fs'
+import { stat } from 'node:fs/promises'
+import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 import type { WorkloadError } from '../../base/errors.ts'
 import { type Encoding, encodingOf, type LineFinder, lineFinder } from './line-ends.ts'
 import { type InputFile, isTable, type Source, wrong } from './sources.ts'
@@ -114,6 +116,7 @@ function keyOf(content: string | Uint8Array): bigint {
 
 /** Reads the whole file once, and keeps where each piece begins. */
 async function linesPart({ file, each, header }: Extract<Source, { type: 'lines' }>): Promise<Part> {
+  await checkUnchanged(file, await stat(file.path))
   const headerLines = header === true ? 1 : 0
   // Many files with tabs know no quoting, so they count as tables only with --header.
   const hasQuotedFields = isTable(file) && (header === true || /\.csv$/i.test(file.name))
@@ -207,6 +210,14 @@ class LineReader {
   }
 }
 
-export function hasChanged({ path }: InputFile): WorkloadError {
+/** Accepts a new modification time if the content is the same, as after `touch` or `git checkout`. @throws EntryError INPUT */
+export async function checkUnchanged(file: InputFile, { size, mtimeMs }: Stats): Promise<void> {
+  if (size !== file.bytes) throw hasChanged(file)
+  if (mtimeMs === file.changedAt) return
+  if ((await digestOfFile(file.path)) !== file.content?.digest) throw hasChanged(file)
+  file.changedAt = mtimeMs
+}
+
+function hasChanged({ path }: InputFile): WorkloadError {
   return wrong(`${path} has changed since the map started: run the same command again to process the changes`)
 }

@@ -9,7 +9,7 @@ import { MAX_OPINIONS } from '../../../../protocol/map/checks.ts'
 import { Queue } from '../../../core/turns.ts'
 import type { Replica } from '../../base/replicas/replica.ts'
 import { WorkloadError } from '../../base/errors.ts'
-import { hasChanged, type PieceInput, type PieceList } from '../inputs/piece-list.ts'
+import { checkUnchanged, type PieceInput, type PieceList } from '../inputs/piece-list.ts'
 import { fillCommand, placeholdersIn } from '../inputs/placeholders.ts'
 import type { InputFile } from '../inputs/sources.ts'
 import { type Answer, afterLoop, bodyOf, stateIn, type WrittenFile } from './answers.ts'
@@ -188,8 +188,8 @@ export class WorkerLink {
   async #sendFile(id: string, file: InputFile): Promise<string> {
     await using handle = await open(file.path)
     const { mtimeNs } = await handle.stat({ bigint: true })
-    const { size, mtimeMs } = await handle.stat()
-    if (size !== file.bytes || mtimeMs !== file.changedAt) throw hasChanged(file)
+    await checkUnchanged(file, await handle.stat())
+    const size = file.bytes
     for (let at = 0; at === 0 || at < size; at += PART_BYTES) {
       const part = Buffer.alloc(Math.min(PART_BYTES, size - at))
       await handle.read(part, 0, part.length, at)
