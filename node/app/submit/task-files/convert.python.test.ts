@@ -160,6 +160,7 @@ test('what would change the result is refused, unless a flag replaces it', (t) =
     ['type: task\ncommands: [x]\nvolumes: [a:/b]', /:3: volumes/],
     ['type: task\ncommands: [x]\nnodes: 2\nstop_criteria: master-done', /stop_criteria/, { nodes: '1' }],
     ['#SBATCH -d afterok:1', /:2: --dependency/, { after: ['prepare'] }],
+    ['#SBATCH -d afternotok:1', /only wait until all others have succeeded/],
     ['#SBATCH --mem=0', /--memory/, { memory: '1GB' }],
     ['#SBATCH --array=1-5%1', /in parallel/],
     ['#SBATCH --array=5-1', /indexes like/],

@@ -29,7 +29,7 @@ export function convertSlurm(task: Conversion): void {
   const script = readBatchScript(task)
   const { options, at, text } = script
   task.sortOthers(Object.fromEntries(Object.entries(options).filter(([name]) => !CONVERTED.includes(name))), OTHERS, at)
-  if ('dependency' in options) task.refuse(at('dependency'), 'name the earlier job with --after', 'after')
+  if ('dependency' in options) refuseDependency(task, at('dependency'), options['dependency'])
   const name = typed.flags.name ?? options['job-name'] ?? basename(file)
   task.setName(name)
   const folder = typed.flags.workingDir ?? localPath(options['chdir'] ?? '.')
@@ -186,4 +186,15 @@ function convertArray(task: Conversion, { options: { array }, at, text }: BatchS
     SLURM_ARRAY_TASK_MAX: last,
     SLURM_ARRAY_TASK_STEP: /^\d+-\d+:(\d+)$/.exec(ranges)?.[1] ?? 1
   }
+}
+
+/** `--after` is Slurm's `afterok`. In the place of `afternotok` it would run a recovery script after a success. */
+function refuseDependency(task: Conversion, place: string, value = ''): void {
+  if (value.split(',').every((part) => /^afterok:[^?]+$/.test(part)))
+    task.refuse(place, 'name the earlier job with --after', 'after')
+  else
+    task.refuse(
+      place,
+      'a job can only wait until all others have succeeded; remove this line, and use --after for that'
+    )
 }
