@@ -3,6 +3,7 @@ import { readdirSync, writeFileSync } from 'node:fs'
 import { readdir, rm } from 'node:fs/promises'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { makeFolder, missingFolders, removeEmptyFolders } from '../core/disk/folder.ts'
+import { peekText } from '../core/disk/text-file.ts'
 import { RESULT_MARK } from './archive/git-ignored.ts'
 import { realPathOf } from './data/disk-files.ts'
 
@@ -43,6 +44,11 @@ export async function keepOutOfArchives(
     await removeEmptyFolders(missing)
     throw error
   }
+}
+
+/** Whether `keepOutOfArchives` has marked this directory. Releases up to 0.5.0 wrote only the pattern. */
+export function isResultFolder(dir: string): boolean {
+  return [RESULT_MARK, '*\n'].includes(peekText(join(dir, '.gitignore')))
 }
 
 /** Takes back what `keepOutOfArchives` has made, and throws the submission's error again. */

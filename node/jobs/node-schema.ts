@@ -85,6 +85,7 @@ export const StatusSchema = z.object({
   confined: z.boolean().optional().describe('whether the node has given up root; `pid` is then that of its monitor'),
   addrs: z.array(z.string()).describe('addresses at which peers can dial this node, best first'),
   activeJobs: z.array(z.string()).describe("this node's own jobs that have not ended"),
+  waitingJobs: z.array(z.string()).optional().describe('those of them that wait for a provider or for another job'),
   paidJobs: z.array(z.string()).optional().describe('those that end within a minute if this node stops paying'),
   warnings: z.array(z.string()).describe('what failed at startup, most important first'),
   joinAddresses: z

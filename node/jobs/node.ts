@@ -187,6 +187,8 @@ export interface SwarmNode {
   ): AsyncIterable<LogChunk>
   stop(job: JobId): Promise<void>
   confirm(job: JobId, accept: boolean): Promise<void>
+  /** Confirms every plan that a waiting job gets, also after a restart. */
+  acceptPlans(job: JobId): Promise<void>
   /**
    * Another provider takes the place of this one, which is a member's name or peer id. Without `now`, that waits until the
    * program has stored something.

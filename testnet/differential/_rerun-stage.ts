@@ -61,6 +61,8 @@ export class RerunStage {
       events: async function* () {},
       pinImage: async (asked: string) => (asked.includes('@') ? asked : `${asked}@${this.image}`),
       findNamed: async (word: string) => (word === 'earlier' ? this.earlier : word),
+      // The jobs called `earlier` are no jobs of the fake node.
+      findJob: async (job: string) => node.job(job) ?? { phase: 'ended' },
       data: {
         pinFiles: async ({ path = this.named }) => hash('sha256', JSON.stringify(filesIn(path)))
       },

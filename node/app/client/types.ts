@@ -1460,6 +1460,8 @@ export interface NodeStatus {
   addrs: Array<string>
   /** this node's own jobs that have not ended */
   activeJobs: Array<string>
+  /** those of them that wait for a provider or for another job */
+  waitingJobs?: Array<string> | undefined
   /** those that end within a minute if this node stops paying */
   paidJobs?: Array<string> | undefined
   /** what failed at startup, most important first */
@@ -2735,11 +2737,13 @@ export interface Operations {
   }
   /** Stop a job */
   'POST /v1/jobs/:job/stop': { params: { job: string }; answer: JobState }
-  /** Accept or decline a plan; a job that waits for other jobs can be accepted in advance */
+  /** Accept or decline a plan */
   'POST /v1/jobs/:job/confirm': {
     params: { job: string }
     body: {
       accept: boolean
+      /** with `accept`: confirm every plan that the job gets from now on */
+      inAdvance?: boolean | undefined
     }
     answer: JobState
   }

@@ -16,7 +16,7 @@ import { ExitCode } from '../command/exit-codes.ts'
 import { listed } from '../format/units.ts'
 import type { NodeOutput } from './log-file.ts'
 import type { Sink } from '../terminal/output.ts'
-import { continuingJobs, paidJobsWarning } from '../job-text/node-stop.ts'
+import { placedJobs, paidJobsWarning, waitingJobsNote } from '../job-text/node-stop.ts'
 
 /**
  * Two interrupts within this time count as one: a terminal sends Ctrl+C to a whole process group, and a wrapper in it may pass
@@ -177,9 +177,10 @@ async function endLeases(node: SwarmNode, sink: Sink): Promise<void> {
 async function closeNode(node: SwarmNode, sink: Sink): Promise<void> {
   const status = await node.status()
   if (status.paidJobs?.length) sink.line(paidJobsWarning(status.paidJobs))
+  if (status.waitingJobs?.length) sink.line(waitingJobsNote(status.waitingJobs))
   // Their leases have ended by now, but the jobs may still be collecting their results.
   const hosted = node.jobs().filter(({ members }) => members.some(({ peer }) => peer === status.peer))
-  const continuing = continuingJobs(status, hosted)
+  const continuing = placedJobs(status, hosted)
   if (continuing.length > 0)
     sink.line(
       `your jobs keep running on their providers: ${continuing.join(', ')}; their results are downloaded when this node is restarted`

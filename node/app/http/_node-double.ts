@@ -160,6 +160,7 @@ export function createNodeDouble(): NodeDouble {
       node.calls.push(['providers', needs, options?.limit])
       return node.state.found
     },
+    acceptPlans: async (job) => void node.calls.push(['acceptPlans', job]),
     pinImage: async (asked) => asked,
     findNamed: async () => undefined,
     pinPackages: async (asked) => asked,

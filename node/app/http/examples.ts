@@ -35,7 +35,7 @@ const VALUES: Readonly<Record<string, string>> = {
   month: '2026-12',
   currency: 'USD',
   ...all(ADDRESS, 'address', 'addrs'),
-  ...all('j-00112233445566aa', 'activeJobs', 'ending', 'job', 'paidJobs', 'running'),
+  ...all('j-00112233445566aa', 'activeJobs', 'ending', 'job', 'paidJobs', 'running', 'waitingJobs'),
   ...all(SHA256, 'archive', 'digest', 'hashes', 'sha256'),
   only: 'friends',
   ...all(FOLDER, 'dir', 'folder', 'from'),

@@ -12,3 +12,12 @@ export function continuingJobs(
 ): string[] {
   return activeJobs.filter((job) => !paidJobs.includes(job) && !hosted.some((each) => each.job === job))
 }
+
+/** Those of `continuingJobs` that have providers, and so also go on while the node stays off. */
+export function placedJobs(status: NodeStatus, hosted: ReadonlyArray<{ job: string }>): string[] {
+  return continuingJobs(status, hosted).filter((job) => status.waitingJobs?.includes(job) !== true)
+}
+
+export function waitingJobsNote(waitingJobs: readonly string[]): string {
+  return `these jobs have no provider yet, and start only once the node runs again: ${waitingJobs.join(', ')}`
+}

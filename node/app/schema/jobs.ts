@@ -253,7 +253,10 @@ export const FilesSchema = z.object({
     })
   )
 })
-export const ConfirmSchema = z.object({ accept: z.boolean() })
+export const ConfirmSchema = z.object({
+  accept: z.boolean(),
+  inAdvance: z.boolean().optional().describe('with `accept`: confirm every plan that the job gets from now on')
+})
 /** `provider` is a member's name or peer id. */
 export const ReplaceSchema = z.object({ provider: z.string().min(1).max(128), now: z.boolean().default(false) })
 export const DashboardSchema = z.object({ url: z.string(), page: z.string() })

@@ -1,4 +1,5 @@
 /** Describes a job: every interface gets its submission and its warnings here, and only parses and prints. */
+import { jobAddress } from '../../files/data/address.ts'
 import type { FoundProject } from '../../lease/environment/project/packages.ts'
 import { isMpiLocal, mpiWarning } from '../../lease/mpi/command.ts'
 import { scratchWarning } from './job/differences.ts'
@@ -45,8 +46,15 @@ export async function describeJob(request: JobRequest): Promise<Described<Submis
   const program = { command: probe === undefined ? job.command : read.command }
   const recipe = recipeOf(fields, request.typedCommand ?? command, { ...read, ...program }, request)
   const isDefaultOutput = fields.output === undefined || read.uploadTo !== undefined
+  const warnings = [...commandWarnings(read, dir, read.env), ...mountWarnings(read), ...nameWarnings(fields, read)]
   const body = { ...job, ...program, recipe, ...(isDefaultOutput && { reserveOutput: true }) }
-  return { body, project, notes, warnings: [...commandWarnings(read, dir, read.env), ...mountWarnings(read)] }
+  return { body, project, notes, warnings }
+}
+
+/** A shell line is named after its last path, which can be the dataset `$SWARM_DATA/train` of `job:train`. */
+function nameWarnings(fields: RunFlags, { name, command, data = [] }: Submission): string[] {
+  if (fields.name !== undefined || command[1] !== '-c' || !data.some(({ path }) => path === jobAddress(name))) return []
+  return [`this job is named ${name} too, so ${jobAddress(name)} will mean it from now on: choose a name with --name`]
 }
 
 type Program = Pick<Submission, 'command' | 'needs'>

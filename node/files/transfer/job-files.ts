@@ -3,6 +3,7 @@
  * (a file with mode 0600 that is deleted at the job's end), and its log. The store contains no secrets.
  */
 import type * as z from 'zod'
+import { existsSync } from 'node:fs'
 import { readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Blob, JobId, PeerId } from '../../../protocol/messages/messages.ts'
@@ -134,6 +135,7 @@ const ENV = 'env.json'
 const NOTIFY = 'notify.json'
 /** The directory with the submission of a job that waits for other jobs. */
 const DEFERRED = 'deferred'
+const ACCEPTED = 'plans-accepted'
 
 /** The least that a file or folder takes on most disks. */
 const BLOCK_BYTES = 4096
@@ -197,6 +199,15 @@ export class JobFiles {
   /** Deletes the program's variables, and a deferred submission, when the job is over. */
   async forgetEnv(job: JobId): Promise<void> {
     for (const name of [ENV, DEFERRED]) await rm(this.#file(job, name), { recursive: true, force: true })
+  }
+
+  /** Notes that the user accepts whatever plan the job gets. */
+  async acceptPlans(job: JobId): Promise<void> {
+    await replaceFile(this.#file(job, ACCEPTED), '')
+  }
+
+  acceptsPlans(job: JobId): boolean {
+    return existsSync(this.#file(job, ACCEPTED))
   }
 
   deferredDir(job: JobId): string {

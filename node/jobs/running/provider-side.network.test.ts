@@ -125,8 +125,8 @@ test('a data set inside the working directory is not packed with it', async (t) 
     config: { maxArchiveMib: 2 },
     ownSets: { resolve: async () => [set] }
   }
-  const packed = await packJob({ ...submission, source: { dir: work } }, options as unknown as SubmitOptions)
-  t.is(packed.archive.files, 1)
+  const asked = { ...submission, source: { dir: work }, data: [{ name: set.name, path: set.root }] }
+  t.is((await packJob(asked, options as unknown as SubmitOptions)).archive.files, 1)
 })
 
 test('earlier results inside the working directory are not packed with it', async (t) => {

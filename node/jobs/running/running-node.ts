@@ -120,6 +120,9 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
       activeJobs: this.jobs()
         .filter(({ phase }) => phase !== 'ended')
         .map(({ job }) => job),
+      waitingJobs: this.jobs()
+        .filter(({ phase }) => phase === 'waiting' || phase === 'offered')
+        .map(({ job }) => job),
       paidJobs: paidJobs(this.parts.interpreter.state.requester),
       warnings: [
         ...recoveryWarnings(config.dataDir),

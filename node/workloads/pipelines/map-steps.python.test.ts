@@ -17,7 +17,6 @@ function setUp(t: ExecutionContext) {
   const more = {
     events: async function* () {},
     logs: (job: string) => (job === 'j-1' ? [{ bytes: Buffer.from(`${CHANGES_NOTE}six 2 instead of 1\n`) }] : []),
-    findNamed: async () => undefined,
     // A job has a folder for each provider.
     result: async (job: string) => ({
       log: join(node.job(job).output, 'log.txt'),

@@ -1,15 +1,10 @@
 /** Takes the snapshot of a pipeline: packs and pins each step, and finds out what decides about its result. */
 import { rm } from 'node:fs/promises'
-import { isAbsolute } from 'node:path'
-import type { JobId } from '../../../protocol/messages/messages.ts'
 import { inOrder } from '../../../protocol/steps/order.ts'
 import { jobInAddress } from '../../files/data/address.ts'
-import { overlap } from '../../files/data/library.ts'
 import type { RequestedData } from '../../files/data/own-sets.ts'
-import { JobPhase } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { jobNamed, pinJob, type PinningNode, withRequirementsText } from '../../jobs/snapshot.ts'
-import { WorkloadError } from '../base/errors.ts'
 import { outputNote } from '../base/output-note.ts'
 import type { RulesNode } from '../base/privacy.ts'
 import { filesBeside, withListingsOf } from '../base/program-job.ts'
@@ -22,6 +17,7 @@ import { sourcesOf, stepsBefore } from './order.ts'
 import type { SavedStep, StepsSubmission, StepSubmission } from './setup.ts'
 import type { StepMaps } from './step-maps.ts'
 import type { StepPrograms } from './step-programs.ts'
+import { checkUnwritten } from './unwritten.ts'
 
 export type PackedStep = Pick<
   SavedStep,
@@ -68,7 +64,6 @@ export async function packPipeline(submission: StepsSubmission, options: Packing
     const after = await Promise.all(
       step.after.map(async (word) => (names.includes(word) ? word : jobNamed(node, word)))
     )
-    for (const job of after.filter((word) => !names.includes(word))) await refuseUnwrittenData(node, step, job)
     const others = packed.map(({ job }) => job)
     const job = await pinJob(node, withListingsOf(step.job, others), isOfStep)
     if (sources.length > 0) await addDigests(sources, await maps.lastSources(name))
@@ -87,10 +82,12 @@ export async function packPipeline(submission: StepsSubmission, options: Packing
       inputList: sources.length > 0 ? await programs.addInputs(sources) : undefined
     })
   }
+  const inputs = all.flatMap(({ sources }) => filesOf(sources))
+  const stale = await checkUnwritten(node, packed, inputs)
   return {
     packed: withChainedKeys(packed),
     leftOut: [...new Set(all.flatMap(({ leftOut }) => leftOut))],
-    uploadWarnings: [...new Set(all.flatMap(({ uploadWarnings }) => uploadWarnings))],
+    uploadWarnings: [...new Set([...all.flatMap(({ uploadWarnings }) => uploadWarnings), ...stale])],
     rules
   }
 }
@@ -126,16 +123,6 @@ async function packProgram(
     sources,
     leftOut: [...leftOut, ...(await outputNote(dir, output))],
     uploadWarnings: [...uploadWarnings, ...warnings]
-  }
-}
-
-/** The step would be pinned to the files from before that job's result. @throws WorkloadError ORDER */
-async function refuseUnwrittenData(node: PackingOptions['node'], step: Program['step'], job: JobId): Promise<void> {
-  for (const { name, path = '' } of step.job.data ?? []) {
-    const other = isAbsolute(path) ? await node.findJob(job) : undefined
-    if (other === undefined || other.phase === JobPhase.ended || !overlap(path, other.output)) continue
-    const message = `the step ${step.name} reads ${path}, where the job ${other.name} has yet to write its results: use \`${name}: job:${other.name}\` in its data`
-    throw new WorkloadError('steps', 'ORDER', message)
   }
 }
 

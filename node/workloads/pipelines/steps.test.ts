@@ -37,6 +37,7 @@ function setUp(t: ExecutionContext) {
   const more = {
     submit,
     events: async function* () {},
+    findJob: async (job: string) => node.job(job) ?? { phase: 'ended' },
     findNamed: async (word: string) => (word === 'earlier' ? 'j-earlier' : undefined),
     result: async (job: string) => ({ log: join(node.job(job).output, 'log.txt'), providers: [] })
   }
@@ -290,11 +291,14 @@ test('a later step gets the dataset and the earlier job of the submission', asyn
 test('a step may not be pinned to a directory where the job before it has yet to write', async (t) => {
   const { node, steps, top } = setUp(t)
   node.views.set('j-earlier', { name: 'earlier', phase: 'running', output: join(top, 'data-set', 'new') } as never)
-  const train = stepOf('', 'train, earlier')
+  const train = stepOf('', 'train, prepare')
   train.job.data = [{ name: 'rows', path: join(top, 'data-set') }]
-  await t.throwsAsync(steps.begin({ name: 'all', output: join(top, 'results'), steps: [train] }), {
-    message: /use `rows: job:earlier` in its data/
-  })
+  await t.throwsAsync(
+    steps.begin({ name: 'all', output: join(top, 'results'), steps: [stepOf('', 'prepare, earlier'), train] }),
+    {
+      message: /where the job earlier has yet to write its results: use job:earlier/
+    }
+  )
 })
 
 test('steps whose state cannot be saved say why, and go on once it can', async (t) => {

@@ -13,7 +13,7 @@ import { ExitCode } from '../../command/exit-codes.ts'
 import { plain } from '../../format/text.ts'
 import { printJson, warn } from '../../terminal/output.ts'
 import { monitorOf } from '../../setup/confinement.ts'
-import { continuingJobs } from '../../job-text/node-stop.ts'
+import { placedJobs, waitingJobsNote } from '../../job-text/node-stop.ts'
 import { confirmEndOfPaidJobs } from './paid-jobs.ts'
 
 export interface StopFlags extends DrainFlags {
@@ -77,7 +77,8 @@ export async function stopNode({ flags, env, output }: Invocation<StopFlags>): P
   }
   output.err.line(`stopped the node (pid ${pid})`)
   for (const reason of unwritten) output.err.line(`${output.err.colors.yellow('not saved:')} ${plain(reason)}`)
-  const continuing = continuingJobs(status, status.provider.leases)
+  if (status.waitingJobs?.length) output.err.line(waitingJobsNote(status.waitingJobs))
+  const continuing = placedJobs(status, status.provider.leases)
   if (continuing.length > 0)
     output.err.line(
       `its jobs keep running on their providers: ${continuing.join(', ')}; their results are downloaded when the node is restarted`

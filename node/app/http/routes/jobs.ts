@@ -122,8 +122,10 @@ export function jobRoutes(context: ApiContext) {
         c.json({ hashes: await node.matchVariables(c.req.valid('param').job, c.req.valid('json').hashes) })
       )
       .post('/:job/confirm', job, accept('json', ConfirmSchema), async (c) => {
-        await node.confirm(c.req.valid('param').job, c.req.valid('json').accept)
-        return c.json(await node.findJob(c.req.valid('param').job))
+        const { job: id } = c.req.valid('param')
+        const { accept: isAccepted, inAdvance } = c.req.valid('json')
+        await (isAccepted && inAdvance === true ? node.acceptPlans(id) : node.confirm(id, isAccepted))
+        return c.json(await node.findJob(id))
       })
       .post('/:job/replace', job, accept('json', ReplaceSchema), async (c) => {
         const { provider, now } = c.req.valid('json')

@@ -52,16 +52,8 @@ export async function saveDeferred(dir: string, snapshot: Snapshot): Promise<voi
   await syncToDisk(dirname(dir))
 }
 
-async function read(dir: string): Promise<Snapshot> {
-  return JSON.parse(await readFile(join(dir, SUBMISSION), 'utf8')) as Snapshot
-}
-
-export async function confirmDeferred(dir: string): Promise<void> {
-  await replaceFile(join(dir, SUBMISSION), JSON.stringify({ ...(await read(dir)), confirm: false }))
-}
-
 /** For when the wait is over, so no dataset is pending any more. */
 export async function readDeferred(dir: string): Promise<JobSubmission> {
-  const { data = [], ...stored } = await read(dir)
+  const { data = [], ...stored } = JSON.parse(await readFile(join(dir, SUBMISSION), 'utf8')) as Snapshot
   return { ...stored, source: { archive: join(dir, ARCHIVE) }, data: data.map(({ isPending: _, ...set }) => set) }
 }

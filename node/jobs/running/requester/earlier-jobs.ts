@@ -1,11 +1,11 @@
 /** Jobs that another one waits for, or whose results it reads as a dataset: `--data prep=job:prepare`. */
-import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
-import { basename, dirname, isAbsolute, join } from 'node:path'
+import { basename, dirname, isAbsolute } from 'node:path'
 import type { AwaitedJob } from '../../../../protocol/job-spec.ts'
 import { EndCause, type JobId } from '../../../../protocol/messages/messages.ts'
 import { JOB_PATTERN } from '../../../../protocol/messages/shape.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
+import { isResultFolder } from '../../../files/ignored-results.ts'
 import { isPlace, jobAddress, jobInAddress } from '../../../files/data/address.ts'
 import { DataError, DataErrorCode } from '../../../files/data/errors.ts'
 import { type DataLibrary, isBelow, overlap } from '../../../files/data/library.ts'
@@ -15,6 +15,7 @@ import { type JobRecord, LOG_NAME, onlyInBucket } from '../../../files/transfer/
 import { JobPhase, type JobPage, type JobQuery, type JobSubmission, type JobView } from '../../job.ts'
 import { endDetail } from '../../job-end.ts'
 import { jobNamed } from '../../snapshot.ts'
+import { unfinishedAmong } from '../../unfinished.ts'
 import type { History } from '../../history/history.ts'
 import { lostOutputs } from './results/lost-outputs.ts'
 import { replacedBy } from './results/replaced-download.ts'
@@ -75,33 +76,19 @@ export class EarlierJobs {
       sets.push(word === undefined ? set : { ...set, path: jobAddress(await jobNamed(node, word)) })
     }
     const read = sets.flatMap(({ path = '' }) => jobInAddress(path) ?? [])
-    const unfinished = await this.#unfinished([...(asked.dryRun === true ? [] : after), ...read])
-    const outputs = await this.#outputsOf(unfinished)
+    const direct = [...(asked.dryRun === true ? [] : after), ...read]
+    const unfinished = await unfinishedAmong(direct, async (job) => (await this.#options.find(job)).view)
     const data = sets.map((set) =>
-      mayBeWritten(set.path ?? this.#options.library.path(set.name), unfinished, outputs)
+      mayBeWritten(set.path ?? this.#options.library.path(set.name), unfinished)
         ? { ...set, isPending: true as const }
         : set
     )
     const jobs = [...(asked.origin?.jobs ?? []), ...read]
     return {
       submission: { ...asked, after, data, ...(jobs.length > 0 && { origin: { ...asked.origin, jobs } }) },
-      waitsFor: unfinished.map(({ job, name }) => ({ job, name })),
+      waitsFor: unfinished.filter(({ job }) => direct.includes(job)).map(({ job, name }) => ({ job, name })),
       warnings: unfinished.filter(({ job }) => !read.includes(job)).flatMap((view) => staleResultWarning(view, asked))
     }
-  }
-
-  async #unfinished(jobs: readonly JobId[]): Promise<JobView[]> {
-    const found = await Promise.all([...new Set(jobs)].map(async (job) => await this.#options.find(job)))
-    return found.map(({ view }) => view).filter(({ phase }) => phase !== JobPhase.ended)
-  }
-
-  /** The result directories of these jobs, and of those that they wait for. */
-  async #outputsOf(views: readonly JobView[]): Promise<string[]> {
-    const outputs = new Map(views.map((view) => [view.job, view]))
-    // The map grows while it is read.
-    for (const { waitsFor = [] } of outputs.values())
-      for (const view of await this.#unfinished(waitsFor.map(({ job }) => job))) outputs.set(view.job, view)
-    return [...outputs.values()].map(({ output }) => output)
   }
 
   /** Checks the jobs of a resolved submission that have ended, and finds their results. @throws NodeError, DataError */
@@ -171,8 +158,13 @@ export class EarlierJobs {
 }
 
 /** @throws NodeError earlierFailed */
-function checkSucceeded({ job, name, outcome }: JobView): void {
+function checkSucceeded({ job, name, outcome, refusal }: JobView): void {
   if (outcome?.cause === EndCause.succeeded) return
+  if (refusal !== undefined)
+    throw new NodeError(
+      NodeErrorCode.earlierFailed,
+      `this job will not start, because ${name} did not start; see \`swarm job show ${job}\``
+    )
   const why = outcome === undefined ? '' : `: ${endDetail(outcome)}`
   throw new NodeError(
     NodeErrorCode.earlierFailed,
@@ -181,17 +173,17 @@ function checkSucceeded({ job, name, outcome }: JobView): void {
 }
 
 /** Any job can write to a bucket or a hub, but on this machine only to its result directory. */
-function mayBeWritten(path: string, jobs: readonly JobView[], outputs: readonly string[]): boolean {
+function mayBeWritten(path: string, jobs: readonly JobView[]): boolean {
   if (jobs.length === 0) return false
   const from = jobInAddress(path)
   if (from !== undefined) return jobs.some(({ job }) => job === from)
-  return !isPlace(path) || outputs.some((output) => overlap(path, output))
+  return !isPlace(path) || jobs.some(({ output }) => overlap(path, output))
 }
 
-/** Swarm marks its own result directories with a `.gitignore`. Any other is uploaded, with the files of an earlier run. */
+/** A result directory that Swarm did not create is uploaded like any other, with the files of an earlier run. */
 function staleResultWarning({ name, output }: JobView, { source, data = [] }: JobSubmission): string[] {
-  if (!('dir' in source) || source.dir === '' || !isBelow(output, source.dir)) return []
-  const isMarked = [output, dirname(output)].some((dir) => dir !== source.dir && existsSync(join(dir, '.gitignore')))
+  if (!('dir' in source) || source.dir === '' || !overlap(output, source.dir)) return []
+  const isMarked = [output, dirname(output)].some((dir) => !isBelow(source.dir, dir) && isResultFolder(dir))
   if (isMarked || data.some(({ path = '' }) => isAbsolute(path) && overlap(path, output))) return []
   return [
     `${output} is uploaded as it is now, without the results that ${name} will write there: to read those, add --data NAME=job:${name}`

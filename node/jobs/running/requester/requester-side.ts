@@ -80,8 +80,9 @@ export class RequesterSide {
       rulesOf: this.#rulesOf,
       beforeOffer: async (spec) => await this.#reportExperience(spec)
     })
-    // A split's expected speed and its next attempt use the links that its members have just measured.
     const unsubscribe = parts.events.subscribe(({ event, job = '' }) => {
+      if (event === 'job:planned') queueMicrotask(() => this.#confirmIfAccepted(job))
+      // A split's expected speed and its next attempt use the links that its members have just measured.
       if (event === 'network:path' && this.#state.requester.jobs[job]?.spec.split !== undefined) this.#reportLinks()
     })
     parts.stopping.signal.addEventListener('abort', unsubscribe, { once: true })
@@ -213,12 +214,26 @@ export class RequesterSide {
   }
 
   async confirm(job: JobId, accept: boolean): Promise<void> {
-    const { phase, waitsFor } = await this.findJob(job)
-    if (waitsFor !== undefined && accept) return await this.#submitter.confirmInAdvance(job)
+    const { phase } = await this.findJob(job)
     if (phase !== 'planned')
       throw new NodeError(NodeErrorCode.notConfirmable, `job ${job} is not waiting for confirmation: it is ${phase}`)
     this.parts.interpreter.input({ type: 'command', command: { type: 'confirmPlan', job, accept } })
     await this.parts.interpreter.written()
+  }
+
+  async acceptPlans(job: JobId): Promise<void> {
+    if ((await this.findJob(job)).phase === 'ended')
+      throw new NodeError(NodeErrorCode.jobNotRunning, `job ${job} has already ended`)
+    await this.parts.files.acceptPlans(job)
+    this.#confirmIfAccepted(job)
+  }
+
+  /** Has no effect on a job without a plan that awaits confirmation. */
+  #confirmIfAccepted(job: JobId): void {
+    const { files, interpreter, stopping } = this.parts
+    if (stopping.signal.aborted || this.#state.requester.jobs[job]?.state !== 'planned' || !files.acceptsPlans(job))
+      return
+    interpreter.input({ type: 'command', command: { type: 'confirmPlan', job, accept: true } })
   }
 
   async replaceProvider(job: JobId, provider: string, now: boolean): Promise<void> {

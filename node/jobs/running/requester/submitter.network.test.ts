@@ -65,7 +65,10 @@ test('a failure ends the jobs that wait for it at once, down the chain, and leav
   t.true(existsSync(kept))
   await ben().stop(other.job)
   t.like(await ben().wait(second.job), { outcome: { cause: 'not-started' }, refusal: { code: 'ERR_EARLIER_JOB' } })
-  t.regex((await ben().wait(third.job)).outcome?.detail ?? '', /because train did not succeed/)
+  t.regex(
+    (await ben().wait(third.job)).outcome?.detail ?? '',
+    /^this job will not start, because train did not start; see `swarm job show j-\w+`$/
+  )
   await t.throwsAsync(submit('late', { after: ['prepare', 'train'] }), { code: 'ERR_EARLIER_JOB' })
   finish('prepare')
   await ben().wait(first.job)
@@ -106,21 +109,28 @@ test('a rule that a dataset gets during the wait restricts the job', async (t) =
   t.deepEqual(ran, ['prepare'])
 })
 
-test('a job that was accepted in advance starts without anybody confirming its plan', async (t) => {
-  const { ben, submit, finish } = await setUp(t)
-  await submit('prepare')
-  const { job } = await submit('train', { after: ['prepare'], confirm: true })
-  await ben().confirm(job, true)
-  for (const name of ['prepare', 'train']) finish(name)
-  t.is((await ben().wait(job)).outcome?.cause, 'succeeded')
+test('a waiting or queued job that was accepted in advance starts without a confirmation, also after a restart', async (t) => {
+  const { network, ben, submit, finish } = await setUp(t)
+  await ben().wait((await submit('prepare')).job, { until: 'running' })
+  const jobs = [await submit('waits', { after: ['prepare'], confirm: true }), await submit('queued', { confirm: true })]
+  for (const { job } of jobs) await ben().acceptPlans(job)
+  await network.crash('ben')
+  await network.start('ben', 'requester')
+  for (const name of ['prepare', 'waits', 'queued']) finish(name)
+  for (const { job } of jobs) t.is((await ben().wait(job)).outcome?.cause, 'succeeded')
 })
 
 test('a job is warned if the one before it writes into a directory that it uploads', async (t) => {
   const { network, submit } = await setUp(t)
-  const dir = await writeSet(join(network.dir, 'project'), { 'data/anna/rows.txt': 'old', 'marked/.gitignore': '*' })
+  const dir = await writeSet(join(network.dir, 'project'), {
+    'data/anna/rows.txt': 'old',
+    'data/.gitignore': '*.pt',
+    'marked/.gitignore': '*\n'
+  })
   const warningsWith = async (name: string) => {
     await submit(name, { output: join(dir, name) })
-    return (await submit('train', { after: [name], source: { dir } })).archive.uploadWarnings ?? []
+    await submit('between', { after: [name] })
+    return (await submit('train', { after: ['between'], source: { dir } })).archive.uploadWarnings ?? []
   }
   t.regex((await warningsWith('data')).join(), /data is uploaded as it is now.* --data NAME=job:data$/)
   t.deepEqual(await warningsWith('marked'), [])

@@ -12,7 +12,7 @@ import type { SwarmNode } from '../../node.ts'
 import type { PinningNode } from '../../snapshot.ts'
 import type { NodeParts } from '../parts.ts'
 import { withBuckets } from './buckets.ts'
-import { confirmDeferred, readDeferred, saveDeferred, withSnapshot } from './deferred-submission.ts'
+import { readDeferred, saveDeferred, withSnapshot } from './deferred-submission.ts'
 import { type EarlierJobs, leftOutOfResults } from './earlier-jobs.ts'
 import { newJob, type PackedJob, packJob, type SubmitOptions } from './submit.ts'
 
@@ -76,11 +76,6 @@ export class Submitter {
   resumeDeferred(): void {
     for (const job of Object.values(this.#parts.interpreter.state.requester.jobs))
       if (isDeferred(job)) void this.#offerAfter(job, job.waitsFor)
-  }
-
-  /** Lets a deferred job start without a confirmation of its plan. */
-  async confirmInAdvance(job: JobId): Promise<void> {
-    await confirmDeferred(this.#parts.files.deferredDir(job))
   }
 
   async #command(command: Command): Promise<void> {

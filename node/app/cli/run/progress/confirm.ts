@@ -18,6 +18,8 @@ const MAY_START_ON_POOL = 'Start the job when the pool is ready, without confirm
 /** The user may be away when the wait is over, and plans expire. */
 const MAY_START_LATER = 'Start the job after that, without confirming its plan?'
 
+const ACCEPT_ALL = { accept: true, inAdvance: true }
+
 /** Handles one `job:submitted`, `job:planned` or `job:waiting` event. Aborting `over` withdraws the question. */
 export type Confirmer = (event: LogEvent, view: JobView, over: AbortSignal) => Promise<void>
 
@@ -25,23 +27,29 @@ export type Confirmer = (event: LogEvent, view: JobView, over: AbortSignal) => P
 export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask = askYesNo): Confirmer {
   /** The providers of the plans that the user accepted. */
   let accepted: PlanRow[] | undefined
-  /** Whether the job may start as soon as a busy provider calls. Undefined: not asked yet. */
+  /** Whether the job may start as soon as its wait is over. Undefined: not asked yet. */
   let mayStart: boolean | undefined
+  /** Whether the node confirms the plans, so that the job starts even if this command is gone by then. */
+  let isLeftToNode = false
+  const param = { job }
+  const askInAdvance = async (question: string, over: AbortSignal, isConsent: boolean): Promise<void> => {
+    mayStart = await ask(sink, question, true, over, isConsent)
+    // Nodes up to 0.5.0 refuse this, and the command then confirms each plan itself.
+    if (mayStart) isLeftToNode = (await client.jobs[':job'].confirm.$post({ param, json: ACCEPT_ALL })).ok
+  }
   return async (event, view, over) => {
     if (event.event === 'job:submitted') {
-      if (view.waitsFor === undefined) return
-      mayStart = await ask(sink, MAY_START_LATER, true, over, true)
-      // The node keeps the answer, since this command may be gone when the wait is over.
-      if (mayStart) await client.jobs[':job'].confirm.$post({ param: { job }, json: { accept: true } })
+      if (view.waitsFor !== undefined) await askInAdvance(MAY_START_LATER, over, true)
       return
     }
     if (event.event === 'job:waiting') {
       if (view.waiting === undefined || mayStart !== undefined) return
-      mayStart = await ask(sink, isPoolStarting(view.waiting) ? MAY_START_ON_POOL : MAY_START, true, over)
-      if (!mayStart && !over.aborted)
+      await askInAdvance(isPoolStarting(view.waiting) ? MAY_START_ON_POOL : MAY_START, over, false)
+      if (mayStart !== true && !over.aborted)
         sink.line(`the job keeps waiting, and you will be asked about its plan; to cancel it: swarm cancel ${job}`)
       return
     }
+    if (isLeftToNode) return
     // If the user took long to answer, there may be a newer plan by now, which has its own event.
     if (view.phase !== 'planned' || event.attempt !== view.attempt) return
     const rows = ((event['plan'] ?? []) as PlanRow[]).filter(isToConfirm)
@@ -50,7 +58,6 @@ export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask 
       (accepted !== undefined && costsNoMore(rows, accepted)) ||
       (await ask(sink, 'Run the job with this plan?', true, over))
     if (over.aborted) return
-    const param = { job }
     if (accept) {
       accepted = [...(accepted ?? []), ...rows]
       // Plans expire. The node would take the answer for its newest plan, which the user has not seen yet.
