@@ -41,123 +41,119 @@ export function jobRoutes(context: ApiContext) {
   const { node, dashboards, notebooks, explain } = context
   const job = accept('param', JobParam)
   const waitLimit = new WaitLimit(node)
-  return (
-    new Hono()
-      .get('/', accept('query', JobsQuery), async (c) => {
-        const { state: states, ...query } = c.req.valid('query')
-        const page = await node.listJobs({ ...query, states })
-        if (page.jobs.length <= JOBS_PER_WRITE) return c.json(page)
-        c.header('content-type', 'application/json')
-        const response = streamed(context, c, pageText(page), new AbortController())
-        return response as Response & TypedResponse<JobPage, 200, 'json'>
-      })
-      .post('/', accept('json', SubmitSchema), async (c) =>
-        c.json(await submitJob(node, c.req.valid('json'), c.req.raw.signal), 201)
-      )
-      .post('/forecast', accept('json', ForecastAskSchema), async (c) =>
-        c.json(await node.forecast(c.req.valid('json')))
-      )
-      .get('/:job', job, async (c) =>
-        c.json(await withPackageChanges(node, await node.findJob(c.req.valid('param').job)))
-      )
-      .get('/:job/submission', job, async (c) => c.json(await node.submission(c.req.valid('param').job)))
-      .get('/:job/advice', job, async (c) => {
-        const [view, { peer }] = await Promise.all([node.findJob(c.req.valid('param').job), node.status()])
-        return c.json({ lines: await explain(view, peer) })
-      })
-      .get('/:job/road', job, async (c) => {
-        const { receipts: _, events, ...story } = await node.story(c.req.valid('param').job)
-        return c.json({ ...story, events: events.filter(isOnRoad) })
-      })
-      .get('/:job/story', job, async (c) => {
-        const { receipts, ...story } = await node.story(c.req.valid('param').job)
-        const view = await withPackageChanges(node, story.view)
-        return c.json({ ...story, view, receipts: receipts.map(receiptJson) })
-      })
-      .get('/:job/reports', job, async (c) => {
-        const events = await node.history((await node.findJob(c.req.valid('param').job)).job)
-        const scalars = scalarsIn(events)
-        return c.json({ reports: reportsIn(events), ...(scalars.length > 0 && { scalars }) })
-      })
-      .get('/:job/logs', job, accept('query', LogsQuery), async (c) => {
-        const { job, phase } = await node.findJob(c.req.valid('param').job)
-        const left = new AbortController()
-        const { keepWaiting, ...query } = c.req.valid('query')
-        const isLimited = query.follow === true && keepWaiting !== true
-        const overdue = isLimited ? waitLimit.errorOf(job) : undefined
-        if (overdue !== undefined && (await isEmpty(node.logs(job, { ...query, follow: false })))) throw overdue
-        const chunks = node.logs(job, { ...query, signal: left.signal })[Symbol.asyncIterator]()
-        // The log of an ended job may be gone. Once the response has begun, it could not say so.
-        const first = phase === JobPhase.ended ? await chunks.next() : undefined
-        c.header('content-type', 'application/octet-stream')
-        // A clean end would pass for a complete log. After a broken connection, clients ask again and get the error.
-        const breakOff = (): void => void (c.env as HttpBindings | undefined)?.outgoing.destroy()
-        const parts = async function* (): AsyncGenerator<Uint8Array> {
-          using _ = isLimited ? waitLimit.watch(job, breakOff) : undefined
-          yield* bytesOf(chunks, first)
-        }
-        return streamed(context, c, parts(), left)
-      })
-      .get('/:job/wait', job, accept('query', WaitQuery), async (c) => {
-        const { job } = c.req.valid('param')
-        const { until, keepWaiting } = c.req.valid('query')
-        const overdue = new AbortController()
-        using _ = keepWaiting === true ? undefined : waitLimit.watch(job, (error) => overdue.abort(error))
-        const view = await node.wait(job, { until, signal: AbortSignal.any([c.req.raw.signal, overdue.signal]) })
-        return c.json(await withPackageChanges(node, view))
-      })
-      .post('/:job/stop', job, async (c) => {
-        await node.stop(c.req.valid('param').job)
-        return c.json(await node.findJob(c.req.valid('param').job))
-      })
-      .post('/:job/again', job, accept('json', AgainSchema), async (c) => {
-        const { flags, dryRun } = c.req.valid('json')
-        const { repeatedJob } = await import('../../submit/again.ts')
-        const made = await repeatedJob(node, c.req.valid('param').job, { ...flags, dryRun }, requestEnv())
-        const submitted = await submitDescribed(node, made)
-        return c.json({ ...submitted, differences: made.differences(await node.submission(submitted.job)) }, 201)
-      })
+  return new Hono()
+    .get('/', accept('query', JobsQuery), async (c) => {
+      const { state: states, ...query } = c.req.valid('query')
+      const page = await node.listJobs({ ...query, states })
+      if (page.jobs.length <= JOBS_PER_WRITE) return c.json(page)
+      c.header('content-type', 'application/json')
+      const response = streamed(context, c, pageText(page), new AbortController())
+      return response as Response & TypedResponse<JobPage, 200, 'json'>
+    })
+    .post('/', accept('json', SubmitSchema), async (c) =>
+      c.json(await submitJob(node, c.req.valid('json'), c.req.raw.signal), 201)
+    )
+    .post('/forecast', accept('json', ForecastAskSchema), async (c) => c.json(await node.forecast(c.req.valid('json'))))
+    .get('/:job', job, async (c) =>
+      c.json(await withPackageChanges(node, await node.findJob(c.req.valid('param').job)))
+    )
+    .get('/:job/submission', job, async (c) => c.json(await node.submission(c.req.valid('param').job)))
+    .get('/:job/advice', job, async (c) => {
+      const [view, { peer }] = await Promise.all([node.findJob(c.req.valid('param').job), node.status()])
+      return c.json({ lines: await explain(view, peer) })
+    })
+    .get('/:job/road', job, async (c) => {
+      const { receipts: _, events, ...story } = await node.story(c.req.valid('param').job)
+      return c.json({ ...story, events: events.filter(isOnRoad) })
+    })
+    .get('/:job/story', job, async (c) => {
+      const { receipts, ...story } = await node.story(c.req.valid('param').job)
+      const view = await withPackageChanges(node, story.view)
+      return c.json({ ...story, view, receipts: receipts.map(receiptJson) })
+    })
+    .get('/:job/reports', job, async (c) => {
+      const events = await node.history((await node.findJob(c.req.valid('param').job)).job)
+      const scalars = scalarsIn(events)
+      return c.json({ reports: reportsIn(events), ...(scalars.length > 0 && { scalars }) })
+    })
+    .get('/:job/logs', job, accept('query', LogsQuery), async (c) => {
+      const { job, phase } = await node.findJob(c.req.valid('param').job)
+      const left = new AbortController()
+      const { keepWaiting, ...query } = c.req.valid('query')
+      const isLimited = query.follow === true && keepWaiting !== true
+      const overdue = isLimited ? waitLimit.errorOf(job) : undefined
+      if (overdue !== undefined && (await isEmpty(node.logs(job, { ...query, follow: false })))) throw overdue
+      const chunks = node.logs(job, { ...query, signal: left.signal })[Symbol.asyncIterator]()
+      // The log of an ended job may be gone. Once the response has begun, it could not say so.
+      const first = phase === JobPhase.ended ? await chunks.next() : undefined
+      c.header('content-type', 'application/octet-stream')
+      // A clean end would pass for a complete log. After a broken connection, clients ask again and get the error.
+      const breakOff = (): void => void (c.env as HttpBindings | undefined)?.outgoing.destroy()
+      const parts = async function* (): AsyncGenerator<Uint8Array> {
+        using _ = isLimited ? waitLimit.watch(job, breakOff) : undefined
+        yield* bytesOf(chunks, first)
+      }
+      return streamed(context, c, parts(), left)
+    })
+    .get('/:job/wait', job, accept('query', WaitQuery), async (c) => {
+      const { job } = c.req.valid('param')
+      const { until, keepWaiting } = c.req.valid('query')
+      const overdue = new AbortController()
+      using _ = keepWaiting === true ? undefined : waitLimit.watch(job, (error) => overdue.abort(error))
+      const view = await node.wait(job, { until, signal: AbortSignal.any([c.req.raw.signal, overdue.signal]) })
+      return c.json(await withPackageChanges(node, view))
+    })
+    .post('/:job/stop', job, async (c) => {
+      await node.stop(c.req.valid('param').job)
+      return c.json(await node.findJob(c.req.valid('param').job))
+    })
+    .post('/:job/again', job, accept('json', AgainSchema), async (c) => {
+      const { flags, dryRun } = c.req.valid('json')
+      const { repeatedJob } = await import('../../submit/again.ts')
+      const made = await repeatedJob(node, c.req.valid('param').job, { ...flags, dryRun }, requestEnv())
+      const submitted = await submitDescribed(node, made)
+      return c.json({ ...submitted, differences: made.differences(await node.submission(submitted.job)) }, 201)
+    })
+    .post('/:job/variables/match', job, accept('json', ValueHashesSchema), async (c) => {
       // It confirms guesses of secrets, so it must never be among the dashboard's rights.
-      .post('/:job/variables/match', job, accept('json', ValueHashesSchema), async (c) =>
-        c.json({ hashes: await node.matchVariables(c.req.valid('param').job, c.req.valid('json').hashes) })
+      return c.json({ hashes: await node.matchVariables(c.req.valid('param').job, c.req.valid('json').hashes) })
+    })
+    .post('/:job/confirm', job, accept('json', ConfirmSchema), async (c) => {
+      const { job: id } = c.req.valid('param')
+      const { accept: isAccepted, inAdvance } = c.req.valid('json')
+      await (isAccepted && inAdvance === true ? node.acceptPlans(id) : node.confirm(id, isAccepted))
+      return c.json(await node.findJob(id))
+    })
+    .post('/:job/replace', job, accept('json', ReplaceSchema), async (c) => {
+      const { provider, now } = c.req.valid('json')
+      await node.replaceProvider(c.req.valid('param').job, provider, now)
+      return c.json(await node.findJob(c.req.valid('param').job))
+    })
+    .post('/:job/result', job, accept('json', ResultAskSchema), async (c) => {
+      const [{ job: id }, asked] = [c.req.valid('param'), c.req.valid('json')]
+      const isStillNeeded = asked.output !== undefined && (await context.steps.needsResult(id))
+      return c.json(await node.result(id, isStillNeeded ? { ...asked, isStillNeeded } : asked))
+    })
+    .get('/:job/attach', job, accept('query', AttachQuery), () => {
+      // Requests with this header never get here (see `attachments.ts`).
+      throw new ApiError(
+        426,
+        'ERR_UPGRADE',
+        `this needs the headers Connection: Upgrade and Upgrade: ${ATTACH_PROTOCOL}`
       )
-      .post('/:job/confirm', job, accept('json', ConfirmSchema), async (c) => {
-        const { job: id } = c.req.valid('param')
-        const { accept: isAccepted, inAdvance } = c.req.valid('json')
-        await (isAccepted && inAdvance === true ? node.acceptPlans(id) : node.confirm(id, isAccepted))
-        return c.json(await node.findJob(id))
-      })
-      .post('/:job/replace', job, accept('json', ReplaceSchema), async (c) => {
-        const { provider, now } = c.req.valid('json')
-        await node.replaceProvider(c.req.valid('param').job, provider, now)
-        return c.json(await node.findJob(c.req.valid('param').job))
-      })
-      .post('/:job/result', job, accept('json', ResultAskSchema), async (c) => {
-        const [{ job: id }, asked] = [c.req.valid('param'), c.req.valid('json')]
-        const isStillNeeded = asked.output !== undefined && (await context.steps.needsResult(id))
-        return c.json(await node.result(id, isStillNeeded ? { ...asked, isStillNeeded } : asked))
-      })
-      .get('/:job/attach', job, accept('query', AttachQuery), () => {
-        // Requests with this header never get here (see `attachments.ts`).
-        throw new ApiError(
-          426,
-          'ERR_UPGRADE',
-          `this needs the headers Connection: Upgrade and Upgrade: ${ATTACH_PROTOCOL}`
-        )
-      })
-      .post('/:job/dashboard', job, async (c) => c.json(await dashboards.open(c.req.valid('param').job)))
-      .post('/:job/notebook', job, async (c) => c.json(await notebooks.open(c.req.valid('param').job)))
-      .delete('/:job/dashboard', job, async (c) => {
-        await dashboards.close(c.req.valid('param').job)
-        return c.json({ closed: true })
-      })
-      .post('/:job/forward', job, accept('json', ForwardSchema), async (c) => {
-        const forwarding = await Forwarding.open(node, c.req.valid('param').job, c.req.valid('json').ports)
-        const left = new AbortController()
-        left.signal.addEventListener('abort', () => void forwarding.close())
-        return streamedEvents(context, c, forwarding.events(), ({ type }) => type, left)
-      })
-  )
+    })
+    .post('/:job/dashboard', job, async (c) => c.json(await dashboards.open(c.req.valid('param').job)))
+    .post('/:job/notebook', job, async (c) => c.json(await notebooks.open(c.req.valid('param').job)))
+    .delete('/:job/dashboard', job, async (c) => {
+      await dashboards.close(c.req.valid('param').job)
+      return c.json({ closed: true })
+    })
+    .post('/:job/forward', job, accept('json', ForwardSchema), async (c) => {
+      const forwarding = await Forwarding.open(node, c.req.valid('param').job, c.req.valid('json').ports)
+      const left = new AbortController()
+      left.signal.addEventListener('abort', () => void forwarding.close())
+      return streamedEvents(context, c, forwarding.events(), ({ type }) => type, left)
+    })
 }
 
 /** Messages and reports are most of the events of a long job. */
