@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
+import { studyMarkdown } from './tables.ts'
 import { DataError, DataErrorCode } from '../../files/data/errors.ts'
 import { unpackArchive } from '../../files/archive/unpack.ts'
 import type { FakeNode } from './_fake-node.ts'
@@ -83,6 +84,8 @@ test('new trials of a running study use changed files if it is submitted again, 
   const again = await studies.begin({ ...submission({ trials: 3 }), job })
   t.is(again.wanted, 12, 'trials that exist stay')
   t.regex(again.note, /with the changed data, requirements$/)
+  t.deepEqual(again.changes, [renewed.note, again.note])
+  t.true(studyMarkdown(again).includes(renewed.note))
 })
 
 test('after a dataset has changed, the running trials finish, and then the study fails', async (t) => {

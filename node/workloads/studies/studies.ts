@@ -130,7 +130,10 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
     const repeated = retry ? '; failed trials are retried' : ''
     const renewed = `from trial ${before.view.trials.length} on with the changed ${changed.join(', ')}${repeated}`
     try {
-      await folder.save({ ...setup, ...(isChanged ? { renewed } : {}) }, program)
+      await folder.save(
+        { ...setup, ...(isChanged && { renewed, changes: [...(setup.changes ?? []), renewed] }) },
+        program
+      )
     } catch (error) {
       if (isRunning) this.#start(before, { byItself: true })
       throw error

@@ -70,6 +70,7 @@ export function studyMarkdown(view: StudyView): string {
     '',
     summary(view),
     '',
+    ...(view.changes ?? []).flatMap((change) => [`**Not all trials ran alike:** ${change}`, '']),
     '![Value of each trial, the best so far, and the rungs](study.svg)',
     '',
     line(head),

@@ -19,6 +19,8 @@ export interface StudySetup {
   openedAt: number
   /** What has changed since which trial, in words. Absent if all trials had the same program and files. */
   renewed?: string
+  /** Every `renewed` so far. */
+  changes?: string[]
 }
 
 export type TrialView = z.infer<typeof TrialSchema>
@@ -38,6 +40,7 @@ export function studyView(setup: StudySetup, log: Logged, { isRunning, note, slo
   const trials = study.trials.map((trial) => trialView(trial, trialTimes.get(trial.number)))
   return {
     ...{ name, state: isRunning ? StudyState.running : stateOf(log), reason: study.reason, note: note || renewed },
+    ...(setup.changes && { changes: setup.changes }),
     ...{ metric: plan.metric, mode: plan.mode, searcher: plan.searcher.name, seed: plan.searcher.seed },
     ...{ wanted: trialsInAll(study, plan), slots, output, openedAt, trials },
     ...given({ asha: plan.asha, endedAt, best: bestTrial(study)?.number }),

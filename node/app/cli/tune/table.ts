@@ -85,6 +85,7 @@ export function studySummary(sink: Sink, view: StudyView): string {
         ? 'no trial has a value'
         : `trial ${best.number}: ${plain(view.metric)} ${shortNumber(best.value ?? 0)} with ${parameters.join(', ')}`,
     total: summary(view),
+    changes: (view.changes ?? []).map(plain).join('\n'),
     failed: failures(view),
     results: `${shortPath(view.output)}/study.svg, study.md, trials.csv, best.json, trials/NNN`
   })
