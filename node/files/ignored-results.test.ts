@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
 import { RESULT_MARK } from './archive/git-ignored.ts'
-import { keepOutOfArchives } from './ignored-results.ts'
+import { isResultFolder, keepOutOfArchives } from './ignored-results.ts'
 
 test('a new result folder gets a .gitignore that keeps it out of archives; an existing one with files does not', async (t) => {
   const work = mkdtempSync(join(tmpdir(), 'swarm-result-folder-'))
@@ -23,4 +23,11 @@ test('a new result folder gets a .gitignore that keeps it out of archives; an ex
   t.is(await ignoredIn('program'), undefined)
   t.is(await ignoredIn('elsewhere'), undefined, 'it is in no archive')
   t.false(existsSync(join(work, 'program', 'runs', '.gitignore')))
+})
+
+test('swarm-results is marked by a first job that uploads nothing, too', async (t) => {
+  const work = mkdtempSync(join(tmpdir(), 'swarm-results-'))
+  t.teardown(() => rmSync(work, { recursive: true }))
+  await keepOutOfArchives(join(work, 'swarm-results', 'first'), [], work)
+  t.true(isResultFolder(join(work, 'swarm-results')))
 })

@@ -24,10 +24,9 @@ export async function keepOutOfArchives(
 ): Promise<OnRefused> {
   const shared = resolve(from, RESULTS_FOLDER)
   const folder = dirname(output) === shared ? shared : output
-  const needs = await Promise.all(
-    [packed].flat().map(async (dir) => folder === shared || (await isInside(folder, dir)))
-  )
-  if (!needs.includes(true)) return rethrow
+  // Even if this job uploads nothing: once `swarm-results` has content, no later job marks it.
+  const inside = await Promise.all([packed].flat().map(async (dir) => await isInside(folder, dir)))
+  if (folder !== shared && !inside.includes(true)) return rethrow
   const missing = await missingFolders(folder)
   const file = join(folder, '.gitignore')
   try {
@@ -54,7 +53,7 @@ export function isResultFolder(dir: string): boolean {
 /** Takes back what `keepOutOfArchives` has made, and throws the submission's error again. */
 export type OnRefused = (error: unknown) => Promise<never>
 
-const rethrow: OnRefused = async (error) => {
+export const rethrow: OnRefused = async (error) => {
   throw error
 }
 

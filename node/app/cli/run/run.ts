@@ -26,7 +26,7 @@ import {
 import { npmNote } from '../../submit/job/npm-packages.ts'
 import { printPackages } from '../../submit/job/packages.ts'
 import { quietly } from './quiet.ts'
-import { keepOutOfArchives } from '../../../files/ignored-results.ts'
+import { keepOutOfArchives, rethrow } from '../../../files/ignored-results.ts'
 import { liftVariables } from '../../submit/job/runner-options.ts'
 import { createSteps } from '../../format/steps.ts'
 import type { RunFlags, Submission } from '../../submit/job/submission.ts'
@@ -215,7 +215,7 @@ type Submitted = Pick<SubmittedJob, 'job' | 'image' | 'apt' | 'restrictedBy'> & 
 /** Submits a job. Undefined if the user left before its id was known, in which case the node drops the job. */
 async function submit(client: ApiClient, submission: Submission, left: AbortSignal): Promise<Submitted | undefined> {
   const dir = workingDirOf(submission)
-  const onRefused = await keepOutOfArchives(submission.output, dir === '' || submission.dryRun ? [] : dir)
+  const onRefused = submission.dryRun ? rethrow : await keepOutOfArchives(submission.output, dir === '' ? [] : dir)
   const timeout = new AbortController()
   left.addEventListener('abort', () => void setTimeout(() => timeout.abort(), ID_TIMEOUT_MS).unref())
   try {
