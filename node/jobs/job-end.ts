@@ -28,6 +28,7 @@ export function endDetail({ cause, exitCode, signal, detail, lastLines }: Outcom
   const reason = reasonIn(lastLines)
   if (cause === EndCause.failed)
     return `${signal === '' ? `exit code ${exitCode}` : signal}${reason === undefined ? '' : `: ${reason}`}`
+  if (detail.startsWith(`${cause} `)) return detail
   return `${cause}${detail === '' ? '' : `, ${detail}`}`
 }
 

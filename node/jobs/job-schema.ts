@@ -129,6 +129,10 @@ export const JobSchema = z.object({
     .array(z.object(all(z.string(), 'job', 'name')))
     .optional()
     .describe('in the phase `waiting`: the jobs that must succeed before this one is offered'),
+  needsConfirmation: z
+    .literal(true)
+    .optional()
+    .describe('it starts only once its plan is confirmed, as `swarm job wait` asks to in a terminal'),
   readyAt: Count.optional().describe('when its wait for other jobs was over'),
   refusal: z
     .object(all(z.string(), 'code', 'message'))

@@ -62,7 +62,7 @@ function addJobGroup(program: Command): void {
     .addHelpText(
       'after',
       () =>
-        `\nExit codes: the program's exit code, or\n${EXIT_CODES.map(({ code, meaning }) => `  ${String(code).padStart(3)}  ${meaning}`).join('\n')}\n  130  interrupted with Ctrl+C; the job keeps running`
+        `\nExit codes: the program's exit code, or\n${EXIT_CODES.map(({ code, meaning }) => `  ${String(code).padStart(3)}  ${meaning}`).join('\n')}\n  130  interrupted with Ctrl+C; the job keeps running, unless it still waits for another job`
     )
   addShortcuts(program)
   addDevCommands(program, NOT_FOR_NOTEBOOKS)

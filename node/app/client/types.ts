@@ -780,6 +780,8 @@ export interface JobState {
         name: string
       }>
     | undefined
+  /** it starts only once its plan is confirmed, as `swarm job wait` asks to in a terminal */
+  needsConfirmation?: true | undefined
   /** when its wait for other jobs was over */
   readyAt?: number | undefined
   /** the error that ended a job which waited for other jobs, as a submission would have got it */
@@ -1155,6 +1157,8 @@ export interface StudyState extends WorkloadState {
   reason: string
   /** what it waits for, or else since which trial its program has changed, or empty */
   note: string
+  /** from which trials on its code, data or variables were other ones */
+  changes?: Array<string> | undefined
   metric: string
   searcher: string
   output: string
@@ -2285,6 +2289,8 @@ export interface Operations {
       reason: string
       /** what it waits for, or else since which trial its program has changed, or empty */
       note: string
+      /** from which trials on its code, data or variables were other ones */
+      changes?: Array<string> | undefined
       metric: string
       searcher: string
       output: string

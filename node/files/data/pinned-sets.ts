@@ -39,6 +39,6 @@ export class PinnedSets {
 function changed(path: string): DataError {
   return new DataError(
     DataErrorCode.changed,
-    `${path} was changed or removed after the submission: run the command again, which takes the files as they are then`
+    `${path} was changed or removed after the submission: restore it if you want the same data, then run the command again`
   )
 }

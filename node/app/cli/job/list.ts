@@ -129,6 +129,7 @@ export function stateOf({ colors }: Pick<Sink, 'colors'>, view: JobView): string
   if (isDryRun(view)) return 'dry run'
   if (unreachableSinceAt !== undefined) return colors.yellow(unreachableText(unreachableSinceAt))
   if (waitsFor !== undefined) return colors.cyan(`waiting for ${waitsFor.map(({ name }) => plain(name)).join(', ')}`)
+  if (phase === 'planned' && view.needsConfirmation === true) return colors.yellow('to confirm with job wait')
   if (held !== undefined) return colors.red('failed, sandbox kept')
   if (phase !== 'ended' || outcome === undefined) return colors.cyan(phase)
   const { cause, exitCode } = outcome

@@ -3,6 +3,7 @@ import { resolve } from 'node:path'
 import { answer } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
+import { canAsk } from '../../terminal/question.ts'
 import { listenForInterrupt } from '../../terminal/interrupt.ts'
 import { printJson } from '../../terminal/output.ts'
 import { printed } from '../../connection/page-address.ts'
@@ -46,7 +47,7 @@ export async function replaceProvider(invocation: Invocation<{ now?: true }>): P
 export async function waitForJob(invocation: Invocation<unknown>): Promise<number> {
   const { output } = invocation
   const { client, socket, job } = await connectToJob(invocation)
-  const { submittedAt } = await answer(client.jobs[':job'].$get({ param: { job } }))
+  const { submittedAt, needsConfirmation = false } = await answer(client.jobs[':job'].$get({ param: { job } }))
   using interrupt = listenForInterrupt()
   return await watchJob({
     client,
@@ -56,7 +57,8 @@ export async function waitForJob(invocation: Invocation<unknown>): Promise<numbe
     left: interrupt.signal,
     steps: createSteps(output.err, submittedAt),
     sinceAt: submittedAt - 1,
-    asks: false
+    // The command that submitted the job may be gone, and its question with it.
+    asks: needsConfirmation && canAsk(output)
   })
 }
 

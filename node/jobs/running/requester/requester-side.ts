@@ -163,14 +163,20 @@ export class RequesterSide {
   }
 
   jobs(): Job.JobView[] {
-    return jobViews(this.#state, (job) => this.parts.files.get(job))
+    return jobViews(this.#state, (job) => this.parts.files.get(job)).map((view) => this.#withConfirmation(view))
   }
 
   job(job: JobId): Job.JobView {
     const found = ownValue(this.#state.requester.jobs, job)
     if (found === undefined)
       throw new NodeError(NodeErrorCode.jobUnknown, `this node has no job ${job}; \`swarm job list\` shows its jobs`)
-    return jobView(this.#state, found, this.parts.files.get(job))
+    return this.#withConfirmation(jobView(this.#state, found, this.parts.files.get(job)))
+  }
+
+  #withConfirmation(view: Job.JobView): Job.JobView {
+    const isOpen = phaseIndex(view.phase) <= phaseIndex(Job.JobPhase.planned)
+    const asks = isOpen && this.#state.requester.jobs[view.job]?.spec.confirm === true
+    return asks && !this.parts.files.acceptsPlans(view.job) ? { ...view, needsConfirmation: true } : view
   }
 
   async findJob(job: JobId): Promise<Job.JobView> {

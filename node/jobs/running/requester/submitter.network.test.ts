@@ -113,7 +113,11 @@ test('a waiting or queued job that was accepted in advance starts without a conf
   const { network, ben, submit, finish } = await setUp(t)
   await ben().wait((await submit('prepare')).job, { until: 'running' })
   const jobs = [await submit('waits', { after: ['prepare'], confirm: true }), await submit('queued', { confirm: true })]
-  for (const { job } of jobs) await ben().acceptPlans(job)
+  for (const { job } of jobs) {
+    t.true(ben().job(job).needsConfirmation)
+    await ben().acceptPlans(job)
+    t.is(ben().job(job).needsConfirmation, undefined)
+  }
   await network.crash('ben')
   await network.start('ben', 'requester')
   for (const name of ['prepare', 'waits', 'queued']) finish(name)
