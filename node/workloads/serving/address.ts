@@ -174,9 +174,9 @@ export class ServiceAddress {
 async function checkListener(wanted: Listener, current: Listener | undefined): Promise<void> {
   // The current port becomes free with the change.
   const port = wanted.port === current?.port ? 0 : wanted.port
-  const server = createServer((socket) => socket.destroy()).listen(port, wanted.host)
+  const server = createServer((socket) => socket.destroy())
   try {
-    await once(server, 'listening')
+    await once(server.listen(port, wanted.host), 'listening')
   } catch (cause) {
     throw cannotListen(wanted, cause)
   }
