@@ -129,7 +129,7 @@ export class DataLibrary {
     const chunkBytes = chunkBytesOf(root, found)
     const files: Array<{ path: string; chunks: ManifestChunk[] }> = []
     for (const each of found) {
-      const digests = (await this.known(each, chunkBytes)) ?? (await this.#read(each, chunkBytes))
+      const digests = await this.#digestsOf(each, chunkBytes)
       files.push({ path: each.path, chunks: chunksFrom(digests, each.stamp.sizeBytes, chunkBytes) })
     }
     const present = new Set(found.map(({ file }) => file))
@@ -183,8 +183,7 @@ export class DataLibrary {
       const { file } = placed[at]!
       const stats = await stat(file, { bigint: true }).catch(() => undefined)
       if (stats?.isFile() !== true || Number(stats.size) !== sizeBytes) return file
-      const found = { file, stamp: stampOf(stats) }
-      const digests = (await this.known(found, chunkBytes)) ?? (await this.#read(found, chunkBytes))
+      const digests = await this.#digestsOf({ file, stamp: stampOf(stats) }, chunkBytes)
       const expected = sealed.chunks.slice(firstChunk, firstChunk + chunkCount).map(({ sha256 }) => sha256)
       if (Buffer.from(digests).toString('hex') !== expected.join('')) return file
     }
@@ -214,7 +213,10 @@ export class DataLibrary {
     return new InPlaceSet(root, sealed, files, async (file) => await this.#forget([file]))
   }
 
-  async #read({ file, stamp }: Omit<FoundFile, 'path'>, chunkBytes: number): Promise<Uint8Array> {
+  /** The digests of a file's chunks. Reads the file only if it is new or has changed. */
+  async #digestsOf({ file, stamp }: Omit<FoundFile, 'path'>, chunkBytes: number): Promise<Uint8Array> {
+    const known = await this.known({ file, stamp }, chunkBytes)
+    if (known !== undefined) return known
     const digests = await hashFile(file, stamp, chunkBytes)
     const record: KnownFile = { ...stamp, chunkBytes, digests: Buffer.from(digests).toString('base64') }
     await this.#section.put(`file ${file}`, Buffer.from(JSON.stringify(record)))

@@ -99,6 +99,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     const [installed, relaying] = await Promise.all([installedView(ROOT, installedFreshMs), relays?.usage()])
     const clock = this.parts.clocks.view()
     const twin = this.parts.twins.view()
+    const jobs = this.jobs()
     return {
       peer: this.peer,
       name: provider.settings.name,
@@ -117,12 +118,8 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
       joining: p2p.joining(),
       connectedPeers: p2p.peers().filter(({ connected }) => connected).length,
       provider,
-      activeJobs: this.jobs()
-        .filter(({ phase }) => phase !== 'ended')
-        .map(({ job }) => job),
-      waitingJobs: this.jobs()
-        .filter(({ phase }) => phase === 'waiting' || phase === 'offered')
-        .map(({ job }) => job),
+      activeJobs: jobs.filter(({ phase }) => phase !== 'ended').map(({ job }) => job),
+      waitingJobs: jobs.filter(({ phase }) => phase === 'waiting' || phase === 'offered').map(({ job }) => job),
       paidJobs: paidJobs(this.parts.interpreter.state.requester),
       warnings: [
         ...recoveryWarnings(config.dataDir),
