@@ -49,6 +49,10 @@ const Terms = z.object({
   explicit: z.array(z.string()).optional(),
   /** The versions are those of a lock, and are never replaced. */
   isLocked: z.boolean().optional(),
+  /** Packages that the user adds to a complete lock. As in `uv run --with`, what they need replaces locked versions. */
+  added: Names.optional(),
+  /** The versions in the user's local environment, by name. They are taken where the lines allow them. */
+  preferred: z.record(z.string().regex(/^[a-z0-9][a-z0-9-]*$/), z.string().regex(/^\d[\w.!]*$/)).optional(),
   /** The lines are all that is installed, whatever their packages depend on. */
   isExact: z.boolean().optional(),
   /** Providers that build source packages install these. For others they are `absent`, `uploaded` or bound to a source. */

@@ -76,6 +76,8 @@ export interface ProjectFile {
   isExact?: boolean
   /** uv would write the lock again. */
   isStale?: boolean
+  /** The versions in the user's local environment, by name. */
+  preferred?: Record<string, string> | undefined
   indexUses?: IndexUse[]
   /** What could not be fetched. */
   notes?: string[]
