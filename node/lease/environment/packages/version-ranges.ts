@@ -1,32 +1,26 @@
-/** Compares versions with the ranges that requirements name. */
+/** Compares versions with the ranges that requirements name, as PEP 440 defines it. */
+import { explain, gt, lt, satisfies as isWithin, validRange } from '@renovatebot/pep440'
 
-/** Whether a version meets all clauses of a specifier such as `>=3.11,<3.13`. Only its numbers count. */
+/** pip accepted `>=3.6.*` for years, and projects still have it. */
+const OPEN_PREFIX = /^([<>]=?.*)\.\*$/
+
+/**
+ * Whether a version meets all clauses of a specifier such as `>=3.11,<3.13`. A pre-release counts like any other version,
+ * as it does once it is installed. A clause that is not valid excludes nothing.
+ */
 export function satisfies(version: string, specifier: string): boolean {
-  return specifier.split(',').every((clause) => {
-    const [, operator = '', text = ''] = /^\s*(===|==|~=|!=|<=|>=|<|>)\s*v?(\S+)\s*$/.exec(clause) ?? []
-    if (operator === '') return true
-    const isPrefix = text.endsWith('.*')
-    const [have, asked] = [numbers(version), numbers(text.replace('.*', ''))]
-    const isSame = order(isPrefix ? have.slice(0, asked.length) : have, asked) === 0
-    if (operator === '==' || operator === '===') return isSame
-    if (operator === '!=') return !isSame
-    if (operator === '~=')
-      return order(have, asked) >= 0 && order(have.slice(0, asked.length - 1), asked.slice(0, -1)) === 0
-    const difference = order(have, asked)
-    return (operator.endsWith('=') && difference === 0) || (operator.startsWith('<') ? difference < 0 : difference > 0)
+  return specifier.split(',').every((written) => {
+    const clause = written.trim().replace(OPEN_PREFIX, '$1')
+    return clause === '' || !validRange(clause) || meets(version, clause)
   })
 }
 
-function numbers(version: string): number[] {
-  return (/^\d+(\.\d+)*/.exec(version)?.[0] ?? '0').split('.').map(Number)
-}
-
-function order(a: readonly number[], b: readonly number[]): number {
-  for (let at = 0; at < Math.max(a.length, b.length); at++) {
-    const difference = (a[at] ?? 0) - (b[at] ?? 0)
-    if (difference !== 0) return difference
-  }
-  return 0
+/** The library takes `<` and `>` to exclude all versions with the numbers of their bound, so `2.0` would not be `>2.0rc1`. */
+function meets(version: string, clause: string): boolean {
+  const [have, bound] = [explain(version), /^[<>][^=]/.test(clause) ? explain(clause.slice(1).trim()) : null]
+  if (have === null || bound === null || bound.public === bound.base_version)
+    return isWithin(version, clause, { prereleases: true })
+  return (clause.startsWith('<') ? lt : gt)(have.public, bound.public)
 }
 
 /** `>=2,<3` for `torch[x] >=2,<3 ; marker`. */
