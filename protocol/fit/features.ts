@@ -7,6 +7,7 @@ export const Feature = {
   conda: 'conda',
   dev: 'dev',
   mpi: 'mpi',
+  otherRay: 'other-ray',
   packing: 'packing',
   paidGrace: 'paid-grace',
   pixi: 'pixi',
@@ -61,6 +62,11 @@ export const CONDA_UNSOLVED = 'the conda environment cannot be installed: '
 
 export function needsSplit({ features }: Pick<Requirements, 'features'>): boolean {
   return features?.includes(Feature.split) === true
+}
+
+/** Whether the job's cluster runs on a Ray of its own packages or image, whatever version the provider has. */
+export function needsOtherRay({ features }: { features?: readonly string[] | undefined }): boolean {
+  return features?.includes(Feature.otherRay) === true
 }
 
 export function needsConda({ features }: Pick<Requirements, 'features'>): boolean {
