@@ -4,6 +4,7 @@
  */
 import type * as z from 'zod'
 import type { Duplex } from 'node:stream'
+import type { Declarations } from '../lease/environment/check/declarations.ts'
 import type { CondaSpec } from '../lease/environment/conda/spec.ts'
 import type { Digest, JobId, Requirements } from '../../protocol/messages/messages.ts'
 import type { JobTimes } from '../../protocol/job-spec.ts'
@@ -81,6 +82,8 @@ export interface JobSubmission extends PartOf<'job'> {
         changes?: string[] | undefined
       }
     | undefined
+  /** What the project declares. Providers compare it with what is installed. */
+  declared?: Declarations | undefined
   /** Folders of the working directory in which Python looks for modules, after those of the variable PYTHONPATH. */
   modulesIn?: string[] | undefined
   /** Makes providers install the working directory, in editable mode. `version` is for backends that would ask git. */

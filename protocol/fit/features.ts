@@ -17,6 +17,8 @@ export const Feature = {
   sourceBuilds: 'builds',
   split: 'split',
   streams: 'streams',
+  /** Providers that list it check each job's packages. A job that needs it fails if they differ from its project's. */
+  strict: 'strict',
   sync: 'sync',
   urls: 'urls',
   volumes: 'volumes'

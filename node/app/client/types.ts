@@ -52,6 +52,8 @@ export interface JobFields {
   extra?: string | Array<string> | undefined
   /** project dependency group to install, like dev (default: the smallest one that covers the imports) */
   group?: string | Array<string> | undefined
+  /** fail before the program starts if the packages or Python differ from what the project declares (default: the strict setting, or else report the differences) */
+  strict?: boolean | undefined
   /** bash script that runs once on each provider before the program, like 'make' */
   setup?: string | Array<string> | undefined
   /** file, directory or pattern that --setup depends on; its result is reused when only other files change (default: all uploaded files) */
@@ -204,6 +206,7 @@ export interface ProgramJob {
   only?: string | undefined
   image?: string | undefined
   apt?: string | undefined
+  strict?: boolean | undefined
   setup?: string | undefined
   setupInputs?: string | Array<string> | undefined
   volume?: string | Array<string> | undefined
@@ -241,6 +244,34 @@ export interface ProgramJob {
         isOptional?: boolean | undefined
         changes?: Array<string> | undefined
         otherPythons?: Array<string> | undefined
+      }
+    | undefined
+  /** what the project declares, which providers compare with what is installed */
+  declared?:
+    | {
+        files?:
+          | Array<{
+              from: string
+              requirements: Array<string>
+              constraints?: Array<string> | undefined
+              direct?: Array<string> | undefined
+              unnamed?: Array<string> | undefined
+            }>
+          | undefined
+        python?:
+          | Array<{
+              from: string
+              range: string
+            }>
+          | undefined
+        computed?:
+          | {
+              from: string
+              extras: Array<string>
+            }
+          | undefined
+        overridden?: Array<string> | undefined
+        known?: Array<string> | undefined
       }
     | undefined
   project?:

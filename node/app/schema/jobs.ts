@@ -1,5 +1,6 @@
 /** Schemas of requests about jobs, and of the responses that their routes assemble. */
 import { isAbsolute } from 'node:path'
+import { Declarations } from '../../lease/environment/check/declarations.ts'
 import { CondaSpec, isTooLarge } from '../../lease/environment/conda/spec.ts'
 import * as z from 'zod'
 import { type EarlierSubmission, OF_ONE_JOB, type OfOneJob } from '../../jobs/job.ts'
@@ -114,6 +115,9 @@ const SubmitFields = z.object({
       otherPythons: z.array(PythonVersion).max(8).optional()
     })
     .optional(),
+  declared: Declarations.optional().describe(
+    'what the project declares, which providers compare with what is installed'
+  ),
   project: z
     .object({
       version: z

@@ -32,6 +32,11 @@ export const jobs = {
     default: MAX_RESTARTS,
     description: 'Maximum consecutive restarts without progress for a job with `--min-nodes` that loses providers'
   }),
+  strict: setting<boolean>({
+    kind: kinds.boolean,
+    default: false,
+    description: "Fail this node's jobs if their packages or Python differ from what their project declares"
+  }),
   retentionMs: setting<number>({
     kind: kinds.duration(MINUTE_MS),
     default: MAX_RETENTION_MS,

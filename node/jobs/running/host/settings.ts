@@ -90,6 +90,7 @@ export function hostSettings(
         Feature.slurm,
         Feature.slurmSignal,
         Feature.split,
+        Feature.strict,
         Feature.sync,
         Feature.urls,
         ...(meshModeOf(config, host).streams === 'never' ? [] : [Feature.streams]),

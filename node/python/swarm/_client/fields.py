@@ -66,6 +66,9 @@ class Fields(TypedDict, total=False):
     extra: Union[Text, Sequence[Text]]
     # project dependency group to install, like dev (default: the smallest one that covers the imports)
     group: Union[Text, Sequence[Text]]
+    # fail before the program starts if the packages or Python differ from what the project declares (default: the
+    # strict setting, or else report the differences)
+    strict: bool
     # bash script that runs once on each provider before the program, like 'make'
     setup: Union[str, Sequence[str]]
     # file, directory or pattern that setup depends on; its result is reused when only other files change (default:
