@@ -36,20 +36,23 @@ export function layerTag({ key }: PythonEnvironment): string {
   return `${key}-venv`
 }
 
-const ALONE = '-alone'
+/** Which Ray runs a job's cluster: that of the managed environment, one of the job's packages, or none. */
+export type ClusterRay = 'managed' | 'other' | 'none'
+
+const SUFFIXES: Record<ClusterRay, string> = { managed: '', other: '-other-ray', none: '-alone' }
 
 /**
- * Names what this host found for a requirements file. A job without Ray may get other packages than one with it, since those
- * of Ray's own environment do not bind it.
+ * Names what this host found for a requirements file. The packages depend on the job's Ray, since those of the managed
+ * environment bind only a job that uses it.
  */
-export function packagesId(requirements: Digest, withoutRay: boolean): string {
-  return withoutRay ? `${requirements}${ALONE}` : requirements
+export function packagesId(requirements: Digest, ray: ClusterRay): string {
+  return `${requirements}${SUFFIXES[ray]}`
 }
 
-/** The requirements file of such a name, and whether it is for jobs without Ray. */
-export function readPackagesId(id: string): { requirements: Digest; withoutRay: boolean } {
-  const withoutRay = id.endsWith(ALONE)
-  return { requirements: withoutRay ? id.slice(0, -ALONE.length) : id, withoutRay }
+/** The opposite of `packagesId`. */
+export function readPackagesId(id: string): { requirements: Digest; ray: ClusterRay } {
+  const ray = (['other', 'none'] as const).find((each) => id.endsWith(SUFFIXES[each])) ?? 'managed'
+  return { requirements: id.slice(0, id.length - SUFFIXES[ray].length), ray }
 }
 
 /** The SHA-256 of a text as hex. */

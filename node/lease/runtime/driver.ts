@@ -49,6 +49,8 @@ export interface DriverOptions {
   image?: ImageSettings
   /** Makes `ray.init` and Ray's own commands wait until Ray is up. Default false. */
   waitsForRay?: boolean
+  /** Set if the job has no cluster. `ray.init` then starts one, as it does on any machine. Default false. */
+  withoutCluster?: boolean
 }
 
 /** How a program ended. */
@@ -139,23 +141,27 @@ export function driverSpec(
     ...(Object.keys(missing).length === 0 ? {} : { runtime_env: { env_vars: missing, ...python } }),
     ...(Object.keys(metadata).length === 0 ? {} : { metadata })
   }
+  const hasCluster = options.withoutCluster !== true
+  const cluster = {
+    ...(Object.keys(config).length === 0 ? {} : { RAY_JOB_CONFIG_JSON_ENV_VAR: JSON.stringify(config) }),
+    RAY_ADDRESS: hostPort(options.headAddress, RayPort.gcs),
+    RAY_AUTH_MODE: 'token',
+    RAY_AUTH_TOKEN_PATH: root + Inside.token
+  }
   return {
     argv: options.held === true ? ['python', root + HELD_SCRIPT, ...argv] : argv,
     cwd: root + (options.cwd ?? Inside.work),
     stdout: options.logFile,
     ...(options.stderrFile === undefined ? {} : { stderr: options.stderrFile }),
     env: {
-      ...IMPATIENCE,
+      ...(hasCluster ? IMPATIENCE : {}),
       ...base,
       ...(options.waitsForRay === true ? { SWARM_WAITS_FOR_RAY: '1' } : {}),
       ...options.own,
       ...own,
-      ...(Object.keys(config).length === 0 ? {} : { RAY_JOB_CONFIG_JSON_ENV_VAR: JSON.stringify(config) }),
+      ...(hasCluster ? cluster : {}),
       // Turns on the hooks of `_swarm_hooks/program.py`.
       SWARM_IN_PROGRAM: '1',
-      RAY_ADDRESS: hostPort(options.headAddress, RayPort.gcs),
-      RAY_AUTH_MODE: 'token',
-      RAY_AUTH_TOKEN_PATH: root + Inside.token,
       SWARM_API,
       SWARM_OUTPUT,
       SWARM_STORAGE

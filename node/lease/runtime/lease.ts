@@ -1,4 +1,5 @@
 /** The sandbox, Ray node and programs of one lease. */
+import { hash } from 'node:crypto'
 import { join } from 'node:path'
 import { AwakeTimer } from '../../machine/privileged/host/awake.ts'
 import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
@@ -13,14 +14,17 @@ import {
   NO_WORKER_AHEAD,
   RANKS_ENVIRONMENT,
   RUNTIME_PYTHON,
+  forAnyRay,
   gpuEnvironment,
+  launcherEnvironment,
+  managedCommand,
   rootOf,
   sandboxEnvironment,
   sandboxSpec
 } from '../sandbox/spec.ts'
 import { imageProgram, imageRayEnvironment } from './image-program.ts'
 import { type AttachmentOptions, attachmentProgram, imageAttachmentSpec, saverSpec } from './attachment.ts'
-import { headArguments, type RayNodeOptions, workerArguments } from './ray/arguments.ts'
+import { headArguments, ownClusterEnvironment, type RayNodeOptions, workerArguments } from './ray/arguments.ts'
 import { openDashboard } from './ray/dashboard.ts'
 import {
   ambientVariables,
@@ -78,6 +82,7 @@ export class RayLease {
   #token = ''
   #ambient: Record<string, string> = {}
   #elastic: Readonly<Record<string, string>> = {}
+  #isOtherRay = false
   #stopped = false
   /** Types of the events that the launcher has reported. */
   readonly #reported = new Set<string>()
@@ -103,6 +108,7 @@ export class RayLease {
     const { privileged, environment } = this.#host
     this.#options = { ...place, privileged, environment }
     this.#root = rootOf(this.#options)
+    this.#isOtherRay = place.mayBeOtherRay === true
     this.#logFile = join(place.logDir, 'ray.log')
     this.#prepared ??= this.#createSandbox()
     await this.#prepared
@@ -110,6 +116,11 @@ export class RayLease {
 
   get #usesRay(): boolean {
     return this.#options.withoutRay !== true
+  }
+
+  /** Whether Ray is known to be that of the managed environment, so that its launcher can start with the sandbox. */
+  get #launchesAhead(): boolean {
+    return this.#usesRay && this.#options.isRayInImage !== true && this.#options.mayBeOtherRay !== true
   }
 
   /** Whether Ray's last start on this host succeeded. */
@@ -216,10 +227,10 @@ export class RayLease {
   }
 
   async #createSandbox(): Promise<void> {
-    const { privileged, environment, isRayInImage = false } = this.#options
+    const { privileged, environment } = this.#options
     // In an environment that cannot be written to, jobs still find their packages through PYTHONPATH.
     await addStartupFiles(environment, Inside.swarm).catch(() => {})
-    const source = programSource(this.#usesRay && !isRayInImage ? LAUNCHER : 'plain.py')
+    const source = programSource(this.#launchesAhead ? LAUNCHER : 'plain.py')
     const spec = sandboxSpec({ ...this.#options, logFile: this.#logFile, source }, this.#root)
     this.#sandbox = await privileged.createSandbox(spec)
     this.#sandbox.stdin.on('error', () => {})
@@ -233,26 +244,30 @@ export class RayLease {
     this.#ambient = ambientVariables(start.env ?? {})
     this.#elastic = start.elastic === true ? ELASTIC_ENVIRONMENT : {}
     const sandbox = await this.#runningSandbox()
+    if (this.#isOtherRay && start.image === undefined) this.#isOtherRay = (await start.hasRayPackage) === true
     const env = {
       ...this.#ambient,
-      ...this.#elastic,
+      ...this.#forVersion(this.#elastic),
       ...message.env,
-      ...(start.importsDataAhead === true ? DATA_ENVIRONMENT : {}),
+      ...(start.importsDataAhead === true ? this.#forVersion(DATA_ENVIRONMENT) : {}),
       ...(start.workerAhead === false ? NO_WORKER_AHEAD : {}),
       ...(start.perNode === true ? RANKS_ENVIRONMENT : {})
     }
-    const launcher = start.image === undefined ? sandbox : await this.#launchIn(start.image)
-    launcher.stdin.end(`${JSON.stringify({ ...message, token: start.token, env, ...waitsFor(start) })}\n`)
+    const launcher = this.#usesRay && !this.#launchesAhead ? await this.#launchLate(start.image) : sandbox
+    // The job API's keys derive from the token. A cluster that the program starts needs only one that all members share.
+    const token = this.#usesRay ? start.token : hash('sha256', `swarm/own-cluster/v1|${start.token}`)
+    launcher.stdin.end(`${JSON.stringify({ ...message, token, env, ...waitsFor(start) })}\n`)
     const timeoutMs = start.timeoutMs ?? START_TIMEOUT_MS
     const onTimeout = (): void =>
       void this.#fail(RayErrorCode.startTimeout, `Ray did not start within ${timeoutMs / 1000} s`)
     using _ = new AwakeTimer(onTimeout, timeoutMs)
     try {
       await this.#started.promise
-      if (this.#usesRay) this.#host.lastStartWorked = true
+      if (this.#launchesAhead) this.#host.lastStartWorked = true
     } catch (error) {
       // The stop of a lease says nothing about Ray.
-      if ((error as RayError).code !== RayErrorCode.notPrepared) this.#host.lastStartWorked = false
+      const isStopped = (error as RayError).code === RayErrorCode.notPrepared
+      if (this.#launchesAhead && !isStopped) this.#host.lastStartWorked = false
       throw error
     }
   }
@@ -268,25 +283,29 @@ export class RayLease {
     const { image, argv, own } = given
     const { cpus, slot } = this.#options.limits
     const options = { ...given, own: { ...threadVariables(argv, slot?.threads ?? cpus, image?.variables), ...own } }
-    if (image === undefined)
-      return driverSpec(options, { ...this.#environment(), ...this.#elastic }, this.#ambient, this.#root)
+    if (image === undefined) {
+      const sizes = this.#usesRay ? {} : ownClusterEnvironment(this.#options.limits)
+      const base = { ...this.#environment(), ...this.#forVersion(this.#elastic), ...sizes }
+      return driverSpec({ ...options, withoutCluster: !this.#usesRay }, base, this.#ambient, this.#root)
+    }
     const alone = imageProgram(image, options, { hasGpus: this.#options.gpuCount > 0 })
     // Where there is no cluster, a program can start a Ray of its own.
     if (!this.#usesRay) return alone
     return { ...alone, env: { ...alone.env, ...driverSpec(options, this.#imageEnvironment(image), this.#ambient).env } }
   }
 
-  /** Starts the launcher with the Python and the Ray of the job's image. */
-  async #launchIn(image: ImageSettings): Promise<SandboxProcess> {
-    const launcher = await this.#exec(() => ({
-      argv: ['python3', '-I', '-c', programSource(LAUNCHER)],
-      env: this.#imageEnvironment(image),
-      cwd: '/',
-      inImage: true,
+  /** Starts the launcher once the job's image or packages are there, with their Ray if they have one. */
+  async #launchLate(image: ImageSettings | undefined): Promise<SandboxProcess> {
+    const source = programSource(LAUNCHER)
+    const isManaged = image === undefined && !this.#isOtherRay
+    const launcher = await this.#exec(({ limits }) => ({
+      argv: isManaged ? managedCommand(source, this.#root) : ['python3', '-I', '-c', source],
+      env: { ...launcherEnvironment(limits), ...(image ? this.#imageEnvironment(image) : this.#environment()) },
+      ...(image === undefined ? { cwd: this.#root + Inside.ray } : { cwd: '/', inImage: true }),
       stdout: this.#logFile
     }))
     launcher.stdin.on('error', () => {})
-    const reason = `the Ray launcher in the image exited`
+    const reason = `the Ray launcher in the ${image === undefined ? "job's environment" : 'image'} exited`
     void launcher.exited.then(async () => await this.#onPartEnd('ray', RayErrorCode.died, reason))
     return launcher
   }
@@ -302,7 +321,12 @@ export class RayLease {
 
   #environment(): Record<string, string> {
     const { environment, gpus, gpuCount } = this.#options
-    return { ...sandboxEnvironment(environment, this.#root), ...gpuEnvironment(gpus, gpuCount, this.#root) }
+    const common = this.#forVersion(sandboxEnvironment(environment, this.#root))
+    return { ...common, ...gpuEnvironment(gpus, gpuCount, this.#root) }
+  }
+
+  #forVersion(env: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
+    return this.#usesRay && !this.#isOtherRay ? env : forAnyRay(env)
   }
 
   /** Waits until the sandbox runs. Throws `notPrepared` if the lease was stopped. */

@@ -25,6 +25,8 @@ export interface PrepareOptions extends Omit<SandboxParts, 'environment' | 'logF
   withoutRay?: boolean
   /** Whether Ray is that of the job's image, and starts once the image is there. Default false. */
   isRayInImage?: boolean
+  /** Whether the job's image or packages may have another version of Ray than this host. Default false. */
+  mayBeOtherRay?: boolean
 }
 
 /** What a Ray node needs to know once the members are committed. */
@@ -63,6 +65,8 @@ export interface StartOptions {
   labels?: Record<string, string>
   /** The image whose Ray starts. */
   image?: ImageSettings | undefined
+  /** Resolves once the job's packages are installed, with whether Ray is among them. `mayBeOtherRay` waits for it. */
+  hasRayPackage?: Promise<boolean>
   /** How long Ray may take to start. Default 60 s. */
   timeoutMs?: number
 }

@@ -124,7 +124,7 @@ export function sandboxSpec(parts: SandboxParts, root = ''): SandboxSpec {
       ...(hasSshPackage(environment) ? [{ hostDir: sshPackageFolder(environment), inside: Inside.ssh }] : [])
     ],
     workDir,
-    argv: [root + RUNTIME_PYTHON, ...MANAGED_ONLY, '-c', source],
+    argv: managedCommand(source, root),
     env: {
       ...sandboxEnvironment(environment, root),
       ...launcherEnvironment(limits),
@@ -134,8 +134,13 @@ export function sandboxSpec(parts: SandboxParts, root = ''): SandboxSpec {
   }
 }
 
+/** Runs the source of one of Swarm's own programs in the managed environment. */
+export function managedCommand(source: string, root: string): string[] {
+  return [root + RUNTIME_PYTHON, ...MANAGED_ONLY, '-c', source]
+}
+
 /** Further variables of the launcher and of the processes that Ray starts. */
-function launcherEnvironment({ cpus }: Limits): Record<string, string> {
+export function launcherEnvironment({ cpus }: Limits): Record<string, string> {
   return {
     // The launcher makes Ray sleep for only 0.05 s between tries, so 1,200 tries are a minute.
     RAY_NUM_REDIS_GET_RETRIES: '1200',
@@ -264,6 +269,11 @@ export const ELASTIC_ENVIRONMENT: Readonly<Record<string, string>> = {
   RAY_TRAIN_HEALTH_CHECK_INTERVAL_S: '0.5',
   RAY_TRAIN_CALLBACKS: '_swarm_ray.train.Recovery',
   RAY_TRAIN_ENABLE_PREEMPTION_WATCHER: '0'
+}
+
+/** Removes the speed-ups for Ray Data and Ray Train, which use internals of the managed version of Ray. */
+export function forAnyRay(env: Readonly<Record<string, string>>): Record<string, string> {
+  return Object.fromEntries(Object.entries(env).filter(([, value]) => !value.startsWith('_swarm_ray.')))
 }
 
 /** Keeps Ray from starting a worker process before there is work for it. */

@@ -22,6 +22,8 @@ def install() -> None:
     is_joint = "NNODES" in env
 
     require("ray", _replace_init)
+    if "SWARM_RAY_CPUS" in env:
+        observe("ray._private.utils", lazy("_swarm_ray.init", "count_leased_cpus"))
     for name in RAY_CLIENTS:
         require(name, _wait_for_ray)
     if has_mpi or is_per_node:

@@ -6,6 +6,7 @@ With the arguments of such a program, Ray would refuse to connect, or would look
 import functools
 import os
 import sys
+from typing import Any
 
 from _swarm_ray import start
 from _swarm_ray.nodes import answers
@@ -39,6 +40,11 @@ def in_job(ray):
         return context
 
     return init
+
+
+def count_leased_cpus(utils: Any) -> None:
+    """For a cluster that the program starts. Ray would start a worker for each core of the provider."""
+    utils.get_num_cpus = lambda *_, **__: int(os.environ["SWARM_RAY_CPUS"])
 
 
 def _find_cluster(address):

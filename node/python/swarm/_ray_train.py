@@ -1,11 +1,15 @@
 """A callback that passes on what the workers of Ray Train report."""
 
+import contextlib
+
 from ray.train import UserCallback
 
 import swarm
 
 # Programs that set RAY_TRAIN_CALLBACKS themselves may name it as it was called in version 0.1.0.
-from _swarm_ray.train import Recovery as Recovery
+# It uses internals that older versions of Ray lack.
+with contextlib.suppress(ImportError):
+    from _swarm_ray.train import Recovery as Recovery
 
 
 class MetricsCallback(UserCallback):

@@ -82,7 +82,7 @@ async function buildAlone(
   if (environments === undefined)
     throw new Error('this machine cannot build environments: run `npm run doctor` for details')
   try {
-    const digest = packagesId(digestOfText(text), withoutRay)
+    const digest = packagesId(digestOfText(text), withoutRay ? 'none' : 'managed')
     const log = (_event: string, { line }: Record<string, unknown>): void => {
       if (typeof line === 'string') onProgress(line)
     }

@@ -32,7 +32,7 @@ const MEASURE_PAUSE_MS = 250
 /** An environment that a lease needs. */
 export interface LayerWant {
   lock: string
-  /** The digest of the requirements file that led to the lock, or what `packagesId` makes of it for jobs without Ray. */
+  /** The digest of the requirements file that led to the lock, or what `packagesId` makes of it. */
   requirements: string
   /** The text of the requirements file, for error messages. Empty if this member has only the lock. */
   text: string

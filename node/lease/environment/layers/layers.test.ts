@@ -83,7 +83,7 @@ test('a job without Ray may have packages with which Ray does not run, and no jo
   const layers = await world.open()
   const { digest, text } = pinned('ray')
   const use = async (withoutRay: boolean) => {
-    const requirements = packagesId(digest, withoutRay)
+    const requirements = packagesId(digest, withoutRay ? 'none' : 'managed')
     const lock = await layers.locks.find({ digest: requirements, text }, world.emit, never)
     return await layers.use({ lock, requirements, text, lease: 'l', isForeign: false }, world.emit, never)
   }

@@ -9,13 +9,14 @@ import { allowedIndex, type IndexNeeds, indexesOf } from '../../../../protocol/f
 import { type Base, checkRay } from '../packages/base.ts'
 import { BuildQueue } from './build-queue.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
+import { declaredRay } from '../packages/declared-ray.ts'
 import { withIndexes } from '../packages/indexes.ts'
 import type { KnownLock, LayerIndex } from './layer-index.ts'
 import { digestOfText, readPackagesId } from '../layer-names.ts'
 import { type PipHost, withFolder } from '../packages/pip.ts'
 import { raylessImports } from '../packages/ray-use.ts'
 import { formatLock, type LockEntry, parseLock, parseRequirements, pinnedLock } from '../packages/requirements.ts'
-import { NO_WHEEL, resolve } from '../packages/resolve.ts'
+import { NO_WHEEL, type RayOptions, resolve } from '../packages/resolve.ts'
 import { unlessSilent } from '../packages/silent-index.ts'
 import type { Resolution, SourceBuilder } from '../packages/source-builder.ts'
 import { SharedWork } from '../../../core/shared-work.ts'
@@ -45,7 +46,7 @@ export interface PackageLocksOptions extends PipHost {
 
 /** The requirements file of a job. */
 interface RequirementsFile {
-  /** Its digest, or what `packagesId` makes of it for jobs without Ray. So it is with all digests of files below. */
+  /** Its digest, or what `packagesId` makes of it. So it is with all digests of files below. */
   digest: string
   text: string
   /** The package indexes that it chooses. */
@@ -77,9 +78,9 @@ export class PackageLocks {
    * @throws LayerError, or the signal's reason
    */
   async find(file: RequirementsFile, emit: EmitStep, signal: AbortSignal): Promise<string> {
-    const pinned = this.pinned(file.text)
+    const pinned = this.pinned(file)
     if (pinned !== undefined) {
-      if (!readPackagesId(file.digest).withoutRay && raylessImports(file.text) === undefined)
+      if (readPackagesId(file.digest).ray === 'managed' && raylessImports(file.text) === undefined)
         await checkRay(parseLock(pinned), await this.#options.base(), this.#options.environment)
       await this.remember(file.digest, pinned, true)
       return pinned
@@ -133,8 +134,7 @@ export class PackageLocks {
     let changes: string[] = []
     const run = {
       ...{ folder, signal, wish, builder, mirrors: this.#mirrors(indexes), onProgress: () => {} },
-      withoutRay: readPackagesId(digest).withoutRay,
-      raylessImports: raylessImports(text),
+      ...rayOptions({ digest, text }),
       onChanged: (found: string[]) => void (changes = found)
     }
     await builder.supply(asked ?? {})
@@ -174,9 +174,9 @@ export class PackageLocks {
   }
 
   /** The lock that a file is by itself, which every member can read from it. @throws LayerError requirements */
-  pinned(text: string): string | undefined {
-    // Not all of a wish may be had.
-    if (wishIn(text) !== undefined) return undefined
+  pinned({ digest, text }: Pick<RequirementsFile, 'digest' | 'text'>): string | undefined {
+    // Not all of a wish may be had, and a file seldom lists all that a cluster of its Ray needs.
+    if (wishIn(text) !== undefined || readPackagesId(digest).ray === 'other') return undefined
     const lock = pinnedLock(parseRequirements(text))
     return lock === undefined ? undefined : formatLock(lock)
   }
@@ -221,7 +221,7 @@ export class PackageLocks {
     const startedAt = wallMs()
     const requirements = parseRequirements(asked)
     const host = withIndexes(this.#options, indexes, this.#options.indexes ?? [])
-    const { requirements: file, withoutRay } = readPackagesId(digest)
+    const { requirements: file } = readPackagesId(digest)
     emit('environment:resolving', { requirements: file, lines: requirements.length })
     const installed = await base()
     const folder = join(index.dir, `.building-${process.pid}-${digest}`)
@@ -237,8 +237,7 @@ export class PackageLocks {
       wish: wishIn(asked),
       mirrors: this.#mirrors(indexes),
       onChanged,
-      withoutRay,
-      raylessImports: raylessImports(asked)
+      ...rayOptions({ digest, text: asked })
     }
     const work = async (): Promise<LockEntry[]> =>
       await withFolder(folder, async () => {
@@ -267,6 +266,15 @@ export class PackageLocks {
 
   #isFresh(at: number): boolean {
     return Math.abs(this.#options.wallMs() - at) < FRESH_MS
+  }
+}
+
+function rayOptions({ digest, text }: RequirementsFile): RayOptions {
+  const { ray } = readPackagesId(digest)
+  return {
+    withoutRay: ray === 'none',
+    raylessImports: raylessImports(text),
+    declaredRay: ray === 'managed' ? undefined : declaredRay(text, ray === 'other')
   }
 }
 

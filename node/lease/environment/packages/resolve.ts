@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { searchableText } from '../../../core/disk/text-file.ts'
 import { type Base, constraintsOf, isInBase } from './base.ts'
 import { LayerError, LayerErrorCode, PACKAGE_PROBLEMS } from '../errors.ts'
+import type { DeclaredRay } from './declared-ray.ts'
 import { explainPip } from './explain.ts'
 import { listLocalWheels } from './local-wheels.ts'
 import { type Machine, machineOf, mergeLocks } from './merged-lock.ts'
@@ -34,7 +35,17 @@ const FILES = '$BUILD/requirements.txt -c $BUILD/constraints.txt'
  */
 const PIP_RESOLVE = `export PIP_RETRIES="\${PIP_RETRIES:-2}"; exec ${PIP} install --dry-run --report $BUILD/${REPORT} ${ONLY_WHEELS} --progress-bar off -r ${FILES}`
 
-type Run = Pick<PipRun, 'folder' | 'signal'> & {
+/** How Ray bears on a job's packages. */
+export interface RayOptions {
+  /** Whether the job does without the Ray of the base, and so may have any versions of its packages. */
+  withoutRay?: boolean
+  /** Set if the program does not need Ray: the packages of the base that it may import. */
+  raylessImports?: readonly string[] | undefined
+  /** Set if the job gets the Ray that it asks for. */
+  declaredRay?: DeclaredRay | undefined
+}
+
+interface Run extends Pick<PipRun, 'folder' | 'signal'>, RayOptions {
   onProgress: (line: string) => void
   /** Architectures besides this host's own for which the lock has to have wheels. */
   architectures?: readonly string[]
@@ -42,10 +53,6 @@ type Run = Pick<PipRun, 'folder' | 'signal'> & {
   wish?: Wish | undefined
   /** The addresses that this host uses for the indexes that the job chooses. */
   mirrors?: ReadonlyMap<string, string>
-  /** Whether the job has no Ray, and so may have any versions of its packages. */
-  withoutRay?: boolean
-  /** Set if the program does not need Ray: the packages of the base that it may import. */
-  raylessImports?: readonly string[] | undefined
   /** Told how the packages differ from those that were asked for. */
   onChanged?: (changes: string[]) => void
   /** Resolves in the job's sandbox, with source packages. Default: only wheels count. */
@@ -72,7 +79,21 @@ export async function resolve(
   base: Base,
   run: Run
 ): Promise<LockEntry[]> {
+  const { declaredRay: ray } = run
+  if (ray !== undefined) {
+    const wish = run.wish && ray.runsCluster ? forCluster(run.wish, base) : run.wish
+    try {
+      return await new Resolver(host, base, { ...run, wish, withoutRay: true }).lock([...given, ...ray.requirements])
+    } catch (error) {
+      if (!ray.isOptional || !(error instanceof LayerError) || !PACKAGE_PROBLEMS.includes(error.code)) throw error
+    }
+  }
   return await new Resolver(host, base, run).lock(given)
+}
+
+/** Even an exact lock may lack packages that a cluster needs. Where the base's Ray will do, it starts faster. */
+function forCluster(wish: Wish, base: Base): Wish {
+  return { ...wish, isExact: false, preferred: { ...wish.preferred, ray: base.get('ray') ?? '' } }
 }
 
 class Resolver {
@@ -137,7 +158,10 @@ class Resolver {
       if ('output' in end) checkReached(end.output)
       return end
     }
-    const host = { ask, findSource: sourceFinder(env, mirrors), installed: this.#base, builds: builder !== undefined }
+    const askAlone = async (some: readonly PinnedRequirement[]): Promise<UvEnd<LockEntry[]>> =>
+      await this.#compileOnce(some, { flags: uvFlags(env), pins: '', withoutRay: true })
+    const findSource = sourceFinder(env, mirrors)
+    const host = { ask, askAlone, findSource, installed: this.#base, builds: builder !== undefined, builder }
     const found = await resolveWish(host, requirements, wish)
     return { ...found, lock: this.#beyondBase(found.lock, found.requirements) }
   }

@@ -60,7 +60,7 @@ it(`${NEEDS} a version that Ray allows is kept when another package cannot be in
 
 it(`${NEEDS} an error that is due to Ray names the whole conflict and --ray none`, async (t) => {
   await t.throwsAsync(resolve(t, 'app'), {
-    message: /conflict with Ray;.*--ray none(?=.*dep<2)(?=.*dep>=2).*unsatisfiable\. .*--with/
+    message: /conflict with Ray;.*--ray none(?=.*dep<2)(?=.*dep>=2).*unsatisfiable\. .*--ray VERSION/
   })
   await t.throwsAsync(resolve(t, 'app', WHEELS.slice(0, -1)), {
     message: /index lacks its Ray.*dep==3 .*--ray none.*dep<2/

@@ -19,7 +19,7 @@ const PREFER_BASE = 'cp "$BUILD/base.toml" pylock.toml'
  * waited for a second time, nor is a failed build. Only the error that counts is printed, since the lines that it names
  * are loosened: the second one, unless the index cannot supply Ray at all.
  */
-const WITH_RAY = `resolve "$BUILD/requirements.txt" -c "$BUILD/constraints.txt" > first.log 2>&1 || {
+const FIT_BASE = `resolve "$BUILD/requirements.txt" -c "$BUILD/constraints.txt" > first.log 2>&1 || {
   if grep -qE 'error sending request|Failed to (download and )?build|build backend' first.log; then cat first.log; exit 1; fi
   ${PREFER_BASE}
   resolve "$BUILD/requirements.txt" "$BUILD/ray.txt" -c "$BUILD/own-constraints.txt" > second.log 2>&1 || {
@@ -31,8 +31,17 @@ const WITH_RAY = `resolve "$BUILD/requirements.txt" -c "$BUILD/constraints.txt" 
   }
 }`
 
+/** The versions of the user's own environment come before those of the base, as far as Ray runs with them. */
+const WITH_RAY = `{ [ -s "$BUILD/preferred.toml" ] && cp "$BUILD/preferred.toml" pylock.toml &&
+  resolve "$BUILD/requirements.txt" "$BUILD/ray.txt" -c "$BUILD/own-constraints.txt" > preferred.log 2>&1
+} || {
+rm -f pylock.toml
+${FIT_BASE}
+}`
+
 /** Without Ray, a job gets the versions that a new venv would get, whatever the base has. */
-const WITHOUT_RAY = 'resolve "$BUILD/requirements.txt" -c "$BUILD/own-constraints.txt" || exit 1'
+const WITHOUT_RAY = `[ ! -f "$BUILD/preferred.toml" ] || cp "$BUILD/preferred.toml" pylock.toml
+resolve "$BUILD/requirements.txt" -c "$BUILD/own-constraints.txt" || exit 1`
 
 const COMPILE = `${UV} pip compile --quiet --no-header --python "$0"`
 
@@ -82,7 +91,7 @@ export function rayConflict(output: string, base: Base): string | undefined {
   const pins = new Set(output.match(/[\w.[\]-]+==[\w.+!]*\w/g))
   if (!output.includes(LACKS_RAY))
     return pins.has(`ray[default]==${base.get('ray')}`)
-      ? `the packages conflict with Ray; ${advice} To choose another version, add --with NAME==VERSION`
+      ? `the packages conflict with Ray; ${advice} To use another release of Ray, add --ray VERSION`
       : undefined
   const held = [...base].map(([name, version]) => `${name}==${version}`).filter((pin) => pins.has(pin))
   return held.length === 0 ? undefined : `${LACKS_RAY}, so Ray's ${held.join(', ')} cannot be replaced; ${advice}`

@@ -2,17 +2,27 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { LayerError, LayerErrorCode } from '../errors.ts'
+import { declaredRayLines } from '../packages/declared-ray.ts'
+import { normalName } from '../packages/requirements.ts'
 import { sendLine } from '../packages/supplied.ts'
 import { rangeIn, satisfies } from '../packages/version-ranges.ts'
 import { indexId, NO_FILE, type Source, type Terms, termsLine } from '../packages/wish-format.ts'
 import { lockedPackage } from '../packages/locked.ts'
 import { type Declared, type Indexes, nameIn, type ProjectFile, pytorchOptions } from './declared.ts'
 import type { ProgramNeeds } from './program/imports.ts'
-import { BASE_MODULES, KNOWN_MODULES, provides, REMOVED_MODULES, UNLOCKED_MODULES } from './program/python-modules.ts'
+import {
+  BASE_MODULES,
+  KNOWN_MODULES,
+  packageOf,
+  provides,
+  REMOVED_MODULES,
+  UNLOCKED_MODULES
+} from './program/python-modules.ts'
 
 /** Every job has the Python package of Swarm. On an index, the name may be anybody's. */
 const OWN_PACKAGE = 'swarm-client'
-const OWN_RAY = "it is a custom build, and jobs use their provider's Ray"
+const OWN_RAY = 'it is a custom build, and jobs use only releases of Ray'
+const RAY_CONSTRAINT = /^-c ray(?![\w.-])/i
 const NAME = /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/
 
 /** The packages of a job. */
@@ -99,16 +109,18 @@ export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds)
   const isNeeded = ({ name, isRequested, isGuess, supplied: own }: Declared): boolean =>
     isRequested === true ||
     (own?.kind === 'project' ? importsMore : isGuess === true || (needed.has(name) && !uploaded.has(name)))
-  // Every provider has one version of Ray, and the program runs with that. Other lines of a lock bring what it needs.
-  const taken = declared.flatMap((each) => {
-    if (each.line === '' || each.problem !== undefined || (barred.has(each.name) && !supplied.has(each.name))) return []
+  const installable = declared.filter(
+    ({ name, line, problem }) => line !== '' && problem === undefined && (!barred.has(name) || supplied.has(name))
+  )
+  // These lines have to fit the provider's own Ray too, so its version is in `rayLines`. A lock lists what Ray needs.
+  const taken = installable.flatMap((each) => {
     if (each.name !== 'ray') return each
     const line = each.line.replace(/\s*[(=<>~!;].*$/, '')
     return each.line.includes('--hash') ? [] : { ...each, line, indexes: needed.has('ray') ? each.indexes : undefined }
   })
   if (taken.length > 0 || importsUndeclared(declared, needs)) refuseUnnamed(foreign)
   const ray = declared.find(({ name }) => name === 'ray' && !barred.has(name))
-  // The provider's Ray replaces the locked one, so the packages that only Ray needs may give way to it.
+  // The provider's Ray may replace the locked one, so the packages that only Ray needs may give way to it.
   const besideRay = withDependencies(
     namesOf(used),
     declared.filter(({ name }) => name !== 'ray')
@@ -122,13 +134,20 @@ export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds)
   const explicit = [...pinned].filter((url) => pytorchOptions(url).length > 0 && file.searched?.includes(url) !== true)
   const { overrides = [] } = file
   const sdists = taken.flatMap(({ name, sdistHash: sha256 }) => (sha256 ? { name, sha256 } : []))
+  // Only a provider learns the dependencies that the project's build reports.
+  const isBuildNeeded = declared.some((each) => each.supplied?.kind === 'project' && isNeeded(each))
+  const imported = isBuildNeeded ? [...needs.eagerImports].map((module) => normalName(packageOf(module))) : []
+  // A lock has told what its own packages need.
+  const added = declared.filter((each) => file.isComplete && each.isRequested && each.needs === undefined)
   const terms: Terms = {
-    needed: [...namesOf(taken)].filter(isKept),
+    needed: [...new Set([...[...namesOf(taken)].filter(isKept), ...imported.filter((name) => NAME.test(name))])],
+    ...(added.length === 0 ? {} : { added: [...namesOf(added)].filter((name) => NAME.test(name)) }),
     ...(absent.length === 0 ? {} : { absent }),
     ...(uploaded.size === 0 ? {} : { uploaded: [...uploaded].filter((name) => NAME.test(name) && name !== 'ray') }),
     ...(ray === undefined ? {} : { ray: rangeIn(ray.line).slice(0, 100) }),
     ...(overrides.length === 0 ? {} : { overrides }),
     ...(explicit.length === 0 ? {} : { explicit: explicit.map(indexId) }),
+    ...(file.preferred === undefined ? {} : { preferred: file.preferred }),
     ...(file.isLocked === true ? { isLocked: true } : {}),
     ...(file.isExact === true ? { isExact: true } : {}),
     ...(supplied.size > 0 || taken.some(({ indexes }) => indexes?.isFetched) ? suppliedTerms(declared, isNeeded) : {}),
@@ -139,13 +158,14 @@ export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds)
     termsLine(terms),
     ...bound.flatMap(([, group]) => group.flatMap(boundLines)),
     ...new Set([
-      ...file.options.filter((line) => !/^-c ray(?![\w.-])/i.test(line)),
+      ...file.options.filter((line) => !RAY_CONSTRAINT.test(line)),
       ...taken.flatMap(({ line, indexes }) => (indexes === undefined ? line : [])),
       // No version is below 0, so no other package can bring these in from an index.
       ...[...barred].flatMap((name) => (NAME.test(name) && name !== 'ray' ? `-c ${name}<0` : [])),
       ...declared.flatMap(({ sentFrom, copyOf }) =>
         sentFrom === undefined ? [] : sendLine({ folder: sentFrom, copyOf })
-      )
+      ),
+      ...rayLines(file, installable, needs)
     ])
   ]
   const count = new Set([...namesOf(ray === undefined ? taken : [...taken, ray]), ...supplied]).size
@@ -156,6 +176,17 @@ export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds)
     leftOut: [...(file.programs ?? []), ...missing.filter((name) => !supplied.has(name))],
     sent
   }
+}
+
+function rayLines(file: ProjectFile, installable: readonly Declared[], needs: ProgramNeeds): string[] {
+  const required = installable.flatMap(({ name, line }) => (name === 'ray' ? line : []))
+  const limits = required.length === 0 ? [] : file.options.filter((line) => RAY_CONSTRAINT.test(line))
+  const isBuilt = file.packages.some(({ supplied }) => supplied?.kind === 'project')
+  return declaredRayLines({
+    lines: [...required, ...limits],
+    preferred: file.preferred?.['ray'],
+    isDynamic: isBuilt && (needs.imports.has('ray') || needs.commands.has('ray'))
+  })
 }
 
 function suppliedTerms(all: readonly Declared[], isNeeded: (each: Declared) => boolean): Terms {

@@ -67,7 +67,7 @@ function nodeArguments(options: RayNodeOptions, resources: Record<string, number
     `--dashboard-agent-grpc-port=${RayPort.dashboardAgentGrpc}`,
     `--min-worker-port=${RayPort.firstWorker}`,
     `--max-worker-port=${RayPort.lastWorker}`,
-    `--num-cpus=${Math.max(1, Math.floor(limits.cpus))}`,
+    `--num-cpus=${cpusOf(limits)}`,
     `--num-gpus=${gpus}`,
     `--memory=${schedulableMemoryBytes(limits)}`,
     `--object-store-memory=${objectStoreBytes(limits)}`,
@@ -76,6 +76,18 @@ function nodeArguments(options: RayNodeOptions, resources: Record<string, number
       .map(([key, value]) => `${key}=${value}`)
       .join(',')}`
   ]
+}
+
+/** The default sizes of a cluster that the program starts itself. Ray would take those of the whole machine. */
+export function ownClusterEnvironment(limits: Limits): Record<string, string> {
+  return {
+    SWARM_RAY_CPUS: String(cpusOf(limits)),
+    RAY_DEFAULT_OBJECT_STORE_MAX_MEMORY_BYTES: String(objectStoreBytes(limits))
+  }
+}
+
+function cpusOf({ cpus }: Limits): number {
+  return Math.max(1, Math.floor(cpus))
 }
 
 /** Writes `host:port`, with brackets around an IPv6 address. */

@@ -6,6 +6,8 @@ takes a second. Nothing of the job runs before the start message, which is one l
 
     {"token": "hex", "args": ["start", "--head", ...], "env": {"K": "V"}, "waitFor": {"host": "100.64.255.1", "port": 20001}}
 
+For a job that brings its own Ray, 2.52 or later, it is started in the job's image or venv once that is ready.
+
 `StartMessage` in `launcher.ts` explains its fields. The launcher also shortens Ray's own waits and leaves out what
 nobody uses. On two cores with Ray 2.60.0, a head is up 1.1-1.3 s after the start message instead of 2.1-3.3 s.
 
@@ -61,6 +63,8 @@ WORKERS_FLAG = "--num_prestart_python_workers="
 # port to a file. On busy cores that can take longer than the 15 s after which the raylet gives up and dies, so it gets
 # the port too.
 AGENT_PORT_FLAG = "--dashboard-agent-listen-port="
+# An older raylet neither waits for the port nor accepts it.
+AGENT_PORT_SINCE = (2, 54)
 # Each raylet starts three Python programs, for log lines, runtime environments and metrics. They take two seconds of a
 # core on every member, just when the job's own program starts. This script delays them, the first one for `logsAfterS`
 # and the others for `helpersAfterS`. They start earlier if a driver has connected, which then has a log of its own. A
@@ -80,8 +84,9 @@ NICE = ["nice", "-n", "10"]
 DASHBOARD_AGENT_AFTER_S = 30
 MANAGED_ONLY = ["-I", "-X", "swarm-managed-only"]
 VENV = os.readlink(f"{ROOT}/env") if os.path.islink(f"{ROOT}/env") else f"{ROOT}/env"
-# Ray's own processes run in the unchanged managed environment. An image has only its own Python.
-JOB_PYTHON = f"{VENV}/bin/python" if sys.prefix == f"{ROOT}/runtime" else sys.executable
+IS_MANAGED = sys.prefix == f"{ROOT}/runtime"
+# The provider's Ray runs its own processes in the unchanged managed environment. The job's Ray has only one Python.
+JOB_PYTHON = f"{VENV}/bin/python" if IS_MANAGED else sys.executable
 AGENT_STAND_IN = [sys.executable, *MANAGED_ONLY, f"{ROOT}/swarm/swarm/_agent.py", str(DASHBOARD_AGENT_AFTER_S)]
 # The flags of the raylet that contain the commands of its agents, and what is put before each command.
 AGENT_PREFIXES = {"--runtime_env_agent_command": NICE, "--dashboard_agent_command": [*NICE, *AGENT_STAND_IN]}
@@ -97,6 +102,10 @@ UP_FILE = f"{ROOT}/ray/.ray-is-up"
 
 def report(**event):
     os.write(1, (PREFIX + json.dumps(event) + "\n").encode())
+
+
+def ray_minor() -> tuple[int, ...]:
+    return tuple(map(int, sys.modules["ray"].__version__.split(".")[:2]))
 
 
 def write_token(token):
@@ -208,7 +217,8 @@ def wrap_process_start(services, log_monitor, helpers_after_s, logs_after_s):
             raise DashboardSkipped([JOB_PYTHON, *command[1:]])
         if process_type == "raylet":
             command = [raylet_argument(arg, delay_command(helpers_after_s)) for arg in command]
-            command += [arg for arg in sys.argv if arg.startswith(AGENT_PORT_FLAG)]
+            if ray_minor() >= AGENT_PORT_SINCE:
+                command += [arg for arg in sys.argv if arg.startswith(AGENT_PORT_FLAG)]
         if process_type == "log_monitor":
             # It keeps its normal priority. With a lower one, the last lines of a short program's tasks would be lost on
             # busy cores.
@@ -298,6 +308,19 @@ def skip_wait_for_head(node):
     node.get_all_node_info_until_retrieved = head_info
 
 
+def keep_own_folder(node: types.ModuleType) -> None:
+    """Up to 2.54, a worker ignores `--temp-dir` and takes the head's path, which a sandbox without a mount namespace
+    does not have."""
+    original = node.Node._init_temp
+
+    def init_temp(self) -> None:
+        self._ray_params.temp_dir = f"{ROOT}/ray/t"
+        os.environ.setdefault("RAY_object_spilling_directory", f"{ROOT}/ray/t/{self._session_name}/spill")
+        original(self)
+
+    node.Node._init_temp = init_temp
+
+
 def import_ray_start(utils):
     """Imports the module with `ray start`, and no more than this command needs."""
     # Ray finds out what is installed by importing it. In the managed environment everything is.
@@ -347,8 +370,12 @@ def run_ray(messages):
     scripts = import_ray_start(ray._private.utils)
     for module in (ray._private.node, ray._private.services, ray._private.utils):
         module.time = ShortSleeps()
-    wait_for_node_entry(ray._private.services)
-    skip_wait_for_head(ray._private.node)
+    if IS_MANAGED:
+        wait_for_node_entry(ray._private.services)
+    if ray_minor() < (2, 55):
+        keep_own_folder(ray._private.node)
+    else:
+        skip_wait_for_head(ray._private.node)
     report(event="ready")
     line = messages.readline()
     if not line:

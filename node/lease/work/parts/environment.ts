@@ -7,6 +7,7 @@
 import { once } from 'node:events'
 import { readFile, stat } from 'node:fs/promises'
 import { basename, join } from 'node:path'
+import { needsOtherRay } from '../../../../protocol/fit/features.ts'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import { type Blob, type Digest, EndCause, type PeerId } from '../../../../protocol/messages/messages.ts'
 import type { WheelMembers } from '../../environment/layers/wheel-gathering.ts'
@@ -97,6 +98,11 @@ export class LeaseEnvironment {
     return this.#options.info()?.requirements !== undefined && this.#mayReplaceRayPackages
   }
 
+  /** Whether the job's packages include a Ray besides that of the managed environment. Call it after `ready`. */
+  get hasRay(): boolean {
+    return parseLock(this.#known).some(({ name }) => name === 'ray')
+  }
+
   /** The lock, once it is known. The other members ask the lead for it. */
   get lock(): Promise<string> {
     return this.#lock.promise
@@ -153,14 +159,13 @@ export class LeaseEnvironment {
       const found = await layers.use(want, this.#emit, signal).catch(async (error: unknown) => {
         // A fully pinned file was never resolved, so a missing wheel shows only now.
         const builder = this.#builder
+        const file = { digest: packages, text, indexes }
         const isMissing =
           error instanceof LayerError && (error.code === LayerErrorCode.missing || error.code === LayerErrorCode.hash)
-        if (builder === undefined || !isMissing || layers.locks.pinned(text) === undefined) throw error
-        const built = await layers.locks
-          .findWithBuilds({ digest: packages, text, indexes }, builder, signal)
-          .catch((other: unknown) => {
-            throw builder.failures.length > 0 ? other : error
-          })
+        if (builder === undefined || !isMissing || layers.locks.pinned(file) === undefined) throw error
+        const built = await layers.locks.findWithBuilds(file, builder, signal).catch((other: unknown) => {
+          throw builder.failures.length > 0 ? other : error
+        })
         await this.#keep(built, text)
         lock = this.#takeBuilds(built.lock)
         return await layers.use({ ...want, lock }, this.#emit, signal)
@@ -195,7 +200,9 @@ export class LeaseEnvironment {
   }
 
   #packagesId({ sha256 }: Blob): string {
-    return packagesId(sha256, this.#options.effect.withoutRay === true)
+    const { effect, info } = this.#options
+    if (effect.withoutRay === true) return packagesId(sha256, 'none')
+    return packagesId(sha256, needsOtherRay(info() ?? {}) ? 'other' : 'managed')
   }
 
   /** The other members, from which packages can be taken. */
@@ -249,7 +256,7 @@ export class LeaseEnvironment {
     const built = fromLead === undefined ? undefined : await locks.built(digest)
     if (built !== undefined && built === (await fromLead)) return { lock: built, text: '', isForeign: true }
     const text = await this.#fetchFile(requirements)
-    const pinned = locks.pinned(text)
+    const pinned = locks.pinned({ digest, text })
     if (pinned === undefined && fromLead !== undefined) return { lock: await fromLead, text, isForeign: true }
     const file = { digest, text, indexes, architectures }
     const found = await timeStep('environment lock', async () => {

@@ -24,7 +24,14 @@ import type { LeaseImage } from './image.ts'
 import type { LeaseMpi } from '../../mpi/launch.ts'
 import type { LeaseNetwork } from './network.ts'
 import { RankLogs } from '../../runtime/rank-logs.ts'
-import { decodeFields, NODE_ONLY, Reserved, type Setup, withoutVariables } from '../private-fields.ts'
+import {
+  decodeFields,
+  NODE_ONLY,
+  type PrivateFields,
+  Reserved,
+  type Setup,
+  withoutVariables
+} from '../private-fields.ts'
 import { hostNames } from '../names.ts'
 import { rankVariables, syncVariables } from '../rank-variables.ts'
 import { Watchdog } from '../../../files/job-api/watchdog.ts'
@@ -108,6 +115,10 @@ export class LeaseProgram {
 
   async volumes(): Promise<JobVolume[]> {
     return decodeFields(await this.#fetchAll()).volumes
+  }
+
+  async fields(): Promise<PrivateFields> {
+    return decodeFields(await this.#fetchAll())
   }
 
   async setup(): Promise<Setup> {

@@ -1,5 +1,6 @@
 /** Makes the sandbox of a lease, starts Ray in it, and opens Ray's dashboard on demand. */
 import type { Duplex } from 'node:stream'
+import { needsOtherRay } from '../../../../protocol/fit/features.ts'
 import { isGpu } from '../../../../protocol/fit/units.ts'
 import { MAX_PHASE_TIMEOUT_MS } from '../../../../protocol/limits.ts'
 import { need } from '../../../machine/privileged/abilities.ts'
@@ -22,7 +23,8 @@ export interface LeaseRayOptions extends Pick<LeaseContext, 'self' | 'name' | 'e
   onEvicted: (error: Error) => void
 }
 
-export interface LeaseRayStart extends Pick<StartOptions, 'token' | 'env' | 'image' | 'workerAhead' | 'programAhead'> {
+export interface LeaseRayStart
+  extends Pick<StartOptions, 'token' | 'env' | 'image' | 'hasRayPackage' | 'workerAhead' | 'programAhead'> {
   role: 'head' | 'worker'
 }
 
@@ -41,6 +43,12 @@ export class LeaseRay {
     return this.#starting
   }
 
+  /** Whether the job may bring another version of Ray than this provider's. */
+  get mayBeOther(): boolean {
+    const { effect, info } = this.#options
+    return effect.withoutRay !== true && needsOtherRay(info() ?? {})
+  }
+
   /** Makes the sandbox with the limits of the leased units. */
   async prepare(folders: Pick<PrepareOptions, 'workDir' | 'dataDir' | 'logDir'>): Promise<void> {
     const { ray, name, devices, effect, info } = this.#options
@@ -54,7 +62,8 @@ export class LeaseRay {
       gpus: effect.units.flatMap(({ unit }) => devices.get(unit) ?? []),
       gpuCount: effect.units.filter(isGpu).length,
       withoutRay: effect.withoutRay === true,
-      isRayInImage: effect.withoutRay !== true && info()?.wantsImage === true
+      isRayInImage: effect.withoutRay !== true && info()?.wantsImage === true,
+      mayBeOtherRay: this.mayBeOther
     })
     if (slot !== undefined) this.#guardMemory(slot.memoryMib, limits.memoryMib)
   }
@@ -83,8 +92,9 @@ export class LeaseRay {
     const { isElastic = false, isPerNode = false, startMs = 0, data = [], driver } = info() ?? {}
     // On the lead, preloading would compete for a core with the program's imports. Other members have one to spare.
     const importsDataAhead = data.length > 0 && (driver !== self || network.members.length === 1)
-    // The head may still be installing the job's Python. The attempt's own deadline follows that.
-    const headMs = role === 'worker' && effect.python !== undefined ? MAX_PHASE_TIMEOUT_MS : 0
+    // The head may still be installing the job's Python or Ray. The attempt's own deadline follows that.
+    const mayInstall = effect.python !== undefined || this.mayBeOther
+    const headMs = role === 'worker' && mayInstall ? MAX_PHASE_TIMEOUT_MS : 0
     const timeoutMs = Math.max(START_TIMEOUT_MS, startMs, headMs)
     const own = { provider: self, labels, elastic: isElastic, perNode: isPerNode, importsDataAhead, timeoutMs }
     const start = { headAddress: HEAD_ADDRESS, ...own, ...given }
