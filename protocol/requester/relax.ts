@@ -1,8 +1,8 @@
 /**
  * Fallback requirements for a job that cannot start: any Python version instead of the project's, or wheels instead of
- * a conda environment. Packages are dropped only if the job was submitted with that fallback.
+ * a conda environment, or the provider's Ray. Packages are dropped only if the job was submitted with that fallback.
  */
-import { CONDA_UNSOLVED, needsConda } from '../fit/features.ts'
+import { CONDA_UNSOLVED, needsConda, needsOtherRay } from '../fit/features.ts'
 import type { Demands } from '../job-spec.ts'
 import { EndCause, type JobId, RefusalCode } from '../messages/messages.ts'
 import { type Job, keepsPackages } from './job.ts'
@@ -29,7 +29,8 @@ export function relax(turn: Turn, id: JobId, why: string, funnel?: Job['funnel']
   }
   if (!keepsPackages(job, next)) return blamesPackages(job, next, funnel) && dropPackages(turn, id, why)
   turn.record({ type: 'requester/relaxed', job: id, attempt: job.attempt })
-  turn.emit(job, 'job:relaxed', { why, packages: true })
+  // The comparison of the installed packages reports another Ray.
+  if (!needsOtherRay(job.spec.needs)) turn.emit(job, 'job:relaxed', { why, packages: true })
   return true
 }
 

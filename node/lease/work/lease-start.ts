@@ -55,6 +55,8 @@ export class LeaseStart {
     const env = await parts.program.variables()
     this.#isAheadOfRay = !parts.setup.isWanted && this.#mayStartAhead()
     let waitsOnlyForRay = false
+    const hasRay = Promise.withResolvers<boolean>()
+    hasRay.promise.catch(() => {})
     const startParallelSteps = (): Array<Promise<void>> => {
       const jobApi = this.#openJobApi(token)
       const image = parts.image.settings().then(() => {})
@@ -66,6 +68,7 @@ export class LeaseStart {
         .then(async () => await this.#prepare(env, inputs))
         .then(async () => await this.#mountVolumes())
         .then(async () => await parts.mpi.open(env))
+      hasRay.resolve(prepared.then(() => parts.environment.hasRay))
       // A setup script runs after Started. Neither prestarting nor restoring checkpoints may come before it.
       if (!parts.setup.isWanted) void this.#prestartProgram(prepared).catch(() => {})
       // Restore last: an earlier attempt's files are newer than those that the preparation writes.
@@ -85,15 +88,16 @@ export class LeaseStart {
       !this.#mayInstall &&
       !parts.environment.mayReplaceRayPackages &&
       !parts.preparation.isWanted(env)
-    const ahead = { workerAhead, programAhead: this.#isAheadOfRay }
+    const timing = { workerAhead, programAhead: this.#isAheadOfRay, hasRayPackage: hasRay.promise }
     // Without Ray, only the program has to wait for the image.
     const image = this.#options.lease.effect.withoutRay === true ? undefined : await parts.image.settings()
     const caches = await parts.volumes.rayVariables(env)
-    const start = { role: effect.role, token, env: { ...env, ...caches, ...jobIdEnv }, image, ...ahead }
-    // Fetching the image may have used up the start timeout, so progress reports extend it. Ray has its own deadline.
+    const start = { role: effect.role, token, env: { ...env, ...caches, ...jobIdEnv }, image, ...timing }
+    // Fetching the job's Ray may have used up the start timeout, so progress reports extend it. Ray has its own deadline.
     const reportProgress = (): void => {
-      if (image !== undefined && waitsOnlyForRay)
-        parts.reports.send({ type: 'preparing', line: 'starting Ray in the image' })
+      const line = image === undefined ? "starting the job's Ray" : 'starting Ray in the image'
+      if (waitsOnlyForRay && (image !== undefined || parts.ray.mayBeOther))
+        parts.reports.send({ type: 'preparing', line })
     }
     await parts.reports.timeStep(
       'ray',
@@ -139,13 +143,15 @@ export class LeaseStart {
   /**
    * Whether the program may start while Ray is still starting. A running job cannot move to another provider if Ray
    * then fails, so Ray's last start on this host must have succeeded. Multi-node jobs always wait, because another
-   * member may never get ready. So do images, where the program could replace packages that Ray is still importing.
+   * member may never get ready. So do jobs that bring their Ray, whose program could replace packages that Ray is still
+   * importing.
    */
   #mayStartAhead(): boolean {
     const { lease, parts } = this.#options
     const { isPerNode = false, wantsImage = false } = lease.info() ?? {}
     const isAlone = parts.network.members.length === 1 && !isPerNode
-    return lease.effect.withoutRay !== true && isAlone && !wantsImage && lease.ray.lastStartWorked()
+    const isManaged = lease.effect.withoutRay !== true && !wantsImage && !parts.ray.mayBeOther
+    return isManaged && isAlone && lease.ray.lastStartWorked()
   }
 
   /**

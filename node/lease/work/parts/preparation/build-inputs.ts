@@ -1,6 +1,7 @@
 /** What the result of a setup script or a source build depends on, besides its own files. */
 import { stat } from 'node:fs/promises'
 import { release } from 'node:os'
+import { needsOtherRay } from '../../../../../protocol/fit/features.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseWorkOptions } from '../parts.ts'
 import { Reserved } from '../../private-fields.ts'
@@ -25,6 +26,7 @@ export async function buildInputs(
   const timeOf = async (path: string): Promise<unknown> => (await stat(path).catch(() => undefined))?.mtimeMs
   return {
     ...{ egress: effect.egress, withoutRay: effect.withoutRay, python: effect.python },
+    ...(needsOtherRay(info() ?? {}) && { otherRay: true }),
     variables: Object.entries(variables).toSorted(([a], [b]) => (a < b ? -1 : 1)),
     environment: [requirements?.sha256, image?.manifest.sha256, packages?.manifest.sha256],
     indexes: (await layers?.indexAccess(indexes).settings())?.env,
