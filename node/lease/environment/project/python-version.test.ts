@@ -31,6 +31,24 @@ test('a project without dependencies has a Python too, and .python-version comes
   t.is(await pythonOf({ 'environment.yml': 'dependencies:\n  - python=3.12.4=h5148396_1\n' }), '3.12')
 })
 
+test('python_requires chooses the Python, unless the script computes it', async (t) => {
+  const pythonOf = async (files: Record<string, string>) => (await projectPython(projectFolder(t, files))).python
+  const scripts = {
+    'setup(name="lab", python_requires=">=3.12", zip_safe=False)': '3.12',
+    "setup(\r\n  # python_requires='>=3.14',\r\n  python_requires='>= 3.13, <4'  # for typing\r\n)": '3.13',
+    'REQUIRES_PYTHON: str = ">=3.12.0"\nsetup(python_requires=REQUIRES_PYTHON)': '3.12',
+    'python_requires = ">=3.12"\nsetup(python_requires=python_requires)': '3.12',
+    'setup(**{"python_requires": "~=3.13.0"})': '3.13',
+    'setup(python_requires=">=3.6.*")': undefined,
+    'setup(python_requires=">=3.{}".format(MINOR))': undefined,
+    'setup(python_requires="==3." + MINOR)': undefined
+  }
+  for (const [script, python] of Object.entries(scripts)) t.is(await pythonOf({ 'setup.py': script }), python, script)
+  t.is(await pythonOf({ 'setup.cfg': '[options]\r\nzip_safe = no\r\n\r\npython_requires = >=3.13\r\n' }), '3.13')
+  t.is(await pythonOf({ 'setup.cfg': '[options]\n[tool]\npython_requires = >=3.13\n' }), undefined)
+  t.is(await pythonOf({ 'setup.py': 'setup(python_requires=">=3.12")', '.python-version': '3.13' }), '3.13')
+})
+
 test("conda's upper bound is not taken for the version", async (t) => {
   const dir = projectFolder(t, { 'environment.yml': 'dependencies: [python<3.13, tqdm]\n', 'a.py': 'import tqdm' })
   t.is((await findProject(dir, ['python', 'a.py'])).packages?.python, '3.11')
@@ -40,7 +58,8 @@ test('a version that providers cannot run is reported', async (t) => {
   const files = {
     '.python-version': '3.10.14\n',
     'environment.yml': 'dependencies: [python=3.10]\n',
-    'pyproject.toml': '[project]\nname = "x"\nrequires-python = "==3.10.*"\n'
+    'pyproject.toml': '[project]\nname = "x"\nrequires-python = "==3.10.*"\n',
+    'setup.py': 'setup(python_requires="==3.10.*")'
   }
   const why = 'it asks for Python ==3.10.*, and providers run 3.11 to 3.14; use --image for another version'
   for (const [from, text] of Object.entries(files))

@@ -4,13 +4,16 @@ import { dirname, join, relative } from 'node:path'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { LOCKED_PYTHONS } from '../python-lock.ts'
 import { acceptsPython, pythonWithin } from './machines.ts'
+import { pythonInSetupCfg, pythonInSetupPy } from './setup-python.ts'
 
 /** The files that name a version, the one that counts first, each with a reader for its range. */
 const SOURCES: ReadonlyArray<readonly [name: string, rangeIn: (path: string) => Promise<string | undefined>]> = [
   ['.python-version', pinnedRange],
   ['environment.yml', async (path) => (await import('./conda.ts')).condaPython(path)],
   ['environment.yaml', async (path) => (await import('./conda.ts')).condaPython(path)],
-  ['pyproject.toml', async (path) => (await import('./pyproject.ts')).projectNeeds(path).python]
+  ['pyproject.toml', async (path) => (await import('./pyproject.ts')).projectNeeds(path).python],
+  ['setup.py', async (path) => pythonInSetupPy(textOf(path))],
+  ['setup.cfg', async (path) => pythonInSetupCfg(textOf(path))]
 ]
 
 /** What the files of a project say. Empty if any version will do. */
@@ -23,7 +26,7 @@ export interface ProjectPython {
 }
 
 /** The folder, and those above it up to the root of its git repository. */
-function projectFolders(dir: string): string[] {
+export function projectFolders(dir: string): string[] {
   const above = (at: string): string[] => (dirname(at) === at ? [at] : [at, ...above(dirname(at))])
   const folders = above(dir)
   return folders.slice(0, Math.max(1, folders.findIndex((folder) => existsSync(join(folder, '.git'))) + 1))
