@@ -206,20 +206,14 @@ export class Sources {
       if (pytorchOptions(url).length > 0) this.searched.push(url)
       else if (!isPypi(url)) this.#common[kind].push(url)
     }
-    const use = (role: IndexUse['role'], url: string | undefined, name = ''): void => {
-      if (url !== undefined && !isPypi(url)) this.indexUses.push({ url, name, role })
-    }
-    for (const { name, url, explicit, priority, secondary, default: isDefault } of settings.index) {
-      const isExplicit = explicit || priority === 'explicit' || priority === 'supplemental'
-      use(isExplicit ? 'explicit' : isDefault ? 'default' : 'first', url, name)
+    this.indexUses.push(...indexUsesOf(settings))
+    for (const index of settings.index) {
+      const { name, url, priority, secondary } = index
       this.#urls.set(name.toLowerCase(), url)
       // Poetry asks a supplemental source only for what PyPI lacks, which then fails by name.
-      if (isExplicit) continue
+      if (isExplicit(index)) continue
       add(secondary || priority === 'secondary' ? 'extra' : 'main', url)
     }
-    use('default', settings['index-url'])
-    for (const url of settings['extra-index-url']) use('first', url)
-    for (const url of settings['find-links']) use('links', url)
     // uv takes a package from the first index that has it, and asks the default index last.
     for (const url of [settings['index-url'] ?? [], settings['extra-index-url']].flat()) add('main', url)
     for (const url of settings['find-links']) add('extra', url)
@@ -228,6 +222,28 @@ export class Sources {
       if (FOR_BUILDS.test(key)) this.changes.add(`packages are built without uv's ${key}`)
     }
   }
+}
+
+function isExplicit({ explicit, priority }: z.infer<typeof Index>): boolean {
+  return explicit || priority === 'explicit' || priority === 'supplemental'
+}
+
+function indexUsesOf(settings: z.infer<typeof IndexSettings>): IndexUse[] {
+  const use = (role: IndexUse['role'], url: string | undefined, name = ''): IndexUse[] =>
+    url === undefined || isPypi(url) ? [] : [{ url, name, role }]
+  return [
+    ...settings.index.flatMap((each) =>
+      use(isExplicit(each) ? 'explicit' : each.default ? 'default' : 'first', each.url, each.name)
+    ),
+    ...use('default', settings['index-url']),
+    ...settings['extra-index-url'].flatMap((url) => use('first', url)),
+    ...settings['find-links'].flatMap((url) => use('links', url))
+  ]
+}
+
+/** The indexes of a `uv.toml` at any path. None if it does not exist. */
+export function uvIndexesIn(file: string): IndexUse[] {
+  return uvSettingsIn(file).flatMap(indexUsesOf)
 }
 
 /** Whether the files of a folder, or of one above it, can give packages a source. */
@@ -253,7 +269,10 @@ function hasSettings(dir: string, table: RegExp): boolean {
 }
 
 function uvFileOf(folder: string): Array<z.infer<typeof IndexSettings>> {
-  const path = join(folder, 'uv.toml')
+  return uvSettingsIn(join(folder, 'uv.toml'))
+}
+
+function uvSettingsIn(path: string): Array<z.infer<typeof IndexSettings>> {
   const own = UvFile.parse(existsSync(path) ? parseToml(readTextFile(path)) : {})
   return [own, own.pip]
 }
