@@ -18,6 +18,9 @@ const OTHER_TOOLS: ReadonlyArray<readonly [file: RegExp, command: string]> = [
   [/^environment\.ya?ml$/, '`pip list --format=freeze > requirements.txt` in that environment']
 ]
 
+/** The names that PEP 751 allows for a lock. */
+export const PYLOCK: RegExp = /^pylock(\.[^.]+)?\.toml$/
+
 /** `-r FILE`, `--requirement=FILE`, `-c FILE` or `--constraint FILE`. */
 const INCLUDE = /^(?:(-r|--requirement)|-c|--constraint)(?:\s*=\s*|\s+|(?<=^-[rc]))(\S.*)$/
 
@@ -46,6 +49,8 @@ export async function readRequirementsFile(
   for (const file of queue) {
     const other = OTHER_TOOLS.find(([name]) => name.test(basename(file.path)))
     if (other !== undefined) throw refusal(`${file.path} is not a requirements file; create one with ${other[1]}`)
+    if (PYLOCK.test(basename(file.path)))
+      throw refusal(`${file.path} is a lock, not a requirements file; pass it alone to \`swarm run --requirements\``)
     if (/^setup\.(py|cfg)$/.test(basename(file.path)))
       throw refusal(`${file.path} is not a requirements file; use \`--with .\` instead, or \`--with ./ITS_DIRECTORY\``)
     // Two files can name each other, also by other paths.

@@ -1,11 +1,12 @@
 /** Decides whether providers install the working directory itself, as `pip install -e . --no-deps` does. */
 import { existsSync, readdirSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { searchableText } from '../../../core/disk/text-file.ts'
 import { git } from '../../../files/archive/git-repository.ts'
+import { PYLOCK } from '../packages/requirements-file.ts'
 import { normalName } from '../packages/requirements.ts'
 
 const VERSION_FROM_GIT =
@@ -52,7 +53,7 @@ export async function installableProject(
   if (pyproject === undefined || !isPackage(dir, pyproject, hasScript, config)) return {}
   const name =
     pyproject.project?.name ?? pyproject.tool?.poetry?.name ?? /\bname\s*=\s*["']?([\w.-]+)/.exec(config + script)?.[1]
-  const listed = (await Promise.all(requirements.map(textOf))).join('\n').match(/^\w[\w.-]*/gm) ?? []
+  const listed = (await Promise.all(requirements.map(releasesIn))).flat()
   if (['ray', ...listed.map(normalName)].includes(normalName(name ?? ''))) return {}
   const why = await whyNotBuilt(dir, pyproject['build-system']?.requires ?? [])
   if (why !== undefined) return { why }
@@ -61,6 +62,14 @@ export async function installableProject(
   const hasFallback = existsSync(join(dir, 'PKG-INFO')) || /fallback[-_]version/.test(all)
   const version = (await gitVersion(dir)) ?? (hasFallback ? undefined : '0.0.0')
   return { project: version === undefined ? {} : { version } }
+}
+
+/** The names of the packages that a file takes from an index. */
+async function releasesIn(path: string): Promise<string[]> {
+  const text = await textOf(path)
+  if (!PYLOCK.test(basename(path))) return text.match(/^\w[\w.-]*/gm) ?? []
+  const { packages } = (await import('./pylock-file.ts')).packagesOfPylock(text, { extras: [], groups: [], uses: [] })
+  return packages.flatMap(({ name, line }) => (line === '' ? [] : name))
 }
 
 async function textOf(path: string): Promise<string> {

@@ -1,8 +1,11 @@
+import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { stringify } from 'smol-toml'
+import { readRequirementsFile } from '../packages/requirements-file.ts'
 import { PUBLIC_INDEX } from '../packages/uv.ts'
 import { wishIn, withWish } from '../packages/wish-format.ts'
 import { linesIn, projectFolder } from './_project.ts'
+import { readNamedFiles } from './named-file.ts'
 import { findProject, type ProjectOptions } from './packages.ts'
 
 const sha256 = 'a'.repeat(64)
@@ -46,4 +49,25 @@ test('providers add no dependencies to a lock, unless the job has further requir
   const text = (await find(t, { packages: [row('ant')] })).packages?.text ?? ''
   t.true(wishIn(withWish('', text))?.isExact)
   t.false(wishIn(withWish('jupyterlab', text))?.isExact)
+})
+
+test('a named lock is needed as a whole, stands alone, and is refused by name if it is none', async (t) => {
+  const dir = projectFolder(t, {
+    'pylock.gpu.toml': stringify({ 'lock-version': '1.0', 'requires-python': '>=3.13', packages: [row('ant')] }),
+    'pylock.toml': 'ant==1',
+    'more.txt': '-r pylock.gpu.toml'
+  })
+  const read = async (...names: string[]) =>
+    await readNamedFiles(
+      names.map((name) => join(dir, name)),
+      dir,
+      {}
+    )
+  const named = { from: 'pylock.gpu.toml', file: (await read('pylock.gpu.toml'))! }
+  const { packages } = await findProject(dir, ['make'], { named, wantsPackages: false })
+  t.is(packages?.python, '3.13')
+  t.like(wishIn(withWish('', packages?.text ?? '')), { needed: ['ant'], isLocked: true, isExact: true })
+  await t.throwsAsync(read('pylock.gpu.toml', 'more.txt'), { message: /cannot be combined .*--with/ })
+  await t.throwsAsync(read('pylock.toml'), { message: /^pylock\.toml cannot be used: / })
+  await t.throwsAsync(readRequirementsFile(join(dir, 'more.txt')), { message: /is a lock, not a requirements file/ })
 })
