@@ -10,23 +10,28 @@ export function declaresNothing(packages: readonly Declared[]): boolean {
 }
 
 /**
- * Adds what only `other` declares. The pins of `main` win, and so does any source besides the provider's index.
+ * Adds what only `other` declares. The pins of `main` win, and so does any source besides the provider's index. A pin
+ * holds for the index that `other` names.
  * @param otherName for the summary
  */
 export function mergeFiles(main: ProjectFile, other: ProjectFile, otherName: string): ProjectFile {
   const isDeclared = ({ isMention, origin }: Declared): boolean => isMention !== true || origin?.isLink === true
   const others = other.packages.filter(isDeclared)
-  const kept = main.packages.filter(
-    (each) => main.isComplete || hasSource(each) || !others.some((one) => one.name === each.name && hasSource(one))
-  )
+  const sourced = main.packages.map((each) => {
+    const same = others.filter(({ name }) => name === each.name)
+    return main.isComplete || hasSource(each) || !same.some(hasSource) ? [each] : fromSourceOf(same, each)
+  })
+  const kept = sourced.flat()
   const listed = Map.groupBy(kept.filter(isDeclared), ({ name }) => name.replaceAll(BUILD, ''))
   const changes = [...(main.changes ?? []), ...(other.changes ?? [])]
-  for (const { name, line } of main.packages.filter((each) => !kept.includes(each) && rangeIn(each.line) !== ''))
+  for (const { name, line } of main.packages.filter(
+    (each, at) => sourced[at]?.length === 0 && rangeIn(each.line) !== ''
+  ))
     if (!others.some((one) => one.name === name && rangeIn(one.line) === rangeIn(line)))
       changes.push(`${name} from its source in ${otherName}, instead of ${name}${rangeIn(line)}`)
   const further = others.flatMap((each): Declared[] => {
     const builds = listed.get(each.name.replaceAll(BUILD, ''))
-    if (builds === undefined) return [each]
+    if (builds === undefined || (each.origin?.isLink === true && main.isComplete !== true)) return [each]
     const [first, second] = builds.filter(({ name }) => name === each.name)
     if (first === undefined) changes.push(`${builds[0]?.name}, although ${otherName} asks for ${each.name}`)
     else if (
@@ -39,15 +44,19 @@ export function mergeFiles(main: ProjectFile, other: ProjectFile, otherName: str
     if (first === undefined || first.line === '' || each.line === '' || first.line === each.line) return []
     const [range, { extras, marker }] = [rangeIn(each.line), extrasAndMarker(each.line)]
     const pin = /^==\s*([\d.]*\d)(?!\.?[\d*])/.exec(rangeIn(first.line))?.[1]
-    if (pin === undefined) return range === '' && extras === undefined ? [] : [{ ...first, line: each.line }]
+    if (pin === undefined)
+      return range === '' && extras === undefined
+        ? []
+        : [{ ...first, line: each.line, indexes: each.indexes ?? first.indexes }]
     if (marker === undefined && second === undefined && !satisfies(pin, range))
       changes.push(`${each.name} ${pin}, although ${otherName} asks for ${range}`)
     if (extras === undefined || main.isComplete === true) return []
     return [{ ...first, line: first.line.replace(/^[\w.-]+\s*(\[.*?\])?/, `${each.name}[${extras.join()}]`) }]
   })
+  const isUnchanged = declaresNothing(further) && kept.every((each) => main.packages.includes(each))
   // A lock has had the constraints applied.
   const options = main.isComplete && declaresNothing(further) ? main.options : [...main.options, ...other.options]
-  if (declaresNothing(further)) return { ...main, options, changes }
+  if (isUnchanged) return { ...main, options, changes }
   const overrides = other.overrides?.filter((line) => !listed.has(nameIn(line)))
   return {
     ...main,
@@ -61,6 +70,26 @@ export function mergeFiles(main: ProjectFile, other: ProjectFile, otherName: str
     isExact: false,
     changes
   }
+}
+
+/**
+ * A line with its own versions, from the index that the other file gives its package. Empty if that file names one file,
+ * build or repository, which has only one version.
+ */
+function fromSourceOf(others: readonly Declared[], own: Declared): Declared[] {
+  const range = rangeIn(own.line)
+  const isFixed = ({ problem, indexes, line }: Declared): boolean =>
+    problem !== undefined ||
+    (indexes !== undefined && Object.keys(indexes).length === 0) ||
+    (line.includes('--hash') && ['', rangeIn(line)].includes(range))
+  if (own.line === '' || others.some(isFixed)) return []
+  const [bare = ''] = own.line.split(';')
+  const hasOneSource = new Set(others.map(({ indexes }) => JSON.stringify(indexes))).size === 1
+  if (hasOneSource) return [{ ...own, indexes: others[0]?.indexes }]
+  return others.map(({ line, indexes }) => {
+    const markers = [own.line, line].flatMap((each) => extrasAndMarker(each).marker ?? []).map((each) => `(${each})`)
+    return { ...own, indexes, line: markers.length === 0 ? bare : `${bare.trim()} ; ${markers.join(' and ')}` }
+  })
 }
 
 /** Only the name of a wheel tells its version before it is built. */
