@@ -13,6 +13,7 @@ import { SourceBuilder, splitLock } from '../../node/lease/environment/packages/
 import { takeSendLines } from '../../node/lease/environment/packages/supplied.ts'
 import { whyNoUv } from '../../node/lease/environment/packages/uv.ts'
 import { findProject, type ProjectOptions } from '../../node/lease/environment/project/packages.ts'
+import { indexVariables } from '../../node/lease/sandbox/index-variables.ts'
 import { readOnlyPaths } from '../../node/lease/sandbox/spec.ts'
 import { ownerName, whyNot } from '../../node/machine/privileged/_lab.ts'
 import { createPrivileged } from '../../node/machine/privileged/privileged.ts'
@@ -74,7 +75,11 @@ export async function swarmInstall(
       workDir,
       scratchDir: join(job, 'scratch'),
       async run(_, script, args) {
-        const variables = { PATH: process.env['PATH'], UV_DEFAULT_INDEX: env['PIP_INDEX_URL'] }
+        const variables = {
+          PATH: process.env['PATH'],
+          PIP_CONFIG_FILE: '/dev/null',
+          ...indexVariables(env['PIP_INDEX_URL'])
+        }
         const end = await execa('sh', ['-c', script, environment!.python, ...args], {
           env: variables,
           extendEnv: false,

@@ -114,7 +114,10 @@ export function writeProject(dir: string, packages: readonly Package[], privateI
   )
 }
 
-function writePackage(folder: string, { name, origin, needs }: Package): void {
+export function writePackage(
+  folder: string,
+  { name, origin, needs }: Pick<Package, 'name' | 'origin' | 'needs'>
+): void {
   mkdirSync(join(folder, 'src', name), { recursive: true })
   writeFileSync(join(folder, 'src', name, '__init__.py'), '')
   writeFileSync(join(folder, 'src', name, 'data.bin'), Buffer.alloc(ORIGINS.indexOf(origin)))

@@ -9,9 +9,13 @@ export const PINNING_PROJECT = 'swarm-sources'
 
 /** A requirement, and the only index that may serve it. */
 export interface PinnedRequirement extends Requirement {
-  index?: string
+  index?: string | undefined
   /** Whether the project names a source or a file for it. */
   isBound?: true
+  /** It asks for nothing. If its package is needed, its version is tried first. */
+  isPreference?: true
+  /** It also replaces what other packages ask of this one. */
+  isOverride?: true
 }
 
 /** Undefined if the provider lacks the source. `index` is set if the package has to be pinned to one of several. */

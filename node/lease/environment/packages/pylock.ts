@@ -1,7 +1,6 @@
 /** Reads and writes the lock files of uv, `pylock.toml` (PEP 751). */
 import * as z from 'zod'
 import type { Blob } from '../../../../protocol/messages/messages.ts'
-import type { Base } from './base.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { type LockEntry, normalName } from './requirements.ts'
 import { valueIn } from '../../../core/text/json.ts'
@@ -80,7 +79,7 @@ export const PYLOCK_TO_JSON = `import json, tomllib
 with open("pylock.toml", "rb") as file: print(json.dumps(tomllib.load(file), default=str))`
 
 /** A lock file that names only versions. uv keeps to them where the requirements allow it. */
-export function preferencesOf(base: Base): string {
-  const packages = [...base].map(([name, version]) => `[[packages]]\nname = "${name}"\nversion = "${version}"\n`)
+export function preferencesOf(versions: Iterable<readonly [name: string, version: string]>): string {
+  const packages = [...versions].map(([name, version]) => `[[packages]]\nname = "${name}"\nversion = "${version}"\n`)
   return ['lock-version = "1.0"\ncreated-by = "swarm"\n', ...packages].join('\n')
 }

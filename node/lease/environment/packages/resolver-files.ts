@@ -7,26 +7,33 @@ import { excluding, type Wish } from './wish-format.ts'
 
 /** @param pins further constraints */
 export function uvFiles(
-  requirements: readonly PinnedRequirement[],
+  all: readonly PinnedRequirement[],
   base: Base,
   wish: Wish | undefined,
   pins: string
 ): Record<string, string> & { 'overrides.txt': string } {
+  const requirements = all.filter(({ isPreference }) => isPreference !== true)
+  const locked = all.flatMap(({ name, version, isPreference }) => (isPreference ? [[name, version] as const] : []))
+  const local = Object.entries(wish?.preferred ?? {}).filter(([name]) => !locked.some(([other]) => other === name))
+  const preferred = [...locked, ...local]
   // An override also replaces the index of a line, and then only its hashes hold it to its source.
   const unproved = requirements.flatMap(({ name, index, hashes }) =>
     index !== undefined && hashes.length === 0 ? name : []
   )
+  const forced = requirements.filter(({ isOverride }) => isOverride)
+  const ofProject = (wish?.overrides ?? [])
+    .flatMap((line) => parseRequirements(line))
+    .filter(({ name }) => !forced.some((each) => each.name === name))
   const overrides = [
     ...(wish?.uploaded ?? []).map(excluding),
-    ...(wish?.overrides ?? [])
-      .flatMap((line) => parseRequirements(line))
-      .flatMap(({ name, text }) => (unproved.includes(name) ? [] : text))
+    ...[...ofProject, ...forced].flatMap(({ name, text }) => (unproved.includes(name) ? [] : text))
   ]
   return {
     ...filesFor(requirements, `${constraintsOf(base)}${pins}`),
     'own-constraints.txt': filesFor(requirements, pins)['constraints.txt'],
     'ray.txt': `ray[default]==${base.get('ray')}\n`,
     'base.toml': preferencesOf(base),
+    ...(preferred.length > 0 && { 'preferred.toml': preferencesOf(preferred) }),
     'overrides.txt': overrides.map((line) => `${line}\n`).join('')
   }
 }

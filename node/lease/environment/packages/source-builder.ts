@@ -4,12 +4,13 @@ import { pathToFileURL } from 'node:url'
 import * as z from 'zod'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { quoted } from './pip.ts'
+import { ANY_VERSION, type Dependency, metadataIn, metadataScript } from './project-metadata.ts'
 import { PYLOCK_TO_JSON, readFormat } from './pylock.ts'
 import { formatLock, type LockEntry, normalName } from './requirements.ts'
 import { SENT_FOLDER, type Supplied } from './supplied.ts'
 import { checkReached, UV, type UvEnd } from './uv.ts'
 import { resolveSources } from './uv-resolve.ts'
-import type { Terms } from './wish-format.ts'
+import { excluding, type Terms } from './wish-format.ts'
 
 export interface Resolution {
   /** As `splitLock` reads it. */
@@ -60,11 +61,10 @@ const Pylock = z.looseObject({ packages: z.array(Package).default([]) })
 const MAX_FAILED_BUILDS = 20
 const LAST_LINES = 25
 const BUILD = '# swarm: build '
-/**
- * The upload has no `.git`, and the project's version does not matter for finding its dependencies. The variables would
- * give every package that version, so this call puts the project's metadata alone into uv's cache.
- */
-const ANY_VERSION = `SETUPTOOLS_SCM_PRETEND_VERSION=0 PBR_VERSION=0 ${UV} pip compile --quiet --python "$0" --no-deps --no-sources project.txt > /dev/null || exit 1\n`
+/** The variables would give every package that version, so this call puts the project's metadata alone into uv's cache. */
+const CACHE_METADATA = `${ANY_VERSION} ${UV} pip compile --quiet --python "$0" --no-deps --no-sources project.txt > /dev/null || exit 1\n`
+/** Takes the place of uv's output, which may blame a URL that only the project names. */
+const SPLIT_FIRST = 'error: the packages cannot be resolved together with the project'
 const FAILED = /Failed to (?:download and )?build `([\w.-]+)==/
 const NAMES_URL = /conflicting URLs|URL dependenc|Failed to (?:download|resolve)[^`]*`[\w.-]+ @ (?!file:)/
 
@@ -89,6 +89,10 @@ export class SourceBuilder {
   #built = ''
   #overridesUrls = false
   #lacksVersion = false
+  #hasTriedSplit = false
+  /** Replace what packages ask of their dependencies. */
+  readonly #overrides: string[] = []
+  #isOverlay = false
 
   constructor(sandbox: BuildSandbox) {
     this.#sandbox = sandbox
@@ -110,7 +114,7 @@ export class SourceBuilder {
       const script = resolveSources(`${flags} --overrides overrides.txt${limits}`, withoutRay)
       let end = await this.#run(
         'resolving the source packages',
-        `${this.#lacksVersion ? ANY_VERSION : ''}${script}`,
+        `${this.#lacksVersion && this.#project !== undefined ? CACHE_METADATA : ''}${script}`,
         this.#withSupplied(files)
       )
       if (end.code === 0) {
@@ -119,8 +123,59 @@ export class SourceBuilder {
         if (lines.length > 0) end = await this.#install(lines, '--python "$0" --target trial', 'trial')
         if (end.code === 0) return { result: this.#packages.flatMap(entryOf) }
       }
-      if (round >= MAX_FAILED_BUILDS || !this.#avoid(end.output)) return end
+      if (round >= MAX_FAILED_BUILDS || !this.#avoid(end.output)) return this.#maySplit ? { output: SPLIT_FIRST } : end
     }
+  }
+
+  /** Lets `resolve` see only the supplied packages that the user has added. The others stay the source of their names. */
+  async forOverlay<T>(resolve: () => Promise<T>): Promise<T> {
+    this.#isOverlay = true
+    try {
+      return await resolve()
+    } finally {
+      this.#isOverlay = false
+    }
+  }
+
+  /**
+   * After a failed resolution, takes the project out of the next ones, and returns its dependencies. As lines of their
+   * own, one that cannot be had does not cost the others. `hasUrl` is left only on those that did not come with the job.
+   * @returns undefined if there is nothing to try. Empty if the project stays as it is.
+   * @throws LayerError if the job needs the project, and that needs another Python
+   */
+  async splitProject(): Promise<Dependency[] | undefined> {
+    const project = this.#project
+    if (project === undefined || !this.#maySplit) return undefined
+    this.#hasTriedSplit = true
+    const script = metadataScript(this.#sandbox.workDir, project.extras ?? [])
+    const { code, output } = await this.#run("reading the project's dependencies", script, {})
+    if (code !== 0) return []
+    const { name, dependencies, unmetPython } = metadataIn(output)
+    const others = this.#supplied.filter((each) => each !== project)
+    const found = dependencies.map((each) => ({
+      ...each,
+      hasUrl: each.hasUrl && !others.some((other) => other.name === each.name)
+    }))
+    // Only uv can tell whether a package without a name is the one of a URL.
+    if (found.some(({ hasUrl }) => hasUrl) && others.some((each) => each.name === undefined)) return []
+    if (unmetPython !== undefined) {
+      const [fitting] = unmetPython.fitting
+      const problem = `the project requires Python ${unmetPython.range}`
+      if (project.isNeeded === true && fitting !== undefined) throw failure(`${problem}: use --python ${fitting}`, '')
+      this.changes.push(`another Python, although ${problem}`)
+    }
+    this.#supplied = others
+    this.#overrides.push(excluding(name))
+    return found
+  }
+
+  get #project(): Supplied | undefined {
+    return this.#supplied.find(({ kind }) => kind === 'project')
+  }
+
+  get #maySplit(): boolean {
+    const { isDetected, isNeeded } = this.#project ?? { isNeeded: true }
+    return !this.#hasTriedSplit && (isDetected === true || isNeeded !== true)
   }
 
   /** The text for the other members. @param lock the final entries of the last resolution */
@@ -169,6 +224,7 @@ export class SourceBuilder {
     if (NAMES_URL.test(output)) {
       // An override drops the extras that other packages ask for, so it is the second choice.
       if (!this.#overridesUrls) return (this.#overridesUrls = true)
+      if (this.#maySplit) return false
       if (this.#supplied.some(({ isNeeded }) => isNeeded))
         throw failure(`a package depends on a URL, which providers do not fetch: add --with 'NAME @ URL'`, output)
     }
@@ -191,13 +247,14 @@ export class SourceBuilder {
       /unable to detect version|Versioning for this project/.test(output)
     )
       return (this.#lacksVersion = true)
-    const optional = [...blamed, ...projects].find(({ isNeeded }) => isNeeded !== true)
-    if (optional !== undefined) this.#skip(optional, output)
-    else if (!output.includes('No solution found') || blamed.length > 0) {
-      if (/^\s*(error|cause): Failed to fetch/m.test(output)) checkReached(output)
-      throw failure(`${blamed[0]?.name ?? 'a source package'} cannot be installed`, output)
-    }
-    return optional !== undefined
+    const isUnsolvable = output.includes('No solution found')
+    // Where there is no solution, uv names the reasons, and the project need not be one.
+    const optional = [...blamed, ...(isUnsolvable ? [] : projects)].find(({ isNeeded }) => isNeeded !== true)
+    if (optional === undefined && /^\s*(error|cause): Failed to fetch/m.test(output)) checkReached(output)
+    if (this.#maySplit || (isUnsolvable && blamed.length === 0)) return false
+    if (optional === undefined) throw failure(`${blamed[0]?.name ?? 'a source package'} cannot be installed`, output)
+    this.#skip(optional, output)
+    return true
   }
 
   #skip(supplied: Supplied, output: string): void {
@@ -237,17 +294,23 @@ exec "$0" -I -c '${PYLOCK_TO_JSON}'`
         return `${flag}${each.name}${extras} @ ${this.#urlOf(each)}${marker}`
       return `${flag}${this.#urlOf(each)}${extras}${marker}`
     }
-    const named = this.#supplied.filter(({ name }) => name !== undefined)
+    const supplied = this.#supplied.map((each) =>
+      this.#isOverlay && each.isDetected === true ? { ...each, isConstraint: true } : each
+    )
+    const named = supplied.filter(({ name }) => name !== undefined)
     const constraints = [
       ...named.flatMap((each) => (each.isConstraint ? lineOf(each, true) : [])),
       ...this.#skipped.map((name) => `${name}<0`)
     ]
     const added = {
-      'requirements.txt': this.#supplied.flatMap((each) => (each.isConstraint ? [] : lineOf(each))),
+      'requirements.txt': supplied.flatMap((each) => (each.isConstraint ? [] : lineOf(each))),
       'project.txt': this.#supplied.flatMap((each) => (each.kind === 'project' ? lineOf(each) : [])),
       'constraints.txt': constraints,
       'own-constraints.txt': constraints,
-      'overrides.txt': this.#overridesUrls ? named.flatMap((each) => (each.kind === 'sent' ? lineOf(each) : [])) : []
+      'overrides.txt': [
+        ...this.#overrides,
+        ...named.flatMap((each) => (this.#overridesUrls && each.kind === 'sent' ? lineOf(each) : []))
+      ]
     }
     const joined = Object.entries(added).map(([name, lines]) => [name, [files[name] ?? '', ...lines].join('\n')])
     return { ...files, ...Object.fromEntries(joined) }

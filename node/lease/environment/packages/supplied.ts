@@ -26,7 +26,9 @@ export const Supplied = z.object({
   /** It is installed only if another line or package asks for it. */
   isConstraint: z.boolean().optional(),
   /** The job fails without it. Others are skipped if they cannot be built. */
-  isNeeded: z.boolean().optional()
+  isNeeded: z.boolean().optional(),
+  /** It was found in the project's files. One that the user has named is installed as written, with all it depends on. */
+  isDetected: z.boolean().optional()
 })
 export type Supplied = z.infer<typeof Supplied>
 

@@ -44,7 +44,7 @@ async function resolve(t: ExecutionContext, lines: string, wheels = WHEELS) {
   }
   const text = withWish('', `${termsLine({ needed: ['app', 'dep'] })}\n${lines}`)
   return await resolveWish(
-    { ask, findSource: () => undefined, installed: BASE },
+    { ask, askAlone: ask, findSource: () => undefined, installed: BASE },
     parseRequirements(text),
     wishIn(text)!
   )

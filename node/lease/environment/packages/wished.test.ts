@@ -16,7 +16,7 @@ async function resolve(text: string, problems: Record<string, string> = {}, pip:
     if (output !== undefined) return { output: `error: No solution found\n  cause: Because ${output}, ${NONE}` }
     return { result: lines.map(({ name }) => ({ name, version: '9.0', marker: '', hashes: [A] })) }
   }
-  const host = { ask, findSource: sourceFinder(pip), installed: new Map([['ray', '2.60.0']]) }
+  const host = { ask, askAlone: ask, findSource: sourceFinder(pip), installed: new Map([['ray', '2.60.0']]) }
   const found = await resolveWish(host, parseRequirements(text), wishIn(text)!)
   return { ...found, texts: found.requirements.map((each) => each.text) }
 }

@@ -4,9 +4,12 @@
  * requirements exclude each other.
  */
 import { LayerError, LayerErrorCode } from '../errors.ts'
+import { type Line, overlayQuery, replacedLines, withOverlay } from './overlay.ts'
 import { type FindSource, type PinnedRequirement, PINNING_PROJECT } from './own-source.ts'
 import { nameIn } from './pip-problem.ts'
+import type { Dependency } from './project-metadata.ts'
 import { type LockEntry, normalName, parseRequirements, type Requirement } from './requirements.ts'
+import type { SourceBuilder } from './source-builder.ts'
 import { reasonOf, type UvEnd } from './uv.ts'
 import { rayConflict } from './uv-resolve.ts'
 import { rangeIn, satisfies } from './version-ranges.ts'
@@ -17,13 +20,10 @@ const MAX_ROUNDS = 20
 
 const NO_SOURCE =
   'the project takes it from a package index or link that this provider does not use, and a package of the same name from elsewhere is not a substitute'
+const FROM_URL = 'the project takes it from a URL, which providers do not fetch'
+/** Another list of packages would run the job without the project's ranges. */
+const FIX_PROJECT = 'Correct its requirement, or use a provider whose index has the package'
 const ASKED = new RegExp(`(?:you require|${PINNING_PROJECT} depends on) ([^,;]+)`, 'g')
-
-/** A requirement, and what may be done with it. */
-interface Line extends PinnedRequirement {
-  /** `named`: by the user. `exact`: only this file or build. `open`: any version of its source. */
-  kind: 'named' | 'exact' | 'open'
-}
 
 /** What was found, and what differs from the project, for people. */
 export interface FoundWish {
@@ -36,11 +36,14 @@ export interface FoundWish {
 /** What a provider has. */
 export interface WishHost {
   ask: (requirements: readonly PinnedRequirement[]) => Promise<UvEnd<LockEntry[]>>
+  /** The same without Ray. */
+  askAlone: WishHost['ask']
   findSource: FindSource
   /** The versions of the managed environment. */
   installed: ReadonlyMap<string, string>
   /** Whether `ask` adds the supplied packages. */
   builds?: boolean
+  builder?: Pick<SourceBuilder, 'splitProject' | 'forOverlay'> | undefined
 }
 
 /**
@@ -51,11 +54,20 @@ export async function resolveWish(host: WishHost, all: readonly Requirement[], w
   const findSource: FindSource = (source) => (host.builds && source.isFetched ? {} : host.findSource(source))
   const search = new WishSearch(linesOf(all, wish, findSource), wish, host.installed)
   for (const line of search.lines.filter(({ hashes }) => hashes.includes(NO_FILE))) search.giveUp(line, NO_SOURCE)
+  const { added = [] } = wish
+  if (added.length > 0) {
+    const ask = async (): Promise<UvEnd<LockEntry[]>> => await host.askAlone(overlayQuery(search.lines, added))
+    const overlay = await (host.builder?.forOverlay(ask) ?? ask())
+    // A failure comes again with all lines, and is explained there.
+    if ('result' in overlay) search.layOver(overlay.result)
+  }
   for (let round = 0; ; round++) {
     const { lines } = search
     const end = !host.builds && lines.every(({ isConstraint }) => isConstraint) ? { result: [] } : await host.ask(lines)
     if ('output' in end) {
-      if (round >= MAX_ROUNDS || !search.yieldTo(end.output))
+      const dependencies = await host.builder?.splitProject()
+      if (dependencies !== undefined) search.add(dependencies)
+      else if (round >= MAX_ROUNDS || !search.yieldTo(end.output))
         throw new LayerError(LayerErrorCode.clash, rayConflict(end.output, host.installed) ?? reasonOf(end.output))
     } else if (!search.dropOtherFiles(end.result))
       return { lock: end.result, requirements: lines, changes: search.changes(end.result) }
@@ -92,12 +104,29 @@ class WishSearch {
     this.#barred = new Set(wish.absent)
   }
 
+  /** Adds the project's own dependencies. They come last, and so yield to the lines of a file. */
+  add(dependencies: readonly Dependency[]): void {
+    for (const { name, line, hasUrl } of dependencies) {
+      const isListed = this.lines.some((each) => each.name === name && each.isConstraint !== true)
+      const lines = parseRequirements(line).map((each): Line => ({ ...each, kind: 'open' }))
+      if (!hasUrl || isListed) this.lines.push(...lines)
+      else for (const each of lines) this.giveUp({ ...each, isBound: true }, FROM_URL, `Add --with '${name} @ URL'`)
+    }
+  }
+
+  /** Takes the versions that the added packages have got. */
+  layOver(overlay: readonly LockEntry[]): void {
+    const { added = [] } = this.#wish
+    for (const { name, text } of replacedLines(this.lines, added, overlay)) this.#changed.set(name, text)
+    this.lines = withOverlay(this.lines, added, overlay, this.#installed)
+  }
+
   /** Leaves a package out. @throws LayerError if the program needs it */
-  giveUp({ name, text, isBound, isConstraint }: Line, why: string): void {
+  giveUp({ name, text, isBound, isConstraint }: Line, why: string, advice = FIX_PROJECT): void {
     if (this.#isNeeded(name))
       throw new LayerError(
         LayerErrorCode.missing,
-        `the program needs ${name}, which cannot be installed: ${why}. List the packages to install with --requirements FILE`
+        `the program needs ${name}, which cannot be installed: ${why}. ${advice}`
       )
     if (!this.#changed.has(name)) this.#changed.set(name, text)
     this.lines = this.lines.filter((each) => each.name !== name || each.kind === 'named')

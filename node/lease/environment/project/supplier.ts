@@ -11,7 +11,15 @@ import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
 import { selectEntries } from '../../../files/archive/select.ts'
 import { SENT_FOLDER, type Supplied } from '../packages/supplied.ts'
 import { rangeIn } from '../packages/version-ranges.ts'
-import { type Declared, hashesIn, isVendor, type Origin, type ProjectFile, pytorchOptions } from './declared.ts'
+import {
+  type Declared,
+  extrasAndMarker,
+  hashesIn,
+  isVendor,
+  type Origin,
+  type ProjectFile,
+  pytorchOptions
+} from './declared.ts'
 import { checkHash, download, expanded, openServer, safeReason, withLogin } from './fetch/downloads.ts'
 import { checkOut } from './fetch/git-source.ts'
 import { PrivateIndexes } from './private-indexes.ts'
@@ -63,7 +71,9 @@ class Supplier {
     for (const each of packages) {
       const { pinned } = each.indexes ?? {}
       if (pinned === undefined || isVendor(pinned) || each.problem !== undefined || each.name === 'ray') continue
-      Object.assign(each, await indexes.fetchPinned(each, pinned).catch((error: unknown) => this.#noteIndex(error)))
+      const asked = { ...each, line: withAllRanges(each, packages) }
+      const fetched = await indexes.fetchPinned(asked, pinned).catch((error: unknown) => this.#noteIndex(error))
+      Object.assign(each, fetched, { line: each.line })
     }
     if (indexes.searched.length > 0) await this.#search(indexes)
     return this.#file
@@ -117,6 +127,7 @@ class Supplier {
     const { extras = [], marker } = origin
     const range = origin.isLink ? same.flatMap(({ line }) => rangeIn(line) || []).join() : undefined
     declared.supplied = { ...place, name: isGuess ? undefined : name, extras, marker, range, isConstraint: isMention }
+    if (declared.isRequested !== true) declared.supplied.isDetected = true
     declared.sentFrom = sentFrom
     if (place.kind === 'choice') return
     refuseBuildSources(here)
@@ -230,6 +241,17 @@ class Supplier {
     const { entries } = await selectEntries(folder, { maxEntries: ARCHIVE_LIMITS.maxEntries, without })
     return entries.flatMap(({ path, type }) => (type === 'folder' ? [] : path))
   }
+}
+
+/** Several files can limit one package, and only one version of it is sent. A pin wins. */
+function withAllRanges({ name, line }: Declared, all: readonly Declared[]): string {
+  const isPin = (text: string): boolean => /^==[^,*]+$/.test(rangeIn(text))
+  const { marker } = extrasAndMarker(line)
+  const lines = all.flatMap((each) => (each.name === name && each.line !== '' ? each.line : []))
+  const same = lines.filter((each) => [undefined, marker].includes(extrasAndMarker(each).marker))
+  if (same.length < 2 || isPin(line)) return line
+  const ranges = same.filter(isPin).length > 0 ? same.filter(isPin).slice(0, 1) : same
+  return `${name}${ranges.flatMap((each) => rangeIn(each) || []).join()}${marker === undefined ? '' : ` ; ${marker}`}`
 }
 
 /** A fetched package must not have the user's variables or files sent anywhere. */

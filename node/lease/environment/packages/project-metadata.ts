@@ -1,0 +1,57 @@
+/** The dependencies that a project's build reports, as for `setup.py`. uv only resolves them, and pip can also list them. */
+import * as z from 'zod'
+import { LOCKED_PYTHONS } from '../python-lock.ts'
+import { PIP, quoted } from './pip.ts'
+import { readFormat } from './pylock.ts'
+import { normalName } from './requirements.ts'
+
+/** The upload has no `.git`, and the project's version does not matter for finding its dependencies. */
+export const ANY_VERSION = 'SETUPTOOLS_SCM_PRETEND_VERSION=0 PBR_VERSION=0'
+
+/** Evaluates the markers for this host, and replaces extras that name the project itself. */
+const READ_REPORT = `import json, platform, sys
+from packaging.requirements import Requirement
+from packaging.specifiers import SpecifierSet
+from packaging.utils import canonicalize_name
+minors, *asked = sys.argv[1:]
+with open("project.json") as file: metadata = json.load(file)["install"][0]["metadata"]
+extras, found = ["", *asked], {}
+for extra in extras:
+    for each in map(Requirement, metadata.get("requires_dist", [])):
+        if each.marker and not each.marker.evaluate({"extra": extra}): continue
+        if canonicalize_name(each.name) == canonicalize_name(metadata["name"]):
+            extras.extend(each.extras.difference(extras))
+            continue
+        has_url, each.url, each.marker = bool(each.url), None, None
+        found[str(each)] = {"name": each.name, "line": str(each), "hasUrl": has_url}
+accepted = SpecifierSet(metadata.get("requires_python", ""))
+unmet = {"range": str(accepted), "fitting": [each for each in minors.split() if f"{each}.99" in accepted]}
+python = {} if platform.python_version() in accepted else {"unmetPython": unmet}
+print(json.dumps({"name": metadata["name"], "dependencies": list(found.values()), **python}))`
+
+const Name = z.string().transform(normalName)
+/** `line` is without its URL and marker. */
+const Dependency = z.object({ name: Name, line: z.string(), hasUrl: z.boolean() })
+export type Dependency = z.infer<typeof Dependency>
+
+const ProjectMetadata = z.object({
+  name: Name,
+  dependencies: z.array(Dependency),
+  /** Set if the project excludes this Python. `fitting` has the minor versions that would do. */
+  unmetPython: z.object({ range: z.string(), fitting: z.array(z.string()) }).optional()
+})
+export type ProjectMetadata = z.infer<typeof ProjectMetadata>
+
+/** Runs the project's code, so it is for the job's own sandbox. */
+export function metadataScript(dir: string, extras: readonly string[]): string {
+  const flags = '--quiet --dry-run --no-deps --use-pep517 --ignore-installed --ignore-requires-python'
+  const words = [LOCKED_PYTHONS.join(' '), ...extras].map(quoted).join(' ')
+  return `${ANY_VERSION} ${PIP} install ${flags} --report project.json ${quoted(dir)} &&
+exec "$0" -I -c '${READ_REPORT}' ${words}`
+}
+
+/** @throws LayerError failed */
+export function metadataIn(output: string): ProjectMetadata {
+  const json = output.split('\n').findLast((line) => line.startsWith('{')) ?? ''
+  return readFormat(ProjectMetadata, json, "the project's metadata")
+}
