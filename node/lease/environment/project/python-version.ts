@@ -76,6 +76,20 @@ export async function projectPython(dir: string): Promise<ProjectPython> {
   return python === undefined || allowed.length === LOCKED_PYTHONS.length ? found : { ...found, python, others }
 }
 
+/** The ranges in the nearest folder that names any. Those above it may belong to another project. */
+export async function declaredPythons(dir: string): Promise<Array<{ from: string; range: string }>> {
+  for (const folder of projectFolders(dir)) {
+    const declared = []
+    for (const [name, rangeIn] of SOURCES) {
+      const path = join(folder, name)
+      const range = /python|^[\s<>=~]*\d/m.test(textOf(path)) ? await rangeIn(path).catch(() => undefined) : undefined
+      if (range) declared.push({ from: relative(dir, path), range })
+    }
+    if (declared.length > 0) return declared
+  }
+  return []
+}
+
 /** What the inline metadata of a script asks for. */
 export function scriptPython(from: string, range: string): ProjectPython {
   const [python, ...others] = LOCKED_PYTHONS.filter((minor) => acceptsPython(range, minor))
