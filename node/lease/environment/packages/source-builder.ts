@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url'
 import * as z from 'zod'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { quoted } from './pip.ts'
-import { ANY_VERSION, type Dependency, metadataIn, metadataScript } from './project-metadata.ts'
+import { ANY_VERSION, type Dependency, metadataIn, metadataScript } from './wish/project-metadata.ts'
 import { PYLOCK_TO_JSON, readFormat } from './pylock.ts'
 import { formatLock, type LockEntry, normalName } from './requirements.ts'
 import { SENT_FOLDER, type Supplied } from './supplied.ts'
@@ -346,6 +346,7 @@ exec "$0" -I -c '${PYLOCK_TO_JSON}'`
 export UV_NO_CONFIG=1 UV_PYTHON_DOWNLOADS=never UV_CACHE_DIR="$BUILD/cache" UV_LINK_MODE=copy UV_NO_WRAP=1 NO_COLOR=1
 export TMPDIR="$BUILD/tmp"
 unset PYTHONPATH FORCE_COLOR
+rm -f preferred.toml
 [ -d sent ] || [ ! -d ${sent} ] || cp -RP ${sent} sent || exit 1
 while [ $# -gt 0 ]; do printf '%s\\n' "$2" > "$1"; shift 2; done`
     return await run(doing, `${start}\n${script}`, Object.entries(files).flat())

@@ -4,10 +4,10 @@
  * requirements exclude each other.
  */
 import { LayerError, LayerErrorCode } from '../errors.ts'
-import { type Line, overlayQuery, replacedLines, withOverlay } from './overlay.ts'
+import { type Line, overlayQuery, replacedLines, withOverlay } from './wish/overlay.ts'
 import { type FindSource, type PinnedRequirement, PINNING_PROJECT } from './own-source.ts'
 import { nameIn } from './pip-problem.ts'
-import type { Dependency } from './project-metadata.ts'
+import type { Dependency } from './wish/project-metadata.ts'
 import { type LockEntry, normalName, parseRequirements, type Requirement } from './requirements.ts'
 import type { SourceBuilder } from './source-builder.ts'
 import { reasonOf, type UvEnd } from './uv.ts'

@@ -4,7 +4,6 @@ import { dirname, join, relative } from 'node:path'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { LOCKED_PYTHONS } from '../python-lock.ts'
 import { acceptsPython, pythonWithin } from './machines.ts'
-import { pythonInSetupCfg, pythonInSetupPy } from './setup-python.ts'
 
 /** The files that name a version, the one that counts first, each with a reader for its range. */
 const SOURCES: ReadonlyArray<readonly [name: string, rangeIn: (path: string) => Promise<string | undefined>]> = [
@@ -100,4 +99,24 @@ export function scriptPython(from: string, range: string): ProjectPython {
 function whyUnmet(range: string | undefined): string {
   const have = `${LOCKED_PYTHONS[0]} to ${LOCKED_PYTHONS.at(-1)}`
   return `it asks for Python ${range}, and providers run ${have}; use --image for another version`
+}
+
+function pythonInSetupCfg(text: string): string | undefined {
+  const options = /^\[options\][^\n]*$((?:\n(?!\[).*\r?)*)/m.exec(text)?.[1] ?? ''
+  return /^python[_-]requires\s*[=:]\s*([<>=!~][^#;\r\n]*)/m.exec(options)?.[1]?.trim()
+}
+
+/** Knows a string, and a constant that holds one. A range that the script computes is checked by the provider. */
+function pythonInSetupPy(text: string): string | undefined {
+  const code = text.replaceAll(/(^|\s)#.*$/gm, '')
+  const [value] = valuesOf('python_requires', code).filter((each) => each !== 'python_requires')
+  const [literal, other] = value !== undefined && /^\w+$/.test(value) ? valuesOf(value, code) : [value]
+  return other === undefined ? /^["']\s*([<>=!~][^{%]*)["']$/.exec(literal ?? '')?.[1]?.trim() : undefined
+}
+
+/** The strings and names that are given to a variable, a keyword argument or a key. */
+function valuesOf(name: string, code: string): string[] {
+  const target = `\\b${name}(?:["']\\s*:|(?:["']\\]|\\s*:\\s*str)?\\s*=)`
+  const pattern = new RegExp(`${target}\\s*\\(?\\s*("[^"\\n]*"|'[^'\\n]*'|\\w+)[ \\t]*(?:[,)}]|$)`, 'gm')
+  return [...code.matchAll(pattern)].map(([, value = '']) => value)
 }

@@ -2,8 +2,8 @@
  * Lays added packages over a lock, as `uv run --with` does. They are resolved alone, with the locked versions as
  * preferences, and what they get replaces the lock's version, whatever other locked packages ask for.
  */
-import type { PinnedRequirement } from './own-source.ts'
-import { type LockEntry, parseRequirements } from './requirements.ts'
+import type { PinnedRequirement } from '../own-source.ts'
+import { type LockEntry, parseRequirements } from '../requirements.ts'
 
 /** A requirement, and what may be done with it. */
 export interface Line extends PinnedRequirement {

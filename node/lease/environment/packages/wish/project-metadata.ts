@@ -1,9 +1,9 @@
 /** The dependencies that a project's build reports, as for `setup.py`. uv only resolves them, and pip can also list them. */
 import * as z from 'zod'
-import { LOCKED_PYTHONS } from '../python-lock.ts'
-import { PIP, quoted } from './pip.ts'
-import { readFormat } from './pylock.ts'
-import { normalName } from './requirements.ts'
+import { LOCKED_PYTHONS } from '../../python-lock.ts'
+import { PIP, quoted } from '../pip.ts'
+import { readFormat } from '../pylock.ts'
+import { normalName } from '../requirements.ts'
 
 /** The upload has no `.git`, and the project's version does not matter for finding its dependencies. */
 export const ANY_VERSION = 'SETUPTOOLS_SCM_PRETEND_VERSION=0 PBR_VERSION=0'
