@@ -1,11 +1,12 @@
-/** Carries the variables that name a user's git settings and model hub from a command to the node, which may have other ones. */
+/** Carries the variables that name a user's git settings, model hub and Python environment from a command to the node, which may have other ones. */
 import { AsyncLocalStorage } from 'node:async_hooks'
 
 /** Its value is encoded like a query string. */
 export const CALLER_HEADER = 'swarm-caller-env'
 
+const OF_PYTHON = ['VIRTUAL_ENV', 'CONDA_PREFIX', 'CONDA_DEFAULT_ENV']
 /** The Python client has the same list, except for SUDO_HOME, which only a confined node needs. */
-const NAMES = ['HOME', 'XDG_CONFIG_HOME', 'GIT_CONFIG_GLOBAL', 'SUDO_UID', 'SUDO_HOME', 'HF_ENDPOINT']
+const NAMES = ['HOME', 'XDG_CONFIG_HOME', 'GIT_CONFIG_GLOBAL', 'SUDO_UID', 'SUDO_HOME', 'HF_ENDPOINT', ...OF_PYTHON]
 
 const caller = new AsyncLocalStorage<URLSearchParams | undefined>()
 
@@ -27,9 +28,16 @@ export function callerEnv(): NodeJS.ProcessEnv {
   return Object.fromEntries(NAMES.map((name) => [name, sent ? (sent.get(name) ?? undefined) : process.env[name]]))
 }
 
-/** The node's variables with the caller's model hub. The node's own token is not for another hub. */
+/** The node's variables with the caller's Python environment. The one that was active when the node started is not hers. */
+export function withCallerPython(own = process.env): NodeJS.ProcessEnv {
+  const kept = Object.entries(own).filter(([name]) => !OF_PYTHON.includes(name))
+  const sent = [...(caller.getStore() ?? [])].filter(([name]) => OF_PYTHON.includes(name))
+  return Object.fromEntries([...kept, ...sent])
+}
+
+/** The same with the caller's model hub too. The node's own token is not for another hub. */
 export function requestEnv(own = process.env): NodeJS.ProcessEnv {
   const hub = callerEnv()['HF_ENDPOINT']?.trim()
-  if (!hub || hub === own['HF_ENDPOINT']?.trim()) return own
-  return { ...own, HF_ENDPOINT: hub, HF_HUB_DISABLE_IMPLICIT_TOKEN: '1' }
+  if (!hub || hub === own['HF_ENDPOINT']?.trim()) return withCallerPython(own)
+  return { ...withCallerPython(own), HF_ENDPOINT: hub, HF_HUB_DISABLE_IMPLICIT_TOKEN: '1' }
 }

@@ -44,8 +44,10 @@ export interface JobFields {
   image?: string | undefined
   /** Debian 12 packages to install, like ffmpeg,git (default: none) */
   apt?: string | undefined
-  /** file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock file, requirements.txt, … in the working directory) */
+  /** file that lists the packages to install in addition to Ray and numpy; local takes those of your virtualenv or conda environment, and none installs nothing (default: the lock file, requirements.txt, … in the working directory) */
   requirements?: string | Array<string> | undefined
+  /** take no packages or versions from your virtualenv or conda environment */
+  ignoreLocal?: boolean | undefined
   /** package to install in addition to the project's, like tqdm or numpy==2.1.0 */
   with?: string | Array<string> | undefined
   /** extra of pyproject.toml to install (default: the smallest one that covers the imports) */

@@ -1,7 +1,7 @@
 /** The job fields that agents may set. */
 import { existsSync, realpathSync } from 'node:fs'
 import { isAbsolute, resolve } from 'node:path'
-import { image as imageKind, isNone } from '../../jobs/fields/kinds.ts'
+import { image as imageKind, isLocal, isNone } from '../../jobs/fields/kinds.ts'
 import { type JobFile, reworded } from '../../jobs/fields/parts.ts'
 import { fileShape, jobSchema } from '../../jobs/fields/schema.ts'
 import { UsageError } from '../command/errors.ts'
@@ -38,7 +38,7 @@ export const FieldShape = {
       minNodes: 'keep running after losing providers, as long as this many remain. The program is never restarted',
       image: "container image from a registry, like python:3.12 (default: the provider's own system)",
       requirements:
-        "a .txt file in folder that lists the packages to install, a list of such files, or none (default: the project's)"
+        "a .txt file in folder that lists the packages to install, a list of such files, local for the user's virtualenv, or none (default: the project's)"
     })
   )
 }
@@ -52,7 +52,7 @@ export function refuseLocalAccess({ image, with: added = [], requirements }: Job
     throw new UsageError('image: agents cannot build or upload local images', 'name an image in a registry')
   if ([added].flat().some((line) => LOCAL_PACKAGE.test(line)))
     throw new UsageError('with: agents can add only packages from an index', 'name one, like numpy==2.1.0')
-  if (requirements === undefined || isNone(requirements, folder)) return
+  if (requirements === undefined || isNone(requirements, folder) || isLocal(requirements, folder)) return
   for (const file of [requirements].flat()) {
     const path = resolve(folder, file)
     const real = existsSync(path) ? realpathSync(path) : ''

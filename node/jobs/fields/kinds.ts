@@ -2,7 +2,7 @@
  * The kinds of values that fields of jobs have: what a person writes, and what the node gets. Every command loads them with the
  * table of fields for its flags, so they do without zod: `schema.ts` makes schemas from their forms.
  */
-import { existsSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { DATASET_PATTERN } from '../../../protocol/messages/shape.ts'
 import { absoluteTarget, TARGETS } from '../../core/notify/target.ts'
@@ -267,7 +267,7 @@ export const folderOrNone = other(PATH, 'DIR', TEXT, (written: string, at) =>
 )
 export const requirements: OneOrSeveral<never> = {
   ...other(`${PATH}, or a list of them`, 'FILE', { type: 'list', of: TEXT, least: 1 }, (written: Several, at) => {
-    const place = (one: string): string => (isNone(one, at) ? one : inFolder(one, at))
+    const place = (one: string): string => (isNone(one, at) || isLocal(one, at) ? one : inFolder(one, at))
     return typeof written === 'string' ? place(written) : written.map(place)
   }),
   add: oneOrSeveral
@@ -305,6 +305,12 @@ export const apt: Kind<string, string> = {
 /** Whether nothing is to be installed. A file of this name is taken all the same. */
 export function isNone(written: Several, at = '.'): boolean {
   return [written].flat().every((one) => one === 'none' && !existsSync(resolve(at, one)))
+}
+
+/** Whether the local environment is to be installed. A file of this name is taken all the same, but no directory. */
+export function isLocal(written: Several, at = '.'): boolean {
+  const isFile = statSync(resolve(at, 'local'), { throwIfNoEntry: false })?.isFile() === true
+  return !isFile && [written].flat().includes('local')
 }
 
 type Named = Readonly<Record<string, string | null>>

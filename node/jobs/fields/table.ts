@@ -159,9 +159,13 @@ export const PROGRAM_FIELDS = {
   }),
   requirements: field(
     kinds.requirements,
-    'file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock file, requirements.txt, … in the working directory)',
+    'file that lists the packages to install in addition to Ray and numpy; local takes those of your virtualenv or conda environment, and none installs nothing (default: the lock file, requirements.txt, … in the working directory)',
     { topic: 'environment', page: '../guides/environments.md' }
   ),
+  ignoreLocal: field(yes, 'take no packages or versions from your virtualenv or conda environment', {
+    topic: 'environment',
+    page: '../guides/environments.md#your-local-environment'
+  }),
   with: field(kinds.packages, "package to install in addition to the project's, like tqdm or numpy==2.1.0", {
     topic: 'environment',
     page: '../guides/environments.md#add-a-package'

@@ -45,6 +45,7 @@ export async function openNotebook(invocation: Invocation<NotebookFlags>): Promi
     const includes = requirementsFiles({ requirements, packages }).map((path) => `-r ${path}\n`)
     writeFileSync(file, `${JUPYTERLAB}\n${includes.join('')}`)
     const { idle: _, browser, detach, ...run } = flags
+    const jupyter = packages?.local === 'all' ? { with: [flags.with ?? [], JUPYTERLAB].flat() } : { requirements: file }
     return await submitAndFollow(
       {
         ...invocation,
@@ -52,7 +53,7 @@ export async function openNotebook(invocation: Invocation<NotebookFlags>): Promi
         flags: {
           ...{ name: 'notebook', memory: MEMORY, ...run, minNodes: '1' },
           // An image brings its own JupyterLab.
-          ...(flags.image === undefined ? { requirements: file } : {})
+          ...(flags.image === undefined ? jupyter : {})
         },
         args: [flags.image === undefined ? 'python' : 'python3', '-m', 'swarm._notebook']
       },

@@ -14,6 +14,7 @@ import { requirementsFiles } from '../../submit/job/extras.ts'
 import { JobFileSchema } from '../../submit/job-schema.ts'
 import { readSubmission, type RunFlags, type Submission } from '../../submit/job/submission.ts'
 import { ifGiven } from '../../submit/job/values.ts'
+import { isLocal } from '../../../jobs/fields/kinds.ts'
 import { given } from '../../../core/given.ts'
 import type { FieldPath } from '../../../core/text/schema-fields.ts'
 import { withOwnRule } from '../../submit/job/own-rule.ts'
@@ -99,7 +100,7 @@ export function readTuning({ section, job, typed, file, at, env }: TuningFile, m
   }
   const read = readSubmission(flags, parts.command, env, false, { label: parts.label })
   // The node gets no project for this job, only the path of a file.
-  if (requirementsFiles(read).length > 1)
+  if (requirementsFiles(read).length > 1 || isLocal(flags.requirements ?? []))
     throw new UsageError(
       `${label('job', 'requirements')}: this takes one file`,
       'include the others in it with -r FILE'

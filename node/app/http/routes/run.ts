@@ -1,6 +1,6 @@
 /** Routes that run what people describe with the fields of job files. */
 import { Hono } from 'hono'
-import { requestEnv } from '../../../core/caller-env.ts'
+import { requestEnv, withCallerPython } from '../../../core/caller-env.ts'
 import type { ApiContext } from '../context.ts'
 import { beginWorkload, submitDescribed } from '../left-out.ts'
 import { MapSubmitSchema } from '../../schema/maps.ts'
@@ -33,7 +33,7 @@ export function runRoutes({ node, modelHub, maps, studies, services }: ApiContex
     .post('/service', accept('json', RunServiceSchema), async (c) => {
       const { requestedService } = await import('../../engines/service/describe.ts')
       // The setting takes precedence over the caller's hub.
-      const env = modelHub === undefined ? requestEnv() : process.env
+      const env = modelHub === undefined ? requestEnv() : withCallerPython()
       const { body, notes, warnings } = await requestedService(c.req.valid('json'), { modelHub }, env)
       return c.json(
         { ...(await beginWorkload(node, services, check(ServiceSubmitSchema, body), notes)), warnings },

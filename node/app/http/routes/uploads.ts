@@ -1,5 +1,6 @@
 /** Routes for folders from a browser, the jobs that run in them, and notebooks. */
 import { Hono } from 'hono'
+import { withCallerPython } from '../../../core/caller-env.ts'
 import * as z from 'zod'
 import { given } from '../../../core/given.ts'
 import type { Uploads } from '../../../files/uploads.ts'
@@ -45,7 +46,7 @@ export function uploadRoutes({ node, uploads }: ApiContext) {
       const { command, flags, ...privacy } = c.req.valid('json')
       const { uploadedJob } = await import('../../submit/requests.ts')
       const make = async (dir: string) =>
-        await uploadedJob(dir, { ...flags, ...given(privacy) }, { command, env: process.env })
+        await uploadedJob(dir, { ...flags, ...given(privacy) }, { command, env: withCallerPython() })
       return c.json(await submit(c.req.valid('param').upload, make, c.req.raw.signal), 201)
     })
     .delete('/uploads/:upload', upload, async (c) => {
@@ -56,7 +57,7 @@ export function uploadRoutes({ node, uploads }: ApiContext) {
       const { gpus, ...privacy } = c.req.valid('json')
       const { notebookIn } = await import('../../submit/notebook.ts')
       const make = async (dir: string) =>
-        await notebookIn(dir, given({ gpus: gpus || undefined, ...privacy }), process.env)
+        await notebookIn(dir, given({ gpus: gpus || undefined, ...privacy }), withCallerPython())
       const id = await uploads.begin()
       try {
         return c.json(await submit(id, make, c.req.raw.signal), 201)

@@ -27,9 +27,9 @@ type CondaFields = Pick<Submission, 'requirements' | 'packages' | 'command' | 'i
 
 /** @throws UsageError if `--requirements` names a conda file that cannot be installed, or `conda run` another environment */
 export async function findConda(job: CondaFields, dir = '', isNotebook = false): Promise<FoundConda | undefined> {
-  const { sets, added, prefersScript, condaName, runner } = (job.packages ?? {}) as PackageChoice
+  const { sets, added, prefersScript, condaName, runner, local } = (job.packages ?? {}) as PackageChoice
   const isRequired = isCondaFile(job.requirements)
-  const readsProject = sets !== undefined || job.packages === undefined
+  const readsProject = local !== 'all' && (sets !== undefined || job.packages === undefined)
   const detects = dir !== '' && readsProject && prefersScript !== true && (job.requirements === undefined || isNotebook)
   const path = isRequired ? job.requirements : detects ? fileFor(dir, runner?.tool) : undefined
   if (path === undefined || job.image !== undefined) return undefined

@@ -5,7 +5,7 @@ import type { JobTimes } from '../../../../protocol/job-spec.ts'
 import { MAX_DATASETS } from '../../../../protocol/messages/shape.ts'
 import { isPlace } from '../../../files/data/address.ts'
 import { isHubAddress, parseHubAddress } from '../../../files/models/address.ts'
-import { isNone, oneOf, plainName } from '../../../jobs/fields/kinds.ts'
+import { isLocal, isNone, oneOf, plainName } from '../../../jobs/fields/kinds.ts'
 import { type FieldFlags, type PartOf } from '../../../jobs/fields/parts.ts'
 import { PHASES } from '../../../jobs/fields/table.ts'
 import { UsageError } from '../../command/errors.ts'
@@ -29,6 +29,8 @@ export interface PackageChoice {
   runner?: ReturnType<typeof runnerOf>
   /** The requirements files after the first. */
   moreFiles?: string[] | undefined
+  /** `all` for `--requirements local`, and `none` for `--ignore-local`. */
+  local?: 'all' | 'none' | undefined
   /** The lines of `--with`. */
   added?: string[] | undefined
   /** Set if a script's inline metadata replaces the project's files, as for `uv run`. */
@@ -49,11 +51,13 @@ const PHASE = oneOf(Object.keys(PHASES) as Array<keyof typeof PHASES>)
 export function readExtras(flags: FieldFlags, label: LabelOf = flagLabel, typed: readonly string[] = []): Extras {
   const [prefersScript, condaName] = [readsScriptMetadata(typed), condaRunName(typed)]
   const isOff = flags.requirements !== undefined && isNone(flags.requirements)
-  const [requirements, ...moreFiles] = isOff ? [] : readRequirements(flags, label('requirements'))
+  const local = readLocal(flags, label)
+  const [requirements, ...moreFiles] = isOff || local === 'all' ? [] : readRequirements(flags, label('requirements'))
   const added = readAdded(flags, label('with'))
   const runner = runnerOf(typed)
   const choice = {
     ...(runner && { runner }),
+    ...(local && { local }),
     ...(moreFiles.length > 0 && { moreFiles }),
     ...(added.length > 0 && { added }),
     ...(prefersScript && { prefersScript }),
@@ -75,6 +79,18 @@ export const PIXI_LOCK = 'pixi.lock'
 
 export function isCondaFile(requirements: string | undefined): boolean {
   return /\.ya?ml$/i.test(requirements ?? '') || basename(requirements ?? '') === PIXI_LOCK
+}
+
+function readLocal({ requirements = [], ignoreLocal }: FieldFlags, label: LabelOf): PackageChoice['local'] {
+  if (!isLocal(requirements)) return ignoreLocal === true ? 'none' : undefined
+  if (new Set([requirements].flat()).size > 1)
+    throw new UsageError(`${label('requirements')}: local cannot be combined with a file`, 'add packages with --with')
+  if (ignoreLocal === true)
+    throw new UsageError(
+      `${label('ignoreLocal')} cannot be combined with ${label('requirements')} local`,
+      'remove one of them'
+    )
+  return 'all'
 }
 
 function readRequirements({ requirements = [] }: FieldFlags, flag: string): string[] {

@@ -4,6 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
 import { devNull, tmpdir } from 'node:os'
 import { LayerError } from '../../../lease/environment/errors.ts'
+import { PYLOCK } from '../../../lease/environment/packages/requirements-file.ts'
 import type { FoundProject, ProjectOptions } from '../../../lease/environment/project/packages.ts'
 import { readScriptMetadata, type ScriptMetadata } from '../../../lease/environment/project/program/script-metadata.ts'
 import { isPlace } from '../../../files/data/address.ts'
@@ -15,6 +16,7 @@ import { bytes, count, listed } from '../../format/units.ts'
 import { printDetail, type Sink } from '../../terminal/output.ts'
 import { condaLine, findConda } from './conda.ts'
 import { type Extras, isCondaFile, requirementsFiles } from './extras.ts'
+import { environmentFor, localLines, withLocalPython } from './local.ts'
 import type { Submission } from './submission.ts'
 
 /** More names would fill the screen. */
@@ -79,11 +81,12 @@ async function withWheels<T extends ProjectFields>(
 ): Promise<{ job: T; project: FoundProject; notes: string[] }> {
   if (dir === undefined || dir === '') return await withoutDirectory(job, env)
   const { findProject, NOT_NEEDED, UNREAD_WHY } = await import('../../../lease/environment/project/packages.ts')
-  const { sets, added, prefersScript, runner } = (job.packages as Extras['packages']) ?? {}
-  const isReplaced = job.image !== undefined || (job.requirements !== undefined && !isOpen)
+  const { sets, added, prefersScript, runner, local } = (job.packages as Extras['packages']) ?? {}
+  const isAllLocal = local === 'all'
+  const isReplaced = job.image !== undefined || isAllLocal || (job.requirements !== undefined && !isOpen)
   if (isReplaced && sets !== undefined && sets.extras.length + sets.groups.length > 0)
     throw new UsageError(
-      "--extra and --group select from the project's packages, so they cannot be combined with a requirements file or an image",
+      "--extra and --group select from the project's packages, so they cannot be combined with --requirements or an image",
       'remove one of them'
     )
   const detects = job.image === undefined && (job.packages === undefined || sets !== undefined)
@@ -106,6 +109,9 @@ async function withWheels<T extends ProjectFields>(
     setup: job.setup,
     named: named ?? exported,
     hasRequirements: requirements !== undefined,
+    environment:
+      isAllLocal || (wantsPackages && local !== 'none') ? await environmentFor(dir, env, isAllLocal) : undefined,
+    isAllLocal,
     env
   }).catch(asUsageError)
   const { packages, usesSrc, command, unused, isOptional, raylessImports } = project
@@ -118,7 +124,8 @@ async function withWheels<T extends ProjectFields>(
   const asked = script?.python !== undefined && isOwnPython ? scriptPython(script.name, script.python) : ofProject
   const allowed = asked?.python === undefined ? [] : [asked.python, ...(asked.others ?? [])]
   // A lock file can exclude the oldest versions, or all of them.
-  const [python = packages?.python, ...others] = allowed.filter((minor) => minor >= (packages?.python ?? ''))
+  const fitting = allowed.filter((minor) => minor >= (packages?.python ?? ''))
+  const [python = packages?.python, ...others] = withLocalPython(fitting, project, job.command)
   const versions = given({ python, otherPythons: others.length === 0 ? undefined : others })
   const isNamed = job.needs !== undefined && 'python' in job.needs && Boolean(job.needs.python)
   const unmetPython = isNamed ? undefined : asked?.unmet
@@ -154,8 +161,10 @@ async function withoutDirectory<T extends ProjectFields>(
   job: T,
   env: NodeJS.ProcessEnv
 ): Promise<{ job: T; project: FoundProject; notes: string[] }> {
-  const { added, moreFiles } = (job.packages as Extras['packages']) ?? {}
-  if ((added ?? moreFiles) === undefined) return { job, project: { leftOut: [] }, notes: [] }
+  const { added, moreFiles, local } = (job.packages as Extras['packages']) ?? {}
+  const isLock = PYLOCK.test(basename(job.requirements ?? ''))
+  if ((added ?? moreFiles) === undefined && local !== 'all' && !isLock)
+    return { job, project: { leftOut: [] }, notes: [] }
   const empty = await mkdtemp(join(tmpdir(), 'swarm-no-project-'))
   try {
     return await withWheels(job, empty, false, env)
@@ -212,6 +221,7 @@ function projectChanges(project: FoundProject): Array<{ line: string; note: stri
   return [
     ...[...unfetched, ...changes].map(plain).map((text) => ({ line: text, note: text, why: text })),
     ...(leftOut.length === 0 ? [] : [{ line: `skipped, because ${why}: ${names}`, note: `${names}: ${why}`, why }]),
+    ...localLines(project).map((each) => ({ ...each, why: each.line })),
     ...lost('the project itself', 'installed', notInstalled),
     ...lost(`${unused?.from}`, 'used', unused?.why),
     ...lost(`the Python version in ${unmetPython?.from}`, 'used', unmetPython?.why)
@@ -220,17 +230,18 @@ function projectChanges(project: FoundProject): Array<{ line: string; note: stri
 
 /** @param harmless a reason that deserves no warning */
 function notesOf(project: FoundProject, harmless?: string): string[] {
-  return projectChanges(project).flatMap(({ note, why }) => (why === harmless ? [] : note))
+  return projectChanges(project).flatMap(({ note, why }) => (why === harmless || note === '' ? [] : note))
 }
 
 /** What a job installs, and what it does not get, line by line. */
 export function packageLines(project: FoundProject): string[] {
-  const { packages, condaLines = [], cpuBuilds = [] } = project
+  const { packages, condaLines = [], cpuBuilds = [], local } = project
   const sets = packages?.chosen === undefined ? '' : ` (with ${plain(listed(packages.chosen))})`
   const size = packages?.downloadBytes === undefined ? '' : `, a download of about ${bytes(packages.downloadBytes)}`
   const origins = [`${packages?.from}${sets}`, ...(packages?.alsoFrom ?? [])]
   const built = packages?.isDynamic === true ? ", and the dependencies that the project's build reports" : ''
-  const skip = origins.includes('--with') ? '' : '; --requirements none skips them'
+  const turnsOff = local?.takes === 'imports' ? '--ignore-local' : '--requirements none'
+  const skip = origins.includes('--with') || local?.takes === 'all' ? '' : `; ${turnsOff} skips them`
   return [
     ...condaLines,
     ...(packages === undefined

@@ -10,6 +10,8 @@ import { LayerError, refusal } from '../errors.ts'
 import type { Additions } from './added-packages.ts'
 import type { ProjectFile, Reader } from './declared.ts'
 import type { Wanted } from './extras.ts'
+import type { LocalEnvironment } from './local/environment.ts'
+import type { LocalPackages, LocalRequest } from './local/packages.ts'
 import { type ProgramNeeds, programNeeds } from './program/imports.ts'
 import { isPlainCommand } from './program/plain-command.ts'
 import { declaresNothing } from './merged-files.ts'
@@ -67,10 +69,17 @@ export interface FoundProject {
   cpuBuilds?: string[]
   /** What the job gets of a conda file, for people. */
   condaLines?: string[]
+  local?: LocalUse
 }
 
-/** Takes the place of a project's file if only added packages are installed. */
-const NO_FILE: FileReader = ['', async () => async () => ({ packages: [], options: [] })]
+/** What a job takes from the user's local environment. */
+export interface LocalUse extends Partial<Omit<LocalPackages, 'file'>>, Pick<LocalEnvironment, 'label' | 'python'> {
+  takes: 'all' | 'imports' | 'versions' | 'nothing'
+  /** Why it takes nothing. */
+  why?: string
+}
+
+const NO_PACKAGES: ProjectFile = { packages: [], options: [] }
 
 export const NOT_NEEDED = 'the command needs none of its packages'
 export const UNREAD_WHY = 'Swarm does not read its dependencies; export them to pylock.toml or requirements.txt'
@@ -93,6 +102,10 @@ export interface ProjectOptions extends Additions, Partial<Pick<Wanted, 'extras'
   env?: NodeJS.ProcessEnv
   /** Takes the place of the project's files. */
   named?: { from: string; file: ProjectFile } | undefined
+  /** The user's local environment, if the job may use it. */
+  environment?: LocalEnvironment | undefined
+  /** All packages of that environment take the place of the project's files. */
+  isAllLocal?: boolean
 }
 
 interface Program {
@@ -158,6 +171,7 @@ export async function findProject(
   if (
     there.length + originsOf(options).length === 0 &&
     unread === undefined &&
+    options.environment === undefined &&
     options.hasRequirements !== true &&
     !names.has('src') &&
     !names.has('pyproject.toml')
@@ -172,7 +186,9 @@ export async function findProject(
   const used = options.setup === undefined ? needs : { ...needs, startsUnseen: true }
   const isPlain = !isOpen && options.setup === undefined && isPlainCommand(dir, script ?? command, needs)
   const runsUv = command[0] === 'uv' && command[1] === 'run'
-  const found = await findPackages(dir, there, { needs: used, isPlain, runsUv }, asked, options)
+  const program = { needs: used, isPlain, runsUv }
+  const found =
+    (await findPackages(dir, there, program, asked, options)) ?? (await findLocalPackages(dir, program, options))
   const rayless =
     found.packages !== undefined || options.hasRequirements
       ? await (await import('./program/base-imports.ts')).raylessImports(dir, used, listFiles)
@@ -195,41 +211,83 @@ export async function findProject(
   }
 }
 
-/** Installs all that the first file with packages declares, or nothing for a plain command. */
+/** Installs all that the first file with packages declares, or nothing for a plain command. Undefined if none has any. */
 async function findPackages(
   dir: string,
   there: readonly FileReader[],
   program: Program,
   asked: Omit<Wanted, 'uses'>,
   options: ProjectOptions
-): Promise<FoundProject> {
+): Promise<FoundProject | undefined> {
   const { needs, isPlain } = program
   const origins = originsOf(options)
   const isAsked = asked.extras.length + asked.groups.length + origins.length > 0 || options.named !== undefined
   const showsNoUse = !isAsked && needs.modules.size === 0 && !needs.importsByName && !needs.startsUnseen
   const installsItself = !isAsked && needs.installs
-  for (const [from, load] of origins.length === 0 ? there : [...there, NO_FILE]) {
+  for (const [from, load] of there) {
     if (program.runsUv && !isAsked) return { leftOut: [], unused: { from, why: 'uv installs the packages in the job' } }
     if (isPlain && !isAsked && needs.imports.size === 0) return notNeeded(from)
     // Up to 0.4.0 such programs ran without their packages, so a failed installation must not stop them.
     let isOptional = installsItself || (showsNoUse && needs.imports.size === 0)
     try {
-      const file = await readWanted(await load(), dir, from, asked, needs)
-      if (from !== '' && declaresNothing(file.packages)) continue
+      const declared = await readWanted(await load(), dir, from, asked, needs)
+      if (declaresNothing(declared.packages)) continue
+      const { file, local } = await withLocalVersions(declared, needs, options)
       const { isServedByBase, mayHaveOtherVersions } = await import('./job-packages.ts')
       const isServed = showsNoUse && isServedByBase(file, needs)
-      const isInDoubt = isDynamic(file) || file.isStale || mayHaveOtherVersions(file, needs)
+      const isInDoubt = isDynamic(file) || file.isStale || local !== undefined || mayHaveOtherVersions(file, needs)
       if (isPlain && isServed && !isInDoubt) return notNeeded(from)
       const isRefused = file.isStale === true && asked.runner?.switches.includes('--locked') === true
       isOptional = !isRefused && (installsItself || isServed)
       if (isRefused) throw refusal(String(file.changes?.[0]))
-      return { ...(await allPackages(file, from, dir, needs, options)), ...(isOptional && { isOptional }) }
+      return {
+        ...(await allPackages(file, from, dir, needs, options)),
+        ...given({ local }),
+        ...(isOptional && { isOptional })
+      }
     } catch (error) {
       if (!isOptional || !(error instanceof LayerError)) throw error
       return { leftOut: [], changes: [`none of the project's packages: ${error.message}`] }
     }
   }
-  return { leftOut: [] }
+  return undefined
+}
+
+/** Without a lock, the versions that work on the user's machine are the best choice. */
+async function withLocalVersions(
+  file: ProjectFile,
+  needs: ProgramNeeds,
+  { environment }: ProjectOptions
+): Promise<{ file: ProjectFile; local?: LocalUse }> {
+  if (environment === undefined || file.isLocked === true || file.isComplete === true) return { file }
+  const preferred = (await import('./local/preferred.ts')).preferredVersions(environment, file, needs)
+  if (preferred === undefined) return { file }
+  const { label, python } = environment
+  return { file: { ...file, preferred }, local: { takes: 'versions', label, python } }
+}
+
+/** The packages of a job for which no file of the project declares any. */
+async function findLocalPackages(dir: string, program: Program, options: ProjectOptions): Promise<FoundProject> {
+  const { environment, isAllLocal = false, env = {} } = options
+  const { needs, runsUv } = program
+  const hasAdditions = originsOf(options).length > 0
+  const onlyAdded = async (): Promise<FoundProject> =>
+    hasAdditions ? await allPackages(NO_PACKAGES, '', dir, needs, options) : { leftOut: [] }
+  const bringsOwn = runsUv || needs.installs || (options.script?.dependencies.length ?? 0) > 0
+  if (environment === undefined || (bringsOwn && !isAllLocal)) return await onlyAdded()
+  const { label, python } = environment
+  const { wholeEnvironment, importedPackages } = await import('./local/packages.ts')
+  const request: LocalRequest = { environment, dir, needs, env }
+  try {
+    const { file, ...names } = await (isAllLocal ? wholeEnvironment(request) : importedPackages(request))
+    const found = await allPackages(file, file.packages.length === 0 ? '' : label, dir, needs, options)
+    const local: LocalUse = { takes: isAllLocal ? 'all' : 'imports', label, python, ...names }
+    // Such jobs have always run without these packages, so a failed installation must not stop them.
+    return { ...found, local, ...(!isAllLocal && !hasAdditions && found.packages && { isOptional: true }) }
+  } catch (error) {
+    if (isAllLocal || !(error instanceof LayerError)) throw error
+    return { ...(await onlyAdded()), local: { takes: 'nothing', label, python, why: error.message } }
+  }
 }
 
 /** The packages of a file and the added ones, with what the requester supplies. */
@@ -260,7 +318,10 @@ async function allPackages(
     downloadBytes: isSized ? (await import('./fetch/download-size.ts')).lockedBytes(path, text) : undefined,
     chosen: unlessEmpty(file.chosen),
     alsoFrom: unlessEmpty(alsoFrom),
-    python: from === '' ? undefined : ((await pinnedPython(dir)) ?? (await pinnedPython(dirname(path))) ?? file.python)
+    python:
+      from === '' || from === options.environment?.label
+        ? undefined
+        : ((await pinnedPython(dir)) ?? (await pinnedPython(dirname(path))) ?? file.python)
   })
   return { ...found, packages: { from: first, text, count, ...details } }
 }

@@ -57,9 +57,12 @@ class Fields(TypedDict, total=False):
     image: Text
     # Debian 12 packages to install, like ffmpeg,git (default: none)
     apt: str
-    # file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock
-    # file, requirements.txt, … in the working directory)
+    # file that lists the packages to install in addition to Ray and numpy; local takes those of your virtualenv or
+    # conda environment, and none installs nothing (default: the lock file, requirements.txt, … in the working
+    # directory)
     requirements: Union[Text, Sequence[Text]]
+    # take no packages or versions from your virtualenv or conda environment
+    ignore_local: bool
     # package to install in addition to the project's, like tqdm or numpy==2.1.0
     with_: Union[Text, Sequence[Text]]
     # extra of pyproject.toml to install (default: the smallest one that covers the imports)

@@ -7,6 +7,7 @@ import json
 import os
 import re
 import socket
+import sys
 import time
 from collections.abc import Iterator
 from datetime import timedelta
@@ -153,7 +154,10 @@ def _send(
     headers.update(place.token_headers())
     # With these, the node finds this user's global ignore rules of git, and model hub.
     names = ("HOME", "XDG_CONFIG_HOME", "GIT_CONFIG_GLOBAL", "SUDO_UID", "HF_ENDPOINT")
-    headers["swarm-caller-env"] = urlencode({key: os.fsencode(os.environ[key]) for key in names if key in os.environ})
+    variables = {key: os.environ[key] for key in names if key in os.environ}
+    # The local environment is that of this Python, whether or not a shell has activated it.
+    variables["VIRTUAL_ENV"] = sys.prefix
+    headers["swarm-caller-env"] = urlencode({key: os.fsencode(value) for key, value in variables.items()})
     try:
         connection.request(method, f"/v1/{path}?{urlencode(asked)}", data, headers)
         response = connection.getresponse()

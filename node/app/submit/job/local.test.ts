@@ -1,0 +1,227 @@
+import { hash } from 'node:crypto'
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { asCaller, requestEnv } from '../../../core/caller-env.ts'
+import type { FieldFlags } from '../../../jobs/fields/parts.ts'
+import { requirements } from '../../../jobs/fields/kinds.ts'
+import { wishIn, withWish } from '../../../lease/environment/packages/wish-format.ts'
+import { linesIn, projectFolder } from '../../../lease/environment/project/_project.ts'
+import {
+  type Installed,
+  indexFiles,
+  metadataOf,
+  venvFiles
+} from '../../../lease/environment/project/local/_environment.ts'
+import { readExtras } from './extras.ts'
+import { packageLines, withProject } from './packages.ts'
+
+const LOCAL = { requirements: 'local' }
+const MAC = 'cp312-cp312-macosx_11_0_arm64'
+const LINUX = 'cp312-cp312-manylinux_2_28_x86_64'
+
+const wheelOf = ({ name, version, tag = 'py3-none-any' }: Installed) => `${name}-${version}-${tag}.whl`
+
+/** A project `p` with a `.venv`, and a mirror that has the wheels of that environment. */
+function desk(t: ExecutionContext, installed: Installed[], files: Record<string, string> = {}, wheels?: string[]) {
+  const root = projectFolder(t, {
+    ...venvFiles('p/.venv', installed),
+    ...indexFiles('mirror', ['pip-1-py3-none-any.whl', ...(wheels ?? installed.map(wheelOf))]),
+    'p/main.py': '',
+    ...files
+  })
+  const base = { HOME: root, PIP_CONFIG_FILE: '/dev/null', PIP_INDEX_URL: `file://${root}/mirror` }
+  const describe = async (flags: FieldFlags = {}, more: NodeJS.ProcessEnv = {}, command = ['python', 'main.py']) => {
+    const { job, project } = await withProject({ command, ...readExtras(flags) }, join(root, 'p'), false, {
+      ...base,
+      ...more
+    })
+    const lines = linesIn(project)
+    return {
+      job,
+      lines,
+      pins: lines.map((line) => line.replace(/ --hash.*/, '')).sort(),
+      terms: wishIn(withWish('', project.packages?.text ?? '')),
+      said: packageLines(project).join('\n')
+    }
+  }
+  return { root, describe }
+}
+
+const SCIENCE: Installed[] = [
+  { name: 'imaging', version: '1.0', files: ['PIL/__init__.py'], needs: ['codec>=1', 'plots ; extra == "show"'] },
+  { name: 'codec', version: '1.5' },
+  { name: 'tables', version: '2.0', needs: ['arrow ; extra == "Par_quet"', 'a ; extra == "x"', 'lint ; extra == "x"'] },
+  { name: 'arrow', version: '3.0' },
+  { name: 'lint', version: '4.0', files: ['_lint.py', '../../../bin/lint'] }
+]
+
+test('a project that declares nothing gets what its program imports, by the metadata, and the local Python', async (t) => {
+  const { describe } = desk(t, SCIENCE, { 'p/main.py': 'import os, PIL.Image, tables' })
+  const { job, pins, lines, said } = await describe()
+  t.deepEqual(pins, ['arrow==3.0', 'codec==1.5', 'imaging==1.0', 'tables==2.0'])
+  t.true(lines.includes(`codec==1.5 --hash=sha256:${hash('sha256', 'codec-1.5-py3-none-any.whl')}`))
+  t.like(job, { packages: { python: '3.12', isOptional: true } })
+  t.is(said, 'using 4 packages from .venv; --ignore-local skips them')
+  t.deepEqual((await describe({}, {}, ['lint', '.'])).pins, ['lint==4.0'])
+  t.deepEqual((await describe({ with: ['codec==2'] })).pins, ['arrow==3.0', 'codec==2', 'imaging==1.0', 'tables==2.0'])
+  for (const off of [{ ignoreLocal: true }, { requirements: 'none' }])
+    t.like(await describe(off), { pins: [], said: '', job: { packages: { python: undefined } } })
+  t.is((await describe({}, {}, ['nvidia-smi'])).job.packages, undefined)
+})
+
+test('a release is looked up once, so a laptop needs no index for the next job', async (t) => {
+  const { root, describe } = desk(t, SCIENCE, { 'p/main.py': 'import PIL' })
+  const { lines } = await describe()
+  rmSync(join(root, 'mirror'), { recursive: true })
+  t.deepEqual((await describe()).lines, lines)
+})
+
+test('the default takes only wheels of an index, or nothing, and says why', async (t) => {
+  const kit = { name: 'kit', version: '1.0' }
+  const cases: Array<[Partial<Installed>, wheels: string[], why: string]> = [
+    [{ directUrl: { url: 'file:///code/kit', dir_info: { editable: true } } }, [wheelOf(kit)], 'not installed from a'],
+    [{}, ['kit-1.0.tar.gz'], 'its version 1.0 has no wheel'],
+    [{}, ['kit-1.0rc1-py3-none-any.whl', 'kit-1.0.post1-py3-none-any.whl'], 'do not have the version 1.0']
+  ]
+  for (const [more, wheels, why] of cases) {
+    const installed = [
+      { ...kit, ...more },
+      { name: 'top', version: '1', needs: ['kit'] }
+    ]
+    const { describe } = desk(t, installed, { 'p/main.py': 'import top' }, [...wheels, 'top-1-py3-none-any.whl'])
+    const { job, said } = await describe()
+    t.is(job.packages, undefined, why)
+    t.regex(said, new RegExp(`^left out the packages of \\.venv: the program needs kit, and .*${why}`))
+  }
+})
+
+test('no public namesake replaces a package of a private index, wherever that is configured', async (t) => {
+  const kit = { name: 'kit', version: '1.0' }
+  const files = { 'p/main.py': 'import kit', ...indexFiles('lab', [wheelOf(kit)]) }
+  const uvToml = '[[index]]\nurl = "../lab"\n'
+  const places: Array<(lab: string) => [Record<string, string>, NodeJS.ProcessEnv]> = [
+    (lab) => [{}, { PIP_EXTRA_INDEX_URL: lab }],
+    (lab) => [{}, { UV_INDEX: `lab=${lab}` }],
+    (lab) => [{ 'p/.venv/pip.conf': `[global]\r\nextra_index_url =\r\n  ${lab}\r\n` }, { PIP_CONFIG_FILE: undefined }],
+    (lab) => [{ '.config/uv/uv.toml': uvToml.replace('../lab', lab) }, {}],
+    (lab) => [{ 'p/uv.toml': uvToml.replace('../lab', lab) }, {}]
+  ]
+  const lab = `file://${projectFolder(t, files)}/lab`
+  for (const place of places) {
+    const [settings, env] = place(lab)
+    const { terms, said } = await desk(t, [kit], { ...files, ...settings }).describe({}, env)
+    t.like(terms, { supplied: [{ name: 'kit', kind: 'choice' }] })
+    t.regex(said, /^sending kit from this machine/m)
+  }
+  const newer = desk(t, [{ ...kit, version: '2.0' }], files)
+  t.regex((await newer.describe({}, { PIP_EXTRA_INDEX_URL: lab })).said, /private index has no version 2\.0/)
+})
+
+test('a namesake of the same version is told apart by its metadata', async (t) => {
+  const kit = { name: 'kit', version: '1.0' }
+  for (const [listed, pins] of [
+    [kit, ['kit==1.0']],
+    [{ ...kit, needs: ['other'] }, []]
+  ] as const) {
+    const page = indexFiles('mirror', [wheelOf(kit)], { kit: metadataOf(listed as Installed) })
+    t.deepEqual((await desk(t, [kit], { 'p/main.py': 'import kit', ...page }).describe()).pins, [...pins])
+  }
+})
+
+test("a Mac's environment works on Linux, and torch gets the provider's build", async (t) => {
+  const installed: Installed[] = [
+    {
+      name: 'kernel',
+      version: '1',
+      needs: ['appnope ; platform_system == "Darwin"', 'epoll ; sys_platform == "linux"']
+    },
+    { name: 'appnope', version: '1' },
+    { name: 'metal', version: '1', tag: MAC },
+    { name: 'objc', version: '1', needs: ['metal'] },
+    { name: 'fast', version: '1', tag: MAC },
+    { name: 'torch', version: '2.9.0+cu126', needs: ['nvidia-cublas-cu12==12.6'] },
+    { name: 'nvidia_cublas_cu12', version: '12.6' }
+  ]
+  const wheels = [...installed.map(wheelOf), `fast-1-${LINUX}.whl`, 'metal-1.tar.gz']
+  const { describe } = desk(t, installed, { 'p/main.py': 'import kernel, fast, torch, metal' }, wheels)
+  for (const [flags, leftOut] of [
+    [LOCAL, 'appnope, metal and objc'],
+    [{}, 'metal']
+  ] as const) {
+    const { pins, lines, terms, said } = await describe(flags)
+    t.deepEqual(pins, ['fast==1', 'kernel==1', 'torch==2.9.0'])
+    t.true(lines.includes(`fast==1 --hash=sha256:${hash('sha256', `fast-1-${LINUX}.whl`)}`))
+    t.like(terms, { overrides: undefined, isExact: undefined })
+    t.true(said.includes(`left out ${leftOut}: not for Linux`), said)
+  }
+})
+
+test('--requirements local replaces the files of the project, and sends editable installs', async (t) => {
+  const code = projectFolder(t, { 'setup.py': '' })
+  const kit = { name: 'kit', version: '1', directUrl: { url: `file://${code}`, dir_info: { editable: true } } }
+  const files = {
+    'p/requirements.txt': 'other',
+    'p/.python-version': '3.13',
+    'p/environment.yml': 'dependencies: [jq]'
+  }
+  const { job, pins, terms, said } = await desk(t, [...SCIENCE, kit], files).describe(LOCAL)
+  t.deepEqual(pins, ['arrow==3.0', 'codec==1.5', 'imaging==1.0', 'lint==4.0', 'tables==2.0'])
+  t.like(terms, { supplied: [{ name: 'kit', kind: 'sent' }] })
+  t.like(job, { packages: { python: '3.12', conda: undefined, isOptional: undefined } })
+  t.regex(said, /^editable, git and URL installs: kit$/m)
+})
+
+test('conflicts that pip has left behind, and dependencies left out with --no-deps, stay as they are', async (t) => {
+  const installed = [
+    { name: 'old', version: '1', needs: ['arrays (<2)', 'gui'] },
+    { name: 'arrays', version: '2.1' }
+  ]
+  const { terms } = await desk(t, installed).describe(LOCAL)
+  t.deepEqual(terms?.overrides, ['arrays==2.1', 'gui ; sys_platform == "never"'])
+})
+
+test('ranges prefer the local versions and Python, and a lock does not', async (t) => {
+  const files = { 'p/requirements.txt': 'imaging>=0.5', 'p/main.py': 'import PIL' }
+  const { describe } = desk(t, SCIENCE, files)
+  const { job, pins, terms, said } = await describe()
+  t.deepEqual([pins, terms?.preferred], [['imaging>=0.5'], { codec: '1.5', imaging: '1.0' }])
+  t.like(job, { packages: { python: '3.12' } })
+  t.regex(said, /^preferring the versions in \.venv .*--ignore-local/m)
+  t.is((await describe({ ignoreLocal: true })).terms?.preferred, undefined)
+  const newer = await desk(t, SCIENCE, { ...files, 'p/.python-version': '3.13' }).describe()
+  t.like(newer.job, { packages: { python: '3.13' } })
+  const pylock = 'lock-version = "1.0"\n[[packages]]\nname = "imaging"\nversion = "0.9"\n'
+  const unrelated = { 'p/requirements.txt': 'imaging\nboards', 'p/main.py': 'import boards' }
+  for (const others of [{ 'p/pylock.toml': pylock, 'p/main.py': 'import PIL' }, unrelated])
+    t.like(await desk(t, SCIENCE, others).describe(), { terms: { preferred: undefined } })
+})
+
+test("the active environment comes before the project's, except for conda's base and that of the node", async (t) => {
+  const at = (version: string, installer = 'pip'): Installed[] => [{ name: 'kit', version, installer }]
+  const built = { directUrl: { url: 'file:///home/conda/feedstock_root/work', dir_info: {} } }
+  const { 'conda/pyvenv.cfg': _, ...conda } = venvFiles('conda', [{ ...at('3', 'conda')[0]!, ...built }], '3.13')
+  const files = { ...venvFiles('venv', at('2')), ...conda, 'conda/conda-meta/python-3.13.1-h1_0.json': '' }
+  const wheels = ['1', '2', '3'].map((version) => wheelOf({ name: 'kit', version }))
+  const { root, describe } = desk(t, at('1'), { ...files, 'p/main.py': 'import kit' }, wheels)
+  const [VIRTUAL_ENV, CONDA_PREFIX] = [join(root, 'venv'), join(root, 'conda')]
+  const cases: Array<[NodeJS.ProcessEnv, string]> = [
+    [{ VIRTUAL_ENV, CONDA_PREFIX }, 'kit==2'],
+    [{ CONDA_PREFIX, CONDA_DEFAULT_ENV: 'study' }, 'kit==3'],
+    [{ CONDA_PREFIX, CONDA_DEFAULT_ENV: 'base' }, 'kit==1'],
+    [{ VIRTUAL_ENV: join(root, 'deleted') }, 'kit==1'],
+    [requestEnv({ VIRTUAL_ENV }), 'kit==1'],
+    [asCaller(`VIRTUAL_ENV=${CONDA_PREFIX}`, () => requestEnv({ VIRTUAL_ENV })), 'kit==3']
+  ]
+  for (const [env, pin] of cases) t.deepEqual((await describe({}, env)).pins, [pin], JSON.stringify(env))
+})
+
+test('a file named local keeps its meaning, but not a directory, and wrong uses are refused', async (t) => {
+  const root = projectFolder(t, { 'file/local': 'tqdm', 'kaldi/local/run.sh': '' })
+  t.is(requirements.flagOf?.('local', join(root, 'file')), join(root, 'file/local'))
+  t.is(requirements.flagOf?.('local', join(root, 'kaldi')), 'local')
+  const job = { command: ['python'], ...readExtras(LOCAL) }
+  await t.throwsAsync(withProject(job, root, false, {}), { message: /no virtualenv or conda environment is active/ })
+  t.throws(() => readExtras({ requirements: ['local', 'more.txt'] }), { message: /cannot be combined with a file/ })
+  t.throws(() => readExtras({ ...LOCAL, ignoreLocal: true }), { message: /cannot be combined/ })
+})

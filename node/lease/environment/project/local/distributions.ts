@@ -1,0 +1,148 @@
+/** Reads the metadata of the distributions that are installed in a local environment. */
+import { hash } from 'node:crypto'
+import { existsSync, readdirSync } from 'node:fs'
+import { dirname, isAbsolute, join, resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import * as z from 'zod'
+import { peekText } from '../../../../core/disk/text-file.ts'
+import { valueIn } from '../../../../core/text/json.ts'
+import { normalName } from '../../packages/requirements.ts'
+import { rangeIn } from '../../packages/version-ranges.ts'
+import { extrasAndMarker, nameIn, type Origin } from '../declared.ts'
+import type { LocalEnvironment } from './environment.ts'
+
+export interface Dependency {
+  name: string
+  range: string
+  extras: string[]
+  marker: string | undefined
+}
+
+export interface Distribution {
+  /** Normalised. */
+  name: string
+  version: string
+  dependencies: Dependency[]
+  /** Its top-level modules and its commands. */
+  provides: Set<string>
+  /** The tags of its wheel, such as `cp312-cp312-macosx_11_0_arm64`. */
+  tags: string[]
+  /** Such as `pip`, `uv` or `conda`. */
+  installer: string
+  metadataSha256: string
+  /** Absent if it was installed from an index or by conda. */
+  origin?: Origin | undefined
+}
+
+/** By name. */
+export type Distributions = ReadonlyMap<string, Distribution>
+
+/** `direct_url.json`, as in PEP 610. */
+const DirectUrl = z.looseObject({
+  url: z.string(),
+  subdirectory: z.string().optional(),
+  vcs_info: z.looseObject({ vcs: z.string(), commit_id: z.string() }).optional(),
+  archive_info: z.looseObject({ hashes: z.record(z.string(), z.string()).default({}) }).optional()
+})
+
+export function readDistributions({ sites }: LocalEnvironment): Distributions {
+  const found = new Map<string, Distribution>()
+  for (const site of sites)
+    for (const entry of readdirSync(site).sort()) {
+      const distribution = readEntry(join(site, entry))
+      if (distribution !== undefined && !found.has(distribution.name)) found.set(distribution.name, distribution)
+    }
+  return found
+}
+
+function readEntry(path: string): Distribution | undefined {
+  if (path.endsWith('.dist-info')) return readInfo(path, peekText(join(path, 'METADATA')))
+  if (path.endsWith('.egg-info')) return readInfo(path, peekText(join(path, 'PKG-INFO')) || peekText(path))
+  if (path.endsWith('.egg')) return readInfo(join(path, 'EGG-INFO'), peekText(join(path, 'EGG-INFO', 'PKG-INFO')))
+  return path.endsWith('.egg-link') ? readEggLink(path) : undefined
+}
+
+/** `setup.py develop` links to the directory with the metadata, and from there to the project. */
+function readEggLink(path: string): Distribution | undefined {
+  const [folder = '', project = '.'] = peekText(path).trim().split(/\r?\n/)
+  const info = namesIn(folder).find((name) => name.endsWith('.egg-info'))
+  const distribution = info === undefined ? undefined : readEntry(join(folder, info))
+  return distribution && { ...distribution, origin: { path: resolve(folder, project) } }
+}
+
+/** Undefined for the remains of an interrupted installation, which pip renames to begin with `~`. */
+function readInfo(info: string, metadata: string): Distribution | undefined {
+  const [head = ''] = metadata.split(/\r?\n\r?\n/, 1)
+  const [[name], [version]] = [fieldsIn(head, 'Name'), fieldsIn(head, 'Version')]
+  if (name === undefined || version === undefined || /\/~[^/]*$/.test(info)) return undefined
+  const read = (file: string): string => peekText(join(info, file))
+  const installer = read('INSTALLER').trim().toLowerCase()
+  const listed = fieldsIn(head, 'Requires-Dist')
+  // conda's packages name the directory in which they were built.
+  const origin = installer === 'conda' ? undefined : originIn(read('direct_url.json'))
+  return {
+    name: normalName(name),
+    version,
+    dependencies: (listed.length > 0 ? listed : eggRequirements(read('requires.txt'))).map(dependencyIn),
+    provides: new Set(providedBy(info, origin?.path !== undefined)),
+    tags: fieldsIn(read('WHEEL'), 'Tag'),
+    installer,
+    metadataSha256: hash('sha256', metadata),
+    origin
+  }
+}
+
+function fieldsIn(head: string, field: string): string[] {
+  return [...head.matchAll(new RegExp(`^${field}:[ \\t]*(.*\\S)`, 'gim'))].map(([, value = '']) => value)
+}
+
+function dependencyIn(line: string): Dependency {
+  const { extras = [], marker } = extrasAndMarker(line)
+  const normalMarker = marker?.replaceAll(/(?<=\bextra\s*==\s*["'])[^"']+/g, normalName)
+  const range = line.includes('@') ? '' : rangeIn(line)
+  return { name: nameIn(line), range, extras: extras.map(normalName), marker: normalMarker }
+}
+
+/** `requires.txt` has sections such as `[extra:marker]`. */
+function eggRequirements(text: string): string[] {
+  let condition = ''
+  return text.split(/\r?\n/).flatMap((line) => {
+    const [header, extra, marker] = /^\[([^:]*):?(.*)\]$/.exec(line) ?? []
+    if (header === undefined) return line.trim() === '' ? [] : `${line}${condition}`
+    condition = ` ; ${[extra && `extra == "${extra}"`, marker && `(${marker})`].filter(Boolean).join(' and ')}`
+    return []
+  })
+}
+
+function originIn(json: string): Origin | undefined {
+  const { data } = DirectUrl.safeParse(valueIn(json))
+  if (data === undefined) return undefined
+  const { url, subdirectory, vcs_info: vcs, archive_info: archive } = data
+  if (vcs !== undefined) return vcs.vcs === 'git' ? { git: url, ref: vcs.commit_id, subdirectory } : {}
+  const hashes = Object.entries(archive?.hashes ?? {}).map((pair) => pair.join(':'))
+  return { ...(url.startsWith('file:') ? { path: fileURLToPath(url) } : { url }), subdirectory, hashes }
+}
+
+/** @param mayBeEditable its modules may be in the directories that its `.pth` files name */
+function providedBy(info: string, mayBeEditable: boolean): string[] {
+  const read = (file: string): string => peekText(join(info, file))
+  const paths = read('RECORD').match(/^[^,\r\n]+/gm) ?? []
+  const linked = (mayBeEditable ? paths : [])
+    .filter((path) => path.endsWith('.pth'))
+    .flatMap((path) => peekText(join(dirname(info), path)).split(/\r?\n/))
+    .flatMap((folder) => namesIn(folder).map((name) => (name.includes('.') ? name : packageIn(folder, name))))
+  const modules = [...paths, ...linked].flatMap((path) => /^(\w+)(?:[/.].*)?\.(?:pyc?|so|pyd)$/.exec(path)?.[1] ?? [])
+  const scripts = paths.flatMap((path) => /^\.\..*\/(?:bin|Scripts)\/([^/]+?)(?:\.exe)?$/.exec(path)?.[1] ?? [])
+  // Some packages list directories there that they do not install, such as `tests`.
+  const listed = mayBeEditable || paths.length === 0 ? (read('top_level.txt').match(/^\w+/gm) ?? []) : []
+  const commands = /^\[console_scripts\][^[]*/m.exec(read('entry_points.txt'))?.[0].match(/^[\w.-]+/gm) ?? []
+  return [...modules.filter((name) => name !== '__pycache__'), ...scripts, ...listed, ...commands]
+}
+
+function packageIn(folder: string, name: string): string {
+  return existsSync(join(folder, name, '__init__.py')) ? `${name}/__init__.py` : ''
+}
+
+function namesIn(folder: string): string[] {
+  return isAbsolute(folder) && existsSync(`${folder}/`) ? readdirSync(folder) : []
+}

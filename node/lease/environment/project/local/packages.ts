@@ -1,0 +1,192 @@
+/** Turns the distributions of a local environment into the packages of a job. */
+import { resolve } from 'node:path'
+import { refusal } from '../../errors.ts'
+import { type Declared, FROM_GIT, FROM_URL, type IndexUse, itself, local, type ProjectFile } from '../declared.ts'
+import { CUDA_LIBRARY } from '../fetch/download-size.ts'
+import type { ProgramNeeds } from '../program/imports.ts'
+import {
+  dependenciesOnLinux,
+  installedExtras,
+  overridesFor,
+  providing,
+  publicVersion,
+  withDependencies
+} from './dependencies.ts'
+import { type Distribution, type Distributions, readDistributions } from './distributions.ts'
+import type { LocalEnvironment } from './environment.ts'
+import { otherPlatformOnly } from './platforms.ts'
+import { findReleases, type Releases } from './releases.ts'
+import { userIndexes } from './user-indexes.ts'
+
+/** Every job has its own. */
+const OF_JOBS = ['pip', 'swarm-client']
+const TORCH = /^torch(vision|audio)?$/
+
+export interface LocalPackages {
+  file: ProjectFile
+  /** The packages that are left out because they exist only for macOS or Windows. */
+  otherPlatform: string[]
+  /** Optional packages that are left out because they are no wheels of an index. */
+  unavailable: string[]
+  /** The packages that come from a directory, a repository or a URL. */
+  fromSources: string[]
+}
+
+export interface LocalRequest {
+  environment: LocalEnvironment
+  /** The working directory. */
+  dir: string
+  needs: ProgramNeeds
+  /** The user's variables. */
+  env: NodeJS.ProcessEnv
+}
+
+/** All that is installed, for `--requirements local`. @throws LayerError requirements */
+export async function wholeEnvironment(request: LocalRequest): Promise<LocalPackages> {
+  const { environment, needs, dir } = request
+  const all = installedIn(environment)
+  const installed = withoutTorchLibraries(all, [...all.values()])
+  const index = await IndexedPackages.of(installed, request)
+  const otherPlatform = otherPlatformOnly(all, index.releases)
+  const taken = installed.filter((each) => !otherPlatform.has(each))
+  const used = providing(all, [...needs.firmImports, ...needs.commands])
+  const packages = taken.map((each): Declared => {
+    const declared = each.origin === undefined || TORCH.test(each.name) ? index.declared(each) : fromSource(each, dir)
+    return { ...declared, needs: dependencyNames(each), ...(used.includes(each) && { isRequested: true }) }
+  })
+  return {
+    file: index.file(packages, overridesFor(all, taken)),
+    otherPlatform: namesOf([...otherPlatform]),
+    unavailable: [],
+    fromSources: namesOf(packages.filter(({ origin }) => origin !== undefined))
+  }
+}
+
+/**
+ * What the program imports and what that needs, as wheels of an index. This is a default, so it sends no local code.
+ * @throws LayerError requirements, if the program needs another kind of package
+ */
+export async function importedPackages(request: LocalRequest): Promise<LocalPackages> {
+  const { environment, needs, dir } = request
+  const all = installedIn(environment)
+  const others = (some: Distribution[]): Distribution[] => some.filter((each) => !isProject(each, dir))
+  const used = others(providing(all, [...needs.firmImports, ...needs.commands]))
+  const imported = others(providing(all, [...needs.outside, ...needs.commands]))
+  const roots = imported.flatMap((each) => [
+    { name: each.name, extras: [], isNeeded: used.includes(each) },
+    ...installedExtras(all, each).map((extra) => ({ name: each.name, extras: [extra], isNeeded: false }))
+  ])
+  const groups = roots.map((root) => ({ ...root, members: withoutTorchLibraries(all, withDependencies(all, [root])) }))
+  const reached = [...new Set(groups.flatMap(({ members }) => members))]
+  const index = await IndexedPackages.of(reached, request)
+  const otherPlatform = otherPlatformOnly(all, index.releases)
+  const taken = new Set<Distribution>()
+  const unavailable = new Set<Distribution>()
+  for (const { name, members, isNeeded } of groups) {
+    const onLinux = members.filter((each) => !otherPlatform.has(each))
+    const unusable = onLinux.filter((each) => index.whyNoWheel(each) !== undefined)
+    const [cause] = unusable
+    if (isNeeded && cause !== undefined)
+      throw refusal(`the program needs ${cause.name}, and ${index.whyNoWheel(cause)}`)
+    for (const each of unusable) unavailable.add(each)
+    if (cause === undefined && onLinux.some((each) => each.name === name)) for (const each of onLinux) taken.add(each)
+  }
+  const packages = [...taken].map(
+    (each): Declared => ({
+      ...index.declared(each),
+      needs: dependencyNames(each),
+      ...(used.includes(each) && { isRequested: true })
+    })
+  )
+  return {
+    file: index.file(packages, overridesFor(all, [...taken])),
+    otherPlatform: namesOf(reached.filter((each) => otherPlatform.has(each))),
+    unavailable: namesOf([...unavailable]),
+    fromSources: []
+  }
+}
+
+function installedIn(environment: LocalEnvironment): Distributions {
+  return new Map([...readDistributions(environment)].filter(([name]) => !OF_JOBS.includes(name)))
+}
+
+/** The provider's build of torch chooses its own CUDA libraries. */
+function withoutTorchLibraries(all: Distributions, some: readonly Distribution[]): Distribution[] {
+  const libraries = withDependencies(all, [{ name: 'torch' }]).filter(({ name }) => CUDA_LIBRARY.test(name))
+  return some.filter((each) => !libraries.includes(each) || !some.some(({ name }) => name === 'torch'))
+}
+
+/** Providers choose the build of torch. They compare Ray's version with their own, and need no index for that. */
+function isProvidersBuild({ name, origin }: Distribution): boolean {
+  return TORCH.test(name) || (name === 'ray' && origin === undefined)
+}
+
+function isProject({ origin }: Distribution, dir: string): boolean {
+  return origin?.path !== undefined && resolve(origin.path, origin.subdirectory ?? '') === resolve(dir)
+}
+
+function fromSource(distribution: Distribution, dir: string): Declared {
+  const { name, origin = {} } = distribution
+  if (isProject(distribution, dir)) return itself(name)
+  if (origin.path !== undefined) return { ...local(name, origin.path), origin }
+  if (origin.git !== undefined) return { name, line: '', problem: FROM_GIT, origin }
+  if (origin.url !== undefined) return { name, line: '', problem: FROM_URL, origin }
+  return { name, line: '', problem: 'it comes from a repository that is not git' }
+}
+
+function dependencyNames(distribution: Distribution): string[] {
+  return dependenciesOnLinux(distribution).map(({ name }) => name)
+}
+
+function namesOf(packages: ReadonlyArray<{ name: string }>): string[] {
+  return packages.map(({ name }) => name).sort()
+}
+
+/** Distributions together with the indexes that have them. */
+class IndexedPackages {
+  readonly releases: Releases
+  readonly #indexes: IndexUse[]
+
+  private constructor(indexes: IndexUse[], releases: Releases) {
+    this.#indexes = indexes
+    this.releases = releases
+  }
+
+  /** @throws LayerError requirements */
+  static async of(some: readonly Distribution[], { dir, environment, env }: LocalRequest): Promise<IndexedPackages> {
+    try {
+      const indexes = userIndexes(dir, environment.prefix, env)
+      const asked = some.filter((each) => each.origin === undefined && !isProvidersBuild(each))
+      return new IndexedPackages(indexes, await findReleases(asked, indexes, environment.prefix, env))
+    } catch (error) {
+      throw refusal(String((error as Error).message.split('\n')[0]))
+    }
+  }
+
+  whyNoWheel(distribution: Distribution): string | undefined {
+    if (isProvidersBuild(distribution)) return undefined
+    const release = this.releases.get(distribution.name) ?? 'it was not installed from a package index'
+    if (typeof release === 'string') return release
+    return release.wheels.length > 0 ? undefined : `its version ${distribution.version} has no wheel for providers`
+  }
+
+  /** As in a lock, hashes keep other packages of the same name out. */
+  declared(distribution: Distribution): Declared {
+    const { name, version } = distribution
+    const release = this.releases.get(name)
+    if (release === undefined) return { name, line: `${name}==${publicVersion(distribution)}` }
+    if (typeof release === 'string') return { name, line: '', problem: release }
+    const { kind, wheels, sdist = '' } = release
+    const requirement = `${name}==${version}`
+    if (kind === 'public' && wheels.length === 0) return { name, line: requirement, sdistHash: sdist || undefined }
+    const hashes = (wheels.length > 0 ? wheels : [sdist]).filter((hash) => hash !== '')
+    const line = [requirement, ...hashes.map((hash) => `--hash=sha256:${hash}`)].join(' ')
+    if (kind === 'public') return { name, line }
+    const isProved = kind === 'mirror' && hashes.length > 0
+    return { name, line, indexes: isProved ? {} : { pinned: this.#indexes[release.index]?.url ?? '' } }
+  }
+
+  file(packages: Declared[], overrides: string[]): ProjectFile {
+    return { packages, options: [], overrides, indexUses: this.#indexes, isLocked: true, isComplete: true }
+  }
+}

@@ -1,0 +1,155 @@
+/** Finds the index that an installed distribution came from, and the files of its version that providers can install. */
+import { mkdir } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import * as z from 'zod'
+import { replaceFile } from '../../../../core/disk/replace-file.ts'
+import { peekText } from '../../../../core/disk/text-file.ts'
+import { cacheFolder } from '../../../../core/disk/user-folders.ts'
+import { valueIn } from '../../../../core/text/json.ts'
+import { digestOfText } from '../../layer-names.ts'
+import type { ListedFile } from '../../package-index/pages.ts'
+import { satisfies } from '../../packages/version-ranges.ts'
+import { type IndexUse, isPypi } from '../declared.ts'
+import { openServer, safeReason, withLogin } from '../fetch/downloads.ts'
+import type { Distribution } from './distributions.ts'
+
+const AT_ONCE = 8
+const TIMEOUT_MS = 15_000
+const FOR_PROVIDERS = /-(any|[^-]*(?<!musl)linux[^-]*_(x86_64|aarch64))\.whl$/
+/** Older than providers' Pythons, free-threaded, or PyPy. */
+const OTHER_PYTHON = /-cp(2\d|3\d|310)-cp|-cp\d+t-|-pp\d/
+
+const Release = z.object({
+  /** The position of its index. */
+  index: z.number(),
+  /** A mirror has PyPI's packages, perhaps beside private ones. */
+  kind: z.enum(['public', 'mirror', 'private']),
+  /** The SHA-256 of each wheel that providers can install, or '' if the index lists none. */
+  wheels: z.array(z.string()),
+  sdist: z.string().optional(),
+  /** Whether all its wheels are for other systems than Linux. */
+  isOtherPlatform: z.boolean()
+})
+export type Release = z.infer<typeof Release>
+
+/** A string says why no index has the distribution. */
+export type Releases = ReadonlyMap<string, Release | string>
+
+const Cache = z.record(z.string(), z.object({ installed: z.string(), release: Release }))
+
+/**
+ * A release does not change, so each is looked up once.
+ * @param prefix of the environment
+ * @throws Error if an index does not answer
+ */
+export async function findReleases(
+  distributions: readonly Distribution[],
+  indexes: readonly IndexUse[],
+  prefix: string,
+  env: NodeJS.ProcessEnv
+): Promise<Releases> {
+  const key = digestOfText(JSON.stringify([prefix, indexes]))
+  const file = join(cacheFolder(env), 'swarm', 'releases', `${key}.json`)
+  const cache = new Map(Object.entries(Cache.safeParse(valueIn(peekText(file))).data ?? {}))
+  const found = new Map<string, Release | string>()
+  const waiting = distributions.filter(({ name, metadataSha256 }) => {
+    const known = cache.get(name)
+    if (known?.installed === metadataSha256) found.set(name, known.release)
+    return !found.has(name)
+  })
+  if (waiting.length === 0) return found
+  using search = new ReleaseSearch(indexes, env)
+  const work = async (): Promise<void> => {
+    for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
+      const release = await search.find(next)
+      found.set(next.name, release)
+      if (typeof release !== 'string') cache.set(next.name, { installed: next.metadataSha256, release })
+    }
+  }
+  await Promise.all(Array.from({ length: AT_ONCE }, work))
+  // Without a cache, the next job only takes longer.
+  await mkdir(dirname(file), { recursive: true, mode: 0o700 })
+    .then(async () => await replaceFile(file, JSON.stringify(Object.fromEntries(cache)), { isDurable: false }))
+    .catch(() => undefined)
+  return found
+}
+
+class ReleaseSearch implements Disposable {
+  readonly #indexes: readonly IndexUse[]
+  readonly #servers: Array<ReturnType<typeof openServer>>
+  readonly #kinds: Array<Promise<Release['kind']>> = []
+  readonly #closed = new AbortController()
+
+  constructor(indexes: readonly IndexUse[], env: NodeJS.ProcessEnv) {
+    this.#indexes = indexes
+    this.#servers = indexes.map(({ url, name, role }) => openServer(withLogin(url, env, name), role !== 'links', env))
+  }
+
+  async find(distribution: Distribution): Promise<Release | string> {
+    const { name, version } = distribution
+    let unusable: Release | undefined
+    for (const [index, { role }] of this.#indexes.entries()) {
+      const all = await this.#list(index, name)
+      if (all.length === 0) continue
+      const kind = await (this.#kinds[index] ??= this.#kindOf(index))
+      const files = all.filter(({ filename }) => isOfVersion(filename, version))
+      // The name belongs to this index, so the same version elsewhere is somebody else's package.
+      if (files.length === 0 && kind === 'private' && role !== 'links')
+        return `your private index has no version ${version} of it`
+      if (files.length === 0 || isOtherPackage(distribution, files)) continue
+      const release = { index, kind, ...filesForProviders(files) }
+      if (release.wheels.length > 0 || kind === 'private') return release
+      unusable ??= release
+    }
+    return unusable ?? `your package indexes do not have the version ${version} that is installed`
+  }
+
+  async #kindOf(index: number): Promise<Release['kind']> {
+    if (isPypi(this.#indexes[index]?.url ?? '')) return 'public'
+    return (await this.#list(index, 'pip')).length > 0 ? 'mirror' : 'private'
+  }
+
+  async #list(index: number, name: string): Promise<ListedFile[]> {
+    const signal = AbortSignal.any([this.#closed.signal, AbortSignal.timeout(TIMEOUT_MS)])
+    try {
+      return (await this.#servers[index]?.list(name, signal)) ?? []
+    } catch (cause) {
+      const host = URL.parse(this.#indexes[index]?.url ?? '')?.host || 'on this machine'
+      throw new Error(`the package index ${host} cannot be read: ${safeReason(cause)}`, { cause })
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#closed.abort()
+    for (const server of this.#servers) server.close()
+  }
+}
+
+function isOfVersion(filename: string, version: string): boolean {
+  const parts = filename.replace(/\.(zip|tgz|tar(\.\w+)?)$/, '').split('-')
+  const own = parts.at(filename.endsWith('.whl') ? 1 : -1) ?? ''
+  return /^\d/.test(own) && own.includes('+') === version.includes('+') && satisfies(own, `==${version}`)
+}
+
+/** After `pip install --index-url`, no setting names the index. A namesake's wheel then has other metadata. */
+function isOtherPackage({ installer, tags, metadataSha256 }: Distribution, files: readonly ListedFile[]): boolean {
+  if (!/^(pip|uv|poetry)/.test(installer)) return false
+  const alike = files.filter(({ filename }) => tags.some((tag) => filename.endsWith(`${tag}.whl`)))
+  const listed = alike.flatMap(
+    ({ 'core-metadata': hashes }) => (typeof hashes === 'object' && hashes?.['sha256']) || []
+  )
+  return listed.length > 0 && !listed.includes(metadataSha256)
+}
+
+function filesForProviders(files: readonly ListedFile[]): Pick<Release, 'wheels' | 'sdist' | 'isOtherPlatform'> {
+  const { wheels = [], sdists = [] } = Object.groupBy(files, ({ filename }) =>
+    filename.endsWith('.whl') ? 'wheels' : 'sdists'
+  )
+  const forLinux = wheels.filter(({ filename }) => FOR_PROVIDERS.test(filename))
+  const sha256 = ({ hashes }: ListedFile): string => hashes['sha256'] ?? ''
+  return {
+    wheels: forLinux.filter(({ filename }) => !OTHER_PYTHON.test(filename)).map(sha256),
+    sdist: sdists.map(sha256)[0],
+    isOtherPlatform: wheels.length > 0 && forLinux.length === 0
+  }
+}

@@ -1,0 +1,72 @@
+/** The package indexes that the user's pip and uv are set to use. Installed metadata does not record its index. */
+import { join } from 'node:path'
+import { peekText } from '../../../../core/disk/text-file.ts'
+import { homeFolder } from '../../../../core/disk/user-folders.ts'
+import { PUBLIC_INDEX } from '../../packages/uv.ts'
+import { indexId } from '../../packages/wish-format.ts'
+import { type IndexUse, isPypi, isVendor } from '../declared.ts'
+import { Sources, uvIndexesIn } from '../sources.ts'
+
+const PIP_SETTINGS = { 'extra-index-url': 'first', 'find-links': 'links', 'index-url': 'default' } as const
+const UV_VARIABLES = {
+  UV_INDEX: 'first',
+  UV_EXTRA_INDEX_URL: 'first',
+  UV_FIND_LINKS: 'links',
+  UV_DEFAULT_INDEX: 'default',
+  UV_INDEX_URL: 'default'
+} as const
+
+/** In the order in which they are asked. PyPI is the last, unless another index replaces it. */
+export function userIndexes(dir: string, prefix: string, env: NodeJS.ProcessEnv): IndexUse[] {
+  const config = env['XDG_CONFIG_HOME'] ?? join(homeFolder(env), '.config')
+  const uvFiles = [env['UV_CONFIG_FILE'] ?? join(config, 'uv', 'uv.toml'), '/etc/uv/uv.toml']
+  const named = [
+    ...new Sources(dir).indexUses,
+    ...uvVariableIndexes(env),
+    ...uvFiles.flatMap(uvIndexesIn),
+    ...pipIndexes(pipFiles(config, prefix, env), env)
+  ].filter(({ url }) => !isPypi(url) && !isVendor(url))
+  const [others, defaults] = [false, true].map((isDefault) =>
+    named.filter(({ role }) => (role === 'default') === isDefault)
+  ) as [IndexUse[], IndexUse[]]
+  const all: IndexUse[] = [
+    ...others,
+    ...(defaults.length > 0 ? defaults : [{ url: PUBLIC_INDEX, role: 'default' as const }])
+  ]
+  return all.filter(({ url }, at) => all.findIndex((each) => indexId(each.url) === indexId(url)) === at)
+}
+
+function uvVariableIndexes(env: NodeJS.ProcessEnv): IndexUse[] {
+  return Object.entries(UV_VARIABLES).flatMap(([variable, role]) =>
+    (env[variable]?.match(role === 'links' ? /[^,]+/g : /\S+/g) ?? []).map((word) => {
+      const [, name = '', url = word] = /^([\w-]+)=(.*)/.exec(word) ?? []
+      return { url, name, role }
+    })
+  )
+}
+
+/** A later file overrides an earlier one. */
+function pipFiles(config: string, prefix: string, env: NodeJS.ProcessEnv): string[] {
+  const named = env['PIP_CONFIG_FILE']
+  if (named === '/dev/null') return []
+  const ofSystem = [...(env['XDG_CONFIG_DIRS'] ?? '/etc/xdg').split(':').map((dir) => join(dir, 'pip')), '/etc']
+  const home = homeFolder(env)
+  const ofUser = [join(home, '.pip'), join(config, 'pip'), join(home, 'Library/Application Support/pip')]
+  const folders = [...ofSystem, '/Library/Application Support/pip', ...ofUser, prefix]
+  return [...folders.map((folder) => join(folder, 'pip.conf')), ...(named === undefined ? [] : [named])]
+}
+
+/** pip itself is not asked, since it is a program of the environment. */
+function pipIndexes(files: readonly string[], env: NodeJS.ProcessEnv): IndexUse[] {
+  const texts = files.map((file) => peekText(file).replaceAll(/^\s*[#;].*/gm, ''))
+  const sections = ['global', 'install'].flatMap((name) =>
+    texts.flatMap((text) => text.split(/^\[/m).filter((section) => section.startsWith(`${name}]`)))
+  )
+  return Object.entries(PIP_SETTINGS).flatMap(([key, role]) => {
+    // A value goes on in indented lines.
+    const setting = new RegExp(`^${key.replaceAll('-', '[-_]')}\\s*[=:](.*(?:\\s*\\n[ \\t].*)*)`, 'im')
+    const fromFiles = sections.flatMap((section) => setting.exec(section)?.[1] ?? []).at(-1)
+    const value = env[`PIP_${key.replaceAll('-', '_').toUpperCase()}`] || fromFiles
+    return (value?.match(/\S+/g) ?? []).map((url) => ({ url, role }))
+  })
+}
