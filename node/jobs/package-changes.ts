@@ -1,6 +1,7 @@
-/** How the packages of a job differ from those of its project. The lead writes that at the start of the log. */
+/** How the packages of a job differ from those of its project. The lead's check writes that into the log. */
 import type { JobId } from '../../protocol/messages/messages.ts'
-import { NOTE } from '../files/transfer/log-notes.ts'
+import { CHECK_DONE, CHECK_PENDING, NOTE, STRICT_FAILURE } from '../files/transfer/log-notes.ts'
+import { NO_PROJECT } from '../lease/environment/check/findings.ts'
 import { CHANGES_NOTE, PROJECT_NOTE } from '../lease/environment/layer-names.ts'
 import type { JobView } from './job.ts'
 import type { SwarmNode } from './node.ts'
@@ -8,27 +9,34 @@ import type { SwarmNode } from './node.ts'
 type ChangesNode = Pick<SwarmNode, 'logs' | 'findJob'>
 
 /** Begins each line of a log with `--per-node`. */
-const RANK_PREFIX = /^\(rank \d+, ip=[^)]*\) /gm
+const RANK_PREFIX = /^\(rank \d+, ip=[^)]*\) /
+/** A progress bar of a setup script can fill megabytes without a line break. */
+const MAX_LINE_CHARS = 65_536
+/** Providers up to 0.5.0 write all differences into one line. A marker follows ` ; `. */
+const SEPARATOR = /(?<! ); (?=[\w.-]+ \S+ instead of|no )/
 
 /** One entry for each package, and for Python itself. Never rejects. */
 export async function packageChanges(node: ChangesNode, job: JobId): Promise<string[]> {
   const view = await node.findJob(job).catch(() => undefined)
-  return [...(view?.packageChanges ?? []), ...(await loggedChanges(node, job))]
+  return await allChanges(node, job, view)
 }
 
 /** Completes the list of a view, which has only what follows from the job's plan. */
 export async function withPackageChanges(node: ChangesNode, view: JobView): Promise<JobView> {
-  const logged = await loggedChanges(node, view.job)
-  return logged.length === 0 ? view : { ...view, packageChanges: [...(view.packageChanges ?? []), ...logged] }
+  const changes = await allChanges(node, view.job, view)
+  return changes.length === 0 ? view : { ...view, packageChanges: changes }
 }
 
-async function loggedChanges(node: ChangesNode, job: JobId): Promise<string[]> {
-  const lines = (await headOf(node, job)).replaceAll(RANK_PREFIX, '').split('\n')
-  const project = lines.find((line) => line.startsWith(PROJECT_NOTE))?.slice(NOTE.length)
-  const note = lines.find((line) => line.startsWith(CHANGES_NOTE))
-  // A marker follows ` ; `.
-  const packages = note?.slice(CHANGES_NOTE.length).split(/(?<! ); (?=[\w.-]+ \S+ instead of|no )/) ?? []
-  return packages.concat(project ?? [])
+async function allChanges(node: ChangesNode, job: JobId, view: JobView | undefined): Promise<string[]> {
+  const notes = await notesOf(node, job)
+  const logged = notes.flatMap((line) =>
+    line.startsWith(CHANGES_NOTE) ? line.slice(CHANGES_NOTE.length).split(SEPARATOR) : []
+  )
+  // The note about a failed build has the reason too.
+  const project = notes.find((line) => line.startsWith(PROJECT_NOTE))?.slice(NOTE.length)
+  const found = project === undefined ? logged : [...logged.filter((each) => !each.startsWith(NO_PROJECT)), project]
+  const refused = view?.outcome?.detail === STRICT_FAILURE ? view.outcome.lastLines : []
+  return [...new Set([...(view?.packageChanges ?? []), ...found, ...refused])]
 }
 
 /** One warning that names each change in these jobs once. None if nothing differs. Never rejects. */
@@ -38,11 +46,24 @@ export async function packageWarnings(node: ChangesNode, jobs: Iterable<JobId>):
   return changes.size === 0 ? [] : [`packages differ from those of the project: ${[...changes].join('; ')}`]
 }
 
-async function headOf(node: Pick<SwarmNode, 'logs'>, job: JobId): Promise<string> {
+/** Swarm's lines at the start of a job's log, and with a setup script those up to the end of the check. */
+async function notesOf(node: Pick<SwarmNode, 'logs'>, job: JobId): Promise<string[]> {
+  const notes: string[] = []
+  const decoder = new TextDecoder()
+  let [rest, isPending] = ['', false]
   try {
-    for await (const { bytes } of node.logs(job)) return Buffer.from(bytes).toString()
+    for await (const { bytes } of node.logs(job)) {
+      const lines = (rest + decoder.decode(bytes, { stream: true })).split('\n')
+      rest = lines.pop()?.slice(0, MAX_LINE_CHARS) ?? ''
+      for (const line of lines.map((each) => each.replace(RANK_PREFIX, ''))) {
+        if (line === CHECK_DONE) return notes
+        isPending ||= line === CHECK_PENDING
+        if (line.startsWith(NOTE)) notes.push(line)
+      }
+      if (!isPending) return [...notes, rest]
+    }
   } catch {
     // The job has no log, or that has made room for newer ones.
   }
-  return ''
+  return notes
 }

@@ -1,6 +1,6 @@
 /** Maps a job's outcome to an exit code and a message. */
 import { EndCause, type Outcome } from '../../../protocol/messages/messages.ts'
-import { SETUP_FAILURE } from '../../files/transfer/log-notes.ts'
+import { SETUP_FAILURE, STRICT_FAILURE } from '../../files/transfer/log-notes.ts'
 import type { JobView } from '../../jobs/job.ts'
 import { placed, plain } from '../format/text.ts'
 import { ExitCode, exitCodeName } from '../command/exit-codes.ts'
@@ -28,7 +28,9 @@ const SIGNALS: Record<string, number> = {
  * The exit code for an outcome.
  * @param started whether the program had started: a provider that fails before that means `not-started`, later `lost`
  */
-export function exitCodeOf({ cause, exitCode, signal }: Outcome, started: boolean): number {
+export function exitCodeOf({ cause, exitCode, signal, detail }: Outcome, started: boolean): number {
+  // After a setup script, the job has started, but its program has not.
+  if (detail === STRICT_FAILURE) return ExitCode.notStarted
   if (cause === EndCause.stopped || cause === EndCause.termOver) return ExitCode.stopped
   if (cause === EndCause.unpaid && started) return ExitCode.stopped
   if (cause === EndCause.noProvider) return ExitCode.noProvider
@@ -43,7 +45,8 @@ export function exitCodeOf({ cause, exitCode, signal }: Outcome, started: boolea
 /** The name of the exit code in `--json`: `program` if it is the program's own, even if Swarm uses the same number. */
 export function exitNameOf(outcome: Outcome, started: boolean): string {
   const code = exitCodeOf(outcome, started)
-  return OF_PROGRAM.has(outcome.cause) && code !== ExitCode.ok ? 'program' : exitCodeName(code)
+  const isOwn = OF_PROGRAM.has(outcome.cause) && outcome.detail !== STRICT_FAILURE
+  return isOwn && code !== ExitCode.ok ? 'program' : exitCodeName(code)
 }
 
 /** Whether the program has run in any attempt. */
@@ -88,6 +91,8 @@ export function outcomeText(view: Pick<JobView, 'members' | 'startedAt' | 'refus
   if (view.refusal !== undefined) return plain(view.refusal.message)
   // The detail names both providers.
   if (isApart(outcome)) return `two providers could not connect to each other${placed(why, where)}`
+  if (detail === STRICT_FAILURE)
+    return `the program was not started${on}: ${detail}; correct the project, or choose a version with --with or --python`
   if (detail.startsWith(SETUP_FAILURE)) {
     const advice = cause === EndCause.outOfMemory ? '; request more with --memory' : ''
     return `the setup script failed${on}: ${plain(detail.slice(SETUP_FAILURE.length))}${advice}`

@@ -40,9 +40,11 @@ const EXPLANATIONS: Record<RefusalCode, (who: string, example: string) => string
   [RefusalCode.feature]: (_, example) =>
     example.includes('asked sync')
       ? 'runs an older version of Swarm, which has no --sync; its owner can run `swarm update`'
-      : example.includes('asked volumes')
-        ? 'keeps no volumes: its owner has disabled them, it runs without root, or its Swarm or Linux is too old; remove --volume'
-        : 'lacks a feature that the job needs: it runs without root, or its owner has disabled it, or has to run `swarm update`',
+      : example.includes('asked strict')
+        ? 'runs an older version of Swarm, which cannot check the packages for --strict; its owner can run `swarm update`'
+        : example.includes('asked volumes')
+          ? 'keeps no volumes: its owner has disabled them, it runs without root, or its Swarm or Linux is too old; remove --volume'
+          : 'lacks a feature that the job needs: it runs without root, or its owner has disabled it, or has to run `swarm update`',
   [RefusalCode.image]: (_, example) => {
     const [, arch] = /^image\.arch: .*have (\w+)$/.exec(example) ?? []
     return arch === undefined

@@ -176,7 +176,8 @@ export async function printJobFailure(
 
 /** Advice is optional: a job from the API has no stored flags, and its directory may be gone. */
 async function adviceFromHere(client: ApiClient, view: JobView): Promise<string | undefined> {
-  if (view.outcome?.cause !== EndCause.failed) return undefined
+  const cause = view.outcome?.cause
+  if (cause !== EndCause.failed && cause !== EndCause.environmentFailed) return undefined
   const { localAdviceFor } = await import('./local-advice.ts')
   return await localAdviceFor(client, view).then(
     (advice) => advice && plain(advice),

@@ -95,6 +95,8 @@ export interface JobRecord {
   installsProject?: true
   /** It was submitted with wheels in place of its conda environment. */
   lostConda?: true
+  /** Providers were sent what the project declares. */
+  isDeclared?: true
   /** How the packages that it was submitted with differ from those of its project. */
   packageChanges?: string[]
   /** How to ask for the same again. Absent if the job was not submitted by the command line. */

@@ -1,4 +1,6 @@
 /** Converts the protocol's jobs and leases into user-facing views, without IO. */
+import { Feature } from '../../../protocol/fit/features.ts'
+import { LOST_CONDA } from '../../lease/environment/check/declarations.ts'
 import { formatGpuRequest } from '../../../protocol/fit/gpu-grammar.ts'
 import { wholeUnitOf } from '../../../protocol/fit/slots.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
@@ -124,10 +126,12 @@ function noLongerAllowed({ requester }: PeerState, job: Job): Pick<JobView, 'noL
   return excluded.length === 0 ? {} : { noLongerAllowed: excluded.map(({ name }) => name) }
 }
 
+/** Providers up to 0.5.0 do not check the packages. For them, this names the differences that follow from the plan. */
 function plannedChanges(job: Job, record: JobRecord | undefined): string[] | undefined {
+  const isChecked = job.plan.every(({ versions }) => versions.features?.includes(Feature.strict))
+  if (isChecked && record?.isDeclared === true) return undefined
   const changes = [
-    (job.lostConda ?? record?.lostConda) &&
-      'wheels instead of the conda environment, without its own Python, programs and variables',
+    (job.lostConda ?? record?.lostConda) && LOST_CONDA,
     ...(record?.packageChanges ?? []),
     job.lostPackages !== undefined && `none of the project's packages: ${job.lostPackages.split('\n', 1)[0]}`,
     pythonChange(job),

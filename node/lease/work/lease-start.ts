@@ -72,7 +72,9 @@ export class LeaseStart {
       // A setup script runs after Started. Neither prestarting nor restoring checkpoints may come before it.
       if (!parts.setup.isWanted) void this.#prestartProgram(prepared).catch(() => {})
       // Restore last: an earlier attempt's files are newer than those that the preparation writes.
-      const all = [...inputs, parts.setup.isWanted ? prepared : prepared.then(async () => await parts.saving.restore())]
+      const restore = async (): Promise<void> => await parts.saving.restore()
+      const check = async (): Promise<void> => await this.#check()
+      const all = [...inputs, parts.setup.isWanted ? prepared : prepared.then(check).then(restore)]
       // If one of them fails, `start` does too.
       if (this.#isAheadOfRay)
         void Promise.all([this.#earlyStartAllowed.promise, ...all]).then(
@@ -121,6 +123,15 @@ export class LeaseStart {
       reports.fail(preparingCause(error), error)
       throw error
     })
+  }
+
+  /** A strict job fails here, before it is started and billed. */
+  async #check(): Promise<void> {
+    const { check, reports } = this.#options.parts
+    const failure = await check.run()
+    if (failure === undefined) return
+    reports.fail(preparingCause(failure), failure)
+    throw failure
   }
 
   async #mountVolumes(): Promise<void> {

@@ -201,8 +201,10 @@ export class LeaseWork {
   }
 
   async #startProgram(effect: StartProgram): Promise<void> {
-    await this.parts.project.report()
-    const outcome = await this.parts.program.run(effect, async (logFile) => await this.parts.setup.run(logFile))
+    const { project, setup, check } = this.parts
+    await project.report()
+    await (setup.isWanted ? check.announce() : check.report())
+    const outcome = await this.parts.program.run(effect, async (logFile) => await setup.run(logFile))
     await this.parts.saving.programEnded(outcome, this.parts.program.hasHandledStop)
     this.parts.jobApi.flush()
     const broken = outcome.cause === EndCause.succeeded ? undefined : await this.parts.gpus.whyFailed()

@@ -18,7 +18,7 @@ test('fields have the wire format of 0.4.0', (t) => {
     SWARM_MARK_STDERR: '1'
   }
   t.deepEqual(encodeFields(fields), wire)
-  t.deepEqual({ ...decodeFields(wire) }, fields)
+  t.deepEqual({ ...decodeFields(wire) }, { ...fields, declared: undefined })
   t.deepEqual(encodeFields({ volumes: [], marksStderr: false }), {})
 })
 
@@ -31,4 +31,12 @@ test('an invalid field leaves the others readable', (t) => {
 
 test("a user's variable cannot request a volume", (t) => {
   t.deepEqual(withVolumes({ A: '1', SWARM_VOLUMES: '[{"name":"cache","path":"out"}]' }, []), { A: '1' })
+})
+
+test('declarations that do not fit into a variable, or are not valid, count as a difference', (t) => {
+  const sent = (requirements: string[]) =>
+    decodeFields(encodeFields({ declared: { files: [{ from: 'a', requirements }] } }))
+  t.deepEqual(sent(['six']).declared, { files: [{ from: 'a', requirements: ['six'] }] })
+  t.regex(String(sent(Array(20_000).fill('six')).declared?.known), /could not be checked/)
+  t.regex(String(decodeFields({ SWARM_DECLARED: '{' }).declared?.known), /could not be checked/)
 })

@@ -5,6 +5,7 @@
 import * as z from 'zod'
 import type { JobVolume } from '../../../protocol/market/volumes.ts'
 import { valueIn } from '../../core/text/json.ts'
+import { type Declarations, decodeDeclarations, encodeDeclarations } from '../environment/check/declarations.ts'
 import { CondaSpec } from '../environment/conda/spec.ts'
 import { MAX_JOB_VOLUMES, VOLUME_NAME } from '../volumes/spec.ts'
 
@@ -23,6 +24,8 @@ export interface PrivateFields {
   conda: CondaSpec | undefined
   /** Asks providers to install the working directory as a package. The version comes from git, or is empty. */
   project: { version: string } | undefined
+  /** What providers compare the job's packages with. Those up to 0.5.0 ignore it. */
+  declared: Declarations | undefined
   /** Asks providers to mark stderr in the log. Those of 0.3.0 ignore it. */
   marksStderr: boolean
 }
@@ -33,19 +36,21 @@ export const Reserved = {
   volumes: 'SWARM_VOLUMES',
   conda: 'SWARM_CONDA',
   project: 'SWARM_INSTALL_PROJECT',
+  declared: 'SWARM_DECLARED',
   marksStderr: 'SWARM_MARK_STDERR'
 } as const
 
 /** Neither the preparation steps nor the program get these. */
-export const NODE_ONLY: readonly string[] = [Reserved.setup, Reserved.setupInputs, Reserved.volumes]
+export const NODE_ONLY: readonly string[] = [Reserved.setup, Reserved.setupInputs, Reserved.volumes, Reserved.declared]
 
 const Volumes = z
   .array(z.object({ name: z.string().regex(VOLUME_NAME), path: z.string().max(2048), defaultFor: z.hex().optional() }))
   .max(MAX_JOB_VOLUMES + 1)
 
 export function encodeFields(fields: { [K in keyof PrivateFields]?: PrivateFields[K] | undefined }): Variables {
-  const { setup, volumes = [], conda, project, marksStderr } = fields
+  const { setup, volumes = [], conda, project, declared, marksStderr } = fields
   return {
+    ...(declared && { [Reserved.declared]: encodeDeclarations(declared) }),
     ...(project && { [Reserved.project]: project.version }),
     ...(marksStderr === true && { [Reserved.marksStderr]: '1' }),
     ...(conda && { [Reserved.conda]: JSON.stringify(conda) }),
@@ -64,6 +69,10 @@ export function decodeFields(env: Variables): Readonly<PrivateFields> {
     },
     get conda() {
       return CondaSpec.safeParse(valueIn(env[Reserved.conda] ?? '')).data
+    },
+    get declared() {
+      const text = env[Reserved.declared]
+      return text === undefined ? undefined : decodeDeclarations(text)
     },
     project: version === undefined ? undefined : { version },
     marksStderr: Reserved.marksStderr in env

@@ -11,6 +11,7 @@ import { PROBE_ROUTE } from '../bandwidth/probe.ts'
 import { PackageIndex } from '../environment/package-index/route.ts'
 import { LeaseAttachments } from './parts/attachments.ts'
 import type { LeaseSignals } from './parts/context.ts'
+import { LeaseCheck } from './parts/preparation/check.ts'
 import { LeaseConda } from './parts/preparation/conda.ts'
 import { LeaseGpus } from './parts/gpus.ts'
 import { dataCause, LeaseData } from './parts/data.ts'
@@ -47,6 +48,7 @@ export interface ConnectedParts extends LeaseParts {
   setup: LeaseSetup
   volumes: LeaseVolumes
   project: LeaseProject
+  check: LeaseCheck
 }
 
 export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSignals): ConnectedParts {
@@ -122,7 +124,8 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
       onError: (reason) => emit('door:failed', { path: '/pypi', reason })
     })
   )
-  preparation.add('conda', new LeaseConda({ ...context, preparation, program, jobApi, network }))
+  const check = new LeaseCheck({ ...context, preparation, program, jobApi, network })
+  preparation.add('conda', new LeaseConda({ ...context, preparation, check, program, jobApi, network }))
   const project = new LeaseProject({ ...context, preparation, jobApi, network })
   preparation.add('project', project)
   // The program and the other members get datasets through the job API.
@@ -153,11 +156,12 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   let installing: Promise<OtherPython | undefined> | undefined
   const python = (): Promise<OtherPython | undefined> => (installing ??= leasePython(context))
   const lock = async (): Promise<string> => await parts.environment.lock
-  const setup = new LeaseSetup({ ...context, program, network, jobApi, files, saving, reports, lock, volumes })
+  const setup = new LeaseSetup({ ...context, program, network, jobApi, files, saving, reports, lock, volumes, check })
   const parts: ConnectedParts = {
     setup,
     volumes,
     project,
+    check,
     ...{ reports, files, network, paths, program, image, jobApi, saving, data, python, preparation },
     ray: new LeaseRay({ ...context, network, onEvicted: (error) => reports.fail(EndCause.outOfMemory, error) }),
     egress: new LeaseEgress({ ...context, wanted: effect.egress === 'internet' && options.sharesNetwork !== true }),

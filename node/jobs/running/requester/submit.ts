@@ -21,10 +21,11 @@ import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { checkResultFolder } from '../../../core/disk/folder.ts'
 import { jobVolumes } from '../../volumes/job-volumes.ts'
 import { demandsOf, type PackedParts, packCandidates } from './demands.ts'
-import { isDevSession, withDev, withSlurm } from '../../../../protocol/fit/features.ts'
+import { Feature, isDevSession, withDev, withFeature, withSlurm } from '../../../../protocol/fit/features.ts'
 import { commandIn, rejectImageWithApt, rejectAlpineForGpuJob } from './image-demands.ts'
 import type { JobSubmission, SubmittedImage, SubmittedJob, SubmittedPackages } from '../../job.ts'
 import type { NodeParts } from '../parts.ts'
+import { type Declarations, LOST_CONDA } from '../../../lease/environment/check/declarations.ts'
 import { withPython } from '../../../lease/environment/conda/spec.ts'
 import { Inside } from '../../../lease/sandbox/spec.ts'
 import { decodeFields, encodeFields } from '../../../lease/work/private-fields.ts'
@@ -73,7 +74,7 @@ export async function packJob(
   const problem = syncProblem(submission)
   if (problem !== undefined) throw new NodeError(NodeErrorCode.syncRefused, problem.join(': '))
   try {
-    return await packAndKeep({ ...submission, needs: withSync(submission.needs) }, options, signal)
+    return await packAndKeep(withStrict({ ...submission, needs: withSync(submission.needs) }), options, signal)
   } catch (cause) {
     if (cause instanceof SwarmError || !isDiskFull(cause)) throw cause
     throw new NodeError(
@@ -145,6 +146,7 @@ async function packAndKeep(
       ...marks,
       ...(decodeFields(variables).project ? { installsProject: true as const } : {}),
       ...(submission.packages?.lostConda === true ? { lostConda: true as const } : {}),
+      ...(submission.declared === undefined ? {} : { isDeclared: true as const }),
       ...given({ packageChanges: submission.packages?.changes }),
       logAttempt: 0,
       unpacked: []
@@ -203,9 +205,28 @@ function variablesOf(submission: JobSubmission): Record<string, string> {
       setup: setup === undefined ? undefined : { script: setup, inputs: [setupInputs].flat() },
       conda: packages?.conda && withPython(packages.conda, needs.python),
       project: project === undefined || image !== undefined ? undefined : { version: project.version ?? '' },
+      declared: image === undefined ? declarationsOf(submission) : undefined,
       marksStderr
     }),
     ...(modulesIn.length === 0 ? {} : { PYTHONPATH: modules.join(':') })
+  }
+}
+
+/** Adds what is known to differ. Undefined if providers have nothing to compare. */
+function declarationsOf({ declared, packages, project }: JobSubmission): Declarations | undefined {
+  const { lostConda, changes = [], conda } = packages ?? {}
+  const known = [...(lostConda === true ? [LOST_CONDA] : []), ...changes, ...(declared?.known ?? [])]
+  return (declared ?? conda ?? project ?? known[0]) === undefined ? undefined : { ...declared, known }
+}
+
+/** A strict job needs providers that check its packages, and never goes on without them. */
+function withStrict(submission: JobSubmission): JobSubmission {
+  const { strict, needs, packages } = submission
+  if (strict !== true) return submission
+  return {
+    ...submission,
+    needs: withFeature(needs, Feature.strict),
+    packages: packages && { ...packages, isOptional: false }
   }
 }
 

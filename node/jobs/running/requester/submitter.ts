@@ -42,7 +42,10 @@ export class Submitter {
     stopping.signal.throwIfAborted()
     // Reject an invalid rule before any slow work.
     rulesOf(asked)
-    const { submission, waitsFor, warnings } = await earlier.resolve(await withBuckets(asked, this.#parts))
+    const strict = asked.strict ?? (this.#parts.config.strict || undefined)
+    const { submission, waitsFor, warnings } = await earlier.resolve(
+      await withBuckets({ ...asked, strict }, this.#parts)
+    )
     const isWaiting = waitsFor.length > 0 && submission.dryRun !== true
     const startMono = clock.monoMs()
     const id = newJob(self)

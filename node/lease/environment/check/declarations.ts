@@ -1,8 +1,11 @@
 /** What a project declares, as its files say it. It reaches providers in a variable, so only the job's members see it. */
 import * as z from 'zod'
+import { valueIn } from '../../../core/text/json.ts'
 
 /** Older providers pass the variable on to the program, also inside another one, and Linux allows 128 KiB for each. */
 const MAX_BYTES = 64_000
+
+export const LOST_CONDA = 'wheels instead of the conda environment, without its own Python, programs and variables'
 
 const Texts = z.array(z.string())
 
@@ -32,6 +35,10 @@ export const Declarations = z.object({
 })
 export type Declarations = z.infer<typeof Declarations>
 
+export function decodeDeclarations(text: string): Declarations {
+  return Declarations.safeParse(valueIn(text)).data ?? { known: [unchecked('the packages', 'the list is not valid')] }
+}
+
 export function encodeDeclarations(declarations: Declarations): string {
   const text = JSON.stringify(declarations)
   if (Buffer.byteLength(text) <= MAX_BYTES) return text
@@ -41,4 +48,14 @@ export function encodeDeclarations(declarations: Declarations): string {
 /** What cannot be checked counts as a difference. */
 export function unchecked(what: string, why: string): string {
   return `${what} could not be checked: ${why}`
+}
+
+/** @param lines of a requirements file. Options, paths and addresses are left out, and `-c ` begins a constraint. */
+export function declaredFile(from: string, lines: readonly string[]): DeclaredFile {
+  const bare = [...new Set(lines.map((line) => line.replace(/\s+--\w.*/, '')))]
+  return {
+    from,
+    requirements: bare.filter((line) => /^\w[^@/]*$/.test(line)),
+    constraints: bare.flatMap((line) => /^-c (\w[^@/]*)$/.exec(line)?.[1] ?? [])
+  }
 }

@@ -11,7 +11,6 @@ import { jsonOf, reply } from '../../../../files/job-api/route.ts'
 import { CondaChannel } from '../../../environment/conda/channel.ts'
 import type { CondaSpec } from '../../../environment/conda/spec.ts'
 import { LayerError, LayerErrorCode } from '../../../environment/errors.ts'
-import { CHANGES_NOTE } from '../../../environment/layer-names.ts'
 import { condaForgeUrl, RATTLER } from '../../../environment/standalone.ts'
 import { MANAGED_ONLY } from '../../../environment/startup-files.ts'
 import { indexVariables } from '../../../sandbox/index-variables.ts'
@@ -20,6 +19,7 @@ import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
 import { decodeFields } from '../../private-fields.ts'
 import { withProgress } from '../reports.ts'
+import type { LeaseCheck } from './check.ts'
 import type { LeasePreparation } from './preparation.ts'
 
 const PHASES = {
@@ -44,6 +44,7 @@ export interface LeaseCondaOptions
     Pick<LeaseWorkOptions, 'conda'>,
     Pick<LeaseParts, 'program' | 'jobApi' | 'network'> {
   preparation: LeasePreparation
+  check: Pick<LeaseCheck, 'add'>
 }
 
 export class LeaseConda {
@@ -59,7 +60,7 @@ export class LeaseConda {
   }
 
   async run(env: Readonly<Record<string, string>>): Promise<void> {
-    const { conda, jobApi, effect, network, program, preparation, self, info } = this.#options
+    const { conda, jobApi, effect, network, program, preparation, check, self, info } = this.#options
     const spec = decodeFields(env).conda
     if (spec === undefined) throw new LayerError(LayerErrorCode.requirements, 'the conda environment is not valid')
     if (conda === undefined) throw new LayerError(LayerErrorCode.failed, 'this provider installs no conda environments')
@@ -84,9 +85,9 @@ export class LeaseConda {
     if (spec.pip.some((line) => !line.startsWith('--'))) await this.#runAfterLead('pip', job)
     const { variables, changes, notes } = Activation.parse(await this.#run('activate', job))
     program.activate(variables)
-    if (info()?.driver !== self) return
     if (spec.replaced.length > 0) changes.unshift(`packages of conda-forge instead of ${spec.replaced.join(', ')}`)
-    if (changes.length > 0) preparation.note(`${CHANGES_NOTE}${changes.join('; ')}`)
+    check.add(changes)
+    if (info()?.driver !== self) return
     for (const note of notes) preparation.note(`swarm: ${note}`)
   }
 

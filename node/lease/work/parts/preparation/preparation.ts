@@ -41,8 +41,8 @@ export interface PreparationStep {
 }
 
 export interface PreparationCommand {
-  /** For the progress line and for errors, such as `installing the project`. */
-  doing: string
+  /** For the progress line and for errors, such as `installing the project`. Default: no progress is reported. */
+  doing?: string
   argv: string[]
   /** Overrides the program's variables, which the command gets too. */
   env?: Variables
@@ -110,7 +110,7 @@ export class LeasePreparation {
   }
 
   /** Runs a command. If it fails, so does the job, with the command's last lines. */
-  async run(command: PreparationCommand): Promise<CommandResult> {
+  async run(command: PreparationCommand & { doing: string }): Promise<CommandResult> {
     const result = await this.tryRun(command)
     if (result.code === 0) return result
     const message = [`${command.doing} failed: ${result.summary}`, ...result.lastLines].join('\n')
@@ -122,7 +122,7 @@ export class LeasePreparation {
     const { ray, program, files, signal } = this.#options
     const { doing, argv, cwd, timeoutMs = TIMEOUT_MS } = command
     signal.throwIfAborted()
-    this.progress(doing)
+    if (doing !== undefined) this.progress(doing)
     const logFile = join(files.logDir, `preparation-${++this.#commands}.log`)
     await writeFile(logFile, '', { mode: 0o600 })
     const surroundings = await program.surroundings()

@@ -11,10 +11,11 @@ import { unlessAborted } from '../../../../core/shared-work.ts'
 import { pause } from '../../../../core/waiting.ts'
 import { ByteReader } from '../../../../files/blob/byte-reader.ts'
 import { JobApiRefusal, queryOf, reply } from '../../../../files/job-api/route.ts'
+import type { LeaseCheck } from './check.ts'
 import type { LeaseVolumes } from './volumes.ts'
 import { markAsStderr } from '../../../../files/transfer/log-marks.ts'
 import { decodeFields } from '../../private-fields.ts'
-import { SETUP_FAILURE } from '../../../../files/transfer/log-notes.ts'
+import { SETUP_FAILURE, STRICT_FAILURE } from '../../../../files/transfer/log-notes.ts'
 import { release } from '../../../../files/web/web-client.ts'
 import { MAX_LOG_BYTES } from '../../../runtime/driver.ts'
 import type { LeaseParts } from '../parts.ts'
@@ -46,6 +47,7 @@ export interface LeaseSetupOptions
   extends Omit<SetupScriptOptions, 'logFile' | 'wasEntered'>,
     Pick<LeaseParts, 'files' | 'saving' | 'reports'> {
   volumes: Pick<LeaseVolumes, 'mountDefault'>
+  check: Pick<LeaseCheck, 'run' | 'report'>
 }
 
 export class LeaseSetup {
@@ -98,7 +100,8 @@ export class LeaseSetup {
     if (outcome !== undefined) return outcome
     const awaited = info()?.isReplacement === true ? [] : members
     for (const member of awaited) if (!followed.includes(member)) await this.#succeeded(member)
-    // Restored checkpoints have added a note.
+    await this.#options.check.report()
+    // The check and restored checkpoints have added notes.
     await files.beginLog(logFile)
     return undefined
   }
@@ -119,7 +122,7 @@ export class LeaseSetup {
       signal.throwIfAborted()
       await writeFile(this.#logFile, '', { mode: 0o600 })
       const options = { ...this.#options, logFile: this.#logFile, wasEntered: () => this.wasEntered }
-      const failure = await new SetupScript(await program.setup(), options).run()
+      const failure = (await new SetupScript(await program.setup(), options).run()) ?? (await this.#check())
       if (failure === undefined) {
         await this.#options.volumes.mountDefault()
         // Restore last: an earlier attempt's files are newer than those that the script writes.
@@ -131,6 +134,12 @@ export class LeaseSetup {
     this.#running ??= reports
       .timeStep('setup', run)
       .catch((error: unknown) => reports.fail(EndCause.runtimeFailed, error))
+  }
+
+  /** The script may install packages, so they are checked after it. */
+  async #check(): Promise<SetupFailure | undefined> {
+    const [summary, ...lastLines] = (await this.#options.check.run())?.message.split('\n') ?? []
+    return summary === undefined ? undefined : { code: 1, summary, lastLines, oomKilled: false }
   }
 
   async #follow(member: RankMember, logFile: string, prefix: string): Promise<SetupFailure | undefined> {
@@ -201,5 +210,6 @@ export class LeaseSetup {
 
 function outcomeOf({ code, summary, lastLines, oomKilled }: SetupFailure, peer: PeerId): Outcome {
   const cause = oomKilled ? EndCause.outOfMemory : EndCause.failed
-  return { cause, exitCode: code ?? KILLED_EXIT_CODE, signal: '', peer, detail: SETUP_FAILURE + summary, lastLines }
+  const detail = summary === STRICT_FAILURE ? summary : SETUP_FAILURE + summary
+  return { cause, exitCode: code ?? KILLED_EXIT_CODE, signal: '', peer, detail, lastLines }
 }

@@ -1,0 +1,49 @@
+/** Gathers all that a job's project declares, for the check on its providers. */
+import { given } from '../../../core/given.ts'
+import type { PackageOrigins } from '../../../lease/environment/check/collect.ts'
+import type { Declarations } from '../../../lease/environment/check/declarations.ts'
+
+export interface JobOrigins extends PackageOrigins {
+  /** Whether the project's files choose the Python. */
+  usesProjectPython: boolean
+  /** The job's `--python` and `--ray`, which replace the project's versions. */
+  needs: { python?: string | undefined; ray?: string | undefined }
+  /** Why the project itself is not installed, although it is a package. */
+  notInstalled: string | undefined
+}
+
+/** Undefined if there is nothing to check. */
+export async function declarationsOf(origins: JobOrigins): Promise<Declarations | undefined> {
+  const { dir, read, isDetected, named, script, needs, notInstalled } = origins
+  const packages =
+    read !== undefined || isDetected || named.length > 0
+      ? await (await import('../../../lease/environment/check/collect.ts')).collectPackages(origins)
+      : {}
+  const { declaredPythons } = await import('../../../lease/environment/project/python-version.ts')
+  const python = [
+    ...(origins.usesProjectPython ? await declaredPythons(dir) : []),
+    ...(script?.python === undefined ? [] : [{ from: script.name, range: script.python }])
+  ]
+  const { files = [], computed, overridden = [], known = [] } = packages
+  if (notInstalled !== undefined) known.push(`the project itself is not installed: ${notInstalled}`)
+  if (needs.python) overridden.push('python')
+  const declared = given({
+    files: unlessEmpty(/^\d/.test(needs.ray ?? '') ? files.map(withAnyRay) : files),
+    python: needs.python ? undefined : unlessEmpty(python),
+    computed,
+    known: unlessEmpty(known)
+  })
+  if (/^\d/.test(needs.ray ?? '')) overridden.push('ray')
+  return Object.keys(declared).length === 0 ? undefined : { ...declared, overridden }
+}
+
+function withAnyRay<File extends { requirements: string[] }>(file: File): File {
+  return {
+    ...file,
+    requirements: file.requirements.map((line) => line.replace(/^(ray\s*(\[.*?\])?)\s*[(<>=!~][^;]*/i, '$1'))
+  }
+}
+
+function unlessEmpty<T>(list: T[]): T[] | undefined {
+  return list.length === 0 ? undefined : list
+}

@@ -1,0 +1,35 @@
+import test from 'ava'
+import { CHECK_DONE, CHECK_PENDING, STRICT_FAILURE } from '../files/transfer/log-notes.ts'
+import { CHANGES_NOTE, PROJECT_NOTE } from '../lease/environment/layer-names.ts'
+import { packageChanges } from './package-changes.ts'
+
+async function changesIn(chunks: string[], view: object = {}): Promise<string[]> {
+  const logs = (): unknown => chunks.map((text) => ({ bytes: Buffer.from(text) }))
+  return await packageChanges({ logs, findJob: async () => view } as never, 'j-1')
+}
+
+const SIX = 'six 2 instead of six==1 (uv.lock)'
+
+test('the one line of a provider up to 0.5.0 is split into its packages', async (t) => {
+  const changes = ['a 2 instead of a==1 ; os_name == "posix"', 'no b (skipped: it cannot be installed)']
+  t.deepEqual(await changesIn([`${CHANGES_NOTE}${changes.join('; ')}\nran\n`]), changes)
+})
+
+test('differences are found behind the long output of a setup script, and not in that of the program', async (t) => {
+  const chunks = [
+    `(rank 0, ip=100.64.0.1) ${CHECK_PENDING}\n`,
+    'compiling\n'.repeat(10_000),
+    `done\n${CHANGES_NOTE}${SIX.slice(0, 9)}`,
+    `${SIX.slice(9)}\n${CHECK_DONE}\n${CHANGES_NOTE}no program\n`
+  ]
+  t.deepEqual(await changesIn(chunks), [SIX])
+})
+
+test('a project that is not installed is listed once, with the reason', async (t) => {
+  const log = `${PROJECT_NOTE}its build failed\n${CHANGES_NOTE}the project itself is not installed\n`
+  t.deepEqual(await changesIn([log]), ['the project itself is not installed: its build failed'])
+})
+
+test('a strict job that has failed has no log, and lists its differences all the same', async (t) => {
+  t.deepEqual(await changesIn([], { outcome: { detail: STRICT_FAILURE, lastLines: [SIX] } }), [SIX])
+})

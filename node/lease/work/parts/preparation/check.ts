@@ -1,0 +1,202 @@
+/**
+ * Compares what is installed with what the project declares, after all that installs packages and before the program.
+ * Every member checks its own Python, and the lead writes all differences into the log, where the requester reads them.
+ */
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { z } from 'zod'
+import { Feature, needsConda } from '../../../../../protocol/fit/features.ts'
+import { valueIn } from '../../../../core/text/json.ts'
+import { ByteReader } from '../../../../files/blob/byte-reader.ts'
+import { reply } from '../../../../files/job-api/route.ts'
+import { CHECK_DONE, CHECK_PENDING, STRICT_FAILURE } from '../../../../files/transfer/log-notes.ts'
+import { release } from '../../../../files/web/web-client.ts'
+import {
+  type Declarations,
+  declaredFile,
+  encodeDeclarations,
+  LOST_CONDA,
+  unchecked
+} from '../../../environment/check/declarations.ts'
+import { differencesOf, Findings } from '../../../environment/check/findings.ts'
+import { LayerError, LayerErrorCode } from '../../../environment/errors.ts'
+import { CHANGES_NOTE } from '../../../environment/layer-names.ts'
+import { parseRequirements } from '../../../environment/packages/requirements.ts'
+import { wishIn } from '../../../environment/packages/wish-format.ts'
+import { MANAGED_ONLY } from '../../../environment/startup-files.ts'
+import { Inside, RUNTIME_PYTHON } from '../../../sandbox/spec.ts'
+import { type PrivateFields, Reserved } from '../../private-fields.ts'
+import type { LeaseContext } from '../context.ts'
+import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
+import { withProgress } from '../reports.ts'
+import type { LeasePreparation } from './preparation.ts'
+
+const DOING = 'checking the packages'
+const TIMEOUT_MS = 120_000
+const ASK_TIMEOUT_MS = 15_000
+const MAX_ANSWER_BYTES = 1024 * 1024
+/** The requester reads the list from the start of the log, and an outcome has few lines. */
+const MAX_LOGGED = 200
+const MAX_IN_OUTCOME = 15
+const MAX_CHARS = 300
+
+export interface LeaseCheckOptions
+  extends Pick<LeaseContext, 'self' | 'root' | 'folder' | 'effect' | 'info' | 'signal' | 'timeStep'>,
+    Pick<LeaseWorkOptions, 'client'>,
+    Pick<LeaseParts, 'jobApi' | 'network' | 'program'> {
+  preparation: Pick<LeasePreparation, 'tryRun' | 'note' | 'progress'>
+}
+
+export class LeaseCheck {
+  readonly #options: LeaseCheckOptions
+  #differences: string[] = []
+  /** Set if the requester has sent no declarations. Up to 0.5.0, she reads only one line of the log. */
+  #isDerived = false
+
+  constructor(options: LeaseCheckOptions) {
+    this.#options = options
+    options.jobApi.mesh.add({ prefix: '/check', handle: (_, response) => reply(response, 200, this.#differences) })
+  }
+
+  /** Adds differences that the metadata of Python packages does not show, such as another conda channel. */
+  add(differences: readonly string[]): void {
+    this.#differences.push(...differences)
+  }
+
+  /** Returns the error with which a strict job fails, if anything differs. Rejects if the lease stops. */
+  async run(): Promise<LayerError | undefined> {
+    const { info, program, signal } = this.#options
+    if (info()?.wantsImage === true) return undefined
+    const fields = await program.fields()
+    const found = await this.#compare(fields).catch((error: Error) => {
+      signal.throwIfAborted()
+      return [unchecked('the packages', error.message)]
+    })
+    this.#differences = [...new Set([...this.#differences, ...found].map(oneLine))]
+    if (!this.#isStrict || this.#differences.length === 0) return undefined
+    const lines = [STRICT_FAILURE, ...atMost(this.#differences, MAX_IN_OUTCOME)]
+    return new LayerError(LayerErrorCode.failed, lines.join('\n'), { isFinal: true })
+  }
+
+  /** Tells the requester to look for the list behind the output of the setup script. */
+  async announce(): Promise<void> {
+    if (await this.#followsSetup()) this.#options.preparation.note(CHECK_PENDING)
+  }
+
+  /** The lead adds the differences of all members to the log. Call it once they have run their checks. */
+  async report(): Promise<void> {
+    const { self, info, network, preparation, signal } = this.#options
+    if (info()?.driver !== self) return
+    const asked = (await this.#mayDiffer()) ? network.members : network.members.filter(({ peer }) => peer === self)
+    const lists = await Promise.all(
+      asked.map(async ({ peer, rank, address }) => {
+        const failed = (): string[] => [unchecked('the packages', 'the provider did not answer')]
+        return { rank, list: peer === self ? this.#differences : await this.#ask(address).catch(failed) }
+      })
+    )
+    signal.throwIfAborted()
+    const checked = lists.filter(({ list }) => list !== undefined)
+    const all = [...new Set(checked.flatMap(({ list = [] }) => list))].map((difference) => {
+      const ranks = checked.flatMap(({ rank, list }) => (list?.includes(difference) ? `rank ${rank}` : []))
+      return ranks.length === checked.length ? difference : `${difference}, on ${ranks.join(', ')}`
+    })
+    const lines = atMost(all, MAX_LOGGED)
+    for (const line of this.#isDerived && lines.length > 0 ? [lines.join('; ')] : lines)
+      preparation.note(CHANGES_NOTE + line)
+    if (await this.#followsSetup()) preparation.note(CHECK_DONE)
+  }
+
+  get #isStrict(): boolean {
+    return this.#options.info()?.features?.includes(Feature.strict) === true
+  }
+
+  async #mayDiffer(): Promise<boolean> {
+    const { info, program } = this.#options
+    return info()?.requirements !== undefined || (await program.fields()).declared !== undefined
+  }
+
+  async #followsSetup(): Promise<boolean> {
+    const { self, info } = this.#options
+    return info()?.hasSetup === true && info()?.driver === self && (await this.#mayDiffer())
+  }
+
+  async #compare(fields: PrivateFields): Promise<string[]> {
+    const { info, effect, timeStep } = this.#options
+    const { conda, project, declared: sent } = fields
+    const isConda = needsConda(info() ?? {})
+    this.#isDerived = sent === undefined
+    const declared = { ...sent }
+    // The names of a conda file were translated for jobs that get wheels instead.
+    if (isConda && sent !== undefined)
+      declared.files = [
+        ...(sent.files ?? []).filter(({ from }) => !/\.ya?ml$/.test(from)),
+        declaredFile('the pip section', conda?.pip ?? [])
+      ]
+    else if (sent?.files === undefined) declared.files = await this.#filesOfRequirements()
+    const known = [...(sent && conda && !isConda ? [LOST_CONDA] : []), ...(declared.known ?? [])]
+    const installsProject = sent !== undefined && project !== undefined
+    const findings =
+      declared.files?.length || declared.computed || installsProject
+        ? await timeStep('check', async () => await this.#inspect(declared))
+        : { differences: [], python: effect.python ?? info()?.versions?.python ?? '' }
+    return [...known, ...differencesOf(declared, findings, installsProject)]
+  }
+
+  /** Older requesters and direct users of the HTTP API declare only what the job's requirements file says. */
+  async #filesOfRequirements(): Promise<Declarations['files']> {
+    const { info, effect, client, folder, signal } = this.#options
+    const blob = info()?.requirements
+    if (blob === undefined) return undefined
+    const { requester, job, attempt } = effect
+    const file = join(folder, 'checked-requirements.txt')
+    await client.fetchBlob({ kind: 'work', job, attempt, blob }, [requester], file, signal)
+    const text = await readFile(file, 'utf8')
+    const wish = wishIn(text)
+    // Any other file is installed as it is, or the job fails.
+    if (wish === undefined && !this.#isStrict) return undefined
+    const lines = parseRequirements(text).flatMap((each) => (each.isConstraint ? [] : each.text))
+    const { ray = '', absent = [], supplied = [] } = wish ?? {}
+    const direct = [
+      ...absent,
+      ...supplied.flatMap(({ name, kind, isConstraint, marker }) =>
+        name === undefined || kind === 'project' || isConstraint || marker ? [] : name
+      )
+    ]
+    return [{ ...declaredFile('the project', [...lines, ...(ray === '' ? [] : [`ray${ray}`])]), direct }]
+  }
+
+  async #inspect(declared: Declarations): Promise<Findings> {
+    const { preparation, root } = this.#options
+    const command = {
+      argv: [root + RUNTIME_PYTHON, ...MANAGED_ONLY, `${root}${Inside.swarm}/_swarm_check.py`],
+      env: { [Reserved.declared]: encodeDeclarations(declared) },
+      timeoutMs: TIMEOUT_MS
+    }
+    // It usually ends before the first report.
+    const { summary, lastLines, logFile } = await withProgress(
+      () => preparation.progress(DOING),
+      async () => await preparation.tryRun(command)
+    )
+    const { data } = Findings.safeParse(valueIn((await readFile(logFile, 'utf8')).split('\n').at(-1) ?? ''))
+    if (data === undefined) throw new Error(lastLines.at(-1) ?? summary)
+    return data
+  }
+
+  /** Undefined for an older provider, which has no check. */
+  async #ask(address: string): Promise<string[] | undefined> {
+    const signal = AbortSignal.any([this.#options.signal, AbortSignal.timeout(ASK_TIMEOUT_MS)])
+    const answer = await this.#options.jobApi.agent.ask(address, { method: 'GET', path: '/check', signal })
+    using _ = { [Symbol.dispose]: () => release(answer) }
+    if (answer.statusCode === 404) return undefined
+    const text = Buffer.from(await new ByteReader(answer).all(MAX_ANSWER_BYTES)).toString()
+    return z.array(z.string()).parse(JSON.parse(text)).map(oneLine)
+  }
+}
+
+function oneLine(text: string): string {
+  return text.replaceAll(/\s+/g, ' ').slice(0, MAX_CHARS)
+}
+
+function atMost(lines: readonly string[], limit: number): string[] {
+  return lines.length <= limit ? [...lines] : [...lines.slice(0, limit), `${lines.length - limit} more differences`]
+}
