@@ -1,4 +1,5 @@
 /** Gathers all that a job's project declares, for the check on its providers. */
+import { minorVersion } from '../../../../protocol/fit/versions.ts'
 import { given } from '../../../core/given.ts'
 import type { PackageOrigins } from '../../../lease/environment/check/collect.ts'
 import type { Declarations } from '../../../lease/environment/check/declarations.ts'
@@ -8,32 +9,36 @@ export interface JobOrigins extends PackageOrigins {
   usesProjectPython: boolean
   /** The job's `--python` and `--ray`, which replace the project's versions. */
   needs: { python?: string | undefined; ray?: string | undefined }
+  /** The environment of `--requirements local`. */
+  local?: { label: string; python?: string | undefined } | undefined
   /** Why the project itself is not installed, although it is a package. */
   notInstalled: string | undefined
 }
 
 /** Undefined if there is nothing to check. */
 export async function declarationsOf(origins: JobOrigins): Promise<Declarations | undefined> {
-  const { dir, read, isDetected, named, script, needs, notInstalled } = origins
+  const { dir, read, isDetected, named, script, local, needs, notInstalled } = origins
   const packages =
     read !== undefined || isDetected || named.length > 0
       ? await (await import('../../../lease/environment/check/collect.ts')).collectPackages(origins)
       : {}
   const { declaredPythons } = await import('../../../lease/environment/project/python-version.ts')
   const python = [
+    ...(local?.python ? [{ from: local.label, range: `==${minorVersion(local.python)}.*` }] : []),
     ...(origins.usesProjectPython ? await declaredPythons(dir) : []),
     ...(script?.python === undefined ? [] : [{ from: script.name, range: script.python }])
   ]
   const { files = [], computed, overridden = [], known = [] } = packages
   if (notInstalled !== undefined) known.push(`the project itself is not installed: ${notInstalled}`)
+  const namesRay = /^\d/.test(needs.ray ?? '')
   if (needs.python) overridden.push('python')
+  if (namesRay) overridden.push('ray')
   const declared = given({
-    files: unlessEmpty(/^\d/.test(needs.ray ?? '') ? files.map(withAnyRay) : files),
+    files: unlessEmpty(namesRay ? files.map(withAnyRay) : files),
     python: needs.python ? undefined : unlessEmpty(python),
     computed,
     known: unlessEmpty(known)
   })
-  if (/^\d/.test(needs.ray ?? '')) overridden.push('ray')
   return Object.keys(declared).length === 0 ? undefined : { ...declared, overridden }
 }
 
