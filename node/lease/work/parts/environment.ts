@@ -13,7 +13,7 @@ import { type Blob, type Digest, EndCause, type PeerId } from '../../../../proto
 import type { WheelMembers } from '../../environment/layers/wheel-gathering.ts'
 import { checkGpus } from '../../environment/packages/cuda.ts'
 import { LayerError, LayerErrorCode, PACKAGE_PROBLEMS } from '../../environment/errors.ts'
-import { CHANGES_NOTE, digestOfText, packagesId } from '../../environment/layer-names.ts'
+import { digestOfText, packagesId } from '../../environment/layer-names.ts'
 import type { Layers, UsedLayer } from '../../environment/layers/layers.ts'
 import { parseLock } from '../../environment/packages/requirements.ts'
 import { type Resolution, type ResolutionCache, splitLock } from '../../environment/packages/source-builder.ts'
@@ -177,7 +177,6 @@ export class LeaseEnvironment {
     })
     const changes = driver === this.#options.self ? (resolved.changes ?? (await layers.locks.changes(packages))) : []
     for (const failure of this.#builder?.failures ?? []) this.#options.onNote?.(`swarm: ${failure}`)
-    if (changes.length > 0) this.#options.onNote?.(`${CHANGES_NOTE}${changes.join('; ')}`)
     emit('environment:ready', {
       lock: digestOfText(lock),
       wasBuilt: used.wasBuilt,
