@@ -28,6 +28,15 @@ test('variables that could break Ray or run code in it reach actors through the 
   t.truthy(SECRET && LR)
 })
 
+test('without a cluster, nothing tells `ray.init` to look for one', (t) => {
+  const options = { argv: ['python'], env: { A: '1' }, headAddress: '100.64.255.1', logFile: '/log' }
+  const { env } = driverSpec({ ...options, withoutCluster: true }, {}, {})
+  t.deepEqual(
+    Object.keys(env).filter((name) => name.startsWith('RAY_')),
+    []
+  )
+})
+
 test('variables that Ray has already need no job config, and a job can change SWARM_DATA but not RAY_ADDRESS', (t) => {
   const env = { LR: '0.1' }
   const options = { argv: ['x'], headAddress: '100.64.255.1', logFile: '/l' }

@@ -90,9 +90,9 @@ function isOtherRay(lines: readonly string[]): boolean {
 
 /** Only a provider knows the releases. A range that allows any also allows one at or next to a bound. */
 function allowsSupported(range: string): boolean {
-  const bounds = [...`${SUPPORTED},${range}`.matchAll(/(\d+)\.(\d+)(?:\.(\d+))?/g)]
+  const bounds = [...`${SUPPORTED},${range}`.matchAll(/(\d+)(?:\.(\d+))?(?:\.(\d+))?/g)]
   return bounds
-    .flatMap(([, major, minor, patch = 0]) => [
+    .flatMap(([, major, minor = 0, patch = 0]) => [
       `${major}.${minor}.${patch}`,
       `${major}.${minor}.${Number(patch) + 1}`,
       `${major}.${Number(minor) + 1}.0`

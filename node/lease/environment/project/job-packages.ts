@@ -63,9 +63,10 @@ function importsUndeclared(packages: readonly Declared[], { imports }: ProgramNe
 }
 
 /** Whether the project's Ray or NumPy may differ from that of providers, although `isServedByBase` holds. */
-export function mayHaveOtherVersions({ packages, isComplete }: ProjectFile, { imports }: ProgramNeeds): boolean {
-  if (imports.has('ray') && packages.some((each) => each.name === 'ray' && !isInBase({ ...each, indexes: undefined })))
-    return true
+export function mayHaveOtherVersions(file: ProjectFile, { imports }: ProgramNeeds): boolean {
+  const { packages, options, isComplete, preferred } = file
+  const ray = [...rayLinesIn(packages, options), ...(preferred?.['ray'] ? [`ray==${preferred['ray']}`] : [])]
+  if (imports.has('ray') && ray.some((line) => !isInBase({ name: 'ray', line: line.replace(/^-c /, '') }))) return true
   if (!imports.has('numpy') || isComplete === true) return false
   // If the project leaves the version of its NumPy open, an old release of a package such as SciPy holds it back.
   const isOpen = packages.some(({ name, line }) => name === 'numpy' && !rangeIn(line).includes('=='))
@@ -112,7 +113,7 @@ export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds)
   const installable = declared.filter(
     ({ name, line, problem }) => line !== '' && problem === undefined && (!barred.has(name) || supplied.has(name))
   )
-  // These lines have to fit the provider's own Ray too, so its version is in `rayLines`. A lock lists what Ray needs.
+  // These lines have to fit the provider's own Ray too, so its version is in comments. A lock lists what Ray needs.
   const taken = installable.flatMap((each) => {
     if (each.name !== 'ray') return each
     const line = each.line.replace(/\s*[(=<>~!;].*$/, '')
@@ -165,7 +166,7 @@ export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds)
       ...declared.flatMap(({ sentFrom, copyOf }) =>
         sentFrom === undefined ? [] : sendLine({ folder: sentFrom, copyOf })
       ),
-      ...rayLines(file, installable, needs)
+      ...rayComments(file, installable, needs)
     ])
   ]
   const count = new Set([...namesOf(ray === undefined ? taken : [...taken, ray]), ...supplied]).size
@@ -178,12 +179,16 @@ export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds)
   }
 }
 
-function rayLines(file: ProjectFile, installable: readonly Declared[], needs: ProgramNeeds): string[] {
-  const required = installable.flatMap(({ name, line }) => (name === 'ray' ? line : []))
-  const limits = required.length === 0 ? [] : file.options.filter((line) => RAY_CONSTRAINT.test(line))
+/** The requirements on Ray, and their constraints. */
+function rayLinesIn(packages: readonly Declared[], options: readonly string[]): string[] {
+  const required = packages.flatMap(({ name, line }) => (name === 'ray' ? line : []))
+  return required.length === 0 ? [] : [...required, ...options.filter((line) => RAY_CONSTRAINT.test(line))]
+}
+
+function rayComments(file: ProjectFile, installable: readonly Declared[], needs: ProgramNeeds): string[] {
   const isBuilt = file.packages.some(({ supplied }) => supplied?.kind === 'project')
   return declaredRayLines({
-    lines: [...required, ...limits],
+    lines: rayLinesIn(installable, file.options),
     preferred: file.preferred?.['ray'],
     isDynamic: isBuilt && (needs.imports.has('ray') || needs.commands.has('ray'))
   })

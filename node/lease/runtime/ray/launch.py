@@ -315,8 +315,8 @@ def keep_own_folder(node: types.ModuleType) -> None:
 
     def init_temp(self) -> None:
         self._ray_params.temp_dir = f"{ROOT}/ray/t"
-        os.environ.setdefault("RAY_object_spilling_directory", f"{ROOT}/ray/t/{self._session_name}/spill")
         original(self)
+        os.environ.setdefault("RAY_object_spilling_directory", self._session_dir)
 
     node.Node._init_temp = init_temp
 

@@ -1,0 +1,50 @@
+import test from 'ava'
+import { projectFolder } from '../project/_project.ts'
+import { findProject } from '../project/packages.ts'
+import { RAY_VERSION } from '../versions.ts'
+import { declaredRay, declaredRayLines, wantsOtherRay, withRayVersion } from './declared-ray.ts'
+import { parseRequirements } from './requirements.ts'
+
+const textsOf = (text: string, runsCluster = false): string[] | undefined =>
+  declaredRay(text, runsCluster)?.requirements.map((each) => each.text)
+
+test('another Ray is wanted if a range excludes the managed one and allows 2.52 or later', (t) => {
+  const other = ['==2.52.0', '==2.56.*', '~=2.56.0', '<2.53', '<=2.52', '>2.56.0,<2.57', `>${RAY_VERSION}`, '>=3']
+  const managed = ['', '>=2.9', `==${RAY_VERSION}`, '~=2.40', '==2.51.2', '<2.52', '~=2.49.0', '>=1,<2']
+  for (const range of other) t.true(wantsOtherRay(`ray[tune]${range}`, ''), range)
+  for (const range of managed) t.false(wantsOtherRay(`ray[tune]${range}`, ''), range)
+  t.false(wantsOtherRay('-c ray==2.56.1\nrays==2.56.1', ''))
+})
+
+test("--ray replaces the project's version, and is not optional", (t) => {
+  const project = declaredRayLines({ lines: ['ray==2.56.1'], isDynamic: false }).join('\n')
+  t.true(declaredRay(project, true)?.isOptional)
+  for (const flag of [RAY_VERSION, 'none', '2.49.1']) t.false(wantsOtherRay(project, flag), flag)
+  const text = withRayVersion(project, '2.53')
+  t.true(wantsOtherRay(text, '2.53'))
+  t.deepEqual(textsOf(text, true), ['ray==2.53.*', 'ray[default]>=2.52'])
+  t.false(declaredRay(text, true)?.isOptional)
+  t.deepEqual(parseRequirements(text), [], 'older providers see no line')
+})
+
+test('the local version is taken if the project allows it and it is supported', (t) => {
+  const texts = (line: string, preferred: string) =>
+    textsOf(declaredRayLines({ lines: [line], preferred, isDynamic: false }).join('\n'))
+  t.deepEqual(texts('ray', '2.56.1'), ['ray==2.56.1'])
+  t.deepEqual(texts('ray>=2.57', '2.56.1'), ['ray>=2.57'])
+  t.is(texts('ray', '2.40.0'), undefined)
+})
+
+test("a project's Ray reaches new providers with its hashes and constraints, and older ones without a version", async (t) => {
+  const textOf = async (files: Record<string, string>): Promise<string> =>
+    (await findProject(projectFolder(t, { ...files, 'a.py': 'import ray' }), ['python', 'a.py'])).packages?.text ?? ''
+  const hash = 'a'.repeat(64)
+  const hashed = await textOf({ 'requirements.txt': `ray==2.56.1 --hash=sha256:${hash}` })
+  t.like(declaredRay(hashed, false)?.requirements, [{ version: '2.56.1', hashes: [hash] }])
+  const limited = await textOf({ 'requirements.txt': 'ray[data]\ntqdm\n-c limits.txt', 'limits.txt': 'ray<2.57' })
+  const declared = await textOf({ 'pyproject.toml': '[project]\nname = "a"\ndependencies = ["ray[tune]==2.56.1"]' })
+  for (const text of [hashed, limited, declared]) {
+    t.true(wantsOtherRay(text, ''), text)
+    t.false(parseRequirements(text).some((each) => /2\.5/.test(each.text)))
+  }
+})
