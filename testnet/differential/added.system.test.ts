@@ -5,8 +5,10 @@ import type { ExecutionContext } from 'ava'
 import { execa } from 'execa'
 import { makeWheels, serveIndex, type TestWheel } from '../../node/lease/environment/_index.ts'
 import { sitePackages } from '../../node/lease/environment/layer-names.ts'
+import { excluding } from '../../node/lease/environment/packages/wish-format.ts'
 import { projectFolder } from '../../node/lease/environment/project/_project.ts'
 import { readNamedFiles } from '../../node/lease/environment/project/named-file.ts'
+import { readPipLines } from '../../node/lease/environment/project/pip-lines.ts'
 import { environment, installedIn, it, NEEDS, swarmInstall } from './_installed.ts'
 import { ORIGINS, writePackage } from './_python-projects.ts'
 
@@ -95,5 +97,16 @@ it(`${NEEDS} a pin or range in requirements.txt holds for the index that pyproje
   for (const line of ['ant==2.0', 'ant<3']) {
     writeFileSync(join(dir, 'requirements.txt'), line)
     t.deepEqual((await swarmInstall(root, dir, {}, settings, env)).installed, { ant: '2.0 private' }, line)
+  }
+})
+
+it(`${NEEDS} an override does not replace a package from a directory with its namesake`, async (t) => {
+  const { root, dir, settings, env } = await lockedProject(t)
+  for (const folder of [join(dir, 'bee'), join(root, 'bee')]) {
+    writePackage(folder, { name: 'bee', origin: 'path', needs: [] })
+    const file = await readPipLines(`-e ${folder}\neel==1.0`, dir, { extras: [], groups: [], uses: [] })
+    const named = { from: 'list.txt', file: { ...file, overrides: [excluding('bee')] } }
+    const { installed } = await swarmInstall(root, dir, { named, wantsPackages: false }, settings, env)
+    t.deepEqual(installed, { bee: '1.0 path', eel: '1.0 public' }, folder)
   }
 })

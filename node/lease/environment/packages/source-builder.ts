@@ -285,10 +285,10 @@ exec "$0" -I -c '${PYLOCK_TO_JSON}'`
   }
 
   #withSupplied(files: Files): Files {
-    const lineOf = (each: Supplied, isConstraint = false): string => {
+    const lineOf = (each: Supplied, isPlain = false): string => {
       const extras = each.extras?.length ? `[${each.extras.join()}]` : ''
       const marker = each.marker ? ` ; ${each.marker}` : ''
-      const flag = each.kind === 'sent' || marker !== '' || isConstraint ? '' : '-e '
+      const flag = each.kind === 'sent' || marker !== '' || isPlain ? '' : '-e '
       // uv's errors name a package only if its line does.
       if (each.name !== undefined && each.kind !== 'project')
         return `${flag}${each.name}${extras} @ ${this.#urlOf(each)}${marker}`
@@ -302,15 +302,19 @@ exec "$0" -I -c '${PYLOCK_TO_JSON}'`
       ...named.flatMap((each) => (each.isConstraint ? lineOf(each, true) : [])),
       ...this.#skipped.map((name) => `${name}<0`)
     ]
+    const overrides = [files['overrides.txt'] ?? '', ...this.#overrides].flatMap(
+      (text) => text.match(/^[\w.-]+/gm) ?? []
+    )
+    // An override also replaces the URL of a package, which would let in its namesake from the index.
+    const isOverridden = ({ name = '', kind, isConstraint }: Supplied): boolean =>
+      (this.#overridesUrls && kind === 'sent') ||
+      (kind !== 'project' && isConstraint !== true && overrides.map(normalName).includes(name))
     const added = {
       'requirements.txt': supplied.flatMap((each) => (each.isConstraint ? [] : lineOf(each))),
       'project.txt': this.#supplied.flatMap((each) => (each.kind === 'project' ? lineOf(each) : [])),
       'constraints.txt': constraints,
       'own-constraints.txt': constraints,
-      'overrides.txt': [
-        ...this.#overrides,
-        ...named.flatMap((each) => (this.#overridesUrls && each.kind === 'sent' ? lineOf(each) : []))
-      ]
+      'overrides.txt': [...this.#overrides, ...named.filter(isOverridden).map((each) => lineOf(each, true))]
     }
     const joined = Object.entries(added).map(([name, lines]) => [name, [files[name] ?? '', ...lines].join('\n')])
     return { ...files, ...Object.fromEntries(joined) }
