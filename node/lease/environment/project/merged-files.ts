@@ -1,6 +1,6 @@
 /** Joins two files of a project, such as `requirements.txt` and `pyproject.toml`. */
-import { rangeIn, satisfies } from '../packages/version-ranges.ts'
-import { type Declared, extrasAndMarker, nameIn, type Origin, type ProjectFile } from './declared.ts'
+import { rangeIn } from '../packages/version-ranges.ts'
+import { type Declared, extrasAndMarker, nameIn, type ProjectFile } from './declared.ts'
 
 /** What tells builds of one package apart, such as `onnxruntime-gpu`. Installing two would mix their files. */
 const BUILD = /-(cpu|gpu|headless|nightly|cu\d+|cuda\d+x)\b|(?<=psycopg2)-binary|(?<=opencv)-contrib/g
@@ -17,39 +17,23 @@ export function declaresNothing(packages: readonly Declared[]): boolean {
 export function mergeFiles(main: ProjectFile, other: ProjectFile, otherName: string): ProjectFile {
   const isDeclared = ({ isMention, origin }: Declared): boolean => isMention !== true || origin?.isLink === true
   const others = other.packages.filter(isDeclared)
-  const sourced = main.packages.map((each) => {
+  const kept = main.packages.flatMap((each) => {
     const same = others.filter(({ name }) => name === each.name)
     return main.isComplete || hasSource(each) || !same.some(hasSource) ? [each] : fromSourceOf(same, each)
   })
-  const kept = sourced.flat()
   const listed = Map.groupBy(kept.filter(isDeclared), ({ name }) => name.replaceAll(BUILD, ''))
   const changes = [...(main.changes ?? []), ...(other.changes ?? [])]
-  for (const { name, line } of main.packages.filter(
-    (each, at) => sourced[at]?.length === 0 && rangeIn(each.line) !== ''
-  ))
-    if (!others.some((one) => one.name === name && rangeIn(one.line) === rangeIn(line)))
-      changes.push(`${name} from its source in ${otherName}, instead of ${name}${rangeIn(line)}`)
   const further = others.flatMap((each): Declared[] => {
     const builds = listed.get(each.name.replaceAll(BUILD, ''))
     if (builds === undefined || (each.origin?.isLink === true && main.isComplete !== true)) return [each]
-    const [first, second] = builds.filter(({ name }) => name === each.name)
-    if (first === undefined) changes.push(`${builds[0]?.name}, although ${otherName} asks for ${each.name}`)
-    else if (
-      each.line !== '' &&
-      first.origin !== undefined &&
-      hasSource(first) &&
-      !isKnownToSatisfy(first.origin, rangeIn(each.line))
-    )
-      changes.push(`${each.name} from its source, although ${otherName} asks for ${each.name}${rangeIn(each.line)}`)
+    const first = builds.find(({ name }) => name === each.name)
     if (first === undefined || first.line === '' || each.line === '' || first.line === each.line) return []
-    const [range, { extras, marker }] = [rangeIn(each.line), extrasAndMarker(each.line)]
-    const pin = /^==\s*([\d.]*\d)(?!\.?[\d*])/.exec(rangeIn(first.line))?.[1]
-    if (pin === undefined)
+    const [range, { extras }] = [rangeIn(each.line), extrasAndMarker(each.line)]
+    const isPinned = /^==\s*[\d.]*\d(?!\.?[\d*])/.test(rangeIn(first.line))
+    if (!isPinned)
       return range === '' && extras === undefined
         ? []
         : [{ ...first, line: each.line, indexes: each.indexes ?? first.indexes }]
-    if (marker === undefined && second === undefined && !satisfies(pin, range))
-      changes.push(`${each.name} ${pin}, although ${otherName} asks for ${range}`)
     if (extras === undefined || main.isComplete === true) return []
     return [{ ...first, line: first.line.replace(/^[\w.-]+\s*(\[.*?\])?/, `${each.name}[${extras.join()}]`) }]
   })
@@ -90,12 +74,6 @@ function fromSourceOf(others: readonly Declared[], own: Declared): Declared[] {
     const markers = [own.line, line].flatMap((each) => extrasAndMarker(each).marker ?? []).map((each) => `(${each})`)
     return { ...own, indexes, line: markers.length === 0 ? bare : `${bare.trim()} ; ${markers.join(' and ')}` }
   })
-}
-
-/** Only the name of a wheel tells its version before it is built. */
-function isKnownToSatisfy({ path, url }: Origin, range: string): boolean {
-  const version = /(?:^|\/)[^/-]+-(\d+(?:\.\d+)*)[-+][^/]*\.whl$/.exec(path ?? url ?? '')?.[1]
-  return range === '' || (version !== undefined && satisfies(version, range))
 }
 
 function hasSource({ problem, indexes, isMention, folder }: Declared): boolean {

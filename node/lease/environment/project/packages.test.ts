@@ -159,7 +159,7 @@ test('a program that shows no need for an unreadable file runs, and its summary 
   t.regex(String((await findProject(dir, ['python', 'a.py'])).changes), /^none of the project's packages: .*gone\.txt/)
 })
 
-test('what pyproject.toml declares beyond requirements.txt is installed too, and a contradiction is reported', async (t) => {
+test('what pyproject.toml declares beyond requirements.txt is installed too, and the pins of the list win', async (t) => {
   const dir = projectFolder(t, {
     'requirements.txt': 'tqdm==4.60.0\nonnxruntime-gpu\njsonschema==4.20.0\npsycopg-binary\nrich',
     'pyproject.toml':
@@ -167,34 +167,6 @@ test('what pyproject.toml declares beyond requirements.txt is installed too, and
   })
   const found = await findProject(dir, ['make'])
   t.deepEqual(linesIn(found).slice(5), ['jsonschema[format]==4.20.0', 'psycopg', 'rich<14'])
-  t.deepEqual(found.changes, [
-    'tqdm 4.60.0, although pyproject.toml asks for >=4.66',
-    'onnxruntime-gpu, although pyproject.toml asks for onnxruntime'
-  ])
-})
-
-test('a pin that gives way to the source in another file is reported', async (t) => {
-  const fork = projectFolder(t, { 'pyproject.toml': '[project]\nname = "tqdm"\nversion = "5"' })
-  const dir = projectFolder(t, {
-    'requirements.txt': 'tqdm==4.60.0',
-    'pyproject.toml': `[project]\nname = "x"\ndependencies = ["tqdm @ file://${fork}"]`
-  })
-  const { changes } = await findProject(dir, ['make'], { env: { HOME: dir } })
-  t.deepEqual(changes, ['tqdm from its source in pyproject.toml, instead of tqdm==4.60.0'])
-})
-
-test('a wheel in requirements.txt is reported if it may contradict pyproject.toml', async (t) => {
-  const changesFor = async (range: string) => {
-    const wheel = 'ownpkg-2.0-py3-none-any.whl'
-    const dir = projectFolder(t, {
-      [wheel]: '',
-      'requirements.txt': `rich\n./${wheel}`,
-      'pyproject.toml': `[project]\nname = "x"\ndependencies = ["ownpkg${range}"]`
-    })
-    return (await findProject(dir, ['make'])).changes
-  }
-  t.deepEqual(await changesFor('==1.0'), ['ownpkg from its source, although pyproject.toml asks for ownpkg==1.0'])
-  for (const range of ['', '==2.0', '>=1']) t.is(await changesFor(range), undefined, range)
 })
 
 test('beside requirements.txt, uv run keeps the pins and constraints of pyproject.toml, and no command loses its fork', async (t) => {

@@ -106,7 +106,8 @@ function withOthers(readList: Reader, others: readonly string[]): Reader {
       )
     } catch (error) {
       if (wanted.extras.length + wanted.groups.length > 0) throw error
-      return { ...list, changes: [...(list.changes ?? []), `no dependencies of ${from}: ${whyUnread(error)}`] }
+      // The check of the job's packages reports the file.
+      return list
     }
   }
 }
