@@ -133,9 +133,9 @@ function parseHash(place: Place, option: string): string {
 
 type Place = Pick<Requirement, 'line' | 'file'>
 
-/** Names the line of a requirement, for messages. */
+/** Names the line of a requirement, for messages. Line 0 is one that Swarm has added. */
 export function placeOf({ file = 'requirements', line }: Place): string {
-  return `${file}, line ${line}`
+  return line === 0 ? file : `${file}, line ${line}`
 }
 
 function invalid(place: Place, text: string, reason: string): LayerError {
@@ -144,8 +144,8 @@ function invalid(place: Place, text: string, reason: string): LayerError {
 }
 
 /**
- * The version of Ray to which a file pins its programs, such as `2.60.0`, or '' if it leaves that open. A provider has
- * one version of Ray, so the job needs a provider with this one.
+ * The version of Ray to which a file pins its programs, such as `2.60.0`, or '' if it leaves that open. A provider that
+ * cannot install another Ray has to have this one.
  */
 export function pinnedRay(requirements: readonly Requirement[]): string {
   const lines = requirements.filter(({ name }) => name === 'ray')
