@@ -218,7 +218,7 @@ export const PROGRAM_FIELDS = {
   envFile: field(kinds.files, 'file of environment variables, one K=V per line', { topic: 'environment' }),
   ray: field(
     kinds.release('2.60.0, or none'),
-    'Ray version, or none to run without Ray, which starts faster (default: any)',
+    "Ray version, 2.52 or later, or none to run without a cluster, which starts faster (default: the project's, or the provider's)",
     { topic: 'environment', to: 'needs.ray', unset: '' }
   ),
   python: field(

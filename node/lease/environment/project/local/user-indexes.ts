@@ -15,24 +15,22 @@ const UV_VARIABLES = {
   UV_DEFAULT_INDEX: 'default',
   UV_INDEX_URL: 'default'
 } as const
+const PYPI: IndexUse = { url: PUBLIC_INDEX, role: 'default' }
 
 /** In the order in which they are asked. PyPI is the last, unless another index replaces it. */
 export function userIndexes(dir: string, prefix: string, env: NodeJS.ProcessEnv): IndexUse[] {
   const config = env['XDG_CONFIG_HOME'] ?? join(homeFolder(env), '.config')
+  const pip = pipSettings(pipFiles(config, prefix, env), env)
+  const hasNoIndex = /^(1|true|yes|on)$/i.test(pip('no-index').join())
+  const ofPip = Object.entries(PIP_SETTINGS).flatMap(([key, role]) =>
+    hasNoIndex && role !== 'links' ? [] : pip(key).map((url) => ({ url, role }))
+  )
   const uvFiles = [env['UV_CONFIG_FILE'] ?? join(config, 'uv', 'uv.toml'), '/etc/uv/uv.toml']
-  const named = [
-    ...new Sources(dir).indexUses,
-    ...uvVariableIndexes(env),
-    ...uvFiles.flatMap(uvIndexesIn),
-    ...pipIndexes(pipFiles(config, prefix, env), env)
-  ].filter(({ url }) => !isPypi(url) && !isVendor(url))
-  const [others, defaults] = [false, true].map((isDefault) =>
-    named.filter(({ role }) => (role === 'default') === isDefault)
-  ) as [IndexUse[], IndexUse[]]
-  const all: IndexUse[] = [
-    ...others,
-    ...(defaults.length > 0 ? defaults : [{ url: PUBLIC_INDEX, role: 'default' as const }])
-  ]
+  const ofUv = [...new Sources(dir).indexUses, ...uvVariableIndexes(env), ...uvFiles.flatMap(uvIndexesIn)]
+  const named = [...ofUv, ...ofPip].filter(({ url }) => !isPypi(url) && !isVendor(url))
+  const defaults = named.filter(({ role }) => role === 'default')
+  const last = defaults.length > 0 || hasNoIndex ? defaults : [PYPI]
+  const all = [...named.filter(({ role }) => role !== 'default'), ...last]
   return all.filter(({ url }, at) => all.findIndex((each) => indexId(each.url) === indexId(url)) === at)
 }
 
@@ -56,17 +54,17 @@ function pipFiles(config: string, prefix: string, env: NodeJS.ProcessEnv): strin
   return [...folders.map((folder) => join(folder, 'pip.conf')), ...(named === undefined ? [] : [named])]
 }
 
-/** pip itself is not asked, since it is a program of the environment. */
-function pipIndexes(files: readonly string[], env: NodeJS.ProcessEnv): IndexUse[] {
+/** Returns a reader of a setting's words. pip itself is not asked, since it is a program of the environment. */
+function pipSettings(files: readonly string[], env: NodeJS.ProcessEnv): (key: string) => string[] {
   const texts = files.map((file) => peekText(file).replaceAll(/^\s*[#;].*/gm, ''))
   const sections = ['global', 'install'].flatMap((name) =>
     texts.flatMap((text) => text.split(/^\[/m).filter((section) => section.startsWith(`${name}]`)))
   )
-  return Object.entries(PIP_SETTINGS).flatMap(([key, role]) => {
+  return (key) => {
     // A value goes on in indented lines.
     const setting = new RegExp(`^${key.replaceAll('-', '[-_]')}\\s*[=:](.*(?:\\s*\\n[ \\t].*)*)`, 'im')
     const fromFiles = sections.flatMap((section) => setting.exec(section)?.[1] ?? []).at(-1)
     const value = env[`PIP_${key.replaceAll('-', '_').toUpperCase()}`] || fromFiles
-    return (value?.match(/\S+/g) ?? []).map((url) => ({ url, role }))
-  })
+    return value?.match(/\S+/g) ?? []
+  }
 }
