@@ -6,6 +6,8 @@ import { execa } from 'execa'
 import { asCaller } from '../../core/caller-env.ts'
 import type { JobFile } from '../../jobs/fields/parts.ts'
 import type { JobSubmission } from '../../jobs/job.ts'
+import { projectFolder } from '../../lease/environment/project/_project.ts'
+import { venvFiles } from '../../lease/environment/project/local/_environment.ts'
 import { clientPath } from '../../python/_client-path.ts'
 import { Maps } from '../../workloads/maps/maps.ts'
 import { makePlace, serveDouble, swarm } from '../cli/_harness.ts'
@@ -144,6 +146,27 @@ test('every interface submits the same jobs with the same credentials, and shows
       )
     }
   }
+})
+
+test("every interface uses its caller's local environment", async (t) => {
+  const { cwd, env, socket, submissions } = await recordingNode(t)
+  const python = (await execa('python3', ['-c', 'import sys; print("%d.%d" % sys.version_info[:2])'])).stdout
+  // Providers choose the build of torch, so no index is asked.
+  const venv = join(projectFolder(t, venvFiles('venv', [{ name: 'torch', version: '2.9.0+cpu' }], python)), 'venv')
+  await execa('python3', ['-m', 'venv', '--without-pip', venv])
+  const active = { cwd, env: { ...env, VIRTUAL_ENV: venv }, extendEnv: false }
+  const job = { command: 'nvidia-smi', requirements: 'local' }
+  await swarm(['run', '--requirements', 'local', '--', 'nvidia-smi'], active)
+  await (await startAgent(t, cwd, active.env)).call('run', { ...job, minutes: 30 })
+  const post = async () => await callOperation(socket, 'POST /v1/run/job', { body: { folder: cwd, job } })
+  await asCaller(new URLSearchParams({ VIRTUAL_ENV: venv }).toString(), post)
+  await execa(join(venv, 'bin/python'), ['-Bc', PYTHON], { ...active, env, input: JSON.stringify(job) })
+  const typescript = `${CONNECT}\nawait swarm.run(${JSON.stringify(job)})`
+  await execa(process.execPath, ['--input-type=module', '-e', typescript], active)
+  t.deepEqual(
+    submissions.map(({ packages }) => packages?.text.match(/^torch.*/m)?.[0]),
+    Array(5).fill('torch==2.9.0')
+  )
 })
 
 test.serial("every interface with maps passes on a map's check and cost limit", async (t) => {

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { selectEntries } from '../../files/archive/select.ts'
 import { projectFolder } from '../../lease/environment/project/_project.ts'
+import { venvFiles } from '../../lease/environment/project/local/_environment.ts'
 import { localAdvice } from './local-advice.ts'
 
 function desk(t: ExecutionContext, files: Record<string, string>) {
@@ -15,7 +16,8 @@ function desk(t: ExecutionContext, files: Record<string, string>) {
     datasets: ['corpus'],
     command: ['python', 'a.py'],
     unsent: ['API_KEY'],
-    hasImage: false
+    hasImage: false,
+    env: {}
   }
   return { root, dir, advice: async (error: string) => (await localAdvice(error, local)) ?? '' }
 }
@@ -88,4 +90,24 @@ test('a module of a dependency group, or of an older setuptools, gets its flag',
   const { advice } = desk(t, { 'p/pyproject.toml': '[dependency-groups]\ntest = ["flask"]' })
   t.regex(await advice("No module named 'flask'"), /add `--group test`$/)
   t.regex(await advice("No module named 'pkg_resources'"), /`--with 'setuptools<81'`$/)
+})
+
+test('advice names the local environment first, and never leads to versions that the project excludes', async (t) => {
+  const venv = venvFiles('p/.venv', [{ name: 'gym', version: '1.4' }])
+  const missing = "ModuleNotFoundError: No module named 'gym'"
+  const cases: Array<[files: Record<string, string>, error: string, advice: RegExp]> = [
+    [{}, missing, /^if the program runs in \.venv, add `--requirements local`/],
+    [{}, "ImportError: cannot import name 'Env' from 'gym.core' (/env/gym/core.py)", /--requirements local/],
+    [{}, "ModuleNotFoundError: No module named 'other'", /^[^`]*add `--with other`/],
+    [{ 'p/requirements.txt': '-c limits.txt', 'p/limits.txt': 'gym<1.3' }, missing, /^(?!.*local)/],
+    [{ 'p/.python-version': '3.13' }, missing, /^(?!.*local)/],
+    [{ 'p/requirements.txt': 'numpy>=2' }, 'AttributeError: _ARRAY_API not found', /the project excludes/],
+    [{ 'p/requirements.txt': 'setuptools>=82' }, "No module named 'pkg_resources'", /update the package/],
+    [
+      { 'p/requirements.txt': 'tqdm<4', 'p/requirements-dev.txt': 'lint' },
+      "No module named 'lint'",
+      /`--requirements \S+\/requirements\.txt --requirements \S+\/requirements-dev\.txt`/
+    ]
+  ]
+  for (const [files, error, advice] of cases) t.regex(await desk(t, { ...venv, ...files }).advice(error), advice)
 })

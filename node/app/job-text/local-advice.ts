@@ -2,20 +2,26 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { EndCause } from '../../../protocol/messages/messages.ts'
-import { readTextFile } from '../../core/disk/text-file.ts'
+import { peekText, readTextFile } from '../../core/disk/text-file.ts'
 import { reasonIn } from '../../core/text/last-words.ts'
+import { isLocal } from '../../jobs/fields/kinds.ts'
 import type { JobView } from '../../jobs/job.ts'
 import { normalName } from '../../lease/environment/packages/requirements.ts'
+import { fittingEnvironment, projectExcludes } from '../../lease/environment/project/local/fit.ts'
 import { projectNeeds } from '../../lease/environment/project/pyproject.ts'
+import { hasSetupDependencies } from '../../lease/environment/project/requirement.ts'
 import { programNeeds } from '../../lease/environment/project/program/imports.ts'
 import { filesOf } from '../../lease/environment/project/packages.ts'
 import { KNOWN_MODULES, packageOf, provides } from '../../lease/environment/project/program/python-modules.ts'
 import { answer, type ApiClient } from '../http/client.ts'
 import { shellWord } from '../format/text.ts'
 import { type LocalFiles, missingFileAdvice } from './missing-file.ts'
+import { NUMPY_1_BUILD } from './program-advice.ts'
 import { ownRecipe } from '../connection/own-recipes.ts'
 
 const UNSET = /^KeyError: '\w+'$|unbound variable|not set|environment variable/i
+const FAILED_IMPORT = /(?:No module named|cannot import name '\w+' from) '?(\w+)/
+const FAILED_PACKAGES = /cannot be installed|conflict|unsatisfiable|requirements/
 const PACKAGE_FILES = ['pyproject.toml', 'setup.py']
 const LIST_FILES = ['requirements.txt', 'environment.yml', 'environment.yaml']
 const PROJECT_FILES = [...PACKAGE_FILES, ...LIST_FILES]
@@ -27,6 +33,8 @@ export interface LocalRun extends LocalFiles {
   hasImage: boolean
   /** The values of `--with`. */
   added?: readonly unknown[]
+  /** The variables of this shell. Absent if the job had the whole local environment already, or an image. */
+  env?: NodeJS.ProcessEnv | undefined
 }
 
 export async function localAdviceFor(client: ApiClient, view: JobView): Promise<string | undefined> {
@@ -34,6 +42,12 @@ export async function localAdviceFor(client: ApiClient, view: JobView): Promise<
   const { flags, variables } = await ownRecipe(client, job)
   const { workingDir: dir, data } = flags
   if (typeof dir !== 'string') return undefined
+  const env = view.image === undefined && !isLocal(String(flags['requirements'])) ? process.env : undefined
+  if (outcome?.cause === EndCause.environmentFailed) {
+    // A missing compiler has advice of its own, and the local versions would need it too.
+    const lacksTool = outcome.lastLines.some((line) => line.includes('failed: No such file'))
+    return FAILED_PACKAGES.test(outcome.detail) && !lacksTool ? await environmentAdvice(dir, [], env) : undefined
+  }
   const { jobs } = await answer(client.jobs.$get({ query: { limit: '50' } }))
   return await localAdvice(reasonIn(outcome?.lastLines ?? []) ?? '', {
     dir,
@@ -44,12 +58,19 @@ export async function localAdviceFor(client: ApiClient, view: JobView): Promise<
     ),
     unsent: Object.keys(process.env).filter((name) => !variables.includes(name)),
     added: [flags['with']].flat(),
-    hasImage: view.image !== undefined
+    hasImage: view.image !== undefined,
+    env
   })
 }
 
 /** @param error the program's final error line */
 export async function localAdvice(error: string, local: LocalRun): Promise<string | undefined> {
+  const imported = FAILED_IMPORT.exec(error)?.[1]
+  const fromLocal =
+    imported && !isUploaded(imported, local) && (await environmentAdvice(local.dir, [imported], local.env))
+  if (fromLocal) return fromLocal
+  if (NUMPY_1_BUILD.test(error) && (await projectExcludes(local.dir, [{ name: 'numpy', version: '1.26.4' }])))
+    return 'a package was built for NumPy 1, which the project excludes: use a newer version of that package'
   const module = /No module named '?(\w+)'?$/.exec(error)?.[1]
   if (module !== undefined) return await missingModuleAdvice(module, local)
   const words = UNSET.test(error) ? error.match(/\b[A-Z][A-Z\d_]+\b/g) : undefined
@@ -58,9 +79,24 @@ export async function localAdvice(error: string, local: LocalRun): Promise<strin
   return `${variable} is set in your shell, but jobs get only the variables that you pass: add \`--env ${variable}\` if the provider may see it`
 }
 
+/** @param modules those that the job lacked */
+async function environmentAdvice(dir: string, modules: string[], env?: NodeJS.ProcessEnv): Promise<string | undefined> {
+  const label = env && (await fittingEnvironment(dir, modules, env))
+  return label && `if the program runs in ${label}, add \`--requirements local\` to install the same packages`
+}
+
+/** The folders in which a program finds its own modules. */
+function foldersOf({ command }: LocalRun): string[] {
+  return [dirname(command.find((word) => word.endsWith('.py')) ?? ''), '.']
+}
+
+function isUploaded(module: string, local: LocalRun): boolean {
+  return foldersOf(local).some((folder) => hasAny(join(local.dir, folder), [`${module}.py`, `${module}/__init__.py`]))
+}
+
 async function missingModuleAdvice(module: string, local: LocalRun): Promise<string | undefined> {
   const { dir, command, hasImage } = local
-  const folders = [dirname(command.find((word) => word.endsWith('.py')) ?? ''), '.']
+  const folders = foldersOf(local)
   const places = folders.flatMap((folder) => [join(folder, module), join(folder, `${module}.py`)])
   const own = places.find((path) => existsSync(join(dir, path)))
   const leftOut = own && (await missingFileAdvice(`No such file: '${own}'`, local))
@@ -68,8 +104,11 @@ async function missingModuleAdvice(module: string, local: LocalRun): Promise<str
   if (own !== undefined && (own.endsWith('.py') || readdirSync(join(dir, own)).some((name) => name.endsWith('.py'))))
     return leftOut ?? `\`${module}\` was uploaded, but is not on Python's path: add \`--env PYTHONPATH=/work\``
   if (hasImage) return undefined
-  if (module === 'pkg_resources')
-    return "new releases of setuptools have no `pkg_resources`: add `--with 'setuptools<81'`"
+  if (module === 'pkg_resources') {
+    const isExcluded = await projectExcludes(dir, [{ name: 'setuptools', version: '80.9.0' }])
+    const fix = isExcluded ? 'update the package that imports it' : "add `--with 'setuptools<81'`"
+    return `new releases of setuptools have no \`pkg_resources\`: ${fix}`
+  }
   const flags = flagsFor(dir, module)
   if (flags.length > 0) return `\`${module}\` is optional in pyproject.toml: add ${flags.join(' or ')}`
   const isSetupUnused = hasAny(dir, LIST_FILES) && local.added?.includes('.') !== true
@@ -79,7 +118,7 @@ async function missingModuleAdvice(module: string, local: LocalRun): Promise<str
     .flatMap((folder) => requirementFiles(dir, folder))
     .find((path) => lists(readTextFile(join(dir, path)), module))
   if (file !== undefined)
-    return `\`${module}\` is listed in ${file}, which was not installed: add \`--requirements ${shellWord(join(dir, file))}\``
+    return `\`${module}\` is listed in ${file}, which was not installed: add \`${flagsWith(dir, file)}\``
   const { firmImports } = await programNeeds(dir, command, async () => await filesOf(dir, []))
   const others = [...firmImports].filter((name) => !KNOWN_MODULES.has(name))
   const modules = [module, ...others].map((name) => ({ name, root: parentWith(dir, name) }))
@@ -94,6 +133,16 @@ async function missingModuleAdvice(module: string, local: LocalRun): Promise<str
     ? `the project's files do not list \`${module}\``
     : 'the working directory has no requirements file'
   return `${why}: add \`--with ${packages}\` if these are the packages that the program imports`
+}
+
+/** A named file replaces the project's own, whose ranges must still hold. */
+function flagsWith(dir: string, file: string): string {
+  const files = new Set([...(hasAny(dir, ['requirements.txt']) ? ['requirements.txt'] : []), file])
+  const own = hasSetupDependencies(dir) || /^dependencies\s*=/m.test(peekText(join(dir, 'pyproject.toml')))
+  return [
+    ...[...files].map((name) => `--requirements ${shellWord(join(dir, name))}`),
+    ...(own ? ['--with .'] : [])
+  ].join(' ')
 }
 
 /** The nearest directory above `dir` that has a module, up to the root of the repository. */

@@ -3,6 +3,9 @@ import { packageWith } from '../../files/debian/known-packages.ts'
 import { packageOf, packageOfCommand } from '../../lease/environment/project/program/python-modules.ts'
 import { reasonIn } from '../../core/text/last-words.ts'
 
+export const NUMPY_1_BUILD: RegExp =
+  /numpy\.core\.(?:multiarray|umath) failed to import|_ARRAY_API not found|compiled using NumPy 1\.x|numpy\.dtype size changed.*Expected 96 from C header, got 88/
+
 const IN_DOCKERFILE = 'install it in the Dockerfile and build with `--image .`'
 
 /** Advice on installing a missing executable or shared library. */
@@ -142,7 +145,7 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
     'Ray has a different address inside a job: call `ray.init()` without an address to connect automatically'
   ],
   [
-    /numpy\.core\.(?:multiarray|umath) failed to import|_ARRAY_API not found|compiled using NumPy 1\.x|numpy\.dtype size changed.*Expected 96 from C header, got 88/,
+    NUMPY_1_BUILD,
     "a package was built for NumPy 1: add `--with 'numpy<2'`, or use a newer version of that package",
     `a package of the image was built for NumPy 1 and needs \`numpy<2\`: ${IN_DOCKERFILE}`
   ],

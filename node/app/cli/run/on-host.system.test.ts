@@ -131,6 +131,24 @@ withSshd(
   }
 )
 
+withSshd("a job gets the laptop's local environment, with its editable installs [needs root, sshd]", async (t) => {
+  const { dir, workDir, run, startHost, read } = laptopAndHost(t)
+  startHost()
+  write(dir, {
+    'kit/kit.py': 'import humanize\nsize = humanize.__version__',
+    'kit/pyproject.toml': '[project]\nname = "kit"\nversion = "1"\ndependencies = ["humanize"]'
+  })
+  write(workDir, { 'main.py': 'import kit\nopen("seen", "w").write(kit.size)' })
+  execFileSync('python3', ['-m', 'venv', '--without-pip', '.venv'], { cwd: workDir })
+  const install = ['-m', 'pip', '--python', '.venv', 'install', '-q', 'humanize==4.9.0', '-e', `${dir}/kit`]
+  execFileSync('python3', install, { cwd: workDir })
+  const { stderr } = await run(1, 'run', ...SMALL, '--', 'python', 'main.py')
+  t.regex(stderr, /the program needs kit, and it was not installed from a package index/)
+  t.regex(stderr, /→ if the program runs in \.venv, add `--requirements local`/)
+  await run(0, 'run', ...SMALL, '--strict', '--requirements', 'local', '--', 'python', 'main.py')
+  t.deepEqual(read('swarm-results/*/lab/seen'), ['4.9.0'])
+})
+
 withSshd('a pipeline, a study and a map are collected later [needs root, sshd]', async (t) => {
   const { dir, workDir, begin, run, startHost, read } = laptopAndHost(t)
   startHost()

@@ -1,0 +1,41 @@
+/** Whether advice after a failure, such as `--requirements local`, leads to an environment that the project allows. */
+import { collectPackages } from '../../check/collect.ts'
+import { rangeIn, satisfies } from '../../packages/version-ranges.ts'
+import { nameIn } from '../declared.ts'
+import { projectPython } from '../python-version.ts'
+import { providing } from './dependencies.ts'
+import { readDistributions } from './distributions.ts'
+import { findEnvironment } from './environment.ts'
+
+/**
+ * The label of the local environment, if it has packages, all of these modules, and no version that the project excludes.
+ * @param env the user's variables
+ */
+export async function fittingEnvironment(
+  dir: string,
+  modules: readonly string[],
+  env: NodeJS.ProcessEnv
+): Promise<string | undefined> {
+  const environment = findEnvironment(dir, env)
+  if (environment === undefined) return undefined
+  const all = readDistributions(environment)
+  const isEmpty = [...all.keys()].every((name) => /^(pip|setuptools|wheel)$/.test(name))
+  if (isEmpty || modules.some((module) => providing(all, [module]).length === 0)) return undefined
+  const { python, others = [] } = await projectPython(dir)
+  if (python !== undefined && ![python, ...others].includes(environment.python)) return undefined
+  return (await projectExcludes(dir, [...all.values()])) ? undefined : environment.label
+}
+
+/** Whether the files of a project exclude one of these versions. */
+export async function projectExcludes(
+  dir: string,
+  versions: ReadonlyArray<{ name: string; version: string }>
+): Promise<boolean> {
+  const { files = [] } = await collectPackages({ dir, isDetected: true, named: [] })
+  const lines = files.flatMap(({ requirements, constraints = [] }) => [...requirements, ...constraints])
+  // A line with a marker may be for another machine.
+  const certain = lines.filter((line) => !line.includes(';'))
+  return versions.some(({ name, version }) =>
+    certain.some((line) => nameIn(line) === name && !satisfies(version, rangeIn(line)))
+  )
+}
