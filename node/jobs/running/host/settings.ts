@@ -85,6 +85,7 @@ export function hostSettings(
         // mpirun needs the same paths on every member, which the process sandbox does not give.
         ...(levelHas(isolation.sandbox, 'copies') ? [] : [Feature.mpi]),
         ...(packs ? [Feature.packing] : []),
+        Feature.otherRay,
         Feature.paidGrace,
         Feature.advance,
         Feature.slurm,

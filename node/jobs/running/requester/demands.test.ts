@@ -119,3 +119,15 @@ test('only an MPI world across providers needs providers that can launch it', as
   t.deepEqual(await features(2, ['mpirun', './a'], { SWARM_MPI: 'local' }), [])
   t.deepEqual(await features(2, ['python', 'mpirun.py']), [])
 })
+
+test('another Ray is first asked of providers that install one, and then as older providers expect', async (t) => {
+  const asked = async (job: Partial<JobSubmission>) =>
+    (await demands(t, job)).all.map(({ needs }) => [needs.ray, needs.features ?? [], needs.requirements !== ''])
+  const both = [
+    ['', ['other-ray'], true],
+    ['2.56.1', [], true]
+  ]
+  t.deepEqual(await asked({ needs: { ...needs, ray: '2.56.1' } }), both)
+  t.deepEqual(await asked({ needs: { ...needs, ray: '' }, requirementsText: 'ray==2.56.1' }), both)
+  t.deepEqual(await asked({ needs: { ...needs, ray: '2.49.1' } }), [['2.49.1', [], false]])
+})

@@ -2,7 +2,7 @@
 import { createHmac } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Feature, withFeature } from '../../../../protocol/fit/features.ts'
+import { Feature, needsConda, withFeature } from '../../../../protocol/fit/features.ts'
 import { isMpiLocal, mpiLaunches } from '../../../lease/mpi/command.ts'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import type { Demands } from '../../../../protocol/job-spec.ts'
@@ -17,6 +17,7 @@ import {
 import type { JobData } from '../../../files/data/own-sets.ts'
 import { LayerError, LayerErrorCode } from '../../../lease/environment/errors.ts'
 import { type CudaNeed, cudaNeed, cudaReason, withCuda } from '../../../lease/environment/packages/cuda.ts'
+import { wantsOtherRay, withRayVersion } from '../../../lease/environment/packages/declared-ray.ts'
 import { cudaOfIndex, takeIndexes } from '../../../lease/environment/packages/indexes.ts'
 import { markedRayless } from '../../../lease/environment/packages/ray-use.ts'
 import { parseRequirements, pinnedRay } from '../../../lease/environment/packages/requirements.ts'
@@ -45,6 +46,8 @@ interface PackedRequirements {
   cuda: CudaNeed | undefined
   /** The version of Ray that the file asks for, or ''. */
   ray: string
+  /** Whether the job asks for a Ray that providers have to install. */
+  hasOtherRay: boolean
   needsBuilds: boolean
   sketch?: string | undefined
 }
@@ -75,7 +78,8 @@ export async function packCandidates(
   const all = text === '' ? named : withWish(named, takeSendLines(text).text)
   const marked = raylessImports === undefined || needs.ray !== '' ? all : markedRayless(all, raylessImports)
   const packed = await packRequirements(
-    marked,
+    withRayVersion(marked, needs.ray),
+    needs.ray,
     join(into, text === '' ? 'requirements.txt' : 'with-packages.txt'),
     secret
   )
@@ -86,18 +90,21 @@ export async function packCandidates(
 /**
  * Checks each line of a requirements file before any provider is asked, and writes its text to `file`. Returns undefined if
  * it asks for nothing.
+ * @param rayFlag the value of `--ray`
  */
 async function packRequirements(
   given: string,
+  rayFlag: string,
   file: string,
   secret?: Uint8Array
 ): Promise<PackedRequirements | undefined> {
   const { text, indexes } = takeIndexes(given)
   const requirements = parseRequirements(text)
   const { ray, supplied, needsBuilds = false } = wishIn(text) ?? {}
-  // Keep the file even if it installs nothing, so that a provider can report a mismatch with the project's Ray.
-  if (requirements.every(({ isConstraint }) => isConstraint === true) && (ray ?? supplied) === undefined)
-    return undefined
+  const hasOtherRay = wantsOtherRay(text, rayFlag)
+  const hasLines = requirements.some(({ isConstraint }) => isConstraint !== true)
+  // The job's Ray stands only in comments.
+  if (!hasLines && !hasOtherRay && (ray ?? supplied) === undefined) return undefined
   await writeFile(file, text, { mode: 0o600 })
   const blob = { sha256: await digestOfFile(file), sizeBytes: Buffer.byteLength(text) }
   const cuda = cudaNeed(requirements, cudaOfIndex(indexes))
@@ -107,7 +114,7 @@ async function packRequirements(
     return createHmac('sha256', secret).update(named).digest('base64url')
   })
   const sketch = packageSketch(hashes)
-  return { file, blob, indexes, cuda, ray: pinnedRay(requirements), needsBuilds, sketch }
+  return { file, blob, indexes, cuda, ray: pinnedRay(requirements), hasOtherRay, needsBuilds, sketch }
 }
 
 /** What is known of a job once its files are packed. */
@@ -136,6 +143,11 @@ function withUrls(needs: JobSubmission['needs'], data: readonly JobData[]): JobS
   return data.some(({ root }) => isUrl(root)) ? withFeature(needs, Feature.urls) : needs
 }
 
+/** Asks first for providers that can run another Ray than their own. Older ones get the job as a fallback. */
+function withOtherRay(demands: Demands): [Demands, Demands] {
+  return [{ ...demands, needs: withFeature({ ...demands.needs, ray: '' }, Feature.otherRay) }, demands]
+}
+
 /** The job's requirements for each candidate environment. */
 export function demandsOf(
   submission: JobSubmission,
@@ -156,7 +168,8 @@ export function demandsOf(
     // The image supplies Python and the packages, so the provider's versions do not matter.
     const { gpus, reason: driverReason } = (needs.gpus && withImageCuda(needs.gpus, image)) ?? {}
     const own = { ray: needs.ray || NO_RAY, python: '', gpus, image: imageNeed(image) }
-    return [{ needs: { ...common(image.list.digest), ...own }, ...given({ driverReason }) }]
+    const inImage = { needs: { ...common(image.list.digest), ...own }, ...given({ driverReason }) }
+    return wantsOtherRay('', needs.ray) ? withOtherRay(inImage) : [inImage]
   }
   const demands = ({ packed, python }: Candidate): Demands => {
     const { blob: requirements, cuda, indexes, ray = '' } = packed ?? {}
@@ -179,8 +192,12 @@ export function demandsOf(
   const { conda, isOptional } = submission.packages ?? {}
   const bare =
     isOptional === true && first.packed !== undefined && submission.requirements === undefined ? candidates : []
+  const [best, ...rest] = withConda([demands(first), ...others.map(demands)], conda)
+  const withRay = (each: Demands): [Demands, ...Demands[]] =>
+    first.packed?.hasOtherRay === true && !needsConda(each.needs) ? withOtherRay(each) : [each]
   return [
-    ...withConda([demands(first), ...others.map(demands)], conda),
+    ...withRay(best),
+    ...rest.flatMap(withRay),
     ...bare.map((candidate): Demands => ({ ...demands({ ...candidate, packed: undefined }), withoutPackages: true }))
   ]
 }
