@@ -15,6 +15,7 @@ import { plain } from '../../format/text.ts'
 import { bytes, count, listed } from '../../format/units.ts'
 import { printDetail, type Sink } from '../../terminal/output.ts'
 import { condaLine, findConda } from './conda.ts'
+import { declarationsOf } from './declarations.ts'
 import { type Extras, isCondaFile, requirementsFiles } from './extras.ts'
 import { environmentFor, localLines, withLocalPython } from './local.ts'
 import type { Submission } from './submission.ts'
@@ -28,7 +29,7 @@ const OTHER_WAYS =
 /** The package and module fields that jobs, studies and services share. */
 export type ProjectFields = Pick<
   Submission,
-  'requirements' | 'packages' | 'modulesIn' | 'project' | 'command' | 'image' | 'setup'
+  'requirements' | 'packages' | 'declared' | 'modulesIn' | 'project' | 'command' | 'image' | 'setup'
 > &
   Partial<Pick<Submission, 'source' | 'env'>> & {
     data?: ReadonlyArray<{ path?: string | undefined }> | undefined
@@ -70,7 +71,12 @@ export async function withProject<T extends ProjectFields>(
   const packages = { ...(spec.isRequired ? { text: '', python } : wheels), conda: spec }
   const { notInstalled } = found.project
   const project = { ...given({ notInstalled }), leftOut: [], condaLines: [condaLine(from, spec), ...notes] }
-  return { job: { ...found.job, requirements: undefined, packages }, project, notes: [...notes, ...notesOf(project)] }
+  const declared = spec.isRequired ? undefined : found.job.declared
+  return {
+    job: { ...found.job, requirements: undefined, packages, declared },
+    project,
+    notes: [...notes, ...notesOf(project)]
+  }
 }
 
 async function withWheels<T extends ProjectFields>(
@@ -101,7 +107,7 @@ async function withWheels<T extends ProjectFields>(
   const files = requirementsFiles(job)
   const named = requirements === undefined ? undefined : await namedFiles(files, dir, env).catch(asUsageError)
   const exported = isScriptAlone && script?.problem !== undefined ? await exportedScript(script, dir, env) : undefined
-  const project = await findProject(dir, job.command, {
+  const { read, ...project } = await findProject(dir, job.command, {
     ...options,
     added,
     runner,
@@ -134,7 +140,15 @@ async function withWheels<T extends ProjectFields>(
   const own = mayInstall
     ? await (await import('../../../lease/environment/project/installable.ts')).installableProject(dir, files)
     : {}
+  const declared = await declarationsOf({
+    ...{ dir, read, added, script, notInstalled: own.why, needs: job.needs ?? {} },
+    isDetected: isAllLocal || (wantsPackages && !named && (read !== undefined || /^setup\./.test(unused?.from ?? ''))),
+    named: named === undefined && requirements !== undefined ? files : [],
+    usesProjectPython: detects && asked === ofProject,
+    local: isAllLocal ? project.local : undefined
+  })
   const found = given({
+    declared,
     project: own.project,
     packages:
       (packages ?? job.packages ?? python ?? changes ?? raylessImports) === undefined

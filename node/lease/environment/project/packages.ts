@@ -53,6 +53,8 @@ export interface FoundProject {
   raylessImports?: string[]
   /** How the packages may differ from those that the project declares. */
   changes?: string[]
+  /** The file as it was read, before packages were added or left out. */
+  read?: { from: string; file: ProjectFile }
   /** What could not be fetched. */
   unfetched?: string[]
   /** The program imports modules below `src`. */
@@ -305,7 +307,11 @@ async function allPackages(
     env !== undefined && all.packages.some(({ origin, indexes }) => origin ?? indexes?.pinned ?? indexes?.main)
   if (fetches) all = await (await import('./supplier.ts')).supply(all, dir, { env, without })
   const { text, count, leftOut, sent } = (await import('./job-packages.ts')).jobPackages(all, dir, needs)
-  const found = { leftOut, ...given({ unfetched: unlessEmpty(all.notes), changes: unlessEmpty(all.changes) }) }
+  const found = {
+    leftOut,
+    read: { from, file },
+    ...given({ unfetched: unlessEmpty(all.notes), changes: unlessEmpty(all.changes) })
+  }
   if (count === 0) return found
   if (Buffer.byteLength(text) > MAX_BYTES || text.split('\n').length > MAX_LINES)
     throw refusal(`${from} has more packages than providers accept: at most ${MAX_LINES}, in ${MAX_BYTES} bytes`)
