@@ -70,7 +70,7 @@ export interface JobFields {
   env?: Record<string, string | number | boolean | null> | undefined
   /** file of environment variables, one K=V per line */
   envFile?: string | Array<string> | undefined
-  /** Ray version, or none to run without Ray, which starts faster (default: any) */
+  /** Ray version, 2.52 or later, or none to run without a cluster, which starts faster (default: the project's, or the provider's) */
   ray?: string | number | boolean | undefined
   /** Python version, like 3.12 (default: the project's, or else the providers' own, usually 3.11) */
   python?: string | number | boolean | undefined

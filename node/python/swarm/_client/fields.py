@@ -90,7 +90,8 @@ class Fields(TypedDict, total=False):
     env: Mapping[str, Union[str, float, None]]
     # file of environment variables, one K=V per line
     env_file: Union[Text, Sequence[Text]]
-    # Ray version, or none to run without Ray, which starts faster (default: any)
+    # Ray version, 2.52 or later, or none to run without a cluster, which starts faster (default: the project's, or
+    # the provider's)
     ray: str
     # Python version, like 3.12 (default: the project's, or else the providers' own, usually 3.11)
     python: str
