@@ -1,5 +1,6 @@
 import test from 'ava'
-import { CHECK_DONE, CHECK_PENDING, STRICT_FAILURE } from '../files/transfer/log-notes.ts'
+import { CHECK_DONE, CHECK_PENDING } from '../files/transfer/log-notes.ts'
+import { strictDetail } from '../lease/environment/check/findings.ts'
 import { CHANGES_NOTE, PROJECT_NOTE } from '../lease/environment/layer-names.ts'
 import { packageChanges } from './package-changes.ts'
 
@@ -31,5 +32,8 @@ test('a project that is not installed is listed once, with the reason', async (t
 })
 
 test('a strict job that has failed has no log, and lists its differences all the same', async (t) => {
-  t.deepEqual(await changesIn([], { outcome: { detail: STRICT_FAILURE, lastLines: [SIX] } }), [SIX])
+  t.deepEqual(await changesIn([], { outcome: { detail: strictDetail([SIX, 'no a']) } }), [SIX, 'no a'])
+  const detail = strictDetail(Array.from({ length: 500 }, (_, at) => `no package-${at}`))
+  const changes = await changesIn([], { outcome: { detail: detail.slice(0, 1000) } })
+  t.is(changes.at(-1), `and ${501 - changes.length} more`)
 })

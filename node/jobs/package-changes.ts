@@ -1,7 +1,7 @@
 /** How the packages of a job differ from those of its project. The lead's check writes that into the log. */
 import type { JobId } from '../../protocol/messages/messages.ts'
-import { CHECK_DONE, CHECK_PENDING, NOTE, STRICT_FAILURE } from '../files/transfer/log-notes.ts'
-import { NO_PROJECT } from '../lease/environment/check/findings.ts'
+import { CHECK_DONE, CHECK_PENDING, NOTE } from '../files/transfer/log-notes.ts'
+import { differencesIn, NO_PROJECT } from '../lease/environment/check/findings.ts'
 import { CHANGES_NOTE, PROJECT_NOTE } from '../lease/environment/layer-names.ts'
 import type { JobView } from './job.ts'
 import type { SwarmNode } from './node.ts'
@@ -35,7 +35,7 @@ async function allChanges(node: ChangesNode, job: JobId, view: JobView | undefin
   // The note about a failed build has the reason too.
   const project = notes.find((line) => line.startsWith(PROJECT_NOTE))?.slice(NOTE.length)
   const found = project === undefined ? logged : [...logged.filter((each) => !each.startsWith(NO_PROJECT)), project]
-  const refused = view?.outcome?.detail === STRICT_FAILURE ? view.outcome.lastLines : []
+  const refused = differencesIn(view?.outcome?.detail ?? '')
   return [...new Set([...(view?.packageChanges ?? []), ...found, ...refused])]
 }
 

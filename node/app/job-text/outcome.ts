@@ -30,7 +30,7 @@ const SIGNALS: Record<string, number> = {
  */
 export function exitCodeOf({ cause, exitCode, signal, detail }: Outcome, started: boolean): number {
   // After a setup script, the job has started, but its program has not.
-  if (detail === STRICT_FAILURE) return ExitCode.notStarted
+  if (detail.startsWith(STRICT_FAILURE)) return ExitCode.notStarted
   if (cause === EndCause.stopped || cause === EndCause.termOver) return ExitCode.stopped
   if (cause === EndCause.unpaid && started) return ExitCode.stopped
   if (cause === EndCause.noProvider) return ExitCode.noProvider
@@ -45,7 +45,7 @@ export function exitCodeOf({ cause, exitCode, signal, detail }: Outcome, started
 /** The name of the exit code in `--json`: `program` if it is the program's own, even if Swarm uses the same number. */
 export function exitNameOf(outcome: Outcome, started: boolean): string {
   const code = exitCodeOf(outcome, started)
-  const isOwn = OF_PROGRAM.has(outcome.cause) && outcome.detail !== STRICT_FAILURE
+  const isOwn = OF_PROGRAM.has(outcome.cause) && !outcome.detail.startsWith(STRICT_FAILURE)
   return isOwn && code !== ExitCode.ok ? 'program' : exitCodeName(code)
 }
 
@@ -91,8 +91,8 @@ export function outcomeText(view: Pick<JobView, 'members' | 'startedAt' | 'refus
   if (view.refusal !== undefined) return plain(view.refusal.message)
   // The detail names both providers.
   if (isApart(outcome)) return `two providers could not connect to each other${placed(why, where)}`
-  if (detail === STRICT_FAILURE)
-    return `the program was not started${on}: ${detail}; correct the project, or choose a version with --with or --python`
+  if (detail.startsWith(STRICT_FAILURE))
+    return `the program was not started${on}: ${plain(detail)}. Correct the project, or choose a version with --with or --python`
   if (detail.startsWith(SETUP_FAILURE)) {
     const advice = cause === EndCause.outOfMemory ? '; request more with --memory' : ''
     return `the setup script failed${on}: ${plain(detail.slice(SETUP_FAILURE.length))}${advice}`

@@ -11,8 +11,8 @@ export const DEBUGGER_NOTE = `${NOTE}debugger: `
 
 /** Begins the detail of an outcome whose exit code is that of the setup script. */
 export const SETUP_FAILURE = 'the setup script failed: '
-/** The detail of an outcome whose last lines are the differences from the project. */
-export const STRICT_FAILURE = 'the job is strict, and its packages differ from those of the project'
+/** Begins the detail of an outcome that lists differences from the project. */
+export const STRICT_FAILURE = 'the job is strict, and differs from its project: '
 
 /** These enclose the output of a setup script and the differences from the project, which follow it. */
 export const CHECK_PENDING = `${NOTE}the packages are checked after the setup script`

@@ -9,7 +9,7 @@ import { Feature, needsConda } from '../../../../../protocol/fit/features.ts'
 import { valueIn } from '../../../../core/text/json.ts'
 import { ByteReader } from '../../../../files/blob/byte-reader.ts'
 import { reply } from '../../../../files/job-api/route.ts'
-import { CHECK_DONE, CHECK_PENDING, STRICT_FAILURE } from '../../../../files/transfer/log-notes.ts'
+import { CHECK_DONE, CHECK_PENDING } from '../../../../files/transfer/log-notes.ts'
 import { release } from '../../../../files/web/web-client.ts'
 import {
   type Declarations,
@@ -18,7 +18,7 @@ import {
   LOST_CONDA,
   unchecked
 } from '../../../environment/check/declarations.ts'
-import { differencesOf, Findings } from '../../../environment/check/findings.ts'
+import { atMost, differencesOf, Findings, strictDetail } from '../../../environment/check/findings.ts'
 import { LayerError, LayerErrorCode } from '../../../environment/errors.ts'
 import { CHANGES_NOTE } from '../../../environment/layer-names.ts'
 import { parseRequirements } from '../../../environment/packages/requirements.ts'
@@ -35,9 +35,8 @@ const DOING = 'checking the packages'
 const TIMEOUT_MS = 120_000
 const ASK_TIMEOUT_MS = 15_000
 const MAX_ANSWER_BYTES = 1024 * 1024
-/** The requester reads the list from the start of the log, and an outcome has few lines. */
+/** The requester reads the list from the start of the log. */
 const MAX_LOGGED = 200
-const MAX_IN_OUTCOME = 15
 const MAX_CHARS = 300
 
 export interface LeaseCheckOptions
@@ -74,8 +73,7 @@ export class LeaseCheck {
     })
     this.#differences = [...new Set([...this.#differences, ...found].map(oneLine))]
     if (!this.#isStrict || this.#differences.length === 0) return undefined
-    const lines = [STRICT_FAILURE, ...atMost(this.#differences, MAX_IN_OUTCOME)]
-    return new LayerError(LayerErrorCode.failed, lines.join('\n'), { isFinal: true })
+    return new LayerError(LayerErrorCode.failed, strictDetail(this.#differences), { isFinal: true })
   }
 
   /** Tells the requester to look for the list behind the output of the setup script. */
@@ -195,8 +193,4 @@ export class LeaseCheck {
 
 function oneLine(text: string): string {
   return text.replaceAll(/\s+/g, ' ').slice(0, MAX_CHARS)
-}
-
-function atMost(lines: readonly string[], limit: number): string[] {
-  return lines.length <= limit ? [...lines] : [...lines.slice(0, limit), `${lines.length - limit} more differences`]
 }

@@ -138,8 +138,8 @@ export class LeaseSetup {
 
   /** The script may install packages, so they are checked after it. */
   async #check(): Promise<SetupFailure | undefined> {
-    const [summary, ...lastLines] = (await this.#options.check.run())?.message.split('\n') ?? []
-    return summary === undefined ? undefined : { code: 1, summary, lastLines, oomKilled: false }
+    const summary = (await this.#options.check.run())?.message
+    return summary === undefined ? undefined : { code: 1, summary, lastLines: [], oomKilled: false }
   }
 
   async #follow(member: RankMember, logFile: string, prefix: string): Promise<SetupFailure | undefined> {
@@ -210,6 +210,6 @@ export class LeaseSetup {
 
 function outcomeOf({ code, summary, lastLines, oomKilled }: SetupFailure, peer: PeerId): Outcome {
   const cause = oomKilled ? EndCause.outOfMemory : EndCause.failed
-  const detail = summary === STRICT_FAILURE ? summary : SETUP_FAILURE + summary
+  const detail = summary.startsWith(STRICT_FAILURE) ? summary : SETUP_FAILURE + summary
   return { cause, exitCode: code ?? KILLED_EXIT_CODE, signal: '', peer, detail, lastLines }
 }
