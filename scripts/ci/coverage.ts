@@ -121,7 +121,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
 
   'node/lease': [...local('job'), ...rootless('features')],
   'node/lease/bandwidth': local('sync'),
-  'node/lease/environment': [...PACKAGES, ...local('setup')],
+  'node/lease/environment': [...PACKAGES, ...local('setup'), 'testnet/guarantees/packages.system.test.ts'],
   'node/lease/gpus': [...local('gpu', 'gpu-together'), 'node/app/doctor'],
   'node/lease/image': local('images'),
   'node/lease/mpi': local('world', 'launchers'),

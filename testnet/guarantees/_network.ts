@@ -8,8 +8,10 @@ import { socketPath } from '../../node/app/http/socket.ts'
 import { hostLayer, miniImage } from '../../node/files/images/_mini-image.ts'
 import { savedImages } from '../../node/files/images/file/_saved.ts'
 import type { JobView } from '../../node/jobs/job.ts'
+import { downloadWheels } from '../../node/lease/environment/_downloads.ts'
 import { buildEnvironment } from '../examples/runner/environment.ts'
 import { Running } from '../local/_running.ts'
+import { makeIndex, type Package } from '../local/_wheels.ts'
 import { output, type Variables } from '../rootless/command.ts'
 import { copyEnvironments } from '../rootless/home.ts'
 import type { Machine } from '../rootless/machine.ts'
@@ -45,8 +47,11 @@ export class Network {
   readonly #machines = new Map<string, Machine>()
   #hub: Running | undefined
 
-  /** Starts only what these rows need. */
-  async up(rows: readonly Placement[]): Promise<void> {
+  /**
+   * Starts only what these rows need.
+   * @param packages the providers' package index, which gets setuptools too
+   */
+  async up(rows: readonly Placement[], packages?: readonly Package[]): Promise<void> {
     const site = this.#site
     const environments = join(site.shared, 'swarm/environments')
     await copyEnvironments(environments, environments)
@@ -61,7 +66,16 @@ export class Network {
     const env = { SWARM_MODEL_HUB: `http://127.0.0.1:${hubPort}`, SWARM_PACKAGE_INDEXES: ',' }
     const requester = await site.root('requester', { env: { ...env, SWARM_OFFER: 'false' } })
     this.#machines.set('requester', await requester.start())
-    await Promise.all([...new Set(rows.flatMap(providersOf))].map((name) => this.#addProvider(name, env)))
+    const common = { ...env, ...(packages && (await this.#makeIndex(packages))) }
+    await Promise.all([...new Set(rows.flatMap(providersOf))].map((name) => this.#addProvider(name, common)))
+  }
+
+  async #makeIndex(packages: readonly Package[]): Promise<Variables> {
+    const folder = join(this.#site.shared, 'wheels')
+    const variables = makeIndex(folder, packages)
+    const tools = await downloadWheels('setuptools')
+    for (const wheel of globSync('*.whl', { cwd: tools })) cpSync(join(tools, wheel), join(folder, wheel))
+    return variables
   }
 
   async #addProvider(name: string, common: Variables): Promise<void> {

@@ -1,10 +1,10 @@
 /** Every kind of workload, and how its user starts and stops it. Each guarantee is tested with all of them. */
 export interface Work {
   name: string
-  /** One word. Fine-tuning runs its own program instead. */
+  /** One argument. Fine-tuning runs its own program instead. */
   command: string
   /** As in a job file. */
-  fields: Record<string, string | number>
+  fields: Record<string, string | number | true>
 }
 
 export interface Workload {
@@ -84,8 +84,8 @@ export const WITHOUT_JOBS: Record<string, string> = {
 }
 
 function flagsOf({ name, fields }: Work): string[] {
-  return Object.entries({ name, ...fields }).map(
-    ([field, value]) => `--${field.replace(/[A-Z]/g, '-$&').toLowerCase()}=${value}`
+  return Object.entries<Work['fields'][string]>({ name, ...fields }).map(
+    ([field, value]) => `--${field.replace(/[A-Z]/g, '-$&').toLowerCase()}${value === true ? '' : `=${value}`}`
   )
 }
 

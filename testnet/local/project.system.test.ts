@@ -62,12 +62,15 @@ async function run(flags: string[] = [], program = PROGRAM, requirements = 'tiny
 it(`${NEEDS} a job gets the packages of its folder as far as they can be had, and its log says what differs`, async (t) => {
   const ended = await run(['--json'])
   t.is(ended.code, 0, ended.stderr)
-  const packageChanges = ['tiny-dep 1.2 instead of tiny_dep==1.1', 'no tiny-source (skipped: it cannot be installed)']
+  const packageChanges = [
+    'tiny-dep 1.2 instead of tiny-dep==1.1 (requirements.txt)',
+    'no tiny-source (requirements.txt)'
+  ]
   t.like(JSON.parse(ended.stdout), { result: { packageChanges } })
   t.regex(ended.stderr, /using 2 packages from requirements\.txt; --requirements none skips them/)
   const log = ended.log()
-  t.regex(log, /^swarm: packages of the folder: tiny-dep 1\.2 instead of tiny_dep==1\.1; no tiny-source \(.*\)$/m)
-  t.regex(ended.stderr, /^packages +tiny-dep 1\.2 instead of tiny_dep==1\.1\n +no tiny-source \(.*\)$/m)
+  t.regex(log, /^swarm: packages of the folder: tiny-dep 1\.2 instead of tiny-dep==1\.1 \(.*\)$/m)
+  t.regex(ended.stderr, /^packages +tiny-dep 1\.2 instead of tiny-dep==1\.1 \(.*\)\n +no tiny-source \(.*\)$/m)
   t.regex(log, /^program 7$/m)
   t.regex(log, /^worker 7$/m)
 })
@@ -95,7 +98,7 @@ it(`${NEEDS} a version with which Ray does not run is installed for a program th
 it(`${NEEDS} a program that imports only what providers have runs if its packages fail, and the summary says so`, async (t) => {
   const ended = await run(['--ray', 'none'], 'import six\nprint("ran")', 'six\ntiny_dep')
   t.is(ended.code, 0, ended.stderr)
-  t.regex(ended.stderr, /^packages +none of the project's packages: .*six/m)
+  t.regex(ended.stderr, /^packages +no tiny-dep \(requirements\.txt\)$/m)
   t.regex(ended.log(), /^ran$/m)
 })
 
