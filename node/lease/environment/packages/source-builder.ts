@@ -75,7 +75,7 @@ export function splitLock(text: string): { lock: string; builds: string[] } {
 }
 
 export class SourceBuilder {
-  /** What could not be built, for the job's summary. */
+  /** What could not be built, for the error if the resolution then fails. */
   readonly changes: string[] = []
   /** The last lines of those builds. */
   readonly failures: string[] = []
@@ -158,12 +158,9 @@ export class SourceBuilder {
     }))
     // Only uv can tell whether a package without a name is the one of a URL.
     if (found.some(({ hasUrl }) => hasUrl) && others.some((each) => each.name === undefined)) return []
-    if (unmetPython !== undefined) {
-      const [fitting] = unmetPython.fitting
-      const problem = `the project requires Python ${unmetPython.range}`
-      if (project.isNeeded === true && fitting !== undefined) throw failure(`${problem}: use --python ${fitting}`, '')
-      this.changes.push(`another Python, although ${problem}`)
-    }
+    const [fitting] = unmetPython?.fitting ?? []
+    if (project.isNeeded === true && fitting !== undefined)
+      throw failure(`the project requires Python ${unmetPython?.range}: use --python ${fitting}`, '')
     this.#supplied = others
     this.#overrides.push(excluding(name))
     return found

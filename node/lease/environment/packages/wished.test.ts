@@ -32,32 +32,24 @@ test('what cannot be had gets another version or is left out, and the rest is in
     'a<2': 'b depends on a>=2 and you require a<2 and b'
   })
   t.deepEqual(texts, ['humanize[x] ; python_version > "3.8"', 'tqdm', 'a', 'b'])
-  t.deepEqual(changes, [
-    'humanize 9.0 instead of humanize[x]==4.8 ; python_version > "3.8"',
-    'no private (skipped: it cannot be installed)',
-    'no sklearn (skipped: it cannot be installed)',
-    'a 9.0 instead of a<2'
-  ])
-  const other = await resolve(project({ ray: '==2.49.1', absent: ['tool'] }, 'tqdm'))
-  t.deepEqual(other.changes, ['no tool (skipped: it cannot be installed)', 'ray 2.60.0 instead of ray==2.49.1'])
+  t.deepEqual(changes, ['humanize', 'private', 'sklearn', 'a'])
 })
 
-test('of two ranges that exclude each other, the first holds and the second is reported', async (t) => {
+test('of two ranges that exclude each other, the first holds', async (t) => {
   const found = await resolve(withWish('', 'a>=2\na<2'), { 'a<2': 'you require a>=2 and a<2' })
-  t.like(found, { texts: ['a>=2', 'a'], changes: ['a 9.0 instead of a<2'] })
+  t.like(found, { texts: ['a>=2', 'a'], changes: ['a'] })
 })
 
-test('a line that was loosened and keeps its version is no change', async (t) => {
+test('of two pins that conflict, one yields', async (t) => {
   const problems = { 'app==9.0': 'app==9.0 depends on tool>=2 and you require app==9.0 and tool==1' }
   t.like(await resolve(project({}, 'app==9.0', 'tool==1'), problems), { texts: ['app', 'tool==1'] })
-  t.deepEqual((await resolve(project({}, 'app==9.0'), problems)).changes, [])
 })
 
 test('a locked version is never replaced, not even as a dependency', async (t) => {
   const gone = { 'lab==1': 'there is no version of lab==1 and you require lab==1' }
   await t.throwsAsync(resolve(project({ isLocked: true, needed: ['lab'] }, 'lab==1'), gone), { message: /needs lab/ })
   t.like(await resolve(project({ isLocked: true }, 'lab==1'), gone), {
-    changes: ['no lab (skipped: it cannot be installed)'],
+    changes: ['lab'],
     requirements: [{ text: 'lab==1', isConstraint: true }]
   })
 })
@@ -92,11 +84,11 @@ test('a package of another index is installed only with its hash, or by a provid
     await t.throwsAsync(resolve(lab(hash), problems), { message: /needs lab, / })
     t.like(await resolve(lab(hash, []), problems), {
       texts: ['tqdm', 'lab<0'],
-      changes: ['no lab (skipped: it cannot be installed)']
+      changes: ['lab']
     })
   }
   const own = { PIP_INDEX_URL: 'https://me:secret@lab.example/simple/' }
-  t.deepEqual((await resolve(lab(NO_FILE), other, own)).changes, ['lab 9.0 instead of lab==1'])
+  t.deepEqual((await resolve(lab(NO_FILE), other, own)).texts, ['lab', 'tqdm'])
   const beside = { PIP_EXTRA_INDEX_URL: LAB }
   t.regex(pinningProject((await resolve(lab(NO_FILE), {}, beside)).requirements) ?? '', /url = "https:..lab\.example/)
   await t.notThrowsAsync(resolve(lab(NO_FILE, ['lab'], { extra: [indexId(LAB)] }), {}, beside))

@@ -4,7 +4,7 @@
  * requirements exclude each other.
  */
 import { LayerError, LayerErrorCode } from '../errors.ts'
-import { type Line, overlayQuery, replacedLines, withOverlay } from './wish/overlay.ts'
+import { type Line, overlayQuery, withOverlay } from './wish/overlay.ts'
 import { type FindSource, type PinnedRequirement, PINNING_PROJECT } from './own-source.ts'
 import { nameIn } from './pip-problem.ts'
 import type { Dependency } from './wish/project-metadata.ts'
@@ -12,7 +12,7 @@ import { type LockEntry, normalName, parseRequirements, type Requirement } from 
 import type { SourceBuilder } from './source-builder.ts'
 import { reasonOf, type UvEnd } from './uv.ts'
 import { rayConflict } from './uv-resolve.ts'
-import { rangeIn, satisfies } from './version-ranges.ts'
+import { rangeIn } from './version-ranges.ts'
 import { NO_FILE, type Wish } from './wish-format.ts'
 
 /** Each round takes uv a second or two. */
@@ -25,11 +25,11 @@ const FROM_URL = 'the project takes it from a URL, which providers do not fetch'
 const FIX_PROJECT = 'Correct its requirement, or use a provider whose index has the package'
 const ASKED = new RegExp(`(?:you require|${PINNING_PROJECT} depends on) ([^,;]+)`, 'g')
 
-/** What was found, and what differs from the project, for people. */
 export interface FoundWish {
   lock: LockEntry[]
   /** Without what cannot be had. */
   requirements: PinnedRequirement[]
+  /** The names of the packages whose lines have yielded. A job that can build source packages may do better. */
   changes: string[]
 }
 
@@ -59,7 +59,7 @@ export async function resolveWish(host: WishHost, all: readonly Requirement[], w
     const ask = async (): Promise<UvEnd<LockEntry[]>> => await host.askAlone(overlayQuery(search.lines, added))
     const overlay = await (host.builder?.forOverlay(ask) ?? ask())
     // A failure comes again with all lines, and is explained there.
-    if ('result' in overlay) search.layOver(overlay.result)
+    if ('result' in overlay) search.lines = withOverlay(search.lines, added, overlay.result, host.installed)
   }
   for (let round = 0; ; round++) {
     const { lines } = search
@@ -70,7 +70,7 @@ export async function resolveWish(host: WishHost, all: readonly Requirement[], w
       else if (round >= MAX_ROUNDS || !search.yieldTo(end.output))
         throw new LayerError(LayerErrorCode.clash, rayConflict(end.output, host.installed) ?? reasonOf(end.output))
     } else if (!search.dropOtherFiles(end.result))
-      return { lock: end.result, requirements: lines, changes: search.changes(end.result) }
+      return { lock: end.result, requirements: lines, changes: [...search.yielded] }
   }
 }
 
@@ -90,10 +90,10 @@ function linesOf(all: readonly Requirement[], wish: Wish, findSource: FindSource
 
 class WishSearch {
   lines: Line[]
+  /** Packages that may have another version or be missing. */
+  readonly yielded: Set<string>
   readonly #wish: Wish
   readonly #installed: ReadonlyMap<string, string>
-  /** The lines as they were written, of packages that may have another version or be missing. */
-  readonly #changed = new Map<string, string>()
   /** Packages that nothing may bring in as a dependency. */
   readonly #barred: Set<string>
 
@@ -102,6 +102,7 @@ class WishSearch {
     this.#wish = wish
     this.#installed = installed
     this.#barred = new Set(wish.absent)
+    this.yielded = new Set(wish.absent)
   }
 
   /** Adds the project's own dependencies. They come last, and so yield to the lines of a file. */
@@ -114,13 +115,6 @@ class WishSearch {
     }
   }
 
-  /** Takes the versions that the added packages have got. */
-  layOver(overlay: readonly LockEntry[]): void {
-    const { added = [] } = this.#wish
-    for (const { name, text } of replacedLines(this.lines, added, overlay)) this.#changed.set(name, text)
-    this.lines = withOverlay(this.lines, added, overlay, this.#installed)
-  }
-
   /** Leaves a package out. @throws LayerError if the program needs it */
   giveUp({ name, text, isBound, isConstraint }: Line, why: string, advice = FIX_PROJECT): void {
     if (this.#isNeeded(name))
@@ -128,7 +122,7 @@ class WishSearch {
         LayerErrorCode.missing,
         `the program needs ${name}, which cannot be installed: ${why}. ${advice}`
       )
-    if (!this.#changed.has(name)) this.#changed.set(name, text)
+    this.yielded.add(name)
     this.lines = this.lines.filter((each) => each.name !== name || each.kind === 'named')
     // Another package must not bring it back in a version that is not the locked one.
     if (this.#wish.isLocked && !isConstraint && !this.#installed.has(name))
@@ -175,29 +169,12 @@ class WishSearch {
     return wrong.length > 0
   }
 
-  changes(lock: readonly LockEntry[]): string[] {
-    const versions = new Map([...this.#installed, ...lock.map(({ name, version }) => [name, version] as const)])
-    const { absent = [], ray = '' } = this.#wish
-    const asked = new Map([...absent.map((name) => [name, name] as const), ...this.#changed])
-    if (!satisfies(versions.get('ray') ?? '', ray)) asked.set('ray', `ray${ray}`)
-    return [...asked].flatMap(([name, text]) => {
-      const version = versions.get(name)
-      if (version === undefined) return `no ${name} (skipped: it cannot be installed)`
-      if (this.#barred.has(name)) return `${name} ${version} instead of the project’s own`
-      // A line that was loosened in vain keeps its version. `satisfies` sees only numbers.
-      const range = rangeIn(text)
-      const isKept = /[a-z+]/i.test(version + range) ? range === `==${version}` : satisfies(version, range)
-      return isKept ? [] : `${name} ${version} instead of ${text}`
-    })
-  }
-
-  #loosen(blamed: Line): void {
-    const { name } = blamed
+  #loosen({ name }: Line): void {
     const own = this.lines.filter((each) => each.name === name && each.kind === 'open')
     // If two files give a package different ranges, the later one yields first.
     const ranged = own.filter(({ text, isConstraint }) => !isConstraint && !text.includes(';') && text !== loose(text))
     const last = new Set(ranged.map(({ text }) => rangeIn(text))).size > 1 ? ranged.at(-1) : undefined
-    this.#changed.set(name, (last ?? blamed).text)
+    this.yielded.add(name)
     const yielding = last === undefined ? own : [last]
     this.lines = this.lines.map((each) =>
       yielding.includes(each) ? { ...each, text: loose(each.text), version: '', hashes: [] } : each

@@ -24,7 +24,7 @@ export function overlayQuery(lines: readonly Line[], added: readonly string[]): 
 }
 
 /** The locked lines that give way to the result of `overlayQuery`. */
-export function replacedLines(lines: readonly Line[], added: readonly string[], overlay: readonly LockEntry[]): Line[] {
+function replacedLines(lines: readonly Line[], added: readonly string[], overlay: readonly LockEntry[]): Line[] {
   const replacing = overlay.filter(
     ({ name, version }) =>
       !added.includes(name) && !lines.some((each) => each.name === name && each.version === version)
