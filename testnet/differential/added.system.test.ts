@@ -67,6 +67,19 @@ it(`${NEEDS} --with replaces the locked versions that uv run --with replaces, an
   }
 })
 
+it(`${NEEDS} --with starts from the version that the lock has for this Python`, async (t) => {
+  const { root, dir, settings, env, uv } = await lockedProject(t)
+  const minor = environment!.pythonMinor
+  const forks = [`ant==1.0 ; python_version == '${minor}'`, `ant==3.0 ; python_version != '${minor}'`]
+  const project = `[project]\nname = "study"\nversion = "1"\nrequires-python = ">=3.11"\n`
+  writeFileSync(join(dir, 'pyproject.toml'), `${project}dependencies = ${JSON.stringify(forks)}`)
+  for (const line of ['dog==1.0', 'dog==2.0']) {
+    const expected = JSON.parse((await uv('run', '--with', line, 'python', '-c', LIST)).stdout) as { ant: string }
+    const { installed } = await swarmInstall(root, dir, { added: [line] }, settings, env)
+    t.is(installed['ant'], `${expected.ant} public`, line)
+  }
+})
+
 it(`${NEEDS} a named pylock.toml installs what uv pip install does`, async (t) => {
   const { root, dir, settings, env, uv } = await lockedProject(t)
   writePackage(join(root, 'gnu'), { name: 'gnu', origin: 'path', needs: ['ant<3', 'eel'] })

@@ -248,7 +248,7 @@ export class SourceBuilder {
     // Where there is no solution, uv names the reasons, and the project need not be one.
     const optional = [...blamed, ...(isUnsolvable ? [] : projects)].find(({ isNeeded }) => isNeeded !== true)
     if (optional === undefined && /^\s*(error|cause): Failed to fetch/m.test(output)) checkReached(output)
-    if (this.#maySplit || (isUnsolvable && blamed.length === 0)) return false
+    if (this.#maySplit || (isUnsolvable && (blamed.length === 0 || this.#isOverlay))) return false
     if (optional === undefined) throw failure(`${blamed[0]?.name ?? 'a source package'} cannot be installed`, output)
     this.#skip(optional, output)
     return true

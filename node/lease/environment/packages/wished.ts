@@ -4,7 +4,7 @@
  * requirements exclude each other.
  */
 import { LayerError, LayerErrorCode } from '../errors.ts'
-import { type Line, overlayQuery, withOverlay } from './wish/overlay.ts'
+import { findOverlay, type Line, withOverlay } from './wish/overlay.ts'
 import { type FindSource, type PinnedRequirement, PINNING_PROJECT } from './own-source.ts'
 import { nameIn } from './pip-problem.ts'
 import type { Dependency } from './wish/project-metadata.ts'
@@ -56,10 +56,11 @@ export async function resolveWish(host: WishHost, all: readonly Requirement[], w
   for (const line of search.lines.filter(({ hashes }) => hashes.includes(NO_FILE))) search.giveUp(line, NO_SOURCE)
   const { added = [] } = wish
   if (added.length > 0) {
-    const ask = async (): Promise<UvEnd<LockEntry[]>> => await host.askAlone(overlayQuery(search.lines, added))
-    const overlay = await (host.builder?.forOverlay(ask) ?? ask())
+    const ask: WishHost['ask'] = async (lines) =>
+      await (host.builder?.forOverlay(async () => await host.askAlone(lines)) ?? host.askAlone(lines))
+    const overlay = await findOverlay(search.lines, added, ask)
     // A failure comes again with all lines, and is explained there.
-    if ('result' in overlay) search.lines = withOverlay(search.lines, added, overlay.result, host.installed)
+    if (overlay !== undefined) search.lines = withOverlay(search.lines, added, overlay, host.installed)
   }
   for (let round = 0; ; round++) {
     const { lines } = search
