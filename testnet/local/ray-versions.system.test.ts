@@ -48,14 +48,16 @@ print("tune:", *sorted(each.metrics["y"] for each in tuner.fit()))
 
 const folder = mkdtempSync(join(tmpdir(), 'swarm-ray-versions-'))
 let stage: Stage
+let wheels = ''
 let newest = ''
 
 test.before(async (t) => {
   if (NEEDS.includes(':')) return
   t.timeout(DOWNLOAD_MS)
-  const wheels = await downloadWheels(`ray[default,${EXTRAS}]==${OLDEST}`, `ray[default,${EXTRAS}]>${RAY_VERSION}`)
+  const others = [`==${OLDEST}`, `>${RAY_VERSION}`].map((range) => `ray[default,${EXTRAS}]${range}`)
+  wheels = await downloadWheels(...others, `ray[default]==${RAY_VERSION}`)
   const versions = readdirSync(wheels).flatMap((name) => /^ray-([\d.]+)-/.exec(name)?.[1] ?? [])
-  newest = versions.find((version) => version !== OLDEST) ?? ''
+  newest = versions.find((version) => version !== OLDEST && version !== RAY_VERSION) ?? ''
   const env = () => ({ ...indexOf(wheels), SWARM_ENVIRONMENTS_DIR: join(folder, 'environments') })
   stage = await Stage.up({ providers: 2, requesters: 1, seed: 47, cpus: 2, memoryMib: 3000, env })
 })
@@ -109,18 +111,18 @@ it(`${NEEDS} under --ray none, a program starts the Ray that it declares, with a
 it(`${NEEDS} a release that the index lacks gives the provider's Ray, and a reported difference`, async (t) => {
   const printed = await run(t, TASKS, 'ray==2.53.0', [])
   expectLines(t, printed, [`versions: ${RAY_VERSION} ${RAY_VERSION}`])
-  t.regex(printed, /^packages .*2\.53\.0/m)
+  t.regex(printed, /^packages +ray .*2\.53\.0/m)
 })
 
 const withReleases = missingCommits.length === 0 ? it : test.serial.skip
 
 withReleases(`${NEEDS} [needs the history] a provider of 0.5.0 runs the job with its own Ray`, async (t) => {
   const release = unpackRelease(t, '0.5.0')
-  const env = () => ({ ...indexOf(folder), SWARM_ENVIRONMENTS_DIR: join(folder, 'released') })
+  const env = () => ({ ...indexOf(wheels), SWARM_ENVIRONMENTS_DIR: join(folder, 'released') })
   const main = (_: number, role: string) => (role === 'provider' ? release : undefined)
   const mixed = await Stage.up({ providers: 1, requesters: 1, seed: 48, env, main })
   t.teardown(async () => await mixed.down())
   const printed = await run(t, TASKS, `ray==${OLDEST}`, [], mixed)
   expectLines(t, printed, [`versions: ${RAY_VERSION} ${RAY_VERSION}`])
-  t.regex(printed, /^packages .*2\.52\.0/m)
+  t.regex(printed, /^packages +ray .*2\.52\.0/m)
 })

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import pkgutil
+import re
 import sys
 from typing import Any
 
@@ -21,6 +22,18 @@ def install(context: Any) -> None:
 
     context.RuntimeEnvContext.deserialize = staticmethod(with_own_paths)
     sys.path_hooks.insert(0, _finder)
+
+
+def spill_here(external_storage: Any) -> None:
+    """Up to Ray 2.54, every node spills objects to the head's folder."""
+    original = external_storage.FileSystemStorage.__init__
+
+    def init(self: Any, node_id: str, directory_path: Any, *args: Any, **options: Any) -> None:
+        if isinstance(directory_path, str):
+            directory_path = re.sub(r"^.*(?=/ray/t/session_)", ROOT, directory_path)
+        original(self, node_id, directory_path, *args, **options)
+
+    external_storage.FileSystemStorage.__init__ = init
 
 
 def _own(path: str) -> str:
