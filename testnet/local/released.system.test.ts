@@ -11,6 +11,7 @@ import { createIdentity } from '../../node/network/p2p/identity.ts'
 import { forwardPort } from './_forward.ts'
 import { sentBytes } from './_sent-bytes.ts'
 import { NEEDS, Stage, test as canRun } from './_stage.ts'
+import { makeIndex } from './_wheels.ts'
 import type { NodePlan } from './plan.ts'
 import { missingCommits as missing, type Release, unpackRelease } from './_releases.ts'
 
@@ -158,11 +159,18 @@ async function bothWays(t: ExecutionContext, release: Release, ...rounds: Check[
   const main = unpackRelease(t, release)
   // These files never change, so the node need not copy them before it starts.
   const inPlace = { COPY_OF_SWARM: join(main, '../../../..') }
+  const wheels = makeIndex(join(inPlace.COPY_OF_SWARM, 'wheels'), [{ name: 'tiny_dep', version: '2.0', text: '' }])
   const stage = await Stage.up({
     providers: 2,
     requesters: 0,
     main: (index) => (index === 1 ? main : undefined),
-    env: (index) => ({ SWARM_REGION: `region-${index}`, SWARM_PACKAGE_INDEXES: ',', ...(index === 1 ? inPlace : {}) })
+    env: (index) => ({
+      ...wheels,
+      SWARM_ENVIRONMENTS_DIR: join(inPlace.COPY_OF_SWARM, `environments-${index}`),
+      SWARM_REGION: `region-${index}`,
+      SWARM_PACKAGE_INDEXES: ',',
+      ...(index === 1 ? inPlace : {})
+    })
   })
   t.teardown(() => stage.down())
   const [current, released] = [stage.testnet.node(0), stage.testnet.node(1)]
@@ -201,6 +209,21 @@ const jobMapAndPipeline: Check = async (t, { stage, from, to }) => {
   const steps = await stage.start(from, ['run', '-y', '--ray', 'none', ...where, 'steps.yaml'], dir).ended
   t.is(steps.code, 0, steps.stderr)
   t.regex(readFileSync(join(dir, 'swarm-results', 'steps', 'read', 'log.txt'), 'utf8'), /from the first step/)
+}
+
+/** A provider of the release has no check, so it reports its own changes, and takes no strict job. */
+const packageDifferences: Check = async (t, { stage, from, to }) => {
+  const dir = stage.folder('import tiny_dep')
+  writeFileSync(join(dir, 'requirements.txt'), 'tiny_dep==1.0\ntiny_absent\n')
+  const run = ['run', '-y', '--json', '--ray', 'none', ...smallJobAt(to), '-C', dir]
+  const { code, stdout, stderr } = await stage.swarm(from, ...run, '--', 'python', 'main.py')
+  t.is(code, 0, stderr)
+  const changes: string[] = JSON.parse(stdout).result.packageChanges.toSorted()
+  t.regex(changes.join('\n'), /^no tiny-absent .*\ntiny-dep 2\.0 instead of tiny.dep==1\.0.*$/)
+  if (to.main === undefined) return
+  const strict = await stage.swarm(from, ...run, '--strict', '--', 'python', 'main.py')
+  t.is(strict.code, 121, strict.stderr)
+  t.regex(strict.stderr, /cannot check the packages for --strict/)
 }
 
 /** The second job finds what the first left in its volume, and only the file that was edited between them is uploaded. */
@@ -291,4 +314,8 @@ it(`${TITLE} nodes of 0.5.0 run jobs, maps and pipelines with new ones, and pay 
   const anvil = await startAnvil()
   t.teardown(anvil.close)
   await bothWays(t, '0.5.0', [jobMapAndPipeline], [paidByStatement], [paidByChannel(anvil)])
+})
+
+it(`${TITLE} differences from a project are reported between 0.5.0 and new nodes, whoever asks`, async (t) => {
+  await bothWays(t, '0.5.0', [packageDifferences])
 })

@@ -33,8 +33,15 @@ const JOBS: Row[] = [
     submission: { only: 'mine', needs: { nodes: 3, minNodes: 2, perNode: true, memoryMib: 2048, forget: true } }
   },
   {
-    job: { command: `${command} --out /tmp/ck`, with: ['tqdm'], setup: 'make', env: { LEVEL: 'a=b' }, note: 'a note' },
-    submission: { setup: 'make', env: { LEVEL: 'a=b' }, note: 'a note' },
+    job: {
+      command: `${command} --out /tmp/ck`,
+      with: ['tqdm'],
+      setup: 'make',
+      env: { LEVEL: 'a=b' },
+      note: 'a note',
+      strict: true
+    },
+    submission: { strict: true, setup: 'make', env: { LEVEL: 'a=b' }, note: 'a note' },
     warnings: ['/tmp/ck is neither uploaded nor downloaded']
   },
   {

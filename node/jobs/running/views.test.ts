@@ -33,6 +33,17 @@ test('a job says so if its provider is too old to install the project', (t) => {
   t.is(change([], {}), undefined)
 })
 
+test('what follows from the plan is a difference only with providers that do not check the packages', (t) => {
+  const change = (features: string[]) => {
+    const script = new Script().running(['p1'])
+    const plan = script.job().plan.map((row) => ({ ...row, versions: { ...versions, features } }))
+    const job = { ...script.job(), plan, lostPackages: 'no torch' }
+    return jobView({ requester: script.state } as PeerState, job, { isDeclared: true } as JobRecord).packageChanges
+  }
+  t.deepEqual(change(['setup']), ["none of the project's packages: no torch"])
+  t.is(change(['setup', 'strict']), undefined)
+})
+
 test('a provider says why it could not keep its output', (t) => {
   const script = new Script().running(['p1'])
   const lost = 'ENOSPC: no space left on device, write'

@@ -130,7 +130,7 @@ export class LeaseCheck {
         ...(sent.files ?? []).filter(({ from }) => !/\.ya?ml$/.test(from)),
         declaredFile('the pip section', conda?.pip ?? [])
       ]
-    else if (sent?.files === undefined) declared.files = await this.#filesOfRequirements()
+    else if ((sent?.files ?? sent?.computed) === undefined) declared.files = await this.#filesOfRequirements()
     const known = [...(sent && conda && !isConda ? [LOST_CONDA] : []), ...(declared.known ?? [])]
     const installsProject = sent !== undefined && project !== undefined
     const findings =
