@@ -71,6 +71,17 @@ test('a job for whose Python there is no provider asks again for any, with its p
   t.like(script.job(), { state: 'running', spec: { requirements, needs: { python: '' } } })
 })
 
+test("a job takes an older provider's Ray without a warning about its Python", (t) => {
+  const spec = wishing()
+  const script = new Script().offered([], { ...spec, needs: { ...spec.needs, python: '', features: ['other-ray'] } })
+  script.candidates(['p1'])
+  script.receive('p1', bidOf({ name: 'p1' }))
+  while (script.job().relaxed === undefined) script.pass(10)
+  runAgain(script, ['p1'])
+  t.is(script.job().state, 'running')
+  t.is(script.event('job:relaxed'), undefined)
+})
+
 test('a job asks for no less if providers are busy, nor does one of 0.3.0 that could do without its packages', (t) => {
   const old = { ...wishing(), otherwise: [{ needs: needsOf({}) }] }
   const busy = { ...refusal(RefusalCode.busy), final: false }

@@ -12,7 +12,7 @@ const LOSSES = local('faults', 'elastic', 'leaving', 'churn')
 const NAT = local('homes', 'homes-jobs', 'direct', 'phone-call', 'weather', 'homes-lab')
 const PACKAGES = [
   ...local('environment', 'packages', 'project', 'python', 'conda', 'source-builds'),
-  ...['packages', 'installers'].map(differential)
+  ...['packages', 'installers', 'added', 'setup-script'].map(differential)
 ]
 const ENGINES = [
   ...local('model-kinds', 'spread-model', 'spread-model-split', 'vllm'),
@@ -22,7 +22,7 @@ const ENGINES = [
 const GUARANTEES = 'testnet/guarantees'
 const REFUSALS = 'testnet/guarantees/refusals.system.test.ts'
 const SILENCE = 'testnet/guarantees/silence.system.test.ts'
-const RAY = local('job', 'ray-libraries', 'launchers', 'world')
+const RAY = local('job', 'ray-libraries', 'ray-versions', 'launchers', 'world')
 
 /** From a directory or file to the tests, or directories of tests, that cover it besides those inside it. */
 export const COVERAGE: Readonly<Record<string, string[]>> = {
