@@ -77,7 +77,7 @@ class Check:
             required = self.required_by(demands)
             demands += [each for each in constraints if each.name in required]
         unmet: dict[str, list[Demand]] = {}
-        for demand in [*demands, *self.missing_unnamed(demands)]:
+        for demand in [*demands, *self.missed_alternatives(), *self.missing_unnamed(demands)]:
             if not self.is_met(demand):
                 unmet.setdefault(demand.name, []).append(demand)
         return [*(self.describe(name, each) for name, each in unmet.items()), *dict.fromkeys(self.unchecked)]
@@ -96,6 +96,13 @@ class Check:
         for file in self.declared.get("files", []):
             for requirement in self.parsed(file.get(kind, []), file["from"]):
                 yield Demand(requirement, file["from"], is_direct=kind in ("direct", "unnamed"))
+
+    def missed_alternatives(self) -> Iterator[Demand]:
+        for file in self.declared.get("files", []):
+            for lines in file.get("alternatives", []):
+                demands = [Demand(each, file["from"]) for each in self.parsed(lines, file["from"])]
+                if not any(map(self.is_met, demands)):
+                    yield from demands
 
     def computed(self) -> list[Demand]:
         """What the project's build has reported."""

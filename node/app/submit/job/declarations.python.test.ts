@@ -98,10 +98,13 @@ const ROWS: Record<string, Row> = {
   "Poetry's ranges and alternatives": {
     files: {
       'pyproject.toml':
-        '[tool.poetry]\npackage-mode = false\n[tool.poetry.dependencies]\nrich = "^12.1"\na = "^1 || ^2"'
+        '[tool.poetry]\npackage-mode = false\n[tool.poetry.dependencies]\nrich = "^12.1"\na = "^1 || ^2"\nb = "^1 || ^2"\nc = { version = "^2", platform = "darwin" }'
     },
-    installed: [['rich 13'], ['a 1.5']],
-    differences: ['rich 13 instead of rich<13,>=12.1 (pyproject.toml)']
+    installed: [['rich 13'], ['a 1.5'], ['b 3']],
+    differences: [
+      'rich 13 instead of rich<13,>=12.1 (pyproject.toml)',
+      'b 3 instead of b<2,>=1 (pyproject.toml), b<3,>=2 (pyproject.toml)'
+    ]
   },
   'a lock, with indirect dependencies': {
     files: { 'uv.lock': UV_LOCK },

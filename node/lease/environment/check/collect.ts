@@ -69,8 +69,8 @@ export async function collectPackages(origins: PackageOrigins): Promise<Declarat
   const own = all.filter((each) => isProject(each, dir))
   const extras = [...new Set(own.flatMap(({ origin }) => origin?.extras ?? []))]
   const chosen = [...(read?.file.chosen ?? []), ...extras.map((name) => `extra ${name}`)]
-  const ofUv: string[] = []
-  if (has(PYPROJECT)) await list(PYPROJECT, () => pyprojectLines(dir, chosen, ofUv).join('\n'))
+  let ofProject: PyprojectLines | undefined
+  if (has(PYPROJECT)) await list(PYPROJECT, () => (ofProject = pyprojectLines(dir, chosen)).lines.join('\n'))
   // The settings of uv and Poetry can give a package a source that its line does not name.
   if (read !== undefined && !isWhole) listed.push(sourcedIn(read.from, read.file, listed))
   if (script !== undefined) await list(script.name, () => script.dependencies.join('\n'))
@@ -79,6 +79,11 @@ export async function collectPackages(origins: PackageOrigins): Promise<Declarat
   const overridden = new Set([CLIENT, ...replacedBy(ofUser.packages, all), ...uninstalled.map(({ name }) => name)])
   const files = [
     ...listed.map((each) => fileOf(each, ({ name }) => !overridden.has(name))),
+    {
+      from: PYPROJECT,
+      requirements: [],
+      alternatives: ofProject?.alternatives.filter(([line = '']) => !overridden.has(nameIn(line)))
+    },
     fileOf({ from: '--with', ...ofUser }, (each) => each.name !== CLIENT && !isProject(each, dir))
   ]
   const isBuilt = [...own, ...ofUser.packages].some(({ origin }) => origin?.path === '.') && isComputed(dir)
@@ -86,7 +91,7 @@ export async function collectPackages(origins: PackageOrigins): Promise<Declarat
     files: files.filter(({ from: _, ...lists }) => Object.values(lists).some((lines) => lines?.length)),
     computed:
       isBuilt || (isDetected && isComputed(dir)) ? { from: buildFile(dir), extras: extrasIn(chosen) } : undefined,
-    overridden: [...overridden, ...ofUv],
+    overridden: [...overridden, ...(ofProject?.overridden ?? [])],
     known
   }
 }
@@ -125,17 +130,31 @@ function fileOf(
   }
 }
 
-/** @param overridden gets the names for which uv's settings replace what other packages ask for */
-function pyprojectLines(dir: string, chosen: readonly string[], overridden: string[]): string[] {
+interface PyprojectLines {
+  lines: string[]
+  alternatives: string[][]
+  /** The names for which uv's settings replace what other packages ask for. */
+  overridden: string[]
+}
+
+function pyprojectLines(dir: string, chosen: readonly string[]): PyprojectLines {
   // In a workspace, uv reads these settings from its root.
   const { uv } = Pyproject.parse(parseToml(readTextFile(join(workspaceAbove(dir)[0] ?? dir, PYPROJECT)))).tool
   const overrides = uv['override-dependencies']
-  overridden.push(...[...overrides, ...uv['exclude-dependencies']].map(nameIn))
-  const lines = needsWith(projectNeeds(join(dir, PYPROJECT)), chosen).flatMap((need) =>
+  const overridden = [...overrides, ...uv['exclude-dependencies']].map(nameIn)
+  const needs = needsWith(projectNeeds(join(dir, PYPROJECT)), chosen)
+  const lines = needs.flatMap((need) =>
     overridden.includes(need.name) ? overrides.filter((line) => nameIn(line) === need.name) : requirementLine(need)
   )
   const limits = [...overrides, ...uv['constraint-dependencies'].filter((line) => !overridden.includes(nameIn(line)))]
-  return [...lines, ...limits.flatMap((line) => (/[@[]/.test(line) ? [] : `-c ${line}`))]
+  const alternatives = needs.flatMap(({ name, marker, alternatives: ranges }) =>
+    ranges === undefined ? [] : [ranges.map((accepts) => requirementLine({ name, marker, accepts }))]
+  )
+  return {
+    lines: [...lines, ...limits.flatMap((line) => (/[@[]/.test(line) ? [] : `-c ${line}`))],
+    alternatives,
+    overridden
+  }
 }
 
 function requirementLine({ name, extras = [], accepts = '', marker, line = '' }: Need & { line?: string }): string {

@@ -14,6 +14,8 @@ const DeclaredFile = z.object({
   from: z.string(),
   /** Such as `torch[opt-einsum]>=2 ; python_version < "3.13"`, without hashes and addresses. */
   requirements: Texts,
+  /** Of each list, one requirement has to hold. */
+  alternatives: z.array(Texts).optional(),
   /** These hold only for packages that something else requires. */
   constraints: Texts.optional(),
   /** Requirements for packages from git, a URL or a path. A namesake from an index does not meet them. */

@@ -40,3 +40,8 @@ test('ranges that only older releases of pip accept keep their meaning', (t) => 
   t.false(satisfies('3.11.2', '>=3.12.*'))
   t.true(satisfies('3.11.2', 'any'))
 })
+
+test('a version that is not valid is only in an empty range', (t) => {
+  for (const range of ['>=0.1', '==2004', '<3000', '!=1', '~=2004.0', '==2004.*']) t.false(satisfies('2004d', range))
+  t.true(satisfies('2004d', ''))
+})

@@ -6,7 +6,7 @@ const OPEN_PREFIX = /^([<>]=?.*)\.\*$/
 
 /**
  * Whether a version meets all clauses of a specifier such as `>=3.11,<3.13`. A pre-release counts like any other version,
- * as it does once it is installed. A clause that is not valid excludes nothing.
+ * as it does once it is installed. A clause that is not valid excludes nothing, and a version that is not valid meets none.
  */
 export function satisfies(version: string, specifier: string): boolean {
   return specifier.split(',').every((written) => {
@@ -18,8 +18,8 @@ export function satisfies(version: string, specifier: string): boolean {
 /** The library takes `<` and `>` to exclude all versions with the numbers of their bound, so `2.0` would not be `>2.0rc1`. */
 function meets(version: string, clause: string): boolean {
   const [have, bound] = [explain(version), /^[<>][^=]/.test(clause) ? explain(clause.slice(1).trim()) : null]
-  if (have === null || bound === null || bound.public === bound.base_version)
-    return isWithin(version, clause, { prereleases: true })
+  if (have === null) return false
+  if (bound === null || bound.public === bound.base_version) return isWithin(version, clause, { prereleases: true })
   return (clause.startsWith('<') ? lt : gt)(have.public, bound.public)
 }
 

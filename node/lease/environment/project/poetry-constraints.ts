@@ -8,6 +8,7 @@ const Constraint = z.preprocess(
   PackageSource.extend({
     version: z.string().default('*'),
     python: z.string().optional(),
+    platform: z.string().optional(),
     markers: z.string().optional(),
     extras: z.array(z.string()).default([]),
     optional: z.boolean().default(false)

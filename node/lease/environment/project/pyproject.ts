@@ -67,6 +67,8 @@ interface Dependency extends Need {
   line: string
   /** What Poetry's table says of it. */
   entry?: PackageSource
+  /** The ranges of Poetry's `^1 || ^2`, of which one has to hold. */
+  alternatives?: string[] | undefined
 }
 
 /** What a project needs. */
@@ -153,7 +155,7 @@ export function projectNeeds(path: string): ProjectNeeds {
 }
 
 /** What a project asks for, with these extras and groups. @param chosen like `extra plots` */
-export function needsWith({ needs, sets }: ProjectNeeds, chosen: readonly string[] = []): Need[] {
+export function needsWith({ needs, sets }: ProjectNeeds, chosen: readonly string[] = []): Dependency[] {
   const taken = sets.filter((set) => chosen.map(normalName).includes(normalName(setLabel(set))))
   return [...needs, ...taken.flatMap((set): Dependency[] => set.needs)]
 }
@@ -303,16 +305,26 @@ function needOf(line: string): Dependency {
 }
 
 function fromPoetry(name: string, entry: PoetryConstraint): Dependency {
-  const { version, python, markers, extras } = entry
+  const { version, python, platform, markers, extras } = entry
   const accepts = rangeOf(version)
   const clauses = rangeOf(python ?? '*')?.split(',') ?? []
   const conditions = [
     ...clauses.map((clause) => clause.replace(/^([<>=!~]+)(.*)$/, 'python_version $1 "$2"')),
+    ...(platform === undefined ? [] : [`sys_platform == "${platform}"`]),
     ...(markers === undefined ? [] : [`(${markers})`])
   ].join(' and ')
   const marker = conditions === '' ? '' : ` ; ${conditions}`
   // A requirement has no alternatives, and people write the newest one last.
   const range = rangeOf(version.split('||').at(-1) ?? '')
   const line = `${name}${extras.length === 0 ? '' : `[${extras.join(',')}]`}${range ?? ''}${marker}`
-  return { line, entry, name: normalName(name), extras, accepts, marker: conditions === '' ? undefined : conditions }
+  const alternatives = version.includes('||') ? version.split('||').map((each) => rangeOf(each) ?? '') : undefined
+  return {
+    line,
+    entry,
+    name: normalName(name),
+    extras,
+    accepts,
+    alternatives,
+    marker: conditions === '' ? undefined : conditions
+  }
 }
