@@ -5,8 +5,21 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 export const CALLER_HEADER = 'swarm-caller-env'
 
 const OF_PYTHON = ['VIRTUAL_ENV', 'CONDA_PREFIX', 'CONDA_DEFAULT_ENV']
+/** The indexes from which that environment was filled. */
+const OF_INDEXES = ['INDEX_URL', 'EXTRA_INDEX_URL', 'FIND_LINKS', 'CONFIG_FILE']
+  .flatMap((name) => [`PIP_${name}`, `UV_${name}`])
+  .concat('UV_INDEX', 'UV_DEFAULT_INDEX')
 /** The Python client has the same list, except for SUDO_HOME, which only a confined node needs. */
-const NAMES = ['HOME', 'XDG_CONFIG_HOME', 'GIT_CONFIG_GLOBAL', 'SUDO_UID', 'SUDO_HOME', 'HF_ENDPOINT', ...OF_PYTHON]
+const NAMES = [
+  'HOME',
+  'XDG_CONFIG_HOME',
+  'GIT_CONFIG_GLOBAL',
+  'SUDO_UID',
+  'SUDO_HOME',
+  'HF_ENDPOINT',
+  ...OF_PYTHON,
+  ...OF_INDEXES
+]
 
 const caller = new AsyncLocalStorage<URLSearchParams | undefined>()
 
@@ -31,7 +44,7 @@ export function callerEnv(): NodeJS.ProcessEnv {
 /** The node's variables with the caller's Python environment. The one that was active when the node started is not hers. */
 export function withCallerPython(own = process.env): NodeJS.ProcessEnv {
   const kept = Object.entries(own).filter(([name]) => !OF_PYTHON.includes(name))
-  const sent = [...(caller.getStore() ?? [])].filter(([name]) => OF_PYTHON.includes(name))
+  const sent = [...(caller.getStore() ?? [])].filter(([name]) => [...OF_PYTHON, ...OF_INDEXES].includes(name))
   return Object.fromEntries([...kept, ...sent])
 }
 

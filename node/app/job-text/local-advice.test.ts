@@ -98,6 +98,7 @@ test('advice names the local environment first, and never leads to versions that
   const cases: Array<[files: Record<string, string>, error: string, advice: RegExp]> = [
     [{}, missing, /^if the program runs in \.venv, add `--requirements local`/],
     [{}, "ImportError: cannot import name 'Env' from 'gym.core' (/env/gym/core.py)", /--requirements local/],
+    [{}, "ImportError: Missing optional dependency 'gym'.", /--requirements local/],
     [{}, "ModuleNotFoundError: No module named 'other'", /^[^`]*add `--with other`/],
     [{ 'p/requirements.txt': '-c limits.txt', 'p/limits.txt': 'gym<1.3' }, missing, /^(?!.*local)/],
     [{ 'p/.python-version': '3.13' }, missing, /^(?!.*local)/],

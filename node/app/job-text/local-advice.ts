@@ -20,7 +20,7 @@ import { NUMPY_1_BUILD } from './program-advice.ts'
 import { ownRecipe } from '../connection/own-recipes.ts'
 
 const UNSET = /^KeyError: '\w+'$|unbound variable|not set|environment variable/i
-const FAILED_IMPORT = /(?:No module named|cannot import name '\w+' from) '?(\w+)/
+const FAILED_IMPORT = /(?:No module named|Missing optional dependency|cannot import name '\w+' from) '?(\w+)/
 const FAILED_PACKAGES = /cannot be installed|conflict|unsatisfiable|requirements/
 const PACKAGE_FILES = ['pyproject.toml', 'setup.py']
 const LIST_FILES = ['requirements.txt', 'environment.yml', 'environment.yaml']

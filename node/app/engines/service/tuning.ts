@@ -100,7 +100,9 @@ export function readTuning({ section, job, typed, file, at, env }: TuningFile, m
   }
   const read = readSubmission(flags, parts.command, env, false, { label: parts.label })
   // The node gets no project for this job, only the path of a file.
-  if (requirementsFiles(read).length > 1 || isLocal(flags.requirements ?? []))
+  if (isLocal(flags.requirements ?? []))
+    throw new UsageError(`${label('job', 'requirements')}: this takes a file, not local`, 'write one with pip freeze')
+  if (requirementsFiles(read).length > 1)
     throw new UsageError(
       `${label('job', 'requirements')}: this takes one file`,
       'include the others in it with -r FILE'

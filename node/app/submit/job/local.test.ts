@@ -64,10 +64,31 @@ test('a project that declares nothing gets what its program imports, by the meta
   t.like(job, { packages: { python: '3.12', isOptional: true } })
   t.is(said, 'using 4 packages from .venv; --ignore-local skips them')
   t.deepEqual((await describe({}, {}, ['lint', '.'])).pins, ['lint==4.0'])
+  const declaring = await describe({ with: ['imaging', 'tables<2'] })
+  t.deepEqual([declaring.pins, declaring.terms?.preferred?.['imaging']], [['imaging', 'tables<2'], '1.0'])
   t.deepEqual((await describe({ with: ['codec==2'] })).pins, ['arrow==3.0', 'codec==2', 'imaging==1.0', 'tables==2.0'])
   for (const off of [{ ignoreLocal: true }, { requirements: 'none' }])
     t.like(await describe(off), { pins: [], said: '', job: { packages: { python: undefined } } })
   t.is((await describe({}, {}, ['nvidia-smi'])).job.packages, undefined)
+})
+
+test('an environment in which the program cannot run has no say, and one in which it can gives its Python', async (t) => {
+  for (const program of ['import numpy', 'import imp'])
+    t.like(await desk(t, SCIENCE, { 'p/main.py': program }).describe(), { job: { packages: undefined }, said: '' })
+  const { job, said } = await desk(t, SCIENCE, { 'p/main.py': 'import os' }).describe()
+  t.is(job.packages?.python, '3.12')
+  t.regex(said, /^using Python 3\.12, as in \.venv/)
+})
+
+test("versions are found among an index's old ones, and behind the suffixes of conda's builds", async (t) => {
+  const installed = [
+    { name: 'pytz', version: '2025.2' },
+    { name: 'tools', version: '75.6.0.post20241124', installer: 'conda' },
+    { name: 'torch', version: '2.5.1.post108', installer: 'conda' }
+  ]
+  const wheels = ['pytz-2004d.tar.gz', 'pytz-2025.2-py3-none-any.whl', 'tools-75.6.0-py3-none-any.whl']
+  const { pins } = await desk(t, installed, {}, wheels).describe(LOCAL)
+  t.deepEqual(pins, ['pytz==2025.2', 'tools==75.6.0', 'torch==2.5.1'])
 })
 
 test('a release is looked up once, so a laptop needs no index for the next job', async (t) => {
@@ -114,17 +135,21 @@ test('no public namesake replaces a package of a private index, wherever that is
     t.like(terms, { supplied: [{ name: 'kit', kind: 'choice' }] })
     t.regex(said, /^sending kit from this machine/m)
   }
+  const listing = desk(t, [kit], { ...files, 'p/requirements.txt': `--extra-index-url ${lab}\nkit` })
+  t.like((await listing.describe(LOCAL)).terms, { supplied: [{ name: 'kit' }] })
   const newer = desk(t, [{ ...kit, version: '2.0' }], files)
   t.regex((await newer.describe({}, { PIP_EXTRA_INDEX_URL: lab })).said, /private index has no version 2\.0/)
 })
 
 test('a namesake of the same version is told apart by its metadata', async (t) => {
-  const kit = { name: 'kit', version: '1.0' }
+  const kit = { name: 'kit', version: '1.0', tag: LINUX }
   for (const [listed, pins] of [
     [kit, ['kit==1.0']],
     [{ ...kit, needs: ['other'] }, []]
   ] as const) {
-    const page = indexFiles('mirror', [wheelOf(kit)], { kit: metadataOf(listed as Installed) })
+    const page = indexFiles('mirror', [`kit-1.0-${LINUX}.manylinux2014_x86_64.whl`, 'kit-1.0.tar.gz'], {
+      kit: metadataOf(listed as Installed)
+    })
     t.deepEqual((await desk(t, [kit], { 'p/main.py': 'import kit', ...page }).describe()).pins, [...pins])
   }
 })
@@ -136,21 +161,23 @@ test("a Mac's environment works on Linux, and torch gets the provider's build", 
       version: '1',
       needs: ['appnope ; platform_system == "Darwin"', 'epoll ; sys_platform == "linux"']
     },
-    { name: 'appnope', version: '1' },
+    { name: 'appnope', version: '1', needs: ['bridge'] },
+    { name: 'bridge', version: '1', tag: MAC },
+    { name: 'mpi', version: '1', tag: MAC },
     { name: 'metal', version: '1', tag: MAC },
     { name: 'objc', version: '1', needs: ['metal'] },
     { name: 'fast', version: '1', tag: MAC },
     { name: 'torch', version: '2.9.0+cu126', needs: ['nvidia-cublas-cu12==12.6'] },
     { name: 'nvidia_cublas_cu12', version: '12.6' }
   ]
-  const wheels = [...installed.map(wheelOf), `fast-1-${LINUX}.whl`, 'metal-1.tar.gz']
+  const wheels = [...installed.map(wheelOf), `fast-1-${LINUX}.whl`, 'bridge-1.tar.gz', 'mpi-1.tar.gz']
   const { describe } = desk(t, installed, { 'p/main.py': 'import kernel, fast, torch, metal' }, wheels)
-  for (const [flags, leftOut] of [
-    [LOCAL, 'appnope, metal and objc'],
-    [{}, 'metal']
+  for (const [flags, leftOut, built] of [
+    [LOCAL, 'appnope, bridge, metal and objc', ['mpi==1']],
+    [{}, 'metal', []]
   ] as const) {
     const { pins, lines, terms, said } = await describe(flags)
-    t.deepEqual(pins, ['fast==1', 'kernel==1', 'torch==2.9.0'])
+    t.deepEqual(pins, ['fast==1', 'kernel==1', ...built, 'torch==2.9.0'])
     t.true(lines.includes(`fast==1 --hash=sha256:${hash('sha256', `fast-1-${LINUX}.whl`)}`))
     t.like(terms, { overrides: undefined, isExact: undefined })
     t.true(said.includes(`left out ${leftOut}: not for Linux`), said)

@@ -44,7 +44,7 @@ export function withLocalPython(allowed: string[], { local, packages }: FoundPro
 }
 
 /** `line` stands alone, and `note` follows the words "left out". */
-export function localLines({ local, packages }: FoundProject): Array<{ line: string; note: string }> {
+export function localLines({ local, packages, python }: FoundProject): Array<{ line: string; note: string }> {
   if (local === undefined) return []
   const { takes, why, otherPlatform = [], unavailable = [], fromSources = [] } = local
   const label = plain(local.label)
@@ -53,9 +53,13 @@ export function localLines({ local, packages }: FoundProject): Array<{ line: str
   const names = (some: string[]): string => plain(listed(some))
   const preferring = `preferring the versions in ${label} where the project allows them; --ignore-local turns this off`
   const pythons = `providers run ${LOCKED_PYTHONS[0]} to ${LOCKED_PYTHONS.at(-1)}`
+  const isOnlyPython = takes === 'imports' && packages === undefined && python === local.python
   const lacksPython = packages !== undefined && !LOCKED_PYTHONS.includes(local.python)
   return [
     ...(takes === 'versions' ? [{ line: preferring, note: `newer releases: ${preferring}` }] : []),
+    ...(isOnlyPython
+      ? [{ line: `using Python ${python}, as in ${label}; --ignore-local turns this off`, note: '' }]
+      : []),
     ...(fromSources.length > 0 ? [{ line: `editable, git and URL installs: ${names(fromSources)}`, note: '' }] : []),
     ...(otherPlatform.length > 0 ? [lost(names(otherPlatform), 'not for Linux')] : []),
     ...(unavailable.length > 0

@@ -162,7 +162,7 @@ async function withWheels<T extends ProjectFields>(
     command
   })
   const cpuBuilds = packages && (await cpuBuildsFor(job, packages.text))
-  const described = { ...project, ...given({ notInstalled: own.why, unmetPython, cpuBuilds }) }
+  const described = { ...project, ...given({ notInstalled: own.why, unmetPython, cpuBuilds, python }) }
   return {
     job: { ...job, ...found, ...(named && { requirements: undefined }) },
     project: described,

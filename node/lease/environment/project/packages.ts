@@ -11,7 +11,7 @@ import type { Additions } from './added-packages.ts'
 import type { ProjectFile, Reader } from './declared.ts'
 import type { Wanted } from './extras.ts'
 import type { LocalEnvironment } from './local/environment.ts'
-import type { LocalPackages, LocalRequest } from './local/packages.ts'
+import type { LocalUse } from './local/use.ts'
 import { type ProgramNeeds, programNeeds } from './program/imports.ts'
 import { isPlainCommand } from './program/plain-command.ts'
 import { declaresNothing } from './merged-files.ts'
@@ -72,13 +72,8 @@ export interface FoundProject {
   /** What the job gets of a conda file, for people. */
   condaLines?: string[]
   local?: LocalUse
-}
-
-/** What a job takes from the user's local environment. */
-export interface LocalUse extends Partial<Omit<LocalPackages, 'file'>>, Pick<LocalEnvironment, 'label' | 'python'> {
-  takes: 'all' | 'imports' | 'versions' | 'nothing'
-  /** Why it takes nothing. */
-  why?: string
+  /** The minor version of Python that the job asks for first. */
+  python?: string
 }
 
 const NO_PACKAGES: ProjectFile = { packages: [], options: [] }
@@ -197,7 +192,9 @@ export async function findProject(
       : undefined
   const mayDiffer = (needs.imports.size > 0 || !isPlain) && !needs.installs
   const isLocked =
-    found.packages?.from.includes('lock') === true || (found.packages?.isDynamic && unread?.startsWith('setup.'))
+    (found.local === undefined && found.packages?.from.includes('lock') === true) ||
+    found.local?.takes === 'all' ||
+    (found.packages?.isDynamic && unread?.startsWith('setup.'))
   return {
     ...found,
     ...(unread !== undefined && mayDiffer && !isLocked
@@ -222,6 +219,7 @@ async function findPackages(
   options: ProjectOptions
 ): Promise<FoundProject | undefined> {
   const { needs, isPlain } = program
+  const { environment } = options
   const origins = originsOf(options)
   const isAsked = asked.extras.length + asked.groups.length + origins.length > 0 || options.named !== undefined
   const showsNoUse = !isAsked && needs.modules.size === 0 && !needs.importsByName && !needs.startsUnseen
@@ -234,7 +232,10 @@ async function findPackages(
     try {
       const declared = await readWanted(await load(), dir, from, asked, needs)
       if (declaresNothing(declared.packages)) continue
-      const { file, local } = await withLocalVersions(declared, needs, options)
+      const { file, local } =
+        environment === undefined
+          ? { file: declared }
+          : (await import('./local/use.ts')).withLocalVersions(declared, environment, needs)
       const { isServedByBase, mayHaveOtherVersions } = await import('./job-packages.ts')
       const isServed = showsNoUse && isServedByBase(file, needs)
       const isInDoubt = isDynamic(file) || file.isStale || local !== undefined || mayHaveOtherVersions(file, needs)
@@ -255,22 +256,9 @@ async function findPackages(
   return undefined
 }
 
-/** Without a lock, the versions that work on the user's machine are the best choice. */
-async function withLocalVersions(
-  file: ProjectFile,
-  needs: ProgramNeeds,
-  { environment }: ProjectOptions
-): Promise<{ file: ProjectFile; local?: LocalUse }> {
-  if (environment === undefined || file.isLocked === true || file.isComplete === true) return { file }
-  const preferred = (await import('./local/preferred.ts')).preferredVersions(environment, file, needs)
-  if (preferred === undefined) return { file }
-  const { label, python } = environment
-  return { file: { ...file, preferred }, local: { takes: 'versions', label, python } }
-}
-
 /** The packages of a job for which no file of the project declares any. */
 async function findLocalPackages(dir: string, program: Program, options: ProjectOptions): Promise<FoundProject> {
-  const { environment, isAllLocal = false, env = {} } = options
+  const { environment, isAllLocal = false, env = {}, added = [] } = options
   const { needs, runsUv } = program
   const hasAdditions = originsOf(options).length > 0
   const onlyAdded = async (): Promise<FoundProject> =>
@@ -278,12 +266,11 @@ async function findLocalPackages(dir: string, program: Program, options: Project
   const bringsOwn = runsUv || needs.installs || (options.script?.dependencies.length ?? 0) > 0
   if (environment === undefined || (bringsOwn && !isAllLocal)) return await onlyAdded()
   const { label, python } = environment
-  const { wholeEnvironment, importedPackages } = await import('./local/packages.ts')
-  const request: LocalRequest = { environment, dir, needs, env }
+  const { localPackages } = await import('./local/use.ts')
   try {
-    const { file, ...names } = await (isAllLocal ? wholeEnvironment(request) : importedPackages(request))
+    const { file, local } = await localPackages({ environment, dir, needs, env }, isAllLocal ? 'all' : 'imports', added)
+    if (local === undefined) return await onlyAdded()
     const found = await allPackages(file, file.packages.length === 0 ? '' : label, dir, needs, options)
-    const local: LocalUse = { takes: isAllLocal ? 'all' : 'imports', label, python, ...names }
     // Such jobs have always run without these packages, so a failed installation must not stop them.
     return { ...found, local, ...(!isAllLocal && !hasAdditions && found.packages && { isOptional: true }) }
   } catch (error) {

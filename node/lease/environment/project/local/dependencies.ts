@@ -4,6 +4,8 @@ import { excluding } from '../../packages/wish-format.ts'
 import { holds, MACHINES } from '../machines.ts'
 import type { Dependency, Distribution, Distributions } from './distributions.ts'
 
+export const TORCH: RegExp = /^torch(vision|audio)?$/
+
 /** The distributions that have one of these modules or commands. Several can share a namespace such as `google`. */
 export function providing(all: Distributions, uses: Iterable<string>): Distribution[] {
   const wanted = [...uses]
@@ -69,7 +71,7 @@ export function overridesFor(all: Distributions, taken: readonly Distribution[])
   return [...new Set(lines)]
 }
 
-/** Without the build, as in `2.9.0+cu126`. */
-export function publicVersion({ version }: Distribution): string {
-  return version.replace(/\+.*/, '')
+/** Without the build, as in `2.9.0+cu126`. conda and NVIDIA also call builds of torch `2.5.1.post108` and `2.6.0a0`. */
+export function publicVersion({ name, version }: Distribution): string {
+  return version.replace(TORCH.test(name) ? /\.?[a-z+].*/ : /\+.*/, '')
 }

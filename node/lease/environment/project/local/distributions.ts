@@ -1,6 +1,6 @@
 /** Reads the metadata of the distributions that are installed in a local environment. */
 import { hash } from 'node:crypto'
-import { existsSync, readdirSync } from 'node:fs'
+import { existsSync, lstatSync, readdirSync } from 'node:fs'
 import { dirname, isAbsolute, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import * as z from 'zod'
@@ -45,14 +45,22 @@ const DirectUrl = z.looseObject({
   archive_info: z.looseObject({ hashes: z.record(z.string(), z.string()).default({}) }).optional()
 })
 
+/** Every job has its own. */
+const OF_JOBS = ['pip', 'swarm-client']
+
 export function readDistributions({ sites }: LocalEnvironment): Distributions {
   const found = new Map<string, Distribution>()
-  for (const site of sites)
-    for (const entry of readdirSync(site).sort()) {
-      const distribution = readEntry(join(site, entry))
+  for (const site of sites) {
+    const entries = readdirSync(site).map((name) => join(site, name))
+    const changedAt = new Map(entries.map((path) => [path, lstatSync(path).ctimeMs]))
+    // pip and conda overwrite each other's files, and can leave the older metadata behind.
+    for (const entry of entries.sort((a, b) => (changedAt.get(b) ?? 0) - (changedAt.get(a) ?? 0))) {
+      const distribution = readEntry(entry)
       if (distribution !== undefined && !found.has(distribution.name)) found.set(distribution.name, distribution)
     }
-  return found
+  }
+  // The order must not depend on the installation, since providers know an environment by its digest.
+  return new Map([...found].filter(([name]) => !OF_JOBS.includes(name)).sort(([a], [b]) => (a < b ? -1 : 1)))
 }
 
 function readEntry(path: string): Distribution | undefined {

@@ -1,12 +1,12 @@
 /** Finds the virtualenv or conda environment in which the user runs her program. Nothing in it is run. */
 import { existsSync, readdirSync } from 'node:fs'
-import { basename, dirname, isAbsolute, join, relative } from 'node:path'
+import { basename, dirname, isAbsolute, join } from 'node:path'
 import { peekText } from '../../../../core/disk/text-file.ts'
 import { projectFolders } from '../python-version.ts'
 
 export interface LocalEnvironment {
   prefix: string
-  /** How messages name it, such as `.venv`. */
+  /** How messages name it, such as `.venv`. Providers see it too, so it is no path. */
   label: string
   /** The minor version, such as `3.12`. */
   python: string
@@ -24,10 +24,8 @@ export function findEnvironment(dir: string, env: NodeJS.ProcessEnv): LocalEnvir
     const config = peekText(join(prefix, 'pyvenv.cfg'))
     const python = pythonOf(prefix, config)
     if (python === undefined) continue
-    const inside = relative(dir, prefix)
-    const label = own.includes(prefix) || !inside.startsWith('..') ? inside : prefix
     const sites = [siteOf(prefix, python), ...systemSites(config, python)].filter((site) => existsSync(site))
-    return { prefix, label, python, sites }
+    return { prefix, label: own.includes(prefix) ? '.venv' : `the environment ${basename(prefix)}`, python, sites }
   }
   return undefined
 }

@@ -19,7 +19,7 @@ export async function fittingEnvironment(
   const environment = findEnvironment(dir, env)
   if (environment === undefined) return undefined
   const all = readDistributions(environment)
-  const isEmpty = [...all.keys()].every((name) => /^(pip|setuptools|wheel)$/.test(name))
+  const isEmpty = [...all.keys()].every((name) => /^(setuptools|wheel)$/.test(name))
   if (isEmpty || modules.some((module) => providing(all, [module]).length === 0)) return undefined
   const { python, others = [] } = await projectPython(dir)
   if (python !== undefined && ![python, ...others].includes(environment.python)) return undefined

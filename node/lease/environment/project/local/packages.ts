@@ -10,17 +10,14 @@ import {
   overridesFor,
   providing,
   publicVersion,
+  TORCH,
   withDependencies
 } from './dependencies.ts'
-import { type Distribution, type Distributions, readDistributions } from './distributions.ts'
+import type { Distribution, Distributions } from './distributions.ts'
 import type { LocalEnvironment } from './environment.ts'
 import { otherPlatformOnly } from './platforms.ts'
 import { findReleases, type Releases } from './releases.ts'
 import { userIndexes } from './user-indexes.ts'
-
-/** Every job has its own. */
-const OF_JOBS = ['pip', 'swarm-client']
-const TORCH = /^torch(vision|audio)?$/
 
 export interface LocalPackages {
   file: ProjectFile
@@ -34,6 +31,8 @@ export interface LocalPackages {
 
 export interface LocalRequest {
   environment: LocalEnvironment
+  /** What it has. */
+  all: Distributions
   /** The working directory. */
   dir: string
   needs: ProgramNeeds
@@ -43,22 +42,17 @@ export interface LocalRequest {
 
 /** All that is installed, for `--requirements local`. @throws LayerError requirements */
 export async function wholeEnvironment(request: LocalRequest): Promise<LocalPackages> {
-  const { environment, needs, dir } = request
-  const all = installedIn(environment)
+  const { all } = request
   const installed = withoutTorchLibraries(all, [...all.values()])
   const index = await IndexedPackages.of(installed, request)
   const otherPlatform = otherPlatformOnly(all, index.releases)
   const taken = installed.filter((each) => !otherPlatform.has(each))
-  const used = providing(all, [...needs.firmImports, ...needs.commands])
-  const packages = taken.map((each): Declared => {
-    const declared = each.origin === undefined || TORCH.test(each.name) ? index.declared(each) : fromSource(each, dir)
-    return { ...declared, needs: dependencyNames(each), ...(used.includes(each) && { isRequested: true }) }
-  })
+  const file = index.file(taken)
   return {
-    file: index.file(packages, overridesFor(all, taken)),
+    file,
     otherPlatform: namesOf([...otherPlatform]),
     unavailable: [],
-    fromSources: namesOf(packages.filter(({ origin }) => origin !== undefined))
+    fromSources: namesOf(file.packages.filter(({ origin }) => origin !== undefined))
   }
 }
 
@@ -67,8 +61,7 @@ export async function wholeEnvironment(request: LocalRequest): Promise<LocalPack
  * @throws LayerError requirements, if the program needs another kind of package
  */
 export async function importedPackages(request: LocalRequest): Promise<LocalPackages> {
-  const { environment, needs, dir } = request
-  const all = installedIn(environment)
+  const { all, needs, dir } = request
   const others = (some: Distribution[]): Distribution[] => some.filter((each) => !isProject(each, dir))
   const used = others(providing(all, [...needs.firmImports, ...needs.commands]))
   const imported = others(providing(all, [...needs.outside, ...needs.commands]))
@@ -91,23 +84,12 @@ export async function importedPackages(request: LocalRequest): Promise<LocalPack
     for (const each of unusable) unavailable.add(each)
     if (cause === undefined && onLinux.some((each) => each.name === name)) for (const each of onLinux) taken.add(each)
   }
-  const packages = [...taken].map(
-    (each): Declared => ({
-      ...index.declared(each),
-      needs: dependencyNames(each),
-      ...(used.includes(each) && { isRequested: true })
-    })
-  )
   return {
-    file: index.file(packages, overridesFor(all, [...taken])),
+    file: index.file([...taken]),
     otherPlatform: namesOf(reached.filter((each) => otherPlatform.has(each))),
     unavailable: namesOf([...unavailable]),
     fromSources: []
   }
-}
-
-function installedIn(environment: LocalEnvironment): Distributions {
-  return new Map([...readDistributions(environment)].filter(([name]) => !OF_JOBS.includes(name)))
 }
 
 /** The provider's build of torch chooses its own CUDA libraries. */
@@ -134,10 +116,6 @@ function fromSource(distribution: Distribution, dir: string): Declared {
   return { name, line: '', problem: 'it comes from a repository that is not git' }
 }
 
-function dependencyNames(distribution: Distribution): string[] {
-  return dependenciesOnLinux(distribution).map(({ name }) => name)
-}
-
 function namesOf(packages: ReadonlyArray<{ name: string }>): string[] {
   return packages.map(({ name }) => name).sort()
 }
@@ -146,18 +124,21 @@ function namesOf(packages: ReadonlyArray<{ name: string }>): string[] {
 class IndexedPackages {
   readonly releases: Releases
   readonly #indexes: IndexUse[]
+  readonly #request: LocalRequest
 
-  private constructor(indexes: IndexUse[], releases: Releases) {
+  private constructor(request: LocalRequest, indexes: IndexUse[], releases: Releases) {
+    this.#request = request
     this.#indexes = indexes
     this.releases = releases
   }
 
   /** @throws LayerError requirements */
-  static async of(some: readonly Distribution[], { dir, environment, env }: LocalRequest): Promise<IndexedPackages> {
+  static async of(some: readonly Distribution[], request: LocalRequest): Promise<IndexedPackages> {
+    const { dir, environment, env } = request
     try {
-      const indexes = userIndexes(dir, environment.prefix, env)
+      const indexes = await userIndexes(dir, environment.prefix, env)
       const asked = some.filter((each) => each.origin === undefined && !isProvidersBuild(each))
-      return new IndexedPackages(indexes, await findReleases(asked, indexes, environment.prefix, env))
+      return new IndexedPackages(request, indexes, await findReleases(asked, indexes, environment.prefix, env))
     } catch (error) {
       throw refusal(String((error as Error).message.split('\n')[0]))
     }
@@ -170,13 +151,28 @@ class IndexedPackages {
     return release.wheels.length > 0 ? undefined : `its version ${distribution.version} has no wheel for providers`
   }
 
+  file(taken: readonly Distribution[]): ProjectFile {
+    const { all, needs } = this.#request
+    const used = providing(all, [...needs.firmImports, ...needs.commands])
+    const packages = taken.map(
+      (each): Declared => ({
+        ...this.#declared(each),
+        needs: dependenciesOnLinux(each).map(({ name }) => name),
+        ...(used.includes(each) && { isRequested: true })
+      })
+    )
+    const overrides = overridesFor(all, taken)
+    return { packages, options: [], overrides, indexUses: this.#indexes, isLocked: true, isComplete: true }
+  }
+
   /** As in a lock, hashes keep other packages of the same name out. */
-  declared(distribution: Distribution): Declared {
-    const { name, version } = distribution
+  #declared(distribution: Distribution): Declared {
+    const { name } = distribution
+    if (isProvidersBuild(distribution)) return { name, line: `${name}==${publicVersion(distribution)}` }
     const release = this.releases.get(name)
-    if (release === undefined) return { name, line: `${name}==${publicVersion(distribution)}` }
+    if (release === undefined) return fromSource(distribution, this.#request.dir)
     if (typeof release === 'string') return { name, line: '', problem: release }
-    const { kind, wheels, sdist = '' } = release
+    const { version, kind, wheels, sdist = '' } = release
     const requirement = `${name}==${version}`
     if (kind === 'public' && wheels.length === 0) return { name, line: requirement, sdistHash: sdist || undefined }
     const hashes = (wheels.length > 0 ? wheels : [sdist]).filter((hash) => hash !== '')
@@ -184,9 +180,5 @@ class IndexedPackages {
     if (kind === 'public') return { name, line }
     const isProved = kind === 'mirror' && hashes.length > 0
     return { name, line, indexes: isProved ? {} : { pinned: this.#indexes[release.index]?.url ?? '' } }
-  }
-
-  file(packages: Declared[], overrides: string[]): ProjectFile {
-    return { packages, options: [], overrides, indexUses: this.#indexes, isLocked: true, isComplete: true }
   }
 }

@@ -1,5 +1,5 @@
 /** Finds the packages of a Mac's or Windows machine's environment that Linux has no use for. */
-import { dependenciesOnLinux } from './dependencies.ts'
+import { dependenciesOnLinux, withDependencies } from './dependencies.ts'
 import type { Distribution, Distributions } from './distributions.ts'
 import type { Releases } from './releases.ts'
 
@@ -14,22 +14,19 @@ export function otherPlatformOnly(all: Distributions, releases: Releases): Set<D
   const system = SYSTEMS.find(({ tag }) => installed.some(({ tags }) => tags.some((each) => tag.test(each))))
   if (system === undefined) return new Set()
   const onLinux = new Set(installed.flatMap((each) => dependenciesOnLinux(each)).map(({ name }) => name))
-  const forSystem = new Set(
-    installed.flatMap(({ dependencies }) =>
-      dependencies.flatMap(({ name, marker = '' }) =>
-        system.marker.test(marker) && !/\bextra\b/.test(marker) ? name : []
-      )
-    )
-  )
-  const found = new Set(
-    installed.filter(({ name, tags }) => {
-      const release = releases.get(name)
-      const hasNoBuild =
-        typeof release === 'object' && release.isOtherPlatform && tags.some((tag) => system.tag.test(tag))
-      return hasNoBuild || (forSystem.has(name) && !onLinux.has(name))
-    })
-  )
-  // The set grows by the pure Python packages that wrap these, as pyobjc does. Their metadata holds on every system.
+  const forSystem = installed
+    .flatMap(({ dependencies }) => dependencies)
+    .filter(({ marker = '' }) => system.marker.test(marker) && !/\bextra\b/.test(marker))
+  const reachedForSystem = withDependencies(all, forSystem)
+  const isOther = (each: Distribution): boolean => {
+    if (forSystem.some(({ name }) => name === each.name) && !onLinux.has(each.name)) return true
+    const release = releases.get(each.name)
+    if (typeof release !== 'object' || !release.lacksLinuxWheels) return false
+    // Many packages have wheels only for systems without a compiler, and Linux builds their source.
+    return release.sdist === undefined || reachedForSystem.includes(each)
+  }
+  const found = new Set(installed.filter(isOther))
+  // The set grows by the pure Python packages that wrap these. Their metadata holds on every system.
   for (const { name } of found)
     for (const each of installed)
       if (each.tags.some((tag) => tag.endsWith('-any')) && dependenciesOnLinux(each).some((need) => need.name === name))

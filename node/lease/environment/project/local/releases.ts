@@ -22,13 +22,14 @@ const OTHER_PYTHON = /-cp(2\d|3\d|310)-cp|-cp\d+t-|-pp\d/
 const Release = z.object({
   /** The position of its index. */
   index: z.number(),
+  version: z.string(),
   /** A mirror has PyPI's packages, perhaps beside private ones. */
   kind: z.enum(['public', 'mirror', 'private']),
   /** The SHA-256 of each wheel that providers can install, or '' if the index lists none. */
   wheels: z.array(z.string()),
   sdist: z.string().optional(),
-  /** Whether all its wheels are for other systems than Linux. */
-  isOtherPlatform: z.boolean()
+  /** Whether it has wheels, and all of them are for other systems. */
+  lacksLinuxWheels: z.boolean()
 })
 export type Release = z.infer<typeof Release>
 
@@ -86,7 +87,15 @@ class ReleaseSearch implements Disposable {
   }
 
   async find(distribution: Distribution): Promise<Release | string> {
-    const { name, version } = distribution
+    const { installer, version } = distribution
+    const found = await this.#find(distribution, version)
+    // conda's builds can add to the version of their release, as in `75.6.0.post20241124`.
+    const released = installer === 'conda' ? version.replace(/(\.post\d+|\+.*)$/, '') : version
+    return typeof found === 'string' && released !== version ? await this.#find(distribution, released) : found
+  }
+
+  async #find(distribution: Distribution, version: string): Promise<Release | string> {
+    const { name } = distribution
     let unusable: Release | undefined
     for (const [index, { role }] of this.#indexes.entries()) {
       const all = await this.#list(index, name)
@@ -97,7 +106,7 @@ class ReleaseSearch implements Disposable {
       if (files.length === 0 && kind === 'private' && role !== 'links')
         return `your private index has no version ${version} of it`
       if (files.length === 0 || isOtherPackage(distribution, files)) continue
-      const release = { index, kind, ...filesForProviders(files) }
+      const release = { index, version, kind, ...filesForProviders(files) }
       if (release.wheels.length > 0 || kind === 'private') return release
       unusable ??= release
     }
@@ -131,17 +140,25 @@ function isOfVersion(filename: string, version: string): boolean {
   return /^\d/.test(own) && own.includes('+') === version.includes('+') && satisfies(own, `==${version}`)
 }
 
-/** After `pip install --index-url`, no setting names the index. A namesake's wheel then has other metadata. */
+/** After `pip install --index-url`, no setting names the index. A namesake's wheels then have other metadata. */
 function isOtherPackage({ installer, tags, metadataSha256 }: Distribution, files: readonly ListedFile[]): boolean {
   if (!/^(pip|uv|poetry)/.test(installer)) return false
-  const alike = files.filter(({ filename }) => tags.some((tag) => filename.endsWith(`${tag}.whl`)))
-  const listed = alike.flatMap(
+  const alike = files.filter(({ filename }) => tagsOf(filename).some((tag) => tags.includes(tag)))
+  // A wheel that was built on this machine has metadata of its own.
+  if (alike.length === 0 && files.some(({ filename }) => !filename.endsWith('.whl'))) return false
+  const listed = (alike.length > 0 ? alike : files).flatMap(
     ({ 'core-metadata': hashes }) => (typeof hashes === 'object' && hashes?.['sha256']) || []
   )
   return listed.length > 0 && !listed.includes(metadataSha256)
 }
 
-function filesForProviders(files: readonly ListedFile[]): Pick<Release, 'wheels' | 'sdist' | 'isOtherPlatform'> {
+/** A wheel's name joins several tags, as in `py2.py3-none-any`. */
+function tagsOf(filename: string): string[] {
+  const [, pythons = '', abi, platforms = ''] = /-([^-]+)-([^-]+)-([^-]+)\.whl$/.exec(filename) ?? []
+  return pythons.split('.').flatMap((python) => platforms.split('.').map((platform) => `${python}-${abi}-${platform}`))
+}
+
+function filesForProviders(files: readonly ListedFile[]): Pick<Release, 'wheels' | 'sdist' | 'lacksLinuxWheels'> {
   const { wheels = [], sdists = [] } = Object.groupBy(files, ({ filename }) =>
     filename.endsWith('.whl') ? 'wheels' : 'sdists'
   )
@@ -150,6 +167,6 @@ function filesForProviders(files: readonly ListedFile[]): Pick<Release, 'wheels'
   return {
     wheels: forLinux.filter(({ filename }) => !OTHER_PYTHON.test(filename)).map(sha256),
     sdist: sdists.map(sha256)[0],
-    isOtherPlatform: wheels.length > 0 && forLinux.length === 0
+    lacksLinuxWheels: wheels.length > 0 && forLinux.length === 0
   }
 }

@@ -1,10 +1,12 @@
 /** The package indexes that the user's pip and uv are set to use. Installed metadata does not record its index. */
+import { globSync } from 'node:fs'
 import { join } from 'node:path'
 import { peekText } from '../../../../core/disk/text-file.ts'
 import { homeFolder } from '../../../../core/disk/user-folders.ts'
 import { PUBLIC_INDEX } from '../../packages/uv.ts'
 import { indexId } from '../../packages/wish-format.ts'
 import { type IndexUse, isPypi, isVendor } from '../declared.ts'
+import { readPipLines } from '../pip-lines.ts'
 import { Sources, uvIndexesIn } from '../sources.ts'
 
 const PIP_SETTINGS = { 'extra-index-url': 'first', 'find-links': 'links', 'index-url': 'default' } as const
@@ -18,7 +20,7 @@ const UV_VARIABLES = {
 const PYPI: IndexUse = { url: PUBLIC_INDEX, role: 'default' }
 
 /** In the order in which they are asked. PyPI is the last, unless another index replaces it. */
-export function userIndexes(dir: string, prefix: string, env: NodeJS.ProcessEnv): IndexUse[] {
+export async function userIndexes(dir: string, prefix: string, env: NodeJS.ProcessEnv): Promise<IndexUse[]> {
   const config = env['XDG_CONFIG_HOME'] ?? join(homeFolder(env), '.config')
   const pip = pipSettings(pipFiles(config, prefix, env), env)
   const hasNoIndex = /^(1|true|yes|on)$/i.test(pip('no-index').join())
@@ -27,11 +29,22 @@ export function userIndexes(dir: string, prefix: string, env: NodeJS.ProcessEnv)
   )
   const uvFiles = [env['UV_CONFIG_FILE'] ?? join(config, 'uv', 'uv.toml'), '/etc/uv/uv.toml']
   const ofUv = [...new Sources(dir).indexUses, ...uvVariableIndexes(env), ...uvFiles.flatMap(uvIndexesIn)]
-  const named = [...ofUv, ...ofPip].filter(({ url }) => !isPypi(url) && !isVendor(url))
+  const named = [...(await requirementsIndexes(dir)), ...ofUv, ...ofPip].filter(
+    ({ url }) => !isPypi(url) && !isVendor(url)
+  )
   const defaults = named.filter(({ role }) => role === 'default')
   const last = defaults.length > 0 || hasNoIndex ? defaults : [PYPI]
   const all = [...named.filter(({ role }) => role !== 'default'), ...last]
   return all.filter(({ url }, at) => all.findIndex((each) => indexId(each.url) === indexId(url)) === at)
+}
+
+/** The environment was probably filled from the project's requirements files. */
+async function requirementsIndexes(dir: string): Promise<IndexUse[]> {
+  const text = globSync(['requirements*.txt', 'requirements/*.txt'], { cwd: dir })
+    .flatMap((name) => peekText(join(dir, name)).match(/^\s*(-[if]|--(extra-)?index-url|--find-links).*/gm) ?? [])
+    .join('\n')
+  const { indexUses = [] } = await readPipLines(text, dir, { extras: [], groups: [], uses: [] })
+  return indexUses
 }
 
 function uvVariableIndexes(env: NodeJS.ProcessEnv): IndexUse[] {
