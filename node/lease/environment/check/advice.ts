@@ -1,11 +1,11 @@
 /** Whether advice after a failure, such as `--requirements local`, leads to an environment that the project allows. */
-import { collectPackages } from '../../check/collect.ts'
-import { rangeIn, satisfies } from '../../packages/version-ranges.ts'
-import { nameIn } from '../declared.ts'
-import { projectPython } from '../python-version.ts'
-import { providing } from './dependencies.ts'
-import { readDistributions } from './distributions.ts'
-import { findEnvironment } from './environment.ts'
+import { collectPackages } from './collect.ts'
+import { rangeIn, satisfies } from '../packages/version-ranges.ts'
+import { nameIn } from '../project/declared.ts'
+import { projectPython } from '../project/python-version.ts'
+import { providing } from '../project/local/dependencies.ts'
+import { readDistributions } from '../project/local/distributions.ts'
+import { findEnvironment } from '../project/local/environment.ts'
 
 /**
  * The label of the local environment, if it has packages, all of these modules, and no version that the project excludes.
