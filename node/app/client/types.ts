@@ -255,6 +255,7 @@ export interface ProgramJob {
           | Array<{
               from: string
               requirements: Array<string>
+              alternatives?: Array<Array<string>> | undefined
               constraints?: Array<string> | undefined
               direct?: Array<string> | undefined
               unnamed?: Array<string> | undefined

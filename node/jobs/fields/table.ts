@@ -183,7 +183,7 @@ export const PROGRAM_FIELDS = {
   strict: field(
     yes,
     'fail before the program starts if the packages or Python differ from what the project declares (default: the strict setting, or else report the differences)',
-    { topic: 'environment', to: 'job.strict', page: '../reference/package-sources.md#differences-from-the-project' }
+    { topic: 'results', to: 'job.strict', page: '../reference/package-sources.md#differences-from-the-project' }
   ),
   setup: field(kinds.script, "bash script that runs once on each provider before the program, like 'make'", {
     topic: 'environment',

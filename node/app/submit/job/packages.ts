@@ -142,7 +142,8 @@ async function withWheels<T extends ProjectFields>(
     : {}
   const declared = await declarationsOf({
     ...{ dir, read, added, script, notInstalled: own.why, needs: job.needs ?? {} },
-    isDetected: isAllLocal || (wantsPackages && !named && (read !== undefined || /^setup\./.test(unused?.from ?? ''))),
+    isDetected:
+      isAllLocal || (wantsPackages && !named && (read !== undefined || unused?.from.startsWith('setup.') === true)),
     named: named === undefined && requirements !== undefined ? files : [],
     usesProjectPython: detects && asked === ofProject,
     local: isAllLocal ? project.local : undefined
