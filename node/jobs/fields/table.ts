@@ -16,6 +16,7 @@ export const FIELD_HEADINGS = {
   common: 'Common options:',
   scaling: 'Autoscaling and cost:',
   server: 'Health checks and request limits:',
+  packages: 'Python and packages:',
   environment: 'Environment and data:',
   selection: 'Provider selection:',
   multiNode: 'Multi-node and fault tolerance:',
@@ -160,30 +161,30 @@ export const PROGRAM_FIELDS = {
   requirements: field(
     kinds.requirements,
     'file that lists the packages to install in addition to Ray and numpy; local takes those of your virtualenv or conda environment, and none installs nothing (default: the lock file, requirements.txt, … in the working directory)',
-    { topic: 'environment', page: '../guides/environments.md' }
+    { topic: 'packages', page: '../guides/environments.md' }
   ),
   ignoreLocal: field(yes, 'take no packages or versions from your virtualenv or conda environment', {
-    topic: 'environment',
+    topic: 'packages',
     page: '../guides/environments.md#your-local-environment'
   }),
   with: field(kinds.packages, "package to install in addition to the project's, like tqdm or numpy==2.1.0", {
-    topic: 'environment',
+    topic: 'packages',
     page: '../guides/environments.md#add-a-package'
   }),
   extra: field(
     kinds.packageSets,
     'extra of pyproject.toml to install (default: the smallest one that covers the imports)',
-    { topic: 'environment', page: '../guides/environments.md#extras-and-groups' }
+    { topic: 'packages', page: '../guides/environments.md#extras-and-groups' }
   ),
   group: field(
     kinds.packageSets,
     'project dependency group to install, like dev (default: the smallest one that covers the imports)',
-    { topic: 'environment', page: '../guides/environments.md#extras-and-groups' }
+    { topic: 'packages', page: '../guides/environments.md#extras-and-groups' }
   ),
   strict: field(
     yes,
     'fail before the program starts if the packages or Python differ from what the project declares (default: the strict setting, or else report the differences)',
-    { topic: 'results', to: 'job.strict', page: '../reference/package-sources.md#differences-from-the-project' }
+    { topic: 'packages', to: 'job.strict', page: '../reference/package-sources.md#differences-from-the-project' }
   ),
   setup: field(kinds.script, "bash script that runs once on each provider before the program, like 'make'", {
     topic: 'environment',
@@ -219,13 +220,13 @@ export const PROGRAM_FIELDS = {
   ray: field(
     kinds.release('2.60.0, or none'),
     "Ray version, 2.52 or later, or none to run without a cluster, which starts faster (default: the project's, or the provider's)",
-    { topic: 'environment', to: 'needs.ray', unset: '' }
+    { topic: 'packages', to: 'needs.ray', unset: '' }
   ),
   python: field(
     kinds.release('3.12'),
     "Python version, like 3.12 (default: the project's, or else the providers' own, usually 3.11)",
     {
-      topic: 'environment',
+      topic: 'packages',
       to: 'needs.python',
       unset: ''
     }

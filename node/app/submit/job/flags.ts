@@ -49,7 +49,7 @@ export function addRunFlags<C extends Command>(run: C): C {
   return addFlags(run, fields)
     .optionsGroup(FIELD_HEADINGS.multiNode)
     .option('--no-per-node', 'run the program only once, even if the job file sets perNode')
-    .optionsGroup(FIELD_HEADINGS.results)
+    .optionsGroup(FIELD_HEADINGS.packages)
     .option('--no-strict', 'only report differences from the project, even if the job file or the setting says strict')
     .optionsGroup(FIELD_HEADINGS.common)
     .addOption(unsetOption(Object.keys(fields), 'the job file or the earlier job'))
