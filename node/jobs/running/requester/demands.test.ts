@@ -123,11 +123,13 @@ test('only an MPI world across providers needs providers that can launch it', as
 test('another Ray is first asked of providers that install one, and then as older providers expect', async (t) => {
   const asked = async (job: Partial<JobSubmission>) =>
     (await demands(t, job)).all.map(({ needs }) => [needs.ray, needs.features ?? [], needs.requirements !== ''])
-  const both = [
-    ['', ['other-ray'], true],
-    ['2.56.1', [], true]
-  ]
-  t.deepEqual(await asked({ needs: { ...needs, ray: '2.56.1' } }), both)
-  t.deepEqual(await asked({ needs: { ...needs, ray: '' }, requirementsText: 'ray==2.56.1' }), both)
+  const installed = ['', ['other-ray'], true]
+  t.deepEqual(await asked({ needs: { ...needs, ray: '2.56.1' } }), [installed])
+  t.deepEqual(await asked({ needs: { ...needs, ray: '' }, requirementsText: 'ray==2.56.1' }), [installed])
+  t.deepEqual(await asked({ needs: { ...needs, ray: '2.60.1' } }), [installed, ['2.60.1', [], true]])
+  const packages = { text: 'ray\n# swarm: the project declares ray==2.56.1\n' }
+  t.deepEqual(await asked({ needs: { ...needs, ray: '' }, packages }), [installed, ['', [], true]])
+  const conda = { text: '', conda: {} } as NonNullable<JobSubmission['packages']>
+  await t.throwsAsync(asked({ needs: { ...needs, ray: '2.53' }, packages: conda }), { message: /remove --ray 2\.53/ })
   t.deepEqual(await asked({ needs: { ...needs, ray: '2.49.1' } }), [['2.49.1', [], false]])
 })

@@ -6,7 +6,7 @@ import { Feature, needsConda, withFeature } from '../../../../protocol/fit/featu
 import { isMpiLocal, mpiLaunches } from '../../../lease/mpi/command.ts'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import type { Demands } from '../../../../protocol/job-spec.ts'
-import { NO_RAY } from '../../../../protocol/fit/versions.ts'
+import { NO_RAY, satisfiesMinor } from '../../../../protocol/fit/versions.ts'
 import {
   type Blob,
   type Digest,
@@ -21,6 +21,7 @@ import { wantsOtherRay, withRayVersion } from '../../../lease/environment/packag
 import { cudaOfIndex, takeIndexes } from '../../../lease/environment/packages/indexes.ts'
 import { markedRayless } from '../../../lease/environment/packages/ray-use.ts'
 import { parseRequirements, pinnedRay } from '../../../lease/environment/packages/requirements.ts'
+import { RAY_VERSION } from '../../../lease/environment/versions.ts'
 import { parseVolumes } from '../../../lease/volumes/spec.ts'
 import { takeSendLines } from '../../../lease/environment/packages/supplied.ts'
 import { wishIn, withWish } from '../../../lease/environment/packages/wish-format.ts'
@@ -72,6 +73,11 @@ export async function packCandidates(
     throw new LayerError(
       LayerErrorCode.requirements,
       'a job cannot have both a requirements file and a conda environment'
+    )
+  if (packages?.conda !== undefined && mustInstallRay(needs))
+    throw new LayerError(
+      LayerErrorCode.requirements,
+      `a conda environment runs with the provider's Ray ${RAY_VERSION}: remove --ray ${needs.ray}, or list the packages with --requirements FILE`
     )
   const named = requirementsText ?? ''
   const { text = '', python, otherPythons = [], raylessImports } = packages ?? {}
@@ -143,9 +149,15 @@ function withUrls(needs: JobSubmission['needs'], data: readonly JobData[]): JobS
   return data.some(({ root }) => isUrl(root)) ? withFeature(needs, Feature.urls) : needs
 }
 
-/** Asks first for providers that can run another Ray than their own. Older ones get the job as a fallback. */
-function withOtherRay(demands: Demands): [Demands, Demands] {
-  return [{ ...demands, needs: withFeature({ ...demands.needs, ray: '' }, Feature.otherRay) }, demands]
+/** Whether no provider has the Ray that the user has named, unless it installs it. */
+function mustInstallRay({ ray }: Pick<Requirements, 'ray'>): boolean {
+  return !satisfiesMinor(ray, RAY_VERSION)
+}
+
+/** Asks for providers that can run another Ray than their own. Older ones come next, if their Ray will do. */
+function withOtherRay(demands: Demands): [Demands, ...Demands[]] {
+  const own = { ...demands, needs: withFeature({ ...demands.needs, ray: '' }, Feature.otherRay) }
+  return mustInstallRay(demands.needs) ? [own] : [own, demands]
 }
 
 /** The job's requirements for each candidate environment. */
@@ -190,8 +202,8 @@ export function demandsOf(
   }
   const [first, ...others] = candidates
   const { conda, isOptional } = submission.packages ?? {}
-  const bare =
-    isOptional === true && first.packed !== undefined && submission.requirements === undefined ? candidates : []
+  const mayDrop = isOptional === true && submission.requirements === undefined && !mustInstallRay(needs)
+  const bare = mayDrop && first.packed !== undefined ? candidates : []
   const [best, ...rest] = withConda([demands(first), ...others.map(demands)], conda)
   const withRay = (each: Demands): [Demands, ...Demands[]] =>
     first.packed?.hasOtherRay === true && !needsConda(each.needs) ? withOtherRay(each) : [each]

@@ -6,48 +6,58 @@ import { RAY_VERSION } from '../versions.ts'
 import { parseRequirements, type Requirement } from './requirements.ts'
 import { rangeIn, satisfies } from './version-ranges.ts'
 
-/** The first release with token authentication, without which no cluster is started. */
-const OLDEST_MINOR = 52
-const SUPPORTED = `>=2.${OLDEST_MINOR}`
+/** Older releases have no token authentication, without which no cluster is started. */
+const SUPPORTED = '>=2.52'
 
-const OF_PROJECT = '# swarm: the project declares '
-const OF_BUILD = '# swarm: the build of the project may declare Ray'
-const OF_FLAG = '# swarm: the job needs '
+/** Begins a line of the project, which yields if it cannot be met. */
+const DECLARED = '# swarm: the project declares '
+/** Begins a line that the user has typed or named. */
+const REQUIRED = '# swarm: the job needs '
+/** Stands alone if the Ray will come from the project's build, or from the preferred versions. */
+const UNLISTED = '# swarm: the job may need another Ray'
+
+/** A requirement on Ray with a range, anywhere in a text. */
+const WRITTEN = /(?<![\w.-])ray\s*(?:\[[^\]]*\])?((?:\s*,?\s*[=<>~!]=?\s*\d[\d.*]*)+)/gi
 
 /** What a provider adds to a job's requirements. */
 export interface DeclaredRay {
-  requirements: Requirement[]
+  required: Requirement[]
+  /** The job goes on without these if they cannot be met. */
+  optional: Requirement[]
   /** Whether the job's cluster runs on it. Otherwise only the program uses it. */
   runsCluster: boolean
-  /** Whether the job goes on without these requirements if they cannot be met. */
-  isOptional: boolean
 }
 
 /** What a project says about Ray. */
 interface ProjectRay {
   /** Its requirements and constraints. */
   lines: readonly string[]
+  /** Whether the user has asked for these lines, as with `--with`. */
+  isRequired?: boolean
   /** The version in the user's own environment. */
   preferred?: string | undefined
-  /** Whether further lines may come from `setup.py`, which only a provider runs. */
-  isDynamic: boolean
+  /** The text of the files from which the project's build takes its dependencies. Only a provider runs them. */
+  buildFiles?: string
 }
 
 /** The comments for a project's requirements file. */
-export function declaredRayLines({ lines, preferred, isDynamic }: ProjectRay): string[] {
+export function declaredRayLines({ lines, isRequired, preferred, buildFiles = '' }: ProjectRay): string[] {
   const ranges = lines.map((line) => rangeIn(line.replace(/^-c /, '')))
-  const isPreferred = (version: string): boolean =>
-    lines.length > 0 && [SUPPORTED, ...ranges].every((range) => satisfies(version, range))
-  const pin = preferred !== undefined && isPreferred(preferred) ? [`ray==${preferred}`] : []
-  const declared = [...(ranges.some((range) => range !== '') ? lines : []), ...pin]
-  return [...declared.map((line) => `${OF_PROJECT}${line}`), ...(isDynamic ? [OF_BUILD] : [])]
+  const mark = isRequired === true ? REQUIRED : DECLARED
+  const declared = ranges.some((range) => range !== '') ? lines.map((line) => `${mark}${line}`) : []
+  const local = preferred !== undefined && ranges.every((range) => satisfies(preferred, range)) ? [preferred] : []
+  const unlisted = [
+    ...local.map((version) => `ray==${version}`),
+    ...[...buildFiles.matchAll(WRITTEN)].map(([, range]) => `ray${range}`)
+  ]
+  return isOtherRay(unlisted) ? [...declared, UNLISTED] : declared
 }
 
 /** Adds the version of `--ray`, which replaces the project's. Any other value of the flag changes nothing. */
 export function withRayVersion(text: string, version: string): string {
   const line = lineOfVersion(version)
   // The empty line ends a last line that a backslash continues.
-  return line !== undefined && isOtherRay([line]) ? `${text}\n\n${OF_FLAG}${line}\n` : text
+  return line !== undefined && isOtherRay([line]) ? `${text}\n\n${REQUIRED}${line}\n` : text
 }
 
 /**
@@ -56,26 +66,33 @@ export function withRayVersion(text: string, version: string): string {
  */
 export function wantsOtherRay(text: string, version: string): boolean {
   if (version !== '') return isOtherRay([lineOfVersion(version) ?? 'ray'])
-  if (text.includes(OF_BUILD)) return true
-  const lines = [...parseRequirements(text), ...marked(text, OF_PROJECT)].filter(({ name }) => name === 'ray')
+  if (text.includes(UNLISTED)) return true
+  const all = [...parseRequirements(text), ...marked(text, DECLARED), ...marked(text, REQUIRED)]
+  const lines = all.filter(({ name }) => name === 'ray')
   return lines.some(({ isConstraint }) => isConstraint !== true) && isOtherRay(lines.map((line) => line.text))
 }
 
 /** Undefined if there is nothing to add. @throws LayerError requirements */
 export function declaredRay(text: string, runsCluster: boolean): DeclaredRay | undefined {
-  const [ofFlag, ofProject] = [marked(text, OF_FLAG), marked(text, OF_PROJECT)]
+  const required = marked(text, REQUIRED)
+  const optional = required.length > 0 ? [] : marked(text, DECLARED)
   // Ray's own processes need the packages of `default`, in versions that fit the job's.
-  const ofCluster = runsCluster ? marked(`${OF_FLAG}ray[default]${SUPPORTED}`, OF_FLAG) : []
-  const requirements = [...(ofFlag.length > 0 ? ofFlag : ofProject), ...ofCluster]
-  if (requirements.length === 0) return undefined
-  const isOptional = ofFlag.length === 0 && (ofProject.length > 0 || text.includes(OF_BUILD))
-  return { requirements, runsCluster, isOptional }
+  if (runsCluster) required.push(...added(`ray[default]${SUPPORTED}`))
+  else if (optional.length > 0) required.push(...added('ray'))
+  return required.length === 0 ? undefined : { required, optional, runsCluster }
 }
 
-/** They count as lines before the project's, which are never loosened. */
+export function isSupportedRay(version: string): boolean {
+  return satisfies(version, SUPPORTED)
+}
+
 function marked(text: string, mark: string): Requirement[] {
-  const rows = text.split('\n').filter((row) => row.startsWith(mark))
-  return rows.flatMap((row) => parseRequirements(row.slice(mark.length))).map((each) => ({ ...each, line: 0 }))
+  return text.split('\n').flatMap((row) => (row.startsWith(mark) ? added(row.slice(mark.length)) : []))
+}
+
+/** It counts as a line before the project's, which is never loosened. */
+function added(line: string): Requirement[] {
+  return parseRequirements(line).map((each) => ({ ...each, line: 0 }))
 }
 
 function lineOfVersion(version: string): string | undefined {
@@ -97,5 +114,5 @@ function allowsSupported(range: string): boolean {
       `${major}.${minor}.${Number(patch) + 1}`,
       `${major}.${Number(minor) + 1}.0`
     ])
-    .some((version) => satisfies(version, SUPPORTED) && satisfies(version, range))
+    .some((version) => isSupportedRay(version) && satisfies(version, range))
 }

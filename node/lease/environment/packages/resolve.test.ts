@@ -6,10 +6,13 @@ import test from 'ava'
 import type { BuildSpec } from '../../../machine/privileged/verbs.ts'
 import { environment, never } from '../_layers.ts'
 import { LayerErrorCode } from '../errors.ts'
+import { projectFolder } from '../project/_project.ts'
+import { declaredRay, declaredRayLines } from './declared-ray.ts'
 import type { PipHost } from './pip.ts'
 import { parseRequirements } from './requirements.ts'
 import { resolve } from './resolve.ts'
 import type { SourceBuilder } from './source-builder.ts'
+import { termsLine, wishIn, withWish } from './wish-format.ts'
 
 const [OWN, OTHER] = ['a', 'b'].map((digit) => digit.repeat(64)) as [string, string]
 
@@ -55,14 +58,12 @@ async function resolveRayless(line: string, raylessImports: string[] = []) {
     return { result: names.map((name) => ({ name, version: withoutRay ? '1' : '2', marker: '', hashes: [OWN] })) }
   }
   const host = { environment, settings: async () => ({ env: {} }) } as unknown as PipHost
-  const changes: string[] = []
   const base = new Map(Object.entries({ ray: '2', old: '3', pydantic: '2' }))
   const lock = await resolve(host, parseRequirements(line), base, {
     ...{ folder: '', signal: never, onProgress: () => {}, raylessImports },
-    builder: { compile } as unknown as SourceBuilder,
-    onChanged: (found) => changes.push(...found)
+    builder: { compile } as unknown as SourceBuilder
   })
-  return { pins: lock.map(({ name, version }) => `${name} ${version}`), changes }
+  return { pins: lock.map(({ name, version }) => `${name} ${version}`) }
 }
 
 test('Ray has a say only if a package depends on it', async (t) => {
@@ -70,8 +71,31 @@ test('Ray has a say only if a package depends on it', async (t) => {
   t.deepEqual((await resolveRayless('modin')).pins, ['old 2'])
 })
 
-test('an undeclared import gets a version that fits the project, and an older one is reported', async (t) => {
-  const { pins, changes } = await resolveRayless('old', ['pydantic'])
+test('an undeclared import gets a version that fits the project', async (t) => {
+  const { pins } = await resolveRayless('old', ['pydantic'])
   t.deepEqual(pins, ['old 1', 'pydantic 1'])
-  t.regex(String(changes), /^pydantic 1 to fit the project/)
+})
+
+test("the project's Ray yields only if it is what cannot be installed, and a required one never does", async (t) => {
+  const lockOf = async (comment: string, lines: string) => {
+    const compile = async (files: Record<string, string>) => {
+      const asked = files['requirements.txt'] ?? ''
+      const missing = /ray==2\.53\.7|gone/.exec(asked)?.[0]
+      if (missing !== undefined) return { output: `No solution found: Because you require ${missing}, it fails` }
+      const version = /ray==(\S+)/.exec(asked)?.[1] ?? '2.60.0'
+      return { result: [{ name: 'ray', version, marker: '', hashes: [OWN] }] }
+    }
+    const path = projectFolder(t, { 'bin/uv': '' })
+    const host = { environment: { ...environment, path }, settings: async () => ({ env: {} }) } as unknown as PipHost
+    const text = withWish('', `${termsLine({ needed: ['ray'] })}\n${lines}\n${comment}`)
+    const builder = { compile, splitProject: async () => undefined } as unknown as SourceBuilder
+    const run = { folder: '', signal: never, onProgress: () => {}, builder, wish: wishIn(text) }
+    const base = new Map([['ray', '2.60.0']])
+    const lock = await resolve(host, parseRequirements(text), base, { ...run, declaredRay: declaredRay(text, true) })
+    return lock.map(({ version }) => version)
+  }
+  const commentOf = (line: string, isRequired = false) => declaredRayLines({ lines: [line], isRequired }).join()
+  t.deepEqual(await lockOf(commentOf('ray==2.53.0'), 'ray\ngone'), ['2.53.0'])
+  t.deepEqual(await lockOf(commentOf('ray==2.53.7'), 'ray\ngone'), [])
+  await t.throwsAsync(lockOf(commentOf('ray==2.53.7', true), 'ray'), { message: /needs ray/ })
 })

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { searchableText } from '../../../core/disk/text-file.ts'
 import { type Base, constraintsOf, isInBase } from './base.ts'
 import { LayerError, LayerErrorCode, PACKAGE_PROBLEMS } from '../errors.ts'
-import type { DeclaredRay } from './declared-ray.ts'
+import { type DeclaredRay, isSupportedRay } from './declared-ray.ts'
 import { explainPip } from './explain.ts'
 import { listLocalWheels } from './local-wheels.ts'
 import { type Machine, machineOf, mergeLocks } from './merged-lock.ts'
@@ -21,7 +21,6 @@ import { checkReached, reasonOf, type UvEnd, uvFlags, whyNoUv, withUv } from './
 import { constraintsIn, filesFor, pinsOf, uvFiles } from './resolver-files.ts'
 import type { SourceBuilder } from './source-builder.ts'
 import { ONLY_WHEELS, REPORT, rayConflict, resolveWheels, UNBUILT } from './uv-resolve.ts'
-import { satisfies } from './version-ranges.ts'
 import type { Wish } from './wish-format.ts'
 import { type FoundWish, resolveWish } from './wished.ts'
 
@@ -80,20 +79,15 @@ export async function resolve(
   run: Run
 ): Promise<LockEntry[]> {
   const { declaredRay: ray } = run
-  if (ray !== undefined) {
-    const wish = run.wish && ray.runsCluster ? forCluster(run.wish, base) : run.wish
-    try {
-      return await new Resolver(host, base, { ...run, wish, withoutRay: true }).lock([...given, ...ray.requirements])
-    } catch (error) {
-      if (!ray.isOptional || !(error instanceof LayerError) || !PACKAGE_PROBLEMS.includes(error.code)) throw error
-    }
-  }
-  return await new Resolver(host, base, run).lock(given)
+  if (ray === undefined) return await new Resolver(host, base, run).lock(given)
+  const wish = run.wish && ray.runsCluster ? forCluster(run.wish, base) : run.wish
+  return await new Resolver(host, base, { ...run, wish, withoutRay: true }).lock([...given, ...ray.required])
 }
 
 /** Even an exact lock may lack packages that a cluster needs. Where the base's Ray will do, it starts faster. */
 function forCluster(wish: Wish, base: Base): Wish {
-  return { ...wish, isExact: false, preferred: { ...wish.preferred, ray: base.get('ray') ?? '' } }
+  const local = Object.entries(wish.preferred ?? {}).filter(([name, each]) => name !== 'ray' || isSupportedRay(each))
+  return { ...wish, isExact: false, preferred: Object.fromEntries([...base, ...local]) }
 }
 
 class Resolver {
@@ -102,12 +96,14 @@ class Resolver {
   readonly #run: Run
   /** The newest release of each package that uv passed over for lack of a wheel. */
   readonly #unbuilt = new Map<string, string>()
-  readonly #downgrades = new Set<string>()
+  /** The project's lines for Ray, unless they have turned out to be what cannot be met. */
+  #rayLines: readonly Requirement[]
 
   constructor(host: PipHost, base: Base, run: Run) {
     this.#host = host
     this.#base = base
     this.#run = run
+    this.#rayLines = run.declaredRay?.optional ?? []
   }
 
   async lock(given: readonly Requirement[]): Promise<LockEntry[]> {
@@ -120,14 +116,14 @@ class Resolver {
 
   async #lock(given: readonly Requirement[]): Promise<LockEntry[]> {
     const wish = await this.#findWish(given)
-    const requirements = wish?.requirements ?? given
+    const requirements = [...(wish?.requirements ?? given), ...this.#rayLines]
     const own = wish?.lock ?? (await this.#findFirm(requirements))
     const problem = hashProblem(requirements, own)
     if (problem !== undefined) throw problem
     const unbuilt = [...this.#unbuilt].map(
       ([name, version]) => `${name} ${version} is not used, as a release ${NO_WHEEL}`
     )
-    this.#run.onChanged?.([...(wish?.changes ?? []), ...this.#downgrades, ...unbuilt])
+    this.#run.onChanged?.([...(wish?.changes ?? []), ...unbuilt])
     if (requirements.every(({ isConstraint }) => isConstraint === true)) return own
     const all = this.#run.architectures?.length ? await this.#forAll(requirements, own) : own
     return all.map((entry) => withListedFiles(entry, requirements))
@@ -153,7 +149,7 @@ class Resolver {
     if (wish === undefined || whyNoUv(this.#host.environment) !== undefined) return undefined
     const { env } = await this.#host.settings()
     const ask = async (some: readonly PinnedRequirement[]): Promise<UvEnd<LockEntry[]>> => {
-      const end = await this.#compile(some, uvFlags(env))
+      const end = await this.#compileWithRayLines(some, uvFlags(env))
       // Without an answer of the index, every package would seem to be missing.
       if ('output' in end) checkReached(end.output)
       return end
@@ -163,7 +159,26 @@ class Resolver {
     const findSource = sourceFinder(env, mirrors)
     const host = { ask, askAlone, findSource, installed: this.#base, builds: builder !== undefined, builder }
     const found = await resolveWish(host, requirements, wish)
-    return { ...found, lock: this.#beyondBase(found.lock, found.requirements) }
+    return { ...found, lock: this.#beyondBase(found.lock, [...found.requirements, ...this.#rayLines]) }
+  }
+
+  /** The project's Ray yields only if all else can then be installed. Other failures are left to the caller. */
+  async #compileWithRayLines(requirements: readonly PinnedRequirement[], flags: string): Promise<UvEnd<LockEntry[]>> {
+    const end = await this.#compile([...requirements, ...this.#rayLines], flags)
+    if ('result' in end || this.#rayLines.length === 0 || !/\bray\b/.test(end.output)) return end
+    checkReached(end.output)
+    const without = await this.#compile(requirements, flags)
+    if ('result' in without) this.#rayLines = []
+    return without
+  }
+
+  /** If the base's Ray runs the cluster, packages without a preferred version keep that of the base. */
+  #filesFor(requirements: readonly PinnedRequirement[], pins: string, withoutRay: boolean): ReturnType<typeof uvFiles> {
+    const { wish } = this.#run
+    const files = uvFiles(requirements, this.#base, wish, pins)
+    if (withoutRay || wish === undefined || !('preferred.toml' in files)) return files
+    const preferred = { ...Object.fromEntries(this.#base), ...wish.preferred }
+    return uvFiles(requirements, this.#base, { ...wish, preferred }, pins)
   }
 
   /** @param pins versions to which uv has to keep */
@@ -196,13 +211,7 @@ class Resolver {
     if (undeclared.length === 0) return alone
     const beside = { flags, pins: pinsOf(alone.result), withoutRay: true }
     const all = await this.#compileOnce([...requirements, ...undeclared], beside)
-    if ('output' in all) return alone
-    for (const { name, version } of all.result) {
-      const own = undeclared.some((each) => each.name === name) ? this.#base.get(name) : undefined
-      if (own !== undefined && !satisfies(version, `>=${own}`))
-        this.#downgrades.add(`${name} ${version} to fit the project, which imports it without declaring it`)
-    }
-    return all
+    return 'output' in all ? alone : all
   }
 
   /** Imported packages of the base that a lock lacks. If it replaces their dependencies, they may need other versions. */
@@ -222,7 +231,8 @@ class Resolver {
     const limits = await Promise.all(
       constraints.map(async (file) => constraintsIn(searchableText(await readFile(file))))
     )
-    const files = uvFiles(requirements, this.#base, wish, `${limits.join('')}${query.pins}${pinsOf(chosen.result)}`)
+    const pins = `${limits.join('')}${query.pins}${pinsOf(chosen.result)}`
+    const files = this.#filesFor(requirements, pins, query.withoutRay)
     const isOwnLock = wish === undefined && pinnedLock(requirements) !== undefined
     const end = await builder.compile(files, query.withoutRay, isOwnLock || query.isExact ? ' --no-deps' : '')
     if ('output' in end) return end
@@ -256,7 +266,7 @@ class Resolver {
     const pinning = pinningProject(requirements)
     const files = {
       ...local.files,
-      ...uvFiles(requirements, this.#base, wish, pins),
+      ...this.#filesFor(requirements, pins, withoutRay),
       ...(pinning === undefined ? {} : { 'pyproject.toml': pinning })
     }
     const inputs = [

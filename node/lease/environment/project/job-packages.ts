@@ -1,5 +1,5 @@
 /** Turns what a project declares into what providers get, or refuses a package that the program needs by its name. */
-import { existsSync, readdirSync, statSync } from 'node:fs'
+import { existsSync, globSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { declaredRayLines } from '../packages/declared-ray.ts'
@@ -22,6 +22,8 @@ import {
 /** Every job has the Python package of Swarm. On an index, the name may be anybody's. */
 const OWN_PACKAGE = 'swarm-client'
 const OWN_RAY = 'it is a custom build, and jobs use only releases of Ray'
+/** Where the build of a project usually finds its dependencies. */
+const BUILD_FILES = ['setup.py', 'setup.cfg', 'requirements*.txt', 'requirements/*.txt']
 const RAY_CONSTRAINT = /^-c ray(?![\w.-])/i
 const NAME = /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/
 
@@ -63,9 +65,10 @@ function importsUndeclared(packages: readonly Declared[], { imports }: ProgramNe
 }
 
 /** Whether the project's Ray or NumPy may differ from that of providers, although `isServedByBase` holds. */
-export function mayHaveOtherVersions(file: ProjectFile, { imports }: ProgramNeeds): boolean {
+export function mayHaveOtherVersions(file: ProjectFile, needs: ProgramNeeds): boolean {
   const { packages, options, isComplete, preferred } = file
-  const ray = [...rayLinesIn(packages, options), ...(preferred?.['ray'] ? [`ray==${preferred['ray']}`] : [])]
+  const { imports } = needs
+  const ray = [...rayLinesIn(packages, options, needs), ...(preferred?.['ray'] ? [`ray==${preferred['ray']}`] : [])]
   if (imports.has('ray') && ray.some((line) => !isInBase({ name: 'ray', line: line.replace(/^-c /, '') }))) return true
   if (!imports.has('numpy') || isComplete === true) return false
   // If the project leaves the version of its NumPy open, an old release of a package such as SciPy holds it back.
@@ -166,7 +169,7 @@ export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds)
       ...declared.flatMap(({ sentFrom, copyOf }) =>
         sentFrom === undefined ? [] : sendLine({ folder: sentFrom, copyOf })
       ),
-      ...rayComments(file, installable, needs)
+      ...rayComments(file, installable, dir, needs)
     ])
   ]
   const count = new Set([...namesOf(ray === undefined ? taken : [...taken, ray]), ...supplied]).size
@@ -179,18 +182,23 @@ export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds)
   }
 }
 
-/** The requirements on Ray, and their constraints. */
-function rayLinesIn(packages: readonly Declared[], options: readonly string[]): string[] {
-  const required = packages.flatMap(({ name, line }) => (name === 'ray' ? line : []))
+/** The requirements on Ray and their constraints. Those also hold for a Ray that is imported but not listed. */
+function rayLinesIn(packages: readonly Declared[], options: readonly string[], { imports }: ProgramNeeds): string[] {
+  const listed = packages.flatMap(({ name, line }) => (name === 'ray' ? line : []))
+  const required = listed.length === 0 && imports.has('ray') ? ['ray'] : listed
   return required.length === 0 ? [] : [...required, ...options.filter((line) => RAY_CONSTRAINT.test(line))]
 }
 
-function rayComments(file: ProjectFile, installable: readonly Declared[], needs: ProgramNeeds): string[] {
+function rayComments(file: ProjectFile, installable: readonly Declared[], dir: string, needs: ProgramNeeds): string[] {
+  const lines = rayLinesIn(installable, file.options, needs)
   const isBuilt = file.packages.some(({ supplied }) => supplied?.kind === 'project')
+  const paths = isBuilt ? globSync(BUILD_FILES, { cwd: dir }).map((path) => join(dir, path)) : []
+  const files = paths.filter((path) => statSync(path, { throwIfNoEntry: false })?.isFile())
   return declaredRayLines({
-    lines: rayLinesIn(installable, file.options),
-    preferred: file.preferred?.['ray'],
-    isDynamic: isBuilt && (needs.imports.has('ray') || needs.commands.has('ray'))
+    lines,
+    isRequired: installable.some(({ name, isRequested }) => name === 'ray' && isRequested),
+    preferred: lines.length > 0 || isBuilt ? file.preferred?.['ray'] : undefined,
+    buildFiles: files.map((path) => readFileSync(path, 'latin1')).join('\n')
   })
 }
 
