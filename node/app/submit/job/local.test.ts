@@ -64,9 +64,9 @@ test('a project that declares nothing gets what its program imports, by the meta
   t.like(job, { packages: { python: '3.12', isOptional: true } })
   t.is(said, 'using 4 packages from .venv; --ignore-local skips them')
   t.deepEqual((await describe({}, {}, ['lint', '.'])).pins, ['lint==4.0'])
-  const declaring = await describe({ with: ['imaging', 'tables<2'] })
-  t.deepEqual([declaring.pins, declaring.terms?.preferred?.['imaging']], [['imaging', 'tables<2'], '1.0'])
-  t.deepEqual((await describe({ with: ['codec==2'] })).pins, ['arrow==3.0', 'codec==2', 'imaging==1.0', 'tables==2.0'])
+  const declaring = await describe({ with: ['imaging', 'tables'] })
+  t.deepEqual([declaring.pins, declaring.terms?.preferred?.['imaging']], [['imaging', 'tables'], '1.0'])
+  t.deepEqual((await describe({ with: ['lint'] })).pins, [...pins, 'lint'].sort())
   for (const off of [{ ignoreLocal: true }, { requirements: 'none' }])
     t.like(await describe(off), { pins: [], said: '', job: { packages: { python: undefined } } })
   t.is((await describe({}, {}, ['nvidia-smi'])).job.packages, undefined)
@@ -76,7 +76,7 @@ test('an environment in which the program cannot run has no say, and one in whic
   for (const program of ['import numpy', 'import imp'])
     t.like(await desk(t, SCIENCE, { 'p/main.py': program }).describe(), { job: { packages: undefined }, said: '' })
   const { job, said } = await desk(t, SCIENCE, { 'p/main.py': 'import os' }).describe()
-  t.is(job.packages?.python, '3.12')
+  t.like(job, { packages: { python: '3.12' } })
   t.regex(said, /^using Python 3\.12, as in \.venv/)
 })
 
@@ -137,8 +137,9 @@ test('no public namesake replaces a package of a private index, wherever that is
   }
   const listing = desk(t, [kit], { ...files, 'p/requirements.txt': `--extra-index-url ${lab}\nkit` })
   t.like((await listing.describe(LOCAL)).terms, { supplied: [{ name: 'kit' }] })
+  // As for pip, an extra index does not hide the other versions of its packages.
   const newer = desk(t, [{ ...kit, version: '2.0' }], files)
-  t.regex((await newer.describe({}, { PIP_EXTRA_INDEX_URL: lab })).said, /private index has no version 2\.0/)
+  t.deepEqual((await newer.describe({}, { PIP_EXTRA_INDEX_URL: lab })).pins, ['kit==2.0'])
 })
 
 test('a namesake of the same version is told apart by its metadata', async (t) => {
@@ -196,7 +197,7 @@ test('--requirements local replaces the files of the project, and sends editable
   t.deepEqual(pins, ['arrow==3.0', 'codec==1.5', 'imaging==1.0', 'lint==4.0', 'tables==2.0'])
   t.like(terms, { supplied: [{ name: 'kit', kind: 'sent' }] })
   t.like(job, { packages: { python: '3.12', conda: undefined, isOptional: undefined } })
-  t.regex(said, /^editable, git and URL installs: kit$/m)
+  t.regex(said, /^not from an index: kit$/m)
 })
 
 test('conflicts that pip has left behind, and dependencies left out with --no-deps, stay as they are', async (t) => {
@@ -217,11 +218,24 @@ test('ranges prefer the local versions and Python, and a lock does not', async (
   t.regex(said, /^preferring the versions in \.venv .*--ignore-local/m)
   t.is((await describe({ ignoreLocal: true })).terms?.preferred, undefined)
   const newer = await desk(t, SCIENCE, { ...files, 'p/.python-version': '3.13' }).describe()
-  t.like(newer.job, { packages: { python: '3.13' } })
+  t.like(newer, { job: { packages: { python: '3.13' } }, terms: { preferred: undefined } })
   const pylock = 'lock-version = "1.0"\n[[packages]]\nname = "imaging"\nversion = "0.9"\n'
   const unrelated = { 'p/requirements.txt': 'imaging\nboards', 'p/main.py': 'import boards' }
   for (const others of [{ 'p/pylock.toml': pylock, 'p/main.py': 'import PIL' }, unrelated])
     t.like(await desk(t, SCIENCE, others).describe(), { terms: { preferred: undefined } })
+})
+
+test('a project with ranges also gets the local packages that its program imports without declaring them', async (t) => {
+  const files = { 'p/requirements.txt': 'imaging>=0.5', 'p/main.py': 'import PIL, codec, tables, numpy' }
+  const installed = [...SCIENCE, { name: 'numpy', version: '1.26.4' }]
+  const { pins, said } = await desk(t, installed, files).describe()
+  t.deepEqual(pins, ['arrow==3.0', 'imaging>=0.5', 'numpy==1.26.4', 'tables==2.0'])
+  t.regex(said, /^adding what the program imports and the project lacks: numpy and tables$/m)
+  const outdated = await desk(t, installed, { ...files, 'p/requirements.txt': 'imaging>=2' }).describe()
+  t.deepEqual(outdated.pins, ['imaging>=2'])
+  const lacking = await desk(t, installed, files, []).describe()
+  t.deepEqual(lacking.pins, ['imaging>=0.5'])
+  t.regex(lacking.said, /^left out the undeclared packages of \.venv: the program needs numpy/m)
 })
 
 test("the active environment comes before the project's, except for conda's base and that of the node", async (t) => {

@@ -12,22 +12,35 @@ import { PIXI_LOCK } from './extras.ts'
 /** These choose Python and the versions themselves. */
 const CONDA_FILES = ['environment.yml', 'environment.yaml', PIXI_LOCK]
 
-/** @param isAsked whether the user passed `--requirements local` @throws UsageError if she did, and there is none */
-export async function environmentFor(
-  dir: string,
-  env: NodeJS.ProcessEnv,
-  isAsked: boolean
-): Promise<LocalEnvironment | undefined> {
-  if (!isAsked && CONDA_FILES.some((name) => existsSync(join(dir, name)))) return undefined
-  const environment = (await import('../../../lease/environment/project/local/environment.ts')).findEnvironment(
-    dir,
-    env
-  )
-  if (environment !== undefined || !isAsked) return environment
+/** The environment of `--requirements local`. @throws UsageError if there is none */
+export async function askedEnvironment(dir: string, env: NodeJS.ProcessEnv): Promise<LocalEnvironment> {
+  const environment = await find(dir, env)
+  if (environment !== undefined) return environment
   throw new UsageError(
     '--requirements local: no virtualenv or conda environment is active, and the project has no .venv',
     'activate the environment in which your program runs'
   )
+}
+
+/**
+ * The environment that a job uses unasked. Its versions may have no wheels for another Python.
+ * @param pythons those that the job may get. Empty if it may get any
+ */
+export async function defaultEnvironment(
+  dir: string,
+  env: NodeJS.ProcessEnv,
+  pythons: readonly string[]
+): Promise<LocalEnvironment | undefined> {
+  if (CONDA_FILES.some((name) => existsSync(join(dir, name)))) return undefined
+  const environment = await find(dir, env)
+  const { python = '' } = environment ?? {}
+  // Providers lack older Pythons, so the job gets another one whatever it asks for.
+  const mayGetIt = pythons.length === 0 || pythons.includes(python) || !LOCKED_PYTHONS.includes(python)
+  return mayGetIt ? environment : undefined
+}
+
+async function find(dir: string, env: NodeJS.ProcessEnv): Promise<LocalEnvironment | undefined> {
+  return (await import('../../../lease/environment/project/local/environment.ts')).findEnvironment(dir, env)
 }
 
 /**
@@ -43,28 +56,27 @@ export function withLocalPython(allowed: string[], { local, packages }: FoundPro
   return [local.python, ...allowed.filter((minor) => minor !== local.python)]
 }
 
-/** `line` stands alone, and `note` follows the words "left out". */
+/** `line` stands alone, and `note` follows the words "left out". It is empty if nothing is left out. */
 export function localLines({ local, packages, python }: FoundProject): Array<{ line: string; note: string }> {
   if (local === undefined) return []
-  const { takes, why, otherPlatform = [], unavailable = [], fromSources = [] } = local
+  const { takes, why, otherPlatform = [], unavailable = [], fromSources = [], undeclared = [] } = local
   const label = plain(local.label)
-  const lost = (what: string, reason: string) => ({ line: `left out ${what}: ${reason}`, note: `${what}: ${reason}` })
-  if (why !== undefined) return [lost(`the packages of ${label}`, plain(why))]
+  const lines: Array<{ line: string; note: string }> = []
+  const say = (line: string, note = ''): void => void lines.push({ line, note })
+  const leaveOut = (what: string, reason: string): void => say(`left out ${what}: ${reason}`, `${what}: ${reason}`)
   const names = (some: string[]): string => plain(listed(some))
   const preferring = `preferring the versions in ${label} where the project allows them; --ignore-local turns this off`
-  const pythons = `providers run ${LOCKED_PYTHONS[0]} to ${LOCKED_PYTHONS.at(-1)}`
-  const isOnlyPython = takes === 'imports' && packages === undefined && python === local.python
-  const lacksPython = packages !== undefined && !LOCKED_PYTHONS.includes(local.python)
-  return [
-    ...(takes === 'versions' ? [{ line: preferring, note: `newer releases: ${preferring}` }] : []),
-    ...(isOnlyPython
-      ? [{ line: `using Python ${python}, as in ${label}; --ignore-local turns this off`, note: '' }]
-      : []),
-    ...(fromSources.length > 0 ? [{ line: `editable, git and URL installs: ${names(fromSources)}`, note: '' }] : []),
-    ...(otherPlatform.length > 0 ? [lost(names(otherPlatform), 'not for Linux')] : []),
-    ...(unavailable.length > 0
-      ? [lost(names(unavailable), 'only --requirements local installs more than wheels')]
-      : []),
-    ...(lacksPython ? [lost(`Python ${local.python} of ${label}`, pythons)] : [])
-  ]
+  if (takes === 'versions') say(preferring, `newer releases: ${preferring}`)
+  if (takes === 'imports' && packages === undefined && python === local.python)
+    say(`using Python ${python}, as in ${label}; --ignore-local turns this off`)
+  if (undeclared.length > 0) say(`adding what the program imports and the project lacks: ${names(undeclared)}`)
+  if (fromSources.length > 0) say(`not from an index: ${names(fromSources)}`)
+  if (why !== undefined) leaveOut(`the ${takes === 'versions' ? 'undeclared ' : ''}packages of ${label}`, plain(why))
+  if (otherPlatform.length > 0) leaveOut(names(otherPlatform), 'not for Linux')
+  if (unavailable.length > 0) leaveOut(names(unavailable), 'only --requirements local installs more than wheels')
+  if ((packages ?? why) !== undefined && !LOCKED_PYTHONS.includes(local.python)) {
+    const pythons = `${LOCKED_PYTHONS[0]} to ${LOCKED_PYTHONS.at(-1)}`
+    leaveOut(`Python ${local.python} of ${label}`, `providers run ${pythons}; use --image for another version`)
+  }
+  return lines
 }

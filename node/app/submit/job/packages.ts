@@ -9,6 +9,7 @@ import type { FoundProject, ProjectOptions } from '../../../lease/environment/pr
 import { readScriptMetadata, type ScriptMetadata } from '../../../lease/environment/project/program/script-metadata.ts'
 import { isPlace } from '../../../files/data/address.ts'
 import { isDevSession } from '../../../../protocol/fit/features.ts'
+import { minorVersion } from '../../../../protocol/fit/versions.ts'
 import { given } from '../../../core/given.ts'
 import { UsageError } from '../../command/errors.ts'
 import { plain } from '../../format/text.ts'
@@ -17,7 +18,7 @@ import { printDetail, type Sink } from '../../terminal/output.ts'
 import { condaLine, findConda } from './conda.ts'
 import { declarationsOf } from './declarations.ts'
 import { type Extras, isCondaFile, requirementsFiles } from './extras.ts'
-import { environmentFor, localLines, withLocalPython } from './local.ts'
+import { askedEnvironment, defaultEnvironment, localLines, withLocalPython } from './local.ts'
 import type { Submission } from './submission.ts'
 
 /** More names would fill the screen. */
@@ -107,6 +108,15 @@ async function withWheels<T extends ProjectFields>(
   const files = requirementsFiles(job)
   const named = requirements === undefined ? undefined : await namedFiles(files, dir, env).catch(asUsageError)
   const exported = isScriptAlone && script?.problem !== undefined ? await exportedScript(script, dir, env) : undefined
+  const { projectPython, scriptPython } = await import('../../../lease/environment/project/python-version.ts')
+  const ofProject = detects ? await projectPython(dir) : undefined
+  const isOwnPython = prefersScript === true || ofProject?.python === undefined
+  const asked = script?.python !== undefined && isOwnPython ? scriptPython(script.name, script.python) : ofProject
+  const allowed = asked?.python === undefined ? [] : [asked.python, ...(asked.others ?? [])]
+  const { python: namedPython = '' }: { python?: string } = job.needs ?? {}
+  const pythons = namedPython === '' ? allowed : [minorVersion(namedPython)]
+  const mayUseLocal = wantsPackages && local !== 'none'
+  const unasked = mayUseLocal ? await defaultEnvironment(dir, env, pythons) : undefined
   const { read, ...project } = await findProject(dir, job.command, {
     ...options,
     added,
@@ -115,8 +125,7 @@ async function withWheels<T extends ProjectFields>(
     setup: job.setup,
     named: named ?? exported,
     hasRequirements: requirements !== undefined,
-    environment:
-      isAllLocal || (wantsPackages && local !== 'none') ? await environmentFor(dir, env, isAllLocal) : undefined,
+    environment: isAllLocal ? await askedEnvironment(dir, env) : unasked,
     isAllLocal,
     env
   }).catch(asUsageError)
@@ -124,17 +133,11 @@ async function withWheels<T extends ProjectFields>(
   const unread = unused?.why === UNREAD_WHY ? [`${unused.from} was not read`] : []
   const differences = (project.changes ?? []).map(plain)
   const changes = differences.length + unread.length === 0 ? undefined : [...differences, ...unread]
-  const { projectPython, scriptPython } = await import('../../../lease/environment/project/python-version.ts')
-  const ofProject = detects ? await projectPython(dir) : undefined
-  const isOwnPython = prefersScript === true || ofProject?.python === undefined
-  const asked = script?.python !== undefined && isOwnPython ? scriptPython(script.name, script.python) : ofProject
-  const allowed = asked?.python === undefined ? [] : [asked.python, ...(asked.others ?? [])]
   // A lock file can exclude the oldest versions, or all of them.
   const fitting = allowed.filter((minor) => minor >= (packages?.python ?? ''))
   const [python = packages?.python, ...others] = withLocalPython(fitting, project, job.command)
   const versions = given({ python, otherPythons: others.length === 0 ? undefined : others })
-  const isNamed = job.needs !== undefined && 'python' in job.needs && Boolean(job.needs.python)
-  const unmetPython = isNamed ? undefined : asked?.unmet
+  const unmetPython = namedPython === '' ? asked?.unmet : undefined
   const mayInstall =
     detects && !isScriptAlone && ['pyproject.toml', 'setup.py'].some((name) => existsSync(resolve(dir, name)))
   const own = mayInstall

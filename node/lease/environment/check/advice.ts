@@ -17,7 +17,8 @@ export async function fittingEnvironment(
   env: NodeJS.ProcessEnv
 ): Promise<string | undefined> {
   const environment = findEnvironment(dir, env)
-  if (environment === undefined) return undefined
+  // Packages from the time of older Pythons have no wheels for those of providers.
+  if (environment === undefined || !satisfies(environment.python, '>=3.10')) return undefined
   const all = readDistributions(environment)
   const isEmpty = [...all.keys()].every((name) => /^(setuptools|wheel)$/.test(name))
   if (isEmpty || modules.some((module) => providing(all, [module]).length === 0)) return undefined

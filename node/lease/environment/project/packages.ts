@@ -11,7 +11,7 @@ import type { Additions } from './added-packages.ts'
 import type { ProjectFile, Reader } from './declared.ts'
 import type { Wanted } from './extras.ts'
 import type { LocalEnvironment } from './local/environment.ts'
-import type { LocalUse } from './local/use.ts'
+import type { LocalChoice, LocalUse } from './local/use.ts'
 import { type ProgramNeeds, programNeeds } from './program/imports.ts'
 import { isPlainCommand } from './program/plain-command.ts'
 import { declaresNothing } from './merged-files.ts'
@@ -219,7 +219,6 @@ async function findPackages(
   options: ProjectOptions
 ): Promise<FoundProject | undefined> {
   const { needs, isPlain } = program
-  const { environment } = options
   const origins = originsOf(options)
   const isAsked = asked.extras.length + asked.groups.length + origins.length > 0 || options.named !== undefined
   const showsNoUse = !isAsked && needs.modules.size === 0 && !needs.importsByName && !needs.startsUnseen
@@ -232,10 +231,7 @@ async function findPackages(
     try {
       const declared = await readWanted(await load(), dir, from, asked, needs)
       if (declaresNothing(declared.packages)) continue
-      const { file, local } =
-        environment === undefined
-          ? { file: declared }
-          : (await import('./local/use.ts')).withLocalVersions(declared, environment, needs)
+      const { file, local } = await preferLocal(declared, dir, needs, options)
       const { isServedByBase, mayHaveOtherVersions } = await import('./job-packages.ts')
       const isServed = showsNoUse && isServedByBase(file, needs)
       const isInDoubt = isDynamic(file) || file.isStale || local !== undefined || mayHaveOtherVersions(file, needs)
@@ -256,26 +252,37 @@ async function findPackages(
   return undefined
 }
 
+async function preferLocal(
+  file: ProjectFile,
+  dir: string,
+  needs: ProgramNeeds,
+  { environment, env = {}, added = [], script }: ProjectOptions
+): Promise<LocalChoice> {
+  if (environment === undefined) return { file }
+  const { withLocalVersions } = await import('./local/use.ts')
+  return await withLocalVersions(file, { environment, dir, needs, env }, [...added, ...(script?.dependencies ?? [])])
+}
+
 /** The packages of a job for which no file of the project declares any. */
 async function findLocalPackages(dir: string, program: Program, options: ProjectOptions): Promise<FoundProject> {
-  const { environment, isAllLocal = false, env = {}, added = [] } = options
+  const { environment, isAllLocal = false, env = {} } = options
   const { needs, runsUv } = program
-  const hasAdditions = originsOf(options).length > 0
-  const onlyAdded = async (): Promise<FoundProject> =>
-    hasAdditions ? await allPackages(NO_PACKAGES, '', dir, needs, options) : { leftOut: [] }
-  const bringsOwn = runsUv || needs.installs || (options.script?.dependencies.length ?? 0) > 0
-  if (environment === undefined || (bringsOwn && !isAllLocal)) return await onlyAdded()
+  if (!isAllLocal && originsOf(options).length > 0) {
+    const { file, local } = await preferLocal(NO_PACKAGES, dir, needs, options)
+    return { ...(await allPackages(file, '', dir, needs, options)), ...given({ local }) }
+  }
+  if (environment === undefined || (!isAllLocal && (runsUv || needs.installs))) return { leftOut: [] }
   const { label, python } = environment
   const { localPackages } = await import('./local/use.ts')
   try {
-    const { file, local } = await localPackages({ environment, dir, needs, env }, isAllLocal ? 'all' : 'imports', added)
-    if (local === undefined) return await onlyAdded()
+    const { file, local } = await localPackages({ environment, dir, needs, env }, isAllLocal ? 'all' : 'imports')
+    if (local === undefined) return { leftOut: [] }
     const found = await allPackages(file, file.packages.length === 0 ? '' : label, dir, needs, options)
     // Such jobs have always run without these packages, so a failed installation must not stop them.
-    return { ...found, local, ...(!isAllLocal && !hasAdditions && found.packages && { isOptional: true }) }
+    return { ...found, local, ...(!isAllLocal && found.packages && { isOptional: true }) }
   } catch (error) {
     if (isAllLocal || !(error instanceof LayerError)) throw error
-    return { ...(await onlyAdded()), local: { takes: 'nothing', label, python, why: error.message } }
+    return { leftOut: [], local: { takes: 'nothing', label, python, why: error.message } }
   }
 }
 

@@ -7,12 +7,11 @@ import { indexId } from '../packages/wish-format.ts'
 import { type Declared, hashesIn, type IndexUse, isVendor, type ProjectFile } from './declared.ts'
 import { checkHash, download, openServer, withLogin } from './fetch/downloads.ts'
 import { runUv } from './fetch/local-uv.ts'
+import { isOfVersion, isWheelForProviders } from './fetch/release-files.ts'
 import { pinnedPython } from './python-version.ts'
 import type { SourceStore } from './fetch/source-store.ts'
 
 const TIMEOUT_MS = 5 * 60_000
-const FOR_PROVIDERS = /(-any\.whl|[-.](many)?linux[^-]*(x86_64|aarch64)\.whl|\.tar\.gz|\.zip)$/
-const OLD_PYTHON = /-cp(2\d|3\d|310)-cp|-pp\d/
 
 export class PrivateIndexes {
   readonly #file: ProjectFile
@@ -78,8 +77,7 @@ export class PrivateIndexes {
   ): Promise<Pick<Declared, 'supplied' | 'sentFrom'>> {
     using server = this.#open(index)
     const files = (await server.list(name, AbortSignal.timeout(TIMEOUT_MS))).filter(
-      ({ filename }) =>
-        versionOf(filename) === withoutZeros(version) && FOR_PROVIDERS.test(filename) && !OLD_PYTHON.test(filename)
+      ({ filename }) => isOfVersion(filename, version) && (isWheelForProviders(filename) || !filename.endsWith('.whl'))
     )
     const { id, folder } = await this.#store.add(async (into) => {
       let kept = 0
@@ -138,13 +136,4 @@ export class PrivateIndexes {
     const pins = end.stdout.matchAll(/^([\w.-]+)==(\S+).*\n\s+# from (\S+)/gm)
     return [...pins].map(([, name = '', version = '', from = '']) => ({ name, version, from }))
   }
-}
-
-function versionOf(filename: string): string {
-  const parts = filename.replace(/\.(tar\.gz|zip)$/, '').split('-')
-  return withoutZeros(parts.at(filename.endsWith('.whl') ? 1 : -1) ?? '')
-}
-
-function withoutZeros(version: string): string {
-  return version.replace(/(\.0)+$/, '')
 }

@@ -8,16 +8,13 @@ import { cacheFolder } from '../../../../core/disk/user-folders.ts'
 import { valueIn } from '../../../../core/text/json.ts'
 import { digestOfText } from '../../layer-names.ts'
 import type { ListedFile } from '../../package-index/pages.ts'
-import { satisfies } from '../../packages/version-ranges.ts'
 import { type IndexUse, isPypi } from '../declared.ts'
 import { openServer, safeReason, withLogin } from '../fetch/downloads.ts'
+import { isLinuxWheel, isOfVersion, isWheelForProviders } from '../fetch/release-files.ts'
 import type { Distribution } from './distributions.ts'
 
 const AT_ONCE = 8
 const TIMEOUT_MS = 15_000
-const FOR_PROVIDERS = /-(any|[^-]*(?<!musl)linux[^-]*_(x86_64|aarch64))\.whl$/
-/** Older than providers' Pythons, free-threaded, or PyPy. */
-const OTHER_PYTHON = /-cp(2\d|3\d|310)-cp|-cp\d+t-|-pp\d/
 
 const Release = z.object({
   /** The position of its index. */
@@ -97,15 +94,10 @@ class ReleaseSearch implements Disposable {
   async #find(distribution: Distribution, version: string): Promise<Release | string> {
     const { name } = distribution
     let unusable: Release | undefined
-    for (const [index, { role }] of this.#indexes.entries()) {
-      const all = await this.#list(index, name)
-      if (all.length === 0) continue
-      const kind = await (this.#kinds[index] ??= this.#kindOf(index))
-      const files = all.filter(({ filename }) => isOfVersion(filename, version))
-      // The name belongs to this index, so the same version elsewhere is somebody else's package.
-      if (files.length === 0 && kind === 'private' && role !== 'links')
-        return `your private index has no version ${version} of it`
+    for (const index of this.#indexes.keys()) {
+      const files = (await this.#list(index, name)).filter(({ filename }) => isOfVersion(filename, version))
       if (files.length === 0 || isOtherPackage(distribution, files)) continue
+      const kind = await (this.#kinds[index] ??= this.#kindOf(index))
       const release = { index, version, kind, ...filesForProviders(files) }
       if (release.wheels.length > 0 || kind === 'private') return release
       unusable ??= release
@@ -134,12 +126,6 @@ class ReleaseSearch implements Disposable {
   }
 }
 
-function isOfVersion(filename: string, version: string): boolean {
-  const parts = filename.replace(/\.(zip|tgz|tar(\.\w+)?)$/, '').split('-')
-  const own = parts.at(filename.endsWith('.whl') ? 1 : -1) ?? ''
-  return /^\d/.test(own) && own.includes('+') === version.includes('+') && satisfies(own, `==${version}`)
-}
-
 /** After `pip install --index-url`, no setting names the index. A namesake's wheels then have other metadata. */
 function isOtherPackage({ installer, tags, metadataSha256 }: Distribution, files: readonly ListedFile[]): boolean {
   if (!/^(pip|uv|poetry)/.test(installer)) return false
@@ -162,10 +148,10 @@ function filesForProviders(files: readonly ListedFile[]): Pick<Release, 'wheels'
   const { wheels = [], sdists = [] } = Object.groupBy(files, ({ filename }) =>
     filename.endsWith('.whl') ? 'wheels' : 'sdists'
   )
-  const forLinux = wheels.filter(({ filename }) => FOR_PROVIDERS.test(filename))
+  const forLinux = wheels.filter(({ filename }) => isLinuxWheel(filename))
   const sha256 = ({ hashes }: ListedFile): string => hashes['sha256'] ?? ''
   return {
-    wheels: forLinux.filter(({ filename }) => !OTHER_PYTHON.test(filename)).map(sha256),
+    wheels: forLinux.filter(({ filename }) => isWheelForProviders(filename)).map(sha256),
     sdist: sdists.map(sha256)[0],
     lacksLinuxWheels: wheels.length > 0 && forLinux.length === 0
   }
