@@ -2,7 +2,7 @@
 import { existsSync, globSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { LayerError, LayerErrorCode } from '../errors.ts'
-import { declaredRayLines } from '../packages/declared-ray.ts'
+import { declaredRayLines } from '../packages/ray/declared-ray.ts'
 import { normalName } from '../packages/requirements.ts'
 import { sendLine } from '../packages/supplied.ts'
 import { rangeIn, satisfies } from '../packages/version-ranges.ts'

@@ -2,8 +2,8 @@
  * Tells providers that a program does not need Ray, in a comment of its requirements file. Providers up to 0.4.0 ignore
  * it, and resolve every job together with Ray.
  */
-import { normalName, parseRequirements } from './requirements.ts'
-import { wishIn } from './wish-format.ts'
+import { normalName, parseRequirements } from '../requirements.ts'
+import { wishIn } from '../wish-format.ts'
 
 const MARK = '# swarm: does not need Ray, may import:'
 

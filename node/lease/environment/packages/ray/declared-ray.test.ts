@@ -1,9 +1,9 @@
 import test from 'ava'
-import { projectFolder } from '../project/_project.ts'
-import { findProject } from '../project/packages.ts'
-import { RAY_VERSION } from '../versions.ts'
+import { projectFolder } from '../../project/_project.ts'
+import { findProject } from '../../project/packages.ts'
+import { RAY_VERSION } from '../../versions.ts'
 import { declaredRay, declaredRayLines, wantsOtherRay, withRayVersion } from './declared-ray.ts'
-import { parseRequirements } from './requirements.ts'
+import { parseRequirements } from '../requirements.ts'
 
 const textsOf = (lines: readonly { text: string }[] = []): string[] => lines.map(({ text }) => text)
 
