@@ -1,12 +1,15 @@
 /**
- * The versions in the managed Python environment. The whole network has one version of Ray, because Ray refuses nodes
- * of another version. It also compares the minor version of Python, as Swarm configures it.
+ * The versions in the managed Python environment. All providers have one version of Ray, because Ray refuses nodes of
+ * another version. It also compares the minor version of Python, as Swarm configures it.
  */
 
 /**
  * The version of Ray that this version of Swarm uses. Adverts contain it, and all members of a job must have the same.
  */
 export const RAY_VERSION = '2.60.0'
+
+/** The oldest Ray that a job can bring. Older releases have no token authentication, which every cluster needs. */
+export const OLDEST_RAY = '2.52'
 
 /**
  * numpy is not part of `ray[default]`. Its version is fixed, because each member has to unpickle arrays of the others.

@@ -1,4 +1,5 @@
 /** The shell script in which uv resolves requirements. Its `$0` is the managed Python, and `$BUILD` has its input files. */
+import { OLDEST_RAY } from '../versions.ts'
 import { type Base, WITHOUT_RAY_ADVICE } from './base.ts'
 import { PYLOCK_TO_JSON } from './pylock.ts'
 import { reasonOf, UV } from './uv.ts'
@@ -91,7 +92,7 @@ export function rayConflict(output: string, base: Base): string | undefined {
   const pins = new Set(output.match(/[\w.[\]-]+==[\w.+!]*\w/g))
   if (!output.includes(LACKS_RAY))
     return pins.has(`ray[default]==${base.get('ray')}`)
-      ? `the packages conflict with Ray; ${advice} To use another release of Ray, add --ray VERSION`
+      ? `the packages conflict with Ray; ${advice} To use another release of Ray, ${OLDEST_RAY} or later, add --ray VERSION. With --ray none, the program can start an older one itself`
       : undefined
   const held = [...base].map(([name, version]) => `${name}==${version}`).filter((pin) => pins.has(pin))
   return held.length === 0 ? undefined : `${LACKS_RAY}, so Ray's ${held.join(', ')} cannot be replaced; ${advice}`

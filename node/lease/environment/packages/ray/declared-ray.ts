@@ -2,12 +2,11 @@
  * The Ray that a job asks for. It stands in comments of the requirements file, because providers up to 0.5.0 run only
  * their own Ray, and would fail on such a line.
  */
-import { RAY_VERSION } from '../../versions.ts'
+import { OLDEST_RAY, RAY_VERSION } from '../../versions.ts'
 import { parseRequirements, type Requirement } from '../requirements.ts'
 import { rangeIn, satisfies } from '../version-ranges.ts'
 
-/** Older releases have no token authentication, without which no cluster is started. */
-const SUPPORTED = '>=2.52'
+const SUPPORTED = `>=${OLDEST_RAY}`
 
 /** Begins a line of the project, which yields if it cannot be met. */
 const DECLARED = '# swarm: the project declares '
