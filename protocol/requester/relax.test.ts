@@ -184,3 +184,13 @@ test('the reason for wheels is the failed installation, not that its provider is
     t.like(script.event('job:attempt-failed'), { detail: 'no download' })
   }
 })
+
+test('a job keeps its own Ray while its only provider is silent', (t) => {
+  const spec = { ...wishing(), waitMs: 600_000 }
+  const script = new Script().offered([], { ...spec, needs: { ...spec.needs, features: ['other-ray'] } })
+  for (let second = 0; second < 120; second++) {
+    if (script.job().state === 'offered') script.candidates(['p1'])
+    script.pass(1000)
+  }
+  t.like(script.job(), { relaxed: undefined, spec: { needs: { features: ['other-ray'] } } })
+})

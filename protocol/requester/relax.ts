@@ -30,7 +30,8 @@ export function relax(turn: Turn, id: JobId, why: string, funnel?: Job['funnel']
   if (!keepsPackages(job, next)) return blamesPackages(job, next, funnel) && dropPackages(turn, id, why)
   turn.record({ type: 'requester/relaxed', job: id, attempt: job.attempt })
   // The comparison of the installed packages reports another Ray.
-  if (!needsOtherRay(job.spec.needs)) turn.emit(job, 'job:relaxed', { why, packages: true })
+  const losesRay = needsOtherRay(job.spec.needs) && !needsOtherRay(next.needs)
+  if (!losesRay) turn.emit(job, 'job:relaxed', { why, packages: true })
   return true
 }
 

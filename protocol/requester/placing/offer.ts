@@ -1,4 +1,5 @@
 /** Offers: a job's call for proposals, and the collection of bids. */
+import { needsOtherRay } from '../../fit/features.ts'
 import {
   BID_GRACE_MS,
   RESTART_SEARCH_MS,
@@ -250,11 +251,18 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
   if (job.attempt === 1 && silent > 0 && bids.length + silent >= fewestNodes(job))
     return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: SILENT_RETRY_MS, funnel })
   // Do not relax the requirements if a busy provider meets them.
-  if (busy.length === 0 && relax(turn, id, job.lastFailure?.detail ?? noProvider(turn, job, funnel).detail, funnel))
+  const mayRelax = busy.length === 0 && !awaitsOtherRay(turn, job, funnel)
+  if (mayRelax && relax(turn, id, job.lastFailure?.detail ?? noProvider(turn, job, funnel).detail, funnel))
     return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: 1, funnel })
   if (busy.length === 0 && maySplit(turn, job)) return offerSplit(turn, job, funnel)
   const usable = bids.filter(({ peer }) => !isRuledOut(job, peer))
   retryOrEnd(turn, job, busy.length === 0 || isSplit(job) ? withShortfall(job, usable, funnel) : funnel)
+}
+
+/** Whether the job keeps its own Ray for a silent provider, since no older one would take it without. */
+function awaitsOtherRay(turn: Turn, job: Job, { refused }: Funnel): boolean {
+  const isPatient = waitLeftMs(turn, job) > 0 && silentPeers(turn, job).length > 0
+  return isPatient && needsOtherRay(job.spec.needs) && refused[RefusalCode.feature] === undefined
 }
 
 /** A split offer can cost a queued job its place, so only a job whose survivors have its layers tries more than once. */
