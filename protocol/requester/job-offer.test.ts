@@ -26,8 +26,8 @@ function sealedBytes(offer: JobOffer): number {
 test('an offer loses only sketches and addresses, and only if it exceeds 1 KiB', (t) => {
   const image = { list: text(64), sizeBytes: 1e10, diskBytes: 1e10, host: text(40), arch: 'arm64', libc: '2.36' }
   const largest = (...without: Feature[]): Partial<Requirements> => {
-    // No job requires a paid grace period or an advance: providers only advertise them.
-    const absent: Feature[] = [...without, Feature.paidGrace, Feature.advance]
+    // No job requires these features: providers only advertise them.
+    const absent: Feature[] = [...without, Feature.paidGrace, Feature.advance, Feature.packing, Feature.streams]
     const features = Object.values(Feature).filter((feature) => !absent.includes(feature))
     return { image, features, egress: 'internet', dataBytes: 1e12 }
   }

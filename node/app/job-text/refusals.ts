@@ -1,4 +1,5 @@
 /** Explains why no provider took a job, and what the user can do. */
+import { OLDEST_RAY } from '../../lease/environment/versions.ts'
 import type { JobFunnel, JobView } from '../../jobs/job.ts'
 import { UDP_ADVICE } from '../../../protocol/fit/udp.ts'
 import { RefusalCode } from '../../../protocol/messages/messages.ts'
@@ -61,7 +62,7 @@ const EXPLANATIONS: Record<RefusalCode, (who: string, example: string) => string
       : 'runs without the full sandbox, and lacks isolation that the job requires; relax --isolation, or remove --egress none',
   [RefusalCode.egress]: () => 'does not allow internet access from jobs; remove --egress',
   [RefusalCode.versions]: () =>
-    'has a different Ray or Python version or, with --requirements, a different architecture; remove --ray, --python and the ray version in the requirements, or lower --nodes',
+    `has a different Ray or Python version or, with --requirements, a different architecture; ask for Ray ${OLDEST_RAY} or later, remove --python, or lower --nodes`,
   [RefusalCode.udp]: () =>
     `cannot connect to the other providers because UDP or WireGuard is missing, and not all of them have streams; update them, ${UDP_ADVICE}`,
   [RefusalCode.noRuntime]: () => 'cannot run jobs now; its owner can find out why with: swarm doctor',
