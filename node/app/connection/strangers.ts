@@ -3,6 +3,7 @@ import { TYPED } from '../../core/installation.ts'
 import { ANYONE } from '../../core/text/only.ts'
 import type { JobContents } from '../http/exposure.ts'
 import { answer, type ApiClient, NodeAnswerError } from '../http/client.ts'
+import { VERSION_HEADER } from '../http/version.ts'
 import type { Invocation } from '../command/command.ts'
 import { CliError, internalError } from '../command/errors.ts'
 import { ExitCode } from '../command/exit-codes.ts'
@@ -19,6 +20,7 @@ export interface Outgoing {
   job: {
     only?: string | undefined
     image?: string | undefined
+    strict?: boolean | undefined
     needs?: { forget?: boolean | undefined }
     data?: JobContents['data'] | undefined
   }
@@ -29,9 +31,10 @@ export interface Outgoing {
 
 /**
  * What strangers may receive, as a sentence. Undefined if nothing, or if the user has chosen.
- * @throws CliError if the node would ignore `only` or `forget`
+ * @throws CliError if the node would ignore `only`, `forget` or `strict`
  */
 export async function findExposure(client: ApiClient, outgoing: readonly Outgoing[]): Promise<string | undefined> {
+  if (outgoing.some(({ job }) => job.strict === true) && (await ignoresStrict(client))) throw tooOld('--strict')
   const jobs = outgoing.filter(({ job }) => job.only === undefined).map(contentsOf)
   const callerOnly = process.env['SWARM_ONLY'] || undefined
   try {
@@ -42,9 +45,20 @@ export async function findExposure(client: ApiClient, outgoing: readonly Outgoin
     // Nodes up to 0.3.0 drop the fields that they do not know.
     if (outgoing.every(({ job }) => (job.only ?? callerOnly ?? ANYONE) === ANYONE && job.needs?.forget !== true))
       return undefined
-    const problem = 'the running node is too old for --only and --forget, so nothing was sent'
-    throw internalError('ERR_OLD_NODE', problem, `restart it with this version: ${TYPED.swarm} update`, { cause })
+    throw tooOld('--only and --forget', cause)
   }
+}
+
+/** Nodes up to 0.5.0 drop the field. */
+async function ignoresStrict(client: ApiClient): Promise<boolean> {
+  const status = await client.status.$get()
+  await status.arrayBuffer()
+  return /^(0\.[0-5]\.|$)/.test(status.headers.get(VERSION_HEADER) ?? '')
+}
+
+function tooOld(flags: string, cause?: Error): CliError {
+  const problem = `the running node is too old for ${flags}, so nothing was sent`
+  return internalError('ERR_OLD_NODE', problem, `restart it with this version: ${TYPED.swarm} update`, { cause })
 }
 
 function contentsOf({ job, variables, map }: Outgoing): JobContents {

@@ -1,4 +1,4 @@
-/** This machine's `only` setting and dataset rules, of which the host's node knows nothing. */
+/** This machine's `only` and `strict` settings and dataset rules, of which the host's node knows nothing. */
 import { isWithin, stricterOf } from '../../core/text/only.ts'
 import { isNodeFolder } from '../../files/archive/node-folder.ts'
 import type { Invocation } from '../command/command.ts'
@@ -17,6 +17,10 @@ export class LocalRules {
   constructor(place: NodePlace, invocation: Invocation<object>) {
     this.#place = place
     this.#invocation = invocation
+  }
+
+  get strict(): boolean {
+    return this.#place.config.strict
   }
 
   /** Empty if the user has not chosen. */

@@ -136,6 +136,7 @@ export class HostProxy {
       const only = onlyToSend(own, (await link.call<{ only: string }>('GET', '/v1/privacy')).only, link.host)
       if (only !== undefined) job.only = only
     }
+    if (rules.strict) for (const job of jobs) job.strict ??= true
     const upload = new Upload(link.root, signal)
     await upload.add(body)
     await rules.checkDatasets(jobs, [...upload.files])

@@ -30,6 +30,7 @@ import type { Entry, Snapshots } from './wire.ts'
 export interface Job {
   command: string[]
   only?: string
+  strict?: boolean
   image?: string
   requirements?: string
   packages?: { text: string }

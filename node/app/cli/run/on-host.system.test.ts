@@ -44,7 +44,7 @@ function laptopAndHost(t: ExecutionContext) {
     'bin/ssh': `#!/bin/sh\necho $$ >${dir}/ssh.pid\nexec /usr/bin/ssh -F ${dir}/ssh_config "$@"\n`,
     'host-bin/swarm': `#!/bin/sh\nexec unshare --mount sh -c 'mount -t tmpfs none ${workDir} && exec "$@"' sh env ${variables.join(' ')} ${process.execPath} -- ${MAIN} "$@"\n`
   })
-  const env = {
+  const env: Record<string, string> = {
     ...own,
     ...OFFLINE,
     XDG_STATE_HOME: `${dir}/state`,
@@ -66,7 +66,7 @@ function laptopAndHost(t: ExecutionContext) {
     execFileSync(`${dir}/host-bin/swarm`, ['start', '--detach'], { stdio: 'pipe' })
   }
   const read = (pattern: string): string[] => globSync(join(workDir, pattern)).map((file) => readFileSync(file, 'utf8'))
-  return { dir, workDir, begin, run, startHost, read }
+  return { dir, workDir, env, begin, run, startHost, read }
 }
 
 withSshd(
@@ -132,7 +132,7 @@ withSshd(
 )
 
 withSshd("a job gets the laptop's local environment, with its editable installs [needs root, sshd]", async (t) => {
-  const { dir, workDir, run, startHost, read } = laptopAndHost(t)
+  const { dir, workDir, env, run, startHost, read } = laptopAndHost(t)
   startHost()
   write(dir, {
     'kit/kit.py': 'import humanize\nsize = humanize.__version__',
@@ -147,6 +147,9 @@ withSshd("a job gets the laptop's local environment, with its editable installs 
   t.regex(stderr, /→ if the program runs in \.venv, add `--requirements local`/)
   await run(0, 'run', ...SMALL, '--strict', '--requirements', 'local', '--', 'python', 'main.py')
   t.deepEqual(read('swarm-results/*/lab/seen'), ['4.9.0'])
+  write(workDir, { 'requirements.txt': 'humanize>=4.10' })
+  env['SWARM_STRICT'] = 'true'
+  t.regex((await run(122, 'run', ...SMALL, '--requirements', 'local', '--', 'true')).stderr, /humanize 4\.9\.0 instead/)
 })
 
 withSshd('a pipeline, a study and a map are collected later [needs root, sshd]', async (t) => {
