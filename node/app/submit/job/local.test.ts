@@ -6,7 +6,7 @@ import { asCaller, requestEnv } from '../../../core/caller-env.ts'
 import type { FieldFlags } from '../../../jobs/fields/parts.ts'
 import { requirements } from '../../../jobs/fields/kinds.ts'
 import { wishIn, withWish } from '../../../lease/environment/packages/wish-format.ts'
-import { linesIn, projectFolder } from '../../../lease/environment/project/_project.ts'
+import { linesIn, projectFolder, writeFiles } from '../../../lease/environment/project/_project.ts'
 import {
   type Installed,
   indexFiles,
@@ -67,6 +67,8 @@ test('a project that declares nothing gets what its program imports, by the meta
   const declaring = await describe({ with: ['imaging', 'tables'] })
   t.deepEqual([declaring.pins, declaring.terms?.preferred?.['imaging']], [['imaging', 'tables'], '1.0'])
   t.deepEqual((await describe({ with: ['lint'] })).pins, [...pins, 'lint'].sort())
+  const lacking = desk(t, SCIENCE, { 'p/main.py': 'import tqdm, codec' })
+  t.deepEqual((await lacking.describe({ with: ['tqdm'] })).pins, ['codec==1.5', 'tqdm'])
   for (const off of [{ ignoreLocal: true }, { requirements: 'none' }])
     t.like(await describe(off), { pins: [], said: '', job: { packages: { python: undefined } } })
   t.is((await describe({}, {}, ['nvidia-smi'])).job.packages, undefined)
@@ -75,6 +77,8 @@ test('a project that declares nothing gets what its program imports, by the meta
 test('an environment in which the program cannot run has no say, and one in which it can gives its Python', async (t) => {
   for (const program of ['import numpy', 'import imp'])
     t.like(await desk(t, SCIENCE, { 'p/main.py': program }).describe(), { job: { packages: undefined }, said: '' })
+  const guarded = { 'p/main.py': 'import six\ntry: import cupy\nexcept ImportError: pass' }
+  t.deepEqual((await desk(t, [{ name: 'six', version: '1.15.0' }], guarded).describe()).pins, ['six==1.15.0'])
   const { job, said } = await desk(t, SCIENCE, { 'p/main.py': 'import os' }).describe()
   t.like(job, { packages: { python: '3.12' } })
   t.regex(said, /^using Python 3\.12, as in \.venv/)
@@ -232,10 +236,36 @@ test('a project with ranges also gets the local packages that its program import
   t.deepEqual(pins, ['arrow==3.0', 'imaging>=0.5', 'numpy==1.26.4', 'tables==2.0'])
   t.regex(said, /^adding what the program imports and the project lacks: numpy and tables$/m)
   const outdated = await desk(t, installed, { ...files, 'p/requirements.txt': 'imaging>=2' }).describe()
-  t.deepEqual(outdated.pins, ['imaging>=2'])
+  t.like(outdated, { pins: ['imaging>=2'], job: { packages: { python: undefined } } })
+  t.regex(outdated.said, /does not have the imaging that the project declares/)
+  const raised = await desk(t, installed, files).describe({ with: ['numpy==2.1'] })
+  t.deepEqual(raised.pins, ['arrow==3.0', 'imaging>=0.5', 'numpy==2.1', 'tables==2.0'])
   const lacking = await desk(t, installed, files, []).describe()
   t.deepEqual(lacking.pins, ['imaging>=0.5'])
   t.regex(lacking.said, /^left out the undeclared packages of \.venv: the program needs numpy/m)
+})
+
+test('nothing is added that a declared package may bring in another version or build', async (t) => {
+  const main = { 'p/main.py': 'import PIL, tables' }
+  const setup = { ...main, 'p/setup.py': 'from setuptools import setup\nsetup(name=NAME, install_requires=NEEDS)' }
+  for (const files of [setup, { ...main, 'p/requirements.txt': 'imaging-nightly' }])
+    t.notRegex((await desk(t, SCIENCE, files).describe()).pins.join(), /==/)
+  const { root, describe } = desk(t, SCIENCE, setup)
+  const project = { name: 'study', version: '1', needs: ['tables'], directUrl: { url: `file://${root}/p` } }
+  writeFiles(root, venvFiles('p/.venv', [project]))
+  t.deepEqual((await describe()).pins, ['codec==1.5', 'imaging==1.0'])
+})
+
+test('local code is not sent unasked, and the plan says so', async (t) => {
+  const kit = { name: 'kit', version: '1.0' }
+  const files = { 'p/main.py': 'import kit', [`dist/${wheelOf(kit)}`]: '' }
+  const linked = desk(t, [kit], files)
+  const { job, said } = await linked.describe({}, { PIP_FIND_LINKS: join(linked.root, 'dist') })
+  t.is(job.packages, undefined)
+  t.regex(said, /the program needs kit, and it comes from a directory of this machine/)
+  const editable = { ...kit, directUrl: { url: 'file:///code/kit' } }
+  const declared = await desk(t, [editable], { ...files, 'p/requirements.txt': 'kit' }).describe()
+  t.regex(declared.said, /^left out your own kit: .*--requirements local/m)
 })
 
 test("the active environment comes before the project's, except for conda's base and that of the node", async (t) => {

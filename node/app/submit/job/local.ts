@@ -48,7 +48,8 @@ async function find(dir: string, env: NodeJS.ProcessEnv): Promise<LocalEnvironme
  * @param allowed the project's versions, in order of preference. Empty if it allows any
  */
 export function withLocalPython(allowed: string[], { local, packages }: FoundProject, command: string[]): string[] {
-  if (local === undefined || local.takes === 'nothing' || !LOCKED_PYTHONS.includes(local.python)) return allowed
+  if (local === undefined || local.takes === 'nothing' || local.differs === true) return allowed
+  if (!LOCKED_PYTHONS.includes(local.python)) return allowed
   // Installing a Python takes time, which `nvidia-smi` should not wait for.
   const runsPython = packages !== undefined || command.some((word) => /\.py\b/.test(word))
   const isAllowed = allowed.length === 0 || allowed.includes(local.python)
@@ -59,7 +60,7 @@ export function withLocalPython(allowed: string[], { local, packages }: FoundPro
 /** `line` stands alone, and `note` follows the words "left out". It is empty if nothing is left out. */
 export function localLines({ local, packages, python }: FoundProject): Array<{ line: string; note: string }> {
   if (local === undefined) return []
-  const { takes, why, otherPlatform = [], unavailable = [], fromSources = [], undeclared = [] } = local
+  const { takes, why, otherPlatform = [], unavailable = [], fromSources = [], undeclared = [], replaced = [] } = local
   const label = plain(local.label)
   const lines: Array<{ line: string; note: string }> = []
   const say = (line: string, note = ''): void => void lines.push({ line, note })
@@ -72,6 +73,8 @@ export function localLines({ local, packages, python }: FoundProject): Array<{ l
   if (undeclared.length > 0) say(`adding what the program imports and the project lacks: ${names(undeclared)}`)
   if (fromSources.length > 0) say(`not from an index: ${names(fromSources)}`)
   if (why !== undefined) leaveOut(`the ${takes === 'versions' ? 'undeclared ' : ''}packages of ${label}`, plain(why))
+  if (replaced.length > 0)
+    leaveOut(`your own ${names(replaced)}`, 'the project names no source; --requirements local sends yours')
   if (otherPlatform.length > 0) leaveOut(names(otherPlatform), 'not for Linux')
   if (unavailable.length > 0) leaveOut(names(unavailable), 'only --requirements local installs more than wheels')
   if ((packages ?? why) !== undefined && !LOCKED_PYTHONS.includes(local.python)) {

@@ -9,11 +9,15 @@ import type { FoundProject } from './packages.ts'
 export function projectFolder(t: ExecutionContext, files: Record<string, string | Buffer>): string {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-project-'))
   t.teardown(() => rmSync(dir, { recursive: true, force: true }))
+  writeFiles(dir, files)
+  return dir
+}
+
+export function writeFiles(dir: string, files: Record<string, string | Buffer>): void {
   for (const [name, content] of Object.entries(files)) {
     mkdirSync(dirname(join(dir, name)), { recursive: true })
     writeFileSync(join(dir, name), content)
   }
-  return dir
 }
 
 /** The requirements that providers get, without comments and without the constraints that keep packages out. */

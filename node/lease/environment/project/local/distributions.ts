@@ -63,6 +63,11 @@ export function readDistributions({ sites }: LocalEnvironment): Distributions {
   return new Map([...found].filter(([name]) => !OF_JOBS.includes(name)).sort(([a], [b]) => (a < b ? -1 : 1)))
 }
 
+/** Whether it was installed from the project in this directory. */
+export function isProject({ origin }: Distribution, dir: string): boolean {
+  return origin?.path !== undefined && resolve(origin.path, origin.subdirectory ?? '') === resolve(dir)
+}
+
 function readEntry(path: string): Distribution | undefined {
   if (path.endsWith('.dist-info')) return readInfo(path, peekText(join(path, 'METADATA')))
   if (path.endsWith('.egg-info')) return readInfo(path, peekText(join(path, 'PKG-INFO')) || peekText(path))

@@ -1,5 +1,4 @@
 /** Turns the distributions of a local environment into the packages of a job. */
-import { resolve } from 'node:path'
 import { refusal } from '../../errors.ts'
 import { type Declared, FROM_GIT, FROM_URL, type IndexUse, itself, local, type ProjectFile } from '../declared.ts'
 import { CUDA_LIBRARY } from '../fetch/download-size.ts'
@@ -13,7 +12,7 @@ import {
   TORCH,
   withDependencies
 } from './dependencies.ts'
-import type { Distribution, Distributions } from './distributions.ts'
+import { type Distribution, type Distributions, isProject } from './distributions.ts'
 import type { LocalEnvironment } from './environment.ts'
 import { otherPlatformOnly } from './platforms.ts'
 import { findReleases, type Releases } from './releases.ts'
@@ -103,10 +102,6 @@ function isProvidersBuild({ name, origin }: Distribution): boolean {
   return TORCH.test(name) || (name === 'ray' && origin === undefined)
 }
 
-function isProject({ origin }: Distribution, dir: string): boolean {
-  return origin?.path !== undefined && resolve(origin.path, origin.subdirectory ?? '') === resolve(dir)
-}
-
 function fromSource(distribution: Distribution, dir: string): Declared {
   const { name, origin = {} } = distribution
   if (isProject(distribution, dir)) return itself(name)
@@ -148,6 +143,8 @@ class IndexedPackages {
     if (isProvidersBuild(distribution)) return undefined
     const release = this.releases.get(distribution.name) ?? 'it was not installed from a package index'
     if (typeof release === 'string') return release
+    const { url = '', role } = this.#indexes[release.index] ?? {}
+    if (role === 'links' && !/^https?:/.test(url)) return 'it comes from a directory of this machine'
     return release.wheels.length > 0 ? undefined : `its version ${distribution.version} has no wheel for providers`
   }
 

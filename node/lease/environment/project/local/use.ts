@@ -3,9 +3,9 @@ import { LayerError } from '../../errors.ts'
 import { rangeIn, satisfies } from '../../packages/version-ranges.ts'
 import { extrasAndMarker, nameIn, type ProjectFile } from '../declared.ts'
 import type { ProgramNeeds } from '../program/imports.ts'
-import { BASE_MODULES, provides } from '../program/python-modules.ts'
-import { providing, publicVersion, withDependencies } from './dependencies.ts'
-import { type Distributions, readDistributions } from './distributions.ts'
+import { KNOWN_MODULES, provides } from '../program/python-modules.ts'
+import { dependenciesOnLinux, providing, publicVersion, withDependencies } from './dependencies.ts'
+import { type Distributions, isProject, readDistributions } from './distributions.ts'
 import type { LocalEnvironment } from './environment.ts'
 import type { LocalPackages, LocalRequest } from './packages.ts'
 
@@ -15,6 +15,10 @@ export interface LocalUse extends Partial<Omit<LocalPackages, 'file'>>, Pick<Loc
   undeclared?: string[]
   /** Why it takes no packages for the program's imports. */
   why?: string
+  /** Local editable, git and URL installs of packages that the project takes from an index. */
+  replaced?: string[]
+  /** Set if the job asks for other versions than the local ones. They may have no wheels for the local Python. */
+  differs?: true
 }
 
 /** `local` is absent if the environment has no part in the file. */
@@ -29,9 +33,10 @@ type Request = Omit<LocalRequest, 'all'>
 export async function localPackages(request: Request, takes: 'all' | 'imports'): Promise<LocalChoice> {
   const { environment, needs } = request
   const all = readDistributions(environment)
-  // An environment that cannot run the program, and adds nothing to what providers have, is for other work.
-  const beyondBase = [...needs.imports, ...needs.commands].filter((use) => !BASE_MODULES.has(use))
-  if (takes === 'imports' && lacking(all, needs).length > 0 && providing(all, beyondBase).length === 0)
+  // An environment is for other work if it lacks what providers have, and adds nothing to that.
+  const lacksBase = lacking(all, needs).some((module) => KNOWN_MODULES.has(module))
+  const beyondBase = [...needs.imports, ...needs.commands].filter((use) => !KNOWN_MODULES.has(use))
+  if (takes === 'imports' && lacksBase && providing(all, beyondBase).length === 0)
     return { file: { packages: [], options: [] } }
   const { wholeEnvironment, importedPackages } = await import('./packages.ts')
   const { file, ...names } = await (takes === 'all' ? wholeEnvironment : importedPackages)({ ...request, all })
@@ -51,49 +56,69 @@ export async function withLocalVersions(
   if (file.isLocked === true || file.isComplete === true) return { file }
   const { environment, needs } = request
   const all = readDistributions(environment)
-  const declared = [...file.packages, ...added.map((line) => ({ name: nameIn(line), line }))]
-  if (lacking(all, needs).some((module) => isDeclared(declared, module))) return { file }
+  const own = linesOf(file, all, request.dir)
+  const asked = added.map((line) => ({ name: nameIn(line), line }))
+  const declared = [...own, ...asked]
+  if (lacking(all, needs).some((module) => isDeclared(own, module))) return { file }
   const preferred = preferredVersions(all, [...declared, ...providing(all, needs.outside)])
-  if (Object.keys(preferred).length === 0) return { file }
-  const local: LocalUse = { takes: 'versions', label: environment.label, python: environment.python }
+  const roots = declared.map(({ name, line }) => ({ name, extras: extrasAndMarker(line).extras ?? [] }))
+  const brought = withDependencies(all, roots)
+  const hasSource = (name: string): boolean => declared.some((each) => each.name === name && /^$|[@/]/.test(each.line))
+  const replaced = brought.flatMap(({ name, origin }) => (origin === undefined || hasSource(name) ? [] : name))
+  if (Object.keys(preferred).length + replaced.length === 0) return { file }
+  const limits = file.options.flatMap((line) => (line.startsWith('-c ') ? line.slice(3) : []))
+  const limited = [...own, ...limits.map((line) => ({ name: nameIn(line), line }))]
+  const { label, python } = environment
+  const differs = [...limited, ...asked].some((each) => excludes(each, all))
+  const local: LocalUse = { takes: 'versions', label, python, replaced, ...(differs && { differs }) }
+  const choice = { file: { ...file, preferred }, local }
+
+  const rest = new Map([...all].filter(([, each]) => !brought.includes(each)))
+  const isMet = (use: string): boolean => isDeclared(declared, use) || brought.some((each) => each.provides.has(use))
+  const uses = new Set([...needs.firmImports, ...needs.commands].filter((use) => !isMet(use)))
+  if (providing(rest, uses).length === 0) return choice
+  // What another version or a missing package brings along is not known here, and could conflict with an addition.
+  const unknown = own.find(({ name }) => !all.has(name)) ?? limited.find((each) => excludes(each, all))
+  if (unknown !== undefined)
+    return { ...choice, local: { ...local, why: `it does not have the ${unknown.name} that the project declares` } }
+  const imports = { ...needs, firmImports: uses, outside: uses, commands: new Set<string>() }
+  return await withUndeclared(choice, { ...request, all: rest, needs: imports })
+}
+
+/** Adds the packages of a request's imports. */
+async function withUndeclared({ file, local }: Required<LocalChoice>, request: LocalRequest): Promise<LocalChoice> {
+  const { importedPackages } = await import('./packages.ts')
   try {
-    const more = await undeclaredPackages({ ...request, all }, declared)
-    if (more === undefined) return { file: { ...file, preferred }, local }
-    const { file: extra, ...names } = more
-    const packages = [...file.packages, ...extra.packages.map(({ isRequested: _, ...each }) => each)]
+    const { file: more, ...names } = await importedPackages(request)
+    const packages = [...file.packages, ...more.packages.map(({ isRequested: _, ...each }) => each)]
     // These indexes serve only the packages that were found in them.
-    const explicit = (extra.indexUses ?? []).flatMap((each) =>
-      each.role === 'links' ? [] : { ...each, role: 'explicit' as const }
-    )
+    const explicit = (more.indexUses ?? []).map((each) => ({ ...each, role: 'explicit' as const }))
     const indexUses = [...(file.indexUses ?? []), ...explicit]
-    const undeclared = extra.packages.flatMap(({ name, isRequested }) => (isRequested === true ? name : []))
-    return { file: { ...file, packages, indexUses, preferred }, local: { ...local, ...names, undeclared } }
+    const undeclared = more.packages.flatMap(({ name, isRequested }) => (isRequested === true ? name : []))
+    return { file: { ...file, packages, indexUses }, local: { ...local, ...names, undeclared } }
   } catch (error) {
     if (!(error instanceof LayerError)) throw error
-    return { file: { ...file, preferred }, local: { ...local, why: error.message } }
+    return { file, local: { ...local, why: error.message } }
   }
 }
 
 type Line = { name: string; line: string }
 
-/** Undefined if the declared packages bring all imports, or the environment has versions that they exclude. */
-async function undeclaredPackages(
-  request: LocalRequest,
-  declared: readonly Line[]
-): Promise<LocalPackages | undefined> {
-  const { all, needs } = request
-  const isExcluded = ({ name, line }: Line): boolean => {
-    const installed = all.get(name)
-    return installed !== undefined && !line.includes(';') && !satisfies(installed.version, rangeIn(line))
-  }
-  const roots = declared.map(({ name, line }) => ({ name, extras: extrasAndMarker(line).extras ?? [] }))
-  const brought = new Set([...declared, ...withDependencies(all, roots)].map(({ name }) => name))
-  const rest = new Map([...all].filter(([name]) => !brought.has(name)))
-  const uses = new Set([...needs.firmImports, ...needs.commands].filter((use) => !isDeclared(declared, use)))
-  if (providing(rest, uses).length === 0 || declared.some(isExcluded)) return undefined
-  const { importedPackages } = await import('./packages.ts')
-  const imports = { ...needs, firmImports: uses, outside: uses, commands: new Set<string>() }
-  return await importedPackages({ ...request, all: rest, needs: imports })
+/** What a file installs. If only the project's build can tell, its local installation has the answer. */
+function linesOf({ packages }: ProjectFile, all: Distributions, dir: string): Line[] {
+  const installed = [...all.values()].find((each) => isProject(each, dir))
+  return packages.flatMap(({ name, line, folder, origin, isMention }): Line[] => {
+    if (isMention === true || (folder === '.' && origin === undefined)) return []
+    if (folder !== '.' || installed === undefined) return [{ name, line }]
+    const dependencies = dependenciesOnLinux(installed, origin?.extras)
+    return dependencies.map((each) => ({ name: each.name, line: `${each.name}[${each.extras.join()}]${each.range}` }))
+  })
+}
+
+/** A line with a marker may be for another machine. */
+function excludes({ name, line }: Line, all: Distributions): boolean {
+  const installed = all.get(name)
+  return installed !== undefined && !line.includes(';') && !satisfies(installed.version, rangeIn(line))
 }
 
 /** Providers learn nothing of packages that the project cannot reach. */
