@@ -12,7 +12,7 @@ const LOSSES = local('faults', 'elastic', 'leaving', 'churn')
 const NAT = local('homes', 'homes-jobs', 'direct', 'phone-call', 'weather', 'homes-lab')
 const PACKAGES = [
   ...local('environment', 'packages', 'project', 'python', 'conda', 'source-builds'),
-  ...['packages', 'installers', 'added', 'setup-script'].map(differential)
+  ...['packages', 'installers', 'added', 'setup-script', 'local-environment'].map(differential)
 ]
 const ENGINES = [
   ...local('model-kinds', 'spread-model', 'spread-model-split', 'vllm'),

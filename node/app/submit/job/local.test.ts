@@ -5,6 +5,7 @@ import test, { type ExecutionContext } from 'ava'
 import { asCaller, requestEnv } from '../../../core/caller-env.ts'
 import type { FieldFlags } from '../../../jobs/fields/parts.ts'
 import { requirements } from '../../../jobs/fields/kinds.ts'
+import { declaredRay, withRayVersion } from '../../../lease/environment/packages/ray/declared-ray.ts'
 import { wishIn, withWish } from '../../../lease/environment/packages/wish-format.ts'
 import { linesIn, projectFolder, writeFiles } from '../../../lease/environment/project/_project.ts'
 import {
@@ -254,6 +255,27 @@ test('nothing is added that a declared package may bring in another version or b
   const project = { name: 'study', version: '1', needs: ['tables'], directUrl: { url: `file://${root}/p` } }
   writeFiles(root, venvFiles('p/.venv', [project]))
   t.deepEqual((await describe()).pins, ['codec==1.5', 'imaging==1.0'])
+})
+
+test('an environment with a very old Python gives no versions', async (t) => {
+  const { root, describe } = desk(t, [], { ...venvFiles('old', SCIENCE, '3.6'), 'p/main.py': 'import PIL' })
+  for (const flags of [{}, { with: ['imaging'] }]) {
+    const { pins, terms, said } = await describe(flags, { VIRTUAL_ENV: join(root, 'old') })
+    t.deepEqual([pins, terms?.preferred], [flags.with ?? [], undefined])
+    t.regex(said, /^left out Python 3\.6 of the environment old: .*--image/m)
+  }
+})
+
+test('--ray replaces the local Ray, and one without token authentication gets advice', async (t) => {
+  const withRay = async (version: string) =>
+    await desk(t, [{ name: 'ray', version }], { 'p/main.py': 'import ray' }).describe()
+  const text = withRayVersion((await withRay('2.54.0')).job.packages?.text ?? '', '2.56.1')
+  const { required = [], optional = [] } = declaredRay(text, false) ?? {}
+  t.deepEqual(
+    [...required, ...optional].map((line) => line.text),
+    ['ray==2.56.1']
+  )
+  t.regex((await withRay('2.9.3')).said, /has Ray 2\.9\.3, .*--ray none/)
 })
 
 test('local code is not sent unasked, and the plan says so', async (t) => {

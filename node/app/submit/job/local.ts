@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import type { LocalEnvironment } from '../../../lease/environment/project/local/environment.ts'
 import type { FoundProject } from '../../../lease/environment/project/packages.ts'
 import { LOCKED_PYTHONS } from '../../../lease/environment/python-lock.ts'
+import { OLDEST_RAY } from '../../../lease/environment/versions.ts'
 import { UsageError } from '../../command/errors.ts'
 import { plain } from '../../format/text.ts'
 import { listed } from '../../format/units.ts'
@@ -75,6 +76,10 @@ export function localLines({ local, packages, python }: FoundProject): Array<{ l
   if (why !== undefined) leaveOut(`the ${takes === 'versions' ? 'undeclared ' : ''}packages of ${label}`, plain(why))
   if (replaced.length > 0)
     leaveOut(`your own ${names(replaced)}`, 'the project names no source; --requirements local sends yours')
+  if (local.oldRay !== undefined)
+    say(
+      `${label} has Ray ${plain(local.oldRay)}, and a job's cluster needs ${OLDEST_RAY} or later; with --requirements local --ray none, the program starts its own`
+    )
   if (otherPlatform.length > 0) leaveOut(names(otherPlatform), 'not for Linux')
   if (unavailable.length > 0) leaveOut(names(unavailable), 'only --requirements local installs more than wheels')
   if ((packages ?? why) !== undefined && !LOCKED_PYTHONS.includes(local.python)) {

@@ -5,7 +5,7 @@ import { nameIn } from '../project/declared.ts'
 import { projectPython } from '../project/python-version.ts'
 import { providing } from '../project/local/dependencies.ts'
 import { readDistributions } from '../project/local/distributions.ts'
-import { findEnvironment } from '../project/local/environment.ts'
+import { findEnvironment, isTooOld } from '../project/local/environment.ts'
 
 /**
  * The label of the local environment, if it has packages, all of these modules, and no version that the project excludes.
@@ -17,8 +17,7 @@ export async function fittingEnvironment(
   env: NodeJS.ProcessEnv
 ): Promise<string | undefined> {
   const environment = findEnvironment(dir, env)
-  // Packages from the time of older Pythons have no wheels for those of providers.
-  if (environment === undefined || !satisfies(environment.python, '>=3.10')) return undefined
+  if (environment === undefined || isTooOld(environment)) return undefined
   const all = readDistributions(environment)
   const isEmpty = [...all.keys()].every((name) => /^(setuptools|wheel)$/.test(name))
   if (isEmpty || modules.some((module) => providing(all, [module]).length === 0)) return undefined

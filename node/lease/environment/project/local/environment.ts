@@ -2,6 +2,7 @@
 import { existsSync, readdirSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join } from 'node:path'
 import { peekText } from '../../../../core/disk/text-file.ts'
+import { satisfies } from '../../packages/version-ranges.ts'
 import { projectFolders } from '../python-version.ts'
 
 export interface LocalEnvironment {
@@ -28,6 +29,11 @@ export function findEnvironment(dir: string, env: NodeJS.ProcessEnv): LocalEnvir
     return { prefix, label: own.includes(prefix) ? '.venv' : `the environment ${basename(prefix)}`, python, sites }
   }
   return undefined
+}
+
+/** Packages from the time of an older Python mostly have no wheels for those of providers, or fail on them. */
+export function isTooOld({ python }: LocalEnvironment): boolean {
+  return satisfies(python, '<3.10')
 }
 
 /** Undefined if the directory is no environment. */

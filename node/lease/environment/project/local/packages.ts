@@ -150,7 +150,8 @@ class IndexedPackages {
 
   file(taken: readonly Distribution[]): ProjectFile {
     const { all, needs } = this.#request
-    const used = providing(all, [...needs.firmImports, ...needs.commands])
+    // Ray yields to `--ray`, and to the provider's if no cluster can run on it.
+    const used = providing(all, [...needs.firmImports, ...needs.commands]).filter(({ name }) => name !== 'ray')
     const packages = taken.map(
       (each): Declared => ({
         ...this.#declared(each),

@@ -1,12 +1,13 @@
 /** Decides how much of the local environment a job gets. */
 import { LayerError } from '../../errors.ts'
+import { isSupportedRay } from '../../packages/ray/declared-ray.ts'
 import { rangeIn, satisfies } from '../../packages/version-ranges.ts'
 import { extrasAndMarker, nameIn, type ProjectFile } from '../declared.ts'
 import type { ProgramNeeds } from '../program/imports.ts'
 import { KNOWN_MODULES, provides } from '../program/python-modules.ts'
 import { dependenciesOnLinux, providing, publicVersion, withDependencies } from './dependencies.ts'
 import { type Distributions, isProject, readDistributions } from './distributions.ts'
-import type { LocalEnvironment } from './environment.ts'
+import { isTooOld, type LocalEnvironment } from './environment.ts'
 import type { LocalPackages, LocalRequest } from './packages.ts'
 
 export interface LocalUse extends Partial<Omit<LocalPackages, 'file'>>, Pick<LocalEnvironment, 'label' | 'python'> {
@@ -19,6 +20,7 @@ export interface LocalUse extends Partial<Omit<LocalPackages, 'file'>>, Pick<Loc
   replaced?: string[]
   /** Set if the job asks for other versions than the local ones. They may have no wheels for the local Python. */
   differs?: true
+  oldRay?: string
 }
 
 /** `local` is absent if the environment has no part in the file. */
@@ -32,15 +34,19 @@ type Request = Omit<LocalRequest, 'all'>
 /** The packages of a job that declares none. @throws LayerError requirements */
 export async function localPackages(request: Request, takes: 'all' | 'imports'): Promise<LocalChoice> {
   const { environment, needs } = request
+  const none: ProjectFile = { packages: [], options: [] }
+  if (takes === 'imports' && isTooOld(environment)) return withoutOld(none, request)
   const all = readDistributions(environment)
   // An environment is for other work if it lacks what providers have, and adds nothing to that.
   const lacksBase = lacking(all, needs).some((module) => KNOWN_MODULES.has(module))
   const beyondBase = [...needs.imports, ...needs.commands].filter((use) => !KNOWN_MODULES.has(use))
-  if (takes === 'imports' && lacksBase && providing(all, beyondBase).length === 0)
-    return { file: { packages: [], options: [] } }
+  if (takes === 'imports' && lacksBase && providing(all, beyondBase).length === 0) return { file: none }
   const { wholeEnvironment, importedPackages } = await import('./packages.ts')
   const { file, ...names } = await (takes === 'all' ? wholeEnvironment : importedPackages)({ ...request, all })
-  return { file, local: { takes, label: environment.label, python: environment.python, ...names } }
+  return {
+    file,
+    local: { takes, label: environment.label, python: environment.python, ...names, ...oldRay(all, needs) }
+  }
 }
 
 /**
@@ -55,6 +61,7 @@ export async function withLocalVersions(
 ): Promise<LocalChoice> {
   if (file.isLocked === true || file.isComplete === true) return { file }
   const { environment, needs } = request
+  if (isTooOld(environment)) return withoutOld(file, request)
   const all = readDistributions(environment)
   const own = linesOf(file, all, request.dir)
   const asked = added.map((line) => ({ name: nameIn(line), line }))
@@ -70,7 +77,14 @@ export async function withLocalVersions(
   const limited = [...own, ...limits.map((line) => ({ name: nameIn(line), line }))]
   const { label, python } = environment
   const differs = [...limited, ...asked].some((each) => excludes(each, all))
-  const local: LocalUse = { takes: 'versions', label, python, replaced, ...(differs && { differs }) }
+  const local: LocalUse = {
+    takes: 'versions',
+    label,
+    python,
+    replaced,
+    ...oldRay(all, needs),
+    ...(differs && { differs })
+  }
   const choice = { file: { ...file, preferred }, local }
 
   const rest = new Map([...all].filter(([, each]) => !brought.includes(each)))
@@ -83,6 +97,17 @@ export async function withLocalVersions(
     return { ...choice, local: { ...local, why: `it does not have the ${unknown.name} that the project declares` } }
   const imports = { ...needs, firmImports: uses, outside: uses, commands: new Set<string>() }
   return await withUndeclared(choice, { ...request, all: rest, needs: imports })
+}
+
+function withoutOld(file: ProjectFile, { environment: { label, python }, needs }: Request): LocalChoice {
+  const why = 'its Python is too old'
+  return needs.imports.size === 0 ? { file } : { file, local: { takes: 'nothing', label, python, why } }
+}
+
+/** The version of the local Ray, if the program needs it and Swarm starts no cluster with it. */
+function oldRay(all: Distributions, { firmImports }: ProgramNeeds): Pick<LocalUse, 'oldRay'> {
+  const version = all.get('ray')?.version
+  return version !== undefined && firmImports.has('ray') && !isSupportedRay(version) ? { oldRay: version } : {}
 }
 
 /** Adds the packages of a request's imports. */
