@@ -223,7 +223,7 @@ test('a virtual environment of Python is left out and reported, since it only wo
     (await inspectArchive(file)).entries.map((entry) => entry.path),
     ['a', 'a/b.py', 'c']
   )
-  t.regex(leftOut.join(), /^a\/\.venv: a virtual environment .* requirements\.txt$/)
+  t.regex(leftOut.join(), /^a\/\.venv: a virtual environment only works on this machine$/)
 })
 
 test('a folder that is too large is refused with advice, and leaves no file', async (t) => {

@@ -118,9 +118,7 @@ export async function selectEntries(
         if (!isUnsafe(error) || !(await isVirtualEnvironment(join(dir, name)))) throw error
         // It has links to the Python of this machine.
         selection.entries.length = before
-        selection.leftOut.push(
-          `${shownName(name)}: a virtual environment only works on this machine; list its packages in requirements.txt`
-        )
+        selection.leftOut.push(`${shownName(name)}: a virtual environment only works on this machine`)
       }
     }
   }

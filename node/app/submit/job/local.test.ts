@@ -235,6 +235,7 @@ test('a project with ranges also gets the local packages that its program import
   const installed = [...SCIENCE, { name: 'numpy', version: '1.26.4' }]
   const { pins, said } = await desk(t, installed, files).describe()
   t.deepEqual(pins, ['arrow==3.0', 'imaging>=0.5', 'numpy==1.26.4', 'tables==2.0'])
+  t.regex(said, /^using 4 packages from requirements\.txt and \.venv;/)
   t.regex(said, /^adding what the program imports and the project lacks: numpy and tables$/m)
   const outdated = await desk(t, installed, { ...files, 'p/requirements.txt': 'imaging>=2' }).describe()
   t.like(outdated, { pins: ['imaging>=2'], job: { packages: { python: undefined } } })

@@ -120,7 +120,8 @@ async function withUndeclared({ file, local }: Required<LocalChoice>, request: L
     const explicit = (more.indexUses ?? []).map((each) => ({ ...each, role: 'explicit' as const }))
     const indexUses = [...(file.indexUses ?? []), ...explicit]
     const undeclared = more.packages.flatMap(({ name, isRequested }) => (isRequested === true ? name : []))
-    return { file: { ...file, packages, indexUses }, local: { ...local, ...names, undeclared } }
+    const alsoFrom = [...(file.alsoFrom ?? []), local.label]
+    return { file: { ...file, packages, indexUses, alsoFrom }, local: { ...local, ...names, undeclared } }
   } catch (error) {
     if (!(error instanceof LayerError)) throw error
     return { file, local: { ...local, why: error.message } }
