@@ -1,6 +1,6 @@
 /** Whether advice after a failure, such as `--requirements local`, leads to an environment that the project allows. */
 import { collectPackages } from './collect.ts'
-import { rangeIn, satisfies } from '../packages/version-ranges.ts'
+import { rulesOut } from '../packages/version-ranges.ts'
 import { nameIn } from '../project/declared.ts'
 import { projectPython } from '../project/python-version.ts'
 import { providing } from '../project/local/dependencies.ts'
@@ -33,9 +33,5 @@ export async function projectExcludes(
 ): Promise<boolean> {
   const { files = [] } = await collectPackages({ dir, isDetected: true, named: [] })
   const lines = files.flatMap(({ requirements, constraints = [] }) => [...requirements, ...constraints])
-  // A line with a marker may be for another machine.
-  const certain = lines.filter((line) => !line.includes(';'))
-  return versions.some(({ name, version }) =>
-    certain.some((line) => nameIn(line) === name && !satisfies(version, rangeIn(line)))
-  )
+  return versions.some(({ name, version }) => lines.some((line) => nameIn(line) === name && rulesOut(line, version)))
 }

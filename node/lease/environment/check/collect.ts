@@ -5,10 +5,8 @@ import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { readRequirementsFile } from '../packages/requirements-file.ts'
-import { rangeIn } from '../packages/version-ranges.ts'
-import type { Additions } from '../project/added-packages.ts'
-import { type Declared, nameIn, type ProjectFile } from '../project/declared.ts'
-import { CUDA_LIBRARY } from '../project/fetch/download-size.ts'
+import { type Additions, replacedBy } from '../project/added-packages.ts'
+import { type Declared, nameIn, NO_SETS, OWN_PACKAGE, type ProjectFile } from '../project/declared.ts'
 import type { Need } from '../project/lock-graph.ts'
 import { readPipLines } from '../project/pip-lines.ts'
 import { whyUnread } from '../project/project-files.ts'
@@ -34,8 +32,6 @@ interface Listed extends Pick<ProjectFile, 'packages' | 'options'> {
 
 const PYPROJECT = 'pyproject.toml'
 const REQUIREMENTS = 'requirements.txt'
-/** Jobs have this package without an installation. */
-const CLIENT = 'swarm-client'
 
 const Lines = z
   .array(z.unknown())
@@ -76,7 +72,7 @@ export async function collectPackages(origins: PackageOrigins): Promise<Declarat
   if (script !== undefined) await list(script.name, () => script.dependencies.join('\n'))
   const ofUser = await packagesIn(added.join('\n'), dir)
   const uninstalled = all.filter((each) => isProject(each, dir) || (each.folder !== undefined && !each.origin))
-  const overridden = new Set([CLIENT, ...replacedBy(ofUser.packages, all), ...uninstalled.map(({ name }) => name)])
+  const overridden = new Set([OWN_PACKAGE, ...replacedBy(ofUser.packages, all), ...uninstalled.map(({ name }) => name)])
   const files = [
     ...listed.map((each) => fileOf(each, ({ name }) => !overridden.has(name))),
     {
@@ -84,7 +80,7 @@ export async function collectPackages(origins: PackageOrigins): Promise<Declarat
       requirements: [],
       alternatives: ofProject?.alternatives.filter(([line = '']) => !overridden.has(nameIn(line)))
     },
-    fileOf({ from: '--with', ...ofUser }, (each) => each.name !== CLIENT && !isProject(each, dir))
+    fileOf({ from: '--with', ...ofUser }, (each) => each.name !== OWN_PACKAGE && !isProject(each, dir))
   ]
   const isBuilt = [...own, ...ofUser.packages].some(({ origin }) => origin?.path === '.') && isComputed(dir)
   return {
@@ -98,7 +94,7 @@ export async function collectPackages(origins: PackageOrigins): Promise<Declarat
 
 /** Markers about the version of Python stay, and are evaluated in the job. */
 async function packagesIn(text: string, dir: string): Promise<ProjectFile> {
-  return await readPipLines(text, dir, { extras: [], groups: [], uses: [] }, { isForPip: true })
+  return await readPipLines(text, dir, NO_SETS, { isForPip: true })
 }
 
 /** Leaves out what was merged into a lock from other files. */
@@ -160,13 +156,6 @@ function pyprojectLines(dir: string, chosen: readonly string[]): PyprojectLines 
 function requirementLine({ name, extras = [], accepts = '', marker, line = '' }: Need & { line?: string }): string {
   if (line.includes('@')) return line
   return `${name}${extras.length > 0 ? `[${extras.join()}]` : ''}${accepts.trim()}${marker ? ` ; ${marker}` : ''}`
-}
-
-/** A version or a source in `--with` replaces the project's. The CPU build of torch needs no libraries of CUDA. */
-function replacedBy(added: readonly Declared[], project: readonly Declared[]): string[] {
-  const replacing = added.filter(({ line }) => line === '' || rangeIn(line) !== '')
-  const isCpuBuild = replacing.some(({ line }) => /^torch\s*==\S+\+cpu\b/.test(line))
-  return [...replacing, ...project.filter(({ name }) => isCpuBuild && CUDA_LIBRARY.test(name))].map(({ name }) => name)
 }
 
 function isProject({ folder }: Partial<Declared>, dir: string): boolean {

@@ -6,7 +6,7 @@ import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { type Additions, withAdditions } from '../project/added-packages.ts'
 import { condaPython, PUBLIC_CHANNEL, selected, withIncluded } from '../project/conda.ts'
-import type { Declared } from '../project/declared.ts'
+import { type Declared, NO_SETS } from '../project/declared.ts'
 import { pythonWithin } from '../project/machines.ts'
 import { programNeeds } from '../project/program/imports.ts'
 import { filesOf } from '../project/packages.ts'
@@ -85,7 +85,7 @@ function channelName(channel: string): string {
 
 export async function pipLines(section: readonly string[], folder: string, options: CondaOptions): Promise<string[]> {
   const text = (await Promise.all(section.map(async (line) => await withIncluded(line, folder)))).join('\n')
-  const own = await readPipLines(text, folder, { extras: [], groups: [], uses: [] }, { isForPip: true })
+  const own = await readPipLines(text, folder, NO_SETS, { isForPip: true })
   // The file's paths start from its own directory, and those of `--with` from the working directory.
   for (const each of own.packages) if (each.folder !== undefined) each.folder = resolve(folder, each.folder)
   const file = await withAdditions(own, options.dir, { added: options.added, isForPip: true })

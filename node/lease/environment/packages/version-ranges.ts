@@ -23,6 +23,11 @@ function meets(version: string, clause: string): boolean {
   return (clause.startsWith('<') ? lt : gt)(have.public, bound.public)
 }
 
+/** Whether a requirement line rules a version out. One with a marker does not, since it may be for another machine. */
+export function rulesOut(line: string, version: string): boolean {
+  return !line.includes(';') && !satisfies(version, rangeIn(line))
+}
+
 /** `>=2,<3` for `torch[x] >=2,<3 ; marker`. */
 export function rangeIn(line: string): string {
   return line.replace(/(;|\s--).*$/, '').replaceAll(/^[\w.-]+\s*(\[[^\]]*\])?|[\s()]/g, '')

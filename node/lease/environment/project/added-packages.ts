@@ -1,7 +1,7 @@
 /** Adds the packages of `--with` and of a script's inline metadata to those of a project. */
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { rangeIn } from '../packages/version-ranges.ts'
-import { type Declared, extrasAndMarker, type Origin, nameIn, type ProjectFile } from './declared.ts'
+import { type Declared, extrasAndMarker, nameIn, NO_SETS, type Origin, type ProjectFile } from './declared.ts'
 import { CUDA_LIBRARY } from './fetch/download-size.ts'
 import { holds, MACHINES } from './machines.ts'
 import { readPipLines } from './pip-lines.ts'
@@ -34,12 +34,9 @@ export async function withAdditions(
   const missing = inline.packages.filter((each) => !hasEverywhere(listed, each))
   if (missing.length > 0 && script?.problem !== undefined)
     throw new LayerError(LayerErrorCode.requirements, script.problem)
-  const replacing = own.packages.filter(({ line }) => line === '' || rangeIn(line) !== '')
-  // Locks list the libraries of the CUDA build. A package that still needs one brings it back.
-  const isCpuBuild = replacing.some(({ line }) => /^torch\s*==\S+\+cpu\b/.test(line))
-  const kept = [...listed, ...missing].filter(
-    (each) => !has(replacing, each) && !(isCpuBuild && CUDA_LIBRARY.test(each.name))
-  )
+  const replacing = own.packages.filter(isReplacing)
+  const replaced = replacedBy(own.packages, [...listed, ...missing])
+  const kept = [...listed, ...missing].filter(({ name }) => !replaced.includes(name))
   const further = own.packages
     .filter((each) => !hasEverywhere(kept, each) || each.line.includes('['))
     .map((each) => (has(replacing, each) ? inPlaceOf(linesFor([...listed, ...missing], each), each) : each))
@@ -52,9 +49,22 @@ export async function withAdditions(
   }
 }
 
+/** The names of the packages that `--with` replaces or makes unnecessary. */
+export function replacedBy(added: readonly Declared[], project: readonly Declared[]): string[] {
+  const replacing = added.filter((each) => isReplacing(each) && each.isMention !== true)
+  // Locks list the libraries of the CUDA build. A package that still needs one brings it back.
+  const isCpuBuild = replacing.some(({ line }) => /^torch\s*==\S+\+cpu\b/.test(line))
+  return [...replacing, ...project.filter(({ name }) => isCpuBuild && CUDA_LIBRARY.test(name))].map(({ name }) => name)
+}
+
+/** A line with a version or a source replaces the project's. */
+function isReplacing({ line }: Declared): boolean {
+  return line === '' || rangeIn(line) !== ''
+}
+
 /** The packages keep the sources that the project gives them, and are installed as written. */
 async function read(lines: readonly string[], dir: string, options?: PipLineOptions): Promise<ProjectFile> {
-  const file = await readPipLines(lines.join('\n'), dir, { extras: [], groups: [], uses: [] }, options)
+  const file = await readPipLines(lines.join('\n'), dir, NO_SETS, options)
   const sources = lines.length > 0 && hasSources(dir) ? new Sources(dir) : undefined
   const placed = file.packages.flatMap((each) => (each.indexes === undefined && sources?.place(each, [])) || each)
   return {

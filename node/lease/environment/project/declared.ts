@@ -100,6 +100,13 @@ export interface ProjectFile {
 
 export type Reader = (path: string, wanted: Wanted) => Promise<ProjectFile>
 
+/** Asks a reader for the main dependencies alone. */
+export const NO_SETS: Wanted = { extras: [], groups: [], uses: [] }
+
+/** Every job has the Python package of Swarm. On an index, the name may be anybody's. */
+export const OWN_PACKAGE = 'swarm-client'
+export const TORCH: RegExp = /^torch(vision|audio)?$/
+
 export const FROM_GIT = 'it comes from a git repository'
 export const FROM_URL = 'it comes from a URL'
 
@@ -142,6 +149,11 @@ export function isVendor(url: string): boolean {
 /** Gives a package with an origin the extras and the marker of its requirement line. */
 export function askedAs(declared: Declared, line: string): Declared {
   return { ...declared, origin: declared.origin && { ...declared.origin, ...extrasAndMarker(line) } }
+}
+
+/** The constraints among a file's options, without their `-c`. */
+export function constraintsAmong(options: readonly string[]): string[] {
+  return options.flatMap((line) => (line.startsWith('-c ') ? line.slice(3) : []))
 }
 
 /** The normalised name with which a requirement line starts. */

@@ -8,6 +8,7 @@ import { searchableText } from '../../../core/disk/text-file.ts'
 import { git } from '../../../files/archive/git-repository.ts'
 import { PYLOCK } from '../packages/requirements-file.ts'
 import { normalName } from '../packages/requirements.ts'
+import { NO_SETS } from './declared.ts'
 
 const VERSION_FROM_GIT =
   /setuptools[-_]scm|use_scm_version|hatch[-_]vcs|flit[-_]scm|dynamic-versioning|\bpbr\b|source\s*=\s*["']scm/
@@ -68,7 +69,7 @@ export async function installableProject(
 async function releasesIn(path: string): Promise<string[]> {
   const text = await textOf(path)
   if (!PYLOCK.test(basename(path))) return text.match(/^\w[\w.-]*/gm) ?? []
-  const { packages } = (await import('./pylock-file.ts')).packagesOfPylock(text, { extras: [], groups: [], uses: [] })
+  const { packages } = (await import('./pylock-file.ts')).packagesOfPylock(text, NO_SETS)
   return packages.flatMap(({ name, line }) => (line === '' ? [] : name))
 }
 

@@ -8,7 +8,15 @@ import { sendLine } from '../packages/supplied.ts'
 import { rangeIn, satisfies } from '../packages/version-ranges.ts'
 import { indexId, NO_FILE, type Source, type Terms, termsLine } from '../packages/wish-format.ts'
 import { lockedPackage } from '../packages/locked.ts'
-import { type Declared, type Indexes, nameIn, type ProjectFile, pytorchOptions } from './declared.ts'
+import {
+  constraintsAmong,
+  type Declared,
+  type Indexes,
+  nameIn,
+  OWN_PACKAGE,
+  type ProjectFile,
+  pytorchOptions
+} from './declared.ts'
 import type { ProgramNeeds } from './program/imports.ts'
 import {
   BASE_MODULES,
@@ -19,8 +27,6 @@ import {
   UNLOCKED_MODULES
 } from './program/python-modules.ts'
 
-/** Every job has the Python package of Swarm. On an index, the name may be anybody's. */
-const OWN_PACKAGE = 'swarm-client'
 const OWN_RAY = 'it is a custom build, and jobs use only releases of Ray'
 /** Where the build of a project usually finds its dependencies. */
 const BUILD_FILES = ['setup.py', 'setup.cfg', 'requirements*.txt', 'requirements/*.txt']
@@ -210,7 +216,7 @@ function suppliedTerms(all: readonly Declared[], isNeeded: (each: Declared) => b
 
 /** The imported packages that providers have in a version which a constraint or an override excludes. */
 function limitedImports({ options, overrides = [] }: ProjectFile, { imports }: ProgramNeeds): Set<string> {
-  const lines = [...options.flatMap((line) => (line.startsWith('-c ') ? line.slice(3) : [])), ...overrides]
+  const lines = [...constraintsAmong(options), ...overrides]
   const limits = lines.map((line) => ({ name: nameIn(line), line }))
   const isImported = (name: string): boolean => name !== 'ray' && [...imports].some((use) => provides(name, use))
   return namesOf(limits.filter((each) => isImported(each.name) && !isInBase(each)))

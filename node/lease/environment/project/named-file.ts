@@ -7,7 +7,7 @@ import { checkGranted } from '../../../core/disk/granted.ts'
 import { LayerError, LayerErrorCode, refusal } from '../errors.ts'
 import { PYLOCK, readRequirementsFile } from '../packages/requirements-file.ts'
 import { logicalLines, optionProblem, parseRequirements, placeOf, sectionHead } from '../packages/requirements.ts'
-import { type Declared, isVendor, itself, local, type ProjectFile } from './declared.ts'
+import { type Declared, isVendor, itself, local, NO_SETS, type ProjectFile } from './declared.ts'
 import { withLogin } from './fetch/downloads.ts'
 import { readPipLines } from './pip-lines.ts'
 import { whyUnread } from './project-files.ts'
@@ -39,7 +39,7 @@ async function readLock(path: string, paths: readonly string[], dir: string): Pr
   if (paths.length > 1) throw refusal(`the lock ${name} cannot be combined with another file: add packages with --with`)
   checkGranted(path)
   const { readPylock } = await import('./pylock-file.ts')
-  const file = await readPylock(path, { extras: [], groups: [], uses: [] }).catch((cause: unknown) => {
+  const file = await readPylock(path, NO_SETS).catch((cause: unknown) => {
     throw refusal(`${name} cannot be used: ${whyUnread(cause)}`, cause)
   })
   const fromDir = (place: string): string => relative(dir, resolve(dirname(path), place)) || '.'
@@ -64,7 +64,7 @@ async function readLists(
   const text = isSingle ? await readRequirementsFile(paths.join()).catch(() => '') : await joinedText(paths)
   const lines = logicalLines(text)
   if (isSingle && !lines.some((line) => /^[-.]|[@/]|\.(whl|zip|gz)$/.test(line.text))) return undefined
-  const file = await readPipLines(text, dir, { extras: [], groups: [], uses: [] }).catch((cause: Error) => {
+  const file = await readPipLines(text, dir, NO_SETS).catch((cause: Error) => {
     throw new LayerError(LayerErrorCode.requirements, `${names}: ${cause.message}`, { cause })
   })
   // Providers whose owners allow it use an index without a login themselves.

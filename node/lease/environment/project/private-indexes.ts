@@ -4,7 +4,7 @@ import { basename, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parseRequirements } from '../packages/requirements.ts'
 import { indexId } from '../packages/wish-format.ts'
-import { type Declared, hashesIn, type IndexUse, isVendor, type ProjectFile } from './declared.ts'
+import { constraintsAmong, type Declared, hashesIn, type IndexUse, isVendor, type ProjectFile } from './declared.ts'
 import { checkHash, download, openServer, withLogin } from './fetch/downloads.ts'
 import { runUv } from './fetch/local-uv.ts'
 import { isOfVersion, isWheelForProviders } from './fetch/release-files.ts'
@@ -124,10 +124,7 @@ export class PrivateIndexes {
     }
     const cwd = await this.#store.scratch()
     const { options, overrides = [] } = this.#file
-    await writeFile(
-      join(cwd, 'limits.txt'),
-      options.flatMap((line) => (line.startsWith('-c ') ? line.slice(3) : [])).join('\n')
-    )
+    await writeFile(join(cwd, 'limits.txt'), constraintsAmong(options).join('\n'))
     await writeFile(join(cwd, 'overrides.txt'), overrides.join('\n'))
     const python = (await pinnedPython(this.#dir)) ?? this.#file.python ?? '3.11'
     const words = `pip compile - -c limits.txt --overrides overrides.txt --no-config --no-sources --no-header --no-annotate --emit-index-annotation --python-platform linux --python-version ${python}`

@@ -39,6 +39,11 @@ function textOf(path: string): string {
   }
 }
 
+/** A parser is only loaded for such a file. */
+function mayNameVersion(path: string): boolean {
+  return /python|^[\s<>=~]*\d/m.test(textOf(path))
+}
+
 async function pinnedRange(path: string): Promise<string | undefined> {
   const [, python, range] = /^\s*(?:cpython[-@]?|python)?(?:([23]\.\d+)|([<>=~]=?\s*3\..*))/m.exec(textOf(path)) ?? []
   return python === undefined ? range?.trim() : `==${python}.*`
@@ -61,8 +66,7 @@ export async function projectPython(dir: string): Promise<ProjectPython> {
   for (const folder of projectFolders(dir))
     for (const [name, rangeIn] of SOURCES) {
       const path = join(folder, name)
-      // A parser is only loaded for a file that may name a version.
-      if (allowed.length === 1 || !/python|^[\s<>=~]*\d/m.test(textOf(path))) continue
+      if (allowed.length === 1 || !mayNameVersion(path)) continue
       // A file that cannot be read is reported if the job needs its packages.
       const range = await rangeIn(path).catch(() => undefined)
       const fitting = allowed.filter((minor) => acceptsPython(range, minor))
@@ -81,7 +85,7 @@ export async function declaredPythons(dir: string): Promise<Array<{ from: string
     const declared = []
     for (const [name, rangeIn] of SOURCES) {
       const path = join(folder, name)
-      const range = /python|^[\s<>=~]*\d/m.test(textOf(path)) ? await rangeIn(path).catch(() => undefined) : undefined
+      const range = mayNameVersion(path) ? await rangeIn(path).catch(() => undefined) : undefined
       if (range) declared.push({ from: relative(dir, path), range })
     }
     if (declared.length > 0) return declared

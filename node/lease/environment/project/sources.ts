@@ -11,11 +11,12 @@ import {
   FROM_GIT,
   FROM_URL,
   hashesIn,
-  type IndexUse,
   indexesFor,
+  type IndexUse,
   isPypi,
   local,
-  pytorchOptions
+  pytorchOptions,
+  TORCH
 } from './declared.ts'
 import { holds, MACHINES } from './machines.ts'
 
@@ -73,7 +74,6 @@ type Settings = z.infer<typeof Settings>
 
 const FOR_RESOLVER = /^(exclude-newer|resolution|prerelease|fork-strategy|dependency-metadata)/
 const FOR_BUILDS = /^(no-binary|no-build-isolation|config-settings|extra-build-|build-constraint)/
-const TORCH = /^torch(vision|audio)?$/
 
 /** The sources of a project, with those that it inherits from its workspace. */
 export class Sources {

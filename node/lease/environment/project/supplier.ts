@@ -17,6 +17,7 @@ import {
   hashesIn,
   isVendor,
   type Origin,
+  OWN_PACKAGE,
   type ProjectFile,
   pytorchOptions
 } from './declared.ts'
@@ -118,7 +119,7 @@ class Supplier {
 
   async #supply(declared: Declared): Promise<void> {
     const { name, origin, isMention, isGuess } = declared
-    if (origin === undefined || name === 'ray' || name === 'swarm-client') return
+    if (origin === undefined || name === 'ray' || name === OWN_PACKAGE) return
     const same = this.#file.packages.filter((each) => each.name === name)
     const isWanted = origin.isLink === true || same.some((each) => each.isMention !== true)
     if (isMention === true && (!isWanted || same.some((each) => each.supplied ?? (each.origin && !each.isMention))))

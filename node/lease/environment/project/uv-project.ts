@@ -2,9 +2,8 @@
 import { existsSync } from 'node:fs'
 import { basename } from 'node:path'
 import { DEFAULT_PYTHON } from '../versions.ts'
-import type { ProjectFile } from './declared.ts'
+import { NO_SETS, type ProjectFile } from './declared.ts'
 import { safeReason } from './fetch/downloads.ts'
-import type { Wanted } from './extras.ts'
 import { runUv, type UvRun } from './fetch/local-uv.ts'
 import { holds, MACHINES } from './machines.ts'
 import { packagesOfPylock } from './pylock-file.ts'
@@ -12,7 +11,6 @@ import { packagesOfPylock } from './pylock-file.ts'
 const EXPORT = ['export', '--format=pylock.toml']
 /** Online, uv would download every file for which the lock has no hash. */
 const FROZEN = ['--frozen', '--offline']
-const NO_SETS: Wanted = { extras: [], groups: [], uses: [] }
 /** uv says only in its verbose log why it does not accept a lock. */
 const STALE = /(?:Resolving despite|Ignoring) existing lockfile:? (.*)/
 

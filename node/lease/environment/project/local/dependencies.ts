@@ -1,10 +1,9 @@
 /** Follows the dependencies between the distributions of a local environment, as they are on providers. */
 import { satisfies } from '../../packages/version-ranges.ts'
 import { excluding } from '../../packages/wish-format.ts'
+import { TORCH } from '../declared.ts'
 import { holds, MACHINES } from '../machines.ts'
 import type { Dependency, Distribution, Distributions } from './distributions.ts'
-
-export const TORCH: RegExp = /^torch(vision|audio)?$/
 
 /** The distributions that have one of these modules or commands. Several can share a namespace such as `google`. */
 export function providing(all: Distributions, uses: Iterable<string>): Distribution[] {

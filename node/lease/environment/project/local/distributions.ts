@@ -8,7 +8,7 @@ import { peekText } from '../../../../core/disk/text-file.ts'
 import { valueIn } from '../../../../core/text/json.ts'
 import { normalName } from '../../packages/requirements.ts'
 import { rangeIn } from '../../packages/version-ranges.ts'
-import { extrasAndMarker, nameIn, type Origin } from '../declared.ts'
+import { extrasAndMarker, nameIn, type Origin, OWN_PACKAGE } from '../declared.ts'
 import type { LocalEnvironment } from './environment.ts'
 
 export interface Dependency {
@@ -46,7 +46,7 @@ const DirectUrl = z.looseObject({
 })
 
 /** Every job has its own. */
-const OF_JOBS = ['pip', 'swarm-client']
+const OF_JOBS = ['pip', OWN_PACKAGE]
 
 export function readDistributions({ sites }: LocalEnvironment): Distributions {
   const found = new Map<string, Distribution>()

@@ -1,6 +1,15 @@
 /** Turns the distributions of a local environment into the packages of a job. */
 import { refusal } from '../../errors.ts'
-import { type Declared, FROM_GIT, FROM_URL, type IndexUse, itself, local, type ProjectFile } from '../declared.ts'
+import {
+  type Declared,
+  FROM_GIT,
+  FROM_URL,
+  type IndexUse,
+  itself,
+  local,
+  type ProjectFile,
+  TORCH
+} from '../declared.ts'
 import { CUDA_LIBRARY } from '../fetch/download-size.ts'
 import type { ProgramNeeds } from '../program/imports.ts'
 import {
@@ -9,7 +18,6 @@ import {
   overridesFor,
   providing,
   publicVersion,
-  TORCH,
   withDependencies
 } from './dependencies.ts'
 import { type Distribution, type Distributions, isProject } from './distributions.ts'

@@ -1,8 +1,8 @@
 /** Decides how much of the local environment a job gets. */
 import { LayerError } from '../../errors.ts'
 import { isSupportedRay } from '../../packages/ray/declared-ray.ts'
-import { rangeIn, satisfies } from '../../packages/version-ranges.ts'
-import { extrasAndMarker, nameIn, type ProjectFile } from '../declared.ts'
+import { rulesOut } from '../../packages/version-ranges.ts'
+import { constraintsAmong, extrasAndMarker, nameIn, type ProjectFile } from '../declared.ts'
 import type { ProgramNeeds } from '../program/imports.ts'
 import { KNOWN_MODULES, provides } from '../program/python-modules.ts'
 import { dependenciesOnLinux, providing, publicVersion, withDependencies } from './dependencies.ts'
@@ -73,8 +73,7 @@ export async function withLocalVersions(
   const hasSource = (name: string): boolean => declared.some((each) => each.name === name && /^$|[@/]/.test(each.line))
   const replaced = brought.flatMap(({ name, origin }) => (origin === undefined || hasSource(name) ? [] : name))
   if (Object.keys(preferred).length + replaced.length === 0) return { file }
-  const limits = file.options.flatMap((line) => (line.startsWith('-c ') ? line.slice(3) : []))
-  const limited = [...own, ...limits.map((line) => ({ name: nameIn(line), line }))]
+  const limited = [...own, ...constraintsAmong(file.options).map((line) => ({ name: nameIn(line), line }))]
   const { label, python } = environment
   const differs = [...limited, ...asked].some((each) => excludes(each, all))
   const local: LocalUse = {
@@ -141,10 +140,9 @@ function linesOf({ packages }: ProjectFile, all: Distributions, dir: string): Li
   })
 }
 
-/** A line with a marker may be for another machine. */
 function excludes({ name, line }: Line, all: Distributions): boolean {
   const installed = all.get(name)
-  return installed !== undefined && !line.includes(';') && !satisfies(installed.version, rangeIn(line))
+  return installed !== undefined && rulesOut(line, installed.version)
 }
 
 /** Providers learn nothing of packages that the project cannot reach. */
