@@ -57,7 +57,8 @@ export function trainingMemory(model: ModelFiles, longestBytes: number, env: Var
   const { layers, hidden, intermediate, vocabulary, isTied } = shape
   const embedding = vocabulary * hidden
   const { linear, experts } = layerWeights(model, shape)
-  const trained = RANK * (7 * hidden + 2 * (shape.queryWidth + shape.keyWidth) + 3 * intermediate) * BYTES_PER_TRAINED
+  const rank = Number(env['LORA_RANK']) || RANK
+  const trained = rank * (7 * hidden + 2 * (shape.queryWidth + shape.keyWidth) + 3 * intermediate) * BYTES_PER_TRAINED
   const layer = (bits: BaseBits | 32, wide: number): number =>
     linear * BYTES_PER_WEIGHT[bits] + experts * wide + trained
   // Bytes per token. With gradient checkpointing, one layer has all its activations, and the others their input.

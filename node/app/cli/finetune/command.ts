@@ -1,7 +1,7 @@
 /** Defines `swarm finetune`. */
 import { Command } from 'commander'
 import { below } from '../../command/command.ts'
-import { addFlags, addRunFlags, once } from '../../submit/job/flags.ts'
+import { addFlags, addRunFlags, once, several } from '../../submit/job/flags.ts'
 import { TRAINING_FIELDS } from './flags.ts'
 
 /** Flags of `swarm run` that describe a program of the user's own. */
@@ -27,11 +27,15 @@ export function addFinetuneCommand(program: Command): void {
     .optionsGroup('Training:')
     .option('--resume <JOB>', 'continue a stopped fine-tuning, with its model, examples and flags')
     .option(
-      '--validation <FILE>',
-      'held-out examples, whose loss is reported after each epoch',
+      '--validation <FILE|N%>',
+      'held-out examples, whose loss is reported during training: a file, or a share of the examples like 5%',
       once('Pass --validation once, with all examples in one file.')
     )
-  addFlags(finetune, TRAINING_FIELDS)
+  addFlags(finetune, TRAINING_FIELDS).option(
+    '--export <FORMAT>',
+    'also return the whole model: merged for transformers, or gguf for llama.cpp and Ollama; can be repeated',
+    several
+  )
   for (const option of addRunFlags(new Command()).options) {
     const name = option.attributeName()
     option.description = REWORDED[name] ?? option.description

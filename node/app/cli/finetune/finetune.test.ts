@@ -70,6 +70,12 @@ test('a 70 B model in 4 bits needs about the 48 GB that QLoRA is known for', asy
   t.true(room >= 80, `24, 16 and 12 GB hold ${room} layers`)
 })
 
+test('a higher rank needs more memory', async (t) => {
+  // Rank 128 has 336 million weights in this model, rank 16 an eighth of that, and each takes 16 bytes.
+  const more = (await placed(80, { rank: '128' })).gb - (await placed(80)).gb
+  t.true(more >= 4 && more <= 6, String(more))
+})
+
 test('experts keep their 16 bits', async (t) => {
   t.true((await placed(200, { baseBits: '4' }, modelWith({ num_local_experts: 8 }, 93.4))).gb > 85)
 })
@@ -94,6 +100,11 @@ test('hyperparameters reach the program, and wrong ones are refused', async (t) 
     { learningRate: '2e4' },
     { learningRate: '0' },
     { baseBits: '8' },
+    { rank: '0' },
+    { alpha: '0' },
+    { validation: '0%' },
+    { validation: '100%' },
+    { export: ['onnx'] },
     { gpus: '2' }
   ])
     await t.throwsAsync(read(flags as FinetuneFlags), { code: 'ERR_USAGE' })

@@ -45,6 +45,7 @@ export async function finetune(invocation: Invocation<FinetuneFlags>): Promise<n
       ...continued?.options,
       variables,
       hasOwnVariables: true,
+      ownFlags: given({ export: typed.export }),
       typedCommand: ['swarm', 'finetune', address, file],
       revise: async (described, { client, note, left }) => {
         const job = withTimeLimit(described)

@@ -1,7 +1,10 @@
 /** The training flags of `swarm finetune`. */
+import { existsSync } from 'node:fs'
 import * as kinds from '../../../jobs/fields/kinds.ts'
 import type { AsFlags } from '../../../jobs/fields/parts.ts'
+import { UsageError } from '../../command/errors.ts'
 import type { RunFlags } from '../../submit/job/submission.ts'
+import { readAs } from '../../submit/job/values.ts'
 
 export const TRAINING_FIELDS = {
   epochs: {
@@ -18,6 +21,11 @@ export const TRAINING_FIELDS = {
     meaning:
       'truncate examples to this length, and reserve memory for it (default: 4096, with memory for the longest example)'
   },
+  rank: {
+    kind: kinds.whole(1, 512),
+    meaning: 'LoRA rank; a higher one learns more, and needs more memory (default: 16)'
+  },
+  alpha: { kind: kinds.amount(4096), meaning: 'LoRA alpha, which scales the adapter (default: twice the rank)' },
   seed: { kind: kinds.whole(0, 2_147_483_647), meaning: 'random seed (default: 0)' },
   baseBits: {
     kind: kinds.oneOf(['16', '4', 'auto']),
@@ -29,7 +37,26 @@ export const TRAINING_FIELDS = {
   }
 }
 
+export const EXPORT_FORMATS = ['merged', 'gguf'] as const
+export type ExportFormat = (typeof EXPORT_FORMATS)[number]
+
 export interface FinetuneFlags extends RunFlags, AsFlags<typeof TRAINING_FIELDS> {
   resume?: string
   validation?: string
+  export?: string[]
+}
+
+/** @throws UsageError */
+export function exportsOf({ export: typed = [] }: FinetuneFlags): ExportFormat[] {
+  const names = typed.flatMap((each) => each.split(','))
+  const formats = names.map((name) => readAs(kinds.oneOf<string>(EXPORT_FORMATS), '--export', name))
+  return EXPORT_FORMATS.filter((format) => formats.includes(format))
+}
+
+/** The share of `--validation 5%`, as 0.05. Undefined if the flag names a file. @throws UsageError */
+export function validationShare(validation: string | undefined): number | undefined {
+  if (validation === undefined || !/^[-\d.,]+ ?%$/.test(validation) || existsSync(validation)) return undefined
+  const share = Number(`${validation.slice(0, -1).trim()}e-2`)
+  if (share > 0 && share < 1) return share
+  throw new UsageError(`--validation: '${validation}' is not accepted; use a share above 0% and below 100%, like 5%`)
 }

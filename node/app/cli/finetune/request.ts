@@ -20,7 +20,7 @@ import { plain } from '../../format/text.ts'
 import { flagLabel } from '../../submit/job/needs.ts'
 import type { RunFlags } from '../../submit/job/submission.ts'
 import { gpus, readAs } from '../../submit/job/values.ts'
-import { type FinetuneFlags, TRAINING_FIELDS } from './flags.ts'
+import { exportsOf, type FinetuneFlags, TRAINING_FIELDS, validationShare } from './flags.ts'
 
 /** The program takes a multiple of this. */
 export const LEARNING_RATE = 2e-4
@@ -36,6 +36,10 @@ export const OWN_VARIABLES = [
   'BATCH_SIZE',
   'LEARNING_RATE_MULTIPLIER',
   'MAX_TOKENS',
+  'LORA_RANK',
+  'LORA_ALPHA',
+  'VALIDATION_SHARE',
+  'EXPORT',
   'SEED',
   'MAX_TIME_SECONDS'
 ]
@@ -68,7 +72,8 @@ export async function readTraining(
     ...hyperparameters(typed)
   }
   if (model !== undefined) refuseUntrainable(model)
-  const files = Object.entries({ training: file, ...given({ validation: typed.validation }) })
+  const validation = validationShare(typed.validation) === undefined ? typed.validation : undefined
+  const files = Object.entries({ training: file, ...given({ validation }) })
   const longest = Math.max(...(await Promise.all(files.map(async ([, path]) => await checkFile(path, model)))))
   const memory = model && trainingMemory(model, longest, variables)
   const gpu = typed.gpus === undefined || isNoGpu(typed.gpus) ? undefined : gpus('--gpus', typed.gpus)
@@ -121,11 +126,17 @@ function hyperparameters(flags: FinetuneFlags): Record<string, string> {
     throw new UsageError(
       `--learning-rate: '${flags.learningRate}' is not accepted; use a number above 0 and up to ${MAX_LEARNING_RATE}, like 2e-4`
     )
+  if (Number(read('alpha')) === 0)
+    throw new UsageError(`--alpha: '${flags.alpha}' is not accepted; use a number above 0, like 32`)
   return given({
     N_EPOCHS: read('epochs'),
     BATCH_SIZE: read('batchSize'),
     LEARNING_RATE_MULTIPLIER: String(rate / LEARNING_RATE),
     MAX_TOKENS: read('maxTokens'),
+    LORA_RANK: read('rank'),
+    LORA_ALPHA: read('alpha'),
+    VALIDATION_SHARE: validationShare(flags.validation)?.toString(),
+    EXPORT: exportsOf(flags).join() || undefined,
     SEED: read('seed'),
     BASE_BITS: read('baseBits'),
     ACTIVATION_BITS: read('activationBits')

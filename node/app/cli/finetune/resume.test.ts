@@ -64,6 +64,23 @@ test('each change is refused by name, but the same values and a moved file are n
   t.throws(resume, { message: /examples.jsonl differs from its training examples$/ })
 })
 
+test('rank, alpha and the validation share are recovered and cannot change, but the exports can', async (t) => {
+  const { earlier, resume } = stoppedJob(t, { rank: 8, alpha: 12.5, validation_share: 0.07 })
+  Object.assign(earlier.flags, { export: ['gguf'] })
+  const variablesOf = async (typed: FinetuneFlags) => {
+    const { args, flags } = resume(typed)
+    return (await readTraining(args[0] ?? '', args[1] ?? '', flags)).variables
+  }
+  t.like(await variablesOf({}), { LORA_RANK: '8', LORA_ALPHA: '12.5', VALIDATION_SHARE: '0.07', EXPORT: 'gguf' })
+  t.like(await variablesOf({ validation: '7.0%', export: ['merged'] }), { EXPORT: 'merged' })
+  t.throws(() => resume({ rank: '16', alpha: '16', validation: '5%' }), {
+    message: /--validation was 7%; --rank was 8; --alpha was 12.5$/
+  })
+  t.throws(() => stoppedJob(t).resume({ rank: '8', validation: '5%' }), {
+    message: /--validation was not set; --rank was 16$/
+  })
+})
+
 test("another job's checkpoint at the same path is refused", (t) => {
   t.throws(stoppedJob(t, { job: 'j-2' }).resume, { message: /j-1 has no checkpoint/ })
 })

@@ -27,7 +27,7 @@ import { withFlags } from '../../submit/job-file.ts'
 import { flagLabel } from '../../submit/job/needs.ts'
 import { isFinetune } from '../../submit/job/recipe.ts'
 import { warn } from '../../terminal/output.ts'
-import type { FinetuneFlags } from './flags.ts'
+import { type FinetuneFlags, validationShare } from './flags.ts'
 import { LEARNING_RATE, OWN_VARIABLES } from './request.ts'
 
 const CHECKPOINT = 'resume/checkpoint.pt'
@@ -43,6 +43,10 @@ const SettingsSchema = z.object({
   learning_rate_multiplier: z.number(),
   max_tokens: z.int().nullable(),
   seed: z.int(),
+  // Checkpoints of earlier versions lack these three.
+  rank: z.int().default(16),
+  alpha: z.number().default(32),
+  validation_share: z.number().nullable().default(null),
   base_bits: z.literal([4, 16]),
   activation_bits: z.enum(['8', 'full', 'auto']).nullable()
 })
@@ -116,7 +120,8 @@ export function continuation(
   if (parsePinned(`${model.repository}@${revision}`) === undefined)
     onWarning?.(`${job} did not record its model's commit, so a later change to ${address} would go unnoticed`)
   const [typedAddress = address, file = pathOf('training') ?? ''] = args
-  const validation = typed.validation ?? pathOf('validation')
+  const share = settings.validation_share
+  const validation = typed.validation ?? (share === null ? pathOf('validation') : percentOf(share))
   const training = trainingFlags(settings)
   const asked = parseHubAddress(typedAddress)
   const isSameModel =
@@ -124,9 +129,7 @@ export function continuation(
   const changes = [
     ...(isSameModel ? [] : [`the model was ${address}`]),
     ...(digestOf(file) === settings.training_file ? [] : [`${file} differs from its training examples`]),
-    ...(digestOf(validation) === settings.validation_file
-      ? []
-      : [`${validation} differs from its validation examples`]),
+    ...changedValidation(settings, validation),
     ...changedFlags(training, typed)
   ]
   if (changes.length > 0)
@@ -168,10 +171,26 @@ function trainingFlags(settings: Settings): Record<string, string | undefined> {
     batchSize: String(settings.batch_size),
     learningRate: String(learningRateOf(settings.learning_rate_multiplier)),
     maxTokens: settings.max_tokens?.toString(),
+    rank: String(settings.rank),
+    alpha: String(settings.alpha),
     seed: String(settings.seed),
     baseBits: String(settings.base_bits),
     activationBits: settings.activation_bits ?? undefined
   }
+}
+
+/** Moves the decimal point in the text, because multiplying would round. */
+function percentOf(share: number): string {
+  const [digits, exponent] = share.toExponential().split('e')
+  return `${Number(`${digits}e${Number(exponent) + 2}`)}%`
+}
+
+function changedValidation(settings: Settings, validation: string | undefined): string[] {
+  const before = settings.validation_share
+  const now = validationShare(validation) ?? null
+  if (before !== null) return now === before ? [] : [`--validation was ${percentOf(before)}`]
+  if (now !== null) return [`--validation was ${settings.validation_file === null ? 'not set' : 'a file'}`]
+  return digestOf(validation) === settings.validation_file ? [] : [`${validation} differs from its validation examples`]
 }
 
 function changedFlags(before: Record<string, string | undefined>, typed: FinetuneFlags): string[] {

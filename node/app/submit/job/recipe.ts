@@ -14,6 +14,8 @@ export interface RecipeOrigin {
   jobFile?: string | undefined
   /** Where variables came from that are not in the flags, so that a repeat of the job looks there. */
   variableSources?: Pick<RunFlags, 'env' | 'envFile'>
+  /** Flags that `swarm run` does not have, and that the submitting command needs to continue the job. */
+  ownFlags?: JobRecipe['flags']
 }
 
 /** Placeholder for a redacted webhook URL. */
@@ -40,7 +42,7 @@ export function recipeOf(
   flags: RunFlags,
   typed: string[],
   submission: Submission,
-  { jobFile, variableSources = {} }: RecipeOrigin = {}
+  { jobFile, variableSources = {}, ownFlags }: RecipeOrigin = {}
 ): JobRecipe {
   const kept = ALL_FIELDS.map(([name]) => {
     const value = flags[name]
@@ -64,7 +66,7 @@ export function recipeOf(
   const command = typed[1] === 'run' ? typed : undefined
   const typedCommand = isDeepStrictEqual(typed, submission.command) ? undefined : typed
   return {
-    flags: given({ ...Object.fromEntries(kept), ...given(paths) }) as JobRecipe['flags'],
+    flags: given({ ...Object.fromEntries(kept), ...given(paths), ...ownFlags }) as JobRecipe['flags'],
     ...given({ jobFile, command, typedCommand }),
     without: [...new Set('dir' in source ? source.without : [])]
   }
