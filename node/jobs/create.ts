@@ -125,6 +125,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const projects = new ProjectNode({
     ...{ ...made, guests, people: known, network: made.config.network, secret: made.closedNetwork?.secret, stateOf },
     ...{ own: new OwnProjects(join(made.config.dataDir, 'projects.json'), now), key: made.projectKey },
+    takeCheck: overrides.takeProjectCheck,
     onChange: onPeople,
     endJobs: (requesters) => void ready.provider?.endJobs({ requesters })
   })

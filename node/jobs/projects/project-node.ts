@@ -52,6 +52,8 @@ export interface ProjectNodeOptions {
   onChange: () => void
   /** Ends the jobs of these nodes that run here. */
   endJobs: (requesters: PeerId[]) => void
+  /** For tests: gets the periodic check, which then has no timer. */
+  takeCheck?: ((check: () => Promise<void>) => void) | undefined
 }
 
 /** What a machine has answered to the pass of this node. `why` is there if it takes no jobs of the project. */
@@ -91,6 +93,8 @@ export class ProjectNode {
   /** Shows the pass of this node to all machines of its project, and goes on with all that is to be done from time to time. */
   async start(): Promise<void> {
     await this.#show()
+    const { takeCheck } = this.#options
+    if (takeCheck !== undefined) return takeCheck(async () => await this.#look())
     this.#timer = setInterval(() => void this.#look().catch(() => {}), LOOK_MS).unref()
   }
 

@@ -9,6 +9,8 @@ import type { WorkRuntime } from '../../../lease/work/work.ts'
 export interface NodeOverrides {
   /** How often machines that joined with a token check in. */
   checkInMs?: number
+  /** Gets the periodic check of the limits of projects, which then runs only when it is called. */
+  takeProjectCheck?: ((check: () => Promise<void>) => void) | undefined
   clock?: Clock
   /** Replaces the probe of the host. If its `missing` is not empty, the node offers nothing. */
   host?: Host | (() => Host)
