@@ -1,4 +1,4 @@
-"""Makes a chat model of 37,000 parameters in the folder `model`. It knows nothing, and answers with random letters.
+"""Makes a chat model of 37,000 parameters, which answers with random letters: python make_model.py [FOLDER]
 
 A model of Llama's kind has few files, so this needs no packages.
 """
@@ -9,11 +9,12 @@ import math
 import pathlib
 import random
 import struct
+import sys
 
 # vLLM has no smaller heads than those of 32 numbers.
 SIZE, WIDE, LAYERS, HEADS = 32, 64, 2, 1
 
-folder = pathlib.Path(__file__).parent / "model"
+folder = pathlib.Path(sys.argv[1]) if len(sys.argv) > 1 else pathlib.Path(__file__).parent / "model"
 folder.mkdir(exist_ok=True)
 
 
