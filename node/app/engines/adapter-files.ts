@@ -10,20 +10,16 @@ import { plain } from '../format/text.ts'
 const CONFIG = 'adapter_config.json'
 const WEIGHTS = 'adapter_model.safetensors'
 const MAX_HEADER_BYTES = 32 * 1024 * 1024
-export const MERGE = "merge it into the model with PEFT's merge_and_unload(), and serve that model"
+const MERGE = "merge it into the model with PEFT's merge_and_unload(), and serve that model"
 
-const VARIANTS = [
-  'use_dora',
-  'use_qalora',
-  'rank_pattern',
-  'alpha_pattern',
-  'layer_replication',
-  'alora_invocation_tokens',
-  'target_parameters'
-]
+const VARIANTS = ['use_dora', 'use_qalora', 'layer_replication', 'alora_invocation_tokens']
+/** Variants that `engine/lora_merge.py` supports. PEFT uses all three for the experts of an MoE model. */
+const MERGED_VARIANTS = ['target_parameters', 'rank_pattern', 'alpha_pattern']
 /** These initializations change the base weights. */
 const CHANGES_BASE = /^(pissa|olora|corda|loftq|lora_ga)/
-const MATRIX = /^base_model\.model\.(.*?\.(\d+)\..+)\.lora_[AB]\.weight$/
+/** The output layer can share its weights with the embedding. */
+const MATRIX = /^base_model\.model\.(?!.*lm_head)(.+)\.lora_[AB]\.weight$/
+const LAYER = /\.(\d+)\./
 
 const ConfigSchema = z.looseObject({
   peft_type: z.literal('LORA'),
@@ -42,7 +38,9 @@ export interface Adapter {
   rank: number
   /** The name or path of the model that it was trained on. */
   base: string
-  modules: Array<{ name: string; layer: number; inputs: number; outputs: number }>
+  modules: Array<{ name: string; layer: number | undefined; inputs: number; outputs: number }>
+  /** What it has that engines would not apply, so that it must be merged into the model. */
+  unusual: string | undefined
 }
 
 /** @param typed an adapter, or the results of a job with one @throws UsageError */
@@ -51,25 +49,29 @@ export function readAdapter(typed: string): Adapter {
   const { data: config } = ConfigSchema.safeParse(fieldsIn(readGivenText(join(dir, CONFIG))))
   if (config === undefined) throw new UsageError(`--adapter: ${join(dir, CONFIG)} does not describe a LoRA adapter`)
   const header = readHeader(join(dir, WEIGHTS))
+  const isSet = (name: string): boolean => config[name] === true || Object.keys(config[name] ?? {}).length > 0
+  const variant = MERGED_VARIANTS.find(isSet)
   const extra =
-    VARIANTS.find((name) => config[name] === true || Object.keys(config[name] ?? {}).length > 0) ??
+    VARIANTS.find(isSet) ??
     CHANGES_BASE.exec(String(config['init_lora_weights']))?.[0] ??
     Object.keys(header).find((name) => !MATRIX.test(name))
   if (extra !== undefined)
     throw new UsageError(
-      `--adapter: only plain LoRA of a model's layers can be served, but this has ${plain(extra)}`,
+      `--adapter: only plain LoRA of linear layers can be served, but this has ${plain(extra)}`,
       MERGE
     )
   const modules = Object.keys(header).map((key) => {
-    const [, name = '', layer] = MATRIX.exec(key) ?? []
+    const [, name = ''] = MATRIX.exec(key) ?? []
+    const [, layer] = LAYER.exec(name) ?? []
     const [a = [], b = []] = ['A', 'B'].map((side) => header[`base_model.model.${name}.lora_${side}.weight`]?.shape)
-    if (a[0] !== config.r || b[1] !== config.r)
+    if (a[0] === undefined || a[0] !== b[1] || (variant === undefined && a[0] !== config.r))
       throw new UsageError(
         `--adapter: ${plain(name)} lacks the two matrices of rank ${config.r} that ${CONFIG} describes`
       )
-    return { name, layer: Number(layer), inputs: a[1] ?? 0, outputs: b[0] ?? 0 }
+    return { name, layer: layer === undefined ? undefined : Number(layer), inputs: a[1] ?? 0, outputs: b[0] ?? 0 }
   })
-  return { dir, rank: config.r, base: config.base_model_name_or_path ?? '', modules }
+  const unusual = variant ?? modules.find(({ layer }) => layer === undefined)?.name
+  return { dir, rank: config.r, base: config.base_model_name_or_path ?? '', modules, unusual }
 }
 
 function findAdapter(dir: string): string {

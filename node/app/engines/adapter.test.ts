@@ -8,7 +8,13 @@ import { readService } from './service/submission.ts'
 const root = mkdtempSync(join(tmpdir(), 'swarm-adapter-'))
 test.after.always(() => rmSync(root, { recursive: true, force: true }))
 
-const SHAPE = { architectures: ['LlamaForCausalLM'], num_hidden_layers: 2, hidden_size: 8, intermediate_size: 16 }
+const SHAPE = {
+  model_type: 'llama',
+  architectures: ['LlamaForCausalLM'],
+  num_hidden_layers: 2,
+  hidden_size: 8,
+  intermediate_size: 16
+}
 const MODULE = 'base_model.model.model.layers.1.mlp.down_proj'
 
 /** Returns the results of a job, with the adapter in `anna/adapter`. */
@@ -49,6 +55,41 @@ test('vLLM gets the adapter, and room for its rank', (t) => {
   t.deepEqual(job.data?.at(-1), { name: 'adapter', path: join(out, 'anna', 'adapter') })
 })
 
+/** An adapter of this rank. */
+function ranked(r: number): string {
+  return results({ r }, { [`${MODULE}.lora_A.weight`]: [r, 16], [`${MODULE}.lora_B.weight`]: [8, r] })
+}
+
+test('vLLM gets a rank that it accepts', (t) => {
+  for (const [rank, most] of Object.entries({ 1: 8, 16: 16, 17: 32, 257: 320, 512: 512 }))
+    t.regex(serve(ranked(Number(rank))).job.command.join(' '), new RegExp(` --max-lora-rank ${most} `))
+})
+
+test('what vLLM would not apply is merged', (t) => {
+  const outside = 'base_model.model.model.projection'
+  const cases = {
+    family: serve(results(), { model_type: 'falcon' }),
+    'text part': serve(results(), { model_type: 'gemma3', text_config: SHAPE }),
+    experts: serve(results({ target_parameters: ['down_proj'] })),
+    rank: serve(ranked(513)),
+    'no layer': serve(results({}, { [`${outside}.lora_A.weight`]: [20, 8], [`${outside}.lora_B.weight`]: [8, 20] }))
+  }
+  for (const [name, { job }] of Object.entries(cases)) {
+    const command = job.command.join(' ')
+    t.regex(command, /python vllm_merged\.py vllm serve \/data\/model --served-model-name a\/b:adapter /, name)
+    t.notRegex(command, /lora/, name)
+  }
+  t.regex(cases.family.job.command.join(' '), /^python vllm_split\.py \w+ python vllm_merged/)
+})
+
+test('a quantized model keeps the adapter separate, and llama.cpp refuses what must be merged', (t) => {
+  t.true(serve(results(), { model_type: 'falcon', quantization_config: {} }).job.command.includes('--enable-lora'))
+  const adapter = results({ alpha_pattern: { down_proj: 4 } })
+  t.throws(() => readService({ adapter }, ['hf:a/b'], {}, knownModel({ 'b.gguf': 1 }, {})), {
+    message: /llama\.cpp cannot apply an adapter with alpha_pattern/
+  })
+})
+
 test('an adapter of other dimensions is refused, and one of another name gets a warning', (t) => {
   for (const config of [{ hidden_size: 4 }, { num_hidden_layers: 1 }, { intermediate_size: 32 }])
     t.throws(() => serve(results(), config), { message: /the adapter does not match a\/b/ })
@@ -70,7 +111,9 @@ test('what would let the base model answer is refused', (t) => {
   for (const args of [['service.yaml'], ['vllm', 'serve'], ['hf:a/b', 'vllm', 'serve', '--served-model-name', 'x']])
     t.throws(() => serve(results(), {}, args), { message: /--adapter works only with a language model/ })
   t.throws(() => serve(results(), {}, ['hf:a/b', '--served-model-name', 'x']), { message: /cannot be combined/ })
-  t.throws(() => serve(results(), { text_config: SHAPE }), { message: /would ignore model\.layers/ })
+  t.throws(() => serve(results(), { text_config: SHAPE, quantization_config: {} }), {
+    message: /would ignore model\.layers.* cannot be merged/
+  })
   const embedder = knownModel(
     { 'model.safetensors': 1 },
     { 'config.json': { architectures: ['BertModel'] }, 'modules.json': [] }
@@ -81,7 +124,7 @@ test('what would let the base model answer is refused', (t) => {
 })
 
 test('variants of LoRA that engines would apply in part are refused', (t) => {
-  for (const config of [{ use_dora: true }, { alpha_pattern: { q_proj: 4 } }, { init_lora_weights: 'pissa' }])
+  for (const config of [{ use_dora: true }, { init_lora_weights: 'pissa' }])
     t.throws(() => serve(results(config)), { message: /only plain LoRA/ })
   t.throws(() => serve(results({}, { 'base_model.model.lm_head.weight': [9, 8] })), { message: /has .*lm_head/ })
 })

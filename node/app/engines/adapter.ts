@@ -5,13 +5,16 @@ import { shapeOf } from '../../workloads/fine-tuning/model-shape.ts'
 import { readUnfinished, unfinishedText } from '../../workloads/fine-tuning/unfinished.ts'
 import { UsageError } from '../command/errors.ts'
 import { plain } from '../format/text.ts'
-import { type Adapter, MERGE, readAdapter } from './adapter-files.ts'
+import { type Adapter, readAdapter } from './adapter-files.ts'
 import { configOf, type Service, type Wanted } from './engine.ts'
+import { mergeableFiles } from './mergeable.ts'
 
 const ADAPTER_SET = 'adapter'
 const ADAPTER_FOLDER = `${Inside.data}/${ADAPTER_SET}`
 /** The values that `--max-lora-rank` accepts. */
 const VLLM_RANKS = [8, 16, 32, 64, 128, 256, 320, 512]
+/** The model types for which vLLM applies LoRA to every linear layer. Others may ignore a part of an adapter, or not start. */
+const VLLM_LORA_TYPES = ['gemma', 'gemma2', 'gemma3', 'gemma3_text', 'llama', 'mistral', 'phi3', 'qwen2', 'qwen3']
 /** Engine flags that could make the base model answer. */
 const CONFLICTING = /^--(served[-_]model[-_]name|(no[-_])?enable[-_]lora|lora(?![-_]dtype)|config(=|$))/
 
@@ -31,23 +34,29 @@ export function withAdapter(service: Service, base: Base, warn?: (text: string) 
   const adapter = readAdapter(flags.adapter)
   refuseMismatch(adapter, base)
   const unfinished = readUnfinished(adapter.dir)
-  if (unfinished !== undefined) warn?.(unfinishedText(unfinished))
+  if (unfinished !== undefined && unfinished.step < unfinished.total_steps) warn?.(unfinishedText(unfinished))
   if (isRepository(adapter.base) && !stem(repository).endsWith(stem(adapter.base)))
     warn?.(`the adapter was trained on ${adapter.base}; it answers well only if ${repository} has the same weights`)
   // Another service may serve the base model, whose name must stay unambiguous.
   const name = `${repository}:adapter`
-  // vLLM needs another name for the base model, which the middleware hides.
-  const alias = isVllm ? 'base' : name
+  const named = (alias: string): string[] => own.map((word) => (word === repository ? alias : word))
+  const served = { ...service, flags: { ...flags, data: [...(flags.data ?? []), `${ADAPTER_SET}=${adapter.dir}`] } }
+  const variables = { ...service.variables, MODEL_ADAPTER: name }
+  if (!isVllm) {
+    if (adapter.unusual !== undefined)
+      throw new UsageError(
+        `llama.cpp cannot apply an adapter with ${plain(adapter.unusual)}`,
+        "serve the model's safetensors with vLLM: add --gpus 1, or -- --max-model-len auto"
+      )
+    return { ...served, command: [...named(name), ...words], variables }
+  }
+  if (mustMerge(adapter, base)) return { ...served, command: [...withMerge(named(name)), ...words] }
   return {
-    ...service,
-    flags: { ...flags, data: [...(flags.data ?? []), `${ADAPTER_SET}=${adapter.dir}`] },
-    command: [
-      ...own.map((word) => (word === repository ? alias : word)),
-      ...(isVllm ? vllmFlags(adapter, base, name) : []),
-      ...words
-    ],
+    ...served,
+    // vLLM needs another name for the base model, which the middleware hides.
+    command: [...named('base'), ...loraFlags(adapter, name), ...words],
     // The `vllm` command does not look for the middleware in the working directory.
-    variables: { ...service.variables, MODEL_ADAPTER: name, ...(isVllm && { PYTHONPATH: Inside.work }) }
+    variables: { ...variables, PYTHONPATH: Inside.work }
   }
 }
 
@@ -63,24 +72,43 @@ function isOtherKind(base: Base): boolean {
   return configOf(base)['is_encoder_decoder'] === true || base.model?.paths.includes('modules.json') === true
 }
 
-function vllmFlags({ rank, modules }: Adapter, base: Base, name: string): string[] {
-  // vLLM skips, without an error, the weights for which it finds no layer.
-  if (base.model === undefined)
+/** @throws UsageError if vLLM would not apply the adapter, and it cannot be merged either */
+function mustMerge(adapter: Adapter, base: Base): boolean {
+  const { model, repository } = base
+  if (model === undefined)
     throw new UsageError(
-      `the hub did not describe ${base.repository}, so the adapter cannot be checked against it`,
+      `the hub did not describe ${repository}, so the adapter cannot be checked against it`,
       "check the model's name and your access to it, and try again"
     )
+  const obstacle = loraObstacle(adapter, base)
+  if (mergeableFiles(model).length > 0)
+    return obstacle !== undefined || !VLLM_LORA_TYPES.includes(String(configOf(base)['model_type']))
+  if (obstacle === undefined) return false
+  throw new UsageError(
+    `${obstacle}, and an adapter cannot be merged into the weights of ${repository}`,
+    'serve the unquantized model, in safetensors'
+  )
+}
+
+function loraObstacle({ rank, modules, unusual }: Adapter, base: Base): string | undefined {
+  if (unusual !== undefined) return `vLLM cannot apply an adapter with ${plain(unusual)}`
+  if (VLLM_RANKS.every((each) => each < rank)) return `the adapter's rank of ${rank} is too high for vLLM`
+  // vLLM skips, without an error, the weights for which it finds no layer.
   const prefix = 'text_config' in configOf(base) ? /\blanguage_model\.|\bvis(ion|ual)/ : /^(?!.*language_model\.)/
   const stray = modules.find((module) => !prefix.test(module.name))
-  if (stray !== undefined)
-    throw new UsageError(
-      `vLLM names the layers of ${base.repository} differently, and would ignore ${plain(stray.name)}`,
-      MERGE
-    )
+  return stray && `vLLM names the layers differently and would ignore ${plain(stray.name)}`
+}
+
+function loraFlags({ rank }: Adapter, name: string): string[] {
   const most = VLLM_RANKS.find((each) => each >= rank)
-  if (most === undefined) throw new UsageError(`the adapter's rank of ${rank} is too high for vLLM`, MERGE)
   const lora = ['--enable-lora', '--lora-modules', `${name}=${ADAPTER_FOLDER}`, '--max-lora-rank', String(most)]
   return [...lora, '--middleware', 'vllm_adapter.OnlyAdapter']
+}
+
+/** The launcher comes last, so that the stage of a split merges only its own layers. */
+function withMerge(command: string[]): string[] {
+  const start = command.includes('vllm_cpu.py') ? command.indexOf('vllm_cpu.py') - 1 : command.indexOf('vllm')
+  return command.toSpliced(start, 0, 'python', 'vllm_merged.py')
 }
 
 /** GGUF repositories have no config. There, the provider compares the adapter with the file. */
@@ -90,7 +118,7 @@ function refuseMismatch({ modules, base: trainedOn }: Adapter, { repository, mod
   const { layers, hidden, intermediate, hasExperts } = shape
   const wrong = modules.find(({ name, layer, inputs, outputs }) => {
     if (/vis(ion|ual)|audio/.test(name)) return false
-    if (layer >= layers) return true
+    if (layer !== undefined && layer >= layers) return true
     if (name.endsWith('.mlp.down_proj')) return outputs !== hidden || (!hasExperts && inputs % intermediate !== 0)
     return /\.([qkv]_proj|qkv_proj|c_attn)$/.test(name) && inputs !== hidden
   })

@@ -50,15 +50,19 @@ def write_stage(directory: Path, own: range, layers: int, at_ends: bool) -> None
             file.writelines(weights.chunks(tensor.file, tensor.offset, tensor.length))
 
 
+def layers_of(partition: str) -> range:
+    """This stage's layers."""
+    counts = [int(count) for count in partition.split(",")]
+    rank = int(os.environ["SWARM_NODE_RANK"])
+    return range(sum(counts[:rank]), sum(counts[: rank + 1]))
+
+
 def main() -> None:
     where, *command = sys.argv[1:]
     if partition := os.environ.get("SWARM_SPLIT_LAYERS"):
-        counts = [int(count) for count in partition.split(",")]
-        rank = int(os.environ["SWARM_NODE_RANK"])
-        own = range(sum(counts[:rank]), sum(counts[: rank + 1]))
         # The home directory is on disk, and is not part of the result.
         directory = Path.home() / "stage"
-        write_stage(directory, own, sum(counts), where == "ends")
+        write_stage(directory, layers_of(partition), sum(map(int, partition.split(","))), where == "ends")
         command[command.index("serve") + 1] = str(directory)
         command = [sys.executable, str(Path(__file__).with_name("vllm_nodes.py")), *command]
         os.environ["VLLM_PP_LAYER_PARTITION"] = partition
