@@ -1,0 +1,121 @@
+"""Writes the whole model in the formats that $EXPORT lists: the folders `merged` and `gguf` of the output.
+
+Rank 0 merges the adapter into the base model's own files, so QLoRA and splits make no difference. `swarm finetune`
+sends the merging code, which it shares with `swarm serve`, and llama.cpp's converter as datasets.
+"""
+
+from __future__ import annotations
+
+import importlib.machinery
+import importlib.util
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from typing import Any
+
+import torch
+
+import swarm
+
+from .adapter import Adapter
+from .group import Group
+from .modelfile import GGUF_FILE, modelfile
+
+FORMATS = ("merged", "gguf")
+MERGE_SET = "export-merge"
+CONVERTER_SET = "export-converter"
+# The converter writes several GB a minute.
+CONVERTER_TIMEOUT_S = 6 * 3600
+
+
+class ExportError(Exception):
+    pass
+
+
+class Export:
+    def __init__(self, group: Group) -> None:
+        self._group = group
+        self._formats = [name for name in os.environ.get("EXPORT", "").split(",") if name]
+        self._modelfile = ""
+        self.is_wanted = bool(self._formats)
+        if not set(self._formats) <= set(FORMATS):
+            sys.exit(f"EXPORT takes {' and '.join(FORMATS)}, not {os.environ['EXPORT']}")
+
+    def check(self, adapter: Adapter) -> None:
+        """Rehearses the export without weights, and exits if it fails. All members must call this before training."""
+        if not self.is_wanted:
+            return
+        shapes = {name: torch.tensor(weight.shape) for name, weight in adapter.weights.items()}
+        if self._group.is_split:
+            shapes = self._group.gather(shapes)
+        if not self._group.is_first:
+            return
+        empty = {name: torch.empty(shape.tolist(), device="meta") for name, shape in shapes.items()}
+        lora = _lora_merge()
+        try:
+            source = self._source(lora)
+            # The converter reads a merged copy.
+            copies = 2 if "gguf" in self._formats else 1
+            lora.require_space(Path.home(), copies * sum(lora.model_files(source).values()))
+            with tempfile.TemporaryDirectory(dir=Path.home()) as folder:
+                model = Path(folder, "model")
+                lora.copy_model(source, model, headers_only=True)
+                lora.plan(model, empty, adapter.config())
+                if "gguf" in self._formats:
+                    _convert(model, Path(folder, GGUF_FILE), "--dry-run")
+                    self._modelfile = modelfile(model)
+        except (lora.MergeError, ExportError) as error:
+            sys.exit(f"this model cannot be exported, so it was not trained: {error}")
+
+    def write(self, output: Path) -> None:
+        """Exports `output/adapter`. A failure leaves no partial files."""
+        if not self.is_wanted or not self._group.is_first:
+            return
+        lora = _lora_merge()
+        merged, gguf = output / "merged", output / "gguf"
+        try:
+            print("merging the adapter into the model", flush=True)
+            lora.copy_model(self._source(lora), merged)
+            lora.merge(merged, *lora.read_adapter(output / "adapter"))
+            if "gguf" in self._formats:
+                print("converting the model to GGUF", flush=True)
+                gguf.mkdir()
+                _convert(merged, gguf / GGUF_FILE)
+                (gguf / "Modelfile").write_text(self._modelfile, encoding="utf-8")
+            if "merged" not in self._formats:
+                shutil.rmtree(merged)
+        except Exception as error:
+            for folder in (merged, gguf):
+                shutil.rmtree(folder, ignore_errors=True)
+            raise ExportError(f"the export failed, but the adapter is complete: {error}") from error
+
+    def _source(self, lora: Any) -> Any:
+        if not self._group.is_split:
+            return lora.Folder(Path(swarm.data.wait_all(os.environ["BASE_DATA"])))
+        # Providers that cannot split lack this module.
+        from _swarm_weights import Weights
+
+        return Weights(os.environ["BASE_DATA"])
+
+
+def _lora_merge() -> Any:
+    loader = importlib.machinery.SourceFileLoader("lora_merge", swarm.data.wait_all(MERGE_SET))
+    module = importlib.util.module_from_spec(importlib.machinery.ModuleSpec(loader.name, loader))
+    loader.exec_module(module)
+    return module
+
+
+def _convert(model: Path, target: Path, *flags: str) -> None:
+    script = Path(swarm.data.wait_all(CONVERTER_SET), "convert_hf_to_gguf.py")
+    name = os.environ.get("BASE_MODEL", "model").rpartition("/")[2]
+    command = [sys.executable, "-B", str(script), str(model), "--outfile", str(target), f"--model-name={name}", *flags]
+    environment = {**os.environ, "HF_HUB_OFFLINE": "1", "TQDM_DISABLE": "1"}
+    done = subprocess.run(command, env=environment, capture_output=True, text=True, errors="replace", timeout=CONVERTER_TIMEOUT_S)
+    if done.returncode != 0:
+        lines = [line for line in done.stderr.splitlines() if not line.startswith(("INFO:", " ")) and line]
+        print(*lines, sep="\n", file=sys.stderr, flush=True)
+        reason = lines[-1] if done.returncode > 0 and lines else "it was killed; raise --memory"
+        raise ExportError(f"llama.cpp's converter failed ({reason}); --export merged does not need it")
