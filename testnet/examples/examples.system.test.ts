@@ -11,7 +11,7 @@ import { removeNetwork, runExample, startNetwork } from './runner/run.ts'
 
 /**
  * Networks with their examples. Those that lose a provider have one of their own, and only `sharded` needs so much memory.
- * `large-model`, `serve` and `fine-tune-service` have tests of their own, beside them and in `../local/vllm`.
+ * `large-model`, `serve`, `trl` and `fine-tune-service` have tests of their own, beside them and in `../local/vllm`.
  */
 const SHARED: ReadonlyArray<{ network: Example['network']; names: readonly string[] }> = [
   { network: { providers: 3 }, names: ['train', 'torchrun', 'launchers', 'fine-tune'] },
