@@ -2,7 +2,9 @@ import { execa } from 'execa'
 import { join } from 'node:path'
 import { findPython } from '../../../node/lease/environment/python.ts'
 import { answer } from '../../../node/app/http/client.ts'
+import { PROGRAM_FOLDER } from '../../../node/workloads/fine-tuning/training.ts'
 import type { Example } from '../runner/definition.ts'
+import { buildEnvironment } from '../runner/environment.ts'
 
 /** A chat model is fine-tuned through OpenAI's API while it answers, and then answers in both ways. */
 export const example: Example = {
@@ -13,6 +15,7 @@ export const example: Example = {
     const { executable } = await findPython()
     const { stdout } = await execa(executable, [join(folder, 'make_model.py')], { cancelSignal: signal })
     say(stdout)
+    await buildEnvironment(join(PROGRAM_FOLDER, 'requirements.txt'), say, signal, true)
   },
   steps: [
     { name: 'serve', args: ['serve', 'service.yaml'] },
