@@ -287,6 +287,8 @@ export interface ProgramJob {
     | Array<{
         name: string
         path?: string | undefined
+        /** the original of the file `path`, whose rules apply; the node keeps a copy of `path` until the job ends */
+        convertedFrom?: string | undefined
         hub?: string | undefined
       }>
     | undefined

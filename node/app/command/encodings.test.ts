@@ -1,12 +1,12 @@
 /** Each reader of users' files gives the same result in every encoding, or refuses the file and names the encoding. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import test from 'ava'
 import { readConfigFile } from '../../core/config/file.ts'
 import { installableProject } from '../../lease/environment/project/installable.ts'
 import { asksOf, checkInput } from '../../workloads/batches/input.ts'
-import { checkExamples } from '../../workloads/fine-tuning/examples.ts'
+import { checkExamples } from '../../workloads/fine-tuning/data/prepare.ts'
 import { PieceList } from '../../workloads/maps/inputs/piece-list.ts'
 import { findSources } from '../../workloads/maps/inputs/sources.ts'
 import { readPassphrase } from '../cli/backup/passphrase.ts'
@@ -70,9 +70,8 @@ check(
 check(
   'examples.jsonl',
   '{"prompt": "Where?", "completion": "Zürich"}\r\n',
-  (file) => checkExamples(readFileSync(file)),
-  1,
-  Object.keys(ENCODINGS).slice(1)
+  async (path) => (await checkExamples({ path, name: path })).longestBytes,
+  Buffer.byteLength('{"prompt":"Where?","completion":"Zürich"}\n')
 )
 
 // Longer than a chunk of the stream.

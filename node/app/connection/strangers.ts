@@ -22,7 +22,7 @@ export interface Outgoing {
     image?: string | undefined
     strict?: boolean | undefined
     needs?: { forget?: boolean | undefined }
-    data?: JobContents['data'] | undefined
+    data?: Array<JobContents['data'][number] & { convertedFrom?: string | undefined }> | undefined
   }
   /** Names of the user's variables, without those that Swarm adds. */
   variables: string[]
@@ -31,10 +31,12 @@ export interface Outgoing {
 
 /**
  * What strangers may receive, as a sentence. Undefined if nothing, or if the user has chosen.
- * @throws CliError if the node would ignore `only`, `forget` or `strict`
+ * @throws CliError if the node would ignore `only`, `forget`, `strict` or `convertedFrom`
  */
 export async function findExposure(client: ApiClient, outgoing: readonly Outgoing[]): Promise<string | undefined> {
-  if (outgoing.some(({ job }) => job.strict === true) && (await ignoresStrict(client))) throw tooOld('--strict')
+  if (outgoing.some(({ job }) => job.strict === true) && (await isOldNode(client))) throw tooOld('--strict')
+  const isConverted = outgoing.some(({ job }) => job.data?.some(({ convertedFrom }) => convertedFrom !== undefined))
+  if (isConverted && (await isOldNode(client))) throw tooOld('converted examples')
   const jobs = outgoing.filter(({ job }) => job.only === undefined).map(contentsOf)
   const callerOnly = process.env['SWARM_ONLY'] || undefined
   try {
@@ -49,8 +51,8 @@ export async function findExposure(client: ApiClient, outgoing: readonly Outgoin
   }
 }
 
-/** Nodes up to 0.5.0 drop the field. */
-async function ignoresStrict(client: ApiClient): Promise<boolean> {
+/** Nodes up to 0.5.0 drop the fields `strict` and `convertedFrom`. */
+async function isOldNode(client: ApiClient): Promise<boolean> {
   const status = await client.status.$get()
   await status.arrayBuffer()
   return /^(0\.[0-5]\.|$)/.test(status.headers.get(VERSION_HEADER) ?? '')
@@ -62,7 +64,8 @@ function tooOld(flags: string, cause?: Error): CliError {
 }
 
 function contentsOf({ job, variables, map }: Outgoing): JobContents {
-  return { variables, data: job.data ?? [], inputs: [...(map?.inputs ?? [])], from: map?.from ?? '/' }
+  const data = (job.data ?? []).map(({ name, path, convertedFrom }) => ({ name, path: convertedFrom ?? path }))
+  return { variables, data, inputs: [...(map?.inputs ?? [])], from: map?.from ?? '/' }
 }
 
 /**

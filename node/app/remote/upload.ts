@@ -34,7 +34,7 @@ export interface Job {
   image?: string
   requirements?: string
   packages?: { text: string }
-  data?: Array<{ name: string; path?: string }>
+  data?: Array<{ name: string; path?: string; convertedFrom?: string }>
 }
 
 interface Folder {
@@ -161,6 +161,9 @@ export class Upload {
     for (const set of data) {
       const root = set.path ?? ''
       if (!isAbsolute(root)) continue
+      // The original stays here, but its rules count. On the host, the snapshot lasts as long as the job.
+      if (set.convertedFrom !== undefined && isAbsolute(set.convertedFrom)) this.files.add(set.convertedFrom)
+      delete set.convertedFrom
       const found = await scan(root)
       const files = statSync(root).isFile() ? [root] : found.map(({ path }) => join(root, path))
       set.path = join(await this.#snapshot([], files), root)

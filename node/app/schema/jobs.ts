@@ -136,6 +136,12 @@ const SubmitFields = z.object({
       z.object({
         name: ProgramName,
         path: z.union([AbsolutePath, Address]).optional(),
+        convertedFrom: z
+          .union([AbsolutePath, Address])
+          .optional()
+          .describe(
+            'the original of the file `path`, whose rules apply; the node keeps a copy of `path` until the job ends'
+          ),
         hub: z
           .url({ protocol: /^https?$/ })
           .max(1024)

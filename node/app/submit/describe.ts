@@ -1,4 +1,5 @@
 /** Describes a job: every interface gets its submission and its warnings here, and only parses and prints. */
+import { given } from '../../core/given.ts'
 import { jobAddress } from '../../files/data/address.ts'
 import type { FoundProject } from '../../lease/environment/project/packages.ts'
 import { isMpiLocal, mpiWarning } from '../../lease/mpi/command.ts'
@@ -15,6 +16,8 @@ export interface JobOptions extends FieldOrigin, RecipeOrigin {
   isOpen?: boolean
   /** The modules that the program needs. Default: those that its files import */
   imports?: readonly string[] | undefined
+  /** The originals of converted datasets, by the datasets' names. The recipe names them instead of the copies. */
+  convertedFrom?: Readonly<Record<string, string>>
   /** Whether the user confirms the plan. */
   confirm?: boolean
 }
@@ -39,7 +42,7 @@ export interface Described<Body> {
 /** Needs no node, and creates no result directory. @throws UsageError */
 export async function describeJob(request: JobRequest): Promise<Described<Submission>> {
   const { fields, command, env, imports } = request
-  const read = readSubmission(fields, command, env, request.confirm === true, request)
+  const read = withOriginals(readSubmission(fields, command, env, request.confirm === true, request), request)
   const dir = workingDirOf(read)
   const probe = imports && { command: ['python', '-c', imports.map((name) => `import ${name}`).join('\n')] }
   const { job, project, notes } = await withProject({ ...read, ...probe }, dir, request.isOpen, env)
@@ -49,6 +52,14 @@ export async function describeJob(request: JobRequest): Promise<Described<Submis
   const warnings = [...commandWarnings(read, dir, read.env), ...mountWarnings(read), ...nameWarnings(fields, read)]
   const body = { ...job, ...program, recipe, ...(isDefaultOutput && { reserveOutput: true }) }
   return { body, project, notes, warnings }
+}
+
+function withOriginals(job: Submission, { convertedFrom }: JobOptions): Submission {
+  if (convertedFrom === undefined) return job
+  return {
+    ...job,
+    data: (job.data ?? []).map((set) => ({ ...set, ...given({ convertedFrom: convertedFrom[set.name] }) }))
+  }
 }
 
 /** A shell line is named after its last path, which can be the dataset `$SWARM_DATA/train` of `job:train`. */

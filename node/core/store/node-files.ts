@@ -17,7 +17,7 @@ const PRIVATE = `
 
 /** Models, results, caches and statistics, which jobs may need or which do no harm. */
 const OTHERS = `
-  confined fine-tuning replicas batches uploads images image-layers packages environments managed-by-swarm\\.txt
+  confined converted-data fine-tuning replicas batches uploads images image-layers packages environments managed-by-swarm\\.txt
   usage\\.json agents\\.json setup\\.json broken-promises\\.json measured-providers\\.json
   peers-[a-z0-9-]+(?:@[0-9a-f]+)? [a-z0-9-]+-\\d+\\.network [a-z0-9-]+-exclusions\\.json`
 

@@ -26,6 +26,8 @@ export interface RequestedData {
   path?: string | undefined
   /** The address of the hub that the user named for it. */
   hub?: string | undefined
+  /** The file or hub address from which the client has made `path`. See `ConvertedSets`. */
+  convertedFrom?: string | undefined
   /** The server of its bucket, see `Location`. */
   endpoint?: string | undefined
   /** The digest of its files at the submission, if they were pinned then. */

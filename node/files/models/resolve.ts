@@ -49,13 +49,20 @@ export async function resolveModel(
 }
 
 /** Hubs know the SHA-256 of large files. A file without one is read, checked against what the hub says, and hashed. */
-export async function listFile(
-  repository: Repository,
-  commit: string,
-  { path, sizeBytes, sha256, git }: HubFile
-): Promise<ListedFile> {
+export async function listFile(repository: Repository, commit: string, file: HubFile): Promise<ListedFile> {
+  const { path, sizeBytes, sha256 } = file
   if (sizeBytes !== undefined && sha256 !== undefined)
     return { path, sizeBytes, sha256: new Uint8Array(Buffer.from(sha256, 'hex')) }
+  return await readHubFile(repository, commit, file)
+}
+
+/** Reads a whole file, and rejects at its end if it differs from what the hub says. @throws ModelError */
+export async function readHubFile(
+  repository: Repository,
+  commit: string,
+  { path, sizeBytes, sha256, git }: HubFile,
+  onPart?: (part: Buffer) => Promise<void>
+): Promise<ListedFile> {
   return await repository.read(repository.fileUrl(commit, path), async ({ body }) => {
     if (isGzipped(body, path))
       throw repository.fault(`sends ${path} of ${repository.wanted} compressed: check that server`)
@@ -66,6 +73,7 @@ export async function listFile(
       readBytes += part.length
       whole.update(part)
       ofGit.update(part)
+      await onPart?.(part)
     }
     const found = ofGit.digest('hex')
     const digest = whole.digest()

@@ -28,6 +28,7 @@ type Parts = Pick<
   | 'clock'
   | 'config'
   | 'ownSets'
+  | 'convertedSets'
   | 'ownImages'
   | 'endedJobs'
   | 'interpreter'
@@ -54,7 +55,7 @@ export class Housekeeping {
 
   /** Catches up after a crash, then follows the events. */
   async start(): Promise<void> {
-    const { events, receipts, files } = this.#parts
+    const { events, receipts, files, convertedSets } = this.#parts
     this.#unsubscribe = events.subscribe((event) => this.#onEvent(event))
     this.#timer = setInterval(() => this.tidy(), SWEEP_INTERVAL_MS).unref()
     await receipts.collect(this.#state)
@@ -64,6 +65,8 @@ export class Housekeeping {
       if (known === undefined) left.push(job)
       else if (known.state === 'ended') await this.#onJobEnd(job)
     }
+    for (const job of await convertedSets.jobs())
+      if (this.#state.requester.jobs[job] === undefined) await convertedSets.remove(job)
     await this.#sweep()
     this.#expireSetups()
     this.#releaseLater(left)
@@ -123,9 +126,10 @@ export class Housekeeping {
   }
 
   async #onJobEnd(job: string): Promise<void> {
-    const { files, blobs, endedJobs } = this.#parts
+    const { files, blobs, convertedSets, endedJobs } = this.#parts
     files.log(job).complete()
     await files.forgetEnv(job)
+    await convertedSets.remove(job)
     await blobs.disown(archiveOwner(job))
     const ended = this.#state.requester.jobs[job]
     // A dry run reserves no result directory, so one with that name belongs to another job.

@@ -7,7 +7,7 @@ import { RefusedError } from '../base/api-errors.ts'
 const MIB = 1024 * 1024
 /** What OpenAI takes for a batch. */
 const MAX_BATCH_BYTES = 200 * MIB
-/** Of all others. Those for fine-tuning are read whole. */
+/** Of all others. Those for fine-tuning are checked while the client waits. */
 const MAX_FILE_BYTES = 100 * MIB
 /** An hour and thirty days, as for OpenAI. */
 const [LEAST_KEPT_S, MOST_KEPT_S] = [3600, BATCH_FILE_S]

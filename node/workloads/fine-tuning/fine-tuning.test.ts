@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, rmdirSync, rmSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs'
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import { tmpdir } from 'node:os'
@@ -451,4 +451,53 @@ test("a job on any GPU is sized by its model and may be split, unless its progra
   t.like(await submit(join(dir, 'main.py')), unsized)
   await writeFile(join(dir, 'requirements.txt'), 'peft')
   t.like(await submit(undefined, join(dir, 'requirements.txt')), unsized)
+})
+
+/** Runs a job, and returns what its program got, and its warnings. */
+async function trainOn(t: ExecutionContext, content: string, program?: string) {
+  const got: string[] = []
+  const {
+    dir,
+    begin,
+    client: connect
+  } = await setUp(t, engine('/v1/load_lora_adapter'), async (output, submission, report) => {
+    got.push(readFileSync(submission.data?.at(-1)?.path ?? '', 'utf8'))
+    await trainer(output, submission, report)
+    const examples = { training: { used: 2, truncated: 1, dropped: 3 } }
+    await writeFile(join(output, 'result.json'), JSON.stringify({ examples }))
+  })
+  const tuning: TuningPlan = { model: 'base', engine: 'vllm', job, program: program && join(dir, program) }
+  await begin({ name: 'other', tuning })
+  const client = await connect()
+  const { id } = await client.fineTuning.jobs.create({
+    model: 'other',
+    training_file: (await upload(client, content)).id
+  })
+  await ended(client, id)
+  const { data } = await client.fineTuning.jobs.listEvents(id)
+  return { got, warnings: data.filter(({ level }) => level === 'warn').map(({ message }) => message) }
+}
+
+test('other layouts are converted, and unused keys and lost examples become events', async (t) => {
+  t.deepEqual(await trainOn(t, '[{"instruction": "Hi", "output": "Arr!", "id": 7}]'), {
+    got: [`${JSON.stringify(EXAMPLE)}\n`],
+    warnings: ['The training examples: 2 used, 1 truncated, 3 dropped', 'pirate.jsonl: these keys are not used: id']
+  })
+})
+
+test("preference pairs are refused for Swarm's program, and reach a service's own program unchanged", async (t) => {
+  const pairs = '{"prompt": "Hi", "chosen": "Arr!", "rejected": "Hello"}'
+  const error = await t.throwsAsync(trainOn(t, pairs), { message: /line 1 is a preference pair.*dpo-and-grpo/ })
+  t.like(error, { status: 400, param: 'training_file' })
+  t.deepEqual((await trainOn(t, pairs, 'main.py')).got, [pairs])
+})
+
+test('a job whose adapter vLLM would ignore fails before it leases a provider', async (t) => {
+  const { dir, node, begin, client: connect } = await setUp(t, engine())
+  await writeFile(join(dir, 'config.json'), '{"model_type": "qwen3_5", "num_hidden_layers": 2, "hidden_size": 8}')
+  await begin({ name: 'other', job: { ...job, command: ['vllm', 'serve'] } })
+  const client = await connect()
+  const { id } = await client.fineTuning.jobs.create({ model: 'other', training_file: (await upload(client)).id })
+  t.regex((await ended(client, id)).error?.message ?? '', /vLLM would ignore an adapter/)
+  t.false(node.submitted.some(({ name }) => name.startsWith('tune-')))
 })

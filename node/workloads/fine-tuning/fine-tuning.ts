@@ -8,6 +8,7 @@ import { Workloads } from '../base/workloads.ts'
 import { baseOf, type ServiceSetup } from '../serving/setup.ts'
 import { type AdapterNode, Adapters, type TunedServices } from './adapters.ts'
 import type { CreateRequest } from './create-request.ts'
+import { checkForJob } from './examples.ts'
 import { JobFolder } from './job-folder.ts'
 import type { TrainingNode } from './training.ts'
 import { hasEnded, type TuningJob, type TuningRecord, TuningStatus } from './tuning-job.ts'
@@ -47,8 +48,9 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
     const { training_file, validation_file, hyperparameters, metadata, suffix } = request
     const { name, tuning } = this.#serviceOf(request.model)
     const { files } = this.#options
-    await files.get(training_file, 'training_file')
-    if (validation_file !== null) await files.get(validation_file, 'validation_file')
+    const warnings = await checkForJob(files, training_file, 'training_file', tuning)
+    if (validation_file !== null)
+      warnings.push(...(await checkForJob(files, validation_file, 'validation_file', tuning)))
     const job: TuningJob = {
       object: 'fine_tuning.job',
       id: newId('ftjob-'),
@@ -80,7 +82,9 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
       createdMs: nextCreatedMs()
     }
     await this.folder(job.id).save(record)
-    void this.#add(record).log({ message: `Created fine-tuning job: ${job.id}` })
+    const run = this.#add(record)
+    void run.log({ message: `Created fine-tuning job: ${job.id}` })
+    for (const message of warnings) void run.log({ level: 'warn', message })
     return job
   }
 

@@ -19,6 +19,8 @@ const BYTES_PER_WEIGHT = { 32: 4, 16: 2, 4: 0.52 }
 /** A weight of the adapter, its gradient and Adam's two moments. */
 const BYTES_PER_TRAINED = 16
 const BYTES_PER_LOGIT = 8
+/** The architectures in which PEFT adapts every expert. */
+const WITH_TRAINED_EXPERTS = ['deepseek_v3', 'glm4_moe', 'mixtral', 'olmoe', 'qwen3_moe']
 
 export type ModelFiles = Pick<KnownModel, 'files' | 'texts'>
 export type BaseBits = 16 | 4
@@ -58,7 +60,7 @@ export function trainingMemory(model: ModelFiles, longestBytes: number, env: Var
   const embedding = vocabulary * hidden
   const { linear, experts } = layerWeights(model, shape)
   const rank = Number(env['LORA_RANK']) || RANK
-  const trained = rank * (7 * hidden + 2 * (shape.queryWidth + shape.keyWidth) + 3 * intermediate) * BYTES_PER_TRAINED
+  const trained = rank * adapterWeights(shape) * BYTES_PER_TRAINED
   const layer = (bits: BaseBits | 32, wide: number): number =>
     linear * BYTES_PER_WEIGHT[bits] + experts * wide + trained
   // Bytes per token. With gradient checkpointing, one layer has all its activations, and the others their input.
@@ -101,6 +103,13 @@ function whyUnsplittable({ files }: ModelFiles, { modelType }: ModelShape): stri
 /** The marketed size of a GPU with this much memory. Drivers report up to 7% less. */
 export function gpuGb(neededMib: number): number {
   return Math.ceil(neededMib / 1024 / 0.93)
+}
+
+/** In one layer, for each unit of the rank. */
+function adapterWeights(shape: ModelShape): number {
+  const { hidden, intermediate, queryWidth, keyWidth, experts, expertIntermediate } = shape
+  const ofExperts = WITH_TRAINED_EXPERTS.includes(shape.modelType) ? experts * (3 * hidden + 5 * expertIntermediate) : 0
+  return 7 * hidden + 2 * (queryWidth + keyWidth) + 3 * intermediate + ofExperts
 }
 
 /** The number of weights in a layer. Experts are not quantized. The files also show what the config does not. */

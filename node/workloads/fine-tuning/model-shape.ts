@@ -3,6 +3,9 @@ import { type KnownModel, objectIn } from '../../files/models/known-model.ts'
 
 /** Gemma 3 omits its vocabulary size, which is the largest in common use. */
 const LARGEST_VOCABULARY = 262_208
+/** The multimodal architectures that transformers loads as causal language models: whole, or only their text part. */
+export const LOADED_WHOLE = ['gemma3', 'gemma3n', 'gemma4', 'gemma4_unified']
+export const LOADED_AS_TEXT = ['llama4', 'mllama', 'qwen3_5', 'qwen3_5_moe']
 
 export interface ModelShape {
   modelType: string
@@ -19,6 +22,9 @@ export interface ModelShape {
   isTied: boolean
   isQuantized: boolean
   hasExperts: boolean
+  /** In one layer. Zero for a dense model. */
+  experts: number
+  expertIntermediate: number
 }
 
 export function shapeOf(model: Pick<KnownModel, 'texts'>): ModelShape | undefined {
@@ -30,6 +36,7 @@ export function shapeOf(model: Pick<KnownModel, 'texts'>): ModelShape | undefine
   if (layers === undefined || hidden === undefined) return undefined
   const heads = size('num_attention_heads', 'n_head') ?? 1
   const head = size('head_dim') ?? hidden / heads
+  const experts = size('num_experts', 'num_local_experts', 'n_routed_experts') ?? 0
   return {
     modelType: typeof outer['model_type'] === 'string' ? outer['model_type'] : 'unknown',
     layers,
@@ -41,6 +48,8 @@ export function shapeOf(model: Pick<KnownModel, 'texts'>): ModelShape | undefine
     bytesPerWeight: (config['dtype'] ?? config['torch_dtype']) === 'float32' ? 4 : 2,
     isTied: config['tie_word_embeddings'] !== false,
     isQuantized: config['quantization_config'] instanceof Object,
-    hasExperts: size('num_experts', 'num_local_experts', 'n_routed_experts') !== undefined
+    hasExperts: experts > 0,
+    experts,
+    expertIntermediate: size('moe_intermediate_size', 'intermediate_size') ?? 4 * hidden
   }
 }

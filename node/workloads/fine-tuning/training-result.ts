@@ -6,12 +6,15 @@ import * as z from 'zod'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { syncTree } from '../../core/disk/sync.ts'
 import type { JobResult } from '../../jobs/job.ts'
+import { ExampleCountsSchema } from './example-counts.ts'
 
 const Loss = z.number().nullable()
 const ResultSchema = z.object({
   n_epochs: z.number().int().positive().optional(),
   batch_size: z.number().int().positive().optional(),
   trained_tokens: z.number().int().nonnegative().optional(),
+  // A service's own program may mean something else by it.
+  examples: ExampleCountsSchema.optional().catch(undefined),
   metrics: z
     .array(z.object({ step: z.number().int().nonnegative(), train_loss: Loss.optional(), valid_loss: Loss.optional() }))
     .default([])

@@ -1,9 +1,11 @@
 /** Submits the Swarm job that trains an adapter. */
-import { copyFile, cp, readFile, writeFile } from 'node:fs/promises'
+import { copyFile, cp, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
+import { given } from '../../core/given.ts'
+import type { RequestedData } from '../../files/data/own-sets.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { Adapters, TunedServices } from './adapters.ts'
 import { asPrivateAs } from '../base/privacy.ts'
@@ -11,8 +13,10 @@ import { trainingName } from '../serving/training-privacy.ts'
 import type { JobSubmission } from '../../jobs/job.ts'
 import type { TuningPlan } from '../serving/setup.ts'
 import { describeBase } from './base-model.ts'
-import { longestLine } from './examples.ts'
-import { trainingMemory } from './memory.ts'
+import { checkUnconverted, convertExamples } from './data/prepare.ts'
+import { uploadedFile } from './examples.ts'
+import { type ModelFiles, trainingMemory } from './memory.ts'
+import { LOADED_AS_TEXT, shapeOf } from './model-shape.ts'
 import { sized } from './sizing.ts'
 import type { JobFolder } from './job-folder.ts'
 import type { TuningRecord } from './tuning-job.ts'
@@ -35,11 +39,27 @@ export interface TuningParts {
   adapters: Adapters
 }
 
+interface ExampleSet {
+  data: RequestedData
+  longestBytes?: number
+}
+
 /** Submits the job, unless a crash has only kept its id from being saved. */
-export async function submitTraining(
+export async function submitTraining(parts: TuningParts, folder: JobFolder, record: TuningRecord): Promise<JobId> {
+  const scratch = join(folder.dir, 'converted')
+  try {
+    return await submit(parts, folder, record, scratch)
+  } finally {
+    // The node has its own copies by now.
+    await rm(scratch, { recursive: true, force: true })
+  }
+}
+
+async function submit(
   { node, services, files }: TuningParts,
   folder: JobFolder,
-  { job: { hyperparameters, seed, training_file, validation_file }, service: name }: TuningRecord
+  { job: { hyperparameters, seed, training_file, validation_file }, service: name }: TuningRecord,
+  scratch: string
 ): Promise<JobId> {
   const output = join(folder.dir, 'result')
   const earlier = node.jobs().find((job) => job.output === output)
@@ -47,6 +67,8 @@ export async function submitTraining(
   const service = services.get(name)
   const plan = service?.setup.tuning
   if (service === undefined || plan === undefined) throw new Error(`the service ${name} can no longer be fine-tuned`)
+  const model = plan.program === undefined ? await describeBase(node.data, plan) : undefined
+  refuseIgnoredAdapter(service.setup.job.command, model)
   const dir = join(folder.dir, 'program')
   await makeFolder(dir, 0o700)
   // An edited copy of `finetune.py` imports the modules beside it.
@@ -56,6 +78,14 @@ export async function submitTraining(
   const isData = plan.job.data?.some(({ name }) => name === plan.model) === true
   const chosen = Object.entries(hyperparameters).filter(([, value]) => value !== 'auto')
   const job = asPrivateAs(service.setup.job, plan.job)
+  const ids = Object.entries({ training: training_file, ...given({ validation: validation_file ?? undefined }) })
+  const sets: ExampleSet[] = []
+  for (const [set, id] of ids)
+    sets.push(
+      plan.program === undefined
+        ? await prepared(files, set, id, scratch)
+        : { data: { name: set, path: files.path(id) } }
+    )
   const submission: JobSubmission = {
     ...job,
     origin: { ...job.origin, pins: service.setup.job.origin?.pins, results: [folder.adapter('')] },
@@ -68,17 +98,24 @@ export async function submitTraining(
       SEED: String(seed),
       ...Object.fromEntries(chosen.map(([name, value]) => [name.toUpperCase(), String(value)]))
     },
-    data: [
-      ...(plan.job.data ?? []),
-      { name: 'training', path: files.path(training_file) },
-      ...(validation_file === null ? [] : [{ name: 'validation', path: files.path(validation_file) }])
-    ],
+    data: [...(plan.job.data ?? []), ...sets.map(({ data }) => data)],
     source: { dir },
     output,
     waitMs: WAIT_MS
   }
-  const examples = [training_file, validation_file ?? []].flat().map((id) => files.path(id))
-  return (await node.submit(await sizedFor(node, plan, withTimeLimit(submission), examples))).job
+  const longest = Math.max(...sets.map(({ longestBytes = 0 }) => longestBytes))
+  return (await node.submit(sizedFor(plan, model, withTimeLimit(submission), longest))).job
+}
+
+/** A file as Swarm's own program reads it. */
+async function prepared(files: ClientFiles, name: string, id: string, scratch: string): Promise<ExampleSet> {
+  const file = await uploadedFile(files, id, `${name}_file`)
+  const findings = await checkUnconverted(file)
+  if (findings !== undefined) return { data: { name, path: file.path }, longestBytes: findings.longestBytes }
+  await makeFolder(scratch, 0o700)
+  const path = join(scratch, `${name}.jsonl`)
+  const { longestBytes } = await convertExamples([file], path)
+  return { data: { name, path, convertedFrom: file.path }, longestBytes }
 }
 
 /** Lets the program warn if it will not finish in time. */
@@ -86,17 +123,23 @@ export function withTimeLimit<Job extends { needs: { termMs: number }; env: Reco
   return { ...job, env: { ...job.env, MAX_TIME_SECONDS: String(job.needs.termMs / 1000) } }
 }
 
+/** vLLM loads such an adapter without an error, and then answers like the base model. */
+function refuseIgnoredAdapter(command: readonly string[], model: ModelFiles | undefined): void {
+  const type = (model && shapeOf(model))?.modelType ?? ''
+  if (LOADED_AS_TEXT.includes(type) && /\bvllm/.test(command.join(' ')))
+    throw new Error(
+      `vLLM would ignore an adapter for the text part of a ${type} model; train it with \`swarm finetune\`, and serve it with \`swarm serve MODEL --adapter DIR\`, which merges it`
+    )
+}
+
 /** The estimate holds only for Swarm's own program, and other requirements may lack bitsandbytes. */
-async function sizedFor(
-  node: TrainingNode,
+function sizedFor(
   plan: TuningPlan,
+  model: ModelFiles | undefined,
   job: JobSubmission,
-  examples: string[]
-): Promise<JobSubmission> {
-  if (plan.program !== undefined || plan.job.requirements !== undefined || job.needs.gpus === undefined) return job
-  const model = await describeBase(node.data, plan)
-  if (model === undefined) return job
-  const longest = Math.max(...(await Promise.all(examples.map(async (file) => longestLine(await readFile(file))))))
-  const memory = trainingMemory(model, longest, job.env)
+  longestBytes: number
+): JobSubmission {
+  if (model === undefined || plan.job.requirements !== undefined) return job
+  const memory = trainingMemory(model, longestBytes, job.env)
   return memory === undefined ? job : sized(job, memory)
 }

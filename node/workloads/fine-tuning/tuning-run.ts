@@ -11,6 +11,7 @@ import type { Workload } from '../base/workloads.ts'
 import { SavedState } from '../base/saved-state.ts'
 import { isStopping } from '../base/errors.ts'
 import { namedEndDetail } from '../../jobs/job-end.ts'
+import { countLines } from './example-counts.ts'
 import type { JobFolder } from './job-folder.ts'
 import { RefusedError } from '../base/api-errors.ts'
 import { submitTraining, type TuningParts } from './training.ts'
@@ -177,7 +178,9 @@ export class TuningRun implements Workload {
     if (unfinished === undefined) return
     const { job, service, suffix } = this.record
     const model = `${modelName(job, service, suffix)}:ckpt-step-${unfinished.step}`
-    if (!(await this.#keep(output, model, await readResult(output), signal))) return
+    const partial = await readResult(output)
+    if (!(await this.#keep(output, model, partial, signal))) return
+    await this.#logCounts(partial)
     await this.log({ level: 'warn', message: `Saved the checkpoint ${model}; ${unfinishedText(unfinished)}` })
     await this.#state.settle((record) => ({ ...record, job: { ...record.job, unfinished } }))
     adapters.renew(service)
@@ -189,6 +192,7 @@ export class TuningRun implements Workload {
     const { adapters } = this.#parts
     const { job, service, suffix } = this.record
     const result = await readResult(output)
+    await this.#logCounts(result)
     const last = result.metrics.at(-1)
     const told = this.folder.events().find(({ type }) => type === 'metrics')?.data?.['step'] ?? 0
     // The program ends right after its last report, which may never have been sent.
@@ -214,6 +218,11 @@ export class TuningRun implements Workload {
     await this.#end(done, 'The job has successfully completed')
     // All of it that is needed was copied.
     await rm(join(this.folder.dir, 'result'), { recursive: true, force: true }).catch(() => {})
+  }
+
+  async #logCounts({ examples }: TrainingResult): Promise<void> {
+    for (const { text, isLossy } of examples === undefined ? [] : countLines(examples))
+      await this.log({ level: isLossy ? 'warn' : 'info', message: `The ${text}` })
   }
 
   /** Copies the adapters. What was trained is worth waiting for until the disk has room. @returns false if there are none */

@@ -1,7 +1,7 @@
 /** Defines `swarm finetune`. */
 import { Command } from 'commander'
 import { below } from '../../command/command.ts'
-import { addFlags, addRunFlags, once, several } from '../../submit/job/flags.ts'
+import { addFlags, addRunFlags, once, onceWithCommas, several } from '../../submit/job/flags.ts'
 import { TRAINING_FIELDS } from './flags.ts'
 
 /** Flags of `swarm run` that describe a program of the user's own. */
@@ -20,16 +20,21 @@ const REWORDED: Readonly<Record<string, string>> = {
 export function addFinetuneCommand(program: Command): void {
   const finetune = below(program)('finetune', 'train a LoRA adapter for a language model')
     .runs(() => import('./finetune.ts'), 'finetune')
-    .usage('hf:OWNER/MODEL EXAMPLES.jsonl [flags] | --resume JOB [flags]')
+    .usage('hf:OWNER/MODEL EXAMPLES [flags] | --resume JOB [flags]')
     .argument('[model]', 'base model, like hf:Qwen/Qwen3-0.6B')
-    .argument('[examples]', 'JSONL file with "messages", or "prompt" and "completion", in each line')
+    .argument('[examples]', 'JSONL, JSON, CSV, Parquet or text file, or hf:datasets/OWNER/NAME[/SUBSET][/SPLIT]')
     .addHelpText('after', '\nExample:\n  swarm finetune hf:Qwen/Qwen3-0.6B examples.jsonl --gpus 1')
     .optionsGroup('Training:')
     .option('--resume <JOB>', 'continue a stopped fine-tuning, with its model, examples and flags')
     .option(
       '--validation <FILE|N%>',
-      'held-out examples, whose loss is reported during training: a file, or a share of the examples like 5%',
+      'held-out examples, whose loss is reported during training: a file, a hub dataset, or a share of the examples like 5%',
       once('Pass --validation once, with all examples in one file.')
+    )
+    .option(
+      '--columns <NAME=COLUMN,…>',
+      'your names of the columns, like instruction=question,output=answer',
+      onceWithCommas('--columns')
     )
   addFlags(finetune, TRAINING_FIELDS).option(
     '--export <FORMAT>',

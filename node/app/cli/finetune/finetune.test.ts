@@ -9,6 +9,7 @@ import { readSubmission } from '../../submit/job/submission.ts'
 import type { FinetuneFlags } from './flags.ts'
 import { place, type Probe } from './placement.ts'
 import { readTraining } from './request.ts'
+import { Scratch } from './scratch.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'swarm-finetune-'))
 test.after.always(() => rmSync(dir, { recursive: true, force: true }))
@@ -31,7 +32,7 @@ function saved(content: string | Buffer): string {
   return file
 }
 const read = async (flags: FinetuneFlags = {}, model = modelWith(), content: string | Buffer = CHAT) =>
-  await readTraining('hf:a/b', saved(content), flags, model)
+  await readTraining('hf:a/b', saved(content), flags, { scratch: new Scratch(dir) }, model)
 
 async function placed(
   largestGb: number,
@@ -118,11 +119,13 @@ test('examples may have byte-order marks, CRLF and UTF-16', async (t) => {
 test('examples that cannot be trained are refused with their line', async (t) => {
   for (const [content, message] of [
     ['', /no examples/],
-    [`[\n${CHAT}\n]`, /line 1 is not valid JSON/],
-    [`${CHAT}\n{"instruction": "a", "output": "b"}`, /line 2 needs "messages"/],
+    [`${CHAT}\n{"question": "a"}`, /line 2 has no known layout/],
     [Buffer.from(CHAT, 'latin1'), /line 1 is not UTF-8/],
     [CHAT.replace('Arr', '\\ud83d'), /line 1 has half of a surrogate pair/],
-    [CHAT.replace('"assistant"', '"assistant", "tool_calls": [{"function": {"name": "f"}}]'), /line 1 has tool calls/],
+    [
+      CHAT.replace('"assistant"', '"assistant", "tool_calls": [{"function": {"name": "f", "arguments": {}}}]'),
+      /line 1 has tool calls/
+    ],
     [CHAT.replace('user', 'assistant'), /line 1 starts with the assistant/]
   ] as const) {
     await t.throwsAsync(read({}, modelWith(), content), { message })
@@ -142,6 +145,7 @@ test('a multimodal model is refused if it cannot be loaded, and gets a warning i
   const readType = async (model_type: string) =>
     await read({ gpus: '1' }, modelWith({ model_type, architectures: ['XForConditionalGeneration'] }))
   await t.throwsAsync(readType('mistral3'), { message: /not a causal language model/ })
-  t.regex((await readType('qwen3_5')).warnings.join(), /text part/)
+  t.regex((await readType('mllama')).warnings.join(), /cannot serve it/)
+  t.deepEqual((await readType('qwen3_5')).warnings, [])
   t.deepEqual((await readType('gemma3')).warnings, [])
 })

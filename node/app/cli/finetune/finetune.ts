@@ -1,5 +1,6 @@
 /** `swarm finetune`: trains a LoRA adapter in an ordinary job. */
-import { relative } from 'node:path'
+import { dirname, join, relative } from 'node:path'
+import { cacheFolder } from '../../../core/disk/user-folders.ts'
 import { given } from '../../../core/given.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
 import { gpuGb, type TrainingMemory } from '../../../workloads/fine-tuning/memory.ts'
@@ -11,19 +12,27 @@ import { ExitCode } from '../../command/exit-codes.ts'
 import { findNode } from '../../connection/connect.ts'
 import { postJob } from '../../connection/post-job.ts'
 import { knownModel } from '../../engines/service/model.ts'
+import { createSteps } from '../../format/steps.ts'
 import { plain, shellWord } from '../../format/text.ts'
+import { count } from '../../format/units.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
 import { recipeText } from '../../submit/job/recipe.ts'
 import type { Submission } from '../../submit/job/submission.ts'
-import { warn } from '../../terminal/output.ts'
+import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../../terminal/interrupt.ts'
+import { type Sink, warn } from '../../terminal/output.ts'
 import { watchJob, type WatchOptions } from '../run/progress/watch.ts'
 import { submitAndFollow } from '../run/run.ts'
+import type { Reading } from './examples.ts'
+import { exportLines, withExport } from './export.ts'
 import type { FinetuneFlags } from './flags.ts'
 import { place } from './placement.ts'
 import { readTraining } from './request.ts'
 import { resumed } from './resume.ts'
+import { Scratch } from './scratch.ts'
 
 const USAGE = 'swarm finetune hf:OWNER/MODEL examples.jsonl'
+/** Between progress lines in a log. */
+const PROGRESS_LINE_MS = 10_000
 
 /** @throws UsageError, CliError, and the node's errors */
 export async function finetune(invocation: Invocation<FinetuneFlags>): Promise<number> {
@@ -36,16 +45,39 @@ export async function finetune(invocation: Invocation<FinetuneFlags>): Promise<n
   const [address, file] = args
   if (address === undefined || file === undefined)
     throw new UsageError(`missing required argument '${address === undefined ? 'model' : 'examples'}'`, USAGE)
-  const model = await knownModel([address], (await findNode(typed, env)).config, env)
-  const { flags, variables, memory, isServable, warnings } = await readTraining(address, file, typed, model)
+  const { config } = await findNode(typed, env)
+  const model = await knownModel([address], config, env)
+  using scratch = new Scratch(join(cacheFolder(env), 'swarm', 'finetune'))
+  const err = typed.quiet === true ? undefined : output.err
+  const training = await withProgress(err, async (progress) => {
+    const read = await readTraining(
+      address,
+      file,
+      typed,
+      { ...progress, scratch, env, modelHub: config.modelHub },
+      model
+    )
+    await continued?.checkExamples(read.sets)
+    return await withExport(read, { typed, model, config, env })
+  })
+  if (training === undefined) {
+    output.err.line('interrupted before the job was submitted; nothing was started')
+    return INTERRUPT_EXIT_CODE
+  }
+  const { flags, variables, memory, isServable, warnings, sets } = training
+  for (const { label, findings } of sets)
+    err?.line(`read ${count(findings.examples, 'example')} from ${plain(label)} (${[...findings.layouts].join(', ')})`)
   for (const warning of warnings) warn(output.err, warning)
+  const converted = sets.filter(({ source, path }) => source !== path)
   return await submitAndFollow(
     { ...invocation, flags, args: ['python', 'finetune.py'] },
     {
       ...continued?.options,
       variables,
       hasOwnVariables: true,
-      ownFlags: given({ export: typed.export }),
+      ownFlags: given({ export: typed.export, columns: typed.columns }),
+      convertedFrom: Object.fromEntries(converted.map(({ name, source }) => [name, source])),
+      onSubmitted: async () => scratch.remove(),
       typedCommand: ['swarm', 'finetune', address, file],
       revise: async (described, { client, note, left }) => {
         const job = withTimeLimit(described)
@@ -54,9 +86,35 @@ export async function finetune(invocation: Invocation<FinetuneFlags>): Promise<n
         note(memoryLine(memory, placed))
         return placed
       },
-      follow: isServable ? async (options) => await follow(options, address, typed) : watchJob
+      follow: async (options) => await follow(options, isServable ? address : undefined, typed)
     }
   )
+}
+
+/** Resolves with undefined after Ctrl+C. @param err undefined shows nothing */
+async function withProgress<T>(
+  err: Sink | undefined,
+  work: (progress: Pick<Reading, 'signal' | 'onProgress'>) => Promise<T>
+): Promise<T | undefined> {
+  using interrupt = listenForInterrupt()
+  const { signal } = interrupt
+  const steps = err && createSteps(err, Date.now())
+  let printedAt = Date.now()
+  const onProgress = (text: string): void => {
+    steps?.now(text)
+    if (err?.isTerminal !== false || Date.now() - printedAt < PROGRESS_LINE_MS) return
+    printedAt = Date.now()
+    err.line(text)
+  }
+  try {
+    const result = await work({ signal, onProgress })
+    return signal.aborted ? undefined : result
+  } catch (error) {
+    if (signal.aborted) return undefined
+    throw error
+  } finally {
+    steps?.close()
+  }
 }
 
 async function dryRun(client: ApiClient, asked: Submission, signal: AbortSignal) {
@@ -72,7 +130,9 @@ function memoryLine({ gpuMib }: TrainingMemory, { env }: Submission): string {
   return `estimated GPU memory: ${gpuGb(gpuMib[16])} GB with 16-bit weights, ${gpuGb(gpuMib[4])} GB with 4-bit weights; ${choice}`
 }
 
-async function follow(options: WatchOptions, address: string, { only, forget }: FinetuneFlags): Promise<number> {
+/** @param address undefined if the model cannot be served */
+async function follow(options: WatchOptions, address: string | undefined, typed: FinetuneFlags): Promise<number> {
+  const { only, forget } = typed
   const { client, job, needs, output } = options
   const exitCode = await watchJob(options)
   if (exitCode !== ExitCode.ok) return exitCode
@@ -82,6 +142,7 @@ async function follow(options: WatchOptions, address: string, { only, forget }: 
   const adapter = `${near.startsWith('..') ? folder : near}/adapter`
   // An adapter can reveal its examples, so it is served as privately as it was trained.
   const flags = { adapter, ...given({ gpus: needs?.gpus && '1', only, forget }) }
-  output.err.line(`→ serve it: swarm serve ${shellWord(address)} ${recipeText({ flags })}`)
+  if (address !== undefined) output.err.line(`→ serve it: swarm serve ${shellWord(address)} ${recipeText({ flags })}`)
+  for (const line of exportLines(typed, dirname(adapter))) output.err.line(line)
   return exitCode
 }

@@ -44,6 +44,7 @@ export interface FinetuneFlags extends RunFlags, AsFlags<typeof TRAINING_FIELDS>
   resume?: string
   validation?: string
   export?: string[]
+  columns?: string
 }
 
 /** @throws UsageError */

@@ -1,25 +1,24 @@
 /** Checks a model, examples and flags, and turns them into a job of the fine-tuning program. */
-import { statSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'
-import { isUtf16, decodeText, wideEncodingOf } from '../../../core/disk/text-file.ts'
 import { given } from '../../../core/given.ts'
 import { parseHubAddress } from '../../../files/models/address.ts'
 import { type KnownModel, objectIn } from '../../../files/models/known-model.ts'
 import type { Kind } from '../../../jobs/fields/kinds.ts'
-import { checkExamples, type Example, longestLine } from '../../../workloads/fine-tuning/examples.ts'
+import type { ColumnMap } from '../../../workloads/fine-tuning/data/columns.ts'
+import { COLUMN_NAMES } from '../../../workloads/fine-tuning/data/layouts.ts'
 import { gpuGb, type TrainingMemory, trainingMemory } from '../../../workloads/fine-tuning/memory.ts'
-import { shapeOf } from '../../../workloads/fine-tuning/model-shape.ts'
+import { LOADED_AS_TEXT, LOADED_WHOLE, shapeOf } from '../../../workloads/fine-tuning/model-shape.ts'
 import { PROGRAM_FOLDER } from '../../../workloads/fine-tuning/training.ts'
 import { UsageError } from '../../command/errors.ts'
-import { readGivenBytes } from '../../command/given-file.ts'
 import { chatTemplateOf } from '../../engines/chat-template.ts'
 import { MODEL_SET } from '../../engines/engine.ts'
 import { plain } from '../../format/text.ts'
 import { flagLabel } from '../../submit/job/needs.ts'
 import type { RunFlags } from '../../submit/job/submission.ts'
 import { gpus, readAs } from '../../submit/job/values.ts'
+import { type ExampleSet, type Reading, readExamples } from './examples.ts'
 import { exportsOf, type FinetuneFlags, TRAINING_FIELDS, validationShare } from './flags.ts'
 
 /** The program takes a multiple of this. */
@@ -45,10 +44,6 @@ export const OWN_VARIABLES = [
 ]
 const MAX_LEARNING_RATE = 0.2
 const UNKNOWN_MODEL_MIB = 4096
-/** The multimodal architectures that transformers loads as causal language models: whole, or only their text part. */
-const LOADED_WHOLE = ['gemma3', 'gemma3n', 'gemma4', 'gemma4_unified']
-const LOADED_AS_TEXT = ['llama4', 'mllama', 'qwen3_5', 'qwen3_5_moe']
-const EXAMPLE = '{"messages": [{"role": "user", "content": "Hi"}, {"role": "assistant", "content": "Ahoy!"}]}'
 
 export interface Training {
   flags: RunFlags
@@ -56,6 +51,7 @@ export interface Training {
   memory: TrainingMemory | undefined
   isServable: boolean
   warnings: string[]
+  sets: ExampleSet[]
 }
 
 /** @param model its metadata, if the hub responded @throws UsageError */
@@ -63,6 +59,7 @@ export async function readTraining(
   address: string,
   file: string,
   typed: FinetuneFlags,
+  reading: Reading,
   model?: KnownModel
 ): Promise<Training> {
   const variables = {
@@ -72,37 +69,35 @@ export async function readTraining(
     ...hyperparameters(typed)
   }
   if (model !== undefined) refuseUntrainable(model)
-  const validation = validationShare(typed.validation) === undefined ? typed.validation : undefined
-  const files = Object.entries({ training: file, ...given({ validation }) })
-  const longest = Math.max(...(await Promise.all(files.map(async ([, path]) => await checkFile(path, model)))))
-  const memory = model && trainingMemory(model, longest, variables)
   const gpu = typed.gpus === undefined || isNoGpu(typed.gpus) ? undefined : gpus('--gpus', typed.gpus)
   if (gpu !== undefined && gpu.count > 1)
     throw new UsageError(
       'fine-tuning uses one GPU per provider',
       'use --gpus 1, which splits a large model across providers'
     )
+  const sets = await readSets(file, typed, reading, model)
+  const longest = Math.max(...sets.map(({ findings }) => findings.longestBytes))
+  const memory = model && trainingMemory(model, longest, variables)
   const ramMib = gpu === undefined ? memory?.cpuMib[typed.baseBits === '4' ? 4 : 16] : memory?.hostMib
   const flags = {
     name: 'finetune',
     memory: `${ramMib ?? UNKNOWN_MODEL_MIB}MiB`,
     requirements: join(PROGRAM_FOLDER, 'requirements.txt'),
     ...typed,
-    data: [
-      `${MODEL_SET}=${address}`,
-      ...files.map(([name, path]) => `${name}=${resolve(path)}`),
-      ...(typed.data ?? [])
-    ],
+    data: [`${MODEL_SET}=${address}`, ...sets.map(({ name, path }) => `${name}=${path}`), ...(typed.data ?? [])],
     workingDir: PROGRAM_FOLDER,
     ray: NO_RAY,
     // After a loss, the job restarts elsewhere and resumes from its checkpoint.
     minNodes: 1
   }
-  const isServable = !LOADED_AS_TEXT.includes((model && shapeOf(model))?.modelType ?? '')
-  const warnings = warningsOf(typed, gpu, memory)
+  const isServable = (model && shapeOf(model))?.modelType !== 'mllama'
+  const warnings = [
+    ...sets.flatMap(({ label, findings }) => findings.warnings.map((warning) => plain(`${label}: ${warning}`))),
+    ...warningsOf(typed, gpu, memory)
+  ]
   if (!isServable)
-    warnings.push("only the model's text part is trained: PEFT loads that adapter, but `swarm serve --adapter` cannot")
-  return { flags, variables, memory, isServable, warnings }
+    warnings.push('vLLM does not support this architecture, so `swarm serve` cannot serve it; PEFT loads the adapter')
+  return { flags, variables, memory, isServable, warnings, sets }
 }
 
 function warningsOf(typed: FinetuneFlags, gpu: ReturnType<typeof gpus> | undefined, memory?: TrainingMemory): string[] {
@@ -159,36 +154,41 @@ function refuseUntrainable(model: KnownModel): void {
     )
 }
 
-/** Resolves with the length of its longest example, in bytes. */
-async function checkFile(file: string, model: KnownModel | undefined): Promise<number> {
-  // The node reads it again, so a pipe would be empty by then.
-  if (statSync(file, { throwIfNoEntry: false })?.isFile() === false)
-    throw new UsageError(`${file} is not a regular file`, 'save the examples in one JSONL file')
-  const saved = readGivenBytes(file)
-  const bytes = isUtf16(wideEncodingOf(saved)) ? Buffer.from(decodeText(saved, file)) : saved
-  const template = model && chatTemplateOf(model)
-  const checked = await checkExamples(bytes, (example) => untrainable(example, template))
-  if (typeof checked === 'number') return longestLine(bytes)
-  const hint = /^\s*\[/.test(bytes.toString('utf8', 0, 64))
-    ? "convert the JSON array to one object per line: jq -c '.[]' OLD > NEW"
-    : `each line is like ${template === '' ? '' : `${EXAMPLE} or `}{"prompt": "2+2=", "completion": "4"}`
-  throw new UsageError(`${file}: ${plain(checked)}`, hint)
+async function readSets(
+  file: string,
+  typed: FinetuneFlags,
+  reading: Reading,
+  model?: KnownModel
+): Promise<ExampleSet[]> {
+  const rules = { columns: columnsOf(typed), template: model && chatTemplateOf(model) }
+  const training = await readExamples('training', file, rules, reading)
+  const { examples, mapped } = training.findings
+  for (const [name, column] of Object.entries(rules.columns))
+    if (!mapped.has(name))
+      throw new UsageError(
+        plain(
+          `--columns ${name}=${column}: no example of ${training.label} has such a column, or its layout has no ${name}`
+        ),
+        'check the spelling, or leave it out'
+      )
+  const { validation } = typed
+  if (validation === undefined) return [training]
+  if (validationShare(validation) === undefined)
+    return [training, await readExamples('validation', validation, rules, reading)]
+  if (examples > 1) return [training]
+  throw new UsageError(`--validation ${validation} would hold out the only example`, 'add examples, or leave it out')
 }
 
-/** What the format allows, but would end Swarm's program after it has loaded the model. */
-function untrainable({ messages, prompt, completion }: Example, template: string | undefined): string | undefined {
-  const texts = messages?.map(({ content }) => content) ?? [prompt, completion]
-  if (texts.some((text) => typeof text === 'string' && !text.isWellFormed()))
-    return 'has half of a surrogate pair, such as a truncated emoji'
-  if (messages === undefined) return undefined
-  if (template === '') return 'has "messages", but the model has no chat template; use its Instruct version'
-  if (
-    template?.includes('tool_calls') === false &&
-    messages.some(({ tool_calls }) => Array.isArray(tool_calls) && tool_calls.length > 0)
-  )
-    return "has tool calls, which the model's chat template leaves out; write them as text, or choose another model"
-  const [first] = messages
-  return first?.role === 'assistant' && first.weight !== 0
-    ? 'starts with the assistant; put a system or user message first'
-    : undefined
+function columnsOf({ columns }: FinetuneFlags): ColumnMap {
+  const map: Record<string, string> = {}
+  for (const pair of columns?.split(',') ?? []) {
+    const [, name = '', column = ''] = /^\s*(\w+)\s*=\s*(.*\S)/.exec(pair) ?? []
+    if (!COLUMN_NAMES.includes(name) || name in map)
+      throw new UsageError(
+        `--columns: '${plain(pair)}' is not accepted; use NAME=COLUMN, like instruction=question`,
+        `each NAME can be given once: ${COLUMN_NAMES.join(', ')}`
+      )
+    map[name] = column
+  }
+  return map
 }

@@ -7,8 +7,9 @@ import { UsageError } from '../../command/errors.ts'
 import type { FinetuneFlags } from './flags.ts'
 import { readTraining } from './request.ts'
 import { continuation } from './resume.ts'
+import { Scratch } from './scratch.ts'
 
-const EXAMPLES = '{"prompt": "2+2=", "completion": "4"}'
+const EXAMPLES = '{"prompt":"2+2=","completion":"4"}\n'.repeat(2)
 const COMMIT = 'c0'.repeat(20)
 const SETTINGS = {
   job: 'j-1',
@@ -40,37 +41,49 @@ function stoppedJob(t: ExecutionContext, settings: object = {}) {
   const warnings: string[] = []
   const resume = (typed: FinetuneFlags = {}, args: string[] = []) =>
     continuation(earlier, dir, { flags: typed, args, env: {} }, (text) => warnings.push(text))
-  return { file, checkpoint, earlier, resume, warnings }
+  const read = async (typed: FinetuneFlags = {}, typedArgs: string[] = []) => {
+    const { args, flags, checkExamples } = resume(typed, typedArgs)
+    const training = await readTraining(args[0] ?? '', args[1] ?? '', flags, {
+      scratch: new Scratch(join(dir, 'cache'))
+    })
+    await checkExamples(training.sets)
+    return training
+  }
+  return { file, checkpoint, earlier, resume, read, warnings }
 }
 
 test("a resumed job keeps the model's commit, the training and the audience, and takes a new time limit", async (t) => {
-  const { file, checkpoint, resume } = stoppedJob(t)
-  const { args, flags: typed } = resume({ maxTime: '2h' })
-  const { flags, variables } = await readTraining(args[0] ?? '', args[1] ?? '', typed)
+  const { file, checkpoint, read } = stoppedJob(t)
+  const { flags, variables } = await read({ maxTime: '2h' })
   t.like(flags, { ...KEPT, maxTime: '2h' })
   t.deepEqual(flags.data, [`model=hf:a/b@${COMMIT}`, `training=${file}`, `resume=${checkpoint}`])
   t.like(variables, { N_EPOCHS: '25', SEED: '7', BASE_BITS: '4', ACTIVATION_BITS: '8', MAX_TOKENS: undefined })
   t.is(Number(variables['LEARNING_RATE_MULTIPLIER']), SETTINGS.learning_rate_multiplier)
 })
 
-test('each change is refused by name, but the same values and a moved file are none', (t) => {
-  const { file, resume } = stoppedJob(t)
+test('each change is refused by name, but the same values and a moved file are none', async (t) => {
+  const { file, resume, read } = stoppedJob(t)
   t.throws(() => resume({ learningRate: '1e-3', maxTokens: '64', validation: file }, ['hf:a/c']), {
-    message: /model was hf:a\/b@.*validation examples; --learning-rate was 0.0003; --max-tokens was not set$/
+    message: /model was hf:a\/b@.*--validation was not set; --learning-rate was 0.0003; --max-tokens was not set$/
   })
   renameSync(file, `${file}.moved`)
-  t.notThrows(() => resume({ learningRate: '3e-4', baseBits: 'auto' }, ['hf:a/b', `${file}.moved`]))
+  await t.notThrowsAsync(read({ learningRate: '3e-4', baseBits: 'auto' }, ['hf:a/b', `${file}.moved`]))
   writeFileSync(file, EXAMPLES.replace('4', '5'))
-  t.throws(resume, { message: /examples.jsonl differs from its training examples$/ })
+  await t.throwsAsync(read(), { message: /examples.jsonl differs from its training examples$/ })
+})
+
+test('converted examples are converted again with the same columns, and compared', async (t) => {
+  const { file, earlier, read } = stoppedJob(t)
+  Object.assign(earlier.flags, { columns: 'prompt=q,completion=a' })
+  writeFileSync(file, '[{"q": "2+2=", "a": "4"}, {"q": "2+2=", "a": "4"}]')
+  await t.notThrowsAsync(read())
+  await t.throwsAsync(read({ columns: 'prompt=a,completion=q' }), { message: /differs from its training examples$/ })
 })
 
 test('rank, alpha and the validation share are recovered and cannot change, but the exports can', async (t) => {
-  const { earlier, resume } = stoppedJob(t, { rank: 8, alpha: 12.5, validation_share: 0.07 })
+  const { earlier, resume, read } = stoppedJob(t, { rank: 8, alpha: 12.5, validation_share: 0.07 })
   Object.assign(earlier.flags, { export: ['gguf'] })
-  const variablesOf = async (typed: FinetuneFlags) => {
-    const { args, flags } = resume(typed)
-    return (await readTraining(args[0] ?? '', args[1] ?? '', flags)).variables
-  }
+  const variablesOf = async (typed: FinetuneFlags) => (await read(typed)).variables
   t.like(await variablesOf({}), { LORA_RANK: '8', LORA_ALPHA: '12.5', VALIDATION_SHARE: '0.07', EXPORT: 'gguf' })
   t.like(await variablesOf({ validation: '7.0%', export: ['merged'] }), { EXPORT: 'merged' })
   t.throws(() => resume({ rank: '16', alpha: '16', validation: '5%' }), {

@@ -1,10 +1,10 @@
 /** `swarm finetune --resume JOB`: recovers the command of a stopped fine-tuning, and refuses changes to its training. */
-import { createHash } from 'node:crypto'
 import { existsSync, realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import * as z from 'zod'
 import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
 import { EndCause } from '../../../../protocol/messages/messages.ts'
+import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 import { given } from '../../../core/given.ts'
 import { hubAddressText, parseHubAddress, parsePinned } from '../../../files/models/address.ts'
 import type { EarlierSubmission } from '../../../jobs/job.ts'
@@ -12,7 +12,6 @@ import { adapterOutput } from '../../../workloads/fine-tuning/training-result.ts
 import { readSmallJson } from '../../../workloads/fine-tuning/unfinished.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
-import { readGivenBytes } from '../../command/given-file.ts'
 import { ensureNode } from '../../connection/background.ts'
 import { findNode } from '../../connection/connect.ts'
 import { callerOf, ownRecipe } from '../../connection/own-recipes.ts'
@@ -27,6 +26,7 @@ import { withFlags } from '../../submit/job-file.ts'
 import { flagLabel } from '../../submit/job/needs.ts'
 import { isFinetune } from '../../submit/job/recipe.ts'
 import { warn } from '../../terminal/output.ts'
+import type { ExampleSet } from './examples.ts'
 import { type FinetuneFlags, validationShare } from './flags.ts'
 import { LEARNING_RATE, OWN_VARIABLES } from './request.ts'
 
@@ -53,8 +53,13 @@ const SettingsSchema = z.object({
 type Settings = z.infer<typeof SettingsSchema>
 type Command = Pick<Invocation<FinetuneFlags>, 'flags' | 'args' | 'env'>
 
+interface Continuation extends Command {
+  /** Takes the examples as the program would get them. @throws UsageError if they are not the earlier ones */
+  checkExamples: (sets: readonly ExampleSet[]) => Promise<void>
+}
+
 /** Resolves with the command that continues the job. @throws UsageError, and the node's errors */
-export async function resumed(invocation: Invocation<FinetuneFlags>): Promise<Command & { options: JobOptions }> {
+export async function resumed(invocation: Invocation<FinetuneFlags>): Promise<Continuation & { options: JobOptions }> {
   const { flags, env, output } = invocation
   const client = await ensureNode(await findNode(flags, env), invocation)
   const job = await resolveJob(client, flags.resume)
@@ -95,7 +100,7 @@ export function continuation(
   output: string | undefined,
   command: Command,
   onWarning?: (text: string) => void
-): Command {
+): Continuation {
   const { flags: typed, args, env } = command
   const { job } = earlier
   const { data = [] } = flagsAgain(earlier).flags
@@ -128,21 +133,31 @@ export function continuation(
     asked.repository === model.repository && ['main', model.revision, settings.commit].includes(asked.revision)
   const changes = [
     ...(isSameModel ? [] : [`the model was ${address}`]),
-    ...(digestOf(file) === settings.training_file ? [] : [`${file} differs from its training examples`]),
     ...changedValidation(settings, validation),
     ...changedFlags(training, typed)
   ]
-  if (changes.length > 0)
-    throw new UsageError(
-      `cannot resume ${job}: ${plain(changes.join('; '))}`,
-      'use the same model, examples and training flags, or start a new fine-tuning without --resume'
-    )
+  refuseChanges(job, changes)
   const flags = {
     ...jobFlags(earlier, command),
     ...given({ ...training, validation }),
     data: [`${RESUME_SET}=${checkpoint}`]
   }
-  return { flags, args: [address, file], env }
+  const checkExamples = async (sets: readonly ExampleSet[]): Promise<void> => {
+    const changed: string[] = []
+    for (const { name, label, path } of sets)
+      if ((await digestOfFile(path)) !== settings[`${name}_file`])
+        changed.push(`${label} differs from its ${name} examples`)
+    refuseChanges(job, changed)
+  }
+  return { flags, args: [address, file], env, checkExamples }
+}
+
+function refuseChanges(job: string, changes: readonly string[]): void {
+  if (changes.length > 0)
+    throw new UsageError(
+      `cannot resume ${job}: ${plain(changes.join('; '))}`,
+      'use the same model, examples and training flags, or start a new fine-tuning without --resume'
+    )
 }
 
 function readCheckpoint(
@@ -189,8 +204,8 @@ function changedValidation(settings: Settings, validation: string | undefined): 
   const before = settings.validation_share
   const now = validationShare(validation) ?? null
   if (before !== null) return now === before ? [] : [`--validation was ${percentOf(before)}`]
-  if (now !== null) return [`--validation was ${settings.validation_file === null ? 'not set' : 'a file'}`]
-  return digestOf(validation) === settings.validation_file ? [] : [`${validation} differs from its validation examples`]
+  if (settings.validation_file === null) return validation === undefined ? [] : ['--validation was not set']
+  return now === null ? [] : ['--validation was a file']
 }
 
 function changedFlags(before: Record<string, string | undefined>, typed: FinetuneFlags): string[] {
@@ -217,8 +232,4 @@ function jobFlags(earlier: EarlierSubmission, { flags: typed }: Command): Finetu
 
 function usesGpu(gpus: FinetuneFlags['gpus']): boolean {
   return gpus !== undefined && !isNoGpu(gpus)
-}
-
-function digestOf(file: string | undefined): string | null {
-  return file === undefined ? null : createHash('sha256').update(readGivenBytes(file)).digest('hex')
 }

@@ -32,6 +32,7 @@ export interface Needs {
   heir?: Pick<Grant, 'owner' | 'endsAt'>
 }
 
+type DataPaths = Pick<Program['data'][number], 'path' | 'convertedFrom'>
 type Program = Pick<z.output<typeof SubmitSchema>, 'data' | 'image' | 'requirements' | 'packages'>
 
 const NOUNS = { maps: 'map', studies: 'study', steps: 'pipeline', services: 'service', data: 'dataset' }
@@ -108,8 +109,11 @@ async function ofEnvironment({ requirements, packages }: Program): Promise<Wante
   return wanted
 }
 
-function ofData({ data, image }: { data: Array<{ path?: string | undefined }>; image?: string | undefined }): Wanted[] {
-  return [image, ...data.map(({ path }) => path)].flatMap(read)
+function ofData({ data, image }: { data: DataPaths[]; image?: string | undefined }): Wanted[] {
+  // The node copies a converted file at once, and checks the original against the rules of datasets.
+  const ofSet = ({ path, convertedFrom }: DataPaths): Wanted[] =>
+    convertedFrom === undefined ? read(path) : [...brief(read(path)), ...read(convertedFrom)]
+  return [...read(image), ...data.flatMap(ofSet)]
 }
 
 function ofInputs({ inputs, from }: { inputs: string[]; from: string }): Wanted[] {

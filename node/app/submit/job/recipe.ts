@@ -54,7 +54,7 @@ export function recipeOf(
     image,
     requirements: Array.isArray(flags.requirements) && requirements ? requirementsFiles(submission) : requirements,
     output: flags.output === undefined ? undefined : (submission.uploadTo?.url ?? output),
-    data: data.map(({ name, path }) => (path === undefined ? name : `${name}=${path}`)),
+    data: data.map(({ name, path, convertedFrom }) => (path === undefined ? name : `${name}=${convertedFrom ?? path}`)),
     env: withEarlier(variableSources.env, flags.env).filter((pair) => !pair.includes('=')),
     // Webhook URLs often contain a secret.
     notify: notify?.map((how) => (parseTarget(how)?.type === 'webhook' ? LOST_WEBHOOK : how)),

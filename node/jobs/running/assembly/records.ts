@@ -4,6 +4,7 @@ import { Trail } from '../../audit/trail.ts'
 import { type PeerState, withoutVolatile } from '../../../../protocol/peer.ts'
 import { DataLibrary } from '../../../files/data/library.ts'
 import { PinnedSets } from '../../../files/data/pinned-sets.ts'
+import { ConvertedSets } from '../../../files/data/converted-sets.ts'
 import { OwnSets, type OwnSetsOptions } from '../../../files/data/own-sets.ts'
 import { Images } from '../../../files/images/images.ts'
 import { DebianPackages } from '../../../files/debian/debian-packages.ts'
@@ -130,6 +131,7 @@ export async function openRecords(
       buckets,
       pinnedSets,
       ownSets,
+      convertedSets: new ConvertedSets(join(config.dataDir, 'converted-data')),
       images,
       packages,
       ownImages,

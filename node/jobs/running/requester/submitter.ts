@@ -38,7 +38,7 @@ export class Submitter {
   /** @param signal aborts when the caller disconnects. The job is stopped then, because nobody learned its id. */
   async submit(asked: JobSubmission, signal?: AbortSignal): Promise<SubmittedJob> {
     const { earlier, node, rulesOf } = this.#options
-    const { interpreter, files, clock, self, stopping } = this.#parts
+    const { interpreter, files, convertedSets, clock, self, stopping } = this.#parts
     stopping.signal.throwIfAborted()
     // Reject an invalid rule before any slow work.
     rulesOf(asked)
@@ -52,7 +52,8 @@ export class Submitter {
     const { job, trace } = id
     let packed: PackedJob
     try {
-      packed = isWaiting ? await this.#packDeferred(submission, id, signal) : await this.#pack(submission, id, signal)
+      const adopted = await convertedSets.adopt(job, submission)
+      packed = isWaiting ? await this.#packDeferred(adopted, id, signal) : await this.#pack(adopted, id, signal)
       const { spec } = packed
       await this.#command(
         isWaiting ? { type: 'deferJob', job, trace, spec, waitsFor } : { type: 'submitJob', job, trace, spec }
@@ -60,7 +61,8 @@ export class Submitter {
       if (interpreter.state.requester.jobs[job] === undefined)
         throw new NodeError(NodeErrorCode.failed, "this node did not accept the job; see the node's event log")
     } catch (error) {
-      if (interpreter.state.requester.jobs[job] === undefined) await files.remove(job).catch(() => {})
+      if (interpreter.state.requester.jobs[job] === undefined)
+        await Promise.allSettled([files.remove(job), convertedSets.remove(job)])
       throw error
     }
     if (signal?.aborted === true) {

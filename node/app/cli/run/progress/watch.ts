@@ -28,6 +28,7 @@ import {
   printMissingOutputs,
   resultPlace
 } from '../../../job-text/summary.ts'
+import { exampleCounts, printExampleCounts } from '../../../job-text/example-counts.ts'
 import { printUnfinished, unfinishedAdapter } from '../../../job-text/unfinished-adapter.ts'
 import { Outage } from './outage.ts'
 
@@ -137,6 +138,7 @@ async function printEnd(options: WatchOptions, view: JobView, isGivenUp: boolean
   const exitCode = isBadResult ? ExitCode.badResult : exitCodeOf(judged, started)
   const exit = isBadResult ? exitCodeName(exitCode) : exitNameOf(judged, started)
   const unfinished = await unfinishedAdapter(view, result)
+  const examples = await exampleCounts(view, result)
   const { err } = output
   if (output.json)
     printJson(output, {
@@ -148,6 +150,7 @@ async function printEnd(options: WatchOptions, view: JobView, isGivenUp: boolean
       result,
       receipts,
       unfinished,
+      examples,
       ...(deletion === '' ? {} : { holders })
     })
   steps.now('')
@@ -159,6 +162,7 @@ async function printEnd(options: WatchOptions, view: JobView, isGivenUp: boolean
   printMissingOutputs(err, missing)
   printLeftBehind(err, result)
   err.line(endLines(err, view, hasRun(view) ? result : undefined, receipts, deletion))
+  await printExampleCounts(err, options.stderr ?? err, examples)
   printUnfinished(err, job, unfinished)
   if (options.stderr !== undefined && exitCode === ExitCode.ok) printDifferences(options.stderr, view, result)
   return exitCode

@@ -1,0 +1,67 @@
+/** Finds one split of a dataset on a hub, and downloads its files to this machine. */
+import { open } from 'node:fs/promises'
+import { parse } from 'yaml'
+import { type HubAddress, hubAddressText } from './address.ts'
+import { describeFiles, filesOf, type HubFile } from './file-list.ts'
+import type { Repository } from './hub-client.ts'
+import { readHubFile } from './resolve.ts'
+import { chooseSplit, type SplitKind } from './splits.ts'
+
+const CARD = 'README.md'
+
+export interface HubSplit {
+  /** With the commit, so that it means the same files later. */
+  address: string
+  commit: string
+  name: string
+  files: HubFile[]
+}
+
+/** @param kind the split to take if the address names none @throws ModelError */
+export async function findSplit(repository: Repository, asked: HubAddress, kind: SplitKind): Promise<HubSplit> {
+  const { commit, files } = await filesOf(repository, asked.revision)
+  const all = files.map(({ path }) => path)
+  const card = all.includes(CARD) ? frontMatter(await repository.text(repository.fileUrl(commit, CARD))) : undefined
+  const { name, paths } = chooseSplit(all, card, { asked: asked.files, wanted: repository.wanted, kind })
+  const byPath = new Map(files.map((file) => [file.path, file]))
+  const chosen = paths.flatMap((path) => byPath.get(path) ?? [])
+  return {
+    address: hubAddressText({ ...asked, revision: commit, files: name }),
+    commit,
+    name,
+    files: await describeFiles(repository, commit, chosen)
+  }
+}
+
+/** @throws ModelError, or the error of the disk */
+export async function downloadFile(
+  repository: Repository,
+  commit: string,
+  file: HubFile,
+  target: string,
+  onProgress: (bytes: number) => void
+): Promise<void> {
+  await using handle = await open(target, 'w', 0o600)
+  let bytes = 0
+  let diskError: unknown
+  const write = async (part: Buffer): Promise<void> => {
+    await handle.writeFile(part).catch((error: unknown) => {
+      diskError = error
+      throw error
+    })
+    bytes += part.length
+    onProgress(bytes)
+  }
+  // The repository would blame the hub for a full disk.
+  await readHubFile(repository, commit, file, write).catch((error: unknown) => {
+    throw diskError ?? error
+  })
+}
+
+function frontMatter(readme: string): unknown {
+  try {
+    return parse(/^\uFEFF?---\r?\n(.*?)\n---/s.exec(readme)?.[1] ?? '', { logLevel: 'error' })
+  } catch {
+    return undefined
+  }
+}

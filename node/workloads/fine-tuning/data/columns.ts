@@ -1,0 +1,64 @@
+/** The fields of a row under Swarm's names for them. It notes which ones were read, so that none is ignored silently. */
+import { type Fields, isEmpty, keyText } from './exact-json.ts'
+
+/** The file's name of a column, by Swarm's name. */
+export type ColumnMap = Readonly<Record<string, string>>
+
+export class Columns {
+  /** The names that the map has given to columns of this row. */
+  readonly mapped: string[] = []
+  readonly #fields: Fields
+  /** The row's keys by Swarm's names. */
+  readonly #keys = new Map<string, string>()
+  readonly #read = new Set<string | undefined>()
+
+  constructor(fields: Fields, map: ColumnMap) {
+    this.#fields = fields
+    const keys = Object.keys(fields)
+    for (const key of keys) if (!this.#keys.has(folded(key)) || key === folded(key)) this.#keys.set(folded(key), key)
+    const found = Object.entries(map).flatMap(([name, wanted]) => {
+      const key = keys.includes(wanted) ? wanted : this.#keys.get(folded(wanted))
+      return key === undefined ? [] : { name, key }
+    })
+    for (const { key } of found) this.#keys.delete(folded(key))
+    for (const { name, key } of found) {
+      this.#keys.set(name, key)
+      this.mapped.push(name)
+    }
+  }
+
+  /** As the file spells them. */
+  get names(): string[] {
+    return Object.keys(this.#fields).map(keyText)
+  }
+
+  /** The columns that have a value, and were not read. */
+  get unused(): string[] {
+    const keys = Object.keys(this.#fields)
+    return keys.filter((key) => !this.#read.has(key) && !isEmpty(this.#fields[key])).map(keyText)
+  }
+
+  /** The mapped names that were read. */
+  get mappedAndRead(): string[] {
+    return this.mapped.filter((name) => this.#read.has(this.#keys.get(name)))
+  }
+
+  entries(): Array<[string, unknown]> {
+    return [...this.#keys].map(([name, key]) => [name, this.#fields[key]])
+  }
+
+  /** Undefined for null too. The column does not count as read. */
+  peek(name: string): unknown {
+    const key = this.#keys.get(name)
+    return key === undefined ? undefined : (this.#fields[key] ?? undefined)
+  }
+
+  read(name: string): unknown {
+    this.#read.add(this.#keys.get(name))
+    return this.peek(name)
+  }
+}
+
+function folded(key: string): string {
+  return keyText(key).trim().toLowerCase()
+}

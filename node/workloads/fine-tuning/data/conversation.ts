@@ -1,0 +1,141 @@
+/** Checks conversations, and turns ShareGPT's into OpenAI's format. What needs no change is returned as the same object. */
+import { ExamplesError, excerpt, prefixed } from './errors.ts'
+import { digitsOf, type Fields, isEmpty, isObject, parseExact, stringifyExact } from './exact-json.ts'
+
+const ROLES = ['system', 'developer', 'user', 'assistant', 'tool', 'function']
+const SHAREGPT_ROLES = new Map([
+  ['human', 'user'],
+  ['gpt', 'assistant'],
+  ['chatgpt', 'assistant'],
+  ['observation', 'tool'],
+  ['function_response', 'tool']
+])
+/** What the training program or a chat template reads of a message. */
+export const MESSAGE_KEYS = new Set(
+  'role content name weight tool_calls function_call tool_call_id id type reasoning_content reasoning thinking'.split(
+    ' '
+  )
+)
+const MEDIA_KEY = /^(image|audio|video)(s|_url|_path)?$/
+const CALL = 'a call is like {"name": "get_weather", "arguments": {"city": "Paris"}}'
+
+/** @param key how the file calls the list @throws ExamplesError */
+export function messagesOf(value: unknown, key: string): Fields[] {
+  const list = listIn(value, key)
+  const messages = list.map((turn, at) => {
+    try {
+      if (!isObject(turn)) throw new ExamplesError('it is not a JSON object')
+      return checkedMessage(isEmpty(turn['role']) && !isEmpty(turn['from']) ? fromShareGpt(turn) : turn)
+    } catch (error) {
+      throw prefixed(`has an invalid message ${at + 1}: `, error)
+    }
+  })
+  return sameIfUnchanged(list, messages)
+}
+
+/** Wraps bare function schemas, as ShareGPT has them, because requests to a model have them wrapped. @throws ExamplesError */
+export function toolsOf(value: unknown): Fields[] {
+  const list = listIn(value, 'tools')
+  const tools = list.map((tool, at) => {
+    if (!isObject(tool)) throw new ExamplesError(`has an invalid tool ${at + 1}: it is not a JSON object`)
+    const isBare = typeof tool['name'] === 'string' && isEmpty(tool['function'])
+    if (!isBare) return tool
+    const { type: _, ...schema } = tool
+    return { type: 'function', function: schema }
+  })
+  return sameIfUnchanged(list, tools)
+}
+
+/** A list, which tables store as JSON in a string. @throws ExamplesError */
+export function listIn(value: unknown, key: string): unknown[] {
+  if (isEmpty(value)) return []
+  const list = jsonIn(value)
+  if (Array.isArray(list)) return list
+  throw new ExamplesError(
+    `has "${key}" that is not a JSON list: ${shown(value)}`,
+    'write a list; in a cell, write it as JSON with double quotes, as json.dumps does'
+  )
+}
+
+export function jsonIn(value: unknown): unknown {
+  return typeof value === 'string' ? parseExact(value) : value
+}
+
+export function isLearned({ role, weight }: Fields): boolean {
+  return role === 'assistant' && weightOf(weight) !== 0
+}
+
+export function hasCalls(message: Fields): boolean {
+  return !isEmpty(message['tool_calls']) || !isEmpty(message['function_call'])
+}
+
+/** @param subject what precedes the key in the message @throws ExamplesError */
+export function refuseMedia(entries: Iterable<[string, unknown]>, subject: string): void {
+  for (const [key, value] of entries)
+    if (MEDIA_KEY.test(key) && !isEmpty(value) && value !== '[]') throw mediaError(`${subject} "${key}"`)
+}
+
+function mediaError(found: string): ExamplesError {
+  return new ExamplesError(
+    `${found}, but only text is trained`,
+    'remove the images, audio or video, or train with your own script and `swarm run`'
+  )
+}
+
+function fromShareGpt({ from, value, role: _role, content: _content, ...rest }: Fields): Fields {
+  const speaker = String(from).toLowerCase()
+  if (speaker !== 'function_call') return { role: SHAREGPT_ROLES.get(speaker) ?? speaker, content: value, ...rest }
+  const calls = [jsonIn(value)].flat()
+  if (!calls.every(isObject)) throw new ExamplesError(`its function call is not a JSON object: ${shown(value)}`, CALL)
+  return { role: 'assistant', ...rest, tool_calls: calls.map((call) => ({ type: 'function', function: call })) }
+}
+
+function checkedMessage(message: Fields): Fields {
+  const { role, content, weight, refusal, tool_calls: calls, function_call: call } = message
+  if (typeof role !== 'string' || !ROLES.includes(role))
+    throw new ExamplesError(`its role is ${isEmpty(role) ? 'missing' : shown(role)}; use one of ${ROLES.join(', ')}`)
+  refuseMedia(Object.entries(message), 'it has')
+  if (role === 'assistant' && ![0, 1].includes(weightOf(weight)))
+    throw new ExamplesError(`its weight is ${shown(weight)}; use 0 to skip an answer, or 1 to learn it`)
+  if (role !== 'assistant' && hasCalls(message)) throw new ExamplesError('only the assistant can call tools')
+  if (!isEmpty(calls) && !Array.isArray(calls)) throw new ExamplesError('its "tool_calls" is not a list', CALL)
+  for (const each of [calls, call].flat()) if (!isEmpty(each)) checkCall(each)
+  if (isEmpty(content) && typeof refusal === 'string' && refusal !== '')
+    return { ...message, content: refusal, refusal: undefined }
+  if (Array.isArray(content)) for (const part of content) checkPart(part)
+  else if (typeof content !== 'string' && !(isEmpty(content) && hasCalls(message)))
+    throw new ExamplesError('its "content" is not a string')
+  return message
+}
+
+function checkPart(part: unknown): void {
+  const { type, text } = isObject(part) ? part : ({} as Fields)
+  if (typeof type === 'string' && /image|audio|video|file/.test(type)) throw mediaError(`it has a part "${type}"`)
+  if (typeof text !== 'string')
+    throw new ExamplesError(`a part of its "content" has no "text": ${shown(part)}`, 'write the content as a string')
+}
+
+function checkCall(call: unknown): void {
+  const called = isObject(call) ? (call['function'] ?? call) : undefined
+  if (!isObject(called) || typeof called['name'] !== 'string' || called['name'] === '')
+    throw new ExamplesError('its tool call has no name', CALL)
+  const { name, arguments: given } = called
+  if (!isObject(jsonIn(given)))
+    throw new ExamplesError(
+      `the "arguments" of ${excerpt(name)} are ${given === undefined ? 'missing' : `not a JSON object: ${shown(given)}`}`,
+      `${CALL}; write {} for no arguments`
+    )
+}
+
+function weightOf(weight: unknown): number {
+  if (weight === undefined || weight === null) return 1
+  return Number(typeof weight === 'boolean' ? weight : digitsOf(weight))
+}
+
+function shown(value: unknown): string {
+  return excerpt(stringifyExact(value ?? null))
+}
+
+function sameIfUnchanged(before: unknown[], after: Fields[]): Fields[] {
+  return after.every((item, at) => item === before[at]) ? (before as Fields[]) : after
+}

@@ -1,0 +1,60 @@
+/** Reads CSV and TSV as spreadsheets save them. Rows are numbered as a spreadsheet shows them. */
+import { pipeline } from 'node:stream'
+import { CsvError, parse } from 'csv-parse'
+import { ExamplesError } from './errors.ts'
+import { MAX_ROW_CHARS, type Row } from './row.ts'
+
+const DELIMITERS = ['\t', ';', ',', '|']
+/** Text has no NUL, so a file with one column keeps all its commas and semicolons. */
+const NO_DELIMITER = '\0'
+const SEP_LINE = /^"?sep=(.)"?.*[\r\n]/i
+const QUOTING = 'put a cell in quotes if it has a delimiter, a quote or a line break, and double the quotes inside it'
+
+/** @param start the beginning of the text @throws ExamplesError */
+export async function* csvRows(chunks: AsyncIterable<string>, start: string): AsyncGenerator<Row> {
+  const declared = SEP_LINE.exec(start)?.[1]
+  const parser = parse({
+    delimiter: declared ?? delimiterOf(start),
+    record_delimiter: ['\r\n', '\n', '\r'],
+    from_line: declared === undefined ? 1 : 2,
+    relax_column_count: true,
+    max_record_size: MAX_ROW_CHARS
+  })
+  let header: string[] | undefined
+  let number = 0
+  try {
+    for await (const cells of pipeline(chunks, parser, () => {}) as AsyncIterable<string[]>) {
+      const place = `row ${++number}`
+      if (cells.every(isBlank)) continue
+      if (header === undefined) header = columnNames(cells)
+      else yield { place, fields: fieldsOf(header, cells, place), hasCells: true }
+    }
+  } catch (error) {
+    if (!(error instanceof CsvError)) throw error
+    throw new ExamplesError(`row ${Number(error['records']) + 1} is not valid CSV: ${error.message}`, QUOTING)
+  }
+}
+
+/** The most frequent one in the header. */
+function delimiterOf(start: string): string {
+  const header = (/^.*\S.*$/m.exec(start)?.[0] ?? '').replaceAll(/"[^"]*"/g, '')
+  const countOf = (delimiter: string): number => header.split(delimiter).length - 1
+  return DELIMITERS.filter((each) => countOf(each) > 0).sort((a, b) => countOf(b) - countOf(a))[0] ?? NO_DELIMITER
+}
+
+function columnNames(cells: readonly string[]): string[] {
+  const names = cells.map((cell, at) => cell.trim() || `column ${at + 1}`)
+  const twice = names.find((name, at) => names.findIndex((other) => other.toLowerCase() === name.toLowerCase()) !== at)
+  if (twice !== undefined) throw new ExamplesError(`two columns are named "${twice}"`, 'rename or remove one of them')
+  return names
+}
+
+function fieldsOf(header: readonly string[], cells: readonly string[], place: string): Record<string, string> {
+  if (cells.length < header.length || !cells.slice(header.length).every(isBlank))
+    throw new ExamplesError(`${place} has ${cells.length} cells, but the header has ${header.length}`, QUOTING)
+  return Object.fromEntries(header.map((name, at) => [name, (cells[at] ?? '').replaceAll(/\r\n?/g, '\n')]))
+}
+
+function isBlank(cell: string): boolean {
+  return cell.trim() === ''
+}

@@ -1,0 +1,93 @@
+/**
+ * Reads JSONL, a JSON array, and objects that span lines as `jq` prints them. It only finds where each object ends, and
+ * leaves the parsing to `parseExact`: streaming parsers keep neither line numbers nor the order of keys.
+ */
+import { ExamplesError, excerpt } from './errors.ts'
+import { type Fields, parseExact } from './exact-json.ts'
+import { MAX_ROW_CHARS, type Row } from './row.ts'
+import { lineBreaksIn } from './text-chunks.ts'
+
+const FORMAT = 'write one JSON object per line, or one array of objects'
+
+/** @throws ExamplesError */
+export async function* jsonRows(chunks: AsyncIterable<string>): AsyncGenerator<Row> {
+  let array: 'open' | 'closed' | undefined
+  let object: PartialObject | undefined
+  let line = 1
+  let lastLine = 0
+  let count = 0
+  for await (const chunk of chunks)
+    for (let at = 0; at < chunk.length; ) {
+      if (object !== undefined) {
+        at = object.read(chunk, at)
+        if (!object.isOver) continue
+        const { text } = object
+        count++
+        const place = array !== undefined || line === lastLine ? `line ${line} (example ${count})` : `line ${line}`
+        const isJsonLine = array === undefined && line > lastLine && !/[\r\n]/.test(text)
+        yield { place, fields: parseObject(text, place), isJsonLine }
+        line += lineBreaksIn(text)
+        lastLine = line
+        object = undefined
+        continue
+      }
+      const character = chunk.charAt(at)
+      if (character === '{' && array !== 'closed') {
+        object = new PartialObject()
+        continue
+      }
+      if (character === '\n') line++
+      else if (character === '[' && array === undefined && count === 0) array = 'open'
+      else if (character === ']' && array === 'open') array = 'closed'
+      else if (!/\s/.test(character) && !(character === ',' && array === 'open'))
+        throw new ExamplesError(`line ${line} is not a JSON object: ${firstLine(chunk.slice(at))}`, FORMAT)
+      at++
+    }
+  if (object !== undefined) throw invalid(object.text, `line ${line}`)
+  if (array === 'open') throw new ExamplesError('the JSON array has no end, so the file may be truncated', FORMAT)
+}
+
+/** Collects the text of an object up to its closing brace. */
+class PartialObject {
+  text = ''
+  /** Also true once the text cannot become valid any more. */
+  isOver = false
+  #depth = 0
+  #isInString = false
+  #isEscaped = false
+
+  /** Returns where it has stopped reading. */
+  read(chunk: string, from: number): number {
+    const special = /["\\{}\n]/g
+    special.lastIndex = this.#isEscaped ? from + 1 : from
+    this.#isEscaped = false
+    while (!this.isOver && special.test(chunk)) {
+      const character = chunk.charAt(special.lastIndex - 1)
+      if (character === '"') this.#isInString = !this.#isInString
+      else if (character === '\\') this.#isEscaped = ++special.lastIndex > chunk.length
+      else if (this.#isInString) this.isOver = character === '\n'
+      else if (character === '{') this.#depth++
+      else if (character === '}') this.isOver = --this.#depth === 0
+    }
+    const end = this.isOver ? special.lastIndex : chunk.length
+    this.text += chunk.slice(from, end)
+    if (this.text.length > MAX_ROW_CHARS) this.isOver = true
+    return end
+  }
+}
+
+function parseObject(text: string, place: string): Fields {
+  if (text.length > MAX_ROW_CHARS)
+    throw new ExamplesError(`${place} starts an object that does not end within 64 MiB: ${firstLine(text)}`, FORMAT)
+  const fields = parseExact(text)
+  if (fields === undefined) throw invalid(text, place)
+  return fields as Fields
+}
+
+function invalid(text: string, place: string): ExamplesError {
+  return new ExamplesError(`${place} is not valid JSON: ${firstLine(text)}`, FORMAT)
+}
+
+function firstLine(text: string): string {
+  return excerpt(text.split('\n', 1).join().trim())
+}

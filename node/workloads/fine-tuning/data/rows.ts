@@ -1,0 +1,64 @@
+/** Recognizes the container of a file of examples, and streams its rows. */
+import { open } from 'node:fs/promises'
+import { ExamplesError } from './errors.ts'
+import { jsonRows } from './json-rows.ts'
+import { MAX_ROW_CHARS, type Row } from './row.ts'
+import { textChunks } from './text-chunks.ts'
+
+export interface ExamplesFile {
+  path: string
+  /** The name that the user knows, with its extension. */
+  name: string
+}
+
+const JSON_START = /^\s*(\[\s*)?\{\s*"/
+/** Excel saves "Unicode Text" as TSV in a .txt file. Prose has no tab between words, and no line like `prompt,completion`. */
+const HEADER_START = /^\s*(sep=|.*\S\t+\S|[\w"]+([,;|][\w"]+)+[\r\n])/
+
+/** The content counts before the extension, because JSONL may have any name. @throws ExamplesError */
+export async function* rowsOf({ path, name }: ExamplesFile): AsyncGenerator<Row> {
+  const magic = await magicOf(path)
+  if (magic === 'PAR1') return yield* (await import('./parquet-rows.ts')).parquetRows(path)
+  if (magic === 'PK\x03\x04')
+    throw new ExamplesError('this is an Excel workbook or a ZIP archive', 'save it as "CSV UTF-8", or unpack it')
+  const isGzipped = magic.startsWith('\x1f\x8b')
+  const start = await firstOf(textChunks(path, isGzipped))
+  const chunks = textChunks(path, isGzipped)
+  const extension = /\.(\w+)(\.gz)?$/i.exec(name)?.[1]?.toLowerCase() ?? ''
+  if (JSON_START.test(start) || ['json', 'jsonl', 'ndjson'].includes(extension))
+    for await (const row of jsonRows(chunks)) yield isGzipped ? { ...row, isJsonLine: false } : row
+  else if (extension === 'txt' && !HEADER_START.test(start)) yield* textRows(chunks)
+  else yield* (await import('./csv-rows.ts')).csvRows(chunks, start)
+}
+
+async function magicOf(path: string): Promise<string> {
+  await using file = await open(path)
+  const { buffer, bytesRead } = await file.read(Buffer.alloc(4))
+  return buffer.toString('latin1', 0, bytesRead)
+}
+
+async function firstOf(chunks: AsyncIterable<string>): Promise<string> {
+  for await (const chunk of chunks) return chunk
+  return ''
+}
+
+/** Each line is an example, as in Hugging Face's datasets. */
+async function* textRows(chunks: AsyncIterable<string>): AsyncGenerator<Row> {
+  let number = 0
+  let rest = ''
+  const rowsIn = (line: string): Row[] => {
+    const place = `line ${++number}`
+    return line.split('\r').flatMap((text) => (text.trim() === '' ? [] : { place, fields: { text } }))
+  }
+  for await (const chunk of chunks) {
+    const [first = '', ...others] = chunk.split('\n')
+    rest += first
+    if (rest.length > MAX_ROW_CHARS)
+      throw new ExamplesError(`line ${number + 1} is longer than 64 MiB`, 'write one example per line')
+    for (const next of others) {
+      yield* rowsIn(rest)
+      rest = next
+    }
+  }
+  yield* rowsIn(rest)
+}
