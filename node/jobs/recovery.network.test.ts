@@ -19,7 +19,7 @@ test('after damage a node keeps its identity and friends, and serves only its ow
     anna = await network.start('anna', 'provider')
   }
   const run = async (from: SwarmNode) => {
-    const more = { needs: { ...needs, nodes: 1 }, waitMs: 0, times: { bidsMs: 5000 } }
+    const more = { needs: { ...needs, nodes: 1 }, waitMs: 0 }
     return await from.wait((await from.submit(await network.submission(undefined, more))).job)
   }
 

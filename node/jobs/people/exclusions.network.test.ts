@@ -16,7 +16,7 @@ test('jobs of a peer that the maintainers exclude do not run, unless the owner l
   const ben = await network.start('ben', 'requester', {}, { networkFile })
   const needs = { ...(await network.submission()).needs, nodes: 1 }
   const run = async (): Promise<string | undefined> => {
-    const submission = await network.submission(undefined, { needs, waitMs: 0, times: { bidsMs: 5000 } })
+    const submission = await network.submission(undefined, { needs, waitMs: 0 })
     const { outcome, funnel } = await ben.wait((await ben.submit(submission)).job)
     return funnel?.refusals[0]?.code ?? outcome?.cause
   }

@@ -51,7 +51,7 @@ test('who serves only herself takes no jobs of friends, until she lets them in a
   await anna.provider.set({ allow: ['me'] })
   await ben.people.join(anna.people.invite('ben', Date.now() + 60_000))
   const needs = { ...(await network.submission()).needs, nodes: 1 }
-  const submission = await network.submission(undefined, { needs, waitMs: 0, times: { bidsMs: 5000 } })
+  const submission = await network.submission(undefined, { needs, waitMs: 0 })
   const refused = await ben.wait((await ben.submit(submission)).job)
   t.like(refused.funnel?.refusals[0], { code: 'not-allowed', count: 1 })
   await anna.provider.set({ allow: ['friends'] })
@@ -65,7 +65,7 @@ test('if a friend has paused her machine, a job that finds nobody says so, and u
   await ben.people.join(anna.people.invite('ben', Date.now() + 60_000))
   const until = anna.provider.pause({ forMs: 3_600_000 }).closed?.untilAt ?? 0
   const needs = { ...(await network.submission()).needs, nodes: 1 }
-  const { job } = await ben.submit(await network.submission(undefined, { needs, waitMs: 0, times: { bidsMs: 5000 } }))
+  const { job } = await ben.submit(await network.submission(undefined, { needs, waitMs: 0 }))
   const { funnel } = await ben.wait(job)
   t.like(funnel?.refusals[0], { code: 'draining', count: 1 })
   t.true(funnel?.refusals[0]?.example.includes(new Date(until).toISOString().slice(0, 13)))

@@ -106,9 +106,7 @@ test('a provider that does not confirm deletion gets no Award for a --forget job
   const old = await network.start('old', 'provider', { settings: { units: [unit], diskMib: 1000, versions } })
   const anna = await network.start('anna', 'requester')
   await anna.wait((await anna.submit(await network.submission(undefined, { needs: ONE }))).job)
-  const { job } = await anna.submit(
-    await network.submission(undefined, { needs: { ...ONE, forget: true }, waitMs: 0, times: { bidsMs: 3000 } })
-  )
+  const { job } = await anna.submit(await network.submission(undefined, { needs: { ...ONE, forget: true }, waitMs: 0 }))
   t.like((await anna.wait(job)).funnel?.refusals, [{ code: 'forget' }])
   t.false(
     partsOf(old)
