@@ -34,6 +34,8 @@ interface Member {
 
 export interface Tuned {
   metrics: Metrics
+  trained_tokens: number
+  examples: Record<string, { used: number; truncated: number; dropped: number }>
   base_bits: number
   activation_bits?: number
   members: Member[]
@@ -55,6 +57,12 @@ function scriptOf(module: string, name: string, args: unknown[]): string {
 sys.dont_write_bytecode = True
 from ${module} import ${name}
 print("\\nRESULT", json.dumps(${name}(*json.loads(${JSON.stringify(JSON.stringify(args))}))))`
+}
+
+/** Calls a function of a module in this directory. */
+export async function callPython<T>(ranks: Ranks, module: string, name: string, args: unknown[]): Promise<T> {
+  const [result] = await ranks.results<T>({ mode: 'ddp', nodes: 1, gpus: 0, script: scriptOf(module, name, args) })
+  return result as T
 }
 
 /** A random model with examples. */
@@ -93,8 +101,8 @@ export class TuningLab {
   }
 
   /** The losses of plain transformers and PEFT. */
-  async reference(bits = 16): Promise<Metrics> {
-    return await this.#call('tuning_reference', 'train', bits)
+  async reference(bits = 16, { rank = 16, alpha = 32 } = {}): Promise<Metrics> {
+    return await this.#call('tuning_reference', 'train', bits, rank, alpha)
   }
 
   /** The validation loss of each adapter, loaded by plain PEFT. */
@@ -103,8 +111,6 @@ export class TuningLab {
   }
 
   async #call<T>(module: string, name: string, ...args: unknown[]): Promise<T> {
-    const script = scriptOf(module, name, [this.data, ...args])
-    const [result] = await this.#ranks.results<T>({ mode: 'ddp', nodes: 1, gpus: 0, script })
-    return result as T
+    return await callPython<T>(this.#ranks, module, name, [this.data, ...args])
   }
 }

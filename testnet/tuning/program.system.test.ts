@@ -1,4 +1,5 @@
 /** The fine-tuning program, unsplit and split, against plain transformers and PEFT. */
+import { execFileSync } from 'node:child_process'
 import { globSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import ava, { type ExecutionContext } from 'ava'
@@ -6,6 +7,7 @@ import { openJobApi } from '../../node/files/job-api/_listener.ts'
 import { jsonOf, reply } from '../../node/files/job-api/route.ts'
 import { whyNot } from '../../node/machine/privileged/_lab.ts'
 import { whyNoMockCuda } from '../gpu/cuda/mock.ts'
+import { missingCommits } from '../local/_releases.ts'
 import { until } from '../local/process.ts'
 import type { Ranks } from '../sync/ranks.ts'
 import { type Metrics, openRanks, PROGRAM, type Tuned, type Tuning, TuningLab } from './lab.ts'
@@ -147,9 +149,57 @@ test('a checkpoint of Swarm 0.4.0 resumes, unsplit and split', async (t) => {
 
 test('long examples get a warning, and a run that diverges fails', async (t) => {
   const log = await failure(t, await labOf('llama'), { env: { MAX_TOKENS: '8', LEARNING_RATE_MULTIPLIER: '1e35' } })
-  t.regex(log, /training examples exceed 8 tokens: [1-9] truncated, [1-9] skipped/)
+  t.regex(log, /training examples exceed 8 tokens: [1-9] truncated, [1-9] dropped/)
   t.regex(log, /training diverged at step 2/)
 })
+
+test('rank and alpha give the losses of plain PEFT', async (t) => {
+  const lab = await labOf('llama')
+  const tuned = await lab.tune({ env: { LORA_RANK: '4', LORA_ALPHA: '20' } })
+  sameLosses(t, tuned, await lab.reference(16, { rank: 4, alpha: 20 }))
+  await adaptersLoad(t, lab, tuned)
+})
+
+test('a share of the examples is held out, and validates within the epoch, in a split too', async (t) => {
+  const lab = await labOf('llama')
+  rmSync(join(lab.data, 'validation'))
+  // With BOS and EOS, each has five tokens.
+  const examples = Array.from({ length: 40 }, (_, at) => JSON.stringify({ text: String(100 + at) }))
+  writeFileSync(join(lab.data, 'training'), examples.join('\n'))
+  const env = { VALIDATION_SHARE: '0.1', N_EPOCHS: '1', BATCH_SIZE: '4' }
+  const [whole, split] = [await lab.tune({ env }), await lab.tune({ env, layers: [2, 2] })]
+  t.like(whole, { examples: { training: { used: 36 }, validation: { used: 4 } }, trained_tokens: 36 * 5 })
+  const validated = ({ metrics }: Tuned): Metrics => metrics.filter((row) => 'valid_loss' in row)
+  t.deepEqual(
+    validated(whole).map(({ step }) => step),
+    [2, 4, 6, 8, 9]
+  )
+  sameLosses(t, { ...split, metrics: validated(split) }, validated(whole))
+})
+
+test('a conversation is one row, and is shown before the weights are read', async (t) => {
+  const lab = await labOf('llama')
+  writeFileSync(join(lab.data, 'model/chat_template.jinja'), '{% for m in messages %}{{ m.content }}<end>{% endfor %}')
+  const turn = [
+    { role: 'user', content: '1' },
+    { role: 'assistant', content: '2' }
+  ]
+  writeFileSync(join(lab.data, 'training'), JSON.stringify({ messages: Array(20).fill(turn).flat() }))
+  t.like(await lab.tune({ env: { N_EPOCHS: '1', BATCH_SIZE: '1' } }), { trained_tokens: 80, metrics: { length: 1 } })
+  for (const file of globSync(`${lab.data}/model/*.safetensors`)) rmSync(file)
+  t.regex(await failure(t, lab, {}), /^(1 ?<end>⟦2 ?<end>⟧){20}$/m)
+})
+
+test(
+  'a copy of the finetune.py of Swarm 0.5.0 works with these modules',
+  async (t) => {
+    const lab = await labOf('llama')
+    const EDITED_COPY = join(lab.data, 'finetune.py')
+    writeFileSync(EDITED_COPY, execFileSync('git', ['show', 'ecfb8f60:./finetune.py'], { cwd: PROGRAM }))
+    sameLosses(t, await lab.tune({ env: { EDITED_COPY } }), await lab.reference())
+  },
+  missingCommits.length > 0 ? 'needs the history of the repository' : noSandbox
+)
 
 test('a split refuses models that it would train wrongly', async (t) => {
   const lab = await labOf('llama')

@@ -117,7 +117,7 @@ test('a split whose member cannot save returns its last checkpoint', async (t) =
 
 test('changed data and settings are refused by name, but the time in a chat template is kept', async (t) => {
   const lab = await labOf('llama')
-  const template = "{{ strftime_now('%f') }}{% for m in messages %}{{ m.content }}{% endfor %}"
+  const template = "{{ strftime_now('%f') }}{% for m in messages %}{{ m.content }}<end>{% endfor %}"
   writeFileSync(join(lab.data, 'model/chat_template.jinja'), template)
   const example = `\n${JSON.stringify({ messages: ['user', 'assistant'].map((role) => ({ role, content: '1' })) })}`
   writeFileSync(join(lab.data, 'training'), example)

@@ -82,7 +82,7 @@ def main(storage: str) -> dict[str, Any]:
     count("sentBytes", dist, "isend", upload)
     replace_storage(Path(storage))
     folder = swarm.data.folder
-    files = {name: folder(name) for name in ("training", "validation")}
+    files = {name: folder(name) for name in ("training", "validation") if os.path.exists(folder(name))}
     if "RESUME_FROM" in os.environ:
         files["resume"] = f"{os.environ['RESUME_FROM']}/resume/checkpoint.pt"
     vars(swarm.data).update(names=lambda: list(files), files=lambda name: iter([files[name]]), wait_all=folder)
@@ -92,7 +92,7 @@ def main(storage: str) -> dict[str, Any]:
         sys.modules["_swarm_weights"] = None  # type: ignore[assignment]  # Providers with Swarm 0.4.0 lack it.
 
     sys.path.insert(0, str(PROGRAM))
-    program = runpy.run_path(str(PROGRAM / "finetune.py"))
+    program = runpy.run_path(os.environ.get("EDITED_COPY") or str(PROGRAM / "finetune.py"))
     if "STALL_AT" in os.environ and int(os.environ["RANK"]) == int(os.environ["WORLD_SIZE"]) - 1:
         stall(program, *os.environ["STALL_AT"].split())
     imports_kib = memory_kib("VmRSS")

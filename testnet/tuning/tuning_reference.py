@@ -37,9 +37,9 @@ def validate(data: str, bits: int, adapters: list[str]) -> list[float]:
     return [loss_of(model, Path(data, "validation"), "utf-16").item() for model in models]
 
 
-def train(data: str, bits: int) -> list[dict[str, float]]:
+def train(data: str, bits: int, rank: int, alpha: int) -> list[dict[str, float]]:
     """Also leaves the checkpoint of step 2 in `released-storage`, as Swarm 0.4.0 wrote it."""
-    model = get_peft_model(load(data, bits), LoraConfig(r=16, lora_alpha=32, target_modules=r"(?!.*vision).*_proj"))
+    model = get_peft_model(load(data, bits), LoraConfig(r=rank, lora_alpha=alpha, target_modules=r"(?!.*vision).*_proj"))
     for name, weight in get_peft_model_state_dict(model).items():
         if "lora_A" in name:
             torch.manual_seed(zlib.crc32(f"0 {name}".encode()))

@@ -5,7 +5,8 @@ It reads   the datasets `training` and optionally `validation`; the base model, 
            $CHECKPOINT_SECONDS, and those of `tuning/precision.py`
 It writes  $SWARM_OUTPUT/adapter       the adapter, in PEFT's format
            $SWARM_OUTPUT/checkpoints   the adapters after the last epochs, each in a folder named after its step
-           $SWARM_OUTPUT/result.json   the hyperparameters, and the loss of each step
+           $SWARM_OUTPUT/result.json   the hyperparameters, the numbers of examples, and the loss of each step
+           $SWARM_OUTPUT/merged, gguf  if $EXPORT asks for them (`tuning/export.py`)
 It reports its step and loss with `swarm.report`, and resumes from its last checkpoint if a provider is lost.
 If it is stopped, it writes an unfinished adapter and a checkpoint (`tuning/output.py`), which it accepts as the dataset `resume`.
 
@@ -14,6 +15,7 @@ With $SWARM_SPLIT_LAYERS, such as 37,25,18, each member trains that many layers,
 
 from __future__ import annotations
 
+import functools
 import json
 import math
 import os
@@ -23,16 +25,19 @@ from datetime import datetime
 from typing import Any
 
 import torch
-from tuning.adapter import Adapter
+from tuning.adapter import RANK, Adapter
 from tuning.checkpoints import Checkpoints, Progress, earlier_run, resumed, return_latest
-from tuning.examples import Row, rows_of
+from tuning.encoder import Encoder
+from tuning.examples import Examples, prepare
+from tuning.export import Export
 from tuning.group import Group
 from tuning.output import Output, result_of
 from tuning.pipeline import Pipeline
 from tuning.precision import choose_activation_bits, choose_base_bits
-from tuning.settings import file_digest, pin_date, refuse_changes, rows_digest
-from tuning.stage import Stage
+from tuning.settings import file_digest, refuse_changes
+from tuning.stage import Stage, load_tokenizer
 from tuning.stop import Stop
+from tuning.store import ExampleStore
 from tuning.time_limit import TimeLimit
 
 import swarm
@@ -42,21 +47,34 @@ LEARNING_RATE = 2e-4 * LEARNING_RATE_MULTIPLIER
 SEED = int(os.environ.get("SEED", "0"))
 BATCH_SIZE = int(os.environ.get("BATCH_SIZE", "8"))
 MAX_TOKENS = int(os.environ.get("MAX_TOKENS", "4096"))  # Longer conversations are truncated.
+LORA_RANK = int(os.environ.get("LORA_RANK", RANK))
+LORA_ALPHA = json.loads(os.environ.get("LORA_ALPHA", str(2 * LORA_RANK)))  # Some engines need a whole number to stay one.
+VALIDATION_SHARE = float(os.environ.get("VALIDATION_SHARE", "0"))
 MAX_GRADIENT_NORM = 1.0
 KEPT_EPOCHS = 3
+VALIDATIONS_PER_EPOCH = 10
+
+
+@functools.lru_cache(maxsize=1)
+def order_of(epoch: int, count: int) -> list[int]:
+    """Depends on the epoch alone, so that it is the same on all members and after a restart."""
+    return random.Random(f"{SEED} {epoch}").sample(range(count), count)
 
 
 def train(
     group: Group,
     pipeline: Pipeline,
     adapter: Adapter,
-    rows: list[Row],
-    unseen: list[Row],
+    training: ExampleStore,
+    validation: ExampleStore,
     run: dict[str, Any],
     stop: Stop,
     time_limit: TimeLimit,
+    is_exported: bool,
 ) -> Progress:
-    batches = math.ceil(len(rows) / BATCH_SIZE)
+    batches = math.ceil(len(training) / BATCH_SIZE)
+    # Between two validations lie at least twice as many examples as one takes.
+    validation_interval = math.ceil(max(batches / VALIDATIONS_PER_EPOCH, 2 * len(validation) / BATCH_SIZE))
     steps = run["total_steps"]
     weights = list(adapter.weights.values())
     optimizer = torch.optim.AdamW(weights, lr=LEARNING_RATE, weight_decay=0.0)
@@ -65,8 +83,9 @@ def train(
     stop.save = lambda: checkpoints.save_at_stop(progress, Output())
 
     def validate() -> None:
-        if unseen and progress.done % batches == 0 and "valid_loss" not in progress.metrics[-1]:
-            valid_loss = pipeline.evaluate(unseen)
+        is_due = progress.done % batches % validation_interval == 0
+        if len(validation) > 0 and is_due and "valid_loss" not in progress.metrics[-1]:
+            valid_loss = pipeline.evaluate(validation.rows())
             with stop.postponed():
                 progress.metrics[-1]["valid_loss"] = valid_loss if math.isfinite(valid_loss) else None
 
@@ -76,9 +95,8 @@ def train(
 
     for step in range(progress.done + 1, steps + 1):
         epoch, at = divmod(step - 1, batches)
-        # The order depends on the epoch alone, so that it is the same on all members and after a restart.
-        order = random.Random(f"{SEED} {epoch}").sample(rows, len(rows))
-        batch = order[at * BATCH_SIZE : (at + 1) * BATCH_SIZE]
+        indices = order_of(epoch, len(training))[at * BATCH_SIZE : (at + 1) * BATCH_SIZE]
+        batch = [row for index in indices for row in training[index]]
         torch.manual_seed(SEED + step)  # For models with dropout.
         own_loss = pipeline.train(batch)
         # Summed in 32 bits, the norm would depend on the partition, and bfloat16 amplifies the smallest difference.
@@ -99,16 +117,18 @@ def train(
                 if at == batches - 1:
                     progress.epochs_kept = dict([*progress.epochs_kept.items(), (step, adapter.snapshot())][-KEPT_EPOCHS:])
         validate()
-        group.log(f"step {step}/{steps}  loss {loss:.4f}")
+        valid_loss = progress.metrics[-1].get("valid_loss")
+        group.log(f"step {step}/{steps}  loss {loss:.4f}" + ("" if valid_loss is None else f"  validation loss {valid_loss:.4f}"))
         if group.is_first:
             swarm.report(total_steps=steps, epoch=epoch + 1, **progress.metrics[-1], **time_limit.check(step, steps))
-        if any(due) and step < steps:
+        # If the export fails, the last checkpoint lets a job repeat it without training.
+        if any(due) if step < steps else is_exported:
             checkpoints.save(progress)
     return progress
 
 
-def describe_run(group: Group, rows: list[Row], base_bits: int, activation_bits: int) -> dict[str, Any]:
-    batches = math.ceil(len(rows) / BATCH_SIZE)
+def describe_run(group: Group, training: Examples, validation: Examples, base_bits: int, activation_bits: int) -> dict[str, Any]:
+    batches = math.ceil(len(training) / BATCH_SIZE)
     # A handful of examples needs more epochs to be learned.
     epochs = int(os.environ.get("N_EPOCHS") or max(3, min(25, math.ceil(100 / batches))))
     sent_bits = "8" if activation_bits == 8 else "full"
@@ -117,7 +137,10 @@ def describe_run(group: Group, rows: list[Row], base_bits: int, activation_bits:
         "commit": os.environ.get("BASE_COMMIT"),
         "training_file": file_digest("training"),
         "validation_file": file_digest("validation") if "validation" in swarm.data.names() else None,
-        "tokenized_examples": rows_digest(rows),
+        "validation_share": VALIDATION_SHARE or None,
+        "tokenized_examples": training.digest(),
+        "rank": LORA_RANK,
+        "alpha": LORA_ALPHA,
         "epochs": epochs,
         "batch_size": BATCH_SIZE,
         "learning_rate_multiplier": LEARNING_RATE_MULTIPLIER,
@@ -128,7 +151,8 @@ def describe_run(group: Group, rows: list[Row], base_bits: int, activation_bits:
     }
     result = {
         "n_epochs": epochs,
-        "batch_size": min(len(rows), BATCH_SIZE),
+        "batch_size": min(len(training), BATCH_SIZE),
+        "examples": {each.name: each.counts() for each in (training, validation) if len(each) > 0},
         "base_bits": base_bits,
         **({"layers": group.partition, "activation_bits": activation_bits} if group.is_split else {}),
     }
@@ -143,30 +167,38 @@ def finetune(group: Group, stop: Stop) -> None:
         group.log("the base weights have 4 bits (QLoRA)")
     if group.is_split:
         group.log(f"activations are sent in {activation_bits} bits")
-    stage = Stage(group, base_bits)
-    adapter = Adapter(stage.model, SEED)
 
-    max_tokens = min(MAX_TOKENS, getattr(stage.config, "max_position_embeddings", MAX_TOKENS))
-    # Only rank 0 tokenizes: some chat templates insert today's date, on which the members may disagree.
-    rows, unseen = [], []
+    training, validation = ExampleStore(), ExampleStore()
     run = {}
+    # Only rank 0 tokenizes: some chat templates insert today's date, on which the members may disagree.
     if group.is_first:
         date = earlier_run().get("date") or datetime.now().isoformat()
-        pin_date(stage.tokenizer, datetime.fromisoformat(date))
-        rows = rows_of("training", stage.tokenizer, max_tokens)
-        unseen = rows_of("validation", stage.tokenizer, max_tokens) if "validation" in swarm.data.names() else []
-        run = {**describe_run(group, rows, base_bits, activation_bits), "date": date}
+        tokenizer, config = load_tokenizer(group)
+        max_tokens = min(MAX_TOKENS, getattr(config, "max_position_embeddings", MAX_TOKENS))
+        training, validation = prepare(Encoder(tokenizer, datetime.fromisoformat(date)), max_tokens, VALIDATION_SHARE, SEED)
+        run = {**describe_run(group, training, validation, base_bits, activation_bits), "date": date}
         if stopped := resumed().get("run"):
             refuse_changes(stopped["settings"], run["settings"])
-    rows, unseen, run = group.broadcast([rows, unseen, run])
+    run = group.broadcast(run)
+    training.broadcast(group)
+    validation.broadcast(group)
+
+    stage = Stage(group, base_bits)
+    adapter = Adapter(stage.model, SEED, LORA_RANK, LORA_ALPHA)
+    export = Export(group)
+    export.check(adapter)
     pipeline = Pipeline(group, stage, activation_bits, MAX_TOKENS)
-    progress = train(group, pipeline, adapter, rows, unseen, run, stop, time_limit)
+    progress = train(group, pipeline, adapter, training, validation, run, stop, time_limit, export.is_wanted)
 
     output = Output()
+    if export.is_wanted and group.is_first:
+        with stop.postponed():
+            return_latest(output)  # In case the export is killed.
     draft = output.draft("finished")
     for step, snapshot in progress.epochs_kept.items():
         adapter.restore(snapshot)
         adapter.save(group, draft / ("adapter" if step == progress.done else f"checkpoints/{step}"))
+    export.write(draft)
     with stop.postponed():
         if group.is_first:
             (draft / "result.json").write_text(json.dumps(result_of(run, progress.tokens, progress.metrics)))

@@ -18,14 +18,16 @@ from .group import Group, Tensors
 RANK = 16  # The largest that engines accept by default.
 # Text examples do not train these, and engines refuse adapters for them.
 ENCODERS = r".*(vision|visual|audio|multi_modal_projector).*"
+# Linear layers that PEFT cannot adapt, by architecture.
+UNADAPTABLE = {"llama4_text": r".*\.router", "nemotron_h": r".*\.out_proj", "falcon_h1": r".*\.out_proj"}
 
 
 class Adapter:
-    def __init__(self, model: Any, seed: int) -> None:
+    def __init__(self, model: Any, seed: int, rank: int = RANK, alpha: float = 2 * RANK) -> None:
         """Adds LoRA layers to `model` in place."""
-        excluded = None if model.config.get_text_config() is model.config else ENCODERS
+        excluded = UNADAPTABLE.get(model.config.model_type) if model.config.get_text_config() is model.config else ENCODERS
         config = LoraConfig(
-            r=RANK, lora_alpha=2 * RANK, target_modules="all-linear", exclude_modules=excluded, task_type="CAUSAL_LM"
+            r=rank, lora_alpha=alpha, target_modules="all-linear", exclude_modules=excluded, task_type="CAUSAL_LM"
         )
         self._peft = get_peft_model(model, config).train()
         self._config = self._peft.peft_config["default"]

@@ -1,111 +1,110 @@
-"""Turns a file of examples into tokens and micro-batches."""
+"""Reads the datasets `training` and `validation`, and tokenizes their examples."""
 
 from __future__ import annotations
 
 import codecs
 import json
+import random
 import sys
+import time
 from collections.abc import Iterator
-from typing import Any, NamedTuple
-
-import torch
+from datetime import datetime
+from typing import Any
 
 import swarm
 
-IGNORED = -100  # The label of prompts and padding.
-MICRO_BATCH_ROWS = 4
+from .batches import Row, count_targets
+from .encoder import Encoder
+from .store import ExampleStore
 
-Row = tuple[list[int], list[int]]  # Tokens and their labels.
-
-
-class MicroBatch(NamedTuple):
-    tokens: torch.Tensor
-    mask: torch.Tensor
-    targets: torch.Tensor  # The label of each position's next token.
+PROGRESS_INTERVAL_S = 10
 
 
-def lines_of(name: str) -> list[dict[str, Any]]:
+class Examples(ExampleStore):
+    """The examples that fit into `max_tokens`, and the number of those that did not."""
+
+    def __init__(self, name: str, max_tokens: int) -> None:
+        super().__init__()
+        self.name = name
+        self._max_tokens = max_tokens
+        self._truncated = 0
+        self._dropped = 0
+
+    def add(self, rows: list[Row]) -> None:
+        cut = [(tokens[: self._max_tokens], labels[: self._max_tokens]) for tokens, labels in rows]
+        kept = [row for row in cut if count_targets([row])]
+        if kept:
+            self.append(kept)
+            self._truncated += any(len(tokens) > self._max_tokens for tokens, _ in rows)
+        else:
+            self._dropped += 1
+
+    def counts(self) -> dict[str, int]:
+        return {"used": len(self), "truncated": self._truncated, "dropped": self._dropped}
+
+    def report(self) -> None:
+        """Exits if there is nothing to learn from."""
+        if len(self) == 0:
+            sys.exit(f"no {self.name} example has an answer within its first {self._max_tokens} tokens; raise --max-tokens")
+        if self._truncated or self._dropped:
+            counts = f"{self._truncated} truncated, {self._dropped} dropped"
+            print(f"warning: {self.name} examples exceed {self._max_tokens} tokens: {counts}", flush=True)
+
+
+def prepare(encoder: Encoder, max_tokens: int, held_out_share: float, seed: int) -> tuple[Examples, Examples]:
+    """Returns the examples for training and for validation, and shows the first."""
+    training, validation = Examples("training", max_tokens), Examples("validation", max_tokens)
+    held_out = _choose_held_out(held_out_share, seed)
+    for index, rows in enumerate(_encoded("training", encoder)):
+        (validation if index in held_out else training).add(rows)
+    has_file = "validation" in swarm.data.names()
+    if has_file:
+        for rows in _encoded("validation", encoder):
+            validation.add(rows)
+    training.report()
+    if has_file or held_out:
+        validation.report()
+    print(f"examples: {len(training)} for training, {len(validation)} for validation; the model learns what is in ⟦ ⟧:")
+    print(encoder.show(training[0][-1]), flush=True)
+    return training, validation
+
+
+def rows_of(name: str, tokenizer: Any, max_tokens: int) -> list[Row]:
+    """For edited copies of the `finetune.py` of Swarm 0.5.0."""
+    examples = Examples(name, max_tokens)
+    for rows in _encoded(name, Encoder(tokenizer, datetime.now())):
+        examples.add(rows)
+    examples.report()
+    return list(examples.rows())
+
+
+def _choose_held_out(share: float, seed: int) -> set[int]:
+    if share == 0:
+        return set()
+    total = sum(1 for _ in _lines("training"))
+    if total < 2:
+        sys.exit("one example cannot be split into training and validation; add examples, or omit --validation")
+    count = min(total - 1, max(1, round(total * share)))
+    return set(random.Random(f"{seed} validation").sample(range(total), count))
+
+
+def _encoded(name: str, encoder: Encoder) -> Iterator[list[Row]]:
+    reported_at = time.monotonic()
+    for number, line in enumerate(_lines(name), 1):
+        try:
+            rows = encoder.encode(json.loads(line))
+        except Exception as error:  # A template can raise anything.
+            sys.exit(f"{name} example {number} does not fit the model's chat template: {error}")
+        yield rows
+        if time.monotonic() - reported_at > PROGRESS_INTERVAL_S:
+            reported_at = time.monotonic()
+            print(f"tokenized {number} {name} examples", flush=True)
+
+
+def _lines(name: str) -> Iterator[str]:
     path = next(swarm.data.files(name))
     with open(path, "rb") as binary:
         is_utf16 = binary.read(2) in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)  # As PowerShell writes it.
     with open(path, encoding="utf-16" if is_utf16 else "utf-8") as file:
         # Files that were concatenated have several byte-order marks.
-        lines = (line.lstrip("\ufeff").strip() for line in file)
-        return [json.loads(line) for line in lines if line]
-
-
-def text_of(message: dict[str, Any]) -> dict[str, Any]:
-    """Templates take plain text, and the API also lists of parts."""
-    content = message.get("content")
-    if isinstance(content, list):
-        message = {**message, "content": "".join(part.get("text", "") for part in content)}
-    return message
-
-
-def questions_and_answers(example: dict[str, Any], tokenizer: Any) -> Iterator[tuple[str, str]]:
-    """Every answer of the assistant is learned, with all that was said before it."""
-    if "messages" not in example:
-        yield example["prompt"], example["completion"] + tokenizer.eos_token
-        return
-    messages = [text_of(message) for message in example["messages"]]
-    render = lambda part, **more: tokenizer.apply_chat_template(part, tools=example.get("tools"), tokenize=False, **more)
-    for at, message in enumerate(messages):
-        if message["role"] != "assistant" or message.get("weight") == 0:
-            continue
-        before, whole = render(messages[:at], add_generation_prompt=True), render(messages[: at + 1])
-        isprefix = whole.startswith(before)
-        answer = whole[len(before) :] if isprefix else (message.get("content") or "") + tokenizer.eos_token
-        if any(call.get("function", call)["name"] not in answer for call in message.get("tool_calls") or []):
-            raise ValueError("its tool calls are lost; write them as text, or choose a model that supports tools")
-        yield before, answer
-
-
-def rows_of(name: str, tokenizer: Any, max_tokens: int) -> list[Row]:
-    rows, truncated, skipped = [], 0, 0
-    # Engines start a plain prompt with BOS if the tokenizer does. Chat templates have their own.
-    bos = [token for token in tokenizer("")["input_ids"][:1] if token == tokenizer.bos_token_id]
-    for number, example in enumerate(lines_of(name), 1):
-        try:
-            pairs = list(questions_and_answers(example, tokenizer))
-        except Exception as error:  # A template can raise anything.
-            sys.exit(f"{name} example {number} does not fit the model's chat template: {error}")
-        for question, answer in pairs:
-            asked, said = (tokenizer(text, add_special_tokens=False)["input_ids"] for text in (question, answer))
-            if "messages" not in example and asked[:1] != bos:
-                asked = bos + asked
-            tokens, labels = asked + said, [IGNORED] * len(asked) + said
-            if len(asked) < max_tokens and said:
-                rows.append((tokens[:max_tokens], labels[:max_tokens]))
-                truncated += len(tokens) > max_tokens
-            elif said:
-                skipped += 1
-    if not rows:
-        sys.exit(f"the {name} file has no answer of the assistant that fits into {max_tokens} tokens")
-    if truncated or skipped:
-        print(f"warning: {name} examples exceed {max_tokens} tokens: {truncated} truncated, {skipped} skipped", flush=True)
-    return rows
-
-
-def count_targets(rows: list[Row]) -> int:
-    return sum(label != IGNORED for _, labels in rows for label in labels[1:])
-
-
-def micro_batches(rows: list[Row], max_tokens: int) -> Iterator[MicroBatch]:
-    """Groups rows of similar length, which need little padding."""
-    group: list[Row] = []
-    for row in sorted(rows, key=lambda row: len(row[0])):
-        if len(group) == MICRO_BATCH_ROWS or group and (len(group) + 1) * len(row[0]) > max_tokens:
-            yield _padded(group)
-            group = []
-        group.append(row)
-    yield _padded(group)
-
-
-def _padded(rows: list[Row]) -> MicroBatch:
-    longest = max(len(tokens) for tokens, _ in rows)
-    pad = lambda values, filler: torch.tensor([each + [filler] * (longest - len(each)) for each in values])
-    return MicroBatch(
-        tokens=pad([tokens for tokens, _ in rows], 0),
-        mask=pad([[1] * len(tokens) for tokens, _ in rows], 0),
-        targets=pad([labels[1:] for _, labels in rows], IGNORED),
-    )
+        yield from filter(None, (line.lstrip("\ufeff").strip() for line in file))

@@ -11,7 +11,7 @@ from typing import Any
 import torch
 from safetensors.torch import save_file
 
-ENTRIES = ("resume", "adapter", "checkpoints", "result.json")
+ENTRIES = ("resume", "adapter", "checkpoints", "merged", "gguf", "result.json")
 
 
 class Output:

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Iterable
+from itertools import islice
 
 import torch
 from torch.utils.checkpoint import checkpoint
 
-from .examples import IGNORED, MicroBatch, Row, count_targets, micro_batches
+from .batches import IGNORED, MicroBatch, Row, count_targets, micro_batches
 from .group import Group
 from .link import Link
 from .stage import Stage
@@ -45,18 +47,20 @@ class Pipeline:
         self._flush()
         return loss
 
-    def evaluate(self, rows: list[Row]) -> float:
+    def evaluate(self, rows: Iterable[Row]) -> float:
         """Returns the mean loss on every stage."""
-        loss, targets = 0.0, count_targets(rows)
+        loss, targets = 0.0, 0
+        remaining = iter(rows)
         self._stage.model.eval()
         with torch.no_grad():
-            for start in range(0, len(rows), VALIDATION_ROWS):
-                for batch in self._begin(rows[start : start + VALIDATION_ROWS], self._previous):
-                    _, output = self._forward(batch, targets)
+            while chunk := list(islice(remaining, VALIDATION_ROWS)):
+                targets += count_targets(chunk)
+                for batch in self._begin(chunk, self._previous):
+                    _, output = self._forward(batch, 1)
                     loss += output.item() if self._group.is_last else 0
                 self._flush()
         self._stage.model.train()
-        return self._group.exchange(loss)[0][-1]
+        return self._group.exchange(loss / targets)[0][-1]
 
     def _begin(self, rows: list[Row], *sources: Link | None) -> list[MicroBatch]:
         batches = list(micro_batches(rows, self._micro_batch_tokens))

@@ -3,36 +3,21 @@
 from __future__ import annotations
 
 import hashlib
-import json
-import re
 import sys
-from datetime import datetime
-from pathlib import Path
 from typing import Any
 
 import swarm
 
-from .examples import Row
-
 # `swarm finetune --resume` pins both. An unsplit run sends no activations, and the commit is unknown if the hub is down.
 UNCHECKED = ("activation_bits", "commit")
-DATE_CALL = re.compile(r"""strftime_now\(\s*(['"])(.*?)\1\s*\)""")
-
-
-def pin_date(tokenizer: Any, date: datetime) -> None:
-    """Some chat templates insert today's date, which would change the examples of a run that continues tomorrow."""
-    if isinstance(tokenizer.chat_template, str):
-        tokenizer.chat_template = DATE_CALL.sub(lambda call: call[1] + date.strftime(call[2]) + call[1], tokenizer.chat_template)
+CHUNK_BYTES = 1 << 20
 
 
 def file_digest(dataset: str) -> str:
-    return hashlib.sha256(Path(next(swarm.data.files(dataset))).read_bytes()).hexdigest()
-
-
-def rows_digest(rows: list[Row]) -> str:
     digest = hashlib.sha256()
-    for row in rows:
-        digest.update(json.dumps(row).encode())
+    with open(next(swarm.data.files(dataset)), "rb") as file:
+        while chunk := file.read(CHUNK_BYTES):
+            digest.update(chunk)
     return digest.hexdigest()
 
 

@@ -19,7 +19,7 @@ from transformers import AutoConfig, AutoModelForCausalLM, AutoTokenizer, BitsAn
 
 import swarm
 
-from .examples import MicroBatch
+from .batches import MicroBatch
 from .group import Group
 
 if TYPE_CHECKING:
@@ -113,6 +113,20 @@ class Stage:
                 setattr(module, attribute, torch.nn.Parameter(value, requires_grad=False))
         model.to(self.device)  # The buffers.
         model.is_loaded_in_4bit = self._bits == 4  # PEFT chooses its layers by this.
+
+
+def load_tokenizer(group: Group) -> tuple[Any, Any]:
+    """Returns the tokenizer and the text model's config. Does not wait for the weights."""
+    is_local = "BASE_DATA" in os.environ
+    if group.is_split:
+        from _swarm_weights import Weights
+
+        source = str(Weights(os.environ["BASE_DATA"]).small_files())
+    else:
+        # Opening a file of a dataset waits only for that file.
+        source = swarm.data.folder(os.environ["BASE_DATA"]) if is_local else os.environ["BASE_MODEL"]
+    config = AutoConfig.from_pretrained(source, local_files_only=is_local)
+    return AutoTokenizer.from_pretrained(source, local_files_only=is_local), config.get_text_config()
 
 
 def _check_split(config: Any, partition: list[int]) -> None:

@@ -1,0 +1,129 @@
+"""Templates differ in how they want roles, reasoning and tool calls. This finds out, and adapts conversations."""
+
+from __future__ import annotations
+
+import json
+import re
+from dataclasses import replace
+from functools import cached_property
+from typing import Any
+
+from .conversation import Conversation, Message, short_call_id
+from .template import ChatTemplate
+
+THINK, END_THINK = "<think>", "</think>"
+OPEN_REASONING = re.compile(rf"{THINK}\s*\Z")
+# A model whose prompt opens the reasoning writes only the closing tag.
+INLINE_REASONING = re.compile(rf"\s*(?:{THINK})?(.*?){END_THINK}\s*(.*)", re.DOTALL)
+QUESTION = {"role": "user", "content": "?"}
+
+
+class Dialect:
+    def __init__(self, template: ChatTemplate) -> None:
+        self._template = template
+        answer = {"role": "assistant", "reasoning_content": "[reasoning]", "content": "[content]"}
+        text = self._try(Conversation([QUESTION, answer]).with_thinking())
+        between = re.search(r"\[reasoning\](.+)\[content\]", text, re.DOTALL)
+        self.has_reasoning_field = between is not None
+        self._end_of_reasoning = between and between[1].strip() or END_THINK
+        self._writes_opening = re.search(rf"{THINK}\s*\[content\]", text) is not None
+
+    def adapt(self, conversation: Conversation) -> Conversation:
+        conversation = replace(conversation, messages=self._adapt_calls(self._adapt_roles(conversation.messages)))
+        has_reasoning = any(_split_reasoning(conversation.messages[at])[0] for at in conversation.answers())
+        # The prompt of a hybrid model's non-thinking mode ends with an empty reasoning.
+        if has_reasoning and self.first_prompt(conversation).rstrip().endswith(self._end_of_reasoning):
+            conversation = conversation.with_thinking()
+        if self.has_reasoning_field:
+            return replace(conversation, messages=[_with_reasoning_field(each) for each in conversation.messages])
+        if OPEN_REASONING.search(self.first_prompt(conversation)):
+            for at in conversation.answers():
+                conversation = self._with_inline_reasoning(conversation, at)
+        return conversation
+
+    def first_prompt(self, conversation: Conversation) -> str:
+        """Empty if the conversation begins with its only answer."""
+        at = next((at for at in conversation.answers() if at > 0), None)
+        return "" if at is None else self._template.prompt(conversation, at)
+
+    def _adapt_roles(self, messages: list[Message]) -> list[Message]:
+        """Engines treat `developer` as `system`, unless the template knows that role."""
+        if re.search(r"""['"]developer['"]""", self._template.source):
+            return messages
+        adapted: list[Message] = []
+        for message in messages:
+            if message["role"] != "developer":
+                adapted.append(message)
+            elif adapted and adapted[-1]["role"] == "system":
+                adapted[-1] = {**adapted[-1], "content": f"{adapted[-1]['content']}\n\n{message['content']}"}
+            else:
+                adapted.append({**message, "role": "system"})
+        return adapted
+
+    def _with_inline_reasoning(self, conversation: Conversation, at: int) -> Conversation:
+        """Also an answer without reasoning must close what its prompt opens."""
+        opening = at > 0 and OPEN_REASONING.search(self._template.prompt(conversation, at))
+        if not opening:
+            return conversation
+        reasoning, content = _split_reasoning(conversation.messages[at])
+        space = opening[0].removeprefix(THINK)
+        inline = f"{'' if self._writes_opening else opening[0]}{reasoning}{space}{END_THINK}{space * 2}{content}"
+        return conversation.with_message(at, content=inline, reasoning_content=None)
+
+    def _adapt_calls(self, messages: list[Message]) -> list[Message]:
+        if not any("tool_calls" in message for message in messages):
+            return messages
+        return _with_call_style(messages, **self._call_style)
+
+    @cached_property
+    def _call_style(self) -> dict[str, bool]:
+        call = {"id": "call_1", "type": "function", "function": {"name": "f", "arguments": {"key": "value"}}}
+        messages: list[Message] = [QUESTION, {"role": "assistant", "content": "", "tool_calls": [call]}]
+        for style in ({}, {"short_ids": True}, {"string_arguments": True}):
+            text = self._try(Conversation(_with_call_style(messages, **style)))
+            # A template that expects a string prints an object in Python's syntax.
+            if "value" in text and "{'key': " not in text:
+                return style
+        return {}
+
+    def _try(self, conversation: Conversation) -> str:
+        try:
+            return self._template.render(conversation)
+        except Exception:  # A template can raise anything.
+            return ""
+
+
+def _split_reasoning(message: Message) -> tuple[str, str]:
+    """Returns the reasoning and the content."""
+    if "reasoning_content" in message:
+        return message["reasoning_content"], message["content"]
+    inline = INLINE_REASONING.fullmatch(message["content"])
+    return (inline[1].strip(), inline[2]) if inline else ("", message["content"])
+
+
+def _with_reasoning_field(message: Message) -> Message:
+    if message["role"] != "assistant":
+        return message
+    reasoning, content = _split_reasoning(message)
+    return {**message, "content": content, **({"reasoning_content": reasoning} if reasoning else {})}
+
+
+def _with_call_style(messages: list[Message], short_ids: bool = False, string_arguments: bool = False) -> list[Message]:
+    ids: dict[str, str] = {}
+
+    def id_of(given: str) -> str:
+        return ids.setdefault(given, short_call_id(len(ids) + 1)) if short_ids else given
+
+    def styled(call: dict[str, Any]) -> dict[str, Any]:
+        function = call["function"]
+        if string_arguments:
+            function = {**function, "arguments": json.dumps(function["arguments"], ensure_ascii=False)}
+        return {**call, "id": id_of(call["id"]), "function": function}
+
+    adapted = [dict(message) for message in messages]
+    for message in adapted:
+        if "tool_calls" in message:
+            message["tool_calls"] = [styled(call) for call in message["tool_calls"]]
+        if "tool_call_id" in message:
+            message["tool_call_id"] = id_of(message["tool_call_id"])
+    return adapted

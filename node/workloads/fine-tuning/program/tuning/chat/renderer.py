@@ -1,0 +1,168 @@
+"""Finds the answers in a rendered conversation, and checks that they teach what the conversation says.
+
+TRL's masks come first. If there are none, or they fail a check, each answer is the text by which the conversation
+continues its generation prompt. What then fails a check is an error.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator
+from typing import NamedTuple
+
+from .conversation import Conversation
+from .dialect import END_THINK, OPEN_REASONING, THINK, Dialect
+from .markers import TOOLS_MARKER, with_markers
+from .template import ChatTemplate, Span
+
+# Characters of Unicode's private use area, which are replaced after rendering.
+NO_REASONING, HIDDEN_END_THINK, ANCHOR = "\U000f0000", "\U000f0001", "\U000f0002"
+
+
+class Rendered(NamedTuple):
+    text: str
+    learned: list[Span]
+    is_masked_by_trl: bool = False
+
+    def answers(self) -> list[str]:
+        return [self.text[start:end] for start, end in self.learned]
+
+
+class Renderer:
+    def __init__(self, template: ChatTemplate, stop_tokens: list[str], warn: Callable[[str], None]) -> None:
+        self._template = template
+        self._dialect = Dialect(template)
+        self._stop = re.compile(rf"(?:{'|'.join(map(re.escape, stop_tokens))})\s*")
+        self._stop_names = ", ".join(stop_tokens)
+        self._warn = warn
+
+    def render(self, given: Conversation) -> list[Rendered]:
+        """Returns one text, or several if the template renders an answer differently once another one follows."""
+        for at in given.answers():
+            content = given.messages[at]["content"]
+            if content.lstrip().startswith(THINK) and END_THINK not in content:
+                raise ValueError(f"an answer opens {THINK} and does not close it; complete or remove the example")
+        conversation = self._dialect.adapt(given)
+        if conversation.variables != given.variables:
+            self._warn(_mode_warning("with", "true"))
+        whole = self._by_masks(conversation) if self._template.has_masks else None
+        return [whole] if whole else self._by_prompts(conversation)
+
+    def _by_masks(self, conversation: Conversation) -> Rendered | None:
+        marked, markers = with_markers(conversation)
+        probe = self._masked(marked)
+        learned = "".join(probe.answers())
+        answers = set(conversation.answers())
+        for word, at, _, is_context in markers:
+            if (is_context and word not in probe.text) or (word in learned) != (at in answers):
+                return None
+        rendered = self._masked(conversation)
+        prompt = self._dialect.first_prompt(conversation)
+        # A template may close the reasoning of an earlier answer just before the part that is learned.
+        turns = [rendered.text[max(0, start - len(END_THINK)) : end] for start, end in rendered.learned]
+        if not turns or (OPEN_REASONING.search(prompt) and not all(END_THINK in turn for turn in turns)):
+            return None
+        if not self._stop.search(rendered.answers()[-1]):
+            self._warn(
+                f"the chat template ends answers without a stop token of the model ({self._stop_names}),"
+                " so requests must set `stop`; its Instruct version does not need that"
+            )
+        if OPEN_REASONING.search(prompt) and not rendered.text.startswith(prompt):
+            self._warn(_mode_warning("without", "false"))
+        self._check_tools(marked, probe.text)
+        return rendered
+
+    def _masked(self, conversation: Conversation) -> Rendered:
+        """TRL's masks ignore `weight: 0`."""
+        text, spans = self._template.render_with_spans(conversation)
+        said = [at for at, message in enumerate(conversation.messages) if message["role"] == "assistant"]
+        unlearned: set[int] = set()
+        for at, following in zip(said, said[1:]):
+            if conversation.messages[at].get("weight") == 0:
+                # One message can have several spans.
+                unlearned.update(range(*(self._count_spans(conversation.until(count)) for count in (at, following))))
+        return Rendered(text, [span for index, span in enumerate(spans) if index not in unlearned], is_masked_by_trl=True)
+
+    def _count_spans(self, conversation: Conversation) -> int:
+        has_answer = any(message["role"] == "assistant" for message in conversation.messages)
+        return len(self._template.render_with_spans(conversation)[1]) if has_answer else 0
+
+    def _by_prompts(self, conversation: Conversation) -> list[Rendered]:
+        if conversation.answers()[0] == 0:
+            raise ValueError("it starts with the assistant; put a system or user message first")
+        texts: list[Rendered] = []
+        for at in conversation.answers():
+            self._check_complete(conversation.until(at + 1), at)
+            prompt, answer = self._prompt_and_answer(conversation, at)
+            answer = self._until_stop(answer)
+            earlier = texts.pop().learned if texts and prompt.startswith(texts[-1].text) else []
+            texts.append(Rendered(prompt + answer, [*earlier, (len(prompt), len(prompt) + len(answer))]))
+        return texts
+
+    def _check_complete(self, conversation: Conversation, answer_at: int) -> None:
+        marked, markers = with_markers(conversation)
+        prompt, answer = self._prompt_and_answer(marked, answer_at)
+        for word, at, part, is_context in markers:
+            is_lost = word not in answer if at == answer_at else is_context and word not in prompt
+            if is_lost:
+                role = conversation.messages[at]["role"]
+                raise ValueError(
+                    f"the template leaves out the {part} of a message with the role {role};"
+                    " write that as text in another message, remove it, or choose another model"
+                )
+        self._check_tools(marked, prompt)
+
+    def _prompt_and_answer(self, conversation: Conversation, at: int) -> tuple[str, str]:
+        prompt = self._template.prompt(conversation, at)
+        # Only the text after the previous message is compared, since some templates move the system prompt.
+        anchored = conversation.until(at + 1).with_message(at - 1, content=conversation.messages[at - 1]["content"] + ANCHOR)
+        for variant in self._variants(anchored, at):
+            cue = self._template.prompt(variant, at).rpartition(ANCHOR)[2]
+            turn = self._template.render(variant).rpartition(ANCHOR)[2]
+            turn = turn.replace(NO_REASONING, "").replace(HIDDEN_END_THINK, END_THINK)
+            if turn.startswith(cue) and _closes_reasoning(prompt, turn[len(cue) :]):
+                return prompt, turn[len(cue) :]
+        raise ValueError(
+            f"the template renders an answer that does not continue its generation prompt, which ends with {prompt[-40:]!r};"
+            " choose the model's original repository, or render the examples yourself as prompt and completion"
+        )
+
+    def _variants(self, conversation: Conversation, at: int) -> Iterator[Conversation]:
+        """The same conversation, in the ways in which a template may render it as the continuation of its prompt."""
+        message = conversation.messages[at]
+        if not self._dialect.has_reasoning_field:
+            # Such a template may cut off the reasoning, as it does for earlier answers.
+            yield conversation.with_message(at, content=message["content"].replace(END_THINK, HIDDEN_END_THINK))
+        yield conversation
+        if "reasoning_content" not in message:
+            yield conversation.with_message(at, reasoning_content=NO_REASONING)
+            # Without thinking, a prompt may end with an empty reasoning that rendered answers lack.
+            yield conversation.with_thinking()
+
+    def _until_stop(self, answer: str) -> str:
+        """Some templates always append the header of the next answer."""
+        stops = list(self._stop.finditer(answer))
+        if not stops:
+            raise ValueError(
+                f"an answer would end without a stop token ({self._stop_names}), so the model would not learn to stop;"
+                " choose the model's original Instruct version, or use prompt and completion"
+            )
+        return answer[: stops[-1].end()]
+
+    def _check_tools(self, marked: Conversation, text: str) -> None:
+        if marked.tools and TOOLS_MARKER not in text:
+            self._warn("the chat template leaves out `tools`; describe them in a system message")
+
+
+def _closes_reasoning(prompt: str, answer: str) -> bool:
+    """Whether the reasoning is closed, and only once."""
+    if OPEN_REASONING.search(prompt):
+        return END_THINK in answer
+    return not (prompt.rstrip().endswith(END_THINK) and END_THINK in answer)
+
+
+def _mode_warning(having: str, value: str) -> str:
+    return (
+        f"answers {having} reasoning are trained in a mode that is not the model's default;"
+        f' requests get it with "chat_template_kwargs": {{"enable_thinking": {value}}}'
+    )

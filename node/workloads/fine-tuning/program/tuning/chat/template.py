@@ -1,0 +1,70 @@
+"""A model's chat template, in TRL's version for training if TRL has one."""
+
+from __future__ import annotations
+
+import copy
+import re
+from datetime import datetime
+from typing import Any
+
+from .conversation import Conversation
+
+Span = tuple[int, int]  # The start and the end of a part of a text.
+
+DATE_CALL = re.compile(r"""strftime_now\(\s*(['"])(.*?)\1\s*\)""")
+
+
+class ChatTemplate:
+    def __init__(self, tokenizer: Any, source: str, date: datetime) -> None:
+        """`date` replaces today's date, which would change the examples of a run that continues tomorrow."""
+        training_source = _training_source(tokenizer, source)
+        self.has_masks = training_source is not None
+        self.source = DATE_CALL.sub(lambda call: call[1] + date.strftime(call[2]) + call[1], training_source or source)
+        self._tokenizer = tokenizer
+
+    def render(self, conversation: Conversation) -> str:
+        return self._apply(conversation, add_generation_prompt=False)
+
+    def prompt(self, conversation: Conversation, at: int) -> str:
+        """What an engine gives the model when it asks for the message at this position."""
+        return self._apply(conversation.until(at), add_generation_prompt=True)
+
+    def render_with_spans(self, conversation: Conversation) -> tuple[str, list[Span]]:
+        """Also returns the parts that the model generates. Needs `has_masks`."""
+        from transformers.utils.chat_template_utils import render_jinja_template
+
+        [text], [spans] = render_jinja_template(
+            [conversation.messages],
+            tools=conversation.tools,
+            chat_template=self.source,
+            return_assistant_tokens_mask=True,
+            **{**self._tokenizer.special_tokens_map, **conversation.variables},
+        )
+        return text, spans
+
+    def _apply(self, conversation: Conversation, add_generation_prompt: bool) -> str:
+        return self._tokenizer.apply_chat_template(
+            conversation.messages,
+            tools=conversation.tools,
+            chat_template=self.source,
+            tokenize=False,
+            add_generation_prompt=add_generation_prompt,
+            **conversation.variables,
+        )
+
+
+def _training_source(tokenizer: Any, source: str) -> str | None:
+    """TRL's version, which marks what the model generates. A model's own marks often include parts of the prompt."""
+    if not tokenizer.is_fast:  # Masks need the offsets of tokens.
+        return None
+    try:
+        from trl.chat_template_utils import get_training_chat_template
+    except ModuleNotFoundError:  # The user's own requirements may lack TRL.
+        return None
+    # Of a model's several templates, TRL would look only at the default one.
+    chosen = copy.copy(tokenizer)
+    chosen.chat_template = source
+    try:
+        return get_training_chat_template(chosen, require_prefix_preservation=False)
+    except ValueError:  # TRL does not know it.
+        return None
