@@ -115,10 +115,11 @@ test('learning rates from a logarithmic sweep reach the program unchanged', (t) 
   }
 })
 
-test('--memory is kept for another GPU, and estimated again for CPUs', (t) => {
+test('--memory is kept for another GPU, and estimated again for CPUs or a new GGUF export', (t) => {
   const { resume } = stoppedJob(t)
   t.is(resume({ gpus: '24GB..' }).flags.memory, KEPT.memory)
   t.is(resume({ gpus: '0' }).flags.memory, undefined)
+  t.is(resume({ export: ['gguf'] }).flags.memory, undefined)
 })
 
 test('a model whose commit is unknown gets a warning', (t) => {

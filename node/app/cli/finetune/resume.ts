@@ -27,7 +27,7 @@ import { flagLabel } from '../../submit/job/needs.ts'
 import { isFinetune } from '../../submit/job/recipe.ts'
 import { warn } from '../../terminal/output.ts'
 import type { ExampleSet } from './examples.ts'
-import { type FinetuneFlags, validationShare } from './flags.ts'
+import { exportsOf, type FinetuneFlags, validationShare } from './flags.ts'
 import { LEARNING_RATE, OWN_VARIABLES } from './request.ts'
 
 const CHECKPOINT = 'resume/checkpoint.pt'
@@ -225,8 +225,9 @@ function jobFlags(earlier: EarlierSubmission, { flags: typed }: Command): Finetu
   // An update may have moved Swarm's own requirements.
   if (typeof before.requirements === 'string' && dirname(before.requirements) === before.workingDir)
     delete before.requirements
-  // The estimate depends on whether a GPU holds the model.
-  if (usesGpu(typed.gpus ?? before.gpus) !== usesGpu(before.gpus)) delete before.memory
+  // The estimate depends on whether a GPU holds the model, and on the GGUF converter.
+  const addsGguf = exportsOf(typed).includes('gguf') && !exportsOf(before).includes('gguf')
+  if (addsGguf || usesGpu(typed.gpus ?? before.gpus) !== usesGpu(before.gpus)) delete before.memory
   return withFlags({ flags: before, label: flagLabel }, typed).flags
 }
 

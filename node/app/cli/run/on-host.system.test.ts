@@ -13,6 +13,7 @@ const OFFLINE = {
   SWARM_MDNS: 'false',
   SWARM_MAP_PORTS: 'false',
   SWARM_PUBLIC_DHT: 'false',
+  SWARM_MODEL_HUB: 'none',
   SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0'
 }
 
@@ -124,9 +125,10 @@ withSshd(
     await run(0, 'only', 'mine')
     const { stdout } = await run(0, 'run', '--json', ...SMALL, '--', 'true')
     t.regex(stdout, /"restrictedBy":\["--only mine"\]/)
-    write(workDir, { 'patients.csv': 'private' })
+    write(workDir, { 'patients.csv': 'text\nprivate' })
     await run(0, 'data', 'add', 'patients', 'patients.csv', '--only', 'mine')
     t.regex((await run(2, 'run', ...SMALL, '--', 'true')).stderr, /restricts .*patients\.csv/)
+    t.regex((await run(2, 'finetune', 'hf:a/b', 'patients.csv')).stderr, /restricts .*patients\.csv/)
     t.notRegex(read('../host-remote/cache/*').join(), /private|ignored/)
   }
 )

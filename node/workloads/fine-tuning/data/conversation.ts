@@ -37,9 +37,13 @@ export function messagesOf(value: unknown, key: string): Fields[] {
 export function toolsOf(value: unknown): Fields[] {
   const list = listIn(value, 'tools')
   const tools = list.map((tool, at) => {
-    if (!isObject(tool)) throw new ExamplesError(`has an invalid tool ${at + 1}: it is not a JSON object`)
-    const isBare = typeof tool['name'] === 'string' && isEmpty(tool['function'])
-    if (!isBare) return tool
+    const described = isObject(tool) ? (tool['function'] ?? tool) : undefined
+    if (!isObject(tool) || !isObject(described) || isEmpty(described['name']))
+      throw new ExamplesError(
+        `has an invalid tool ${at + 1}: it has no name`,
+        'a tool is like {"type": "function", "function": {"name": "get_weather", "parameters": {…}}}'
+      )
+    if (described !== tool) return tool
     const { type: _, ...schema } = tool
     return { type: 'function', function: schema }
   })

@@ -8,13 +8,18 @@ const DELIMITERS = ['\t', ';', ',', '|']
 /** Text has no NUL, so a file with one column keeps all its commas and semicolons. */
 const NO_DELIMITER = '\0'
 const SEP_LINE = /^"?sep=(.)"?.*[\r\n]/i
-const QUOTING = 'put a cell in quotes if it has a delimiter, a quote or a line break, and double the quotes inside it'
+const QUOTING =
+  'start with the header row; put a cell in quotes if it has a delimiter, a quote or a line break, and double the quotes inside it'
 
 /** @param start the beginning of the text @throws ExamplesError */
 export async function* csvRows(chunks: AsyncIterable<string>, start: string): AsyncGenerator<Row> {
   const declared = SEP_LINE.exec(start)?.[1]
+  const firstRow = (/^.*\S.*$/m.exec(start)?.[0] ?? '').replaceAll(/"[^"]*"/g, '')
+  const delimiter = declared ?? delimiterOf(firstRow)
   const parser = parse({
-    delimiter: declared ?? delimiterOf(start),
+    delimiter,
+    // Spaces are part of a cell, unless the header shows that they only follow each delimiter.
+    ltrim: delimiter !== '\t' && firstRow.includes(`${delimiter} `),
     record_delimiter: ['\r\n', '\n', '\r'],
     from_line: declared === undefined ? 1 : 2,
     relax_column_count: true,
@@ -36,8 +41,7 @@ export async function* csvRows(chunks: AsyncIterable<string>, start: string): As
 }
 
 /** The most frequent one in the header. */
-function delimiterOf(start: string): string {
-  const header = (/^.*\S.*$/m.exec(start)?.[0] ?? '').replaceAll(/"[^"]*"/g, '')
+function delimiterOf(header: string): string {
   const countOf = (delimiter: string): number => header.split(delimiter).length - 1
   return DELIMITERS.filter((each) => countOf(each) > 0).sort((a, b) => countOf(b) - countOf(a))[0] ?? NO_DELIMITER
 }

@@ -49,7 +49,7 @@ export function exampleOf(columns: Columns, hasCells: boolean): { example: Examp
   const found = someNames(columns.names, MAX_NAMES) || 'none'
   throw new ExamplesError(
     `has no known layout; its columns are: ${found}`,
-    `an example needs a value for ${LAYOUTS.map(({ needs }) => needs.map((name) => `"${name}"`).join(' and ')).join(', or ')}`,
+    `${hasCells ? 'the first row must name the columns, and ' : ''}an example needs a value for ${LAYOUTS.map(({ needs }) => needs.map((name) => `"${name}"`).join(' and ')).join(', or ')}`,
     'name your columns like --columns instruction=question,output=answer'
   )
 }

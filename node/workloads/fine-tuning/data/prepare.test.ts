@@ -111,6 +111,11 @@ test('a .txt file has one example per line, unless it is a table', async (t) => 
   await t.throwsAsync(converted('a.txt', 'q\ta\nHi\tArr'), { message: /its columns are: q, a$/ })
 })
 
+test('a space after each delimiter is no part of the cells, and other spaces are', async (t) => {
+  t.is(await converted('a.csv', 'prompt, completion\na, "b, c"'), jsonl({ prompt: 'a', completion: 'b, c' }))
+  t.is(await converted('a.csv', 'prompt,completion\na, b'), jsonl({ prompt: 'a', completion: ' b' }))
+})
+
 test("OpenAI's format needs no conversion, and unused keys get one warning", async (t) => {
   const rows = jsonl(
     { messages: [{ role: 'developer', content: [{ type: 'text', text: 'Hi' }] }, calling('{"a": 1}')], id: 1 },
@@ -152,6 +157,7 @@ test('an example that cannot be learned is refused by name and line', async (t) 
     [{ messages: [user, { role: 'assistant' }] }, /message 2: its "content" is not a string/],
     [{ messages: [user, { ...assistant, weight: 0.5 }] }, /its weight is 0.5/],
     ['{"messages": [{"role": "assistant", "content": "", "weight": 0.0}]}', /no message with the role "assistant"/],
+    [{ messages, tools: [{ type: 'function', function: {} }] }, /invalid tool 1: it has no name/],
     [{ messages: [assistant] }, /starts with the assistant/],
     [{ messages: [system, ...messages], system: 'Be long' }, /"system" that differs/],
     [{ messages: "[{'role': 'user'}]" }, /"messages" that is not a JSON list/],

@@ -48,7 +48,7 @@ async function* textRows(chunks: AsyncIterable<string>): AsyncGenerator<Row> {
   let rest = ''
   const rowsIn = (line: string): Row[] => {
     const place = `line ${++number}`
-    return line.split('\r').flatMap((text) => (text.trim() === '' ? [] : { place, fields: { text } }))
+    return line.split('\r').flatMap((text) => (text.trim() === '' ? [] : { place, fields: { text: text.trimEnd() } }))
   }
   for await (const chunk of chunks) {
     const [first = '', ...others] = chunk.split('\n')

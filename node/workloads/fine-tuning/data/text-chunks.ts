@@ -14,8 +14,12 @@ export async function* textChunks(path: string, isGzipped: boolean): AsyncGenera
   for await (const bytes of isGzipped ? gunzipped(path) : (createReadStream(path) as AsyncIterable<Buffer>)) {
     decoder ??= decoderFor(bytes)
     const text = decode(decoder, bytes, line)
-    if (text.includes('\0'))
-      throw new ExamplesError('this is not a text file', 'save the examples as JSONL, JSON, CSV or Parquet')
+    const zero = text.indexOf('\0')
+    if (zero !== -1)
+      throw new ExamplesError(
+        `line ${line + lineBreaksIn(text.slice(0, zero))} has a NUL byte, which text cannot have`,
+        'remove it, or save the examples as JSONL, JSON, CSV or Parquet'
+      )
     line += lineBreaksIn(text)
     yield text
   }
