@@ -124,9 +124,10 @@ function checkCall(call: unknown): void {
   if (!isObject(called) || typeof called['name'] !== 'string' || called['name'] === '')
     throw new ExamplesError('its tool call has no name', CALL)
   const { name, arguments: given } = called
-  if (!isObject(jsonIn(given)))
+  // Parquet cannot store an empty object, so absent arguments mean none.
+  if (!isObject(jsonIn(given ?? {})))
     throw new ExamplesError(
-      `the "arguments" of ${excerpt(name)} are ${given === undefined ? 'missing' : `not a JSON object: ${shown(given)}`}`,
+      `the "arguments" of ${excerpt(name)} are not a JSON object: ${shown(given)}`,
       `${CALL}; write {} for no arguments`
     )
 }

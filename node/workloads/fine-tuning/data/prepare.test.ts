@@ -126,14 +126,15 @@ test("OpenAI's format needs no conversion, and unused keys get one warning", asy
       images: []
     },
     { prompt: 'Hi', completion: '', label: 0 },
+    { messages: [user, calling(null)] },
     { text: 'Arr' }
   )
   for (const content of [rows, utf16(rows)])
     t.like(await checkUnconverted(saved('a.jsonl', content)), {
-      examples: 5,
+      examples: 6,
       warnings: [
         'these keys are not used: id, loss (of a message), label',
-        '1 of 5 examples teach an empty answer, first line 4'
+        '1 of 6 examples teach an empty answer, first line 4'
       ]
     })
 })
