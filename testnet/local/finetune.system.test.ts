@@ -67,8 +67,16 @@ test.after.always(async () => {
   ranks?.[Symbol.dispose]()
 })
 
-function finetune(hub: { port: string; model?: string }, ...flags: string[]): Running {
-  const training = ['training', '--validation', 'validation', '--epochs', String(STEPS / 2), '--batch-size', '5']
+function finetune(hub: { port: string; model?: string; file?: string }, ...flags: string[]): Running {
+  const training = [
+    hub.file ?? 'training',
+    '--validation',
+    'validation',
+    '--epochs',
+    String(STEPS / 2),
+    '--batch-size',
+    '5'
+  ]
   const needs = ['--gpus', '1', '--accept-claimed', '--memory', '1500MB', '--only', 'friends', ...PATIENT_FLAGS]
   const args = ['finetune', `hf:owner/${hub.model ?? 'model'}`, ...training, ...needs, ...flags]
   return stage.start(stage.requester, args, lab.data, { SWARM_MODEL_HUB: `http://127.0.0.1:${hub.port}` })
@@ -121,7 +129,10 @@ it(`${NEEDS} a cancelled split returns its adapter, and resumes to the losses of
   t.timeout(DOWNLOAD_MS)
   const { requester } = stage
   const flags = ['--base-bits', '16', '--activation-bits', 'full', '--epochs', '40', '--json']
-  const running = finetune(HUBS.wide, ...flags)
+  // A JSON array is converted, and `--resume` must convert it to the same examples again.
+  const lines = readFileSync(join(lab.data, 'training'), 'utf8').split('\n')
+  writeFileSync(join(lab.data, 'array.json'), `[${lines.join()}]`)
+  const running = finetune({ ...HUBS.wide, file: 'array.json' }, ...flags)
   let hasEnded = false
   void running.ended.then(() => (hasEnded = true))
   await until('the first step', async () => hasEnded || running.stderr.includes('step 1/') || undefined, DOWNLOAD_MS)
@@ -136,6 +147,7 @@ it(`${NEEDS} a cancelled split returns its adapter, and resumes to the losses of
   const resumed = await resultOf(t, resuming)
   t.true(resuming.stdout.includes(`after step ${unfinished.step} of 80`), resuming.stdout)
   t.is(resumed.layers?.length, 2)
+  t.regex(resuming.stderr, /^training examples: 10 used, 0 truncated, 0 dropped$/m)
   const whole = await lab.tune({ env: { N_EPOCHS: '40', BATCH_SIZE: '5', LEARNING_RATE_MULTIPLIER: '1' } })
   t.true(largestDifference(whole.metrics, resumed.metrics) < 1e-4)
 })
