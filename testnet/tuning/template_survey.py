@@ -23,6 +23,7 @@ from tuning.batches import IGNORED, Row
 from tuning.encoder import Encoder
 
 TEMPLATES = Path(trl.__file__).parent / "chat_templates"
+NEWLINE = "Ċ"  # In a byte-level vocabulary.
 # The stop tokens of these models' generation configs.
 STOP_TOKENS = """</s> <|im_end|> <end_of_turn> <turn|> <|tool_response> <|user|> <|observation|> <|return|> <|call|>
 <|eot_id|> <|eom_id|> <|end|> <｜end▁of▁sentence｜> <|END_OF_TURN_TOKEN|> <end_of_utterance> </assistant> <|eot|>
@@ -30,10 +31,10 @@ STOP_TOKENS = """</s> <|im_end|> <end_of_turn> <turn|> <|tool_response> <|user|>
 
 
 def make_tokenizer(template: str, folder: str) -> Any:
-    """Each byte is a token, and so is each tag of the template."""
-    alphabet = sorted(pre_tokenizers.ByteLevel.alphabet())
-    bytewise = Tokenizer(models.BPE({character: at for at, character in enumerate(alphabet)}, []))
-    bytewise.pre_tokenizer = pre_tokenizers.ByteLevel(add_prefix_space=False)
+    """Each byte is a token, and so is each tag of the template. Two newlines are one token, as in real vocabularies."""
+    vocabulary = [*sorted(pre_tokenizers.ByteLevel.alphabet()), NEWLINE * 2]
+    bytewise = Tokenizer(models.BPE({token: at for at, token in enumerate(vocabulary)}, [(NEWLINE, NEWLINE)]))
+    bytewise.pre_tokenizer = pre_tokenizers.ByteLevel(add_prefix_space=False, use_regex=False)
     bytewise.decoder = decoders.ByteLevel()
     tokenizer = PreTrainedTokenizerFast(tokenizer_object=bytewise, bos_token="<s>", eos_token="</s>", name_or_path=folder)
     tokenizer.add_tokens(sorted({*STOP_TOKENS, *re.findall(r"<[/|｜]?[\w▁]+[|｜]?>", template)}))
@@ -122,11 +123,21 @@ def _fault(tokenizer: Any, case: Case, rows: list[Row], variables: dict[str, boo
                 return "reasoning is learned in a mode whose prompt skips it"
             if turn.count("<think>") > 1 or turn.count("</think>") > 1:
                 return f"{word} follows two reasonings"
+    if opening := re.search(r"<think>\s*\Z", prompt):
+        expected = tokenizer(opening[0], add_special_tokens=False)["input_ids"]
+        tokens, labels = rows[-1]
+        start = _last_start(labels)
+        if tokens[:start][-len(expected) :] != expected:
+            return "the last answer does not continue the tokens of its prompt"
     if re.search(r"""\\"city|\{'city'|None""", "".join(learned)):
         return "the arguments are quoted, or in Python's syntax"
     if not all(part.rstrip().endswith(tuple(STOP_TOKENS)) for part in learned):
         return "no stop token is learned"
     return None
+
+
+def _last_start(labels: list[int]) -> int:
+    return max(at for at in range(1, len(labels)) if labels[at - 1] == IGNORED != labels[at])
 
 
 def _prompt(tokenizer: Any, case: Case, at: int, variables: dict[str, bool]) -> str:
@@ -141,7 +152,8 @@ def _prompt(tokenizer: Any, case: Case, at: int, variables: dict[str, bool]) -> 
 def _engine_fault(tokenizer: Any, case: Case, rows: list[Row], variables: dict[str, bool]) -> str | None:
     """Compares with the original template's prompt, and parses the last answer with TRL's parser if it has one."""
     first = next(at for at, message in enumerate(case.messages) if message["role"] == "assistant")
-    if case.messages[first].get("weight") != 0:
+    # In one row, earlier answers are rendered as in the prompts of later ones.
+    if len(rows) > 1 or first == len(case.messages) - 1:
         if not tokenizer.decode(rows[0][0]).startswith(_prompt(tokenizer, case, first, variables)):
             return "the first answer does not follow the template's prompt"
     try:
@@ -149,7 +161,7 @@ def _engine_fault(tokenizer: Any, case: Case, rows: list[Row], variables: dict[s
     except ValueError:
         return None
     tokens, labels = rows[-1]
-    start = max(at for at in range(1, len(labels)) if labels[at - 1] == IGNORED != labels[at])
+    start = _last_start(labels)
     parsed = parse_response(parser, tokens[start:], prefix=tokens[:start])
     return None if _meaning(parsed) == _meaning(case.messages[-1]) else f"the last answer is parsed as {parsed}"
 

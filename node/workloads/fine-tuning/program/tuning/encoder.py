@@ -60,7 +60,7 @@ class Encoder:
             template = ChatTemplate(self._tokenizer, source, self._date)
             self._renderers[source] = Renderer(template, _stop_tokens(self._tokenizer), self._warn)
         texts = self._renderers[source].render(conversation)
-        return [self._encode_whole(text) if text.is_masked_by_trl else self._encode_parts(text) for text in texts]
+        return [self._encode_whole(text) if text.is_tokenized_whole else self._encode_parts(text) for text in texts]
 
     def _encode_whole(self, rendered: Rendered) -> Row:
         """As TRL does: a token is learned if any of its characters is."""

@@ -22,7 +22,7 @@ NO_REASONING, HIDDEN_END_THINK, ANCHOR = "\U000f0000", "\U000f0001", "\U000f0002
 class Rendered(NamedTuple):
     text: str
     learned: list[Span]
-    is_masked_by_trl: bool = False
+    is_tokenized_whole: bool = False  # Otherwise a token begins with each learned span.
 
     def answers(self) -> list[str]:
         return [self.text[start:end] for start, end in self.learned]
@@ -44,7 +44,10 @@ class Renderer:
                 raise ValueError(f"an answer opens {THINK} and does not close it; complete or remove the example")
         conversation = self._dialect.adapt(given)
         if conversation.variables != given.variables:
-            self._warn(_mode_warning("with", "true"))
+            self._warn(
+                "examples with reasoning train the thinking mode, which is not this model's default;"
+                ' requests get it with "chat_template_kwargs": {"enable_thinking": true}'
+            )
         whole = self._by_masks(conversation) if self._template.has_masks else None
         return [whole] if whole else self._by_prompts(conversation)
 
@@ -56,21 +59,37 @@ class Renderer:
         for word, at, _, is_context in markers:
             if (is_context and word not in probe.text) or (word in learned) != (at in answers):
                 return None
-        rendered = self._masked(conversation)
-        prompt = self._dialect.first_prompt(conversation)
+        opens_reasoning = OPEN_REASONING.search(self._dialect.first_prompt(conversation))
+        rendered = self._with_empty_reasoning(conversation) if opens_reasoning else self._masked(conversation)
         # A template may close the reasoning of an earlier answer just before the part that is learned.
         turns = [rendered.text[max(0, start - len(END_THINK)) : end] for start, end in rendered.learned]
-        if not turns or (OPEN_REASONING.search(prompt) and not all(END_THINK in turn for turn in turns)):
+        if not turns or (opens_reasoning and not all(END_THINK in turn for turn in turns)):
             return None
         if not self._stop.search(rendered.answers()[-1]):
             self._warn(
                 f"the chat template ends answers without a stop token of the model ({self._stop_names}),"
                 " so requests must set `stop`; its Instruct version does not need that"
             )
-        if OPEN_REASONING.search(prompt) and not rendered.text.startswith(prompt):
-            self._warn(_mode_warning("without", "false"))
         self._check_tools(marked, probe.text)
-        return rendered
+        # The newline after `<think>` ends the prompt, and must not become one token with a newline of the answer.
+        return rendered._replace(is_tokenized_whole=not opens_reasoning)
+
+    def _with_empty_reasoning(self, conversation: Conversation) -> Rendered:
+        """For prompts that open the reasoning. Templates render an answer without reasoning as in their non-thinking
+        mode, from which the model would not learn to go on after such a prompt.
+        """
+        plain = [at for at in conversation.answers() if "reasoning_content" not in conversation.messages[at]]
+        if not self._dialect.has_reasoning_field or not plain:
+            return self._masked(conversation)
+        # Many templates keep only the reasoning of the last answer.
+        for chosen in (plain, plain[-1:]):
+            filled = conversation
+            for at in chosen:
+                filled = filled.with_message(at, reasoning_content=NO_REASONING)
+            text, spans, _ = self._masked(filled)
+            if text.count(NO_REASONING) == len(chosen):
+                return _without_placeholders(text, spans)
+        return self._masked(conversation)
 
     def _masked(self, conversation: Conversation) -> Rendered:
         """TRL's masks ignore `weight: 0`."""
@@ -81,7 +100,7 @@ class Renderer:
             if conversation.messages[at].get("weight") == 0:
                 # One message can have several spans.
                 unlearned.update(range(*(self._count_spans(conversation.until(count)) for count in (at, following))))
-        return Rendered(text, [span for index, span in enumerate(spans) if index not in unlearned], is_masked_by_trl=True)
+        return Rendered(text, [span for index, span in enumerate(spans) if index not in unlearned])
 
     def _count_spans(self, conversation: Conversation) -> int:
         has_answer = any(message["role"] == "assistant" for message in conversation.messages)
@@ -154,15 +173,15 @@ class Renderer:
             self._warn("the chat template leaves out `tools`; describe them in a system message")
 
 
+def _without_placeholders(text: str, spans: list[Span]) -> Rendered:
+    def moved(position: int) -> int:
+        return position - text.count(NO_REASONING, 0, position)
+
+    return Rendered(text.replace(NO_REASONING, ""), [(moved(start), moved(end)) for start, end in spans])
+
+
 def _closes_reasoning(prompt: str, answer: str) -> bool:
     """Whether the reasoning is closed, and only once."""
     if OPEN_REASONING.search(prompt):
         return END_THINK in answer
     return not (prompt.rstrip().endswith(END_THINK) and END_THINK in answer)
-
-
-def _mode_warning(having: str, value: str) -> str:
-    return (
-        f"answers {having} reasoning are trained in a mode that is not the model's default;"
-        f' requests get it with "chat_template_kwargs": {{"enable_thinking": {value}}}'
-    )
