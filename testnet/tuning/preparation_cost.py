@@ -28,7 +28,8 @@ def measure(counts: list[int]) -> list[dict[str, float]]:
         for count in counts:
             with file.open("w") as lines:
                 for number in range(count):
-                    turn = [{"role": role, "content": f"{number} " * 10} for role in ("user", "assistant")]
+                    # Repeated texts keep the tokenizer's cache of words small.
+                    turn = [{"role": role, "content": f"{number % 100:04} " * 10} for role in ("user", "assistant")]
                     print(json.dumps({"messages": turn * TURNS}), file=lines)
             start = time.process_time()
             training, _ = prepare(encoder, 4096, 0.05, 0)

@@ -39,7 +39,9 @@ def make_tokenizer(template: str, folder: str) -> Any:
     tokenizer = PreTrainedTokenizerFast(tokenizer_object=bytewise, bos_token="<s>", eos_token="</s>", name_or_path=folder)
     tokenizer.add_tokens(sorted({*STOP_TOKENS, *re.findall(r"<[/|｜]?[\w▁]+[|｜]?>", template)}))
     tokenizer.chat_template = template
-    GenerationConfig(eos_token_id=tokenizer.convert_tokens_to_ids(STOP_TOKENS)).save_pretrained(folder)
+    # For gpt-oss, `<|end|>` ends only a channel.
+    stop_tokens = [token for token in STOP_TOKENS if token != "<|end|>" or "<|return|>" not in template]
+    GenerationConfig(eos_token_id=tokenizer.convert_tokens_to_ids(stop_tokens)).save_pretrained(folder)
     LlamaConfig(eos_token_id=None).save_pretrained(folder)
     return tokenizer
 

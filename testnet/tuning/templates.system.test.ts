@@ -50,6 +50,60 @@ test('no template is wrong after an edit that makes it unknown to TRL', async (t
   t.like(await survey(t, false), { plain: 104, 'multi-turn': 104, reasoning: 50, 'tool result': 74 })
 })
 
+const question = { role: 'user', content: 'Q' }
+const chat = (answer: object, more = {}) => ({ messages: [question, { role: 'assistant', ...answer }], ...more })
+
+test('reasoning is learned once in each of its forms, and a mention of its tag is content', async (t) => {
+  const reasoned = /⟦<think>\nR\n<\/think>\n\nA<\|im_end\|>\n⟧$/
+  const rows: Array<[string, object, RegExp]> = [
+    ['qwen3.jinja', chat({ content: 'A', thinking: 'R' }), reasoned],
+    ['qwen3.jinja', chat({ content: '<think>R</think>A' }), reasoned],
+    ['qwen3.jinja', chat({ content: 'R\n</think>\n\nA' }), reasoned],
+    ['qwen3.jinja', chat({ content: '<think>R</think>A', reasoning_content: 'R' }), reasoned],
+    ['qwen3.jinja', chat({ content: 'Cut at </think> now' }), /⟦<think>\n\n<\/think>\n\nCut at <\/think> now</],
+    ['gptoss.jinja', chat({ content: 'Use <think> and </think>' }), /⟦<\|channel\|>final<\|message\|>Use <think> and/],
+    ['llama3_2.jinja', chat({ content: '<think>R</think>A' }), /⟦<think>R<\/think>A</],
+    ['qwen3.jinja', chat({ content: '<think>R' }), /^error: an answer opens <think> and does not close it/],
+    [
+      'smollm3.jinja',
+      chat({ content: '<think>R</think>A' }, { chat_template_kwargs: { enable_thinking: false } }),
+      /^error: it has reasoning, but sets enable_thinking to false/
+    ],
+    [
+      "{% for m in messages %}{{ '<think></think>' if m.role == 'assistant' }}{{ m.content }}</s>{% endfor %}",
+      chat({ content: '<think>R</think>A' }),
+      /^error: the template adds a reasoning/
+    ]
+  ]
+  const shown = await call<string[]>(
+    'template_quirks',
+    'show',
+    rows.map((row) => row.slice(0, 2))
+  )
+  for (const [at, [, , expected]] of rows.entries()) t.regex(shown[at] ?? '', expected)
+})
+
+test('an unknown template may end the previous message differently, but not stop before a tool call', async (t) => {
+  const lastDiffers = "{% for m in messages %}{{ m.content }}{{ ' ' if not loop.last }}</s>{% endfor %}"
+  const stopsEarly =
+    '{% for m in messages %}{{ m.content }}</s>{% for c in m.tool_calls %}{{ c.function | tojson }}</s>{% endfor %}{% endfor %}'
+  const [continued, refused = ''] = await call<string[]>('template_quirks', 'show', [
+    [lastDiffers, chat({ content: 'A' })],
+    [stopsEarly, chat({ content: 'A', tool_calls: [{ function: { name: 'f', arguments: '{}' } }] })]
+  ])
+  t.is(continued, 'Q</s>⟦A</s>⟧')
+  t.regex(refused, /^error: the template leaves out the tool calls/)
+})
+
+test('SentencePiece adds no space to an answer or a completion', async (t) => {
+  const template = '{% for m in messages %}{{ m.content }}</s>\n{% endfor %}'
+  const messages = [...'abcd'].map((content, at) => ({ role: at % 2 === 0 ? 'user' : 'assistant', content }))
+  t.deepEqual(
+    await call('template_quirks', 'sentencepiece_tokens', template, [{ messages }, { prompt: 'a:', completion: 'b' }]),
+    ['▁a</s>\nB</S>\nc</s>\nD</S>\n', '▁a:B</S>']
+  )
+})
+
 test('ten times the conversations take no more memory', async (t) => {
   type Cost = { seconds: number; tokens: number; peakMib: number }
   const [, few, many] = await call<[Cost, Cost, Cost]>('preparation_cost', 'measure', [2, 500, 5000])

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import contextlib
 from datetime import datetime
-from itertools import groupby
-from typing import Any
+from itertools import groupby, repeat
+from typing import Any, NamedTuple
 
 from transformers import AutoConfig, GenerationConfig
 
@@ -15,6 +15,12 @@ from .chat.renderer import Rendered, Renderer
 from .chat.template import ChatTemplate
 
 MAX_SHOWN_CHARACTERS = 600
+
+
+class Token(NamedTuple):
+    number: int
+    start: int  # In the text.
+    end: int
 
 
 class Encoder:
@@ -45,10 +51,10 @@ class Encoder:
 
     def _encode_plain(self, prompt: str, completion: str) -> Row:
         eos = self._tokenizer.eos_token
-        asked, said = self._tokens(prompt), self._tokens(completion.removesuffix(eos) + eos)
-        if (asked + said)[:1] != self._bos:
-            asked = self._bos + asked
-        return asked + said, [IGNORED] * len(asked) + said
+        text = prompt + completion.removesuffix(eos) + eos
+        tokens, labels = self._encode_text(Rendered(text, [(len(prompt), len(text))]), joins_spaces=False)
+        bos = [] if tokens[:1] == self._bos else self._bos
+        return bos + tokens, [IGNORED] * len(bos) + labels
 
     def _encode_conversation(self, example: dict[str, Any]) -> list[Row]:
         conversation = read_conversation(example)
@@ -59,34 +65,37 @@ class Encoder:
         if source not in self._renderers:
             template = ChatTemplate(self._tokenizer, source, self._date)
             self._renderers[source] = Renderer(template, _stop_tokens(self._tokenizer), self._warn)
-        texts = self._renderers[source].render(conversation)
-        return [self._encode_whole(text) if text.is_tokenized_whole else self._encode_parts(text) for text in texts]
+        return [self._encode_text(text, joins_spaces=True) for text in self._renderers[source].render(conversation)]
 
-    def _encode_whole(self, rendered: Rendered) -> Row:
-        """As TRL does: a token is learned if any of its characters is."""
-        is_learned = bytearray(len(rendered.text))
+    def _encode_text(self, rendered: Rendered, joins_spaces: bool) -> Row:
+        """Tokenizes the whole text, since SentencePiece would begin each part with a space.
+
+        An answer must begin with a new token, as it does in an engine. With `joins_spaces`, as in TRL, that token may
+        include a space that ends the prompt.
+        """
+        text = rendered.text
+        tokens = self._tokenize(text, 0, len(text))
+        if self._tokenizer.is_fast:
+            starts = {token.start for token in tokens}
+            ends = {token.end for token in tokens}
+            inside_token = [at for at, _ in rendered.learned if at not in starts and at not in ends]
+            cuts = [at for at in inside_token if not (joins_spaces and text[at - 1] == " ")]
+        else:
+            cuts = [at for span in rendered.learned for at in span]
+        if cuts:
+            tokens = [token for start, end in zip([0, *cuts], [*cuts, len(text)]) for token in self._tokenize(text, start, end)]
+        is_learned = bytearray(len(text))
         for start, end in rendered.learned:
             is_learned[start:end] = b"\1" * (end - start)
-        encoded = self._tokenizer(rendered.text, add_special_tokens=False, return_offsets_mapping=True, verbose=False)
         # Tokenizers that trim offsets give a space no characters.
-        pairs = zip(encoded["input_ids"], encoded["offset_mapping"])
-        labels = [token if any(is_learned[min(start, end - 1) : end]) else IGNORED for token, (start, end) in pairs]
-        return encoded["input_ids"], labels
+        labels = [number if any(is_learned[min(start, end - 1) : end]) else IGNORED for number, start, end in tokens]
+        return [token.number for token in tokens], labels
 
-    def _encode_parts(self, rendered: Rendered) -> Row:
-        """No token spans the end of a prompt, as in an engine."""
-        tokens: list[int] = []
-        labels: list[int] = []
-        done = 0
-        for start, end in rendered.learned:
-            asked, said = self._tokens(rendered.text[done:start]), self._tokens(rendered.text[start:end])
-            tokens += asked + said
-            labels += [IGNORED] * len(asked) + said
-            done = end
-        return tokens, labels
-
-    def _tokens(self, text: str) -> list[int]:
-        return self._tokenizer(text, add_special_tokens=False, verbose=False)["input_ids"]
+    def _tokenize(self, text: str, start: int, end: int) -> list[Token]:
+        has_offsets = self._tokenizer.is_fast
+        encoded = self._tokenizer(text[start:end], add_special_tokens=False, return_offsets_mapping=has_offsets, verbose=False)
+        offsets = encoded["offset_mapping"] if has_offsets else repeat((0, end - start))
+        return [Token(number, start + first, start + last) for number, (first, last) in zip(encoded["input_ids"], offsets)]
 
     def _warn(self, warning: str) -> None:
         if warning not in self._warnings:

@@ -10,6 +10,7 @@ import json
 import os
 import sys
 from collections.abc import Callable
+from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
 
@@ -40,7 +41,8 @@ class Stage:
         self.dtype = torch.bfloat16 if has_gpu else torch.float32
         self._bits = bits
         self._received: torch.Tensor | None = None
-        self.model, self.tokenizer = self._load_layers(group) if group.is_split else self._load_whole()
+        self._group = group
+        self.model = self._load_layers(group) if group.is_split else self._load_whole()
         self.config = self.model.config.get_text_config()
         self.config.use_cache = False
         if has_gpu:
@@ -50,6 +52,11 @@ class Stage:
             for module in self.model.modules():
                 module.support_avx512bf16_for_cpu = False
 
+    @cached_property
+    def tokenizer(self) -> Any:
+        """For edited copies of the `finetune.py` of Swarm 0.5.0."""
+        return load_tokenizer(self._group)[0]
+
     def forward(self, batch: MicroBatch, received: torch.Tensor | None) -> torch.Tensor:
         """Returns the logits on the last stage, and otherwise the activations for the next."""
         self._received = received
@@ -58,11 +65,10 @@ class Stage:
         except _EndOfStage as end:
             return end.args[0]
 
-    def _load_whole(self) -> tuple[Any, Any]:
+    def _load_whole(self) -> Any:
         # A dataset is never looked up on the Hub, even if it is incomplete.
         is_local = "BASE_DATA" in os.environ
         source = swarm.data.wait_all(os.environ["BASE_DATA"]) if is_local else os.environ["BASE_MODEL"]
-        tokenizer = AutoTokenizer.from_pretrained(source, local_files_only=is_local)
         # On a GPU, transformers would download kernels from the Hub, and fail in a job without internet access.
         options = {"dtype": self.dtype, "local_files_only": is_local, "use_kernels": False}
         if self._bits == 4:
@@ -72,9 +78,9 @@ class Stage:
                 bnb_4bit_use_double_quant=True,
                 bnb_4bit_compute_dtype=self.dtype,
             )
-        return AutoModelForCausalLM.from_pretrained(source, device_map={"": self.device}, **options), tokenizer
+        return AutoModelForCausalLM.from_pretrained(source, device_map={"": self.device}, **options)
 
-    def _load_layers(self, group: Group) -> tuple[Any, Any]:
+    def _load_layers(self, group: Group) -> Any:
         # Providers that cannot split lack a module that this imports.
         from .shards import Shards
 
@@ -97,7 +103,7 @@ class Stage:
             for module in (*decoder.layers[own.stop :], decoder.norm, model.lm_head):
                 _stub(module, _end_stage)
         self._load_tensors(model, shards)
-        return model, AutoTokenizer.from_pretrained(shards.folder, local_files_only=True)
+        return model
 
     def _load_tensors(self, model: Any, shards: Shards) -> None:
         """Each tensor goes to the device before the next is read, so the host never holds the whole stage."""

@@ -13,8 +13,8 @@ from .template import ChatTemplate
 
 THINK, END_THINK = "<think>", "</think>"
 OPEN_REASONING = re.compile(rf"{THINK}\s*\Z")
-# A model whose prompt opens the reasoning writes only the closing tag.
-INLINE_REASONING = re.compile(rf"\s*(?:{THINK})?(.*?){END_THINK}\s*(.*)", re.DOTALL)
+# A model whose prompt opens the reasoning writes only the closing tag, on a line of its own.
+INLINE_REASONING = re.compile(rf"\s*(?:{THINK}(.*?)|((?:(?!{THINK}).)*?)\n){END_THINK}\s*(.*)", re.DOTALL)
 QUESTION = {"role": "user", "content": "?"}
 
 
@@ -31,11 +31,13 @@ class Dialect:
     def adapt(self, conversation: Conversation) -> Conversation:
         conversation = replace(conversation, messages=self._adapt_calls(self._adapt_roles(conversation.messages)))
         has_reasoning = any(_split_reasoning(conversation.messages[at])[0] for at in conversation.answers())
+        if has_reasoning and conversation.variables.get("enable_thinking") is False:
+            raise ValueError("it has reasoning, but sets enable_thinking to false; remove one of them")
         # The prompt of a hybrid model's non-thinking mode ends with an empty reasoning.
         if has_reasoning and self.first_prompt(conversation).rstrip().endswith(self._end_of_reasoning):
             conversation = conversation.with_thinking()
         if self.has_reasoning_field:
-            return replace(conversation, messages=[_with_reasoning_field(each) for each in conversation.messages])
+            return replace(conversation, messages=[self._with_reasoning_field(each) for each in conversation.messages])
         if OPEN_REASONING.search(self.first_prompt(conversation)):
             for at in conversation.answers():
                 conversation = self._with_inline_reasoning(conversation, at)
@@ -59,6 +61,14 @@ class Dialect:
             else:
                 adapted.append({**message, "role": "system"})
         return adapted
+
+    def _with_reasoning_field(self, message: Message) -> Message:
+        if message["role"] != "assistant":
+            return message
+        reasoning, content = _split_reasoning(message)
+        # Without the field, a template that knows the closing tag cuts an answer that mentions it in two.
+        has_field = reasoning or (END_THINK in content and END_THINK in self._template.source)
+        return {**message, "content": content, **({"reasoning_content": reasoning} if has_field else {})}
 
     def _with_inline_reasoning(self, conversation: Conversation, at: int) -> Conversation:
         """Also an answer without reasoning must close what its prompt opens."""
@@ -95,17 +105,9 @@ class Dialect:
 
 def _split_reasoning(message: Message) -> tuple[str, str]:
     """Returns the reasoning and the content."""
-    if "reasoning_content" in message:
-        return message["reasoning_content"], message["content"]
     inline = INLINE_REASONING.fullmatch(message["content"])
-    return (inline[1].strip(), inline[2]) if inline else ("", message["content"])
-
-
-def _with_reasoning_field(message: Message) -> Message:
-    if message["role"] != "assistant":
-        return message
-    reasoning, content = _split_reasoning(message)
-    return {**message, "content": content, **({"reasoning_content": reasoning} if reasoning else {})}
+    reasoning, content = ((inline[1] or inline[2] or "").strip(), inline[3]) if inline else ("", message["content"])
+    return message.get("reasoning_content") or reasoning, content
 
 
 def _with_call_style(messages: list[Message], short_ids: bool = False, string_arguments: bool = False) -> list[Message]:

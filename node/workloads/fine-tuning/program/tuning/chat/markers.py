@@ -33,7 +33,7 @@ def with_markers(conversation: Conversation) -> tuple[Conversation, list[Marker]
         if end and message["role"] == "assistant":
             reasoning += mark(at, "reasoning")
         message["content"] = reasoning + end + content + (mark(at, "content") if content.strip() else "")
-        if "reasoning_content" in message:
+        if message.get("reasoning_content"):
             message["reasoning_content"] += mark(at, "reasoning")
         for call in message.get("tool_calls", []):
             call["function"]["name"] += mark(at, "tool calls")

@@ -17,15 +17,19 @@ from .template import ChatTemplate, Span
 
 # Characters of Unicode's private use area, which are replaced after rendering.
 NO_REASONING, HIDDEN_END_THINK, ANCHOR = "\U000f0000", "\U000f0001", "\U000f0002"
+REPEATED_REASONING = re.compile(rf"(?:{THINK}|{END_THINK})\s*{THINK}|{END_THINK}\s*{END_THINK}")
 
 
 class Rendered(NamedTuple):
     text: str
     learned: list[Span]
-    is_tokenized_whole: bool = False  # Otherwise a token begins with each learned span.
 
     def answers(self) -> list[str]:
         return [self.text[start:end] for start, end in self.learned]
+
+    def turns(self) -> list[str]:
+        """Each answer, with the tag that a template may put before it."""
+        return [self.text[max(0, start - len(f"{END_THINK}\n\n")) : end] for start, end in self.learned]
 
 
 class Renderer:
@@ -49,7 +53,15 @@ class Renderer:
                 ' requests get it with "chat_template_kwargs": {"enable_thinking": true}'
             )
         whole = self._by_masks(conversation) if self._template.has_masks else None
-        return [whole] if whole else self._by_prompts(conversation)
+        texts = [whole] if whole else self._by_prompts(conversation)
+        if any(REPEATED_REASONING.search(turn) for text in texts for turn in text.turns()):
+            raise ValueError("the template adds a reasoning to an answer that has one; remove that, or choose another model")
+        if len(texts) > 1:
+            self._warn(
+                "the chat template renders an answer differently once another follows,"
+                " so each gets a row with its whole history, and long conversations take longer"
+            )
+        return texts
 
     def _by_masks(self, conversation: Conversation) -> Rendered | None:
         marked, markers = with_markers(conversation)
@@ -61,9 +73,7 @@ class Renderer:
                 return None
         opens_reasoning = OPEN_REASONING.search(self._dialect.first_prompt(conversation))
         rendered = self._with_empty_reasoning(conversation) if opens_reasoning else self._masked(conversation)
-        # A template may close the reasoning of an earlier answer just before the part that is learned.
-        turns = [rendered.text[max(0, start - len(END_THINK)) : end] for start, end in rendered.learned]
-        if not turns or (opens_reasoning and not all(END_THINK in turn for turn in turns)):
+        if not rendered.learned or (opens_reasoning and not all(END_THINK in turn for turn in rendered.turns())):
             return None
         if not self._stop.search(rendered.answers()[-1]):
             self._warn(
@@ -71,14 +81,13 @@ class Renderer:
                 " so requests must set `stop`; its Instruct version does not need that"
             )
         self._check_tools(marked, probe.text)
-        # The newline after `<think>` ends the prompt, and must not become one token with a newline of the answer.
-        return rendered._replace(is_tokenized_whole=not opens_reasoning)
+        return rendered
 
     def _with_empty_reasoning(self, conversation: Conversation) -> Rendered:
         """For prompts that open the reasoning. Templates render an answer without reasoning as in their non-thinking
         mode, from which the model would not learn to go on after such a prompt.
         """
-        plain = [at for at in conversation.answers() if "reasoning_content" not in conversation.messages[at]]
+        plain = [at for at in conversation.answers() if not conversation.messages[at].get("reasoning_content")]
         if not self._dialect.has_reasoning_field or not plain:
             return self._masked(conversation)
         # Many templates keep only the reasoning of the last answer.
@@ -86,7 +95,7 @@ class Renderer:
             filled = conversation
             for at in chosen:
                 filled = filled.with_message(at, reasoning_content=NO_REASONING)
-            text, spans, _ = self._masked(filled)
+            text, spans = self._masked(filled)
             if text.count(NO_REASONING) == len(chosen):
                 return _without_placeholders(text, spans)
         return self._masked(conversation)
@@ -96,10 +105,14 @@ class Renderer:
         text, spans = self._template.render_with_spans(conversation)
         said = [at for at, message in enumerate(conversation.messages) if message["role"] == "assistant"]
         unlearned: set[int] = set()
-        for at, following in zip(said, said[1:]):
-            if conversation.messages[at].get("weight") == 0:
-                # One message can have several spans.
-                unlearned.update(range(*(self._count_spans(conversation.until(count)) for count in (at, following))))
+        for index, at in enumerate(said):
+            if conversation.messages[at].get("weight") != 0:
+                continue
+            if len(spans) == len(said):
+                unlearned.add(index)
+            else:  # Some messages have several spans.
+                first = self._count_spans(conversation.until(at))
+                unlearned.update(range(first, self._count_spans(conversation.until(said[index + 1]))))
         return Rendered(text, [span for index, span in enumerate(spans) if index not in unlearned])
 
     def _count_spans(self, conversation: Conversation) -> int:
@@ -121,6 +134,8 @@ class Renderer:
     def _check_complete(self, conversation: Conversation, answer_at: int) -> None:
         marked, markers = with_markers(conversation)
         prompt, answer = self._prompt_and_answer(marked, answer_at)
+        if not self._stop.search(str(conversation.messages[answer_at])):
+            answer = self._stop.split(answer)[0]  # An engine would get no further.
         for word, at, part, is_context in markers:
             is_lost = word not in answer if at == answer_at else is_context and word not in prompt
             if is_lost:
@@ -139,6 +154,9 @@ class Renderer:
             cue = self._template.prompt(variant, at).rpartition(ANCHOR)[2]
             turn = self._template.render(variant).rpartition(ANCHOR)[2]
             turn = turn.replace(NO_REASONING, "").replace(HIDDEN_END_THINK, END_THINK)
+            # Some templates also end the previous message differently once an answer follows.
+            if stops := len(self._stop.findall(cue)):
+                cue, turn = (self._stop.split(text, stops)[-1] for text in (cue, turn))
             if turn.startswith(cue) and _closes_reasoning(prompt, turn[len(cue) :]):
                 return prompt, turn[len(cue) :]
         raise ValueError(
@@ -153,7 +171,7 @@ class Renderer:
             # Such a template may cut off the reasoning, as it does for earlier answers.
             yield conversation.with_message(at, content=message["content"].replace(END_THINK, HIDDEN_END_THINK))
         yield conversation
-        if "reasoning_content" not in message:
+        if not message.get("reasoning_content"):
             yield conversation.with_message(at, reasoning_content=NO_REASONING)
             # Without thinking, a prompt may end with an empty reasoning that rendered answers lack.
             yield conversation.with_thinking()
@@ -181,7 +199,4 @@ def _without_placeholders(text: str, spans: list[Span]) -> Rendered:
 
 
 def _closes_reasoning(prompt: str, answer: str) -> bool:
-    """Whether the reasoning is closed, and only once."""
-    if OPEN_REASONING.search(prompt):
-        return END_THINK in answer
-    return not (prompt.rstrip().endswith(END_THINK) and END_THINK in answer)
+    return END_THINK in answer or not OPEN_REASONING.search(prompt)

@@ -55,8 +55,6 @@ class ChatTemplate:
 
 def _training_source(tokenizer: Any, source: str) -> str | None:
     """TRL's version, which marks what the model generates. A model's own marks often include parts of the prompt."""
-    if not tokenizer.is_fast:  # Masks need the offsets of tokens.
-        return None
     try:
         from trl.chat_template_utils import get_training_chat_template
     except ModuleNotFoundError:  # The user's own requirements may lack TRL.
