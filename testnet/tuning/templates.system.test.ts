@@ -95,6 +95,16 @@ test('an unknown template may end the previous message differently, but not stop
   t.regex(refused, /^error: the template leaves out the tool calls/)
 })
 
+test('a tool result that has its tags already gets no second pair', async (t) => {
+  const withResult = (content: string): unknown[] => [
+    'qwen3.jinja',
+    { messages: [question, { role: 'tool', content }, { role: 'assistant', content: 'A' }] }
+  ]
+  const cases = [withResult('<tool_response>\n4\n</tool_response>'), withResult('4')]
+  const [tagged, plain] = await call<string[]>('template_quirks', 'show', cases)
+  t.is(tagged, plain)
+})
+
 test('SentencePiece adds no space to an answer or a completion', async (t) => {
   const template = '{% for m in messages %}{{ m.content }}</s>\n{% endfor %}'
   const messages = [...'abcd'].map((content, at) => ({ role: at % 2 === 0 ? 'user' : 'assistant', content }))

@@ -15,6 +15,7 @@ THINK, END_THINK = "<think>", "</think>"
 OPEN_REASONING = re.compile(rf"{THINK}\s*\Z")
 # A model whose prompt opens the reasoning writes only the closing tag, on a line of its own.
 INLINE_REASONING = re.compile(rf"\s*(?:{THINK}(.*?)|((?:(?!{THINK}).)*?)\n){END_THINK}\s*(.*)", re.DOTALL)
+TAGGED_RESULT = re.compile(r"\s*<tool_response>\s*(.*?)\s*</tool_response>\s*", re.DOTALL)
 QUESTION = {"role": "user", "content": "?"}
 
 
@@ -81,6 +82,8 @@ class Dialect:
         return conversation.with_message(at, content=inline, reasoning_content=None)
 
     def _adapt_calls(self, messages: list[Message]) -> list[Message]:
+        if "<tool_response>" in self._template.source:
+            messages = [_without_result_tags(message) for message in messages]
         if not any("tool_calls" in message for message in messages):
             return messages
         return _with_call_style(messages, **self._call_style)
@@ -108,6 +111,12 @@ def _split_reasoning(message: Message) -> tuple[str, str]:
     inline = INLINE_REASONING.fullmatch(message["content"])
     reasoning, content = ((inline[1] or inline[2] or "").strip(), inline[3]) if inline else ("", message["content"])
     return message.get("reasoning_content") or reasoning, content
+
+
+def _without_result_tags(message: Message) -> Message:
+    """Datasets in Hermes's format have the tags that a template adds."""
+    tagged = message["role"] == "tool" and TAGGED_RESULT.fullmatch(message["content"])
+    return {**message, "content": tagged[1]} if tagged else message
 
 
 def _with_call_style(messages: list[Message], short_ids: bool = False, string_arguments: bool = False) -> list[Message]:
