@@ -6,8 +6,7 @@ sends the merging code, which it shares with `swarm serve`, and llama.cpp's conv
 
 from __future__ import annotations
 
-import importlib.machinery
-import importlib.util
+import importlib
 import os
 import shutil
 import subprocess
@@ -102,10 +101,8 @@ class Export:
 
 
 def _lora_merge() -> Any:
-    loader = importlib.machinery.SourceFileLoader("lora_merge", swarm.data.wait_all(MERGE_SET))
-    module = importlib.util.module_from_spec(importlib.machinery.ModuleSpec(loader.name, loader))
-    loader.exec_module(module)
-    return module
+    sys.path.append(swarm.data.wait_all(MERGE_SET))
+    return importlib.import_module("lora_merge")
 
 
 def _convert(model: Path, target: Path, *flags: str) -> None:

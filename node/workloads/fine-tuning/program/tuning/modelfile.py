@@ -44,7 +44,7 @@ def modelfile(model: Path) -> str:
         lines.append('TEMPLATE "{{ .Prompt }}"')
     elif layout := layout_of(tokenizer):
         lines.append(f'TEMPLATE """{go_template(layout, "</think>" in str(tokenizer.chat_template))}"""')
-        stops.append(end_of_turn(layout, tokenizer))
+        stops.append(end_of_turn(tokenizer))
     else:
         _warn("the model's chat template cannot be written for Ollama, so add a TEMPLATE to the Modelfile")
     lines += [f'PARAMETER stop "{stop}"' for stop in dict.fromkeys(stops) if stop]
@@ -70,10 +70,11 @@ def layout_of(tokenizer: Any) -> Layout | None:
     return Layout(start, with_system[0], with_system[1], turn[0], turn[1], generation_prompt)
 
 
-def end_of_turn(layout: Layout, tokenizer: Any) -> str | None:
-    """The special token that follows an answer."""
+def end_of_turn(tokenizer: Any) -> str | None:
+    """The special token that follows the last answer. gpt-oss has another after earlier ones, and after its reasoning."""
+    ending = (_between(tokenizer, "ua") or [""])[-1].lstrip()
     special = [token.content for token in tokenizer.added_tokens_decoder.values() if token.special]
-    return max((token for token in special if layout.after_answer.lstrip().startswith(token)), key=len, default=None)
+    return max((token for token in special if ending.startswith(token)), key=len, default=None)
 
 
 def go_template(layout: Layout, has_reasoning: bool) -> str:
@@ -93,7 +94,7 @@ def _between(tokenizer: Any, roles: str) -> list[str] | None:
     """The texts around the messages of a conversation. None if the template refuses it, or does not keep its order."""
     messages = [{"role": ROLES[role], "content": f"{PLACEHOLDER}{at}"} for at, role in enumerate(roles)]
     try:
-        text = tokenizer.apply_chat_template(messages, tokenize=False, add_generation_prompt=True)
+        text = tokenizer.apply_chat_template(messages, tokenize=False, add_generation_prompt=roles.endswith("u"))
     except Exception:  # A template can raise anything.
         return None
     # Ollama's tokenizer adds the first token again.
