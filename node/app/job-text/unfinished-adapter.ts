@@ -27,6 +27,10 @@ export async function unfinishedAdapter(view: JobView, result?: JobResult): Prom
 export function printUnfinished(err: Sink, job: string, unfinished: UnfinishedAdapter | undefined): void {
   if (unfinished === undefined) return
   const { adapter, step, totalSteps } = unfinished
-  warn(err, `${shellWord(shortPath(adapter))} is unfinished: training stopped after step ${step} of ${totalSteps}`)
+  const state =
+    step < totalSteps
+      ? `is unfinished: training stopped after step ${step} of ${totalSteps}`
+      : 'is fully trained, but the job ended before it had written its other results'
+  warn(err, `${shellWord(shortPath(adapter))} ${state}`)
   err.line(`→ continue it: swarm finetune --resume ${job}`)
 }
