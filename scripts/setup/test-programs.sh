@@ -94,4 +94,5 @@ has "$cache/swarm-seaweedfs/bin/weed" || { has weed && has rclone; } ||
   from_conda_forge 'SeaweedFS and rclone' "$cache/swarm-seaweedfs" seaweedfs rclone
 has "$HOME/.cache/swarm-kubernetes/bin/kubelet" ||
   from_conda_forge Kubernetes "$HOME/.cache/swarm-kubernetes" kubernetes-{server,node,client,helm} etcd
+has "$cache/swarm-ollama/bin/ollama" || from_conda_forge Ollama "$cache/swarm-ollama" 'ollama=*=cpu*'
 exit 0

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { globSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { execa } from 'execa'
 import { knownModel } from '../../node/app/engines/_models.ts'
@@ -18,6 +18,7 @@ import { until } from '../local/process.ts'
 import { PROGRAM } from './lab.ts'
 
 const ARCHITECTURES = ['llama', 'qwen2', 'qwen3', 'gemma', 'gemma2', 'gemma3_text', 'phi3', 'gpt2']
+const SMALL_BATCHES = ['--max-num-batched-tokens', '256', '--max-num-seqs', '4']
 const withVllm = !NEEDS.includes(':') && (await isOnOffer('torch', '2.13.0+cpu')) ? it : test.serial.skip
 const dir = mkdtempSync(join(tmpdir(), 'swarm-adapters-'))
 let expected: Record<string, { prompt: string; text: string }>
@@ -31,7 +32,7 @@ test.before(async (t) => {
   llamaServer = await pythonWith(join(PROGRAMS, 'llama-nodes.txt'))
   const peft = await pythonWith(join(PROGRAM, 'requirements.txt'))
   const PYTHONPATH = [peft.env['PYTHONPATH'], xllamacpp.env['PYTHONPATH'], PROGRAMS].join(':')
-  const script = ['-B', join(import.meta.dirname, 'serving_reference.py'), dir, ...ARCHITECTURES]
+  const script = ['-B', join(import.meta.dirname, 'serving_reference.py'), dir, ...ARCHITECTURES, 'qwen3_5']
   const env = { ...peft.env, PYTHONPATH, OMP_NUM_THREADS: '1', HF_HUB_OFFLINE: '1' }
   expected = JSON.parse((await execa(peft.executable, script, { env })).stdout)
 })
@@ -74,6 +75,7 @@ async function expectPeftText(t: ExecutionContext, architecture: string, options
   const shared = {
     ...env,
     ...python.env,
+    PATH: `${dirname(python.executable)}:${process.env['PATH']}`,
     PORT,
     MASTER_PORT,
     MASTER_ADDR: addresses[0],
@@ -116,7 +118,8 @@ async function expectPeftText(t: ExecutionContext, architecture: string, options
   t.deepEqual([...new Set(listed.data.map(({ id }) => id))], ['a/b:adapter'])
   const { prompt, text } = expected[architecture] ?? {}
   t.log(`${prompt} → ${text}`)
-  for (const name of ['a/b:adapter', 'base', undefined]) {
+  // A merged model has no base beside it.
+  for (const name of ['a/b:adapter', undefined, ...(args.includes('vllm_merged.py') ? [] : ['base'])]) {
     const body = JSON.stringify({ model: name, prompt, temperature: 0, max_tokens: 8 })
     const response = await fetch(`${url}/v1/completions`, {
       method: 'POST',
@@ -171,6 +174,29 @@ for (const [where, layout] of Object.entries({
 }))
   withVllm(`${NEEDS} [needs an index with the CPU build of torch] vLLM applies an adapter ${where}`, async (t) => {
     t.timeout(DOWNLOAD_MS)
-    const words = ['--dtype', 'float16', '--max-num-batched-tokens', '256', '--max-num-seqs', '4']
+    const words = ['--dtype', 'float16', ...SMALL_BATCHES]
     await expectPeftText(t, 'llama', { format: 'safetensors', python: await vllmPython(), words, ...layout })
   })
+
+/** vLLM imports torchvision for multimodal models. PyPI's build can be imported if it does not register its CUDA operators. */
+async function withTorchvision({ executable, env }: Python): Promise<Python> {
+  const requirement = 'torchvision==0.28.0'
+  const site = await cached('torchvision', [executable, requirement], async (folder, cancelSignal) => {
+    await execa({ cancelSignal })`${executable} -m pip install --quiet --no-deps --target ${folder} ${requirement}`
+    writeFileSync(join(folder, 'torchvision/_meta_registrations.py'), '')
+  })
+  return { executable, env: { ...env, PYTHONPATH: `${env['PYTHONPATH']}:${site}` } }
+}
+
+withVllm(
+  `${NEEDS} [needs an index with the CPU build of torch] vLLM serves Qwen3.5 with a merged adapter`,
+  async (t) => {
+    t.timeout(DOWNLOAD_MS)
+    const words = ['--dtype', 'bfloat16', '--language-model-only', ...SMALL_BATCHES]
+    await expectPeftText(t, 'qwen3_5', {
+      format: 'safetensors',
+      python: await withTorchvision(await vllmPython()),
+      words
+    })
+  }
+)

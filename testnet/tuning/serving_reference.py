@@ -12,7 +12,8 @@ import gguf
 import torch
 from gguf_from_safetensors import KINDS, convert
 from peft import LoraConfig, PeftModel, get_peft_model
-from transformers import AutoConfig, AutoModelForCausalLM, GPT2Tokenizer
+from serving_merge import CONFIGS, random_model
+from transformers import AutoModelForCausalLM, GPT2Tokenizer
 
 TOKENS = [*string.ascii_letters, "ZZ", "<|endoftext|>"]
 EOS = len(TOKENS) - 1
@@ -21,7 +22,14 @@ SHAPE = {
     **dict(num_key_value_heads=2, head_dim=32, query_pre_attn_scalar=32, max_position_embeddings=256),
     **dict(bos_token_id=EOS, eos_token_id=EOS, pad_token_id=EOS, initializer_range=0.1),
 }
-FEATURES: dict[str, dict[str, Any]] = {"gemma3_text": {"layer_types": ["full_attention"] * 4}}
+FEATURES: dict[str, dict[str, Any]] = {
+    "gemma3_text": {"layer_types": ["full_attention"] * 4},
+    "qwen3_5": {
+        "layer_types": ["linear_attention", "full_attention"] * 2,
+        "rope_parameters": {"rope_type": "default", "mrope_section": [2, 1, 1], "mrope_interleaved": True},
+        **dict(linear_num_key_heads=2, linear_num_value_heads=4),
+    },
+}
 # Engines round differently, so a prompt is used only if each greedy choice is this far ahead.
 MARGIN = 0.15
 NEW_TOKENS = 8
@@ -58,14 +66,20 @@ def write_gguf(folder: Path, tokenizer: Any, architecture: str) -> None:
 
 def make(folder: Path, architecture: str) -> dict[str, str]:
     torch.manual_seed(0)
-    model = AutoModelForCausalLM.from_config(AutoConfig.for_model(architecture, **SHAPE, **FEATURES.get(architecture, {})))
+    settings = {**SHAPE, **FEATURES.get(architecture, {})}
+    is_multimodal = architecture == "qwen3_5"
+    model = random_model(architecture, {**CONFIGS[architecture], "text_config": settings} if is_multimodal else settings)
     for name, weight in model.named_parameters():
         # Otherwise Gemma's scaled embedding dominates, and it repeats the last token.
         weight += 4 * (architecture.startswith("gemma") and "post_" in name)
     tokenizer = GPT2Tokenizer(vocab={token: at for at, token in enumerate(TOKENS)}, merges=[("Z", "Z")])
     model.save_pretrained(folder / "safetensors")
     tokenizer.save_pretrained(folder / "safetensors")
-    write_gguf(folder, tokenizer, architecture)
+    if is_multimodal:
+        # As in training, this loads only the text part.
+        model = AutoModelForCausalLM.from_pretrained(folder / "safetensors")
+    else:
+        write_gguf(folder, tokenizer, architecture)
     is_unusual = architecture == "qwen2"
     lora = LoraConfig(r=20, lora_alpha=9 if is_unusual else 40, use_rslora=is_unusual, target_modules="all-linear", init_lora_weights=False)
     get_peft_model(model, lora).to(torch.bfloat16 if is_unusual else torch.float32).save_pretrained(folder / "adapter")
