@@ -28,6 +28,9 @@ MERGE_SET = "export-merge"
 CONVERTER_SET = "export-converter"
 # The converter writes several GB a minute.
 CONVERTER_TIMEOUT_S = 6 * 3600
+# Its answer to --no-mtp for an architecture without such layers.
+WITHOUT_MTP = "--no-nextn are not supported for"
+SHOWN_LINES = 10
 
 
 class ExportError(Exception):
@@ -106,13 +109,21 @@ def _lora_merge() -> Any:
 
 
 def _convert(model: Path, target: Path, *flags: str) -> None:
-    script = Path(swarm.data.wait_all(CONVERTER_SET), "convert_hf_to_gguf.py")
     name = os.environ.get("BASE_MODEL", "model").rpartition("/")[2]
-    command = [sys.executable, "-B", str(script), str(model), "--outfile", str(target), f"--model-name={name}", *flags]
-    environment = {**os.environ, "HF_HUB_OFFLINE": "1", "TQDM_DISABLE": "1"}
-    done = subprocess.run(command, env=environment, capture_output=True, text=True, errors="replace", timeout=CONVERTER_TIMEOUT_S)
+    arguments = [str(model), "--outfile", str(target), f"--model-name={name}", *flags]
+    # Layers for multi-token prediction were not trained, and llama.cpp cannot load a model whose files have lost them.
+    done = _run_converter(*arguments, "--no-mtp")
+    if WITHOUT_MTP in done.stderr:
+        done = _run_converter(*arguments)
     if done.returncode != 0:
-        lines = [line for line in done.stderr.splitlines() if not line.startswith(("INFO:", " ")) and line]
-        print(*lines, sep="\n", file=sys.stderr, flush=True)
+        lines = [line for line in done.stderr.splitlines() if line and not line.startswith("INFO:")]
+        print(*lines[-SHOWN_LINES:], sep="\n", file=sys.stderr, flush=True)
         reason = lines[-1] if done.returncode > 0 and lines else "it was killed; raise --memory"
         raise ExportError(f"llama.cpp's converter failed ({reason}); --export merged does not need it")
+
+
+def _run_converter(*arguments: str) -> subprocess.CompletedProcess[str]:
+    script = Path(swarm.data.wait_all(CONVERTER_SET), "convert_hf_to_gguf.py")
+    command = [sys.executable, "-B", str(script), *arguments]
+    environment = {**os.environ, "HF_HUB_OFFLINE": "1", "TQDM_DISABLE": "1"}
+    return subprocess.run(command, env=environment, capture_output=True, text=True, errors="replace", timeout=CONVERTER_TIMEOUT_S)
