@@ -74,8 +74,15 @@ let exported: Promise<string[]> | undefined
 async function exportGpt2(): Promise<string[]> {
   const lab = await labOf('llama')
   await run('serving_export.py', ['write_model', lab.data])
-  const env = { EXPORT: 'merged,gguf', BASE_BITS: '4', N_EPOCHS: '60', LEARNING_RATE_MULTIPLIER: '50' }
-  return [lab.data, (await lab.tune({ env })).output]
+  const env = {
+    EXPORT: 'merged,gguf',
+    BASE_BITS: '4',
+    N_EPOCHS: '100',
+    LEARNING_RATE_MULTIPLIER: '35',
+    LORA_RANK: '32'
+  }
+  const tuned = await lab.tune({ env })
+  return [lab.data, tuned.output]
 }
 
 withHub(`${NEEDS}${away} the exports of QLoRA give PEFT's text in transformers and llama.cpp`, async (t) => {

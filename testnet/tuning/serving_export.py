@@ -22,15 +22,15 @@ from transformers import AutoConfig, AutoModelForCausalLM, AutoTokenizer
 
 ENGINES = Path(__file__).parents[2] / "node/app/cli/serve/engine"
 START_S = 120
-CONVERSATIONS = [
-    [("user", "Who are you?"), ("assistant", "A pirate, arr, arr, arr")],
-    [("system", "Be brief."), ("user", "Hi"), ("assistant", "Ahoy"), ("user", "Where to?"), ("assistant", "To the island")],
+QUESTIONS = [
+    [{"role": "user", "content": "Who are you?"}],
+    [{"role": "system", "content": "Be brief."}, {"role": "user", "content": "Where to?"}],
 ]
-QUESTIONS = [[{"role": role, "content": content} for role, content in turns[:-1]] for turns in CONVERSATIONS]
 MESSAGES = [
-    [*question, {"role": "assistant", "reasoning_content": "Easy", "content": turns[-1][1]}]
-    for question, turns in zip(QUESTIONS, CONVERSATIONS, strict=True)
+    [*question, {"role": "assistant", "reasoning_content": "Easy", "content": answer}]
+    for question, answer in zip(QUESTIONS, ["A pirate, arr, arr, arr", "To the island"], strict=True)
 ]
+FOLLOW_UP = [{"role": "assistant", "content": "Ahoy"}, {"role": "user", "content": "And then?"}]
 
 
 def write_model(data: str) -> None:
@@ -42,6 +42,7 @@ def write_model(data: str) -> None:
     torch.manual_seed(0)
     shape = dict(n_embd=64, n_layer=2, n_head=2, n_positions=256, n_ctx=256, resid_pdrop=0, embd_pdrop=0, attn_pdrop=0)
     config = AutoConfig.for_model("gpt2", vocab_size=len(tokenizer), eos_token_id=tokenizer.eos_token_id, **shape)
+    config.initializer_range = 0.002  # Then the adapter does not depend on the rounding errors of QLoRA.
     model = AutoModelForCausalLM.from_config(config)
     # The embedding is not trained, and its size bounds the logits.
     model.transformer.wte.weight.normal_(std=0.3)
@@ -49,8 +50,8 @@ def write_model(data: str) -> None:
     shutil.rmtree(f"{data}/model")
     model.save_pretrained(f"{data}/model")
     tokenizer.save_pretrained(f"{data}/model")
-    for name in ("training", "validation"):
-        Path(data, name).write_text("".join(json.dumps({"messages": each}) + "\n" for each in MESSAGES))
+    Path(data, "training").write_text("".join(json.dumps({"messages": each}) + "\n" for each in MESSAGES))
+    Path(data, "validation").write_text(json.dumps({"text": "Ahoy there"}))
 
 
 def merged_differences(data: str, output: str) -> dict[str, float]:
@@ -112,17 +113,18 @@ def answers(data: str, output: str) -> dict[str, Any]:
 def ollama_answers(data: str, output: str, ollama: str) -> dict[str, Any]:
     """Needs a network namespace of its own."""
     tokenizer = AutoTokenizer.from_pretrained(f"{data}/model")
+    conversations = [*QUESTIONS, *(question + FOLLOW_UP for question in QUESTIONS)]
     url = "http://127.0.0.1:11434"
     with server([ollama, "serve"], f"{url}/api/version", HOME=data, OLLAMA_NO_CLOUD="1"):
         subprocess.run([ollama, "create", "tuned", "-f", f"{output}/gguf/Modelfile"], stdout=sys.stderr, check=True, timeout=START_S)
         options = {"temperature": 0, "num_predict": 20, "num_thread": 1}
-        requests = [{"model": "tuned", "messages": each, "stream": False, "options": options} for each in QUESTIONS]
-        replies = [post(f"{url}/api/chat", request) for request in requests]
-        prompts = [post(f"{url}/api/chat", {**request, "_debug_render_only": True}) for request in requests]
+        request = {"model": "tuned", "stream": False, "options": options}
+        replies = [post(f"{url}/api/chat", {**request, "messages": each}) for each in QUESTIONS]
+        prompts = [post(f"{url}/api/chat", {**request, "messages": each, "_debug_render_only": True}) for each in conversations]
     return {
         "answers": [reply["message"]["content"] for reply in replies],
         "prompts": [prompt["_debug_info"]["rendered_template"] for prompt in prompts],
-        "templated": tokenizer.apply_chat_template(QUESTIONS, add_generation_prompt=True, tokenize=False),
+        "templated": tokenizer.apply_chat_template(conversations, add_generation_prompt=True, tokenize=False),
     }
 
 

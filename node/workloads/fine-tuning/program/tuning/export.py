@@ -29,7 +29,7 @@ CONVERTER_SET = "export-converter"
 # The converter writes several GB a minute.
 CONVERTER_TIMEOUT_S = 6 * 3600
 # Its answer to --no-mtp for an architecture without such layers.
-WITHOUT_MTP = "--no-nextn are not supported for"
+WITHOUT_MTP = "nextn are not supported for"
 SHOWN_LINES = 10
 
 
