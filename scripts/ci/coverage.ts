@@ -17,7 +17,7 @@ const PACKAGES = [
 const ENGINES = [
   ...local('model-kinds', 'spread-model', 'spread-model-split', 'vllm'),
   'testnet/examples/serve',
-  'testnet/tuning/serving.system.test.ts'
+  ...['serving', 'serving-chat', 'serving-export'].map((name) => `testnet/tuning/${name}.system.test.ts`)
 ]
 const GUARANTEES = 'testnet/guarantees'
 const REFUSALS = 'testnet/guarantees/refusals.system.test.ts'
