@@ -1,6 +1,7 @@
 /** Asks or warns before variables and data can go to strangers. Everything that starts jobs calls it before it submits them. */
 import { TYPED } from '../../core/installation.ts'
 import { ANYONE } from '../../core/text/only.ts'
+import { isHubAddress } from '../../files/models/address.ts'
 import type { JobContents } from '../http/exposure.ts'
 import { answer, type ApiClient, NodeAnswerError } from '../http/client.ts'
 import { VERSION_HEADER } from '../http/version.ts'
@@ -64,7 +65,11 @@ function tooOld(flags: string, cause?: Error): CliError {
 }
 
 function contentsOf({ job, variables, map }: Outgoing): JobContents {
-  const data = (job.data ?? []).map(({ name, path, convertedFrom }) => ({ name, path: convertedFrom ?? path }))
+  // An original file may have a dataset rule. A hub address would pass as public, but the copy may be of a private dataset.
+  const data = (job.data ?? []).map(({ name, path, convertedFrom }) => ({
+    name,
+    path: convertedFrom === undefined || isHubAddress(convertedFrom) ? path : convertedFrom
+  }))
   return { variables, data, inputs: [...(map?.inputs ?? [])], from: map?.from ?? '/' }
 }
 
