@@ -17,6 +17,12 @@ const subset = (name: string, more = {}) => ({
 })
 const CARD = { configs: [subset('de'), subset('en')] }
 
+const declaring = (name: string, path: string | string[]) => ({
+  configs: [{ config_name: name, data_files: [{ split: 'train', path }] }]
+})
+const EXTRA = ['extra.jsonl', 'train.jsonl']
+const TOPICS = ['data/math.jsonl', 'data/train.jsonl', 'data/web_dev.jsonl']
+
 const CASES: Array<[paths: string[], card: unknown, asked: string, expected: string[] | RegExp, kind?: SplitKind]> = [
   [PLAIN, undefined, '', SHARDS],
   [PLAIN, undefined, '', ['data/validation.jsonl'], 'validation'],
@@ -32,6 +38,17 @@ const CASES: Array<[paths: string[], card: unknown, asked: string, expected: str
   [['a.json', 'b.json'], undefined, 'a.json,b.json', ['a.json', 'b.json']],
   [['train.csv', 'train.jsonl'], undefined, '', /add one of \/train.csv, \/train.jsonl /],
   [['train_sft.json', 'train_gen.json'], undefined, '', /add one of \/train_gen, \/train_sft /],
+  [EXTRA, declaring('default', EXTRA), '', EXTRA],
+  [TOPICS, declaring('default', 'data/*.jsonl'), '', TOPICS],
+  [['en.jsonl'], declaring('en', 'en.jsonl'), 'en', ['en.jsonl']],
+  [SUBSETS, { configs: [subset('de')] }, 'de/test', ['de/test.csv']],
+  [SUBSETS, { configs: [subset('de')] }, 'de/train.csv', ['de/train.csv']],
+  [PLAIN, undefined, 'default/train', SHARDS],
+  [['train_1.jsonl', 'train_2.jsonl', 'test_1.jsonl'], undefined, '', ['train_1.jsonl', 'train_2.jsonl']],
+  [['train/a.jsonl', 'train/b.jsonl', 'test/a.jsonl'], undefined, '', ['train/a.jsonl', 'train/b.jsonl']],
+  [['train.jsonl', 'valid.jsonl'], undefined, 'validation', ['valid.jsonl']],
+  [['load.py', 'urls.txt'], undefined, '', /no single split for training: add one of \/urls /],
+  [['train.txt'], undefined, '', ['train.txt']],
   [['load.py'], undefined, '', /has no Parquet, JSON, CSV or text files/],
   [SUBSETS, { configs: [subset('de'), subset('en', { default: true })] }, '', ['en/train.csv']],
   [SUBSETS, { configs: [{ config_name: 'de', data_dir: 'de' }] }, '', ['de/train.csv']],

@@ -1,5 +1,5 @@
 /** Chooses one split of one subset among the files of a dataset on a hub. It never mixes several. */
-import { dirname, join, matchesGlob } from 'node:path/posix'
+import { basename, dirname, join, matchesGlob } from 'node:path/posix'
 import * as z from 'zod'
 import { someNames } from '../../core/text/some-names.ts'
 import { chooseFiles } from './choice.ts'
@@ -13,6 +13,8 @@ export interface Split {
   paths: string[]
   /** Whether the dataset card makes its subset the default. */
   isDefault?: boolean
+  /** Whether the dataset card names the split and its files. */
+  isDeclared?: boolean
 }
 
 const MAX_CHOICES = 20
@@ -25,6 +27,10 @@ const KINDS: ReadonlyArray<[SplitKind, RegExp]> = [
   ['validation', /(?<![a-z])(validation|valid|val|dev)(?![a-z])/i],
   ['train', /(?<![a-z])(train|training)(?![a-z])/i]
 ]
+
+const KIND_WORD = KINDS.map(([, words]) => words.source).join('|')
+/** The parts of one split, as in `train_1` and `train/a`. */
+const PART = new RegExp(`(?<=${KIND_WORD})[-_.]?\\d+$|(?<=(^|/)(${KIND_WORD}))/[^/]+$`, 'i')
 
 const Patterns = z.union([z.string(), z.array(z.string())])
 const CardSchema = z.object({
@@ -57,9 +63,8 @@ export function chooseSplit(
       ModelErrorCode.unknown,
       `${wanted} has no Parquet, JSON, CSV or text files: load it with the datasets library, and save it with to_json()`
     )
-  const declared = (CardSchema.safeParse(card).data?.configs ?? []).flatMap((subset, _, all) =>
-    splitsOfSubset(subset, paths, all.length === 1)
-  )
+  const subsets = CardSchema.safeParse(card).data?.configs ?? []
+  const declared = subsets.flatMap((subset) => splitsOfSubset(subset, paths, subsets.length === 1))
   const splits = declared.length > 0 ? declared : splitsByName(paths)
   const refuse = (problem: string, choices: readonly Split[]): ModelError =>
     new ModelError(
@@ -70,12 +75,15 @@ export function chooseSplit(
       )} to the address, or the path of a file`
     )
 
-  const chosen = namedSplit(splits, asked) ?? usualSplit(splits, asked, kind)
+  const words = subsets.length > 1 ? asked : withoutSubset(asked, subsets[0]?.config_name ?? 'default', splits)
+  const chosen = namedSplit(splits, words) ?? usualSplit(splits, words, kind) ?? splitOfKind(splits, words)
   if (chosen !== undefined) {
-    if (isMixed(chosen.paths, kindOf)) throw refuse('mixes training and held-out files', splitsByName(chosen.paths))
+    const kinds = new Set(chosen.paths.map(kindOf))
+    if (chosen.isDeclared !== true && kinds.has('train') && (kinds.has('validation') || kinds.has('test')))
+      throw refuse('mixes training and held-out files', splitsByName(chosen.paths))
     return chosen
   }
-  const below = splits.filter(({ name }) => asked === '' || name.startsWith(`${asked}/`) || name.endsWith(`/${asked}`))
+  const below = splits.filter(({ name }) => words === '' || name.startsWith(`${words}/`) || name.endsWith(`/${words}`))
   if (below.length > 0) throw refuse(`has no single split for ${kind === 'train' ? 'training' : kind}`, below)
   const matched = matching(paths, asked)
   if (matched.length === 0) throw refuse('is no split, subset or file', splits)
@@ -83,6 +91,18 @@ export function chooseSplit(
     declared.findLast((split) => split.paths.includes(path))?.name ?? dirname(path)
   if (isMixed(matched, kindOf) || isMixed(matched, ownerOf)) throw refuse('matches several splits or subsets', splits)
   return { name: asked, paths: matched }
+}
+
+/** The names of splits lack the subset if there is only one, but an address may have it. */
+function withoutSubset(asked: string, subset: string, splits: readonly Split[]): string {
+  const isOwnName = splits.some(({ name }) => `${name}/`.startsWith(`${asked}/`))
+  return !isOwnName && `${asked}/`.startsWith(`${subset}/`) ? asked.slice(subset.length + 1) : asked
+}
+
+/** Finds `valid.jsonl` for `/validation`. */
+function splitOfKind(splits: readonly Split[], asked: string): Split | undefined {
+  const [kind] = KINDS.find(([each]) => each === basename(asked)) ?? []
+  return kind && usualSplit(splits, asked.slice(0, -kind.length), kind)
 }
 
 function namedSplit(splits: readonly Split[], asked: string): Split | undefined {
@@ -94,7 +114,8 @@ function namedSplit(splits: readonly Split[], asked: string): Split | undefined 
 function usualSplit(splits: readonly Split[], subset: string, kind: SplitKind): Split | undefined {
   const prefix = `${subset.replace(/\/$/, '')}/`
   const own = subset === '' ? ofDefaultSubset(splits) : splits.filter(({ name }) => name.startsWith(prefix))
-  const unnamed = onlyOne(own)
+  // A lone text file is mostly a list or a note beside data that cannot be read.
+  const unnamed = onlyOne(own)?.paths.some((path) => /\.txt$/i.test(path)) === true ? undefined : onlyOne(own)
   if (kind === 'train' && unnamed !== undefined && kindOf(unnamed.name) === undefined) return unnamed
   return onlyOne(own.filter(({ name }) => kindOf(name) === kind))
 }
@@ -118,14 +139,15 @@ function splitsOfSubset(subset: Subset, paths: readonly string[], isAlone: boole
     .map(([split, parts]) => ({
       name: isAlone ? split : `${name}/${split}`,
       paths: [...new Set(parts.flatMap(([, found]) => found))],
-      isDefault: subset.default ?? name === 'default'
+      isDefault: subset.default ?? name === 'default',
+      isDeclared: [files].flat().some((entry) => typeof entry === 'object')
     }))
     .filter((split) => split.paths.length > 0)
 }
 
-/** Without a card, only the shards of one file belong together. The same name in two formats is two choices. */
+/** Without a card, only the shards of one file or split belong together. The same name in two formats is two choices. */
 function splitsByName(paths: readonly string[]): Split[] {
-  const stemOf = (path: string): string => path.replace(DATA_EXTENSION, '').replace(SHARD, '')
+  const stemOf = (path: string): string => path.replace(DATA_EXTENSION, '').replace(SHARD, '').replace(PART, '')
   const extensionOf = (path: string): string => DATA_EXTENSION.exec(path)?.[0] ?? ''
   return [...Map.groupBy(paths, stemOf)].flatMap(([name, found]) =>
     isMixed(found, extensionOf)
