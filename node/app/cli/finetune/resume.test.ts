@@ -21,6 +21,9 @@ const SETTINGS = {
   learning_rate_multiplier: 3e-4 / 2e-4,
   max_tokens: null,
   seed: 7,
+  rank: 16,
+  alpha: 32,
+  validation_share: null,
   base_bits: 4,
   activation_bits: '8'
 }

@@ -43,10 +43,9 @@ const SettingsSchema = z.object({
   learning_rate_multiplier: z.number(),
   max_tokens: z.int().nullable(),
   seed: z.int(),
-  // Checkpoints of earlier versions lack these three.
-  rank: z.int().default(16),
-  alpha: z.number().default(32),
-  validation_share: z.number().nullable().default(null),
+  rank: z.int(),
+  alpha: z.number(),
+  validation_share: z.number().nullable(),
   base_bits: z.literal([4, 16]),
   activation_bits: z.enum(['8', 'full', 'auto']).nullable()
 })
