@@ -131,7 +131,7 @@ it(`${NEEDS} a cancelled split returns its adapter, and resumes to the losses of
   const flags = ['--base-bits', '16', '--activation-bits', 'full', '--epochs', '40', '--json']
   // A JSON array is converted, and `--resume` must convert it to the same examples again.
   const lines = readFileSync(join(lab.data, 'training'), 'utf8').split('\n')
-  writeFileSync(join(lab.data, 'array.json'), `[${lines.join()}]`)
+  writeFileSync(join(lab.data, 'array.json'), `[${lines.join()}, {"prompt": "a", "completion": null}]`)
   const running = finetune({ ...HUBS.wide, file: 'array.json' }, ...flags)
   let hasEnded = false
   void running.ended.then(() => (hasEnded = true))
@@ -147,7 +147,7 @@ it(`${NEEDS} a cancelled split returns its adapter, and resumes to the losses of
   const resumed = await resultOf(t, resuming)
   t.true(resuming.stdout.includes(`after step ${unfinished.step} of 80`), resuming.stdout)
   t.is(resumed.layers?.length, 2)
-  t.regex(resuming.stderr, /^training examples: 10 used, 0 truncated, 0 dropped$/m)
+  t.regex(resuming.stderr, /^training examples: 10 used, 0 truncated, 0 dropped\ntraining examples: 1 more skipped/m)
   const whole = await lab.tune({ env: { N_EPOCHS: '40', BATCH_SIZE: '5', LEARNING_RATE_MULTIPLIER: '1' } })
   t.true(largestDifference(whole.metrics, resumed.metrics) < 1e-4)
 })

@@ -13,7 +13,7 @@ import { trainingName } from '../serving/training-privacy.ts'
 import type { JobSubmission } from '../../jobs/job.ts'
 import type { TuningPlan } from '../serving/setup.ts'
 import { describeBase } from './base-model.ts'
-import { checkUnconverted, convertExamples } from './data/prepare.ts'
+import { prepareExamples } from './data/prepare.ts'
 import { uploadedFile } from './examples.ts'
 import { type ModelFiles, trainingMemory } from './memory.ts'
 import { LOADED_AS_TEXT, shapeOf } from './model-shape.ts'
@@ -110,12 +110,12 @@ async function submit(
 /** A file as Swarm's own program reads it. */
 async function prepared(files: ClientFiles, name: string, id: string, scratch: string): Promise<ExampleSet> {
   const file = await uploadedFile(files, id, `${name}_file`)
-  const findings = await checkUnconverted(file)
-  if (findings !== undefined) return { data: { name, path: file.path }, longestBytes: findings.longestBytes }
-  await makeFolder(scratch, 0o700)
-  const path = join(scratch, `${name}.jsonl`)
-  const { longestBytes } = await convertExamples([file], path)
-  return { data: { name, path, convertedFrom: file.path }, longestBytes }
+  const { path, findings } = await prepareExamples(file, async () => {
+    await makeFolder(scratch, 0o700)
+    return join(scratch, `${name}.jsonl`)
+  })
+  const data = path === file.path ? { name, path } : { name, path, convertedFrom: file.path }
+  return { data, longestBytes: findings.longestBytes }
 }
 
 /** Lets the program warn if it will not finish in time. */

@@ -33,7 +33,7 @@ export function addFinetuneCommand(program: Command): void {
     )
     .option(
       '--columns <NAME=COLUMN,…>',
-      'your names of the columns, like instruction=question,output=answer',
+      'your names of the columns, like instruction=question,output=answer; NAME= ignores the column NAME',
       onceWithCommas('--columns')
     )
   addFlags(finetune, TRAINING_FIELDS).option(

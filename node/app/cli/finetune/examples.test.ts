@@ -85,3 +85,30 @@ test('an unknown layout points to --columns, whose mistakes are refused', async 
   await t.throwsAsync(read(file, { columns: 'question=instruction' }), { message: /use NAME=COLUMN/ })
   await t.throwsAsync(read(file, { columns, validation: '5%' }), { message: /hold out the only example/ })
 })
+
+test('the --columns that a refusal suggests reads the file', async (t) => {
+  const { read, saved } = await setUp(t)
+  const user = { role: 'user', content: 'Hi' }
+  const assistant = { role: 'assistant', content: 'Arr' }
+  const messages = [user, assistant]
+  const briefed = [{ role: 'system', content: 'Be brief' }, ...messages]
+  const cases: Array<[row: object, expected: object]> = [
+    [{ prompt: 'Hi', chosen: messages, rejected: [user], messages: briefed }, { messages }],
+    [{ prompt: [user], chosen: [assistant], rejected: [user] }, { messages }],
+    [{ question: 'Hi', chosen: 'Arr', rejected: 'No' }, { messages }],
+    [{ chosen: 'Arr', rejected: 'No' }, { text: 'Arr' }],
+    [{ messages, Video_URL: 'a.mp4' }, { messages }],
+    [{ messages, label: 'false' }, { messages }],
+    [{ messages, tools: 'hammer' }, { messages }],
+    [{ messages: briefed, system: 'billing' }, { messages: briefed }]
+  ]
+  for (const [row, expected] of cases) {
+    const file = saved('a.jsonl', JSON.stringify(row))
+    const { hint } = await t.throwsAsync(read(file), { instanceOf: UsageError })
+    const { sets } = await read(file, { columns: hint.split('--columns ').slice(1).join() })
+    t.deepEqual(JSON.parse(readFileSync(sets[0]?.path ?? '', 'utf8')), expected)
+  }
+  const file = saved('a.jsonl', JSON.stringify({ question: 'Hi', answer: 'Arr', text: 'x' }))
+  t.regex((await read(file)).warnings.join(), /not used: question, answer; only "text" .* --columns /)
+  await t.throwsAsync(read(file, { columns: 'anser=' }), { message: /anser=: no example .* has such a column$/ })
+})

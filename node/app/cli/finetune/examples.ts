@@ -9,9 +9,9 @@ import { personalToken } from '../../../files/models/named-hub.ts'
 import type { ColumnMap } from '../../../workloads/fine-tuning/data/columns.ts'
 import { ExamplesError } from '../../../workloads/fine-tuning/data/errors.ts'
 import {
-  checkUnconverted,
   convertExamples,
   type Findings,
+  prepareExamples,
   type ReadOptions
 } from '../../../workloads/fine-tuning/data/prepare.ts'
 import type { ExamplesFile } from '../../../workloads/fine-tuning/data/rows.ts'
@@ -75,11 +75,8 @@ async function fromFile(name: SetName, typed: string, options: ReadOptions, { sc
   // It is read more than once, so a pipe would be empty by then.
   if (!statSync(typed).isFile()) throw new UsageError(`${typed} is not a regular file`, 'save the examples in one file')
   const source = resolve(typed)
-  const file = { path: source, name: typed }
-  const findings = await checkUnconverted(file, options)
-  if (findings !== undefined) return { name, label: typed, source, path: source, findings }
-  const path = join(await scratch.folder(), `${name}.jsonl`)
-  return { name, label: typed, source, path, findings: await convertExamples([file], path, options) }
+  const target = async (): Promise<string> => join(await scratch.folder(), `${name}.jsonl`)
+  return { name, label: typed, source, ...(await prepareExamples({ path: source, name: typed }, target, options)) }
 }
 
 async function fromHub(name: SetName, typed: string, options: ReadOptions, reading: Reading): Promise<ExampleSet> {

@@ -126,7 +126,7 @@ test('examples that cannot be trained are refused with their line', async (t) =>
       CHAT.replace('"assistant"', '"assistant", "tool_calls": [{"function": {"name": "f", "arguments": {}}}]'),
       /line 1 has tool calls/
     ],
-    [CHAT.replace('user', 'assistant'), /line 1 starts with the assistant/]
+    [CHAT.replace('assistant', 'user'), /no example has anything to learn/]
   ] as const) {
     await t.throwsAsync(read({}, modelWith(), content), { message })
     await t.throwsAsync(read({ validation: saved(content) }), { message })

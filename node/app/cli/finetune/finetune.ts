@@ -22,7 +22,7 @@ import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../../terminal/interrup
 import { type Sink, warn } from '../../terminal/output.ts'
 import { watchJob, type WatchOptions } from '../run/progress/watch.ts'
 import { submitAndFollow } from '../run/run.ts'
-import type { Reading } from './examples.ts'
+import type { ExampleSet, Reading } from './examples.ts'
 import { exportLines, withExport } from './export.ts'
 import type { FinetuneFlags } from './flags.ts'
 import { place } from './placement.ts'
@@ -86,7 +86,7 @@ export async function finetune(invocation: Invocation<FinetuneFlags>): Promise<n
         note(memoryLine(memory, placed))
         return placed
       },
-      follow: async (options) => await follow(options, isServable ? address : undefined, typed)
+      follow: async (options) => await follow(options, isServable ? address : undefined, typed, sets)
     }
   )
 }
@@ -131,13 +131,21 @@ function memoryLine({ gpuMib }: TrainingMemory, { env }: Submission): string {
 }
 
 /** @param address undefined if the model cannot be served */
-async function follow(options: WatchOptions, address: string | undefined, typed: FinetuneFlags): Promise<number> {
+async function follow(
+  options: WatchOptions,
+  address: string | undefined,
+  typed: FinetuneFlags,
+  sets: readonly ExampleSet[]
+): Promise<number> {
   const { only, forget } = typed
   const { client, job, needs, output } = options
   const exitCode = await watchJob(options)
   if (exitCode !== ExitCode.ok) return exitCode
   const folder = adapterOutput(await answer(client.jobs[':job'].result.$post({ param: { job }, json: {} })))
   if (folder === undefined) return exitCode
+  // The summary has the program's counts, and the program never got these examples.
+  for (const { name, findings } of sets)
+    if (findings.skipped > 0) output.err.line(`${name} examples: ${findings.skipped} more skipped before the job`)
   const near = relative('.', folder)
   const adapter = `${near.startsWith('..') ? folder : near}/adapter`
   // An adapter can reveal its examples, so it is served as privately as it was trained.

@@ -162,33 +162,30 @@ async function readSets(
 ): Promise<ExampleSet[]> {
   const rules = { columns: columnsOf(typed), template: model && chatTemplateOf(model) }
   const training = await readExamples('training', file, rules, reading)
-  const { examples, mapped } = training.findings
-  for (const [name, column] of Object.entries(rules.columns))
-    if (!mapped.has(name))
-      throw new UsageError(
-        plain(
-          `--columns ${name}=${column}: no example of ${training.label} has such a column, or its layout has no ${name}`
-        ),
-        'check the spelling, or leave it out'
-      )
+  const sets = [training]
   const { validation } = typed
-  if (validation === undefined) return [training]
-  if (validationShare(validation) === undefined)
-    return [training, await readExamples('validation', validation, rules, reading)]
-  if (examples > 1) return [training]
+  if (validation !== undefined && validationShare(validation) === undefined)
+    sets.push(await readExamples('validation', validation, rules, reading))
+  for (const [name, column] of Object.entries(rules.columns)) {
+    // A column to ignore may be in the validation examples alone.
+    if ((column === '' ? sets : [training]).some(({ findings }) => findings.applied.has(name))) continue
+    const problem = `no example of ${training.label} has such a column${column && `, or its layout has no ${name}`}`
+    throw new UsageError(plain(`--columns ${name}=${column}: ${problem}`), 'check the spelling, or leave it out')
+  }
+  if (validationShare(validation) === undefined || training.findings.examples > 1) return sets
   throw new UsageError(`--validation ${validation} would hold out the only example`, 'add examples, or leave it out')
 }
 
 function columnsOf({ columns }: FinetuneFlags): ColumnMap {
-  const map: Record<string, string> = {}
+  const map = new Map<string, string>()
   for (const pair of columns?.split(',') ?? []) {
-    const [, name = '', column = ''] = /^\s*(\w+)\s*=\s*(.*\S)/.exec(pair) ?? []
-    if (!COLUMN_NAMES.includes(name) || name in map)
+    const [, name = '', column = ''] = /^([^=]+)=(.*)/.exec(pair)?.map((part) => part.trim()) ?? []
+    if (name === '' || map.has(name) || (column !== '' && !COLUMN_NAMES.includes(name)))
       throw new UsageError(
-        `--columns: '${plain(pair)}' is not accepted; use NAME=COLUMN, like instruction=question`,
+        `--columns: '${plain(pair)}' is not accepted; use NAME=COLUMN, like instruction=question, or COLUMN= to ignore it`,
         `each NAME can be given once: ${COLUMN_NAMES.join(', ')}`
       )
-    map[name] = column
+    map.set(name, column)
   }
-  return map
+  return Object.fromEntries(map)
 }

@@ -1,12 +1,14 @@
 /** The fields of a row under Swarm's names for them. It notes which ones were read, so that none is ignored silently. */
 import { type Fields, isEmpty, keyText } from './exact-json.ts'
 
-/** The file's name of a column, by Swarm's name. */
+/** The file's name of a column, by Swarm's name. An empty one means that the column with the key's name is ignored. */
 export type ColumnMap = Readonly<Record<string, string>>
 
 export class Columns {
   /** The names that the map has given to columns of this row. */
   readonly mapped: string[] = []
+  /** The names of the map that have hidden a column of this row. */
+  readonly ignored: string[] = []
   readonly #fields: Fields
   /** The row's keys by Swarm's names. */
   readonly #keys = new Map<string, string>()
@@ -16,15 +18,21 @@ export class Columns {
     this.#fields = fields
     const keys = Object.keys(fields)
     for (const key of keys) if (!this.#keys.has(folded(key)) || key === folded(key)) this.#keys.set(folded(key), key)
-    const found = Object.entries(map).flatMap(([name, wanted]) => {
-      const key = keys.includes(wanted) ? wanted : this.#keys.get(folded(wanted))
+    const keyOf = (column: string): string | undefined =>
+      keys.includes(column) ? column : this.#keys.get(folded(column))
+    const named = Object.entries(map).flatMap(([name, column]) => {
+      const key = keyOf(column || name)
       return key === undefined ? [] : { name, key }
     })
-    for (const { key } of found) this.#keys.delete(folded(key))
-    for (const { name, key } of found) {
-      this.#keys.set(name, key)
-      this.mapped.push(name)
-    }
+    for (const { key } of named) this.#keys.delete(folded(key))
+    for (const { name, key } of named)
+      if (map[name] === '') {
+        this.#read.add(key)
+        this.ignored.push(name)
+      } else {
+        this.#keys.set(name, key)
+        this.mapped.push(name)
+      }
   }
 
   /** As the file spells them. */
@@ -38,9 +46,14 @@ export class Columns {
     return keys.filter((key) => !this.#read.has(key) && !isEmpty(this.#fields[key])).map(keyText)
   }
 
-  /** The mapped names that were read. */
-  get mappedAndRead(): string[] {
-    return this.mapped.filter((name) => this.#read.has(this.#keys.get(name)))
+  /** The names of the map that had an effect. */
+  get applied(): string[] {
+    return [...this.ignored, ...this.mapped.filter((name) => this.#read.has(this.#keys.get(name)))]
+  }
+
+  /** Also true if its value is null. */
+  has(name: string): boolean {
+    return this.#keys.has(name)
   }
 
   entries(): Array<[string, unknown]> {

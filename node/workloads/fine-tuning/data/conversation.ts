@@ -1,12 +1,14 @@
 /** Checks conversations, and turns ShareGPT's into OpenAI's format. What needs no change is returned as the same object. */
-import { ExamplesError, excerpt, prefixed } from './errors.ts'
+import { ExamplesError, excerpt, ignoreHint, prefixed } from './errors.ts'
 import { digitsOf, type Fields, isEmpty, isObject, parseExact, stringifyExact } from './exact-json.ts'
+import { rebuilt, withoutNullArguments, withoutNullKeys } from './tool-nulls.ts'
 
 const ROLES = ['system', 'developer', 'user', 'assistant', 'tool', 'function']
 const SHAREGPT_ROLES = new Map([
   ['human', 'user'],
   ['gpt', 'assistant'],
   ['chatgpt', 'assistant'],
+  ['model', 'assistant'],
   ['observation', 'tool'],
   ['function_response', 'tool']
 ])
@@ -19,13 +21,21 @@ export const MESSAGE_KEYS = new Set(
 const MEDIA_KEY = /^(image|audio|video)(s|_url|_path)?$/
 const CALL = 'a call is like {"name": "get_weather", "arguments": {"city": "Paris"}}'
 
-/** @param key how the file calls the list @throws ExamplesError */
-export function messagesOf(value: unknown, key: string): Fields[] {
+/** @param key how the file calls the list @param tools those of the example @throws ExamplesError */
+export function messagesOf(value: unknown, key: string, tools: readonly unknown[]): Fields[] {
   const list = listIn(value, key)
   const messages = list.map((turn, at) => {
     try {
       if (!isObject(turn)) throw new ExamplesError('it is not a JSON object')
-      return checkedMessage(isEmpty(turn['role']) && !isEmpty(turn['from']) ? fromShareGpt(turn) : turn)
+      const message = isEmpty(turn['role']) && !isEmpty(turn['from']) ? fromShareGpt(turn) : turn
+      // Arrow adds no nulls to JSON in a string.
+      const isExact = typeof value === 'string' || message !== turn
+      return checkedMessage(
+        withArguments(message, (given, name) => {
+          if (given === '') return {}
+          return isExact ? given : withoutNullArguments(given, name, tools)
+        })
+      )
     } catch (error) {
       throw prefixed(`has an invalid message ${at + 1}: `, error)
     }
@@ -35,13 +45,14 @@ export function messagesOf(value: unknown, key: string): Fields[] {
 
 /** Wraps bare function schemas, as ShareGPT has them, because requests to a model have them wrapped. @throws ExamplesError */
 export function toolsOf(value: unknown): Fields[] {
-  const list = listIn(value, 'tools')
+  const list = schemasIn(value, 'tools')
   const tools = list.map((tool, at) => {
     const described = isObject(tool) ? (tool['function'] ?? tool) : undefined
     if (!isObject(tool) || !isObject(described) || isEmpty(described['name']))
       throw new ExamplesError(
         `has an invalid tool ${at + 1}: it has no name`,
-        'a tool is like {"type": "function", "function": {"name": "get_weather", "parameters": {…}}}'
+        'a tool is like {"type": "function", "function": {"name": "get_weather", "parameters": {…}}}',
+        ignoreHint('tools')
       )
     if (described !== tool) return tool
     const { type: _, ...schema } = tool
@@ -50,14 +61,21 @@ export function toolsOf(value: unknown): Fields[] {
   return sameIfUnchanged(list, tools)
 }
 
+/** @throws ExamplesError */
+export function schemasIn(value: unknown, key: string): unknown[] {
+  return withoutNullKeys(listIn(value, key)) as unknown[]
+}
+
 /** A list, which tables store as JSON in a string. @throws ExamplesError */
 export function listIn(value: unknown, key: string): unknown[] {
   if (isEmpty(value)) return []
   const list = jsonIn(value)
+  if (list === null) return []
   if (Array.isArray(list)) return list
   throw new ExamplesError(
     `has "${key}" that is not a JSON list: ${shown(value)}`,
-    'write a list; in a cell, write it as JSON with double quotes, as json.dumps does'
+    'write a list; in a cell, write it as JSON with double quotes, as json.dumps does',
+    ignoreHint(key)
   )
 }
 
@@ -69,21 +87,38 @@ export function isLearned({ role, weight }: Fields): boolean {
   return role === 'assistant' && weightOf(weight) !== 0
 }
 
+export function isNullAnswer(message: Fields): boolean {
+  return (message['content'] ?? null) === null && !hasCalls(message)
+}
+
 export function hasCalls(message: Fields): boolean {
   return !isEmpty(message['tool_calls']) || !isEmpty(message['function_call'])
 }
 
-/** @param subject what precedes the key in the message @throws ExamplesError */
-export function refuseMedia(entries: Iterable<[string, unknown]>, subject: string): void {
-  for (const [key, value] of entries)
-    if (MEDIA_KEY.test(key) && !isEmpty(value) && value !== '[]') throw mediaError(`${subject} "${key}"`)
+/** The key of the first entry that has an image, audio or video. */
+export function mediaKeyIn(entries: Array<[string, unknown]>): string | undefined {
+  return entries.find(([key, value]) => MEDIA_KEY.test(key) && !isEmpty(value) && value !== '[]')?.[0]
 }
 
-function mediaError(found: string): ExamplesError {
+export function mediaError(found: string, columnsHint = ''): ExamplesError {
   return new ExamplesError(
     `${found}, but only text is trained`,
-    'remove the images, audio or video, or train with your own script and `swarm run`'
+    'remove the images, audio or video, or train with your own script and `swarm run`',
+    columnsHint
   )
+}
+
+/** Changes the arguments of each call in a message. */
+function withArguments(message: Fields, change: (given: unknown, name: unknown) => unknown): Fields {
+  const inCall = (call: unknown): unknown =>
+    rebuilt(call, (item, key) => {
+      if (key === 'arguments') return change(item, (call as Fields)['name'])
+      return key === 'function' ? inCall(item) : item
+    })
+  return rebuilt(message, (item, key) => {
+    if (key === 'tool_calls') return rebuilt(item, inCall)
+    return key === 'function_call' ? inCall(item) : item
+  }) as Fields
 }
 
 function fromShareGpt({ from, value, role: _role, content: _content, ...rest }: Fields): Fields {
@@ -98,7 +133,8 @@ function checkedMessage(message: Fields): Fields {
   const { role, content, weight, refusal, tool_calls: calls, function_call: call } = message
   if (typeof role !== 'string' || !ROLES.includes(role))
     throw new ExamplesError(`its role is ${isEmpty(role) ? 'missing' : shown(role)}; use one of ${ROLES.join(', ')}`)
-  refuseMedia(Object.entries(message), 'it has')
+  const media = mediaKeyIn(Object.entries(message))
+  if (media !== undefined) throw mediaError(`it has "${media}"`)
   if (role === 'assistant' && ![0, 1].includes(weightOf(weight)))
     throw new ExamplesError(`its weight is ${shown(weight)}; use 0 to skip an answer, or 1 to learn it`)
   if (role !== 'assistant' && hasCalls(message)) throw new ExamplesError('only the assistant can call tools')
@@ -107,7 +143,7 @@ function checkedMessage(message: Fields): Fields {
   if (isEmpty(content) && typeof refusal === 'string' && refusal !== '')
     return { ...message, content: refusal, refusal: undefined }
   if (Array.isArray(content)) for (const part of content) checkPart(part)
-  else if (typeof content !== 'string' && !(isEmpty(content) && hasCalls(message)))
+  else if (typeof content !== 'string' && !(isEmpty(content) && role === 'assistant'))
     throw new ExamplesError('its "content" is not a string')
   return message
 }

@@ -11,6 +11,11 @@ const SEP_LINE = /^"?sep=(.)"?.*[\r\n]/i
 const QUOTING =
   'start with the header row; put a cell in quotes if it has a delimiter, a quote or a line break, and double the quotes inside it'
 
+interface RawRecord {
+  record: string[]
+  raw: string
+}
+
 /** @param start the beginning of the text @throws ExamplesError */
 export async function* csvRows(chunks: AsyncIterable<string>, start: string): AsyncGenerator<Row> {
   const declared = SEP_LINE.exec(start)?.[1]
@@ -23,13 +28,19 @@ export async function* csvRows(chunks: AsyncIterable<string>, start: string): As
     record_delimiter: ['\r\n', '\n', '\r'],
     from_line: declared === undefined ? 1 : 2,
     relax_column_count: true,
+    // Scripts write these two formats without quoting.
+    relax_quotes: delimiter === '\t' || delimiter === NO_DELIMITER,
+    raw: true,
     max_record_size: MAX_ROW_CHARS
   })
   let header: string[] | undefined
   let number = 0
   try {
-    for await (const cells of pipeline(chunks, parser, () => {}) as AsyncIterable<string[]>) {
+    for await (const { record: cells, raw } of pipeline(chunks, parser, () => {}) as AsyncIterable<RawRecord>) {
       const place = `row ${++number}`
+      // With relaxed quotes, a stray one at the start of a cell would swallow the rows up to the next.
+      if (cells.some((cell) => /[\r\n]/.test(cell) && !raw.includes(cell.replaceAll('"', '""'))))
+        throw new ExamplesError(`${place} has a quote that is not closed`, QUOTING)
       if (cells.every(isBlank)) continue
       if (header === undefined) header = columnNames(cells)
       else yield { place, fields: fieldsOf(header, cells, place), hasCells: true }

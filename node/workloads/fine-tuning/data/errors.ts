@@ -22,6 +22,11 @@ export function prefixed(prefix: string, error: unknown): unknown {
     : error
 }
 
+/** The `columnsHint` for a column that may be metadata. */
+export function ignoreHint(column: string): string {
+  return `if that column means something else, ignore it with --columns ${column}=`
+}
+
 export function excerpt(text: string): string {
   return text.length > MAX_QUOTED ? `${text.slice(0, MAX_QUOTED).toWellFormed()}…` : text
 }

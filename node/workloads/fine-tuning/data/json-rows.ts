@@ -85,6 +85,11 @@ function parseObject(text: string, place: string): Fields {
 }
 
 function invalid(text: string, place: string): ExamplesError {
+  if (parseExact(text.replaceAll(/NaN|-?Infinity/g, 'null')) !== undefined)
+    return new ExamplesError(
+      `${place} has NaN or Infinity, which JSON does not allow`,
+      "write null, as pandas' to_json() does"
+    )
   return new ExamplesError(`${place} is not valid JSON: ${firstLine(text)}`, FORMAT)
 }
 

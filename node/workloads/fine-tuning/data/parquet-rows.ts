@@ -18,16 +18,24 @@ const compressors = {
 }
 const parsers = { jsonFromBytes: (bytes?: Uint8Array) => bytes && parseExact(new TextDecoder().decode(bytes)) }
 
+/** Reads only the metadata. @throws ExamplesError */
+export async function parquetRowCount(path: string): Promise<number> {
+  return Number((await parquetMetadataAsync(await asyncBufferFromFile(path)).catch(refuse)).num_rows)
+}
+
 /** @throws ExamplesError */
 export async function* parquetRows(path: string): AsyncGenerator<Row> {
   const file = await asyncBufferFromFile(path)
   const metadata = await parquetMetadataAsync(file).catch(refuse)
   const schema = parquetSchema(metadata)
+  // Null columns stay, because they tell the layout of a row.
+  const nulls = Object.fromEntries(schema.children.map(({ element }) => [orderedKey(element.name), null]))
   let rowStart = 0
   for (const group of metadata.row_groups) {
     const rowEnd = rowStart + Number(group.num_rows)
     const rows = await parquetReadObjects({ file, metadata, compressors, parsers, rowStart, rowEnd }).catch(refuse)
-    for (const [at, row] of rows.entries()) yield { place: `row ${rowStart + at + 1}`, fields: structOf(row, schema) }
+    for (const [at, row] of rows.entries())
+      yield { place: `row ${rowStart + at + 1}`, fields: { ...nulls, ...structOf(row, schema) } }
     rowStart = rowEnd
   }
 }

@@ -7,7 +7,7 @@ import { growsQuadratically } from '../../../core/_growth.ts'
 import type { ColumnMap } from './columns.ts'
 import { ExamplesError } from './errors.ts'
 import { type Fields, parseExact, stringifyExact } from './exact-json.ts'
-import { checkExamples, checkUnconverted, convertExamples } from './prepare.ts'
+import { checkContainer, checkExamples, checkUnconverted, convertExamples } from './prepare.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'swarm-examples-'))
 test.after.always(() => rmSync(dir, { recursive: true, force: true }))
@@ -82,6 +82,10 @@ const system = { role: 'system', content: 'Be brief' }
 const messages = [user, assistant]
 const calling = (given: unknown) => ({ role: 'assistant', tool_calls: [{ function: { name: 'f', arguments: given } }] })
 
+const tool = (properties: object) => ({ type: 'function', function: { name: 'f', parameters: { properties } } })
+const hermes = [{ role: 'system', content: '<tools>f</tools>' }, ...messages]
+const nullable = { type: 'string', default: null }
+
 test('system prompts, histories, refusals and other names of columns reach the program', async (t) => {
   const cases: Array<[object, object, ColumnMap?]> = [
     [{ system: 'Be brief', messages }, { messages: [system, ...messages] }],
@@ -97,6 +101,26 @@ test('system prompts, histories, refusals and other names of columns reach the p
     ],
     [{ Question: 'Hi', answer: 'Arr', text: 'x' }, { messages }, { instruction: 'question', output: 'answer' }],
     [{ messages: [], chosen: messages, rejected: [user] }, { messages }, { messages: 'chosen' }],
+    [
+      {
+        messages: [user, calling({ a: null, z: null, in: [{ b: 1, z: null }] }), calling('{"z": null}')],
+        tools: [tool({ a: { ...nullable, enum: null }, default: null, in: { items: { properties: { b: {} } } } })]
+      },
+      {
+        messages: [user, calling({ a: null, in: [{ b: 1 }] }), calling('{"z": null}')],
+        tools: [tool({ a: nullable, in: { items: { properties: { b: {} } } } })]
+      }
+    ],
+    [{ messages: [user, calling('')], tools: 'null' }, { messages: [user, calling({})] }],
+    [{ messages: hermes, tools: [tool({})] }, { messages: hermes }],
+    [{ prompt: JSON.stringify([user]), completion: JSON.stringify([assistant]) }, { messages }],
+    [
+      { prompt: true, completion: JSON.stringify([assistant]) },
+      { prompt: 'true', completion: JSON.stringify([assistant]) }
+    ],
+    [{ messages: [assistant, ...messages] }, { messages: [{ ...assistant, weight: 0 }, ...messages] }],
+    [{ conversations: [user, { from: 'model', value: 'Arr' }], label: 0 }, { messages }],
+    [{ messages, system: 'billing', 'My notes': 'x' }, { messages }, { system: '', 'my notes': '' }],
     [{ messages, body: 'Arr' }, { text: 'Arr' }, { text: 'body' }]
   ]
   for (const [row, expected, columns] of cases) {
@@ -109,6 +133,44 @@ test('a .txt file has one example per line, unless it is a table', async (t) => 
   t.is(await converted('a.txt', '[1] One, two\r\n\r\n{x}'), jsonl({ text: '[1] One, two' }, { text: '{x}' }))
   t.is(await converted('a.txt', utf16('Instruction\tOutput\r\nHi\tArr\r\n')), jsonl({ messages }))
   await t.throwsAsync(converted('a.txt', 'q\ta\nHi\tArr'), { message: /its columns are: q, a$/ })
+})
+
+test('examples that have nothing to learn are skipped and counted, unless none is left', async (t) => {
+  const cases = [
+    { messages: [user] },
+    { messages: [assistant] },
+    { messages: [user, { ...assistant, weight: 0 }] },
+    { messages: [user, { role: 'assistant', content: null }] },
+    { messages: null, text: 'Hi' },
+    { prompt: 'Hi', completion: null },
+    { prompt: [user], completion: [] },
+    { instruction: 'Hi', output: null, text: 'Hi' }
+  ]
+  const rows = jsonl({ messages }, ...cases)
+  t.is(await converted('a.jsonl', rows), jsonl({ messages }))
+  t.is(await checkUnconverted(saved('a.jsonl', rows)), undefined)
+  t.deepEqual((await checkExamples(saved('a.jsonl', rows))).warnings, [
+    'skipped 8 of 9 examples that have no answer or no prompt, first line 2'
+  ])
+  await t.throwsAsync(converted('a.jsonl', jsonl(...cases)), { message: 'a.jsonl: no example has anything to learn' })
+})
+
+test('a quote inside a cell is text in TSV, and in a single column', async (t) => {
+  t.is(
+    await converted('a.tsv', 'prompt\tcompletion\n5" nail\t"a" b'),
+    jsonl({ prompt: '5" nail', completion: '"a" b' })
+  )
+  t.is(
+    await converted('a.csv', 'text\nsay "hi", ok\n"a ""b""\r\nc"'),
+    jsonl({ text: 'say "hi", ok' }, { text: 'a "b"\nc' })
+  )
+})
+
+test('an upload of Parquet is checked by its metadata alone', async (t) => {
+  const file = saved('a.parquet', sample('text.parquet').fill(0xff, 4, 40))
+  await t.notThrowsAsync(checkContainer(file))
+  await t.throwsAsync(checkExamples(file), { message: /cannot be read/ })
+  await t.throwsAsync(checkContainer(saved('a.parquet', 'PAR1')), { message: /^a.parquet: .* cannot be read/ })
 })
 
 test('a space after each delimiter is no part of the cells, and other spaces are', async (t) => {
@@ -125,7 +187,7 @@ test("OpenAI's format needs no conversion, and unused keys get one warning", asy
       functions: [{ name: 'f' }],
       images: []
     },
-    { prompt: 'Hi', completion: '', label: 0 },
+    { prompt: 'Hi', completion: '', label: 1 },
     { messages: [user, calling(null)] },
     { text: 'Arr' }
   )
@@ -149,17 +211,20 @@ test('an example that cannot be learned is refused by name and line', async (t) 
     [{ messages, chosen: 'a', rejected: 'b' }, /is a preference pair \("chosen" and "rejected"\)/],
     [{ input: { messages }, preferred_output: [assistant] }, /is a preference pair \("preferred_output"\)/],
     [{ prompt: 'a', completion: 'b', label: false }, /has "label": false/],
+    [{ prompt: 'a', completion: 'b', label: 0 }, /has "label": 0/],
+    [{ messages, kto_tag: '0' }, /has "kto_tag": 0/],
+    [{ instruction: 'a', response: 'b', text: 'a b' }, /has no known layout/],
+    ['{"text": NaN}', /has NaN/],
+    ['{"prompt": {"0": "a"}, "completion": {"0": "b"}}', /is a whole table/],
     [{ messages, images: ['a.png'] }, /has "images", but only text/],
     [{ messages: [image, assistant] }, /message 1: it has a part "image_url", but only text/],
     [{ messages: [user, { ...assistant, audio: { id: 'a' } }] }, /message 2: it has "audio"/],
     [{ messages: [user, calling('{"a": ')] }, /message 2: the "arguments" of f are not a JSON object/],
     [{ messages: [user, calling([1])] }, /"arguments" of f are not a JSON object: \[1\]/],
     [{ messages: [{ role: 'bot', content: '' }, assistant] }, /message 1: its role is "bot"; use one of system/],
-    [{ messages: [user, { role: 'assistant' }] }, /message 2: its "content" is not a string/],
+    [{ messages: [{ role: 'user' }, assistant] }, /message 1: its "content" is not a string/],
     [{ messages: [user, { ...assistant, weight: 0.5 }] }, /its weight is 0.5/],
-    ['{"messages": [{"role": "assistant", "content": "", "weight": 0.0}]}', /no message with the role "assistant"/],
     [{ messages, tools: [{ type: 'function', function: {} }] }, /invalid tool 1: it has no name/],
-    [{ messages: [assistant] }, /starts with the assistant/],
     [{ messages: [system, ...messages], system: 'Be long' }, /"system" that differs/],
     [{ messages: "[{'role': 'user'}]" }, /"messages" that is not a JSON list/],
     [{ prompt: 'Hi', completion: messages }, /"completion" that does not start with the assistant/],
@@ -185,6 +250,8 @@ test('a damaged or ambiguous file is refused', async (t) => {
     ['a.json', '[{"text": "a"}, {"txt": "b"}]', /line 1 \(example 2\) has no known layout/],
     ['a.parquet', sample('text.parquet').subarray(0, -9), /Parquet file cannot be read/],
     ['a.jsonl.gz', gzipSync(sample('tools.jsonl')).subarray(0, -9), /gzip file is damaged/],
+    ['a.tsv', 'prompt\tcompletion\na\t"b\nc\t5" nail', /row 2 has a quote that is not closed/],
+    ['a.arrow', Buffer.alloc(8, 0xff), /is an Arrow file/],
     ['a.xlsx', 'PK\x03\x04', /Excel workbook/]
   ]
   for (const [name, content, message] of cases)

@@ -7,9 +7,9 @@ import { type ColumnMap, Columns } from './columns.ts'
 import { hasCalls, isLearned, MESSAGE_KEYS } from './conversation.ts'
 import { ExamplesError, excerpt, prefixed } from './errors.ts'
 import { isEmpty, keyText, stringifyExact } from './exact-json.ts'
-import { type Example, exampleOf } from './layouts.ts'
+import { type Example, exampleOf, NAME_COLUMNS } from './layouts.ts'
 import type { Row } from './row.ts'
-import { type ExamplesFile, rowsOf } from './rows.ts'
+import { type ExamplesFile, isParquet, rowsOf } from './rows.ts'
 
 /** Progress is reported, and other requests are answered, after so many rows. */
 const ROWS_AT_ONCE = 256
@@ -19,7 +19,15 @@ const PROGRAM_KEYS = ['messages', 'tools', 'functions', 'chat_template_kwargs']
 /** OpenAI's format has it, and it changes no token. */
 const MEANINGLESS = 'parallel_tool_calls'
 
+type Files = Iterable<ExamplesFile> | AsyncIterable<ExamplesFile>
+interface Line {
+  line: string
+  isUnchanged: boolean
+}
+const NO_LINE: Line = { line: '', isUnchanged: false }
+
 export interface ReadOptions {
+  /** Undefined in the API, which has no `--columns`. */
   columns?: ColumnMap | undefined
   /** The model's chat template: empty if it has none, undefined if it is unknown. */
   template?: string | undefined
@@ -30,17 +38,27 @@ export interface ReadOptions {
 /** What was found in the examples that were read so far. */
 export class Findings {
   examples = 0
+  /** Rows that have nothing to learn. They do not count as examples. */
+  skipped = 0
   longestBytes = 0
   readonly layouts = new Set<string>()
-  /** The names of `ReadOptions.columns` that were read of some row. */
-  readonly mapped = new Set<string>()
+  /** The names of `ReadOptions.columns` that had an effect on some row. */
+  readonly applied = new Set<string>()
   readonly #unused = new Set<string>()
   #withoutAnswer = 0
   #firstWithoutAnswer = ''
+  #firstSkipped = ''
+  /** Follows the unused keys. */
+  unusedHint = ''
 
   get warnings(): string[] {
     const warnings: string[] = []
-    if (this.#unused.size > 0) warnings.push(`these keys are not used: ${someNames([...this.#unused], MAX_UNUSED)}`)
+    if (this.#unused.size > 0)
+      warnings.push(`these keys are not used: ${someNames([...this.#unused], MAX_UNUSED)}${this.unusedHint}`)
+    if (this.skipped > 0)
+      warnings.push(
+        `skipped ${this.skipped} of ${this.examples + this.skipped} examples that have no answer or no prompt, first ${this.#firstSkipped}`
+      )
     if (this.#withoutAnswer > 0)
       warnings.push(
         `${this.#withoutAnswer} of ${this.examples} examples teach an empty answer, first ${this.#firstWithoutAnswer}`
@@ -53,6 +71,11 @@ export class Findings {
       if (key !== MEANINGLESS && this.#unused.size < 100 * MAX_UNUSED) this.#unused.add(excerpt(key))
   }
 
+  addSkipped(place: string): void {
+    this.skipped++
+    this.#firstSkipped ||= place
+  }
+
   addWithoutAnswer(place: string): void {
     this.#withoutAnswer++
     this.#firstWithoutAnswer ||= place
@@ -61,32 +84,51 @@ export class Findings {
 
 /** Checks that a file has rows, in whatever layout. @throws ExamplesError */
 export async function checkContainer(file: ExamplesFile): Promise<void> {
+  if (await isParquet(file)) {
+    const { parquetRowCount } = await import('./parquet-rows.ts')
+    const count = await parquetRowCount(file.path).catch((error: unknown) => {
+      throw prefixed(`${file.name}: `, error)
+    })
+    if (count > 0) return
+  }
   for await (const _ of paced(file));
 }
 
 /** @throws ExamplesError */
 export async function checkExamples(file: ExamplesFile, options: ReadOptions = {}): Promise<Findings> {
   const findings = new Findings()
-  for await (const _ of linesOf(file, options, findings));
+  for await (const _ of linesOf([file], options, findings));
   return findings
+}
+
+/**
+ * Resolves with the file that the program gets: the given one, or a converted copy.
+ * @param target makes room for the copy, and resolves with its path
+ * @throws ExamplesError
+ */
+export async function prepareExamples(
+  file: ExamplesFile,
+  target: () => Promise<string>,
+  options: ReadOptions = {}
+): Promise<{ path: string; findings: Findings }> {
+  const findings = (await isParquet(file)) ? undefined : await checkUnconverted(file, options)
+  if (findings !== undefined) return { path: file.path, findings }
+  const path = await target()
+  return { path, findings: await convertExamples([file], path, options) }
 }
 
 /** Undefined if the file must be converted. Its rest is then unchecked. @throws ExamplesError */
 export async function checkUnconverted(file: ExamplesFile, options: ReadOptions = {}): Promise<Findings | undefined> {
   const findings = new Findings()
-  for await (const { isUnchanged } of linesOf(file, options, findings)) if (!isUnchanged) return undefined
+  for await (const { isUnchanged } of linesOf([file], options, findings)) if (!isUnchanged) return undefined
   return findings
 }
 
 /** Writes the examples of all files as the program's JSONL. @throws ExamplesError */
-export async function convertExamples(
-  files: Iterable<ExamplesFile> | AsyncIterable<ExamplesFile>,
-  target: string,
-  options: ReadOptions = {}
-): Promise<Findings> {
+export async function convertExamples(files: Files, target: string, options: ReadOptions = {}): Promise<Findings> {
   const findings = new Findings()
   async function* text(): AsyncGenerator<string> {
-    for await (const file of files) for await (const { line } of linesOf(file, options, findings)) yield line
+    for await (const { line } of linesOf(files, options, findings)) yield line
   }
   await pipeline(text, createWriteStream(target, { mode: 0o600 }))
   return findings
@@ -105,37 +147,51 @@ async function* paced(file: ExamplesFile): AsyncGenerator<Row> {
   }
 }
 
-async function* linesOf(
-  file: ExamplesFile,
-  options: ReadOptions,
-  findings: Findings
-): AsyncGenerator<{ line: string; isUnchanged: boolean }> {
-  const before = findings.examples
-  for await (const row of paced(file)) {
-    options.signal?.throwIfAborted()
-    try {
-      const columns = new Columns(row.fields, options.columns ?? {})
-      const { example, layout } = exampleOf(columns, row.hasCells === true)
-      refuseForModel(example, options.template)
-      findings.addUnused([...columns.unused, ...unusedInMessages(example)])
-      // Corpora of plain text have empty rows between their documents.
-      if ('text' in example && example.text.trim() === '') {
-        yield { line: '', isUnchanged: false }
-        continue
+async function* linesOf(files: Files, options: ReadOptions, findings: Findings): AsyncGenerator<Line> {
+  let first: ExamplesFile | undefined
+  for await (const file of files) {
+    first ??= file
+    for await (const row of paced(file)) {
+      options.signal?.throwIfAborted()
+      try {
+        yield lineOf(file === first ? row : { ...row, place: `${row.place} of ${file.name}` }, options, findings)
+      } catch (error) {
+        throw prefixed(`${file.name}: ${row.place} `, error)
       }
-      const line = `${stringifyExact(example)}\n`
-      findings.examples++
-      findings.longestBytes = Math.max(findings.longestBytes, Buffer.byteLength(line))
-      findings.layouts.add(layout)
-      for (const name of columns.mappedAndRead) findings.mapped.add(name)
-      if (hasEmptyAnswer(example)) findings.addWithoutAnswer(row.place)
-      if (findings.examples % ROWS_AT_ONCE === 0) options.onProgress?.(findings.examples)
-      yield { line, isUnchanged: isUnchanged(row, example) }
-    } catch (error) {
-      throw prefixed(`${file.name}: ${row.place} `, error)
     }
   }
-  if (findings.examples === before) throw new ExamplesError(`${file.name}: all its texts are empty`)
+  if (findings.examples === 0)
+    throw new ExamplesError(
+      `${first?.name}: no example has anything to learn`,
+      'an example needs a text, or a prompt and an answer; in a conversation, that has the role "assistant"'
+    )
+}
+
+function lineOf(row: Row, options: ReadOptions, findings: Findings): Line {
+  const columns = new Columns(row.fields, options.columns ?? {})
+  const found = exampleOf(columns, row.hasCells === true)
+  if (found === undefined) {
+    findings.addSkipped(row.place)
+    return NO_LINE
+  }
+  const { example, layout } = found
+  refuseForModel(example, options.template)
+  findings.addUnused([...columns.unused, ...unusedInMessages(example)])
+  if ('text' in example) {
+    // Corpora of plain text have empty rows between their documents.
+    if (example.text.trim() === '') return NO_LINE
+    if (options.columns !== undefined && columns.mapped.length === 0)
+      findings.unusedHint = `; only "text" is learned, unless you ${NAME_COLUMNS}`
+  }
+  const line = `${stringifyExact(example)}\n`
+  findings.examples++
+  findings.longestBytes = Math.max(findings.longestBytes, Buffer.byteLength(line))
+  findings.layouts.add(layout)
+  for (const name of columns.applied) findings.applied.add(name)
+  if (hasEmptyAnswer(example)) findings.addWithoutAnswer(row.place)
+  if (findings.examples % ROWS_AT_ONCE === 0) options.onProgress?.(findings.examples)
+  // An ignored column does not go to the provider.
+  return { line, isUnchanged: columns.ignored.length === 0 && isUnchanged(row, example) }
 }
 
 /** Whether the program, given the row itself, finds this example in it. */
@@ -161,8 +217,6 @@ function refuseForModel(example: Example, template: string | undefined): void {
       "has tool calls, which the model's chat template leaves out",
       'write them as text, or choose another model'
     )
-  if (isLearned(messages[0] ?? {}))
-    throw new ExamplesError('starts with the assistant', 'put a system or user message first')
 }
 
 function unusedInMessages(example: Example): string[] {

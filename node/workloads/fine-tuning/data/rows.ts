@@ -11,6 +11,7 @@ export interface ExamplesFile {
   name: string
 }
 
+const PARQUET = 'PAR1'
 const JSON_START = /^\s*(\[\s*)?\{\s*"/
 /** Excel saves "Unicode Text" as TSV in a .txt file. Prose has no tab between words, and no line like `prompt,completion`. */
 const HEADER_START = /^\s*(sep=|.*\S\t+\S|[\w"]+([,;|][\w"]+)+[\r\n])/
@@ -18,9 +19,14 @@ const HEADER_START = /^\s*(sep=|.*\S\t+\S|[\w"]+([,;|][\w"]+)+[\r\n])/
 /** The content counts before the extension, because JSONL may have any name. @throws ExamplesError */
 export async function* rowsOf({ path, name }: ExamplesFile): AsyncGenerator<Row> {
   const magic = await magicOf(path)
-  if (magic === 'PAR1') return yield* (await import('./parquet-rows.ts')).parquetRows(path)
+  if (magic === PARQUET) return yield* (await import('./parquet-rows.ts')).parquetRows(path)
   if (magic === 'PK\x03\x04')
     throw new ExamplesError('this is an Excel workbook or a ZIP archive', 'save it as "CSV UTF-8", or unpack it')
+  if (magic === '\xff\xff\xff\xff' || /\.(arrow|feather)$/i.test(name))
+    throw new ExamplesError(
+      'this is an Arrow file, as save_to_disk() writes it',
+      'save it as Parquet, with to_parquet()'
+    )
   const isGzipped = magic.startsWith('\x1f\x8b')
   const start = await firstOf(textChunks(path, isGzipped))
   const chunks = textChunks(path, isGzipped)
@@ -29,6 +35,10 @@ export async function* rowsOf({ path, name }: ExamplesFile): AsyncGenerator<Row>
     for await (const row of jsonRows(chunks)) yield isGzipped ? { ...row, isJsonLine: false } : row
   else if (extension === 'txt' && !HEADER_START.test(start)) yield* textRows(chunks)
   else yield* (await import('./csv-rows.ts')).csvRows(chunks, start)
+}
+
+export async function isParquet({ path }: ExamplesFile): Promise<boolean> {
+  return (await magicOf(path)) === PARQUET
 }
 
 async function magicOf(path: string): Promise<string> {
