@@ -40,6 +40,8 @@ const CASES: Array<[paths: string[], card: unknown, asked: string, expected: str
   [['train_sft.json', 'train_gen.json'], undefined, '', /add one of \/train_gen, \/train_sft /],
   [EXTRA, declaring('default', EXTRA), '', EXTRA],
   [TOPICS, declaring('default', 'data/*.jsonl'), '', TOPICS],
+  [['data/a.csv', 'data/en/b.csv'], declaring('default', 'data/**.csv'), '', ['data/a.csv', 'data/en/b.csv']],
+  [['a.jsonl.zst', 'stats.json'], declaring('default', '*.zst'), '', /load it with the datasets library/],
   [['en.jsonl'], declaring('en', 'en.jsonl'), 'en', ['en.jsonl']],
   [SUBSETS, { configs: [subset('de')] }, 'de/test', ['de/test.csv']],
   [SUBSETS, { configs: [subset('de')] }, 'de/train.csv', ['de/train.csv']],

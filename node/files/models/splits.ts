@@ -58,13 +58,14 @@ export function chooseSplit(
   { asked, wanted, kind }: { asked: string; wanted: string; kind: SplitKind }
 ): Split {
   const paths = allPaths.filter((path) => DATA_EXTENSION.test(path) && !NOT_DATA.test(path)).sort()
-  if (paths.length === 0)
+  const subsets = CardSchema.safeParse(card).data?.configs ?? []
+  const declared = subsets.flatMap((subset) => splitsOfSubset(subset, paths, subsets.length === 1))
+  const declaresOtherFiles = subsets.length > 0 && declared.length === 0
+  if (paths.length === 0 || (declaresOtherFiles && asked === ''))
     throw new ModelError(
       ModelErrorCode.unknown,
       `${wanted} has no Parquet, JSON, CSV or text files: load it with the datasets library, and save it with to_json()`
     )
-  const subsets = CardSchema.safeParse(card).data?.configs ?? []
-  const declared = subsets.flatMap((subset) => splitsOfSubset(subset, paths, subsets.length === 1))
   const splits = declared.length > 0 ? declared : splitsByName(paths)
   const refuse = (problem: string, choices: readonly Split[]): ModelError =>
     new ModelError(
@@ -127,8 +128,10 @@ function ofDefaultSubset(splits: readonly Split[]): readonly Split[] {
 
 function splitsOfSubset(subset: Subset, paths: readonly string[], isAlone: boolean): Split[] {
   const { config_name: name, data_dir: dir, data_files: files } = subset
+  // For the datasets library, `**.parquet` also matches in subfolders.
+  const globOf = (pattern: string): string => join(dir, pattern).replace(/\*\*(?=[^/])/, '**/*')
   const find = (patterns: string | string[]): string[] =>
-    paths.filter((path) => [patterns].flat().some((pattern) => matchesGlob(path, join(dir, pattern))))
+    paths.filter((path) => [patterns].flat().some((pattern) => matchesGlob(path, globOf(pattern))))
   const groups: Array<[string, string[]]> =
     files === undefined
       ? [...Map.groupBy(find('**'), (path) => kindOf(path) ?? 'train')]

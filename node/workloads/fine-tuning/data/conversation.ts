@@ -145,7 +145,8 @@ function checkedMessage(message: Fields): Fields {
   if (Array.isArray(content)) for (const part of content) checkPart(part)
   else if (typeof content !== 'string' && !(isEmpty(content) && role === 'assistant'))
     throw new ExamplesError('its "content" is not a string')
-  return message
+  // Axolotl's spelling of a weight of 0.
+  return role === 'assistant' && message['train'] === false ? { ...message, train: undefined, weight: 0 } : message
 }
 
 function checkPart(part: unknown): void {

@@ -118,6 +118,10 @@ test('system prompts, histories, refusals and other names of columns reach the p
       { prompt: true, completion: JSON.stringify([assistant]) },
       { prompt: 'true', completion: JSON.stringify([assistant]) }
     ],
+    [
+      { messages: [user, { ...assistant, train: false }, ...messages] },
+      { messages: [user, { ...assistant, weight: 0 }, ...messages] }
+    ],
     [{ messages: [assistant, ...messages] }, { messages: [{ ...assistant, weight: 0 }, ...messages] }],
     [{ conversations: [user, { from: 'model', value: 'Arr' }], label: 0 }, { messages }],
     [{ messages, system: 'billing', 'My notes': 'x' }, { messages }, { system: '', 'my notes': '' }],
