@@ -4,7 +4,7 @@ import type { Config } from '../core/config/index.ts'
 
 const MIB = 1024 * 1024
 /** A checkpoint of a small model has 12 GB, and a program often keeps several. */
-const DEFAULT_MIB = 64 * 1024
+export const DEFAULT_RESULT_BYTES = 64 * 1024 * MIB
 
 /**
  * The largest result of one provider. Before results had a limit of their own, owners limited them by that for working
@@ -16,5 +16,5 @@ export function maxResultBytes(
   maxArchiveBytes: number = maxArchiveMib * MIB
 ): number {
   if (maxResultMib !== undefined) return maxResultMib * MIB
-  return maxArchiveBytes < ARCHIVE_LIMITS.maxBytes ? maxArchiveBytes : Math.max(DEFAULT_MIB * MIB, maxArchiveBytes)
+  return maxArchiveBytes < ARCHIVE_LIMITS.maxBytes ? maxArchiveBytes : Math.max(DEFAULT_RESULT_BYTES, maxArchiveBytes)
 }

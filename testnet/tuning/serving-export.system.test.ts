@@ -1,5 +1,5 @@
 /** Merged models and the exports of the fine-tuning program answer as PEFT does with the adapter. */
-import { existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import ava from 'ava'
 import { execa } from 'execa'
@@ -28,7 +28,7 @@ ava.before(async (t) => {
   ranks = await openRanks()
   const { executable, env } = await pythonWith(join(PROGRAM, 'requirements.txt'))
   const llama = await pythonWith(join(PROGRAMS, 'llama-safetensors.txt'))
-  const PYTHONPATH = [env['PYTHONPATH'], llama.env['PYTHONPATH'], PROGRAMS].join(':')
+  const PYTHONPATH = [env['PYTHONPATH'], llama.env['PYTHONPATH'], PROGRAMS, PROGRAM].join(':')
   python = { executable, env: { ...env, PYTHONPATH, OMP_NUM_THREADS: '1', PYTHONDONTWRITEBYTECODE: '1' } }
 })
 ava.after.always(() => (ranks as Ranks | undefined)?.[Symbol.dispose]())
@@ -40,7 +40,7 @@ async function run(script: string, args: string[], { hasServer = false } = {}) {
   return JSON.parse((await execa(file, rest, { env: python.env })).stdout)
 }
 
-/** @param converter the source of a converter that takes the place of llama.cpp's */
+/** @param converter a Python statement that takes the place of llama.cpp's converter */
 async function labOf(architecture: string, converter?: string): Promise<TuningLab> {
   const lab = await TuningLab.create(ranks, architecture)
   symlinkSync(PROGRAMS, join(lab.data, 'export-merge'))
@@ -48,19 +48,24 @@ async function labOf(architecture: string, converter?: string): Promise<TuningLa
   if (converter === undefined) symlinkSync(await llamaConverter(process.env), folder)
   else {
     mkdirSync(folder)
-    writeFileSync(join(folder, 'convert_hf_to_gguf.py'), converter)
+    writeFileSync(
+      join(folder, 'convert_hf_to_gguf.py'),
+      `import os, signal, sys\nclass ModelBase: pass\ndef main():\n  ${converter}`
+    )
   }
   return lab
 }
 
 it(`${NEEDS} a merged model has PEFT's logits, and an adapter that does not fit is refused`, async (t) => {
   t.timeout(DOWNLOAD_MS)
-  const { merged, bfloat16, errors } = await run('serving_merge.py', [join(ranks.dir, 'merges')])
+  const { merged, bfloat16, small, errors } = await run('serving_merge.py', [join(ranks.dir, 'merges')])
   for (const [architecture, result] of Object.entries<{ base: number; merged: number }>(merged)) {
     t.true(result.merged < EXACT && result.base > 1, `${architecture}: ${JSON.stringify(result)}`)
     t.like(result, { otherFiles: ['pytorch_model.bin'] })
   }
   t.true(bfloat16.merged < bfloat16.base / 50)
+  for (const each of small) t.deepEqual(each, { keptShare: 1, isRepeatable: true })
+  t.regex(errors.stacked, /do not store as separate experts; use PEFT's merge_and_unload/)
   t.regex(errors.layer, /0 tensors for the adapter's model\.layers\.2\./)
   t.regex(errors.shape, /but the adapter needs floats \(96, 63\)/)
   t.regex(errors.half, /is not one of a pair/)
@@ -97,11 +102,12 @@ withOllama(`${NEEDS}${away} [needs ollama] the Modelfile gives Ollama the model'
   const folders = await (exported ??= exportGpt2())
   const ollama = await run('serving_export.py', ['ollama_answers', ...folders, OLLAMA], { hasServer: true })
   t.deepEqual(ollama.prompts, ollama.templated)
+  t.true(ollama.prompts.length > 40)
   t.deepEqual(ollama.answers, ANSWERS)
 })
 
 it(`${NEEDS} a split of a multimodal model exports the adapters of all members`, async (t) => {
-  const lab = await labOf('gemma3', '')
+  const lab = await labOf('gemma3', 'pass')
   const { output } = await lab.tune({ layers: [1, 3], env: { EXPORT: 'merged' } })
   const { base, merged } = await run('serving_export.py', ['merged_differences', lab.data, output])
   t.true(merged < EXACT && base > 100 * EXACT, `${merged} and ${base}`)
@@ -122,13 +128,14 @@ for (const [how, statement] of Object.entries({
   'is killed': 'os.kill(os.getppid(), signal.SIGKILL)'
 }))
   it(`${NEEDS} an export that ${how} keeps the adapter, and resumes without training`, async (t) => {
-    const lab = await labOf('llama', `import os, signal, sys\nif "--dry-run" not in sys.argv: ${statement}`)
+    const lab = await labOf('llama', `if "--dry-run" not in sys.argv: ${statement}`)
     const [rank] = lab.start({ env: { EXPORT: 'merged,gguf' } }) as [Rank]
     const { code, log, dir } = await rank.ended()
     t.not(code, 0, log)
     const RESUME_FROM = join(dir, 'out')
     const entries = readdirSync(RESUME_FROM).filter((name) => how !== 'is killed' || name !== '.partial')
     t.deepEqual(entries, ['adapter', 'result.json', 'resume'], log)
+    t.deepEqual(globSync('{,.partial/*/}{merged,gguf}', { cwd: RESUME_FROM }), [])
     const { output, members } = await lab.tune({ env: { EXPORT: 'merged', RESUME_FROM } })
     t.deepEqual(members[0]?.steps, [])
     t.deepEqual(readdirSync(output), ['adapter', 'checkpoints', 'merged', 'result.json'])

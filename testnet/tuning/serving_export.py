@@ -10,8 +10,9 @@ import sys
 import time
 import urllib.request
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, redirect_stdout
 from importlib.resources import files
+from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +20,7 @@ import torch
 from peft import PeftModel
 from serving_merge import differences
 from transformers import AutoConfig, AutoModelForCausalLM, AutoTokenizer
+from tuning.modelfile import modelfile
 
 ENGINES = Path(__file__).parents[2] / "node/app/cli/serve/engine"
 START_S = 120
@@ -31,6 +33,11 @@ MESSAGES = [
     for question, answer in zip(QUESTIONS, ["A pirate, arr, arr, arr", "To the island"], strict=True)
 ]
 FOLLOW_UP = [{"role": "assistant", "content": "Ahoy"}, {"role": "user", "content": "And then?"}]
+GREETED = [FOLLOW_UP, [QUESTIONS[1][0], *FOLLOW_UP]]
+LATER_SYSTEM = [*QUESTIONS[1], FOLLOW_UP[0], *QUESTIONS[1]]
+CONVERSATIONS = [*QUESTIONS, *(question + FOLLOW_UP for question in QUESTIONS), *GREETED, LATER_SYSTEM]
+# Ollama refuses `think` for a model without thinking tags, and turns it on by default for others.
+THINK_VALUES: dict[str, list[Any]] = {"qwen3": [True, False], "qwen3_5_nothink": [True, False, None], "olmo3_think": [True], "qwen2_5": [None], "gemma3": [None]}
 
 
 def write_model(data: str) -> None:
@@ -113,19 +120,30 @@ def answers(data: str, output: str) -> dict[str, Any]:
 def ollama_answers(data: str, output: str, ollama: str) -> dict[str, Any]:
     """Needs a network namespace of its own."""
     tokenizer = AutoTokenizer.from_pretrained(f"{data}/model")
-    conversations = [*QUESTIONS, *(question + FOLLOW_UP for question in QUESTIONS)]
+    prompts, templated = [], []
     url = "http://127.0.0.1:11434"
     with server([ollama, "serve"], f"{url}/api/version", HOME=data, OLLAMA_NO_CLOUD="1"):
         subprocess.run([ollama, "create", "tuned", "-f", f"{output}/gguf/Modelfile"], stdout=sys.stderr, check=True, timeout=START_S)
         options = {"temperature": 0, "num_predict": 20, "num_thread": 1}
         request = {"model": "tuned", "stream": False, "options": options}
         replies = [post(f"{url}/api/chat", {**request, "messages": each}) for each in QUESTIONS]
-        prompts = [post(f"{url}/api/chat", {**request, "messages": each, "_debug_render_only": True}) for each in conversations]
-    return {
-        "answers": [reply["message"]["content"] for reply in replies],
-        "prompts": [prompt["_debug_info"]["rendered_template"] for prompt in prompts],
-        "templated": tokenizer.apply_chat_template(conversations, add_generation_prompt=True, tokenize=False),
-    }
+        Path(data, "model.gguf").symlink_to(f"{output}/gguf/model.gguf")
+        for name, values in THINK_VALUES.items():
+            tokenizer.chat_template = (files("trl") / f"chat_templates/{name}.jinja").read_text()
+            tokenizer.save_pretrained(f"{data}/{name}")
+            with redirect_stdout(sys.stderr):
+                Path(data, "Modelfile").write_text(modelfile(Path(data, name)))
+            subprocess.run([ollama, "create", "tuned", "-f", f"{data}/Modelfile"], stdout=sys.stderr, check=True, timeout=START_S)
+            for messages, think in product(CONVERSATIONS, values):
+                settings = dict(add_generation_prompt=True, tokenize=False, enable_thinking=think is not False)
+                try:
+                    expected = tokenizer.apply_chat_template(messages, **settings)
+                except Exception:  # The template refuses this conversation.
+                    continue
+                reply = post(f"{url}/api/chat", {**request, "messages": messages, "think": think, "_debug_render_only": True})
+                prompts.append([name, reply["_debug_info"]["rendered_template"]])
+                templated.append([name, expected])
+    return {"answers": [reply["message"]["content"] for reply in replies], "prompts": prompts, "templated": templated}
 
 
 if __name__ == "__main__":

@@ -11,6 +11,7 @@ import lora_merge
 import torch
 import transformers
 from peft import LoraConfig, PeftModel, get_peft_model
+from safetensors.torch import load_file, save_file
 from transformers import AutoConfig, AutoModelForCausalLM
 
 TEXT = {
@@ -48,9 +49,10 @@ def random_model(architecture: str, settings: dict[str, Any]) -> Any:
     return loader.from_config(config)
 
 
-def write_adapter(folder: Path) -> None:
+def write_adapter(folder: Path, **targets: Any) -> None:
     model = AutoModelForCausalLM.from_pretrained(folder / "model")
-    config = LoraConfig(r=3, lora_alpha=5, target_modules="all-linear", exclude_modules=UNTRAINED, init_lora_weights=False)
+    targets = targets or dict(target_modules="all-linear", exclude_modules=UNTRAINED)
+    config = LoraConfig(r=3, lora_alpha=5, init_lora_weights=False, **targets)
     get_peft_model(model, config).save_pretrained(folder / "adapter", save_embedding_layers=False)
 
 
@@ -64,10 +66,10 @@ def differences(model: Path, adapter: Path, merged: Path) -> dict[str, float]:
     return {name: float((each - expected).abs().max()) for name, each in logits.items()}
 
 
-def compare(folder: Path, architecture: str, dtype: torch.dtype = torch.float32) -> dict[str, Any]:
+def compare(folder: Path, architecture: str, dtype: torch.dtype = torch.float32, **targets: Any) -> dict[str, Any]:
     torch.manual_seed(0)
     random_model(architecture, CONFIGS[architecture]).to(dtype).save_pretrained(folder / "model", max_shard_size="100KB")
-    write_adapter(folder)
+    write_adapter(folder, **targets)
     (folder / "model/pytorch_model.bin").write_text("unmerged weights")
     lora_merge.copy_model(lora_merge.Folder(folder / "model"), folder / "merged")
     lora_merge.merge(folder / "merged", *lora_merge.read_adapter(folder / "adapter"))
@@ -96,10 +98,40 @@ def refusals(folder: Path) -> dict[str, str]:
     return errors
 
 
+def stacked_refusal(folder: Path) -> str:
+    try:
+        compare(folder, "llama4", target_modules=["q_proj"], target_parameters=["experts.gate_up_proj", "experts.down_proj"])
+    except lora_merge.MergeError as error:
+        return str(error)
+    return ""
+
+
+def small_update(folder: Path, dtype: torch.dtype) -> dict[str, Any]:
+    """Adds a tenth of the dtype's step to weights of 1 and -1, in two copies."""
+    update = torch.finfo(dtype).eps / 10
+    weights = torch.tensor([[1], [-1]], dtype=dtype).repeat(200, 400)
+    adapter = {"base_model.model.up.lora_A.weight": torch.ones(1, 400), "base_model.model.up.lora_B.weight": torch.ones(400, 1)}
+    folder.mkdir()
+    (folder / "config.json").write_text("{}")
+    copies = []
+    for _ in range(2):
+        save_file({"up.weight": weights}, folder / "model.safetensors")
+        lora_merge.merge(folder, adapter, {"lora_alpha": update})
+        copies.append(load_file(folder / "model.safetensors")["up.weight"].double())
+    return {"keptShare": round(float((copies[0] - weights).mean()) / update, 1), "isRepeatable": torch.equal(*copies)}
+
+
 def main(root: Path) -> dict[str, Any]:
     lora_merge.BLOCK_WEIGHTS = 1000
     merged = {name: compare(root / name, name) for name in CONFIGS}
-    return {"merged": merged, "bfloat16": compare(root / "16", "llama", torch.bfloat16), "errors": refusals(root / "llama")}
+    for layers in (["gate_proj", "up_proj"], ["down_proj"]):
+        merged[layers[0]] = compare(root / layers[0], "qwen3_moe", target_modules=["q_proj", *layers])
+    return {
+        "merged": merged,
+        "bfloat16": compare(root / "16", "llama", torch.bfloat16),
+        "small": [small_update(root / str(dtype), dtype) for dtype in (torch.bfloat16, torch.float16)],
+        "errors": {**refusals(root / "llama"), "stacked": stacked_refusal(root / "stacked")},
+    }
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, truncateSync, statSync, writeFi
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
+import { chooseFiles, patternsFor } from '../../files/models/choice.ts'
 import { knownModel } from './_models.ts'
 import { readService } from './service/submission.ts'
 
@@ -80,6 +81,28 @@ test('what vLLM would not apply is merged', (t) => {
     t.notRegex(command, /lora/, name)
   }
   t.regex(cases.family.job.command.join(' '), /^python vllm_split\.py \w+ python vllm_merged/)
+})
+
+test('common dense families need no merged copy', (t) => {
+  for (const model_type of ['granite', 'olmo2', 'cohere2', 'ministral'])
+    t.true(serve(results(), { model_type }).job.command.includes('--enable-lora'), model_type)
+})
+
+test("a replica gets the weights that it needs of a repository that has Mistral's format too", (t) => {
+  const files = { 'model.safetensors': 1, 'consolidated.safetensors': 1 }
+  const model = knownModel(files, { 'config.json': { ...SHAPE, model_type: 'mixtral' }, 'params.json': {} })
+  for (const [adapter, word, weights] of [
+    [results(), '--enable-lora', 'consolidated.safetensors'],
+    [ranked(513), 'vllm_merged.py', 'model.safetensors']
+  ] as const) {
+    const { command } = readService({ adapter, gpus: '1' }, ['hf:a/b'], {}, model).job
+    t.true(command.includes(word))
+    const sent = chooseFiles(model.paths, patternsFor(command, model.paths), 'a/b')
+    t.deepEqual(
+      sent.filter((path) => path in files),
+      [weights]
+    )
+  }
 })
 
 test('a quantized model keeps the adapter separate, and llama.cpp refuses what must be merged', (t) => {

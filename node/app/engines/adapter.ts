@@ -1,5 +1,6 @@
 /** `swarm serve hf:OWNER/MODEL --adapter DIR`: makes a language model's engine answer every request with a LoRA adapter. */
 import { isRepository } from '../../files/models/address.ts'
+import { patternsFor } from '../../files/models/choice.ts'
 import { Inside } from '../../lease/sandbox/spec.ts'
 import { shapeOf } from '../../workloads/fine-tuning/model-shape.ts'
 import { readUnfinished, unfinishedText } from '../../workloads/fine-tuning/unfinished.ts'
@@ -14,7 +15,32 @@ const ADAPTER_FOLDER = `${Inside.data}/${ADAPTER_SET}`
 /** The values that `--max-lora-rank` accepts. */
 const VLLM_RANKS = [8, 16, 32, 64, 128, 256, 320, 512]
 /** The model types for which vLLM applies LoRA to every linear layer. Others may ignore a part of an adapter, or not start. */
-const VLLM_LORA_TYPES = ['gemma', 'gemma2', 'gemma3', 'gemma3_text', 'llama', 'mistral', 'phi3', 'qwen2', 'qwen3']
+const VLLM_LORA_TYPES = [
+  'apertus',
+  'cohere',
+  'cohere2',
+  'exaone4',
+  'gemma',
+  'gemma2',
+  'gemma3',
+  'gemma3_text',
+  'glm4',
+  'granite',
+  'llama',
+  'ministral',
+  'ministral3',
+  'mistral',
+  'nemotron',
+  'olmo',
+  'olmo2',
+  'olmo3',
+  'phi3',
+  'qwen2',
+  'qwen3',
+  'smollm3'
+]
+/** With these, a replica gets and loads transformers' files, although the repository has Mistral's format too. */
+const TRANSFORMERS_FORMAT = ['--config-format', 'hf', '--load-format', 'safetensors']
 /** Engine flags that could make the base model answer. */
 const CONFLICTING = /^--(served[-_]model[-_]name|(no[-_])?enable[-_]lora|lora(?![-_]dtype)|config(=|$))/
 
@@ -50,7 +76,10 @@ export function withAdapter(service: Service, base: Base, warn?: (text: string) 
       )
     return { ...served, command: [...named(name), ...words], variables }
   }
-  if (mustMerge(adapter, base)) return { ...served, command: [...withMerge(named(name)), ...words] }
+  if (mustMerge(adapter, base)) {
+    const format = getsMistralFormat(base) ? TRANSFORMERS_FORMAT : []
+    return { ...served, command: [...withMerge(named(name)), ...format, ...words] }
+  }
   return {
     ...served,
     // vLLM needs another name for the base model, which the middleware hides.
@@ -81,13 +110,17 @@ function mustMerge(adapter: Adapter, base: Base): boolean {
       "check the model's name and your access to it, and try again"
     )
   const obstacle = loraObstacle(adapter, base)
-  if (mergeableFiles(model).length > 0)
-    return obstacle !== undefined || !VLLM_LORA_TYPES.includes(String(configOf(base)['model_type']))
+  const hasLora = VLLM_LORA_TYPES.includes(String(configOf(base)['model_type'])) || getsMistralFormat(base)
+  if (mergeableFiles(model).length > 0) return obstacle !== undefined || !hasLora
   if (obstacle === undefined) return false
   throw new UsageError(
     `${obstacle}, and an adapter cannot be merged into the weights of ${repository}`,
     'serve the unquantized model, in safetensors'
   )
+}
+
+function getsMistralFormat({ model, words }: Base): boolean {
+  return patternsFor(['vllm', ...words], model?.paths ?? []) !== ''
 }
 
 function loraObstacle({ rank, modules, unusual }: Adapter, base: Base): string | undefined {

@@ -4,6 +4,7 @@ import { flagLabel } from '../submit/job/needs.ts'
 import { gpus } from '../submit/job/values.ts'
 import { configOf, loadTimeFor, MODEL_SET, type Service, type Wanted } from './engine.ts'
 import { GPU_BESIDE_GB, GPU_SHARE, weightsGb } from './memory.ts'
+import { safetensorsFiles } from './mergeable.ts'
 
 const MIB = 2 ** 20
 /** The least context that the stages must have room for, in tokens. vLLM uses a longer one if it fits. */
@@ -60,7 +61,7 @@ function splittableShape(wanted: Wanted): ModelShape | undefined {
   // vLLM gets Mistral's own format if there is one, whose tensors have other names.
   if (!isText || model === undefined || model.paths.some((path) => /^consolidated.*\.safetensors$/.test(path)))
     return undefined
-  return model.files.some(({ path }) => /^model[^/]*\.safetensors$/.test(path)) ? shapeOf(model) : undefined
+  return safetensorsFiles(model).length > 0 ? shapeOf(model) : undefined
 }
 
 function contextIn(words: readonly string[]): number {

@@ -1,8 +1,12 @@
+import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
 import { knownModel } from '../../engines/_models.ts'
+import type { Progress } from '../../engines/llama-converter.ts'
 import { withExport } from './export.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'swarm-export-'))
@@ -24,12 +28,14 @@ async function exported(
     files = { 'model.safetensors': 1 } as Record<string, number>,
     config = {},
     maxResultMib = 65_536,
-    env = user()
+    env = user(),
+    progress = {} as Progress
   } = {}
 ) {
   const model = knownModel(files, { 'config.json': { ...CONFIG, ...config } })
   const training = { flags: { memory: '1000MiB', data: ['model=hf:a/b'] }, warnings: [] as string[] }
   return await withExport(training, {
+    ...progress,
     typed: { export: [formats] },
     model,
     config: { maxResultMib, maxArchiveMib: 512 },
@@ -59,6 +65,24 @@ test('GGUF adds the converter and its memory, if it knows the architecture', asy
   await t.throwsAsync(exported('gguf', { env, config: { architectures: ['NewForCausalLM'] } }), {
     message: /does not support the architecture NewForCausalLM/
   })
+})
+
+test("the converter's download passes a broken index, shows progress and can be interrupted", async (t) => {
+  const server = createServer(({ url = '' }, response) => {
+    if (url.startsWith('/broken')) response.writeHead(401).end()
+    else if (url.endsWith('.tar.gz')) response.write('the start of an endless file')
+    else response.setHeader('content-type', 'text/html').end(`<a href="/${SOURCE}.tar.gz">${SOURCE}.tar.gz</a>`)
+  }).listen(0, '127.0.0.1')
+  t.teardown(() => server.close().closeAllConnections())
+  await once(server, 'listening')
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const indexes = { PIP_NO_INDEX: '', PIP_INDEX_URL: `${url}/simple`, PIP_EXTRA_INDEX_URL: `${url}/broken` }
+  const env = { ...user(), ...indexes }
+  const interrupt = new AbortController()
+  const progress = { signal: interrupt.signal, onProgress: (text: string) => interrupt.abort(text) }
+  await t.throwsAsync(exported('gguf', { env, progress }))
+  t.regex(String(interrupt.signal.reason), /downloading llama\.cpp's converter: 28 /)
+  t.deepEqual(readdirSync(join(env.HOME, '.cache/swarm/converters')), [])
 })
 
 test('a converter that is missing or has another hash is refused, and leaves no files', async (t) => {

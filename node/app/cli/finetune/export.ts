@@ -2,13 +2,12 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Config } from '../../../core/config/index.ts'
-import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
 import { type KnownModel, objectIn } from '../../../files/models/known-model.ts'
-import { maxResultBytes } from '../../../files/result-limit.ts'
+import { DEFAULT_RESULT_BYTES, maxResultBytes } from '../../../files/result-limit.ts'
 import { shapeOf } from '../../../workloads/fine-tuning/model-shape.ts'
 import { UsageError } from '../../command/errors.ts'
 import { PROGRAMS } from '../../engines/engine.ts'
-import { llamaConverter } from '../../engines/llama-converter.ts'
+import { type Progress, llamaConverter } from '../../engines/llama-converter.ts'
 import { mergeableFiles } from '../../engines/mergeable.ts'
 import { plain, shellWord } from '../../format/text.ts'
 import { memoryMib } from '../../submit/job/values.ts'
@@ -24,7 +23,7 @@ const CONVERTER_BYTES_PER_WEIGHT = 12
 const OTHER_RESULTS_SHARE = 0.05
 const MIB = 2 ** 20
 
-interface Context {
+interface Context extends Progress {
   typed: FinetuneFlags
   /** Its metadata, if the hub responded. */
   model: KnownModel | undefined
@@ -35,7 +34,7 @@ interface Context {
 /** The program checks the rest before it trains: tensor names, the tokenizer and disk space. @throws UsageError */
 export async function withExport<Job extends Pick<Training, 'flags' | 'warnings'>>(
   training: Job,
-  { typed, model, config, env }: Context
+  { typed, model, config, env, ...progress }: Context
 ): Promise<Job> {
   const formats = exportsOf(typed)
   if (formats.length === 0) return training
@@ -43,7 +42,7 @@ export async function withExport<Job extends Pick<Training, 'flags' | 'warnings'
   const data = [...(training.flags.data ?? []), `export-merge=${join(PROGRAMS, 'lora_merge.py')}`]
   const flags = { ...training.flags, data }
   if (formats.includes('gguf')) {
-    const converter = await llamaConverter(env)
+    const converter = await llamaConverter(env, progress)
     if (model !== undefined) await refuseUnconvertible(model, converter)
     data.push(`export-converter=${converter}`)
     flags.with = [...new Set([flags.with ?? [], SENTENCEPIECE].flat())]
@@ -78,8 +77,9 @@ function checkSize(model: KnownModel, copies: number, config: Context['config'])
       `the export has about ${mib} MiB, but your node accepts results of up to ${Math.floor(maxResultBytes(config) / MIB)} MiB`,
       `raise the limit on your node and on the provider: ${setting}`
     )
-  const usual = maxResultBytes({ maxResultMib: undefined, maxArchiveMib: 0 }, ARCHIVE_LIMITS.maxBytes)
-  return bytes > usual ? [`the export is lost unless the provider has raised its limit for results: ${setting}`] : []
+  return bytes > DEFAULT_RESULT_BYTES
+    ? [`the export is lost unless the provider has raised its limit for results: ${setting}`]
+    : []
 }
 
 async function refuseUnconvertible(model: KnownModel, converter: string): Promise<void> {

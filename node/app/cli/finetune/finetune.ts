@@ -58,7 +58,7 @@ export async function finetune(invocation: Invocation<FinetuneFlags>): Promise<n
       model
     )
     await continued?.checkExamples(read.sets)
-    return await withExport(read, { typed, model, config, env })
+    return await withExport(read, { ...progress, typed, model, config, env })
   })
   if (training === undefined) {
     output.err.line('interrupted before the job was submitted; nothing was started')

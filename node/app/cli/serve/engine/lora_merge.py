@@ -10,6 +10,7 @@ import json
 import math
 import re
 import shutil
+import zlib
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from pathlib import Path
@@ -23,6 +24,8 @@ INDEX = "model.safetensors.index.json"
 DESCRIPTION = re.compile(r"(additional_chat_templates/)?[^/]+(?<!\.index)\.(json|jinja|txt|model|tiktoken|py)|(LICENSE|NOTICE)[^/]*")
 MATRIX = re.compile(r"base_model\.model\.(.+)\.lora_([AB])\.weight")
 DTYPES = {"F32": torch.float32, "F16": torch.float16, "BF16": torch.bfloat16}
+# How many bits of a float32's mantissa each lacks.
+DROPPED_BITS = {"F32": 0, "F16": 13, "BF16": 16}
 # These store their weights transposed. An adapter that was trained with QLoRA does not record that.
 CONV1D_TYPES = ("gpt2", "gpt-sw3", "openai-gpt")
 # transformers renames tensors when it loads them, and PEFT uses the new names.
@@ -176,10 +179,16 @@ def _products(
         yield module, b, a, _scale(config, module, len(a))
         return
     # transformers stacks all experts into two tensors. PEFT wraps the adapter of the second around that of the first.
-    is_first = module != experts
+    has_second = any(name.endswith("down_proj") for name in config.get("target_parameters") or [])
+    is_first = module != experts or not has_second
     count = sum(_key(f"{experts}.{expert}.down_proj.weight") in tensors for expert in range(len(a)))
-    if count == 0 or len(a) % count != 0:
-        raise MergeError(f"the model's files have {count} separate experts, which do not fit the adapter's {module}")
+    if count == 0:
+        raise MergeError(
+            f"the adapter trains {experts}, which the model's files do not store as separate experts; "
+            "use PEFT's merge_and_unload()"
+        )
+    if len(a) % count != 0:
+        raise MergeError(f"the model's {count} experts do not fit the adapter's {module}")
     rank = len(a) // count
     scale = _scale(config, f"{experts}.{'gate_up_proj' if is_first else 'down_proj'}", rank)
     layers = ("gate_proj", "up_proj") if is_first else ("down_proj",)
@@ -207,14 +216,24 @@ def _apply(update: Update) -> None:
     columns = tensor.shape[1]
     right = right.float()
     position = tensor.offset
+    # All replicas and stages round alike.
+    generator = torch.Generator().manual_seed(zlib.crc32(tensor.name.encode()))
     with tensor.file.open("r+b") as file:
         for rows in left.split(max(1, BLOCK_WEIGHTS // columns)):
             file.seek(position)
             data = bytearray(file.read(len(rows) * columns * dtype.itemsize))
             # This shares its memory with `data`.
             weights = torch.frombuffer(data, dtype=dtype).view(len(rows), columns)
-            weights.copy_(torch.addmm(weights.float(), rows.float(), right, alpha=scale))
-            if not weights.isfinite().all():
+            merged = torch.addmm(weights.float(), rows.float(), right, alpha=scale)
+            if not (merged.abs() <= torch.finfo(dtype).max).all():
                 raise MergeError(f"the merged {tensor.name} has values that {tensor.dtype} cannot hold")
+            weights.copy_(_round_stochastically(merged, DROPPED_BITS[tensor.dtype], generator))
             file.seek(position)
             position += file.write(data)
+
+
+def _round_stochastically(values: torch.Tensor, bits: int, generator: torch.Generator) -> torch.Tensor:
+    """Rounding to the nearest would undo each update below half a step, and most of an adapter's can be that small."""
+    step = 1 << bits
+    noise = torch.randint(step, values.shape, dtype=torch.int32, generator=generator)
+    return ((values.view(torch.int32) + noise) & -step).view(torch.float32)

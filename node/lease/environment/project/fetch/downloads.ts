@@ -45,12 +45,26 @@ export function openServer(address: string, isIndex: boolean, env: NodeJS.Proces
   return Object.assign(server, { [Symbol.dispose]: () => server.close() })
 }
 
-export async function download(server: Upstream, address: string, file: string): Promise<void> {
+export async function download(
+  server: Upstream,
+  address: string,
+  file: string,
+  watcher?: { signal: AbortSignal; onBytes: (received: number) => void }
+): Promise<void> {
   const url = Object.assign(new URL(address), { username: '', password: '', hash: '' })
   if (url.protocol === 'file:') return await pipeline(createReadStream(url), createWriteStream(file))
-  const { status, body } = await server.get(url, { signal: AbortSignal.timeout(TIMEOUT_MS) })
+  const signal = AbortSignal.any([AbortSignal.timeout(TIMEOUT_MS), ...(watcher ? [watcher.signal] : [])])
+  const { status, body } = await server.get(url, { signal })
   if (status !== 200) throw statusError(status)
-  await pipeline(body, createWriteStream(file))
+  async function* counted(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    let received = 0
+    for await (const chunk of chunks) {
+      received += chunk.length
+      watcher?.onBytes(received)
+      yield chunk
+    }
+  }
+  await pipeline(body, counted, createWriteStream(file), { signal })
 }
 
 /** Rejects unless the file has one of the hashes, or there are none. */

@@ -28,8 +28,9 @@ MERGE_SET = "export-merge"
 CONVERTER_SET = "export-converter"
 # The converter writes several GB a minute.
 CONVERTER_TIMEOUT_S = 6 * 3600
-# Its answer to --no-mtp for an architecture without such layers.
-WITHOUT_MTP = "nextn are not supported for"
+# Layers for multi-token prediction were not trained, and llama.cpp cannot load a model whose files have lost them.
+# The flag --no-mtp would be an error for architectures without such layers.
+CONVERTER = "import convert_hf_to_gguf as converter; converter.ModelBase.no_mtp = True; converter.main()"
 SHOWN_LINES = 10
 
 
@@ -41,7 +42,6 @@ class Export:
     def __init__(self, group: Group) -> None:
         self._group = group
         self._formats = [name for name in os.environ.get("EXPORT", "").split(",") if name]
-        self._modelfile = ""
         self.is_wanted = bool(self._formats)
         if not set(self._formats) <= set(FORMATS):
             sys.exit(f"EXPORT takes {' and '.join(FORMATS)}, not {os.environ['EXPORT']}")
@@ -59,16 +59,16 @@ class Export:
         lora = _lora_merge()
         try:
             source = self._source(lora)
-            # The converter reads a merged copy.
-            copies = 2 if "gguf" in self._formats else 1
-            lora.require_space(Path.home(), copies * sum(lora.model_files(source).values()))
+            sizes = lora.model_files(source).values()
+            # The move into the output can copy, one file at a time.
+            largest = sum(sizes) if "gguf" in self._formats else max(sizes)
+            lora.require_space(Path.home(), len(self._formats) * sum(sizes) + largest)
             with tempfile.TemporaryDirectory(dir=Path.home()) as folder:
                 model = Path(folder, "model")
                 lora.copy_model(source, model, headers_only=True)
                 lora.plan(model, empty, adapter.config())
                 if "gguf" in self._formats:
-                    _convert(model, Path(folder, GGUF_FILE), "--dry-run")
-                    self._modelfile = modelfile(model)
+                    _write_gguf(model, Path(folder, "gguf"), "--dry-run")
         except (lora.MergeError, ExportError) as error:
             sys.exit(f"this model cannot be exported, so it was not trained: {error}")
 
@@ -77,21 +77,23 @@ class Export:
         if not self.is_wanted or not self._group.is_first:
             return
         lora = _lora_merge()
-        merged, gguf = output / "merged", output / "gguf"
         try:
-            print("merging the adapter into the model", flush=True)
-            lora.copy_model(self._source(lora), merged)
-            lora.merge(merged, *lora.read_adapter(output / "adapter"))
-            if "gguf" in self._formats:
-                print("converting the model to GGUF", flush=True)
-                gguf.mkdir()
-                _convert(merged, gguf / GGUF_FILE)
-                (gguf / "Modelfile").write_text(self._modelfile, encoding="utf-8")
-            if "merged" not in self._formats:
-                shutil.rmtree(merged)
+            # The output is backed up to the requester while the job runs, so it gets only finished files.
+            with tempfile.TemporaryDirectory(dir=Path.home()) as folder:
+                merged = Path(folder, "merged")
+                print("merging the adapter into the model", flush=True)
+                lora.copy_model(self._source(lora), merged)
+                lora.merge(merged, *lora.read_adapter(output / "adapter"))
+                if "gguf" in self._formats:
+                    print("converting the model to GGUF", flush=True)
+                    _write_gguf(merged, Path(folder, "gguf"))
+                if "merged" not in self._formats:
+                    shutil.rmtree(merged)
+                for built in Path(folder).iterdir():
+                    _move(built, output / built.name)
         except Exception as error:
-            for folder in (merged, gguf):
-                shutil.rmtree(folder, ignore_errors=True)
+            for name in FORMATS:
+                shutil.rmtree(output / name, ignore_errors=True)
             raise ExportError(f"the export failed, but the adapter is complete: {error}") from error
 
     def _source(self, lora: Any) -> Any:
@@ -108,22 +110,28 @@ def _lora_merge() -> Any:
     return importlib.import_module("lora_merge")
 
 
-def _convert(model: Path, target: Path, *flags: str) -> None:
+def _move(folder: Path, target: Path) -> None:
+    """Fails if a stop has removed the target's parent, which moving the whole folder would create again."""
+    target.mkdir()
+    for path in folder.iterdir():
+        shutil.move(path, target / path.name)
+
+
+def _write_gguf(model: Path, target: Path, *flags: str) -> None:
+    target.mkdir()
     name = os.environ.get("BASE_MODEL", "model").rpartition("/")[2]
-    arguments = [str(model), "--outfile", str(target), f"--model-name={name}", *flags]
-    # Layers for multi-token prediction were not trained, and llama.cpp cannot load a model whose files have lost them.
-    done = _run_converter(*arguments, "--no-mtp")
-    if WITHOUT_MTP in done.stderr:
-        done = _run_converter(*arguments)
+    done = subprocess.run(
+        [sys.executable, "-B", "-c", CONVERTER, model, "--outfile", target / GGUF_FILE, f"--model-name={name}", *flags],
+        cwd=swarm.data.wait_all(CONVERTER_SET),
+        env={**os.environ, "HF_HUB_OFFLINE": "1", "TQDM_DISABLE": "1"},
+        capture_output=True,
+        text=True,
+        errors="replace",
+        timeout=CONVERTER_TIMEOUT_S,
+    )
     if done.returncode != 0:
         lines = [line for line in done.stderr.splitlines() if line and not line.startswith("INFO:")]
         print(*lines[-SHOWN_LINES:], sep="\n", file=sys.stderr, flush=True)
         reason = lines[-1] if done.returncode > 0 and lines else "it was killed; raise --memory"
         raise ExportError(f"llama.cpp's converter failed ({reason}); --export merged does not need it")
-
-
-def _run_converter(*arguments: str) -> subprocess.CompletedProcess[str]:
-    script = Path(swarm.data.wait_all(CONVERTER_SET), "convert_hf_to_gguf.py")
-    command = [sys.executable, "-B", str(script), *arguments]
-    environment = {**os.environ, "HF_HUB_OFFLINE": "1", "TQDM_DISABLE": "1"}
-    return subprocess.run(command, env=environment, capture_output=True, text=True, errors="replace", timeout=CONVERTER_TIMEOUT_S)
+    (target / "Modelfile").write_text(modelfile(model), encoding="utf-8")

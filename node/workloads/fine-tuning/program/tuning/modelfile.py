@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import json
 import re
+from itertools import pairwise
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 from transformers import AutoTokenizer
 
@@ -17,20 +18,27 @@ GGUF_FILE = "model.gguf"
 # From `generation_config.json`.
 SAMPLING = ("temperature", "top_k", "top_p", "min_p")
 PLACEHOLDER = "PLACEHOLDER"
-ROLES = {"s": "system", "u": "user", "a": "assistant"}
+# A conversation is a string of these letters. "n" is a system message that is not the first message.
+ROLES = {"s": "system", "n": "system", "u": "user", "a": "assistant"}
+# Many templates refuse these. The conversations of a group are used together or not at all.
+UNUSUAL = (["au"], ["sau"], ["uanu", "unau", "uan"])
 # Ollama separates reasoning from the answer by the tags that a template has around `.Thinking`.
 THINKING_TAGS = "{{ if false }}<think>{{ .Thinking }}</think>{{ end }}"
+# Sets $role to a letter of ROLES. A tool's result counts as the user's message.
+GO_TEMPLATE = """{{- $last := "^" }}
+{{- range $i, $_ := .Messages }}
+{{- $role := "u" }}
+{{- if eq .Role "assistant" }}{{ $role = "a" }}{{ end }}
+{{- if eq .Role "system" }}{{ $role = "n" }}{{ if eq $i 0 }}{{ $role = "s" }}{{ end }}{{ end }}
+%(between)s
+{{- .Content }}%(thinking)s
+{{- $last = $role }}
+{{- end }}
+{{- $role := "$" }}
+%(end)s"""
 
-
-class Layout(NamedTuple):
-    """The text between the messages of a conversation."""
-
-    start: str  # Before a first user message. It can have a default system prompt.
-    before_system: str
-    after_system: str
-    before_answer: str
-    after_answer: str
-    generation_prompt: str
+# The text between two neighbours in a conversation, such as "ua". "^" is the start, and "$" the answer to be generated.
+Layout = dict[str, str]
 
 
 def modelfile(model: Path) -> str:
@@ -43,7 +51,9 @@ def modelfile(model: Path) -> str:
     if not tokenizer.chat_template:
         lines.append('TEMPLATE "{{ .Prompt }}"')
     elif layout := layout_of(tokenizer):
-        lines.append(f'TEMPLATE """{go_template(layout, "</think>" in str(tokenizer.chat_template))}"""')
+        lines.append(f'TEMPLATE """{go_template(tokenizer, layout)}"""')
+        if not _agrees(tokenizer, layout, "suau"):
+            _warn("the Modelfile puts a system prompt into the first user message, unlike the model's chat template")
         stops.append(end_of_turn(tokenizer))
     else:
         _warn("the model's chat template cannot be written for Ollama, so add a TEMPLATE to the Modelfile")
@@ -54,20 +64,30 @@ def modelfile(model: Path) -> str:
     return "\n".join(lines) + "\n"
 
 
-def layout_of(tokenizer: Any) -> Layout | None:
+def layout_of(tokenizer: Any, **options: bool) -> Layout | None:
     """None if the text between messages depends on more than their roles."""
-    first, long = _between(tokenizer, "u"), _between(tokenizer, "uauau")
-    if first is None or long is None:
+    layout = _gaps(tokenizer, "uau", **options)
+    if not layout or not all(_agrees(tokenizer, layout, roles, **options) for roles in ("u", "uauau")):
         return None
-    start, generation_prompt = first
-    turn = long[1:3]
-    if long != [start, *turn, *turn, generation_prompt]:
-        return None
-    with_system = _between(tokenizer, "suau")
-    if with_system is None or with_system[2:] != [*turn, generation_prompt]:
-        _warn("the Modelfile puts a system prompt into the first user message, unlike the model's chat template")
-        with_system = [start, "\n\n"]
-    return Layout(start, with_system[0], with_system[1], turn[0], turn[1], generation_prompt)
+    # Where the template has no answer, a system message joins the user's turn, which is empty before a greeting.
+    system = _gaps(tokenizer, "suau", **options)
+    if not system or not _agrees(tokenizer, system | layout, "suau", **options):
+        system = {"^s": layout["^u"], "su": "\n\n"}
+    layout = system | layout
+    unusual = {
+        "^a": layout["^u"] + layout["ua"],
+        "sa": layout["su"] + layout["ua"],
+        "s$": layout["su"] + layout["u$"],
+        "an": layout["au"],
+        "na": layout["ua"],
+        "n$": layout["u$"],
+        **dict.fromkeys(("un", "nu", "uu"), "\n\n"),
+    }
+    for group in UNUSUAL:
+        found = [_gaps(tokenizer, roles, **options) for roles in group]
+        if all(found):
+            unusual |= {pair: text for gaps in found for pair, text in gaps.items()}
+    return unusual | layout
 
 
 def end_of_turn(tokenizer: Any) -> str | None:
@@ -77,24 +97,41 @@ def end_of_turn(tokenizer: Any) -> str | None:
     return max((token for token in special if ending.startswith(token)), key=len, default=None)
 
 
-def go_template(layout: Layout, has_reasoning: bool) -> str:
-    # As string literals, the texts keep their whitespace, braces and quotes.
-    text = Layout(*("{{ " + json.dumps(part, ensure_ascii=False) + " }}" for part in layout))
-    return f"""{{{{- range $i, $_ := .Messages }}}}
-{{{{- if and (eq .Role "system") (eq $i 0) }}}}{text.before_system}{{{{ .Content }}}}{text.after_system}
-{{{{- else if eq .Role "assistant" }}}}{text.before_answer}{THINKING_TAGS if has_reasoning else ""}{{{{ .Content }}}}
-{{{{- if gt (len (slice $.Messages $i)) 1 }}}}{text.after_answer}{{{{ end }}}}
-{{{{- else }}}}{{{{ if eq $i 0 }}}}{text.start}{{{{ end }}}}{{{{ .Content }}}}
-{{{{- if eq (len (slice $.Messages $i)) 1 }}}}{text.generation_prompt}{{{{ end }}}}
-{{{{- end }}}}
-{{{{- end }}}}"""
+def go_template(tokenizer: Any, layout: Layout) -> str:
+    thinking = layout_of(tokenizer, enable_thinking=True) or layout
+    direct = layout_of(tokenizer, enable_thinking=False) or layout
+
+    def case(pair: str) -> str:
+        # As string literals, the texts keep their whitespace, braces and quotes.
+        text, on, off = ("{{ %s }}" % json.dumps(each[pair], ensure_ascii=False) for each in (layout, thinking, direct))
+        if on != off:
+            text = "{{ if not $.IsThinkSet }}%s{{ else if $.Think }}%s{{ else }}%s{{ end }}" % (text, on, off)
+        return '{{- if eq (print $last $role) "%s" }}%s{{ end }}' % (pair, text)
+
+    return GO_TEMPLATE % {
+        "between": "\n".join(case(pair) for pair in layout if not pair.endswith("$")),
+        "end": "\n".join(case(pair) for pair in layout if pair.endswith("$")),
+        "thinking": THINKING_TAGS if re.search("</?think>", str(tokenizer.chat_template)) else "",
+    }
 
 
-def _between(tokenizer: Any, roles: str) -> list[str] | None:
+def _pairs(roles: str) -> list[str]:
+    return ["".join(pair) for pair in pairwise(f"^{roles}$")]
+
+
+def _gaps(tokenizer: Any, roles: str, **options: bool) -> Layout:
+    return dict(zip(_pairs(roles), _between(tokenizer, roles, **options) or [], strict=False))
+
+
+def _agrees(tokenizer: Any, layout: Layout, roles: str, **options: bool) -> bool:
+    return _between(tokenizer, roles, **options) == [layout[pair] for pair in _pairs(roles)]
+
+
+def _between(tokenizer: Any, roles: str, **options: bool) -> list[str] | None:
     """The texts around the messages of a conversation. None if the template refuses it, or does not keep its order."""
     messages = [{"role": ROLES[role], "content": f"{PLACEHOLDER}{at}"} for at, role in enumerate(roles)]
     try:
-        text = tokenizer.apply_chat_template(messages, tokenize=False, add_generation_prompt=roles.endswith("u"))
+        text = tokenizer.apply_chat_template(messages, tokenize=False, add_generation_prompt=roles[-1] != "a", **options)
     except Exception:  # A template can raise anything.
         return None
     # Ollama's tokenizer adds the first token again.
