@@ -184,7 +184,7 @@ test('a conversation is one row, and is shown before the weights are read', asyn
     { role: 'user', content: '1' },
     { role: 'assistant', content: '2' }
   ]
-  writeFileSync(join(lab.data, 'training'), JSON.stringify({ messages: Array(20).fill(turn).flat() }))
+  writeFileSync(join(lab.data, 'training'), JSON.stringify({ messages: Array.from({ length: 20 }, () => turn).flat() }))
   t.like(await lab.tune({ env: { N_EPOCHS: '1', BATCH_SIZE: '1' } }), { trained_tokens: 80, metrics: { length: 1 } })
   for (const file of globSync(`${lab.data}/model/*.safetensors`)) rmSync(file)
   t.regex(await failure(t, lab, {}), /^(1 ?<end>⟦2 ?<end>⟧){20}$/m)

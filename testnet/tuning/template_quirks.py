@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import contextlib
+import io
 import tempfile
 from datetime import datetime
 from typing import Any
 
+from template_cases import CASES
 from template_survey import TEMPLATES, make_tokenizer
 from tokenizers import Tokenizer, models, pre_tokenizers
 from transformers import LlamaConfig, PreTrainedTokenizerFast
@@ -25,6 +28,28 @@ def show(cases: list[tuple[str, dict[str, Any]]]) -> list[str]:
             except ValueError as error:
                 shown.append(f"error: {error}")
     return shown
+
+
+def histories() -> dict[str, str]:
+    """For each template of text models, how the last answer's prompt compares with an engine's."""
+    found = {}
+    case = CASES["multi-turn"]
+    with tempfile.TemporaryDirectory() as folder:
+        for path in TEMPLATES.glob("*.jinja"):
+            if path.stem.endswith("_training") or path.stem.startswith(("idefics", "llava", "smolvlm")):
+                continue
+            tokenizer = make_tokenizer(path.read_text(), folder)
+            prompt = tokenizer.apply_chat_template(case.messages[:-1], add_generation_prompt=True)["input_ids"]
+            with contextlib.redirect_stdout(io.StringIO()) as printed:
+                usual, _ = Encoder(tokenizer, datetime.now()).encode(case.example)[-1]
+                exact, _ = Encoder(tokenizer, datetime.now(), row_per_answer=True).encode(case.example)[-1]
+            if exact[: len(prompt)] != prompt:
+                found[path.stem] = "wrong with a row per answer"
+            elif "--row-per-answer" in printed.getvalue():
+                found[path.stem] = "warns"
+            else:
+                found[path.stem] = "exact" if usual[: len(prompt)] == prompt else "differs without a warning"
+    return found
 
 
 def sentencepiece_tokens(template: str, examples: list[dict[str, Any]]) -> list[str]:

@@ -95,6 +95,12 @@ test('an unknown template may end the previous message differently, but not stop
   t.regex(refused, /^error: the template leaves out the tool calls/)
 })
 
+test('a history that an engine would not send gets a warning, and a row per answer has the exact prompts', async (t) => {
+  const found = await call<Record<string, string>>('template_quirks', 'histories')
+  t.like(found, { qwen3: 'warns', qwen3_5_think: 'warns', qwen2_5: 'exact', llama3_2: 'exact', glm4_7: 'exact' })
+  t.deepEqual(new Set(Object.values(found)), new Set(['warns', 'exact']))
+})
+
 test('a tool result that has its tags already gets no second pair', async (t) => {
   const withResult = (content: string): unknown[] => [
     'qwen3.jinja',
@@ -107,7 +113,7 @@ test('a tool result that has its tags already gets no second pair', async (t) =>
 
 test('SentencePiece adds no space to an answer or a completion', async (t) => {
   const template = '{% for m in messages %}{{ m.content }}</s>\n{% endfor %}'
-  const messages = [...'abcd'].map((content, at) => ({ role: at % 2 === 0 ? 'user' : 'assistant', content }))
+  const messages = ['a', 'b', 'c', 'd'].map((content, at) => ({ role: at % 2 === 0 ? 'user' : 'assistant', content }))
   t.deepEqual(
     await call('template_quirks', 'sentencepiece_tokens', template, [{ messages }, { prompt: 'a:', completion: 'b' }]),
     ['▁a</s>\nB</S>\nc</s>\nD</S>\n', '▁a:B</S>']

@@ -36,6 +36,10 @@ export function addFinetuneCommand(program: Command): void {
       'your names of the columns, like instruction=question,output=answer; NAME= ignores the column NAME',
       onceWithCommas('--columns')
     )
+    .option(
+      '--row-per-answer',
+      'train each answer of a conversation on exactly the prompt that a service sends; slower'
+    )
   addFlags(finetune, TRAINING_FIELDS).option(
     '--export <FORMAT>',
     'also return the whole model: merged for transformers, or gguf for llama.cpp and Ollama; can be repeated',

@@ -45,6 +45,7 @@ export interface FinetuneFlags extends RunFlags, AsFlags<typeof TRAINING_FIELDS>
   validation?: string
   export?: string[]
   columns?: string
+  rowPerAnswer?: boolean
 }
 
 /** @throws UsageError */
@@ -56,8 +57,8 @@ export function exportsOf({ export: typed = [] }: FinetuneFlags): ExportFormat[]
 
 /** The share of `--validation 5%`, as 0.05. Undefined if the flag names a file. @throws UsageError */
 export function validationShare(validation: string | undefined): number | undefined {
-  if (validation === undefined || !/^[-\d.,]+ ?%$/.test(validation) || existsSync(validation)) return undefined
-  const share = Number(`${validation.slice(0, -1).trim()}e-2`)
+  if (validation === undefined || !/^[-\d.,]+ ?%?$/.test(validation) || existsSync(validation)) return undefined
+  const share = validation.endsWith('%') ? Number(`${validation.slice(0, -1).trim()}e-2`) : NaN
   if (share > 0 && share < 1) return share
   throw new UsageError(`--validation: '${validation}' is not accepted; use a share above 0% and below 100%, like 5%`)
 }

@@ -38,6 +38,7 @@ export const OWN_VARIABLES = [
   'LORA_RANK',
   'LORA_ALPHA',
   'VALIDATION_SHARE',
+  'ROW_PER_ANSWER',
   'EXPORT',
   'SEED',
   'MAX_TIME_SECONDS'
@@ -131,6 +132,7 @@ function hyperparameters(flags: FinetuneFlags): Record<string, string> {
     LORA_RANK: read('rank'),
     LORA_ALPHA: read('alpha'),
     VALIDATION_SHARE: validationShare(flags.validation)?.toString(),
+    ROW_PER_ANSWER: flags.rowPerAnswer === true ? '1' : undefined,
     EXPORT: exportsOf(flags).join() || undefined,
     SEED: read('seed'),
     BASE_BITS: read('baseBits'),

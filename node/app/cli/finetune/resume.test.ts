@@ -21,6 +21,7 @@ const SETTINGS = {
   learning_rate_multiplier: 3e-4 / 2e-4,
   max_tokens: null,
   seed: 7,
+  row_per_answer: false,
   rank: 16,
   alpha: 32,
   validation_share: null,
@@ -81,6 +82,11 @@ test('converted examples are converted again with the same columns, and compared
   writeFileSync(file, '[{"q": "2+2=", "a": "4"}, {"q": "2+2=", "a": "4"}]')
   await t.notThrowsAsync(read())
   await t.throwsAsync(read({ columns: 'prompt=a,completion=q' }), { message: /differs from its training examples$/ })
+})
+
+test('--row-per-answer is recovered, and cannot be added', async (t) => {
+  t.like((await stoppedJob(t, { row_per_answer: true }).read({})).variables, { ROW_PER_ANSWER: '1' })
+  t.throws(() => stoppedJob(t).resume({ rowPerAnswer: true }), { message: /--row-per-answer was not set$/ })
 })
 
 test('rank, alpha and the validation share are recovered and cannot change, but the exports can', async (t) => {

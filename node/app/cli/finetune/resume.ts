@@ -43,6 +43,7 @@ const SettingsSchema = z.object({
   learning_rate_multiplier: z.number(),
   max_tokens: z.int().nullable(),
   seed: z.int(),
+  row_per_answer: z.boolean(),
   rank: z.int(),
   alpha: z.number(),
   validation_share: z.number().nullable(),
@@ -133,12 +134,14 @@ export function continuation(
   const changes = [
     ...(isSameModel ? [] : [`the model was ${address}`]),
     ...changedValidation(settings, validation),
+    ...(typed.rowPerAnswer === true && !settings.row_per_answer ? ['--row-per-answer was not set'] : []),
     ...changedFlags(training, typed)
   ]
   refuseChanges(job, changes)
   const flags = {
     ...jobFlags(earlier, command),
     ...given({ ...training, validation }),
+    rowPerAnswer: settings.row_per_answer,
     data: [`${RESUME_SET}=${checkpoint}`]
   }
   const checkExamples = async (sets: readonly ExampleSet[]): Promise<void> => {

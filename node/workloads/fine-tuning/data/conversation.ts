@@ -18,6 +18,8 @@ export const MESSAGE_KEYS = new Set(
     ' '
   )
 )
+/** How Axolotl, LLaMA-Factory, ms-swift and torchtune spell a weight of 0. Booleans count as 0 and 1. */
+const UNLEARNED = Object.entries({ train: 0, training: 0, loss_weight: 0, loss: 0, masked: 1 })
 const MEDIA_KEY = /^(image|audio|video)(s|_url|_path)?$/
 const CALL = 'a call is like {"name": "get_weather", "arguments": {"city": "Paris"}}'
 
@@ -33,6 +35,8 @@ export function messagesOf(value: unknown, key: string, tools: readonly unknown[
       return checkedMessage(
         withArguments(message, (given, name) => {
           if (given === '') return {}
+          // Some of OpenAI's sample files have JSON that was encoded twice.
+          if (typeof given === 'string' && given.startsWith('"')) return jsonIn(given) ?? given
           return isExact ? given : withoutNullArguments(given, name, tools)
         })
       )
@@ -145,8 +149,12 @@ function checkedMessage(message: Fields): Fields {
   if (Array.isArray(content)) for (const part of content) checkPart(part)
   else if (typeof content !== 'string' && !(isEmpty(content) && role === 'assistant'))
     throw new ExamplesError('its "content" is not a string')
-  // Axolotl's spelling of a weight of 0.
-  return role === 'assistant' && message['train'] === false ? { ...message, train: undefined, weight: 0 } : message
+  return role === 'assistant' ? withWeight(message) : message
+}
+
+function withWeight(message: Fields): Fields {
+  const [key] = UNLEARNED.find(([name, value]) => weightOf(message[name]) === value && !isEmpty(message[name])) ?? []
+  return key === undefined ? message : { ...message, [key]: undefined, weight: 0 }
 }
 
 function checkPart(part: unknown): void {

@@ -118,10 +118,13 @@ test('system prompts, histories, refusals and other names of columns reach the p
       { prompt: true, completion: JSON.stringify([assistant]) },
       { prompt: 'true', completion: JSON.stringify([assistant]) }
     ],
-    [
-      { messages: [user, { ...assistant, train: false }, ...messages] },
-      { messages: [user, { ...assistant, weight: 0 }, ...messages] }
-    ],
+    ...[{ train: false }, { training: false }, { loss_weight: 0 }, { loss: false }, { masked: true }].map(
+      (mask): [object, object] => [
+        { messages: [user, { ...assistant, ...mask }, ...messages] },
+        { messages: [user, { ...assistant, weight: 0 }, ...messages] }
+      ]
+    ),
+    [{ messages: [user, calling(JSON.stringify('{"a": 1}'))] }, { messages: [user, calling('{"a": 1}')] }],
     [{ messages: [assistant, ...messages] }, { messages: [{ ...assistant, weight: 0 }, ...messages] }],
     [{ conversations: [user, { from: 'model', value: 'Arr' }], label: 0 }, { messages }],
     [{ messages, system: 'billing', 'My notes': 'x' }, { messages }, { system: '', 'my notes': '' }],

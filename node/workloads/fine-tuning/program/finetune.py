@@ -50,6 +50,7 @@ MAX_TOKENS = int(os.environ.get("MAX_TOKENS", "4096"))  # Longer conversations a
 LORA_RANK = int(os.environ.get("LORA_RANK", RANK))
 LORA_ALPHA = json.loads(os.environ.get("LORA_ALPHA", str(2 * LORA_RANK)))  # Some engines need a whole number to stay one.
 VALIDATION_SHARE = float(os.environ.get("VALIDATION_SHARE", "0"))
+ROW_PER_ANSWER = os.environ.get("ROW_PER_ANSWER") == "1"
 MAX_GRADIENT_NORM = 1.0
 KEPT_EPOCHS = 3
 VALIDATIONS_PER_EPOCH = 10
@@ -139,6 +140,7 @@ def describe_run(group: Group, training: Examples, validation: Examples, base_bi
         "validation_file": file_digest("validation") if "validation" in swarm.data.names() else None,
         "validation_share": VALIDATION_SHARE or None,
         "tokenized_examples": training.digest(),
+        "row_per_answer": ROW_PER_ANSWER,
         "rank": LORA_RANK,
         "alpha": LORA_ALPHA,
         "epochs": epochs,
@@ -175,7 +177,8 @@ def finetune(group: Group, stop: Stop) -> None:
         date = earlier_run().get("date") or datetime.now().isoformat()
         tokenizer, config = load_tokenizer(group)
         max_tokens = min(MAX_TOKENS, getattr(config, "max_position_embeddings", MAX_TOKENS))
-        training, validation = prepare(Encoder(tokenizer, datetime.fromisoformat(date)), max_tokens, VALIDATION_SHARE, SEED)
+        encoder = Encoder(tokenizer, datetime.fromisoformat(date), ROW_PER_ANSWER)
+        training, validation = prepare(encoder, max_tokens, VALIDATION_SHARE, SEED)
         run = {**describe_run(group, training, validation, base_bits, activation_bits), "date": date}
         if stopped := resumed().get("run"):
             refuse_changes(stopped["settings"], run["settings"])

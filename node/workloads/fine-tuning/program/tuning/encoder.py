@@ -24,7 +24,8 @@ class Token(NamedTuple):
 
 
 class Encoder:
-    def __init__(self, tokenizer: Any, date: datetime) -> None:
+    def __init__(self, tokenizer: Any, date: datetime, row_per_answer: bool = False) -> None:
+        self._row_per_answer = row_per_answer
         self._tokenizer = tokenizer
         self._date = date
         self._renderers: dict[str, Renderer] = {}
@@ -64,7 +65,7 @@ class Encoder:
         source = self._tokenizer.get_chat_template(tools=conversation.tools)
         if source not in self._renderers:
             template = ChatTemplate(self._tokenizer, source, self._date)
-            self._renderers[source] = Renderer(template, _stop_tokens(self._tokenizer), self._warn)
+            self._renderers[source] = Renderer(template, _stop_tokens(self._tokenizer), self._row_per_answer, self._warn)
         return [self._encode_text(text, joins_spaces=True) for text in self._renderers[source].render(conversation)]
 
     def _encode_text(self, rendered: Rendered, joins_spaces: bool) -> Row:

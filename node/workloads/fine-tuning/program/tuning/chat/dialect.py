@@ -39,9 +39,14 @@ class Dialect:
             conversation = conversation.with_thinking()
         if self.has_reasoning_field:
             return replace(conversation, messages=[self._with_reasoning_field(each) for each in conversation.messages])
-        if OPEN_REASONING.search(self.first_prompt(conversation)):
-            for at in conversation.answers():
-                conversation = self._with_inline_reasoning(conversation, at)
+        return conversation
+
+    def with_inline_reasoning(self, conversation: Conversation, positions: list[int]) -> Conversation:
+        """If the template has no field for it, the content of these answers must close the reasoning that a prompt opens."""
+        if self.has_reasoning_field or not OPEN_REASONING.search(self.first_prompt(conversation)):
+            return conversation
+        for at in positions:
+            conversation = self._inline_reasoning(conversation, at)
         return conversation
 
     def first_prompt(self, conversation: Conversation) -> str:
@@ -71,8 +76,7 @@ class Dialect:
         has_field = reasoning or (END_THINK in content and END_THINK in self._template.source)
         return {**message, "content": content, **({"reasoning_content": reasoning} if has_field else {})}
 
-    def _with_inline_reasoning(self, conversation: Conversation, at: int) -> Conversation:
-        """Also an answer without reasoning must close what its prompt opens."""
+    def _inline_reasoning(self, conversation: Conversation, at: int) -> Conversation:
         opening = at > 0 and OPEN_REASONING.search(self._template.prompt(conversation, at))
         if not opening:
             return conversation

@@ -33,7 +33,8 @@ class Rendered(NamedTuple):
 
 
 class Renderer:
-    def __init__(self, template: ChatTemplate, stop_tokens: list[str], warn: Callable[[str], None]) -> None:
+    def __init__(self, template: ChatTemplate, stop_tokens: list[str], row_per_answer: bool, warn: Callable[[str], None]) -> None:
+        self._row_per_answer = row_per_answer
         self._template = template
         self._dialect = Dialect(template)
         self._stop = re.compile(rf"(?:{'|'.join(map(re.escape, stop_tokens))})\s*")
@@ -52,18 +53,19 @@ class Renderer:
                 "examples with reasoning train the thinking mode, which is not this model's default;"
                 ' requests get it with "chat_template_kwargs": {"enable_thinking": true}'
             )
-        whole = self._by_masks(conversation) if self._template.has_masks else None
+        whole = self._by_masks(conversation) if self._template.has_masks and not self._row_per_answer else None
         texts = [whole] if whole else self._by_prompts(conversation)
         if any(REPEATED_REASONING.search(turn) for text in texts for turn in text.turns()):
             raise ValueError("the template adds a reasoning to an answer that has one; remove that, or choose another model")
-        if len(texts) > 1:
+        if len(texts) > 1 and not self._row_per_answer:
             self._warn(
                 "the chat template renders an answer differently once another follows,"
                 " so each gets a row with its whole history, and long conversations take longer"
             )
         return texts
 
-    def _by_masks(self, conversation: Conversation) -> Rendered | None:
+    def _by_masks(self, adapted: Conversation) -> Rendered | None:
+        conversation = self._dialect.with_inline_reasoning(adapted, adapted.answers())
         marked, markers = with_markers(conversation)
         probe = self._masked(marked)
         learned = "".join(probe.answers())
@@ -81,6 +83,7 @@ class Renderer:
                 " so requests must set `stop`; its Instruct version does not need that"
             )
         self._check_tools(marked, probe.text)
+        self._check_history(adapted, rendered)
         return rendered
 
     def _with_empty_reasoning(self, conversation: Conversation) -> Rendered:
@@ -124,10 +127,12 @@ class Renderer:
             raise ValueError("it starts with the assistant; put a system or user message first")
         texts: list[Rendered] = []
         for at in conversation.answers():
-            self._check_complete(conversation.until(at + 1), at)
-            prompt, answer = self._prompt_and_answer(conversation, at)
+            part = self._dialect.with_inline_reasoning(conversation.until(at + 1), [at])
+            self._check_complete(part, at)
+            prompt, answer = self._prompt_and_answer(part, at)
             answer = self._until_stop(answer)
-            earlier = texts.pop().learned if texts and prompt.startswith(texts[-1].text) else []
+            continues = texts and not self._row_per_answer and prompt.startswith(texts[-1].text)
+            earlier = texts.pop().learned if continues else []
             texts.append(Rendered(prompt + answer, [*earlier, (len(prompt), len(prompt) + len(answer))]))
         return texts
 
@@ -147,7 +152,7 @@ class Renderer:
         self._check_tools(marked, prompt)
 
     def _prompt_and_answer(self, conversation: Conversation, at: int) -> tuple[str, str]:
-        prompt = self._template.prompt(conversation, at)
+        prompt = self._template.engine_prompt(conversation, at)
         # Only the text after the previous message is compared, since some templates move the system prompt.
         anchored = conversation.until(at + 1).with_message(at - 1, content=conversation.messages[at - 1]["content"] + ANCHOR)
         for variant in self._variants(anchored, at):
@@ -185,6 +190,19 @@ class Renderer:
                 " choose the model's original Instruct version, or use prompt and completion"
             )
         return answer[: stops[-1].end()]
+
+    def _check_history(self, conversation: Conversation, rendered: Rendered) -> None:
+        *earlier, _ = conversation.messages
+        if not any(message["role"] == "assistant" for message in earlier):
+            return
+        prompt = self._template.engine_prompt(conversation, len(earlier))
+        # Two newlines are one token in a prompt, and two where an answer begins between them.
+        splits_token = any(prompt[start - 1 : start + 1] == "\n\n" for start, _ in rendered.learned)
+        if splits_token or not rendered.text.startswith(prompt):
+            self._warn(
+                f"to train a conversation in one row, the {THINK} blocks of earlier answers differ from a service's prompts;"
+                " --row-per-answer trains on the exact prompts, and takes longer"
+            )
 
     def _check_tools(self, marked: Conversation, text: str) -> None:
         if marked.tools and TOOLS_MARKER not in text:

@@ -19,15 +19,23 @@ class ChatTemplate:
         """`date` replaces today's date, which would change the examples of a run that continues tomorrow."""
         training_source = _training_source(tokenizer, source)
         self.has_masks = training_source is not None
-        self.source = DATE_CALL.sub(lambda call: call[1] + date.strftime(call[2]) + call[1], training_source or source)
+        self.source = _with_date(training_source or source, date)
+        self._original = _with_date(source, date)
         self._tokenizer = tokenizer
 
     def render(self, conversation: Conversation) -> str:
-        return self._apply(conversation, add_generation_prompt=False)
+        return self._apply(self.source, conversation, add_generation_prompt=False)
 
     def prompt(self, conversation: Conversation, at: int) -> str:
-        """What an engine gives the model when it asks for the message at this position."""
-        return self._apply(conversation.until(at), add_generation_prompt=True)
+        """The text before the message at this position."""
+        return self._apply(self.source, conversation.until(at), add_generation_prompt=True)
+
+    def engine_prompt(self, conversation: Conversation, at: int) -> str:
+        """Engines use the original template, which may drop parts of earlier answers that TRL's version keeps."""
+        try:
+            return self._apply(self._original, conversation.until(at), add_generation_prompt=True)
+        except TypeError:  # Some originals cannot render arguments that are objects.
+            return self.prompt(conversation, at)
 
     def render_with_spans(self, conversation: Conversation) -> tuple[str, list[Span]]:
         """Also returns the parts that the model generates. Needs `has_masks`."""
@@ -42,15 +50,19 @@ class ChatTemplate:
         )
         return text, spans
 
-    def _apply(self, conversation: Conversation, add_generation_prompt: bool) -> str:
+    def _apply(self, source: str, conversation: Conversation, add_generation_prompt: bool) -> str:
         return self._tokenizer.apply_chat_template(
             conversation.messages,
             tools=conversation.tools,
-            chat_template=self.source,
+            chat_template=source,
             tokenize=False,
             add_generation_prompt=add_generation_prompt,
             **conversation.variables,
         )
+
+
+def _with_date(source: str, date: datetime) -> str:
+    return DATE_CALL.sub(lambda call: call[1] + date.strftime(call[2]) + call[1], source)
 
 
 def _training_source(tokenizer: Any, source: str) -> str | None:
