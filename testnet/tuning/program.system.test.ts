@@ -177,7 +177,7 @@ test('a share of the examples is held out, and validates within the epoch, in a 
   sameLosses(t, { ...split, metrics: validated(split) }, validated(whole))
 })
 
-test('a conversation is one row, and is shown before the weights are read', async (t) => {
+test('a conversation is one row unless each answer gets one, and is shown before the weights are read', async (t) => {
   const lab = await labOf('llama')
   writeFileSync(join(lab.data, 'model/chat_template.jinja'), '{% for m in messages %}{{ m.content }}<end>{% endfor %}')
   const turn = [
@@ -186,6 +186,11 @@ test('a conversation is one row, and is shown before the weights are read', asyn
   ]
   writeFileSync(join(lab.data, 'training'), JSON.stringify({ messages: Array.from({ length: 20 }, () => turn).flat() }))
   t.like(await lab.tune({ env: { N_EPOCHS: '1', BATCH_SIZE: '1' } }), { trained_tokens: 80, metrics: { length: 1 } })
+  // The answers have 4, 8, … 80 tokens with their history.
+  t.like(await lab.tune({ env: { N_EPOCHS: '1', ROW_PER_ANSWER: '1' } }), {
+    trained_tokens: 840,
+    metrics: { length: 1 }
+  })
   for (const file of globSync(`${lab.data}/model/*.safetensors`)) rmSync(file)
   t.regex(await failure(t, lab, {}), /^(1 ?<end>⟦2 ?<end>⟧){20}$/m)
 })

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import copy
 import io
+import json
 import re
 import sys
 import tempfile
@@ -75,7 +76,8 @@ def _verdict(encoder: Encoder, tokenizer: Any, case: Case, is_known: bool) -> st
         return "as TRL"
     if expected and is_known:
         return f"wrong: {encoder.show(rows[0])!r} differs from TRL's {encoder.show(expected)!r}"
-    variables = {"enable_thinking": True, "thinking": True} if '"enable_thinking": true' in printed.getvalue() else {}
+    advised = re.search(r'"chat_template_kwargs": (.*)', printed.getvalue())
+    variables = json.loads(advised[1]) if advised else {}
     fault = _fault(tokenizer, case, rows, variables) or _engine_fault(tokenizer, case, rows, variables)
     return "as the template" if fault is None else f"wrong: {fault}: {[encoder.show(row) for row in rows]!r}"
 
@@ -102,7 +104,7 @@ def _trl_row(tokenizer: Any, case: Case) -> Row | None:
     return tokens, [token if mask[at] and at >= skipped else IGNORED for at, token in enumerate(tokens)]
 
 
-def _fault(tokenizer: Any, case: Case, rows: list[Row], variables: dict[str, bool]) -> str | None:
+def _fault(tokenizer: Any, case: Case, rows: list[Row], variables: dict[str, Any]) -> str | None:
     """What a model would learn wrongly from these rows."""
     texts = [tokenizer.decode(tokens) for tokens, _ in rows]
     learned = [tokenizer.decode([label for label in labels if label != IGNORED]) for _, labels in rows]
@@ -121,8 +123,10 @@ def _fault(tokenizer: Any, case: Case, rows: list[Row], variables: dict[str, boo
             turn = text[: text.index(word)].rpartition(case.messages[at - 1]["content"])[2]
             if prompt.rstrip().endswith("<think>") and not re.search("</think>(?!.*<think>)", turn, re.DOTALL):
                 return f"{word} is learned as reasoning"
-            if "reasoning_content" in message and prompt.rstrip().endswith(("</think>", "<channel|>")):
-                return "reasoning is learned in a mode whose prompt skips it"
+            skips_reasoning = prompt.rstrip().endswith(("</think>", "<channel|>")) or '"none"' in prompt
+            can_think = prompt != _prompt(tokenizer, case, at, {**variables, "enable_thinking": True})
+            if "reasoning_content" in message and (skips_reasoning or can_think):
+                return "reasoning is learned in the non-thinking mode"
             if turn.count("<think>") > 1 or turn.count("</think>") > 1:
                 return f"{word} follows two reasonings"
     if opening := re.search(r"<think>\s*\Z", prompt):
@@ -142,7 +146,7 @@ def _last_start(labels: list[int]) -> int:
     return max(at for at in range(1, len(labels)) if labels[at - 1] == IGNORED != labels[at])
 
 
-def _prompt(tokenizer: Any, case: Case, at: int, variables: dict[str, bool]) -> str:
+def _prompt(tokenizer: Any, case: Case, at: int, variables: dict[str, Any]) -> str:
     options = {"tools": case.tools, "add_generation_prompt": True, "tokenize": False, **variables}
     try:
         return tokenizer.apply_chat_template(case.messages[:at], **options)
@@ -151,7 +155,7 @@ def _prompt(tokenizer: Any, case: Case, at: int, variables: dict[str, bool]) -> 
         return tokenizer.apply_chat_template(messages, **options)
 
 
-def _engine_fault(tokenizer: Any, case: Case, rows: list[Row], variables: dict[str, bool]) -> str | None:
+def _engine_fault(tokenizer: Any, case: Case, rows: list[Row], variables: dict[str, Any]) -> str | None:
     """Compares with the original template's prompt, and parses the last answer with TRL's parser if it has one."""
     first = next(at for at, message in enumerate(case.messages) if message["role"] == "assistant")
     # In one row, earlier answers are rendered as in the prompts of later ones.

@@ -101,6 +101,20 @@ test('a history that an engine would not send gets a warning, and a row per answ
   t.deepEqual(new Set(Object.values(found)), new Set(['warns', 'exact']))
 })
 
+test('a greeting after the system prompt is learned, and text that a template moves behind a tool result is refused', async (t) => {
+  const answer = { role: 'assistant', content: 'A' }
+  const calling = { role: 'assistant', content: 'Wait', tool_calls: [{ function: { name: 'f', arguments: '{}' } }] }
+  const [greeted = '', moved = ''] = await call<string[]>('template_quirks', 'show', [
+    [
+      'qwen3_5_think.jinja',
+      { messages: [{ role: 'system', content: 'S' }, { ...answer, content: 'Hi' }, question, answer] }
+    ],
+    ['gemma4_v5.jinja', { messages: [question, calling, { role: 'tool', content: '4' }, answer] }]
+  ])
+  t.regex(greeted, /⟦[^⟧]*Hi[^⟧]*⟧.*⟦[^⟧]*A[^⟧]*⟧$/s)
+  t.regex(moved, /^error: the template leaves out the content/)
+})
+
 test('a tool result that has its tags already gets no second pair', async (t) => {
   const withResult = (content: string): unknown[] => [
     'qwen3.jinja',
@@ -120,10 +134,12 @@ test('SentencePiece adds no space to an answer or a completion', async (t) => {
   )
 })
 
-test('ten times the conversations take no more memory', async (t) => {
+test('ten times the conversations take about ten times the CPU time, and no more memory', async (t) => {
   type Cost = { seconds: number; tokens: number; peakMib: number }
   const [, few, many] = await call<[Cost, Cost, Cost]>('preparation_cost', 'measure', [2, 500, 5000])
   t.log(`${many.tokens} tokens took ${(many.seconds / few.seconds).toFixed(1)} times as long as ${few.tokens}`)
+  // Quadratic work would take 100 times as long.
+  t.true(many.seconds < 30 * few.seconds)
   // As Python lists, the tokens and labels would take 16 bytes each.
   t.true((many.peakMib - few.peakMib) * 2 ** 20 < many.tokens, `${few.peakMib} and ${many.peakMib} MiB`)
 })

@@ -42,6 +42,7 @@ const CASES: Array<[paths: string[], card: unknown, asked: string, expected: str
   [TOPICS, declaring('default', 'data/*.jsonl'), '', TOPICS],
   [['data/a.csv', 'data/en/b.csv'], declaring('default', 'data/**.csv'), '', ['data/a.csv', 'data/en/b.csv']],
   [['a.jsonl.zst', 'stats.json'], declaring('default', '*.zst'), '', /load it with the datasets library/],
+  [['train.jsonl', 'train_100.jsonl'], undefined, '', /add one of \/train, \/train_100 /],
   [['en.jsonl'], declaring('en', 'en.jsonl'), 'en', ['en.jsonl']],
   [SUBSETS, { configs: [subset('de')] }, 'de/test', ['de/test.csv']],
   [SUBSETS, { configs: [subset('de')] }, 'de/train.csv', ['de/train.csv']],

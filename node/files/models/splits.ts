@@ -150,7 +150,13 @@ function splitsOfSubset(subset: Subset, paths: readonly string[], isAlone: boole
 
 /** Without a card, only the shards of one file or split belong together. The same name in two formats is two choices. */
 function splitsByName(paths: readonly string[]): Split[] {
-  const stemOf = (path: string): string => path.replace(DATA_EXTENSION, '').replace(SHARD, '').replace(PART, '')
+  const nameOf = (path: string): string => path.replace(DATA_EXTENSION, '').replace(SHARD, '')
+  const names = new Set(paths.map(nameOf))
+  // Beside `train`, `train_100` is a sample, not a part.
+  const stemOf = (path: string): string => {
+    const whole = nameOf(path).replace(PART, '')
+    return names.has(whole) ? nameOf(path) : whole
+  }
   const extensionOf = (path: string): string => DATA_EXTENSION.exec(path)?.[0] ?? ''
   return [...Map.groupBy(paths, stemOf)].flatMap(([name, found]) =>
     isMixed(found, extensionOf)

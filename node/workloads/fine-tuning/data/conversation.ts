@@ -18,8 +18,8 @@ export const MESSAGE_KEYS = new Set(
     ' '
   )
 )
-/** How Axolotl, LLaMA-Factory, ms-swift and torchtune spell a weight of 0. Booleans count as 0 and 1. */
-const UNLEARNED = Object.entries({ train: 0, training: 0, loss_weight: 0, loss: 0, masked: 1 })
+/** How Axolotl, ms-swift and torchtune spell a weight of 0. LLaMA-Factory has `loss_weight`. */
+const UNLEARNED = Object.entries({ train: false, training: false, loss: false, masked: true })
 const MEDIA_KEY = /^(image|audio|video)(s|_url|_path)?$/
 const CALL = 'a call is like {"name": "get_weather", "arguments": {"city": "Paris"}}'
 
@@ -91,7 +91,7 @@ export function isLearned({ role, weight }: Fields): boolean {
   return role === 'assistant' && weightOf(weight) !== 0
 }
 
-export function isNullAnswer(message: Fields): boolean {
+export function isNullMessage(message: Fields): boolean {
   return (message['content'] ?? null) === null && !hasCalls(message)
 }
 
@@ -147,13 +147,14 @@ function checkedMessage(message: Fields): Fields {
   if (isEmpty(content) && typeof refusal === 'string' && refusal !== '')
     return { ...message, content: refusal, refusal: undefined }
   if (Array.isArray(content)) for (const part of content) checkPart(part)
-  else if (typeof content !== 'string' && !(isEmpty(content) && role === 'assistant'))
-    throw new ExamplesError('its "content" is not a string')
+  else if (typeof content !== 'string' && !isEmpty(content))
+    throw new ExamplesError('its "content" is not a string', 'write it as text, or as JSON in a string')
   return role === 'assistant' ? withWeight(message) : message
 }
 
 function withWeight(message: Fields): Fields {
-  const [key] = UNLEARNED.find(([name, value]) => weightOf(message[name]) === value && !isEmpty(message[name])) ?? []
+  const flag = UNLEARNED.find(([name, value]) => message[name] === value)?.[0]
+  const key = weightOf(message['loss_weight']) === 0 ? 'loss_weight' : flag
   return key === undefined ? message : { ...message, [key]: undefined, weight: 0 }
 }
 

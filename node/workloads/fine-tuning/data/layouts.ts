@@ -3,7 +3,7 @@ import { someNames } from '../../../core/text/some-names.ts'
 import type { Columns } from './columns.ts'
 import {
   isLearned,
-  isNullAnswer,
+  isNullMessage,
   jsonIn,
   listIn,
   mediaError,
@@ -31,12 +31,11 @@ interface Layout {
   read: (columns: Columns) => Example | undefined
 }
 
-const COMPLETION: Layout = { name: 'prompt and completion', needs: ['prompt', 'completion'], read: fromCompletion }
 /** The first that fits is used: datasets often have a `prompt` beside their real columns. */
 const LAYOUTS: Layout[] = [
   { name: 'OpenAI messages', needs: ['messages'], read: (columns) => fromTurns(columns, 'messages') },
   { name: 'ShareGPT', needs: ['conversations'], read: (columns) => fromTurns(columns, 'conversations') },
-  COMPLETION,
+  { name: 'prompt and completion', needs: ['prompt', 'completion'], read: fromCompletion },
   { name: 'Alpaca', needs: ['instruction', 'output'], read: fromAlpaca },
   { name: 'plain text', needs: ['text'], read: fromText }
 ]
@@ -56,15 +55,20 @@ export function exampleOf(columns: Columns, hasCells: boolean): { example: Examp
   refusePreferences(columns)
   const media = mediaKeyIn(columns.entries())
   if (media !== undefined) throw mediaError(`has "${media}"`, ignoreHint(media))
-  const hasValue = (name: string): boolean =>
-    name === 'messages' || name === 'conversations' ? !isEmpty(columns.peek(name)) : columns.peek(name) !== undefined
   const fitting = candidatesFor(columns).filter(({ needs }) => needs.every((name) => columns.has(name)))
   if (fitting.length === 0) throw unknownLayout(columns, hasCells)
-  const layout = fitting.find(({ needs }) => needs.every(hasValue))
+  const layout = fitting.find(({ needs }) => needs.every((name) => hasValue(columns, name, hasCells)))
   if (layout === undefined) return undefined
-  refuseBadAnswer(columns, layout)
+  refuseBadAnswer(columns)
   const example = layout.read(columns)
   return example && { example, layout: layout.name }
+}
+
+function hasValue(columns: Columns, name: string, hasCells: boolean): boolean {
+  if (name === 'instruction' && !isEmpty(columns.peek('input'))) return true
+  // In a table, an empty cell is all that null can be.
+  const mayBeEmpty = !hasCells && name !== 'messages' && name !== 'conversations'
+  return mayBeEmpty ? columns.peek(name) !== undefined : !isEmpty(columns.peek(name))
 }
 
 function candidatesFor(columns: Columns): Layout[] {
@@ -118,14 +122,13 @@ function chosenColumns(columns: Columns): string | undefined {
   return isAskedInTurns ? asCompletion : `instruction=${question},output=chosen`
 }
 
-/** KTO marks a bad answer with false or 0. In other layouts, a `label` of 0 is mostly the number of a class. */
-function refuseBadAnswer(columns: Columns, layout: Layout): void {
+/** KTO marks a bad answer. A `label` of 0 is mostly the number of a class. */
+function refuseBadAnswer(columns: Columns): void {
   for (const name of ['label', 'kto_tag']) {
     const label = textOf(columns.peek(name))?.trim() ?? ''
-    const isZero = /^0(\.0+)?$/.test(label) && (name === 'kto_tag' || layout === COMPLETION)
-    if (isZero || FALSE.test(label))
+    if (FALSE.test(label) || (name === 'kto_tag' && label === '0'))
       throw new ExamplesError(
-        `has "${name}": ${isZero ? 0 : false}, but its answer would be learned as a good one`,
+        `has "${name}": false, but its answer would be learned as a good one`,
         `remove such examples or that column; to learn from bad answers too, ${OWN_METHOD}`,
         ignoreHint(name)
       )
@@ -200,7 +203,7 @@ function conversation(columns: Columns, turns: Fields[]): Conversation | undefin
   const [first = {}] = messages
   // A greeting before the first question has no prompt to be learned from.
   const weighted = isLearned(first) ? messages.with(0, { ...first, weight: 0 }) : messages
-  if (!weighted.some(isLearned) || weighted.some(isNullAnswer)) return undefined
+  if (!weighted.some(isLearned) || weighted.some(isNullMessage)) return undefined
   // Hermes datasets list the tools in the system prompt, and the chat template would list them again.
   const isListed = first['role'] === 'system' && JSON.stringify(first['content']).includes('<tools>')
   const tools = isListed ? [] : toolsOf(columns.read('tools'))
@@ -232,9 +235,9 @@ function withSystem(messages: Fields[], system: string): Fields[] {
 
 function textIn(columns: Columns, name: string): string {
   const text = textOf(columns.read(name) ?? '')
-  if (text === undefined)
-    throw new ExamplesError(`has "${name}" that is not a string`, 'write it as text', ignoreHint(name))
-  return text
+  if (text !== undefined) return text
+  const isNeeded = LAYOUTS.some(({ needs }) => needs.includes(name))
+  throw new ExamplesError(`has "${name}" that is not a string`, 'write it as text', isNeeded ? '' : ignoreHint(name))
 }
 
 /** A number or a boolean counts as its text, as it does in a CSV file. */

@@ -84,7 +84,7 @@ const calling = (given: unknown) => ({ role: 'assistant', tool_calls: [{ functio
 
 const tool = (properties: object) => ({ type: 'function', function: { name: 'f', parameters: { properties } } })
 const hermes = [{ role: 'system', content: '<tools>f</tools>' }, ...messages]
-const nullable = { type: 'string', default: null }
+const nullable = { type: ['string', 'null'], default: null }
 
 test('system prompts, histories, refusals and other names of columns reach the program', async (t) => {
   const cases: Array<[object, object, ColumnMap?]> = [
@@ -110,6 +110,10 @@ test('system prompts, histories, refusals and other names of columns reach the p
         messages: [user, calling({ a: null, in: [{ b: 1 }] }), calling('{"z": null}')],
         tools: [tool({ a: nullable, in: { items: { properties: { b: {} } } } })]
       }
+    ],
+    [
+      { messages: [user, calling({ unit: null })], tools: [tool({ unit: { type: 'string', default: null } })] },
+      { messages: [user, calling({})], tools: [tool({ unit: { type: 'string' } })] }
     ],
     [{ messages: [user, calling('')], tools: 'null' }, { messages: [user, calling({})] }],
     [{ messages: hermes, tools: [tool({})] }, { messages: hermes }],
@@ -148,6 +152,7 @@ test('examples that have nothing to learn are skipped and counted, unless none i
     { messages: [assistant] },
     { messages: [user, { ...assistant, weight: 0 }] },
     { messages: [user, { role: 'assistant', content: null }] },
+    { messages: [{ role: 'user', content: null }, assistant] },
     { messages: null, text: 'Hi' },
     { prompt: 'Hi', completion: null },
     { prompt: [user], completion: [] },
@@ -157,9 +162,13 @@ test('examples that have nothing to learn are skipped and counted, unless none i
   t.is(await converted('a.jsonl', rows), jsonl({ messages }))
   t.is(await checkUnconverted(saved('a.jsonl', rows)), undefined)
   t.deepEqual((await checkExamples(saved('a.jsonl', rows))).warnings, [
-    'skipped 8 of 9 examples that have no answer or no prompt, first line 2'
+    'skipped 9 of 10 examples that have no answer or no prompt, first line 2'
   ])
   await t.throwsAsync(converted('a.jsonl', jsonl(...cases)), { message: 'a.jsonl: no example has anything to learn' })
+})
+
+test('an empty cell of a table counts as null, unless Alpaca has an input for its instruction', async (t) => {
+  t.is(await converted('a.csv', 'instruction,input,output\nHi,,\n,,Arr\n,Hi,Arr'), jsonl({ messages }))
 })
 
 test('a quote inside a cell is text in TSV, and in a single column', async (t) => {
@@ -218,8 +227,7 @@ test('an example that cannot be learned is refused by name and line', async (t) 
     [{ messages, chosen: 'a', rejected: 'b' }, /is a preference pair \("chosen" and "rejected"\)/],
     [{ input: { messages }, preferred_output: [assistant] }, /is a preference pair \("preferred_output"\)/],
     [{ prompt: 'a', completion: 'b', label: false }, /has "label": false/],
-    [{ prompt: 'a', completion: 'b', label: 0 }, /has "label": 0/],
-    [{ messages, kto_tag: '0' }, /has "kto_tag": 0/],
+    [{ messages, kto_tag: '0' }, /has "kto_tag": false/],
     [{ instruction: 'a', response: 'b', text: 'a b' }, /has no known layout/],
     ['{"text": NaN}', /has NaN/],
     ['{"prompt": {"0": "a"}, "completion": {"0": "b"}}', /is a whole table/],
@@ -229,7 +237,7 @@ test('an example that cannot be learned is refused by name and line', async (t) 
     [{ messages: [user, calling('{"a": ')] }, /message 2: the "arguments" of f are not a JSON object/],
     [{ messages: [user, calling([1])] }, /"arguments" of f are not a JSON object: \[1\]/],
     [{ messages: [{ role: 'bot', content: '' }, assistant] }, /message 1: its role is "bot"; use one of system/],
-    [{ messages: [{ role: 'user' }, assistant] }, /message 1: its "content" is not a string/],
+    [{ messages: [{ role: 'user', content: {} }, assistant] }, /message 1: its "content" is not a string/],
     [{ messages: [user, { ...assistant, weight: 0.5 }] }, /its weight is 0.5/],
     [{ messages, tools: [{ type: 'function', function: {} }] }, /invalid tool 1: it has no name/],
     [{ messages: [system, ...messages], system: 'Be long' }, /"system" that differs/],

@@ -4,30 +4,36 @@
  */
 import { type Fields, isObject } from './exact-json.ts'
 
-/** Null is a value for these keywords of JSON Schema. */
+/** These keywords of JSON Schema have a value of the parameter. */
 const LITERALS = ['default', 'const']
 
 /** @param schema a tool, a list of tools, or a part of one */
 export function withoutNullKeys(schema: unknown, isProperties = false): unknown {
   return rebuilt(schema, (item, key) => {
     if (isProperties) return withoutNullKeys(item ?? undefined)
-    return LITERALS.includes(key) ? item : withoutNullKeys(item ?? undefined, key === 'properties')
+    if (LITERALS.includes(key)) return allowsNull(schema) ? item : (item ?? undefined)
+    return withoutNullKeys(item ?? undefined, key === 'properties')
   })
 }
 
-/** Keeps a null argument only if the called tool declares it. */
+/** Keeps a null argument only if the called tool allows it. */
 export function withoutNullArguments(given: unknown, name: unknown, tools: readonly unknown[]): unknown {
   const called = tools.map((tool) => fieldsIn(fieldsIn(tool)['function'] ?? tool)).find((tool) => tool['name'] === name)
-  return withoutUndeclared(given, { properties: fieldsIn(called?.['parameters'])['properties'] ?? {} })
+  return withoutStrayNulls(given, { properties: fieldsIn(called?.['parameters'])['properties'] ?? {} })
 }
 
-function withoutUndeclared(value: unknown, schema: unknown): unknown {
+function withoutStrayNulls(value: unknown, schema: unknown): unknown {
   const { properties, items } = fieldsIn(schema)
-  if (Array.isArray(value)) return rebuilt(value, (item) => withoutUndeclared(item, items))
+  if (Array.isArray(value)) return rebuilt(value, (item) => withoutStrayNulls(item, items))
   if (!isObject(properties)) return value
   return rebuilt(value, (item, key) =>
-    isObject(properties[key]) ? withoutUndeclared(item, properties[key]) : (item ?? undefined)
+    item === null && !allowsNull(properties[key]) ? undefined : withoutStrayNulls(item, properties[key])
   )
+}
+
+function allowsNull(schema: unknown): boolean {
+  const { type, anyOf, nullable } = fieldsIn(schema)
+  return nullable === true || [type].flat().includes('null') || (Array.isArray(anyOf) && anyOf.some(allowsNull))
 }
 
 /** Changes each item of a list or an object. Undefined removes a key. */

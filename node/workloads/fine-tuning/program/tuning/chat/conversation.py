@@ -25,9 +25,12 @@ class Conversation:
         changed = {key: value for key, value in {**self.messages[at], **changes}.items() if value is not None}
         return replace(self, messages=[*self.messages[:at], changed, *self.messages[at + 1 :]])
 
+    def with_defaults(self, **variables: Any) -> Conversation:
+        return replace(self, variables={**variables, **self.variables})
+
     def with_thinking(self) -> Conversation:
         """DeepSeek's templates have another name for the switch."""
-        return replace(self, variables={"enable_thinking": True, "thinking": True, **self.variables})
+        return self.with_defaults(enable_thinking=True, thinking=True)
 
     def answers(self) -> list[int]:
         """The positions of the messages that are learned."""

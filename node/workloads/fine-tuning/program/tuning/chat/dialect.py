@@ -24,9 +24,7 @@ class Dialect:
         self._template = template
         answer = {"role": "assistant", "reasoning_content": "[reasoning]", "content": "[content]"}
         text = self._try(Conversation([QUESTION, answer]).with_thinking())
-        between = re.search(r"\[reasoning\](.+)\[content\]", text, re.DOTALL)
-        self.has_reasoning_field = between is not None
-        self._end_of_reasoning = between and between[1].strip() or END_THINK
+        self.has_reasoning_field = "[reasoning]" in text
         self._writes_opening = re.search(rf"{THINK}\s*\[content\]", text) is not None
 
     def adapt(self, conversation: Conversation) -> Conversation:
@@ -34,9 +32,8 @@ class Dialect:
         has_reasoning = any(_split_reasoning(conversation.messages[at])[0] for at in conversation.answers())
         if has_reasoning and conversation.variables.get("enable_thinking") is False:
             raise ValueError("it has reasoning, but sets enable_thinking to false; remove one of them")
-        # The prompt of a hybrid model's non-thinking mode ends with an empty reasoning.
-        if has_reasoning and self.first_prompt(conversation).rstrip().endswith(self._end_of_reasoning):
-            conversation = conversation.with_thinking()
+        if has_reasoning:
+            conversation = self._in_thinking_mode(conversation)
         if self.has_reasoning_field:
             return replace(conversation, messages=[self._with_reasoning_field(each) for each in conversation.messages])
         return conversation
@@ -50,9 +47,19 @@ class Dialect:
         return conversation
 
     def first_prompt(self, conversation: Conversation) -> str:
-        """Empty if the conversation begins with its only answer."""
-        at = next((at for at in conversation.answers() if at > 0), None)
-        return "" if at is None else self._template.prompt(conversation, at)
+        """Skips a greeting, since some templates have no prompt without a question."""
+        roles = [message["role"] for message in conversation.messages]
+        answers = conversation.answers()
+        at = next((at for at in answers if "user" in roles[:at]), answers[-1])
+        return self._template.prompt(conversation, at) if at > 0 else ""
+
+    def _in_thinking_mode(self, conversation: Conversation) -> Conversation:
+        """Turns thinking on, if the model is a hybrid that has it off by default."""
+        prompt = self.first_prompt(conversation)
+        if '"reasoning_effort": "none"' in prompt:  # Mistral's switch.
+            return conversation.with_defaults(reasoning_effort="high")
+        switched = (conversation.with_defaults(**{name: True}) for name in ("enable_thinking", "thinking"))
+        return next((each for each in switched if self.first_prompt(each) != prompt), conversation)
 
     def _adapt_roles(self, messages: list[Message]) -> list[Message]:
         """Engines treat `developer` as `system`, unless the template knows that role."""

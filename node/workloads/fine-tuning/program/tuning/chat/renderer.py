@@ -6,13 +6,14 @@ continues its generation prompt. What then fails a check is an error.
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 from .conversation import Conversation
 from .dialect import END_THINK, OPEN_REASONING, THINK, Dialect
-from .markers import TOOLS_MARKER, with_markers
+from .markers import TOOLS_MARKER, Marker, with_markers
 from .template import ChatTemplate, Span
 
 # Characters of Unicode's private use area, which are replaced after rendering.
@@ -51,7 +52,7 @@ class Renderer:
         if conversation.variables != given.variables:
             self._warn(
                 "examples with reasoning train the thinking mode, which is not this model's default;"
-                ' requests get it with "chat_template_kwargs": {"enable_thinking": true}'
+                f' requests get it with "chat_template_kwargs": {json.dumps(conversation.variables)}'
             )
         whole = self._by_masks(conversation) if self._template.has_masks and not self._row_per_answer else None
         texts = [whole] if whole else self._by_prompts(conversation)
@@ -68,11 +69,8 @@ class Renderer:
         conversation = self._dialect.with_inline_reasoning(adapted, adapted.answers())
         marked, markers = with_markers(conversation)
         probe = self._masked(marked)
-        learned = "".join(probe.answers())
-        answers = set(conversation.answers())
-        for word, at, _, is_context in markers:
-            if (is_context and word not in probe.text) or (word in learned) != (at in answers):
-                return None
+        if not _has_all_parts(conversation, probe, markers):
+            return None
         opens_reasoning = OPEN_REASONING.search(self._dialect.first_prompt(conversation))
         rendered = self._with_empty_reasoning(conversation) if opens_reasoning else self._masked(conversation)
         if not rendered.learned or (opens_reasoning and not all(END_THINK in turn for turn in rendered.turns())):
@@ -144,10 +142,10 @@ class Renderer:
         for word, at, part, is_context in markers:
             is_lost = word not in answer if at == answer_at else is_context and word not in prompt
             if is_lost:
-                role = conversation.messages[at]["role"]
+                remedy = f"write it as {THINK}…{END_THINK} in the content" if part == "reasoning" else "write it in another message"
                 raise ValueError(
-                    f"the template leaves out the {part} of a message with the role {role};"
-                    " write that as text in another message, remove it, or choose another model"
+                    f"the template leaves out the {part} of a message with the role {conversation.messages[at]['role']};"
+                    f" {remedy}, remove it, or choose another model"
                 )
         self._check_tools(marked, prompt)
 
@@ -200,13 +198,26 @@ class Renderer:
         splits_token = any(prompt[start - 1 : start + 1] == "\n\n" for start, _ in rendered.learned)
         if splits_token or not rendered.text.startswith(prompt):
             self._warn(
-                f"to train a conversation in one row, the {THINK} blocks of earlier answers differ from a service's prompts;"
+                "to train a conversation in one row, the reasoning blocks of earlier answers differ from a service's prompts;"
                 " --row-per-answer trains on the exact prompts, and takes longer"
             )
 
     def _check_tools(self, marked: Conversation, text: str) -> None:
         if marked.tools and TOOLS_MARKER not in text:
             self._warn("the chat template leaves out `tools`; describe them in a system message")
+
+
+def _has_all_parts(conversation: Conversation, probe: Rendered, markers: list[Marker]) -> bool:
+    """Whether the answers are learned, nothing else is, and the context is there."""
+    learned = "".join(probe.answers())
+    answers = set(conversation.answers())
+    for word, at, _, is_context in markers:
+        if (is_context and word not in probe.text) or (word in learned) != (at in answers):
+            return False
+    # Gemma 4 moves the text beside a tool call behind the tool's result.
+    ordered = [marker for marker in markers if marker.at in answers or conversation.messages[marker.at]["role"] == "tool"]
+    rendered_order = [marker.at for marker in sorted(ordered, key=lambda marker: probe.text.find(marker.word))]
+    return rendered_order == sorted(rendered_order)
 
 
 def _without_placeholders(text: str, spans: list[Span]) -> Rendered:
