@@ -122,7 +122,7 @@ function expectUnfinishedAdapter(t: ExecutionContext, stopped: Stopped): void {
   const { step } = JSON.parse(readFileSync(join(adapter, 'unfinished.json'), 'utf8')) as { step: number }
   const lastLogged = Number(stopped.log.match(/(?<=step )\d+(?=\/)/g)?.at(-1))
   t.true(step >= lastLogged, `it trained until step ${lastLogged}, but returned step ${step}`)
-  t.regex(stopped.log, new RegExp(`saved the unfinished adapter of step ${step} `))
+  t.regex(stopped.log, new RegExp(`saved the adapter of step ${step} `))
 }
 
 function resultFile({ folders, log }: Stopped, name: string): string {

@@ -30,7 +30,7 @@ async function stopped(lab: TuningLab, call: string, tuning: Tuning = {}, signal
   await signal(ranks)
   for (const rank of ranks) if ((await rank.ended()).code === 0) throw new Error(`it claimed success:\n${rank.log}`)
   const [first] = ranks as [Rank]
-  await first.printed(/saved the unfinished adapter/)
+  await first.printed(/saved the adapter/)
   return join(first.dir, 'out')
 }
 
@@ -68,7 +68,7 @@ test('stops in a step, in validation and in the last write change no byte of the
   let next: Record<string, string> = env
   for (const [call, step] of Object.entries({
     'Pipeline train 5': 4,
-    'Pipeline evaluate 1': 6,
+    'Pipeline evaluate 1': 5,
     'Adapter save 1': 12
   })) {
     const output = await stopped(lab, call, { env: next })
@@ -93,7 +93,7 @@ test('a split returns its last step whichever member is stopped first, and any p
   await hasAdapterOf(t, lab, first, expected, 1)
   const firstFirst = async (ranks: Rank[]): Promise<void> => {
     ranks[0]?.signal('SIGTERM')
-    await ranks[0]?.printed(/unfinished adapter of step 1/)
+    await ranks[0]?.printed(/saved the adapter of step 1/)
     ranks[1]?.signal('SIGTERM')
   }
   const second = await stopped(lab, 'Pipeline train 2', { layers: [2, 2], env: { RESUME_FROM: first } }, firstFirst)
@@ -109,7 +109,7 @@ test('a split whose member cannot save returns its last checkpoint', async (t) =
   const env = { CHECKPOINT_SECONDS: '0' }
   const output = await stopped(lab, 'Pipeline evaluate 3', { layers: [2, 2], env }, async ([first, last]) => {
     first?.signal('SIGTERM')
-    await first?.printed(/unfinished adapter/)
+    await first?.printed(/saved the adapter/)
     for (const rank of [first, last]) rank?.signal('SIGKILL')
   })
   await hasAdapterOf(t, lab, output, await lab.reference(), 2)

@@ -38,7 +38,7 @@ export function addFinetuneCommand(program: Command): void {
     )
     .option(
       '--row-per-answer',
-      'train each answer of a conversation on exactly the prompt that a service sends; slower'
+      'train each answer in a row of its own, with exactly the history that a service sends; slower'
     )
   addFlags(finetune, TRAINING_FIELDS).option(
     '--export <FORMAT>',

@@ -33,7 +33,7 @@ export function messagesOf(value: unknown, key: string, tools: readonly unknown[
       // Arrow adds no nulls to JSON in a string.
       const isExact = typeof value === 'string' || message !== turn
       return checkedMessage(
-        withArguments(message, (given, name) => {
+        withArguments(withPlainRole(message), (given, name) => {
           if (given === '') return {}
           // Some of OpenAI's sample files have JSON that was encoded twice.
           if (typeof given === 'string' && given.startsWith('"')) return jsonIn(given) ?? given
@@ -126,11 +126,17 @@ function withArguments(message: Fields, change: (given: unknown, name: unknown) 
 }
 
 function fromShareGpt({ from, value, role: _role, content: _content, ...rest }: Fields): Fields {
-  const speaker = String(from).toLowerCase()
+  const speaker = String(from).trim().toLowerCase()
   if (speaker !== 'function_call') return { role: SHAREGPT_ROLES.get(speaker) ?? speaker, content: value, ...rest }
   const calls = [jsonIn(value)].flat()
   if (!calls.every(isObject)) throw new ExamplesError(`its function call is not a JSON object: ${shown(value)}`, CALL)
   return { role: 'assistant', ...rest, tool_calls: calls.map((call) => ({ type: 'function', function: call })) }
+}
+
+function withPlainRole(message: Fields): Fields {
+  const { role } = message
+  const plain = typeof role === 'string' ? role.trim().toLowerCase() : role
+  return plain === role ? message : { ...message, role: plain }
 }
 
 function checkedMessage(message: Fields): Fields {

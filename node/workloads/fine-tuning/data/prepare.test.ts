@@ -129,6 +129,7 @@ test('system prompts, histories, refusals and other names of columns reach the p
       ]
     ),
     [{ messages: [user, calling(JSON.stringify('{"a": 1}'))] }, { messages: [user, calling('{"a": 1}')] }],
+    [{ messages: [{ ...user, role: 'USER ' }, assistant] }, { messages }],
     [{ messages: [assistant, ...messages] }, { messages: [{ ...assistant, weight: 0 }, ...messages] }],
     [{ conversations: [user, { from: 'model', value: 'Arr' }], label: 0 }, { messages }],
     [{ messages, system: 'billing', 'My notes': 'x' }, { messages }, { system: '', 'my notes': '' }],

@@ -77,9 +77,8 @@ class Encoder:
         text = rendered.text
         tokens = self._tokenize(text, 0, len(text))
         if self._tokenizer.is_fast:
-            starts = {token.start for token in tokens}
-            ends = {token.end for token in tokens}
-            inside_token = [at for at, _ in rendered.learned if at not in starts and at not in ends]
+            boundaries = {0, *(token.end for token in tokens)}
+            inside_token = [at for at, _ in rendered.learned if at not in boundaries]
             cuts = [at for at in inside_token if not (joins_spaces and text[at - 1] == " ")]
         else:
             cuts = [at for span in rendered.learned for at in span]

@@ -55,8 +55,7 @@ class Output:
         save_file(checkpoint["weights"], draft / "adapter/adapter_model.safetensors", metadata={"format": "pt"})
         torch.save(checkpoint, draft / "resume/checkpoint.pt")
         self.publish(draft)
-        if checkpoint["done"] < run["total_steps"]:
-            print(f"saved the unfinished adapter of step {checkpoint['done']} of {run['total_steps']}", flush=True)
+        print(f"saved the adapter of step {checkpoint['done']} of {run['total_steps']}", flush=True)
 
 
 def result_of(run: dict[str, Any], tokens: int, metrics: list[dict[str, Any]]) -> dict[str, Any]:
