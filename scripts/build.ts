@@ -49,12 +49,14 @@ const UNUSED_FILES = [
   // The same code again, for programs that are no modules or older than Node 20.
   'node_modules/@modelcontextprotocol/**/*.{cjs,cts}',
   'node_modules/@modelcontextprotocol/server/node_modules/@opentelemetry/api/build/esnext',
+  'node_modules/csv-parse/dist',
   // Bundles for a browser's script tag.
   'node_modules/{@libp2p/*,@chainsafe/*,@multiformats/*,libp2p,datastore-*}/dist/index.min.js',
   'node_modules/protobufjs/dist',
   // Sources and tests.
   'node_modules/{zod,micro-eth-signer,micro-packed}/src',
   'node_modules/**/@noble/*/src',
+  'node_modules/{bintrees,pino,abstract-level}/test',
   'node_modules/@fastify/busboy/{test,bench,benchmarks}',
   'node_modules/@expo-google-fonts/noto-sans/{[1-35789]*,*_Italic,*/*.png}'
 ]
