@@ -1,5 +1,5 @@
 import test from 'ava'
-import { formatAmount, parseAmount } from './money.ts'
+import { formatAmount, formatTotal, parseAmount } from './money.ts'
 
 test('an amount is read exactly, with or without a currency', (t) => {
   t.deepEqual(parseAmount('0.40USD'), { micro: 400_000, currency: 'USD' })
@@ -18,4 +18,14 @@ test('an amount is printed without rounding', (t) => {
   t.is(formatAmount(-6_667, 'EUR'), '-0.006667 EUR')
   t.is(formatAmount(10_000_000, 'USD'), '10.00 USD')
   t.is(formatAmount(1_500_000), '1.5 credits')
+})
+
+test('a total is rounded to cents, but never to zero', (t) => {
+  t.is(formatTotal(4_129_740, 'USD'), '4.13 USD')
+  t.is(formatTotal(1_005_000, 'USD'), '1.01 USD')
+  t.is(formatTotal(-1_005_000, 'USD'), '-1.01 USD')
+  t.is(formatTotal(5_000, 'USD'), '0.01 USD')
+  t.is(formatTotal(400, 'USD'), '0.0004 USD')
+  t.is(formatTotal(0, 'USD'), '0.00 USD')
+  t.is(formatTotal(1_499_999), '1.5 credits')
 })

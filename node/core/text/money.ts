@@ -25,7 +25,19 @@ export function decimalOf(micro: number): string {
   return `${micro < 0 ? '-' : ''}${digits.slice(0, -6)}.${digits.slice(-6).replace(/0{1,4}$/, '')}`
 }
 
-/** `0.40 USD` or `1.5 credits`. */
+/** Exact, for prices per hour, limits and saved settings: `0.406667 USD` or `1.5 credits`. */
 export function formatAmount(micro: number, currency?: Currency): string {
   return currency === undefined ? `${Number(decimalOf(micro))} credits` : `${decimalOf(micro)} ${currency}`
+}
+
+const CENT_MICRO = 10_000
+
+/** To the nearest cent, with halves away from zero. Sum exactly first, so that a total is rounded once. */
+export function roundedToCents(micro: number): number {
+  return Math.sign(micro) * Math.round(Math.abs(micro) / CENT_MICRO) * CENT_MICRO
+}
+
+/** A cost or total for people: `4.13 USD`. What would round to zero keeps its digits: `0.0004 USD`. */
+export function formatTotal(micro: number, currency?: Currency): string {
+  return formatAmount(roundedToCents(micro) || micro, currency)
 }
