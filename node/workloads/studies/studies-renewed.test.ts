@@ -99,7 +99,9 @@ test('after a dataset has changed, the running trials finish, and then the study
   t.like(await until(studies, ({ note }) => note.includes('rows.csv')), { state: 'running' })
   end.resolve()
   const { state, trials } = await until(studies, isOver)
-  t.deepEqual([state, trials[0]?.phase, node.stopped], ['failed', 'completed', []])
+  // Trials are submitted in parallel, so any of them can be the one that got a job.
+  const completed = trials.filter(({ phase }) => phase === 'completed')
+  t.deepEqual([state, completed.length, node.stopped], ['failed', 1, []])
 })
 
 test('a study says when its new trials get other variables', async (t) => {
