@@ -65,6 +65,11 @@ export class ChainClient {
     return (await this.#sender.state()).isPending
   }
 
+  /** Completes a transaction that an outage or a restart has left unconfirmed. */
+  async resend(): Promise<void> {
+    await this.#sender.resend()
+  }
+
   async read(channel: Channel): Promise<ChannelFunds> {
     return await this.#funds(await this.#blocks.latest(), channel)
   }

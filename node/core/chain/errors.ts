@@ -16,3 +16,14 @@ export type ChainErrorCode = (typeof ChainErrorCode)[keyof typeof ChainErrorCode
 
 /** The message names only the host of the RPC endpoint, since the rest of its URL often holds an API key. */
 export class ChainError extends errorsNamed<ChainErrorCode>('ChainError') {}
+
+const TRANSIENT: readonly ChainErrorCode[] = [
+  ChainErrorCode.unreachable,
+  ChainErrorCode.feeTooHigh,
+  ChainErrorCode.pending
+]
+
+/** Whether the same request may succeed later, without any help from the user. */
+export function isTransient(error: unknown): boolean {
+  return error instanceof ChainError && TRANSIENT.includes(error.code)
+}

@@ -1,6 +1,7 @@
 import { inspect } from 'node:util'
 import test, { type ExecutionContext } from 'ava'
 import { type Handler, startEndpoint } from './_endpoint.ts'
+import { ChainErrorCode } from './errors.ts'
 import { Rpc } from './rpc.ts'
 
 async function connect(t: ExecutionContext, handle: Handler, timeoutMs = 60_000): Promise<Rpc> {
@@ -19,12 +20,62 @@ test('errors hold neither the secrets of the URL nor control characters', async 
   t.notRegex(inspect(error), /secret/)
 })
 
-test('a call is repeated after a rate limit', async (t) => {
+for (const status of [408, 429, 500, 502, 503])
+  test(`a call is repeated after HTTP ${status}`, async (t) => {
+    let calls = 0
+    const rpc = await connect(t, (_method, _params, response) =>
+      calls++ === 0 ? void response.writeHead(status).end() : '0x10'
+    )
+    t.is(await rpc.number('eth_chainId'), 16n)
+  })
+
+// As public endpoints word them.
+for (const [message, isRepeated] of [
+  ['over rate limit', true],
+  ['Your app has exceeded its compute units per second capacity.', true],
+  ['credits limited to 6000/sec', true],
+  ['project ID request rate exceeded', true],
+  ['no backend is currently healthy to serve traffic', true],
+  ['unsupported block number 19283', true],
+  ['block is out of range', true],
+  ['header not found', true],
+  ['unknown block number', true],
+  ['execution reverted', false],
+  ['query returned more than 10000 results', false],
+  ['eth_getLogs block range too large, range: 855077, max: 3500', false],
+  ['missing trie node', false]
+] as const)
+  test(`a call is ${isRepeated ? 'repeated' : 'refused'} after "${message}"`, async (t) => {
+    let calls = 0
+    const rpc = await connect(t, () => (calls++ === 0 ? Promise.reject(new Error(message)) : '0x10'))
+    if (isRepeated) t.is(await rpc.number('eth_call'), 16n)
+    else await t.throwsAsync(rpc.call('eth_call'), { code: ChainErrorCode.refused })
+  })
+
+for (const [form, headerOf] of [
+  ['seconds', (untilAt: number) => String(Math.ceil((untilAt - Date.now()) / 1000))],
+  ['a date', (untilAt: number) => new Date(untilAt + 1000).toUTCString()]
+] as const)
+  test(`no request is sent before the time in Retry-After, given as ${form}`, async (t) => {
+    const times: number[] = []
+    const rpc = await connect(t, (_method, _params, response) =>
+      times.push(Date.now()) === 1
+        ? void response.writeHead(429, { 'retry-after': headerOf(times[0]! + 2000) }).end()
+        : '0x10'
+    )
+    t.is(await rpc.number('eth_chainId'), 16n)
+    t.true(times[1]! - times[0]! >= 1990)
+  })
+
+test('a Retry-After beyond the deadline fails at once, and holds back later calls', async (t) => {
   let calls = 0
-  const rpc = await connect(t, (_method, _params, response) =>
-    calls++ === 0 ? void response.writeHead(429).end() : '0x10'
-  )
-  t.is(await rpc.number('eth_chainId'), 16n)
+  const rpc = await connect(t, (_method, _params, response) => {
+    calls++
+    response.writeHead(429, { 'retry-after': '300' }).end()
+  })
+  for (const method of ['eth_chainId', 'eth_call'])
+    await t.throwsAsync(rpc.call(method), { code: ChainErrorCode.unreachable, message: /asks to wait \d{3} s/ })
+  t.is(calls, 1)
 })
 
 for (const [name, status, body, message] of [

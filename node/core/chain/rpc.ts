@@ -3,15 +3,31 @@ import { addAbortListener } from 'node:events'
 import http, { type IncomingMessage } from 'node:http'
 import https from 'node:https'
 import { unescape } from 'node:querystring'
+import { retrySeconds } from '../text/retry-after.ts'
 import { trustedCertificates } from '../trusted-certificates.ts'
 import { pause } from '../waiting.ts'
 import { ChainError, ChainErrorCode } from './errors.ts'
 
 const TIMEOUT_MS = 15_000
-const RETRY_DELAYS_MS = [300, 1500]
+/** For failures that name no time to wait. */
+const RETRY_DELAYS_MS = [300, 1000, 2000, 4000] as const
+/** One wrong header must not disable the wallet for good. */
+const MAX_RETRY_AFTER_MS = 600_000
 const MAX_RESPONSE_BYTES = 4 << 20
-/** Rate limits, and servers behind a load balancer that lack the newest block. */
-const TRANSIENT = /rate limit|too many requests|(?:header|block) not found|unknown block/i
+/** Endpoints send JSON-RPC errors with these too. */
+const JSON_STATUSES = new Set([200, 400, 413])
+/** By message, since the code -32005 also stands for a range of logs that is too large. */
+const OVERLOADED =
+  /rate.?limit|too many requests|request (?:rate|limit)|per second|credits limited|no backend|temporarily/i
+/** A server behind a load balancer lacks the newest block. */
+const LAGGING =
+  /(?:header|block) not found|unknown block|unsupported block number|block ?(?:is )?out ?of ?range|beyond current head/i
+
+/** A response that repeating the request would not change. */
+class Unusable extends Error {}
+
+/** A response with `Retry-After`. */
+class Busy extends Error {}
 
 export interface RpcOptions {
   rpcUrl: string
@@ -27,6 +43,8 @@ export class Rpc {
   readonly #agent: http.Agent
   readonly #timeoutMs: number
   readonly #closed = new AbortController()
+  /** What `Retry-After` told one call holds for all. */
+  #busyUntilMono = 0
 
   constructor({ rpcUrl, env = process.env, timeoutMs = TIMEOUT_MS }: RpcOptions) {
     const url = URL.parse(rpcUrl)
@@ -48,25 +66,38 @@ export class Rpc {
   async call(method: string, ...params: unknown[]): Promise<unknown> {
     const deadline = AbortSignal.timeout(this.#timeoutMs)
     const signal = AbortSignal.any([deadline, this.#closed.signal])
-    for (let attempt = 0; ; attempt++) {
+    const endMono = performance.now() + this.#timeoutMs
+    const delaysMs: number[] = [...RETRY_DELAYS_MS]
+    for (;;) {
+      await this.#waitWhileBusy(endMono)
       try {
         const { result, error } = await this.#post(JSON.stringify({ jsonrpc: '2.0', id: 1, method, params }), signal)
         if (result !== undefined && !error) return result
         const message = error?.message
-        if (typeof message !== 'string') throw new Error('its response is not JSON-RPC')
-        if (TRANSIENT.test(message)) throw new Error(message)
+        if (typeof message !== 'string') throw new Unusable('its response is not JSON-RPC')
+        if (OVERLOADED.test(message) || LAGGING.test(message)) throw new Error(message)
         throw this.error(ChainErrorCode.refused, `refused ${method}: ${this.#printable(message)}`)
       } catch (error) {
         this.#closed.signal.throwIfAborted()
         if (error instanceof ChainError) throw error
         if (deadline.aborted) throw this.unusable(`no response within ${this.#timeoutMs / 1000} s`)
+        if (error instanceof Busy) continue
         const { message, code = '' } = error as NodeJS.ErrnoException
-        const delayMs = RETRY_DELAYS_MS[attempt]
+        const delayMs = error instanceof Unusable ? Infinity : (delaysMs.shift() ?? Infinity)
         // The errors of a proxy quote its URL with the password.
         const reason = message === '' || code.startsWith('ERR_PROXY') ? code : message
-        if (delayMs === undefined) throw this.unusable(this.#printable(reason))
+        if (performance.now() + delayMs >= endMono) throw this.unusable(this.#printable(reason))
         await this.pause(delayMs)
       }
+    }
+  }
+
+  async #waitWhileBusy(endMono: number): Promise<void> {
+    while (this.#busyUntilMono > performance.now()) {
+      const leftMs = Math.ceil(this.#busyUntilMono - performance.now())
+      if (this.#busyUntilMono >= endMono)
+        throw this.unusable(`it is busy, and asks to wait ${Math.ceil(leftMs / 1000)} s`)
+      await this.pause(leftMs)
     }
   }
 
@@ -109,15 +140,25 @@ export class Rpc {
     let text = ''
     for await (const chunk of response.setEncoding('utf8') as AsyncIterable<string>) {
       text += chunk
-      if (text.length > MAX_RESPONSE_BYTES) throw new Error('its response is too large')
+      if (text.length > MAX_RESPONSE_BYTES) throw new Unusable('its response is too large')
     }
-    // Some endpoints send JSON-RPC errors with 400.
-    if (response.statusCode !== 200 && response.statusCode !== 400) throw new Error(`HTTP ${response.statusCode}`)
+    if (!JSON_STATUSES.has(response.statusCode ?? 0)) throw this.#statusError(response)
     try {
       return { ...(JSON.parse(text) as object) }
     } catch {
+      if (response.statusCode !== 200) throw this.#statusError(response)
       return {}
     }
+  }
+
+  #statusError({ statusCode = 0, headers }: IncomingMessage): Error {
+    const text = `HTTP ${statusCode}`
+    if (statusCode !== 408 && statusCode !== 429 && statusCode < 500) return new Unusable(text)
+    const seconds = retrySeconds(headers['retry-after'], Date.now()) ?? 0
+    if (seconds === 0) return new Error(text)
+    const waitMs = Math.min(Math.max(seconds * 1000, RETRY_DELAYS_MS[0]), MAX_RETRY_AFTER_MS)
+    this.#busyUntilMono = Math.max(this.#busyUntilMono, performance.now() + waitMs)
+    return new Busy(text)
   }
 
   /** An endpoint may quote the API key from its URL. */

@@ -1,8 +1,9 @@
 /**
  * Sends a wallet's transactions, one at a time.
  *
- * Each is planned from the state at one block, and takes the wallet's nonce at that same block. So a transaction that
- * is still pending from before a crash has the same nonce, and at most one of the two takes effect.
+ * A signed transaction is sent again, also after a restart, until its nonce is used. Only then is the next one planned,
+ * from the state at one block and with the nonce at that same block. So if an endpoint lags or a transaction has to be
+ * replaced, both have the same nonce, and at most one takes effect.
  */
 import { Transaction } from 'micro-eth-signer'
 import type { Address } from '../../../protocol/messages/payment.ts'
@@ -11,10 +12,16 @@ import type { Block, Blocks } from './blocks.ts'
 import { type Chain, formatEther } from './chains.ts'
 import { ChainError, ChainErrorCode } from './errors.ts'
 import { addressOf, checksummed } from './keys.ts'
+import { LastTransaction, type Signed } from './last-transaction.ts'
 import { hex, type Rpc } from './rpc.ts'
 
 const CONFIRM_MS = 90_000
 const POLL_MS = 500
+const RESEND_MS = 3_000
+/** After this, the next transaction replaces one that no endpoint accepts. A deposit's authorization lasts as long. */
+const GIVE_UP_MS = 3_600_000
+/** The endpoint has the transaction, or a block has its nonce. */
+const KNOWN = /already|known transaction|nonce too low/i
 /** Stays behind when all ETH is sent, since Base charges a fee for L1 data on top of the gas. */
 const L1_RESERVE_WEI = 10n ** 12n
 
@@ -43,6 +50,24 @@ export interface SenderOptions {
   key: string
   /** How long to wait for a transaction's block. */
   confirmMs?: number
+  /** Keeps the newest transaction across restarts. */
+  transactionFile?: string
+}
+
+interface State {
+  block: Block
+  nonce: bigint
+  /** This wallet's transaction that is still being sent. */
+  open: Signed | undefined
+  /** Whether that one or any other waits for its block. */
+  isPending: boolean
+}
+
+/** A transaction on its way. `refusal` is the endpoint's last reason for not taking it. */
+interface Delivery {
+  signed: Signed
+  sentMono: number
+  refusal?: string | undefined
 }
 
 export class Sender {
@@ -52,15 +77,17 @@ export class Sender {
   readonly #confirmMs: number
   readonly #rpc: Rpc
   readonly #blocks: Blocks
+  readonly #last: LastTransaction
   readonly #queue = new Queue()
 
-  constructor({ chain, key, confirmMs = CONFIRM_MS }: SenderOptions, rpc: Rpc, blocks: Blocks) {
+  constructor({ chain, key, confirmMs = CONFIRM_MS, transactionFile }: SenderOptions, rpc: Rpc, blocks: Blocks) {
     this.address = addressOf(key)
     this.#chain = chain
     this.#key = key
     this.#confirmMs = confirmMs
     this.#rpc = rpc
     this.#blocks = blocks
+    this.#last = new LastTransaction(transactionFile)
   }
 
   async send(plan: Plan): Promise<Sent | undefined> {
@@ -68,28 +95,60 @@ export class Sender {
       const { block, nonce, followsPending } = await this.#nextNonce()
       const call = await plan(block, nonce)
       if (call === undefined) return undefined
-      if (followsPending && call.isTransfer === true)
-        throw new ChainError(
-          ChainErrorCode.refused,
-          'nothing more was sent, because an earlier transaction has just been confirmed: check the balance in `swarm wallet`'
-        )
-      const hash = await this.#broadcast(call, block, nonce)
-      return hash === undefined ? undefined : { hash, feeWei: await this.#confirm(hash), micro: call.micro }
+      if (call.isTransfer === true) this.#refuseRepeat(followsPending)
+      const delivery = await this.#broadcast(call, block, nonce)
+      if (delivery === undefined) return undefined
+      const { hash } = delivery.signed
+      const { isSuccess, feeWei } = await this.#confirm(delivery)
+      if (call.isTransfer === true) this.#last.tryWrite({ signed: delivery.signed })
+      if (isSuccess) return { hash, feeWei, micro: call.micro }
+      throw new ChainError(
+        ChainErrorCode.refused,
+        `transaction ${hash} on ${this.#chain.name} reverted: check \`swarm wallet\` before you try again`
+      )
     })
   }
 
-  /** The wallet's nonce at the latest block, and whether the endpoint has an unconfirmed transaction with it. */
-  async state(): Promise<{ block: Block; nonce: bigint; isPending: boolean }> {
+  /** Completes a transaction that an outage or a restart has left unconfirmed. */
+  async resend(): Promise<void> {
+    if (this.#recent() !== undefined) await this.#queue.run(async () => await this.#finishOpen())
+  }
+
+  /** The wallet's nonce at the latest block, and what is unconfirmed there. */
+  async state(): Promise<State> {
     const block = await this.#blocks.latest()
     const nonce = await this.#rpc.number('eth_getTransactionCount', this.address, block.tag)
     const pending = await this.#rpc.number('eth_getTransactionCount', this.address, 'pending')
-    return { block, nonce, isPending: pending > nonce }
+    const recent = this.#recent()
+    const open = recent !== undefined && BigInt(recent.nonce) >= nonce ? recent : undefined
+    return { block, nonce, open, isPending: pending > nonce || open !== undefined }
   }
 
-  /** Gives a pending transaction some time. After that, the next one replaces it. */
+  #recent(): Signed | undefined {
+    const { signed } = this.#last.read()
+    if (signed?.chainId !== this.#chain.id || signed.from !== this.address) return undefined
+    // The wall clock can be set back.
+    return Math.abs(Date.now() - signed.signedAt) < GIVE_UP_MS ? signed : undefined
+  }
+
+  /** Waits until the open transaction is in a block, unless the base fee has risen beyond what it pays. */
+  async #finishOpen(): Promise<State> {
+    const deadline = performance.now() + this.#confirmMs
+    let delivery: Delivery | undefined
+    for (let delayMs = 50; ; delayMs = Math.min(2 * delayMs, 4 * POLL_MS)) {
+      const state = await this.state()
+      if (state.open === undefined || state.block.baseFeeWei > BigInt(state.open.maxFeePerGas)) return state
+      delivery ??= { signed: state.open, sentMono: -Infinity }
+      await this.#sendAgain(delivery)
+      if (performance.now() > deadline) throw this.#unconfirmed(delivery)
+      await this.#rpc.pause(delayMs)
+    }
+  }
+
+  /** Gives any other pending transaction some time. After that, the next one replaces it. */
   async #nextNonce(): Promise<{ block: Block; nonce: bigint; followsPending: boolean }> {
+    const first = await this.#finishOpen()
     const deadline = performance.now() + this.#confirmMs / 3
-    const first = await this.state()
     let last = first
     while (last.isPending && performance.now() <= deadline) {
       await this.#rpc.pause(POLL_MS)
@@ -98,11 +157,21 @@ export class Sender {
     return { ...last, followsPending: last.nonce > first.nonce }
   }
 
-  async #broadcast(
-    { to, data, sendsAllEther = false }: Call,
-    block: Block,
-    nonce: bigint
-  ): Promise<string | undefined> {
+  /** Refuses once, because the user may believe that an earlier transfer has failed. */
+  #refuseRepeat(followsPending: boolean): void {
+    const { unreportedTransfer, ...rest } = this.#last.read()
+    if (unreportedTransfer === undefined && !followsPending) return
+    this.#last.tryWrite(rest)
+    const earlier =
+      unreportedTransfer === undefined ? 'an earlier transaction' : `the earlier transfer ${unreportedTransfer}`
+    throw new ChainError(
+      ChainErrorCode.refused,
+      `nothing more was sent, because ${earlier} may have succeeded: check the balance in \`swarm wallet\`, and repeat the command only to send again`
+    )
+  }
+
+  async #broadcast(call: Call, block: Block, nonce: bigint): Promise<Delivery | undefined> {
+    const { to, data, sendsAllEther = false } = call
     const { id, name, maxFeeWei } = this.#chain
     const balance = await this.#rpc.number('eth_getBalance', this.address, block.tag)
     if (balance === 0n && sendsAllEther) return undefined
@@ -125,43 +194,63 @@ export class Sender {
       if (feeWei > balance) throw this.#noGas(balance)
       const fields = { chainId: BigInt(id), nonce, to, data, value, gasLimit, ...fees }
       // The library's strict mode limits nonces to what a person would reach.
-      const signed = Transaction.prepare(fields, false).signBy(this.#key)
-      try {
-        await this.#rpc.call('eth_sendRawTransaction', signed.toHex())
-      } catch (error) {
-        const { code, message } = error as ChainError
-        if (/underpriced|less than block base fee/i.test(message)) continue
-        if (/insufficient funds/i.test(message)) throw this.#noGas(balance)
-        // If a response was lost, only the receipt shows whether the transaction arrived.
-        if (code === ChainErrorCode.refused && !/already|known transaction|nonce too low/i.test(message)) throw error
+      const transaction = Transaction.prepare(fields, false).signBy(this.#key)
+      const signed = {
+        chainId: id,
+        from: this.address,
+        nonce: hex(nonce),
+        maxFeePerGas: hex(fees.maxFeePerGas),
+        hash: transaction.hash.replace(/^(?:0x)?/, '0x'),
+        bytes: transaction.toHex(),
+        signedAt: Date.now()
       }
-      return signed.hash.replace(/^(?:0x)?/, '0x')
+      const before = this.#last.read()
+      if (call.isTransfer === true) this.#last.write({ signed, unreportedTransfer: signed.hash })
+      else this.#last.tryWrite({ ...before, signed })
+      const delivery: Delivery = { signed, sentMono: -Infinity }
+      await this.#sendAgain(delivery)
+      const { refusal = '' } = delivery
+      const lacksGas = /insufficient funds/i.test(refusal)
+      if (!lacksGas && !/underpriced|less than block base fee/i.test(refusal)) return delivery
+      // No server takes these bytes.
+      this.#last.tryWrite(before)
+      if (lacksGas) throw this.#noGas(balance)
     }
   }
 
-  /** Resolves with the fee. */
-  async #confirm(hash: string): Promise<bigint> {
-    const rpc = this.#rpc
-    const subject = `transaction ${hash} on ${this.#chain.name}`
-    const advice = 'check `swarm wallet` before you try again'
-    const deadline = performance.now() + this.#confirmMs
-    const pending = new ChainError(
-      ChainErrorCode.pending,
-      `${subject} is unconfirmed, and may still succeed: ${advice}`
+  /** Sends the bytes if that is due. After any error, only a block shows whether they arrived. */
+  async #sendAgain(delivery: Delivery): Promise<void> {
+    if (performance.now() - delivery.sentMono < RESEND_MS) return
+    delivery.refusal = await this.#rpc.call('eth_sendRawTransaction', delivery.signed.bytes).then(
+      () => undefined,
+      ({ message }: Error) => (KNOWN.test(message) ? undefined : message)
     )
+    delivery.sentMono = performance.now()
+  }
+
+  async #confirm(delivery: Delivery): Promise<{ isSuccess: boolean; feeWei: bigint }> {
+    const rpc = this.#rpc
+    const deadline = performance.now() + this.#confirmMs
     for (let delayMs = 50; performance.now() < deadline; delayMs = Math.min(2 * delayMs, 4 * POLL_MS)) {
-      const found = await rpc.call('eth_getTransactionReceipt', hash).catch(() => null)
+      const found = await rpc.call('eth_getTransactionReceipt', delivery.signed.hash).catch(() => null)
       const { blockNumber, status, gasUsed, effectiveGasPrice, l1Fee } = (found ?? {}) as Record<string, unknown>
       if (typeof blockNumber === 'string') {
         this.#blocks.seen(rpc.quantity(blockNumber))
-        if (rpc.quantity(status) !== 1n) throw new ChainError(ChainErrorCode.refused, `${subject} reverted: ${advice}`)
-        return rpc.quantity(gasUsed) * rpc.quantity(effectiveGasPrice) + rpc.quantity(l1Fee ?? '0x0')
+        const feeWei = rpc.quantity(gasUsed) * rpc.quantity(effectiveGasPrice) + rpc.quantity(l1Fee ?? '0x0')
+        return { isSuccess: rpc.quantity(status) === 1n, feeWei }
       }
+      await this.#sendAgain(delivery)
       await rpc.pause(delayMs).catch(() => {
-        throw pending
+        throw this.#unconfirmed(delivery)
       })
     }
-    throw pending
+    throw this.#unconfirmed(delivery)
+  }
+
+  #unconfirmed({ signed, refusal }: Delivery): ChainError {
+    const fact = `transaction ${signed.hash} on ${this.#chain.name} is unconfirmed, and may still succeed`
+    const advice = 'this node keeps sending it, so check `swarm wallet` before you try again'
+    return new ChainError(ChainErrorCode.pending, `${fact}: ${advice}${refusal === undefined ? '' : `; ${refusal}`}`)
   }
 
   #noGas(balance: bigint): ChainError {

@@ -10,7 +10,7 @@ export const MARKER_FILE = 'managed-by-swarm.txt'
 const PRIVATE = `
   identity(?:-\\w+)?\\.key config\\.json networks\\.json hub-tokens\\.json bucket-logins\\.json (?:bucket|dataset)-listings
   people\\.json guests\\.json projects\\.json tokens\\.json trust\\.json owner\\.json swarm\\.sock\\.token
-  wallet\\.key wallet\\.json
+  wallet\\.key wallet\\.json wallet-transaction\\.json
   events\\.ndjson(?:\\.\\d+)? node\\.log(?:\\.1)? store store\\.pid swarm\\.sock offered pause\\.json forwarded-ports\\.json traffic\\.json
   peers blobs blob-cache jobs studies maps map-jobs steps services storage saved volumes work host page last-good recovered\\.json
   upload-cache dev-sync slurm restoring restored\\.json failed-start\\.json links\\.json`

@@ -1,6 +1,7 @@
 /** Waits for busy servers as long as they ask for. */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import { setTimeout as delay } from 'node:timers/promises'
+import { retrySeconds } from '../../core/text/retry-after.ts'
 
 /** For how long a request waits for a busy server in all. Hubs count requests in windows of 5 minutes. */
 const MAX_BUSY_MS = 10 * 60_000
@@ -81,12 +82,4 @@ function resetSeconds(header: string | string[] | undefined): number | undefined
 function windowSeconds(header: string | string[] | undefined): number | undefined {
   const [, seconds] = /^0;w=(\d{1,9})$/.exec(String(header ?? '')) ?? []
   return seconds === undefined ? undefined : Number(seconds)
-}
-
-/** `Retry-After` has seconds or a date. */
-function retrySeconds(header: string | undefined, wallMs: number): number | undefined {
-  if (header === undefined) return undefined
-  if (/^\s*\d{1,9}\s*$/.test(header)) return Number(header)
-  const atMs = Date.parse(header)
-  return Number.isNaN(atMs) ? undefined : Math.max(0, (atMs - wallMs) / 1000)
 }

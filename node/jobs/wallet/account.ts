@@ -1,4 +1,5 @@
 /** A wallet with its key on one chain. Importing this loads the Ethereum library. */
+import { join } from 'node:path'
 import type { ChannelEffect, VoucherSigner } from '../../../protocol/payment/channel.ts'
 import { TEST_CURRENCY } from '../../../protocol/payment/money.ts'
 import type { WalletInfo } from '../../../protocol/payment/policy.ts'
@@ -42,7 +43,8 @@ export class Account {
     const payee = payout === undefined ? undefined : { receiver: payout.toLowerCase(), authorizer: address }
     this.info = { chain: name, currency: chain.currency, address, ...given({ payee }) }
     this.signer = voucherSigner(chain, key)
-    this.channels = new Channels(options, new ChainClient({ chain, rpcUrl: rpc, key }), saved)
+    const transactionFile = join(options.dataDir, 'wallet-transaction.json')
+    this.channels = new Channels(options, new ChainClient({ chain, rpcUrl: rpc, key, transactionFile }), saved)
     this.#openedAt = options.now()
   }
 
@@ -113,7 +115,8 @@ export class Account {
     const { now, dataDir, emit } = channels.options
     // The wall clock can be set back.
     const isDaily = Math.abs(now() - this.#dailyAt) >= DAY_MS
-    const { failures } = await claim(channels, isDaily ? 'daily' : 'urgent')
+    const failures = await tryEach([channels.client], async (client) => await client.resend())
+    failures.push(...(await claim(channels, isDaily ? 'daily' : 'urgent')).failures)
     if (isDaily && failures.length === 0) this.#dailyAt = now()
     const deposits = channels.list('requester').filter((channel) => {
       const view = channels.view(channel)
