@@ -2,6 +2,7 @@
 import type { Preference } from './market/ranker.ts'
 import type { JobVolume } from './market/volumes.ts'
 import type { Blob, Dataset, JobId, PeerId, Requirements } from './messages/messages.ts'
+import type { PriceRange } from './payment/prices.ts'
 import type { Split, Stage } from './fit/split.ts'
 
 /** What the user asked for, as the requester's node stores it. */
@@ -44,6 +45,10 @@ export interface JobSpec {
   isRetried?: boolean
   /** The most money that all its leases may cost together. Default: only the monthly limit applies. */
   maxCostMicro?: number
+  /** The providers' prices at the submission. Empty until a search has found some. Absent in jobs of older versions. */
+  prices?: PriceRange[]
+  /** The job takes no bid above the highest of `prices`. */
+  hasCeiling?: boolean
   times?: JobTimes
   /** @default fast */
   prefer?: Preference

@@ -7,6 +7,7 @@ import type { Duplex } from 'node:stream'
 import type { Declarations } from '../lease/environment/check/declarations.ts'
 import type { CondaSpec } from '../lease/environment/conda/spec.ts'
 import type { Digest, JobId, Requirements } from '../../protocol/messages/messages.ts'
+import type { PriceRange } from '../../protocol/payment/prices.ts'
 import type { JobTimes } from '../../protocol/job-spec.ts'
 import type { DatasetUse, JobOrigin } from '../files/data/dataset-use.ts'
 import type { JobInputs, JobRecipe } from '../files/transfer/job-files.ts'
@@ -106,6 +107,10 @@ export interface JobSubmission extends PartOf<'job'> {
   split?: Split | undefined
   earlierStages?: Stage[] | undefined
   trustsMembers?: boolean | undefined
+  /** The prices at an earlier submission, which `pinPrices` sets. Default: those that the job's first search finds. */
+  prices?: PriceRange[] | undefined
+  /** The cost limit of its workload replaces the price ceiling. */
+  hasWorkloadLimit?: boolean | undefined
   times?: JobTimes
   recipe?: JobRecipe | undefined
   /**

@@ -2,6 +2,8 @@
  * A running Swarm node as the HTTP API, the command line and the testnet see it. `create.ts` makes one. Times whose names end
  * in `At` are milliseconds of the wall clock, those in `Ms` are durations.
  */
+import type { PriceRange } from '../../protocol/payment/prices.ts'
+import type { QuotedJob } from './prices/quote.ts'
 import type * as z from 'zod'
 import type { Duplex } from 'node:stream'
 import type { TrustNode } from './trust/trust.ts'
@@ -165,6 +167,11 @@ export interface SwarmNode {
   pinImage(asked: string): Promise<string>
   /** The same for packages of Debian. Rejects with PackageError. */
   pinPackages(asked: string): Promise<string>
+  /** What the providers that fit ask now. Only `audience` is asked, unless it is undefined. Empty if none answers. */
+  quote(
+    job: QuotedJob & Pick<JobSubmission, 'only' | 'origin'>,
+    audience: readonly PeerId[] | undefined
+  ): Promise<PriceRange[]>
   /** Jobs that have not ended, and those that ended a short while ago. `listJobs` knows the older ones too. */
   jobs(): JobView[]
   /** One of `jobs()`. Throws ERR_JOB_UNKNOWN. */

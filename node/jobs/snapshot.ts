@@ -2,7 +2,7 @@
  * Pins all that a job names outside its working directory. Whatever starts jobs later than it was submitted gets its
  * job here: a workload, or a job that waits for another.
  */
-import type { JobId } from '../../protocol/messages/messages.ts'
+import type { JobId, PeerId } from '../../protocol/messages/messages.ts'
 import { NodeError, NodeErrorCode } from '../core/errors.ts'
 import { given } from '../core/given.ts'
 import { isUrl } from '../files/buckets/address.ts'
@@ -13,12 +13,13 @@ import { readRequirementsFile } from '../lease/environment/packages/requirements
 import type { JobSubmission } from './job.ts'
 import type { SwarmNode } from './node.ts'
 
-export type PinningNode = Pick<SwarmNode, 'pinImage' | 'pinPackages' | 'findNamed' | 'result'> & {
+export type PinningNode = Pick<SwarmNode, 'pinImage' | 'pinPackages' | 'quote' | 'findNamed' | 'result'> & {
   data: Pick<SwarmNode['data'], 'pin' | 'pinUrl' | 'pinFiles'>
 }
 
 type RequirementsFile = Pick<JobSubmission, 'requirements' | 'requirementsText'>
 type Pinnable = RequirementsFile & Pick<JobSubmission, 'command' | 'image' | 'apt' | 'data'>
+type Priceable = Pick<JobSubmission, 'needs' | 'command' | 'split' | 'only' | 'origin' | 'prices'>
 
 /**
  * Pins the requirements file, the image, the Debian packages and the datasets. What is pinned already stays as it is.
@@ -36,6 +37,20 @@ export async function pinJob<Job extends Pinnable>(
   const image = job.image && (await node.pinImage(job.image))
   const apt = job.apt && (await node.pinPackages(job.apt))
   return { ...job, ...given({ image, apt, data: job.data && sets }) }
+}
+
+/**
+ * Pins the prices that the job's providers ask now. The highest is its ceiling, whenever it starts.
+ * @param audience the only providers that may learn of the job. It follows from its pinned datasets
+ */
+export async function pinPrices<Job extends Priceable>(
+  node: Pick<SwarmNode, 'quote'>,
+  job: Job,
+  audience: readonly PeerId[] | undefined
+): Promise<Job> {
+  if (job.prices !== undefined) return job
+  const prices = await node.quote(job, audience)
+  return prices.length === 0 ? job : { ...job, prices }
 }
 
 /** Reads the requirements file, unless that was done before. @throws LayerError requirements */

@@ -1620,6 +1620,9 @@ export namespace swarm {
         /** JobOffer introduceAt. */
         introduceAt: string[];
 
+        /** JobOffer asksPrice. */
+        asksPrice?: (boolean|null);
+
         /**
          * Encodes the specified JobOffer message. Does not implicitly {@link swarm.JobOffer.verify|verify} messages.
          * @param message JobOffer message or plain object to encode
@@ -1684,6 +1687,9 @@ export namespace swarm {
 
             /** JobOffer introduceAt */
             introduceAt?: (string[]|null);
+
+            /** JobOffer asksPrice */
+            asksPrice?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -2307,6 +2313,9 @@ export namespace swarm {
         /** Refusal line. */
         line: number;
 
+        /** Refusal price. */
+        price?: (swarm.Price.$Properties|null);
+
         /**
          * Encodes the specified Refusal message. Does not implicitly {@link swarm.Refusal.verify|verify} messages.
          * @param message Refusal message or plain object to encode
@@ -2375,12 +2384,92 @@ export namespace swarm {
             /** Refusal line */
             line?: (number|null);
 
+            /** Refusal price */
+            price?: (swarm.Price.$Properties|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
         /** Shape of a Refusal. */
         type $Shape = swarm.Refusal.$Properties;
+    }
+
+    /**
+     * Properties of a Price.
+     * @deprecated Use swarm.Price.$Properties instead.
+     */
+    interface IPrice extends swarm.Price.$Properties {
+    }
+
+    /** Represents a Price. */
+    class Price {
+
+        /**
+         * Constructs a new Price.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.Price.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** Price priceMicroPerGpuHour. */
+        priceMicroPerGpuHour: number;
+
+        /** Price payment. */
+        payment?: (swarm.Payment.$Properties|null);
+
+        /**
+         * Encodes the specified Price message. Does not implicitly {@link swarm.Price.verify|verify} messages.
+         * @param message Price message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.Price.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a Price message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.Price & swarm.Price.$Shape} Price
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Price & swarm.Price.$Shape;
+
+        /**
+         * Creates a plain object from a Price message. Also converts values to other types if specified.
+         * @param message Price
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.Price, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this Price to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace Price {
+
+        /** Properties of a Price. */
+        interface $Properties {
+
+            /** Price priceMicroPerGpuHour */
+            priceMicroPerGpuHour?: (number|null);
+
+            /** Price payment */
+            payment?: (swarm.Payment.$Properties|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a Price. */
+        type $Shape = swarm.Price.$Properties;
     }
 
     /**

@@ -3208,6 +3208,15 @@ JobOffer.prototype.trace = "";
 JobOffer.prototype.oneIn = 0;
 JobOffer.prototype.waits = false;
 JobOffer.prototype.introduceAt = $util.emptyArray;
+JobOffer.prototype.asksPrice = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(JobOffer.prototype, "_asksPrice", {
+get: $util.oneOfGetter($oneOfFields = ["asksPrice"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 JobOffer.encode = function (message, writer, _depth) {
 if (!writer)
@@ -3236,6 +3245,8 @@ writer.uint32(64).bool(message.waits);
 if (message.introduceAt != null && message.introduceAt.length)
 for (let i = 0; i < message.introduceAt.length; ++i)
 writer.uint32(74).string(message.introduceAt[i]);
+if (message.asksPrice != null && $Object.hasOwnProperty.call(message, "asksPrice"))
+writer.uint32(1200).bool(message.asksPrice);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -3345,6 +3356,13 @@ message.introduceAt = [];
 message.introduceAt.push(reader.stringVerify());
 continue;
 }
+case 150: {
+if (wireType !== 0)
+break;
+message.asksPrice = reader.bool();
+message._asksPrice = "asksPrice";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -3407,6 +3425,8 @@ object.introduceAt = $Array(message.introduceAt.length);
 for (let j = 0; j < message.introduceAt.length; ++j)
 object.introduceAt[j] = message.introduceAt[j];
 }
+if (message.asksPrice != null && $Object.hasOwnProperty.call(message, "asksPrice"))
+object.asksPrice = message.asksPrice;
 return object;
 };
 
@@ -4606,6 +4626,15 @@ Refusal.prototype.have = "";
 Refusal.prototype.retryAfterMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Refusal.prototype.final = false;
 Refusal.prototype.line = 0;
+Refusal.prototype.price = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Refusal.prototype, "_price", {
+get: $util.oneOfGetter($oneOfFields = ["price"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 Refusal.encode = function (message, writer, _depth) {
 if (!writer)
@@ -4634,6 +4663,8 @@ if (message.final != null && $Object.hasOwnProperty.call(message, "final") && me
 writer.uint32(72).bool(message.final);
 if (message.line != null && $Object.hasOwnProperty.call(message, "line") && message.line !== 0)
 writer.uint32(80).uint32(message.line);
+if (message.price != null && $Object.hasOwnProperty.call(message, "price"))
+$root.swarm.Price.encode(message.price, writer.uint32(1202).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -4757,6 +4788,13 @@ else
 delete message.line;
 continue;
 }
+case 150: {
+if (wireType !== 2)
+break;
+message.price = $root.swarm.Price.decode(reader, reader.size(), $undefined, _depth + 1, message.price);
+message._price = "price";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -4823,6 +4861,8 @@ if (message.final != null && $Object.hasOwnProperty.call(message, "final"))
 object.final = message.final;
 if (message.line != null && $Object.hasOwnProperty.call(message, "line"))
 object.line = message.line;
+if (message.price != null && $Object.hasOwnProperty.call(message, "price"))
+object.price = $root.swarm.Price.toObject(message.price, options, _depth + 1);
 return object;
 };
 
@@ -4831,6 +4871,136 @@ return Refusal.toObject(this, $protobuf.util.toJSONOptions);
 };
 
 return Refusal;
+})();
+
+swarm.Price = (function() {
+
+const Price = function (properties) {
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+Price.prototype.priceMicroPerGpuHour = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+Price.prototype.payment = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Price.prototype, "_payment", {
+get: $util.oneOfGetter($oneOfFields = ["payment"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+Price.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.priceMicroPerGpuHour != null && $Object.hasOwnProperty.call(message, "priceMicroPerGpuHour") && (typeof message.priceMicroPerGpuHour === "object" ? message.priceMicroPerGpuHour.low || message.priceMicroPerGpuHour.high : message.priceMicroPerGpuHour !== 0))
+writer.uint32(8).uint64(message.priceMicroPerGpuHour);
+if (message.payment != null && $Object.hasOwnProperty.call(message, "payment"))
+$root.swarm.Payment.encode(message.payment, writer.uint32(18).fork(), _depth + 1).ldelim();
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+Price.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.Price();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 0)
+break;
+if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+message.priceMicroPerGpuHour = value;
+else
+delete message.priceMicroPerGpuHour;
+continue;
+}
+case 2: {
+if (wireType !== 2)
+break;
+message.payment = $root.swarm.Payment.decode(reader, reader.size(), $undefined, _depth + 1, message.payment);
+message._payment = "payment";
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+Price.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.defaults)
+if ($util.Long) {
+let long = new $util.Long(0, 0, true);
+object.priceMicroPerGpuHour = options.longs === $String ? long.toString() : options.longs === $Number ? long.toNumber() : typeof $BigInt !== "undefined" && options.longs === $BigInt ? long.toBigInt() : long;
+} else
+object.priceMicroPerGpuHour = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
+if (message.priceMicroPerGpuHour != null && $Object.hasOwnProperty.call(message, "priceMicroPerGpuHour"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.priceMicroPerGpuHour = typeof message.priceMicroPerGpuHour === "number" ? $BigInt(message.priceMicroPerGpuHour) : $util.Long.fromBits(message.priceMicroPerGpuHour.low >>> 0, message.priceMicroPerGpuHour.high >>> 0, true).toBigInt();
+else if (typeof message.priceMicroPerGpuHour === "number")
+object.priceMicroPerGpuHour = options.longs === $String ? $String(message.priceMicroPerGpuHour) : message.priceMicroPerGpuHour;
+else
+object.priceMicroPerGpuHour = options.longs === $String ? $util.Long.prototype.toString.call(message.priceMicroPerGpuHour) : options.longs === $Number ? new $util.LongBits(message.priceMicroPerGpuHour.low >>> 0, message.priceMicroPerGpuHour.high >>> 0).toNumber(true) : message.priceMicroPerGpuHour;
+if (message.payment != null && $Object.hasOwnProperty.call(message, "payment"))
+object.payment = $root.swarm.Payment.toObject(message.payment, options, _depth + 1);
+return object;
+};
+
+Price.prototype.toJSON = function() {
+return Price.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return Price;
 })();
 
 swarm.Introduction = (function() {

@@ -1,6 +1,6 @@
 /**
  * Checks recorded event logs (README section 12) of simulations, testnets and crash tests for violations of the
- * invariants I1 to I9, and I16 to I19. I10 concerns the host and is tested there.
+ * invariants I1 to I9, and I16 to I20. I10 concerns the host and is tested there.
  */
 import { createJobsRule, createStartRule } from './jobs.ts'
 import { createLossRule } from './losses.ts'
@@ -9,6 +9,7 @@ import { type CheckOptions, type LogLine, type Rule, type Violation, leaseOf, re
 import { createUnitsRule } from './units.ts'
 import { createSpendingRule } from './spending.ts'
 import { createUnpaidWorkRule, createVoucherRule } from './earnings.ts'
+import { createCeilingRule } from './prices.ts'
 import { createSplitRule } from './split.ts'
 
 export type { CheckOptions, Invariant, LogLine, Violation } from './rule.ts'
@@ -34,7 +35,8 @@ export function createChecker(options: CheckOptions = {}) {
     createReplayRule(report),
     createSpendingRule(report),
     createVoucherRule(report),
-    createUnpaidWorkRule(report)
+    createUnpaidWorkRule(report),
+    createCeilingRule(report)
   ]
   const judgeable = createGapFilter()
   let at = 0

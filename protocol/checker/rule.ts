@@ -15,7 +15,21 @@ export interface LogLine {
 }
 
 /** The invariants that a log can violate (README section 11). */
-export type Invariant = 'I1' | 'I2' | 'I3' | 'I4' | 'I5' | 'I6' | 'I7' | 'I8' | 'I9' | 'I16' | 'I17' | 'I18' | 'I19'
+export type Invariant =
+  | 'I1'
+  | 'I2'
+  | 'I3'
+  | 'I4'
+  | 'I5'
+  | 'I6'
+  | 'I7'
+  | 'I8'
+  | 'I9'
+  | 'I16'
+  | 'I17'
+  | 'I18'
+  | 'I19'
+  | 'I20'
 
 /** A violated invariant, with the numbers (from 1) of the lines that show it. */
 export interface Violation {

@@ -64,3 +64,8 @@ export function partition(layers: number, capacities: readonly number[]): number
     stages.reduce((a, b) => ((b.count + 1) / b.capacity < (a.count + 1) / a.capacity ? b : a)).count++
   return stages.map(({ count }) => count)
 }
+
+/** The GPU memory that a member needs for a single layer. */
+export function memberMemoryGb({ memberMib, layerMib }: Pick<Split, 'memberMib' | 'layerMib'>): number {
+  return Math.floor((memberMib + layerMib) / 1024)
+}

@@ -2,6 +2,7 @@
 import type { MismatchCount } from '../fit/advert.ts'
 import { UDP_ADVICE } from '../fit/udp.ts'
 import type { PeerId, RefusalCode } from '../messages/messages.ts'
+import type { PriceRange } from '../payment/prices.ts'
 
 /** The `field` in a refusal from a node that is not a provider. Such nodes are left out of the counts. */
 export const NO_PROVIDER_FIELD = 'offer'
@@ -18,6 +19,8 @@ export interface Funnel extends ReturnType<typeof emptyFunnel> {
   /** Pools that fit, and how many providers each could add to the bids. They count as refusals with `busy`. */
   pools?: Array<{ peer: PeerId; room: number; problem?: string }>
   shortfall?: Shortfall
+  /** Set by the search that gives the job its `JobSpec.prices`. */
+  prices?: PriceRange[]
 }
 
 /** Why a model cannot be split. `lackingMib` is 0 if GPU memory is not the cause. `fits` is a smaller quantization. */

@@ -83,6 +83,9 @@ function full(body: Message): Message {
         payment
       }
     case 'jobOffer':
+      return { ...body, needs: fullNeeds(body.needs), asksPrice: true }
+    case 'refusal':
+      return { ...body, price: { priceMicroPerGpuHour: 400_000, payment } }
     case 'poolDemand':
       return { ...body, needs: fullNeeds(body.needs) }
     case 'award':

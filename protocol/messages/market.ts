@@ -42,6 +42,8 @@ export interface JobOffer extends OfAttempt {
   oneIn: number
   /** The requester will queue at busy providers and understands `Free`. Absent in older versions, which poll. */
   waits?: boolean
+  /** Asks a busy provider to state its price in its Refusal. */
+  asksPrice?: boolean
   /** Busy providers at which the requester would like to be introduced. Only sent to peers that owe it something. */
   introduceAt?: PeerId[]
 }
@@ -143,6 +145,8 @@ export interface Refusal extends OfAttempt {
    * The number of queued requesters, including this one. If above 0, the provider will send Free when it is its turn.
    */
   line?: number
+  /** What a busy provider would bid, if the offer has `asksPrice`. */
+  price?: Pick<Bid, 'priceMicroPerGpuHour' | 'payment'>
 }
 
 /**

@@ -133,7 +133,8 @@ function partiesProblem(body: Message): Malformed | undefined {
 type PaymentFields = Partial<{ needs: Requirements; payment: Payment; payer: Address; payee: Payee; voucher: Voucher }>
 
 function paymentProblem(body: Message): Malformed | undefined {
-  const { needs, payment, payer, payee, voucher } = body as PaymentFields
+  const { needs, payer, payee, voucher } = body as PaymentFields
+  const payment = body.type === 'refusal' ? body.price?.payment : (body as PaymentFields).payment
   const check = (field: string, value: string | undefined, pattern: RegExp): Malformed | undefined =>
     value === undefined || pattern.test(value) ? undefined : malformed(body, field, `does not match ${pattern.source}`)
   return (

@@ -1,5 +1,5 @@
 /** The requester's reducer, the only place where its state changes. */
-import { emptyFunnel } from '../market/funnel.ts'
+import { emptyFunnel, type Funnel } from '../market/funnel.ts'
 import type { JobId, PeerId } from '../messages/messages.ts'
 import { pairOf, withPair } from './apart.ts'
 import { type Gang, type Job, relaxed } from './job.ts'
@@ -72,13 +72,17 @@ function changeOf(
   return to === undefined ? undefined : { id, job: { ...applyJob(job, record), state: to } }
 }
 
+function withPrices(job: Job, { prices }: Funnel): Job {
+  return prices === undefined ? job : { ...job, spec: { ...job.spec, prices } }
+}
+
 function applyJob(job: Job, record: RequesterDurable): Job {
   switch (record.type) {
     case 'requester/offered':
       return { ...(record.isSplit ? asSplit(job) : asUnsplit(job)), attempt: record.attempt, plan: [], awards: [] }
     case 'requester/planned':
       return {
-        ...(isSplit(job) ? asSplit(job, record.plan.length) : job),
+        ...withPrices(isSplit(job) ? asSplit(job, record.plan.length) : job, record.funnel),
         attempt: record.attempt,
         plan: record.plan,
         awards: [],
@@ -120,7 +124,7 @@ function applyJob(job: Job, record: RequesterDurable): Job {
       }
     case 'requester/failed':
       return {
-        ...job,
+        ...withPrices(job, record.funnel),
         ...counted(job, record),
         commit: undefined,
         lastFailure: record.failure ?? job.lastFailure,

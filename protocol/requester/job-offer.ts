@@ -5,6 +5,7 @@ import type { Job } from './job.ts'
 import type { Turn } from './turn.ts'
 import { mayWait } from './waiting.ts'
 import { payingNeeds } from './payment/allowance.ts'
+import { lacksPrices } from './payment/prices.ts'
 
 /**
  * Size budgets that keep an offer within 1 KiB (README, section 5). Addresses are ASCII, but a name may have multi-byte
@@ -21,7 +22,8 @@ export function offerOf(turn: Turn, job: Job): JobOffer {
   const needs = payingNeeds(turn, job)
   const addrs = firstFitting(turn.state.addrs, OFFER_ADDRS_CHARS)
   const { job: id, attempt, trace } = job
-  const offer = { type: 'jobOffer', job: id, attempt, needs, addrs, trace, oneIn: 0 } as const
+  const asks = lacksPrices(job) && { asksPrice: true }
+  const offer = { type: 'jobOffer', job: id, attempt, needs, addrs, trace, oneIn: 0, ...asks } as const
   // Offers are public, so the job's name is revealed only in Awards.
   if (turn.context.edition === 2) return fitted({ ...offer, name: '', ...(mayWait(turn, job) ? { waits: true } : {}) })
   const { read: chars } = new TextEncoder().encodeInto(name, new Uint8Array(OFFER_NAME_BYTES))

@@ -1,7 +1,7 @@
 /** A job with `spec.split` has two forms: on one provider, or split over several (README, section 5.5). */
 import { Feature, withFeature } from '../fit/features.ts'
 import { withGuarantee } from '../fit/isolation.ts'
-import type { Stage } from '../fit/split.ts'
+import { memberMemoryGb, type Stage } from '../fit/split.ts'
 import { NO_RAY } from '../fit/versions.ts'
 import type { AudienceRule } from '../job-spec.ts'
 import type { SplitModel } from '../market/split.ts'
@@ -37,7 +37,7 @@ export function asSplit(job: Job, nodes = 2): Job {
   const needs = {
     ...withFeature(model.isolation ? withGuarantee(unsplitNeeds, model.isolation) : unsplitNeeds, Feature.split),
     ...{ nodes, perNode: true, ray: NO_RAY, relayCommit: true, dataBytes: model.otherBytes },
-    gpus: { ...unsplitNeeds.gpus, minMemoryGb: Math.floor((model.memberMib + model.layerMib) / 1024) },
+    gpus: { ...unsplitNeeds.gpus, minMemoryGb: memberMemoryGb(model) },
     minNodes: unsplitNeeds.minNodes > 0 ? nodes : 0
   }
   return { ...job, unsplitNeeds, spec: { ...job.spec, needs } }

@@ -5,6 +5,7 @@ import { EndCause, type JobId, type PeerId, type Refusal } from '../messages/mes
 import { retryAttempt } from './attempt.ts'
 import { type Job, memberOf, queuedAt } from './job.ts'
 import { restartsOf } from './losses.ts'
+import { priceFields } from './payment/prices.ts'
 import type { Turn } from './turn.ts'
 
 /** The retry delay if a busy provider gives no `retryAfterMs`. */
@@ -64,7 +65,7 @@ export function waitForBusy(
       ...(leftMs > 0 ? { untilAt: turn.at.wallMs + leftMs } : {})
     }
     turn.updateLive(job.job, { waits })
-    turn.emit(job, 'job:waiting', { ...waits, waitMs })
+    turn.emit(job, 'job:waiting', { ...waits, waitMs, ...priceFields(job, funnel.prices) })
   }
   retryAttempt(turn, job.job, { failure: undefined, counted, waitMs, funnel, busy: busy.map(([peer]) => peer) })
 }

@@ -150,6 +150,13 @@ export class SimNode implements Endpoint {
     this.#options.extension?.start(this)
   }
 
+  /** The price outlasts a restart, as a saved setting does. */
+  setPrice(priceMicroPerGpuHour: number): void {
+    const settings = { ...this.#options.settings, priceMicroPerGpuHour }
+    this.#options = { ...this.#options, settings }
+    this.input({ type: 'command', command: { type: 'setProvider', settings } })
+  }
+
   setContacts(contacts: Contacts): void {
     this.#options = { ...this.#options, contacts }
     this.input({ type: 'report', report: { type: 'contacts', contacts } })

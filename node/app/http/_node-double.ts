@@ -161,6 +161,7 @@ export function createNodeDouble(): NodeDouble {
       return node.state.found
     },
     acceptPlans: async (job) => void node.calls.push(['acceptPlans', job]),
+    quote: async () => [],
     pinImage: async (asked) => asked,
     findNamed: async () => undefined,
     pinPackages: async (asked) => asked,

@@ -22,7 +22,7 @@ export interface NamedPeer {
 const LOOKUP_TIMEOUT_MS = 2_500
 
 /** How many connected peers without an advert are asked per job. */
-const MAX_UNLISTED = 8
+export const MAX_UNLISTED = 8
 
 export interface OutboxOptions {
   network: Network

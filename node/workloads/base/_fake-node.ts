@@ -1,4 +1,5 @@
 /** A node double whose jobs are HTTP servers in this process. Ports of jobs lead to them. */
+import type { PriceRange } from '../../../protocol/payment/prices.ts'
 import { once } from 'node:events'
 import { createServer, type RequestListener, type Server } from 'node:http'
 import { type AddressInfo, connect } from 'node:net'
@@ -41,6 +42,9 @@ export class FakeNode implements ReplicaNode {
   readonly noted: SwarmEvent[] = []
   /** Its hub has one commit of each model. */
   readonly pinImage = async (asked: string): Promise<string> => `${asked}@sha256:${'c0'.repeat(32)}`
+  /** What a submission is told. */
+  prices: PriceRange[] = []
+  readonly quote = async (): Promise<PriceRange[]> => this.prices
   readonly pinPackages = async (asked: string): Promise<string> => `${asked}@${'c0'.repeat(32)}`
   readonly data = {
     pin: async (address: string) => `${address}@${'c0'.repeat(20)}`,

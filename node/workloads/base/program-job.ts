@@ -3,6 +3,7 @@ import { isPlace } from '../../files/data/address.ts'
 import { given } from '../../core/given.ts'
 import { imageFiles } from '../../files/images/own-images.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
+import { hasCeiling, type PriceRange } from '../../../protocol/payment/prices.ts'
 import type { JobSubmission, JobView, OfOneJob } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 
@@ -28,6 +29,16 @@ export function withoutPacking(job: ProgramJob): ProgramJob {
 export async function filesBeside({ data = [], image }: Pick<ProgramJob, 'data' | 'image'>): Promise<string[]> {
   const sets = data.flatMap(({ path }) => (path === undefined || !isPlace(path) ? [] : path))
   return [...sets, ...(await imageFiles(image))]
+}
+
+/** A workload's prices in its view. @param limitMicro its own budget or cost limit */
+export function pricesOf(
+  job: Pick<JobSubmission, 'needs' | 'prices' | 'maxCostMicro'>,
+  limitMicro?: number
+): { prices?: PriceRange[]; isPriceCeiling?: boolean } {
+  const { prices } = job
+  const hasWorkloadLimit = limitMicro !== undefined
+  return prices === undefined ? {} : { prices, isPriceCeiling: hasCeiling({ ...job, hasWorkloadLimit }) }
 }
 
 /** A job, unless it ended long ago. */

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { makeFolder, makeResultFolder } from '../../core/disk/folder.ts'
 import { isPlace } from '../../files/data/address.ts'
-import { pinJob, type PinningNode, withRequirementsText } from '../../jobs/snapshot.ts'
+import { pinJob, type PinningNode, pinPrices, withRequirementsText } from '../../jobs/snapshot.ts'
 import { isStopping } from '../base/errors.ts'
 import { filesBeside } from '../base/program-job.ts'
 import { outputNote } from '../base/output-note.ts'
@@ -119,10 +119,12 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         const program = { dir, command, setup: asked.setup, project, given: texts, inputs: inputFiles(sources) }
         const code = step?.code ?? (await digestOfCode(program, archive, limits.without))
         const isNumbered = await readsPieceNumber(command, [dir, ...alsoFrom], limits.without)
-        const job = await pinJob(node, asked)
+        const pinned = await pinJob(node, asked)
         if (step?.sources === undefined) await addDigests(sources, known?.sources)
-        const origin = { ...job.origin, paths: filesOf(sources) }
-        rules = (await node.datasetRules.check({ ...job, origin }, archive)).restrictedBy
+        const origin = { ...pinned.origin, paths: filesOf(sources) }
+        const { restrictedBy, audience } = await node.datasetRules.check({ ...pinned, origin }, archive)
+        rules = restrictedBy
+        const job = await pinPrices(node, pinned, audience)
         const identity = identityOf({ job, env, code }, sharedByPieces(plan))
         const setup = { ...plan, job, sources, warnings, identity, isNumbered, openedAt: Date.now() }
         const isSame = known !== undefined && known.identity === identity

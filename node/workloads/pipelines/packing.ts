@@ -1,10 +1,11 @@
 /** Takes the snapshot of a pipeline: packs and pins each step, and finds out what decides about its result. */
 import { rm } from 'node:fs/promises'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { inOrder } from '../../../protocol/steps/order.ts'
 import { jobInAddress } from '../../files/data/address.ts'
 import type { RequestedData } from '../../files/data/own-sets.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
-import { jobNamed, pinJob, type PinningNode, withRequirementsText } from '../../jobs/snapshot.ts'
+import { jobNamed, pinJob, type PinningNode, pinPrices, withRequirementsText } from '../../jobs/snapshot.ts'
 import { outputNote } from '../base/output-note.ts'
 import type { RulesNode } from '../base/privacy.ts'
 import { filesBeside, withListingsOf } from '../base/program-job.ts'
@@ -13,7 +14,7 @@ import { digestOf, identityOf } from '../base/reruns/identity.ts'
 import { filesOf, filesOfPieces, inputFiles, type Source } from '../maps/inputs/sources.ts'
 import { addDigests, contentText } from '../maps/reruns/inputs.ts'
 import { resultPaths } from '../maps/results/result-folder.ts'
-import { sourcesOf, stepsBefore } from './order.ts'
+import { readBy, sourcesOf, stepsBefore } from './order.ts'
 import type { SavedStep, StepsSubmission, StepSubmission } from './setup.ts'
 import type { StepMaps } from './step-maps.ts'
 import type { StepPrograms } from './step-programs.ts'
@@ -40,6 +41,9 @@ export interface PackingOptions {
   maxBytes: number
 }
 
+/** By step: the only providers that may learn of it, or undefined for anyone. */
+type Audiences = Map<string, PeerId[] | undefined>
+
 interface Program extends Pick<PackedPipeline, 'leftOut' | 'uploadWarnings'> {
   step: Omit<PackedStep, 'key' | 'inputList'> & { code: string }
   sources: Source[]
@@ -59,6 +63,7 @@ export async function packPipeline(submission: StepsSubmission, options: Packing
   const isOfStep = ({ path = '' }: RequestedData): boolean => names.includes(jobInAddress(path) ?? '')
   const packed: PackedStep[] = []
   const rules: string[] = []
+  const audiences: Audiences = new Map()
   for (const { step, sources } of all) {
     const { name, env, code, map } = step
     const after = await Promise.all(
@@ -70,9 +75,9 @@ export async function packPipeline(submission: StepsSubmission, options: Packing
     // The results of other steps do not exist yet. Their rules are added when this one starts.
     const data = (job.data ?? []).filter((set) => !isOfStep(set))
     const origin = { ...job.origin, paths: filesOf(sources) }
-    rules.push(
-      ...(await node.datasetRules.check({ ...job, data, origin }, programs.archive(step.archive))).restrictedBy
-    )
+    const restriction = await node.datasetRules.check({ ...job, data, origin }, programs.archive(step.archive))
+    rules.push(...restriction.restrictedBy)
+    audiences.set(name, restriction.audience)
     const key = identityOf({ job, env, code }, ...(map === undefined ? [] : [map, contentText(sources)]))
     packed.push({
       ...step,
@@ -85,7 +90,7 @@ export async function packPipeline(submission: StepsSubmission, options: Packing
   const inputs = all.flatMap(({ sources }) => filesOf(sources))
   const stale = await checkUnwritten(node, packed, inputs)
   return {
-    packed: withChainedKeys(packed),
+    packed: withChainedKeys(await withPrices(node, packed, audiences)),
     leftOut: [...new Set(all.flatMap(({ leftOut }) => leftOut))],
     uploadWarnings: [...new Set([...all.flatMap(({ uploadWarnings }) => uploadWarnings), ...stale])],
     rules
@@ -124,6 +129,26 @@ async function packProgram(
     leftOut: [...leftOut, ...(await outputNote(dir, output))],
     uploadWarnings: [...uploadWarnings, ...warnings]
   }
+}
+
+/** A step inherits the restrictions of those whose results it reads, so only their providers are asked for prices. */
+async function withPrices(
+  node: PinningNode,
+  steps: readonly PackedStep[],
+  ownAudiences: Audiences
+): Promise<PackedStep[]> {
+  const audiences: Audiences = new Map()
+  for (const { step } of ordered(steps)) {
+    const all = [ownAudiences.get(step.name), ...readBy(step).map((name) => audiences.get(name))]
+    const [first, ...others] = all.filter((audience) => audience !== undefined)
+    audiences.set(
+      step.name,
+      first?.filter((peer) => others.every((other) => other.includes(peer)))
+    )
+  }
+  return await Promise.all(
+    steps.map(async (step) => ({ ...step, job: await pinPrices(node, step.job, audiences.get(step.name)) }))
+  )
 }
 
 /** A step is repeated if a step before it is. */

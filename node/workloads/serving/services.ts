@@ -5,7 +5,8 @@ import { join } from 'node:path'
 import { replicasDir } from '../../core/config/paths.ts'
 import { isOwnerOnly } from '../../core/disk/recoveries.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
-import { pinJob, type PinningNode, withRequirementsText } from '../../jobs/snapshot.ts'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
+import { pinJob, type PinningNode, pinPrices, withRequirementsText } from '../../jobs/snapshot.ts'
 import { checkTrainingPrivacy } from './training-privacy.ts'
 import type { WorkloadFolder } from '../base/workload-folder.ts'
 import { Workloads } from '../base/workloads.ts'
@@ -147,8 +148,10 @@ export class Services extends Workloads<Service, ServiceSetup> {
     }
     let rules: string[] = []
     const { leftOut, uploadWarnings } = await folder.pack(dir, limits, async ({ file: archive }) => {
-      const pinned = await this.#pinned(asked)
-      rules = (await this.#options.node.datasetRules.check(pinned.job, archive)).restrictedBy
+      const snapshot = await this.#pinned(asked)
+      const { restrictedBy, audience } = await this.#options.node.datasetRules.check(snapshot.job, archive)
+      rules = restrictedBy
+      const pinned = await this.#priced(snapshot, audience)
       if (known !== undefined) return await known.replace(() => pinned, { archive, env })
       const setup = { ...pinned, generation: 1, openedAt: Date.now() }
       await folder.save(setup, { archive, env })
@@ -167,6 +170,18 @@ export class Services extends Workloads<Service, ServiceSetup> {
     // Adapters must be trained on the model that is served.
     const training = await pinJob(node, withListingsOf(tuning.job, [job]))
     return { ...plan, job, tuning: { ...tuning, base: baseOf(tuning), job: training, programText } }
+  }
+
+  async #priced<Plan extends ServicePlan>(plan: Plan, audience: PeerId[] | undefined): Promise<Plan> {
+    const { node } = this.#options
+    const { tuning } = plan
+    if (tuning === undefined) return { ...plan, job: await pinPrices(node, plan.job, audience) }
+    const restriction = await node.datasetRules.check(tuning.job)
+    const [job, training] = await Promise.all([
+      pinPrices(node, plan.job, audience),
+      pinPrices(node, tuning.job, restriction.audience)
+    ])
+    return { ...plan, job, tuning: { ...tuning, job: training } }
   }
 
   async list(): Promise<ServiceList> {

@@ -19,6 +19,7 @@ export interface FakeOptions {
 /** A `StudyNode`, with what a test needs to observe it and to cause failures. */
 export class FakeNode implements StudyNode {
   readonly datasetRules = NO_DATASET_RULES
+  readonly quote = async () => []
   readonly log = new EventLog({ file: undefined, node: 'me', clock: systemClock, ring: 100_000 })
   readonly views = new Map<string, JobView>()
   readonly submitted: JobSubmission[] = []

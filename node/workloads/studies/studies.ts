@@ -7,7 +7,7 @@ import { filesBeside, type ProgramJob, withoutPacking } from '../base/program-jo
 import { outputNote } from '../base/output-note.ts'
 import { Runs } from '../base/runs.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
-import { pinJob, withRequirementsText } from '../../jobs/snapshot.ts'
+import { pinJob, pinPrices, withRequirementsText } from '../../jobs/snapshot.ts'
 import type { StudyRun, StudyRunOptions, StudyStart } from './study-run.ts'
 import type { StudySetup, StudyView } from './view.ts'
 import { checkPrivacyKept, mayBeStricter, restrictions, withOrigin } from '../base/privacy.ts'
@@ -81,8 +81,10 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
       const notes = await outputNote(dir, output)
       let rules: string[] = []
       const { leftOut, uploadWarnings } = await folder.pack(dir, limits, async ({ file: archive }) => {
-        const pinned = await pinJob(node, job)
-        rules = (await node.datasetRules.check(pinned, archive)).restrictedBy
+        const snapshot = await pinJob(node, job)
+        const { restrictedBy, audience } = await node.datasetRules.check(snapshot, archive)
+        rules = restrictedBy
+        const pinned = await pinPrices(node, snapshot, audience)
         const program = { archive, env }
         if (known === undefined) {
           await makeResultFolder(output)

@@ -89,7 +89,8 @@ function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'd
     const queued = queueRefused(turn, asking, body, busy.retryAfterMs ?? 0)
     if (via === 'gossip') return
     const isWaiting = select(isWeak, { ...settings, testing: [] }) !== undefined
-    return isWaiting ? undefined : turn.send(from, refusal('jobOffer', body, { ...busy, ...queued }))
+    const price = body.asksPrice === true && { price: priceFor(turn, from, body.needs) }
+    return isWaiting ? undefined : turn.send(from, refusal('jobOffer', body, { ...busy, ...queued, ...price }))
   }
   dequeue(turn, asking)
   const notes = notesFor(turn.state.live.speeds, from, body.needs.family)

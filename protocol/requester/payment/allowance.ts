@@ -1,5 +1,8 @@
 /** How much more may be spent at a provider, and which paid bids a job takes. */
 import { type Mismatch, mismatch } from '../../fit/mismatch.ts'
+import type { Price } from '../../fit/price.ts'
+import type { JobSpec } from '../../job-spec.ts'
+import { highestPriceMicro } from '../../payment/prices.ts'
 import { gpuCheck } from '../../market/measured.ts'
 import { type PeerId, RefusalCode, type Requirements } from '../../messages/messages.ts'
 import type { Currency, Payment } from '../../messages/payment.ts'
@@ -31,8 +34,11 @@ const MIN_PAID_MS = 2 * MAX_UNPAID_MS
 
 export type Unpayable = Mismatch & { field: Obstacle }
 
+export type Payer = Pick<Turn, 'state'>
+export type PayingJob = { spec: Pick<JobSpec, 'needs' | 'only'> }
+
 /** The job's requirements with what this node can pay now, whatever the submission claimed. */
-export function payingNeeds({ state: { policy, wallet } }: Turn, { spec }: Job): Requirements {
+export function payingNeeds({ state: { policy, wallet } }: Payer, { spec }: PayingJob): Requirements {
   const { pays: _, ...needs } = spec.needs
   const currency = policy?.monthlyLimit?.currency
   const unit = needs.limitUnit ?? (needs.maxPriceMicroPerGpuHour > 0 ? CREDITS : currency)
@@ -94,23 +100,41 @@ export function allowanceAt(turn: Turn, peer: PeerId, payment: Payment): Allowan
   return others.reduce((least, each) => (each.micro < least.micro ? each : least), limit)
 }
 
-/** Why this node does not pay for a bid or grant. Undefined if it does, or if no money is asked. */
+/** Why this node does not pay for a bid or grant. Undefined if it does. */
 export function paymentMismatch(turn: Turn, job: Job, peer: PeerId, bid: Priced): Unpayable | undefined {
-  if (!isPaid(bid)) return undefined
+  if (!isPaid(bid)) return ceilingMismatch(job, bid)
   const { currency, chain } = bid.payment
-  const { pays } = payingNeeds(turn, job)
-  if (pays?.currency !== currency) return unpayable('currency', pays?.currency ?? CREDITS, currency)
-  if (chain === undefined) {
-    const mayBill = currency !== TEST_CURRENCY && isKnown(turn, job, peer)
-    return mayBill ? limitMismatch(turn, job, [bid]) : unpayable('statement', '', currency)
-  }
-  if (chain !== pays.chain) return unpayable('chain', pays.chain ?? '', chain)
+  const unwanted = methodMismatch(turn, job, peer, bid.payment) ?? ceilingMismatch(job, bid)
+  if (unwanted !== undefined) return unwanted
+  if (chain === undefined) return limitMismatch(turn, job, [bid])
   if (newestAccount(turn.state, peer, chain)?.isWithdrawing === true) return unpayable('withdrawal', '', 'pending')
   const tooMuch =
     limitMismatch(turn, job, [bid]) ?? shortfall(allowanceAt(turn, peer, bid.payment), job, [bid], currency)
   if (tooMuch !== undefined) return tooMuch
   const check = turn.state.trust === undefined ? 'pending' : gpuCheck(turn.state.trust, peer, bid.units)
   return check === 'passed' ? undefined : unpayable('gpuCheck', '', check)
+}
+
+/** Set if this node has no way to pay a provider like this. */
+export function methodMismatch(
+  payer: Payer,
+  job: PayingJob,
+  peer: PeerId,
+  { currency, chain }: Payment
+): Unpayable | undefined {
+  const { pays } = payingNeeds(payer, job)
+  if (pays?.currency !== currency) return unpayable('currency', pays?.currency ?? CREDITS, currency)
+  if (chain !== undefined) return chain === pays.chain ? undefined : unpayable('chain', pays.chain ?? '', chain)
+  return currency !== TEST_CURRENCY && isKnown(payer, job, peer) ? undefined : unpayable('statement', '', currency)
+}
+
+/** Set if a price is higher than all that the job's user saw at its submission. */
+export function ceilingMismatch({ spec }: Job, { priceMicroPerGpuHour, payment }: Price): Unpayable | undefined {
+  const { prices = [], hasCeiling = false } = spec
+  const highestMicro = highestPriceMicro(prices, payment?.currency)
+  if (!hasCeiling || prices.length === 0 || priceMicroPerGpuHour <= highestMicro) return undefined
+  const unit = payment?.currency ?? CREDITS
+  return unpayable('ceiling', `${highestMicro / 1e6} ${unit}`, `${priceMicroPerGpuHour / 1e6} ${unit}`)
 }
 
 /** Set if these members together cost more than is left of the monthly limit, or of the job's own. */
@@ -150,7 +174,7 @@ function neededMs(job: Job): number {
   return Math.max(MIN_PAID_MS, lastStarted(job) > 0 ? 0 : Math.ceil(Math.min(durationMs, termMs)) + MAX_UNPAID_MS)
 }
 
-export function isKnown({ state }: Turn, { spec }: Job, peer: PeerId): boolean {
+export function isKnown({ state }: Payer, { spec }: PayingJob, peer: PeerId): boolean {
   if (state.policy?.isPrivate === true || relationOf(state.contacts, peer) !== 'stranger') return true
   return spec.only?.some(({ peers }) => peers.includes(peer)) === true
 }

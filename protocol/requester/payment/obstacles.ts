@@ -7,6 +7,8 @@ export const OBSTACLES = Object.freeze({
   chain:
     'there is no way to pay the provider; become friends to get a statement, or run `swarm wallet setup` for its chain if it has one',
   statement: 'the provider would send a statement, but is not your friend; accept that by naming it with --only',
+  ceiling:
+    'the price is above the ceiling, which is the highest price at the submission; to accept it, stop and submit again, or set --max-price',
   limit: 'too little is left of the monthly limit; see and raise it with `swarm limit`',
   maxCost: "too little is left of the job's --max-cost; run it again with a higher one",
   advance: 'too little is left of the monthly limit to reserve --max-cost; lower that, or raise `swarm limit`',

@@ -8,6 +8,7 @@ import { EndCause, type JobId } from '../../messages/messages.ts'
 import { endJob } from '../attempt.ts'
 import type { Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
+import { priceFields } from '../payment/prices.ts'
 import { openOffer } from './offer.ts'
 import type { Turn } from '../turn.ts'
 
@@ -21,7 +22,9 @@ export function isDeferred(job: Job | undefined): job is Job & Required<Pick<Job
 export function deferJob(turn: Turn, { job: id, trace, spec, waitsFor }: CommandOf<'deferJob'>): void {
   if (turn.state.jobs[id] !== undefined) return
   turn.record({ type: 'requester/deferred', job: id, spec, trace, at: turn.at.wallMs, waitsFor })
-  turn.emit(turn.job(id), 'job:submitted', { name: spec.name, nodes: spec.needs.nodes, dryRun: spec.dryRun, waitsFor })
+  const job = turn.job(id)
+  const { name, needs, dryRun } = spec
+  turn.emit(job, 'job:submitted', { name, nodes: needs.nodes, dryRun, waitsFor, ...priceFields(job) })
 }
 
 /** Offers the job with its final spec, which has the results of the other jobs. */

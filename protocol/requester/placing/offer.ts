@@ -40,7 +40,8 @@ import { busyRefusals, isCleaningUp, mayWait, waitForBusy, waitLeftMs } from '..
 import { asUnsplit, earlierStages, isSplit } from '../split.ts'
 import { awaitsSurvivor, fitsAlone, maySplit, withShortfall } from './split.ts'
 import { awaitsBenchmark } from '../payment/benchmarks.ts'
-import { payingNeeds, paymentMismatch } from '../payment/allowance.ts'
+import { ceilingMismatch, payingNeeds, paymentMismatch } from '../payment/allowance.ts'
+import { firstPrices, lacksPrices } from '../payment/prices.ts'
 import { obstacleAt, obstacleIn } from '../payment/obstacles.ts'
 
 /** The delay before retrying unreachable providers. One behind NAT needs time after startup to find a relay. */
@@ -136,7 +137,9 @@ export function onBid(turn: Turn, message: Signed<Bid>): void {
   const nodes = job.spec.needs.nodes
   // A later bidder may hold the run's storage after a loss, or have the image or environment. A dry run lists them all.
   const isUnprepared = (message.body.imageBytes ?? 0) > 0 || message.body.startWaitMs > GOSSIP_GRACE_MS
-  const isWorthWaiting = restartsOf(job) > 0 || isUnprepared || job.spec.dryRun
+  // Its price may also be the highest, and so the ceiling.
+  const mayCost = message.body.priceMicroPerGpuHour > 0 || payingNeeds(turn, job).pays !== undefined
+  const isWorthWaiting = restartsOf(job) > 0 || isUnprepared || job.spec.dryRun || (mayCost && lacksPrices(job))
   const graceMs = isWorthWaiting ? GOSSIP_GRACE_MS : BID_GRACE_MS
   if (before < nodes && after >= nodes) turn.timer(graceMs, job.job, 'window')
   closeWhenDone(turn, job)
@@ -209,7 +212,8 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
   const funnel: Funnel = {
     ...funnelOf(turn.live(id), bids.length, job.spec.needs, ({ peer, bid }) => paymentMismatch(turn, job, peer, bid)),
     ...excludedBids(choice),
-    ...poolFunnel(turn, job)
+    ...poolFunnel(turn, job),
+    ...firstPrices(turn, job)
   }
   const leftMs = waitLeftMs(turn, job)
   if (choice.ranked !== undefined)
@@ -250,13 +254,17 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
   const silent = silentPeers(turn, job).length
   if (job.attempt === 1 && silent > 0 && bids.length + silent >= fewestNodes(job))
     return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: SILENT_RETRY_MS, funnel })
-  // Do not relax the requirements if a busy provider meets them.
-  const mayRelax = busy.length === 0 && !awaitsOtherRay(turn, job, funnel)
+  // Do not relax the requirements if a busy or more expensive provider meets them.
+  const mayRelax = busy.length === 0 && !hasBidAboveCeiling(turn, job) && !awaitsOtherRay(turn, job, funnel)
   if (mayRelax && relax(turn, id, job.lastFailure?.detail ?? noProvider(turn, job, funnel).detail, funnel))
     return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: 1, funnel })
   if (busy.length === 0 && maySplit(turn, job)) return offerSplit(turn, job, funnel)
   const usable = bids.filter(({ peer }) => !isRuledOut(job, peer))
   retryOrEnd(turn, job, busy.length === 0 || isSplit(job) ? withShortfall(job, usable, funnel) : funnel)
+}
+
+function hasBidAboveCeiling(turn: Turn, job: Job): boolean {
+  return Object.values(turn.live(job.job).bids).some(({ bid }) => ceilingMismatch(job, bid) !== undefined)
 }
 
 /** Whether the job keeps its own Ray for a silent provider, since no older one would take it without. */
@@ -323,7 +331,8 @@ function retryOrEnd(turn: Turn, job: Job, funnel: Funnel): void {
   const leftMs = waitLeftMs(turn, job)
   const mayGrow = isSplit(job) && feasibleBids(turn, job).some(({ bid }) => bid.largerGpuBusy === true)
   // Providers that fit can be away for a while: one may be restarting, or testing its GPUs.
-  const isPatient = leftMs > 0 && (silentPeers(turn, job).length > 0 || hasFitting(job) || mayGrow)
+  const mayReturn = silentPeers(turn, job).length > 0 || hasFitting(job)
+  const isPatient = leftMs > 0 && (mayReturn || mayGrow || hasBidAboveCeiling(turn, job))
   if (isPatient || isInRestartSearch(turn, job)) {
     const waitMs = backoffMs(job.attempt - lastStarted(job), turn.at.rng, MAX_BUSY_MS)
     return retryAttempt(turn, id, {

@@ -31,6 +31,7 @@ import { tokenRate } from '../../market/token-rate.ts'
 import { isPaid } from '../payment/accounts.ts'
 import { limitMismatch } from '../payment/allowance.ts'
 import { plannedPayment } from '../payment/deposits.ts'
+import { priceFields } from '../payment/prices.ts'
 import { OBSTACLES } from '../payment/obstacles.ts'
 
 /** The providers that could form the gang, the best first, and how many fitting bids were passed over, by reason. */
@@ -197,6 +198,7 @@ export function choosePlan(
     ...(job.spec.needs.requirements === '' ? {} : { requirements: job.spec.needs.requirements }),
     confirm: job.spec.confirm,
     ...systemOf(job.spec),
+    ...priceFields(job),
     ...(rate && { tokenRate: rate }),
     ...(spec.trustsMembers === true && { trustsMembers: true }),
     ...(job.spec.needs.sync && { sync: job.spec.needs.sync }),

@@ -27,4 +27,11 @@ export interface PaidScenario extends Scenario {
   wallets: Record<PeerId, WalletPlan>
   actions: WalletAction[]
   isPrivate: boolean
+  priceChanges?: PriceChange[]
+}
+
+export interface PriceChange {
+  atMs: number
+  peer: PeerId
+  priceMicroPerGpuHour: number
 }

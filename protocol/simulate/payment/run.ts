@@ -39,6 +39,8 @@ class Payments implements RunExtension {
     this.#observer = new PaymentObserver(this.chain, scenario)
     for (const action of scenario.actions)
       context.kernel.after(action.atMs, () => this.#wallets.get(action.peer)?.act(action))
+    for (const { atMs, peer, priceMicroPerGpuHour } of scenario.priceChanges ?? [])
+      context.kernel.after(atMs, () => this.#wallets.get(peer)?.node.setPrice(priceMicroPerGpuHour))
   }
 
   get receipts(): UsageReceipt[] {

@@ -4,7 +4,7 @@ import { createRng, type Rng } from '../../rng.ts'
 import { EPOCH_AT } from '../clock.ts'
 import { drawFaults, drawScenario, type FaultPlan, type JobPlan, type NodePlan, pick } from '../scenario.ts'
 import { SYNC_COMMAND } from '../world.ts'
-import { CURRENCY, type PaidScenario, type WalletAction, type WalletPlan } from './plan.ts'
+import { CURRENCY, type PaidScenario, type PriceChange, type WalletAction, type WalletPlan } from './plan.ts'
 import { Feature } from '../../fit/features.ts'
 
 /** More than any run can spend. */
@@ -47,7 +47,8 @@ export function drawPaidScenario(seed: number, faulty: boolean, hash: Hash): Pai
         ]
       : [],
     actions: Array.from({ length: faulty ? rng.below(6) : 0 }, () => drawAction(rng, nodes, healAtMs)),
-    isPrivate: rng.below(4) > 0
+    isPrivate: rng.below(4) > 0,
+    priceChanges: faulty ? nodes.flatMap((node) => drawPriceChanges(rng, node, healAtMs)) : []
   }
 }
 
@@ -81,7 +82,12 @@ export function drawAdvanceScenario(seed: number, hash: Hash): PaidScenario {
     ),
     jobs: paid.jobs.map((job) => ({
       ...job,
-      spec: { ...job.spec, outlastsSilence: true, maxCostMicro: job.spec.needs.nodes * (14_000 + rng.below(30_000)) }
+      spec: {
+        ...job.spec,
+        outlastsSilence: true,
+        hasCeiling: false,
+        maxCostMicro: job.spec.needs.nodes * (14_000 + rng.below(30_000))
+      }
     })),
     faults: [...paid.faults, ...absences],
     healAtMs: Math.max(paid.healAtMs, ...sleeps.map(({ atMs, forMs, offlineMs }) => atMs + forMs + offlineMs))
@@ -121,7 +127,9 @@ function lengthen(rng: Rng, job: JobPlan, faulty: boolean): JobPlan {
       command: syncs ? [SYNC_COMMAND, runMs] : spec.command.with(0, runMs),
       needs: { ...spec.needs, gpus, ...(syncs && { sync: 'local', perNode: true }) },
       times: { graceMs: pick(rng, [undefined, 1_000, 70_000, 120_000, 600_000]) },
-      waitMs: 600_000
+      waitMs: 600_000,
+      prices: [],
+      hasCeiling: true
     }
   }
 }
@@ -133,6 +141,16 @@ function drawAbsence(rng: Rng, job: JobPlan, nodes: NodePlan[]): FaultPlan[] {
   if (rng.below(2) === 0) return []
   if (rng.below(2) === 0) return [{ type: 'crash', peer, atMs, downMs: forMs }]
   return [{ type: 'cut', from: [peer], to: others, atMs, forMs }]
+}
+
+/** Some providers ask more for a while. */
+function drawPriceChanges(rng: Rng, { self: peer, settings }: NodePlan, healAtMs: number): PriceChange[] {
+  if (rng.below(2) === 0) return []
+  const usualMicro = settings.priceMicroPerGpuHour
+  return [
+    { atMs: rng.below(Math.min(healAtMs, 60_000)), peer, priceMicroPerGpuHour: usualMicro + rng.below(usualMicro + 1) },
+    { atMs: healAtMs, peer, priceMicroPerGpuHour: usualMicro }
+  ]
 }
 
 function drawAction(rng: Rng, nodes: NodePlan[], healAtMs: number): WalletAction {

@@ -1,4 +1,8 @@
 /** Creates the interpreter, which connects the protocol's state machine to the other parts of the node. */
+import { hash } from 'node:crypto'
+import { jobIdOf } from '../../../../protocol/job-id.ts'
+import { MAX_UNLISTED } from '../../../network/interpreter/outbox.ts'
+import { PriceInquiries } from '../../prices/inquiries.ts'
 import { isDeadlineForOthers } from '../../../../protocol/patience.ts'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { beginsPayment, type PeerRecord, type PeerState, withoutVolatile } from '../../../../protocol/peer.ts'
@@ -46,6 +50,16 @@ export function runProtocol(
     send: (to, body) => interpreter.send(to, body),
     pass: (message) => interpreter.deliver(message)
   })
+  const priceInquiries = new PriceInquiries({
+    jobIdOf: (trace) => jobIdOf((data) => hash('sha256', data, 'buffer'), p2p.self, trace),
+    send: (to, offer) => interpreter.send(to, offer),
+    lookup: async (needs, limit, signal) => (await p2p.lookup(needs, limit, signal)).candidates.map(({ peer }) => peer),
+    nearby: () => [
+      p2p.self,
+      ...parts.people.connected.map(({ peer }) => peer),
+      ...connectedPeers(parts, link.stateOf()).slice(0, MAX_UNLISTED)
+    ]
+  })
   /** Compares this machine's clock with those of peers. */
   const clocks = new PeerClocks(clock)
   const interpreter: Interpreter<PeerState, PeerRecord> = new Interpreter({
@@ -60,7 +74,7 @@ export function runProtocol(
     networkName: config.network,
     take: (message) => {
       parts.passedBy.see(message, link.stateOf().provider.live.settings)
-      return late.take(message)
+      return priceInquiries.take(message) || late.take(message)
     },
     isDeadlineForOthers,
     isTimeless: isOfSharedAttempt,
@@ -74,7 +88,7 @@ export function runProtocol(
     onFatal: fail
   })
   cleanup.defer(() => interpreter.stop())
-  return { interpreter, waiters, clocks, failed: failed.promise }
+  return { interpreter, waiters, clocks, priceInquiries, failed: failed.promise }
 }
 
 export type RunningProtocol = ReturnType<typeof runProtocol>

@@ -1,4 +1,6 @@
 /** The requester of a running node: its jobs, from their submission to their results. */
+import type { PriceRange } from '../../../../protocol/payment/prices.ts'
+import { quote, type QuotedJob } from '../../prices/quote.ts'
 import type { Duplex } from 'node:stream'
 import { ownValue } from '../../../../protocol/own-value.ts'
 import type { JobId, PeerId, Requirements } from '../../../../protocol/messages/messages.ts'
@@ -144,6 +146,15 @@ export class RequesterSide {
   async pinPackages(asked: string): Promise<string> {
     this.parts.stopping.signal.throwIfAborted()
     return (await this.parts.ownImages.resolvePackages(asked)).asked
+  }
+
+  async quote(
+    job: QuotedJob & Pick<Job.JobSubmission, 'only' | 'origin'>,
+    audience: readonly PeerId[] | undefined
+  ): Promise<PriceRange[]> {
+    this.parts.stopping.signal.throwIfAborted()
+    const { priceInquiries: inquiries } = this.parts
+    return await quote(job, { inquiries, state: this.#state.requester, only: this.#rulesOf(job), audience })
   }
 
   async providers(needs: Requirements, options: ProviderSearch = {}): Promise<ProviderQueryResult> {

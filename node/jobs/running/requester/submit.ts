@@ -7,6 +7,7 @@ import { SwarmError } from '../../../../protocol/errors.ts'
 import { jobIdOf } from '../../../../protocol/job-id.ts'
 import type { AudienceRule, Demands, JobSpec } from '../../../../protocol/job-spec.ts'
 import type { Dataset, PeerId } from '../../../../protocol/messages/messages.ts'
+import { hasCeiling } from '../../../../protocol/payment/prices.ts'
 import { given } from '../../../core/given.ts'
 import type { PinnedImage } from '../../../files/images/images.ts'
 import {
@@ -258,6 +259,8 @@ function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): J
     ...{ dryRun: dryRun === true, confirm: confirm === true },
     ...(otherwise.length === 0 ? {} : { otherwise }),
     outlastsSilence: outlastsSilence(submission),
+    prices: submission.prices ?? [],
+    hasCeiling: hasCeiling(submission),
     ...given({ split, earlierStages, trustsMembers }),
     ...given({ maxCostMicro: submission.maxCostMicro, isRetried: submission.origin?.isRetried }),
     ...given({ image: system && asDataset(system), prefer, doneBy, maxRestarts, replaceSlow: replaceSlow || undefined })

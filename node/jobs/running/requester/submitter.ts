@@ -2,6 +2,7 @@
 import type { Command } from '../../../../protocol/inputs.ts'
 import type { AwaitedJob, JobSpec } from '../../../../protocol/job-spec.ts'
 import type { JobId } from '../../../../protocol/messages/messages.ts'
+import { audienceOf } from '../../../../protocol/requester/audience.ts'
 import { isDeferred } from '../../../../protocol/requester/placing/deferred.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { given } from '../../../core/given.ts'
@@ -9,7 +10,7 @@ import { archiveOwner } from '../../../files/transfer/collector.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
 import type { JobSubmission, SubmittedJob } from '../../job.ts'
 import type { SwarmNode } from '../../node.ts'
-import type { PinningNode } from '../../snapshot.ts'
+import { type PinningNode, pinPrices } from '../../snapshot.ts'
 import type { NodeParts } from '../parts.ts'
 import { withBuckets } from './buckets.ts'
 import { readDeferred, saveDeferred, withSnapshot } from './deferred-submission.ts'
@@ -115,10 +116,12 @@ export class Submitter {
     const origin = asked.only === undefined ? { setting: people.only, ...asked.origin } : asked.origin
     return await withSnapshot({ ...asked, origin }, node, options, async (snapshot, source) => {
       const packed = await packJob(await earlier.withResults(snapshot), options, signal)
-      await saveDeferred(files.deferredDir(id.job), snapshot)
+      const priced = await pinPrices(node, snapshot, audienceOf(people.contacts, packed.spec.only))
+      await saveDeferred(files.deferredDir(id.job), priced)
       stopping.signal.throwIfAborted()
       signal?.throwIfAborted()
-      return { ...packed, archive: { ...packed.archive, ...source } }
+      const spec = { ...packed.spec, ...given({ prices: priced.prices }) }
+      return { ...packed, spec, archive: { ...packed.archive, ...source } }
     })
   }
 

@@ -18,7 +18,7 @@ export interface Contents {
 }
 
 /** They say when and where a job runs and who is notified, and change no result. */
-const SCHEDULING_FIELDS = ['waitMs', 'notify', 'doneBy', 'prefer', 'only', 'times']
+const SCHEDULING_FIELDS = ['waitMs', 'notify', 'doneBy', 'prefer', 'only', 'times', 'prices']
 /** They count by their `Contents`, or by the digests of code and inputs. */
 const PATH_FIELDS = ['requirements', 'requirementsText', 'data', 'origin', 'declared']
 

@@ -321,6 +321,7 @@ function asReplicaSet({ setup, folder, resultPaths }: WorkersOptions): ReplicaSe
     job: {
       ...job,
       needs: withSlurm(needs, job.command),
+      hasWorkloadLimit: maxCostMicro !== undefined,
       origin,
       command: job.image === undefined ? COMMAND : markedAsWorker(COMMAND),
       volume: withoutDefaultVolume(job),

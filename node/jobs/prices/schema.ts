@@ -1,0 +1,23 @@
+/** The prices in the views of jobs and workloads. */
+import * as z from 'zod'
+
+const Micro = z.number().int().nonnegative()
+
+export const PRICE_FIELDS = {
+  prices: z
+    .array(
+      z.object({
+        currency: z.string().optional().describe('absent for credits'),
+        lowestMicro: Micro,
+        highestMicro: Micro
+      })
+    )
+    .optional()
+    .describe(
+      'what the providers that fit asked per GPU hour at the submission, in millionths; absent if none answered'
+    ),
+  isPriceCeiling: z
+    .boolean()
+    .optional()
+    .describe('whether no higher price is accepted; false if a limit of the user applies instead')
+}

@@ -1,0 +1,49 @@
+/** Reads the providers' prices from their answers to an offer. */
+import type { Price } from '../../fit/price.ts'
+import { bidFault } from '../../market/bid.ts'
+import type { Bid, PeerId, Refusal } from '../../messages/messages.ts'
+import { type PriceRange, priceRanges } from '../../payment/prices.ts'
+import type { Job } from '../job.ts'
+import type { Turn } from '../turn.ts'
+import { methodMismatch, type Payer, payingNeeds, type PayingJob } from './allowance.ts'
+
+export interface Answer {
+  peer: PeerId
+  body: Bid | Refusal
+}
+
+/** The prices of the providers that fit, busy or not, and that this node has a way to pay. */
+export function answeredPrices(payer: Payer, job: PayingJob, answers: readonly Answer[]): PriceRange[] {
+  const prices = answers.flatMap(({ peer, body }): Price[] => {
+    const price = body.type === 'bid' ? body : body.price
+    if (price === undefined || (body.type === 'bid' && bidFault(job.spec.needs, body) !== undefined)) return []
+    return price.payment === undefined || methodMismatch(payer, job, peer, price.payment) === undefined ? [price] : []
+  })
+  return priceRanges(prices, payingNeeds(payer, job).pays?.currency)
+}
+
+/** Whether the job takes its prices from this search. */
+export function lacksPrices({ spec }: Job): boolean {
+  return spec.prices?.length === 0
+}
+
+/** The part of a funnel that gives a job its prices. */
+export function firstPrices(turn: Turn, job: Job): { prices?: PriceRange[] } {
+  if (!lacksPrices(job)) return {}
+  const { bids, refused } = turn.live(job.job)
+  const answers = [
+    ...Object.values(bids).map(({ peer, bid }) => ({ peer, body: bid })),
+    ...Object.entries(refused).map(([peer, body]) => ({ peer, body }))
+  ]
+  const allowed = answers.filter(({ peer }) => turn.allows(job, peer))
+  const prices = answeredPrices(turn, job, allowed)
+  return prices.length === 0 ? {} : { prices }
+}
+
+/** A job's prices in its events and views. */
+export function priceFields(
+  { spec }: Job,
+  prices: PriceRange[] = spec.prices ?? []
+): { prices?: PriceRange[]; isPriceCeiling?: boolean } {
+  return prices.length === 0 ? {} : { prices, isPriceCeiling: spec.hasCeiling === true }
+}
