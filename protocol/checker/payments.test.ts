@@ -82,7 +82,18 @@ const DOCTORED: Record<string, LogLine[]> = {
 for (const [violation, lines] of Object.entries(DOCTORED))
   test(`finds: ${violation}`, (t) => t.deepEqual(found(lines), [violation]))
 
-test('spending counts in the month in which it is signed', (t) => {
+test('a statement counts in the month in which its lease ended, whenever it is signed', (t) => {
+  const inJanuary = { channel: undefined, unitMs: 30_000, limitMicro: 50_000, t: Date.UTC(2027, 0, 2) }
+  const receipts = (...ends: number[]) =>
+    ends.map((endedAt, at) =>
+      line('r', 'usage-signed', 0, { ...inJanuary, lease: `k/${at}@p`, isReceipt: true, endedAt })
+    )
+  const december = Date.UTC(2026, 11, 31)
+  t.deepEqual(found(receipts(december, inJanuary.t)), [])
+  t.regex(found(receipts(december, december)).join(), /2026-12/)
+})
+
+test('a voucher counts in the month in which it is signed', (t) => {
   const lines = changed(PAID, 'voucher-signed', 50_000, { limitMicro: 30_000 })
   t.is(found(lines).length, 1)
   t.deepEqual(found(changed(lines, 'voucher-signed', 50_000, { t: Date.UTC(2027, 0, 1) })), [])

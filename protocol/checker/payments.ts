@@ -18,7 +18,7 @@ export type PaidLease = {
 }
 
 /** A renewal, or a countersigned receipt. */
-export type SignedUsage = PaidLease & { unitMs: number; isReceipt: boolean }
+export type SignedUsage = PaidLease & { unitMs: number; isReceipt: boolean; endedAt?: number }
 
 type ChannelTotal = { channel: string; totalMicro: number }
 

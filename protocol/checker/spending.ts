@@ -3,7 +3,7 @@ import { monthOf } from '../payment/money.ts'
 import { amountMicro, asPaymentLine, type SignedUsage, sum } from './payments.ts'
 import { type Report, type Rule, valueAt } from './rule.ts'
 
-/** An amount, split by the month in which each part was signed. */
+/** An amount, split by the month against whose limit each part counts. */
 type Parts = Map<string, number>
 
 /** I17: nobody pays more than the usage that it signed for, its monthly limit, or its ceiling for the provider. */
@@ -16,11 +16,9 @@ export function createSpendingRule(report: Report): Rule {
   const atMost = (what: string, micro: number, bound: string, boundMicro: number, at: number): void => {
     if (micro > boundMicro) report('I17', `${what} is ${micro}, above ${bound} of ${boundMicro}`, at)
   }
-  const owe = (line: { node: string; t: number; limitMicro: number }, key: string, micro: number, at: number): void => {
-    const own = valueAt(debts, line.node, () => new Map<string, Parts>())
-    const month = monthOf(line.t)
-    own.set(key, withTotal(own.get(key), micro, month))
-    const spent = sum([...own.values()].map((parts) => parts.get(month) ?? 0))
+  const debtsOf = (node: string): Map<string, Parts> => valueAt(debts, node, () => new Map<string, Parts>())
+  const checkLimit = (line: { node: string; limitMicro: number }, month: string, at: number): void => {
+    const spent = sum([...debtsOf(line.node).values()].map((parts) => parts.get(month) ?? 0))
     atMost(`the spending of ${line.node} in ${month}`, spent, 'its limit', line.limitMicro, at)
   }
   return {
@@ -31,7 +29,11 @@ export function createSpendingRule(report: Report): Rule {
         return report('I17', `the delegate ${line.node} signed for ${line.lease}`, at)
       if (line.event === 'sim:usage-signed' && supersedes(line, usages.get(line.lease))) {
         usages.set(line.lease, line)
-        if (line.channel === undefined) owe(line, line.lease, amountMicro(line, line.unitMs), at)
+        if (line.channel !== undefined) return
+        // A statement bills all of a lease in the month of its end, which is no earlier than a renewal.
+        const month = monthOf(line.endedAt ?? line.t)
+        debtsOf(line.node).set(line.lease, new Map([[month, amountMicro(line, line.unitMs)]]))
+        checkLimit(line, month, at)
       }
       if (line.event !== 'sim:voucher-signed' || line.totalMicro <= (vouchers.get(line.channel) ?? 0)) return
       const { channel, totalMicro } = line
@@ -40,7 +42,9 @@ export function createSpendingRule(report: Report): Rule {
       const usedMicro = sum(used.map((usage) => amountMicro(usage, usage.unitMs)))
       atMost(`a voucher of ${channel}`, totalMicro, 'the signed usage', usedMicro, at)
       atMost(`a voucher of ${channel}`, totalMicro, 'the ceiling', line.ceilingMicro, at)
-      owe(line, channel, totalMicro, at)
+      const own = debtsOf(line.node)
+      own.set(channel, withTotal(own.get(channel), totalMicro, monthOf(line.t)))
+      checkLimit(line, monthOf(line.t), at)
     },
     end() {
       for (const [channel, { micro, at }] of claims)
@@ -53,10 +57,8 @@ function supersedes(usage: SignedUsage, earlier: SignedUsage | undefined): boole
   return earlier === undefined || (!earlier.isReceipt && (usage.isReceipt || usage.unitMs > earlier.unitMs))
 }
 
-/** An increase counts in this month. A receipt for less than its renewals takes back the latest parts. */
+/** A voucher's increase counts in the month in which it is signed. */
 function withTotal(before: Parts | undefined, totalMicro: number, month: string): Parts {
-  const parts: Parts = new Map()
-  const left = (): number => totalMicro - sum(parts.values())
-  for (const [earlier, micro] of before ?? []) parts.set(earlier, Math.min(micro, left()))
-  return parts.set(month, (parts.get(month) ?? 0) + left())
+  const parts: Parts = new Map(before)
+  return parts.set(month, (parts.get(month) ?? 0) + totalMicro - sum(parts.values()))
 }

@@ -26,3 +26,9 @@ export function monthOf(wallMs: number): string {
   // oxlint-disable-next-line no-restricted-globals -- It formats the given time, and reads no clock.
   return new Date(wallMs).toISOString().slice(0, 7)
 }
+
+/** `2027-01` for `2026-12`. */
+export function monthAfter(month: string): string {
+  const [year = 0, number = 0] = month.split('-').map(Number)
+  return number === 12 ? `${year + 1}-01` : `${year}-${String(number + 1).padStart(2, '0')}`
+}

@@ -191,7 +191,9 @@ function applyJob(job: Job, record: RequesterDurable): Job {
 
 function accounted(state: RequesterState, record: Accounted): RequesterState {
   const { spent, channels } = state.accounts ?? {}
-  return { ...state, accounts: { spent: { ...spent, ...record.spent }, channels: { ...channels, ...record.channels } } }
+  const bookedIn = record.bookedIn ?? state.accounts?.bookedIn
+  const accounts = { spent: { ...spent, ...record.spent }, channels: { ...channels, ...record.channels } }
+  return { ...state, accounts: { ...accounts, ...(bookedIn && { bookedIn }) } }
 }
 
 function applyVolatile(state: RequesterState, record: RequesterVolatile): RequesterState {

@@ -138,6 +138,8 @@ export interface Accounts {
   spent: Readonly<Record<string, number>>
   /** By `channelKey`. */
   channels: Readonly<Record<string, ChannelAccount>>
+  /** By `leaseKey`, the month in which an open lease is booked, if that is not the month of its Commit. */
+  bookedIn?: Readonly<Record<string, string>>
 }
 
 export type RequesterState = ReturnType<typeof initialRequester> & {

@@ -36,7 +36,9 @@ export function openMonthlyLimit({ config, isPrivate, stateOf, report, now }: Li
 
   const view = (): LimitView => {
     const month = monthOf(now())
-    const spent = spending(stateOf().requester).flatMap(({ month: its, ...money }) => (its === month ? money : []))
+    const spent = spending(stateOf().requester, month).flatMap(({ month: its, ...money }) =>
+      its === month ? money : []
+    )
     return { month, ...given({ limit }), spent }
   }
   const set = (next: Money | undefined): LimitView => {

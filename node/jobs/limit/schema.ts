@@ -17,5 +17,7 @@ export const SetLimitSchema = z.object({ limit: MoneySchema.nullable() })
 export const LimitSchema = z.object({
   month: z.string().describe('the current month in UTC, such as `2026-12`'),
   limit: MoneySchema.optional().describe('absent if jobs may spend no money'),
-  spent: z.array(MoneySchema).describe('what this node has signed for in this month')
+  spent: z
+    .array(MoneySchema)
+    .describe("this month's vouchers, and the leases billed by statement that ended in it or are still open")
 })

@@ -34,6 +34,7 @@ import { handover, isConfined, lateDriverWarnings } from '../../machine/privileg
 import type { MonthlyLimit } from '../limit/monthly-limit.ts'
 import { priceWarnings } from '../hosted/charging.ts'
 import type { Wallet } from '../wallet/wallet.ts'
+import { monthOf } from '../../../protocol/payment/money.ts'
 import { paidJobs } from '../../../protocol/requester/payment/accounts.ts'
 
 const HOSTED_DAYS = 7
@@ -84,7 +85,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
       people: parts.people,
       receipts: (query) => this.receipts(query),
       verify: (bytes) => this.verifyReceipt(bytes),
-      spending: () => spending(parts.interpreter.state.requester),
+      spending: () => spending(parts.interpreter.state.requester, monthOf(parts.clock.wallMs())),
       claims: () => parts.wallet.claims(),
       now: () => parts.clock.wallMs()
     })

@@ -2,12 +2,15 @@
 import type { JobId, PeerId } from '../../messages/messages.ts'
 import type { Currency, Payment } from '../../messages/payment.ts'
 import { type Channel, channelKey, MAX_UNPAID_MS } from '../../payment/channel.ts'
-import { costMicro } from '../../payment/money.ts'
+import { costMicro, monthAfter, monthOf } from '../../payment/money.ts'
 import { endKey, type Gang, type GangMember, type Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
-import type { ChannelAccount, RequesterState } from '../state.ts'
+import type { Accounts, ChannelAccount, RequesterState } from '../state.ts'
 
 type Books = Pick<RequesterState, 'jobs' | 'accounts'>
+
+/** How long after its latest possible end a lease's receipt is still expected. */
+const RECEIPT_WAIT_MS = 7 * 86_400_000
 
 export type PaidMember = GangMember & { payment: Payment }
 
@@ -38,17 +41,66 @@ export function spentKey(month: string, currency: Currency): string {
   return `${month}/${currency}`
 }
 
-/** A voucher counts in full, since its provider can claim it whatever the receipt says. */
-export function spentMicro({ accounts }: Books, month: string, currency: Currency): number {
-  return accounts?.spent[spentKey(month, currency)] ?? 0
+/**
+ * What counts against the limit of the current month. A voucher counts in full, since its provider can claim it whatever
+ * the receipt says. A provider's fast clock can date a receipt in the next month, which must not free this month's limit.
+ */
+export function spentMicro(state: Books, currentMonth: string, currency: Currency): number {
+  const spent = spentWithOpenLeases(state, currentMonth)
+  return (spent[spentKey(currentMonth, currency)] ?? 0) + (spent[spentKey(monthAfter(currentMonth), currency)] ?? 0)
 }
 
-/** Every month in which money was spent. */
-export function spending({ accounts }: Books): Array<{ month: string; currency: Currency; micro: number }> {
-  return Object.entries(accounts?.spent ?? {}).map(([key, micro]) => {
+/** Every month in which money was spent. Without `currentMonth`, open leases stay where they were last renewed. */
+export function spending(
+  state: Books,
+  currentMonth?: string
+): Array<{ month: string; currency: Currency; micro: number }> {
+  const spent = currentMonth === undefined ? (state.accounts?.spent ?? {}) : spentWithOpenLeases(state, currentMonth)
+  return Object.entries(spent).flatMap(([key, micro]) => {
     const [month = '', currency = ''] = key.split('/')
-    return { month, currency, micro }
+    return micro === 0 ? [] : { month, currency, micro }
   })
+}
+
+/** A statement bills a lease in the month of its end, so all of it counts in the current month until its receipt says when. */
+function spentWithOpenLeases(state: Books, currentMonth: string): Accounts['spent'] {
+  return openLeases(state)
+    .filter((lease) => lease.member.channel === undefined && mayEndIn(lease, currentMonth))
+    .reduce(
+      (spent, lease) => withLeaseMoved(spent, lease, bookedMonth(state, lease), currentMonth),
+      state.accounts?.spent ?? {}
+    )
+}
+
+/** A crashed provider ends its lease when it returns. One that never does must not use up the limit of every month. */
+function mayEndIn(lease: PaidLease, month: string): boolean {
+  const { gang, member } = lease
+  const mostMs = ((gang.unitMs[member.peer] ?? 0) + reservedUnitMs(lease)) / member.units.length
+  const latestEndAt = (gang.startedAt ?? gang.committedAt) + (member.addedMs ?? 0) + mostMs
+  return isActive(lease) || month <= monthOf(latestEndAt + RECEIPT_WAIT_MS)
+}
+
+export function leaseKey({ job, gang, member }: PaidLease): string {
+  return `${job.job}/${endKey(gang.attempt, member.peer)}`
+}
+
+/** The month whose sum holds the renewals of an open lease that is billed by statement. */
+export function bookedMonth({ accounts }: Books, lease: PaidLease): string {
+  return accounts?.bookedIn?.[leaseKey(lease)] ?? monthOf(lease.gang.committedAt)
+}
+
+/** Release 0.5.0 booked each renewal in its own month, so `from` may hold only a part of the lease. */
+export function withLeaseMoved(
+  spent: Accounts['spent'],
+  lease: PaidLease,
+  from: string,
+  to: string
+): Accounts['spent'] {
+  const fromKey = spentKey(from, lease.member.payment.currency)
+  const toKey = spentKey(to, lease.member.payment.currency)
+  const micro = Math.min(renewedMicro(lease), spent[fromKey] ?? 0)
+  if (from === to || micro === 0) return spent
+  return { ...spent, [fromKey]: (spent[fromKey] ?? 0) - micro, [toKey]: (spent[toKey] ?? 0) + micro }
 }
 
 /** All that a provider has ever got in vouchers. */

@@ -1,9 +1,22 @@
 /** Books what a paid lease costs, and signs its vouchers. */
+import { UNIT_TIME_SLACK_MS } from '../../limits.ts'
+import type { UsageReceipt } from '../../messages/messages.ts'
 import type { Voucher } from '../../messages/payment.ts'
 import { channelKey } from '../../payment/channel.ts'
 import { monthOf } from '../../payment/money.ts'
 import type { Turn } from '../turn.ts'
-import { accountOf, type PaidLease, type PaidMember, renewedMicro, spentKey, spentMicro } from './accounts.ts'
+import {
+  accountOf,
+  bookedMonth,
+  leaseKey,
+  openLeases,
+  type PaidLease,
+  type PaidMember,
+  renewedMicro,
+  spentKey,
+  spentMicro,
+  withLeaseMoved
+} from './accounts.ts'
 import { limitMicro } from './allowance.ts'
 import type { ChannelAccount } from '../state.ts'
 
@@ -21,7 +34,12 @@ export function isReadyToPay({ state: { policy, wallet, trust } }: Turn, { chann
  * the renewal or receipt in the same turn.
  * @returns the part of the message that pays. Undefined if the wallet cannot pay now, and then nothing is booked
  */
-export function pay(turn: Turn, lease: PaidLease, leaseMicro: number): { voucher?: Voucher } | undefined {
+export function pay(
+  turn: Turn,
+  lease: PaidLease,
+  leaseMicro: number,
+  receipt?: UsageReceipt
+): { voucher?: Voucher } | undefined {
   const { job, gang, member } = lease
   if (!isReadyToPay(turn, member)) return undefined
   const { currency } = member.payment
@@ -30,9 +48,7 @@ export function pay(turn: Turn, lease: PaidLease, leaseMicro: number): { voucher
   const account = accountOf(turn.state, member.channel)
   const voucher = account && signVoucher(turn, account, addedMicro)
   if (account !== undefined && voucher === undefined) return undefined
-  // A receipt below last month's renewals must not add to this month's limit.
-  if (account === undefined && (addedMicro > 0 || month === monthOf(gang.committedAt)))
-    turn.record({ type: 'requester/accounted', spent: spentWith(turn, currency, addedMicro) })
+  if (account === undefined) bookStatement(turn, lease, addedMicro, receipt && monthOfEnd(turn, lease, receipt))
   turn.emit(job, 'payment:signed', {
     ...{ attempt: gang.attempt, peer: member.peer, currency, month, leaseMicro },
     spentMicro: spentMicro(turn.state, month, currency),
@@ -40,6 +56,33 @@ export function pay(turn: Turn, lease: PaidLease, leaseMicro: number): { voucher
     ...(account && { channel: channelKey(account.channel), totalMicro: voucher?.totalMicro })
   })
   return voucher === undefined ? {} : { voucher }
+}
+
+/** Moves all of a lease to the month in which it has ended, or else to the current one. */
+function bookStatement(turn: Turn, lease: PaidLease, addedMicro: number, endMonth: string | undefined): void {
+  const { state, at } = turn
+  const month = endMonth ?? monthOf(at.wallMs)
+  const before = state.accounts?.spent ?? {}
+  const from = bookedMonth(state, lease)
+  const moved = withLeaseMoved(before, lease, from, month)
+  const key = spentKey(month, lease.member.payment.currency)
+  const after = { ...moved, [key]: Math.max(0, (moved[key] ?? 0) + addedMicro) }
+  turn.record({
+    type: 'requester/accounted',
+    spent: Object.fromEntries(Object.entries(after).filter(([each, micro]) => micro !== before[each])),
+    ...(from !== month && { bookedIn: { ...openBookings(turn), [leaseKey(lease)]: month } })
+  })
+}
+
+function openBookings({ state }: Turn): Record<string, string> {
+  const open = new Set(openLeases(state).map(leaseKey))
+  return Object.fromEntries(Object.entries(state.accounts?.bookedIn ?? {}).filter(([key]) => open.has(key)))
+}
+
+/** The provider chooses the date, and must not escape the limit with one at which the lease cannot have ended. */
+function monthOfEnd({ at }: Turn, { gang, member }: PaidLease, { endedAt, unitMs }: UsageReceipt): string {
+  const earliestAt = gang.committedAt + (member.addedMs ?? 0) + unitMs / member.units.length - UNIT_TIME_SLACK_MS
+  return monthOf(Math.min(Math.max(endedAt, earliestAt), at.wallMs + UNIT_TIME_SLACK_MS))
 }
 
 function signVoucher(turn: Turn, account: ChannelAccount, addedMicro: number): Voucher | undefined {
@@ -61,8 +104,6 @@ export function saveAccount(turn: Turn, account: ChannelAccount): void {
 }
 
 function spentWith({ state, at }: Turn, currency: string, addedMicro: number): Record<string, number> {
-  const month = monthOf(at.wallMs)
-  return addedMicro === 0
-    ? {}
-    : { [spentKey(month, currency)]: Math.max(0, spentMicro(state, month, currency) + addedMicro) }
+  const key = spentKey(monthOf(at.wallMs), currency)
+  return addedMicro === 0 ? {} : { [key]: Math.max(0, (state.accounts?.spent[key] ?? 0) + addedMicro) }
 }

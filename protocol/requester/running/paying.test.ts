@@ -62,12 +62,6 @@ test('without a limit a job stops at once, and the work so far is paid', (t) => 
   t.deepEqual(paid(payer.receipt(30_000), 'leaseEndAck'), [30_000])
 })
 
-test('a new month has a new limit', (t) => {
-  const payer = new Payer(STATEMENT, 200_000)
-  payer.wallMs = Date.UTC(2027, 0) - 110_000
-  t.deepEqual(payer.running(['p1']).work(600).spent(), [100_000, 120_000])
-})
-
 test('a low receipt lowers a statement, but takes no voucher back', (t) => {
   t.deepEqual(new Payer(STATEMENT).running(['p1']).work(40).receipt(1_000).spent(), [1_000])
   const payer = new Payer(CHANNEL).running(['p1']).work(40).receipt(1_000)

@@ -200,7 +200,7 @@ function assessEnd(turn: Turn, job: Job, gang: Gang, member: GangMember, end: Le
   const dispute = receiptFault(job, gang, member, end.receipt, self, steadyWallMs(turn, job, gang))
   if (dispute !== '') return { ...row, dispute }
   if (gang.startedAt === undefined) return { ...row, pending: true }
-  if (isPaid(member) && pay(turn, { job, gang, member }, end.receipt.body.amountMicro) === undefined)
+  if (isPaid(member) && pay(turn, { job, gang, member }, end.receipt.body.amountMicro, end.receipt.body) === undefined)
     return { ...row, pending: true }
   const speed = speedNoteFor(turn, job, member.peer)
   const body: ReceiptSignature = { type: 'receiptSignature', receipt: end.receipt, ...speed }

@@ -87,8 +87,10 @@ export class PaymentObserver {
     if (body.type !== 'leaseRenew' && body.type !== 'leaseEndAck') return {}
     const { paid, channel } = this.#grants.get(nameOf(body, provider)) ?? {}
     const unitMs = body.type === 'leaseRenew' ? body.unitMs : body.signature?.body.receipt.body.unitMs
+    const ended = body.type === 'leaseEndAck' && body.signature && { endedAt: body.signature.body.receipt.body.endedAt }
     return {
-      ...(paid && unitMs !== undefined && { usage: { ...paid, unitMs, isReceipt: body.type === 'leaseEndAck' } }),
+      ...(paid &&
+        unitMs !== undefined && { usage: { ...paid, unitMs, isReceipt: body.type === 'leaseEndAck', ...ended } }),
       ...(channel && body.voucher && isValid(channel, body.voucher) && { voucher: { ...body.voucher, channel } })
     }
   }

@@ -62,12 +62,12 @@ for (const [way, isOffChain] of [
     between(t, run.billedMicro, 25_000, 41_100)
   })
 
-  test(`${way}: a job may cost more than the limit if a new month begins in time`, (t) => {
+  test(`${way}: a new month renews the limit of a running job only if vouchers pay it`, (t) => {
     const run = runPaid(t, [jobOf(100, 280_000)], {
       payer: { ...payer, limitMicro: 25_000 },
       skewMs: newMonthAfter(140_000)
     })
-    t.deepEqual(run.causes, ['succeeded'])
+    t.deepEqual(run.causes, [isOffChain ? 'unpaid' : 'succeeded'])
   })
 
   test(`${way}: a member that replaces a lost one is paid`, (t) => {

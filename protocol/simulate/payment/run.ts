@@ -1,6 +1,7 @@
 /** Runs a scenario with payments, and compares the final balances with the receipts. */
 import { sum } from '../../checker/payments.ts'
 import type { PeerId, UsageReceipt } from '../../messages/messages.ts'
+import { monthOf } from '../../payment/money.ts'
 import { outgoingChannels, spending } from '../../requester/payment/accounts.ts'
 import type { NodeExtension, SimNode } from '../node.ts'
 import { type RunContext, type RunExtension, type RunOptions, type RunReport, simulate } from '../run.ts'
@@ -91,6 +92,12 @@ class Payments implements RunExtension {
     const spent = sum(spending(state.requester).map(({ micro }) => micro))
     if (owed !== totalOf(receipts.filter(isOnChain)) || spent < totalOf(receipts))
       this.#context.fail(`${self} has booked ${spent}, ${owed} in channels, for receipts of ${totalOf(receipts)}`)
+    const statements = receipts.filter((receipt) => !isOnChain(receipt))
+    for (const month of new Set(statements.map(({ endedAt }) => monthOf(endedAt)))) {
+      const billed = totalOf(statements.filter(({ endedAt }) => monthOf(endedAt) === month))
+      const counted = spending(state.requester).find((each) => each.month === month)?.micro ?? 0
+      if (counted < billed) this.#context.fail(`${self} has booked ${counted} in ${month}, for statements of ${billed}`)
+    }
   }
 
   #compare(requester: PeerId, provider: PeerId): void {
