@@ -1,5 +1,6 @@
 /** Whether a price fits a job's limit. */
 import { type Bid, RefusalCode, type Requirements } from '../messages/messages.ts'
+import type { Currency } from '../messages/payment.ts'
 import { CREDITS } from '../payment/money.ts'
 import { type Mismatch, mismatch } from './mismatch.ts'
 
@@ -15,4 +16,13 @@ export function priceMismatch(
   const [asked, have] = [limitUnit ?? CREDITS, payment?.currency ?? CREDITS]
   if (asked !== have) return mismatch(RefusalCode.price, 'limitUnit', asked, have)
   return most !== 0 && price > most ? mismatch(RefusalCode.price, field, most, price) : undefined
+}
+
+/**
+ * A provider's refusal of a job that offers no money, or another currency. Release 0.4.0 knows no money and prints the
+ * detail as it is, so the advice stands in `asked`. Release 0.5.0 reads the currency from `have`.
+ */
+export function currencyMismatch(offered: Currency | undefined, charged: Currency): Mismatch {
+  const advice = `no money [to pay, update to Swarm 0.5 or later, and run \`swarm limit 50${charged}\`]`
+  return mismatch(RefusalCode.price, 'currency', offered ?? advice, charged)
 }

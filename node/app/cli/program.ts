@@ -5,6 +5,7 @@ import { ALL_FIELDS } from '../../jobs/fields/parts.ts'
 import { MACHINE_FIELDS } from '../../jobs/fields/table.ts'
 import { addBackupCommands } from './backup/commands.ts'
 import { addWalletCommands } from './wallet/commands.ts'
+import { CURRENCY_ARGUMENT } from '../command/amount.ts'
 import { addBillCommands } from './bill/commands.ts'
 import { below, HELP_COMMAND } from '../command/command.ts'
 import { EXIT_CODES } from '../command/exit-codes.ts'
@@ -127,6 +128,7 @@ async function addNodeGroup(program: Command, argv: readonly string[]): Promise<
   add('limit', 'show or set how much money your jobs may spend in a month')
     .runs(() => import('./own-node/limit.ts'), 'monthlyLimit')
     .argument('[amount]', 'an amount with its currency, like 50USD; or off, to spend no money')
+    .argument(...CURRENCY_ARGUMENT)
   addBillCommands(program)
   addReceiptsCommands(program)
   addWalletCommands(program)

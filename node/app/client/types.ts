@@ -1697,7 +1697,7 @@ export interface Operations {
             currency: string
           }
         | undefined
-      /** what this node has signed for in this month */
+      /** this month's vouchers, and the leases billed by statement that ended in it or are still open */
       spent: Array<{
         /** in millionths of the currency */
         micro: number
@@ -1725,7 +1725,7 @@ export interface Operations {
             currency: string
           }
         | undefined
-      /** what this node has signed for in this month */
+      /** this month's vouchers, and the leases billed by statement that ended in it or are still open */
       spent: Array<{
         /** in millionths of the currency */
         micro: number
@@ -1861,6 +1861,8 @@ export interface Operations {
     query?: { days?: number | undefined }
     answer: {
       jobs: number
+      /** those of them that could spend nothing in the price's unit */
+      withoutLimit?: number | undefined
       /** the highest price per GPU hour that one would have paid, in millionths of the price's unit */
       bestMicro: number
     }

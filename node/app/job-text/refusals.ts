@@ -5,6 +5,7 @@ import { UDP_ADVICE } from '../../../protocol/fit/udp.ts'
 import { RefusalCode } from '../../../protocol/messages/messages.ts'
 import { plain } from '../format/text.ts'
 import { count } from '../format/units.ts'
+import { priceDetail } from '../../core/text/price-detail.ts'
 import { obstacleIn } from '../../../protocol/requester/payment/obstacles.ts'
 
 /** What each refusal means, and what to do about it. `who` is this requester's peer id, for the command that allows it. */
@@ -97,7 +98,8 @@ export function refusalLines({ refusals }: Pick<JobFunnel, 'refusals'>, who: str
     .toSorted((a, b) => b.count - a.count)
     .map(({ code, count: times, example }) => {
       const text = Object.hasOwn(EXPLANATIONS, code) ? EXPLANATIONS[code as RefusalCode](who, example) : 'refused'
-      return `${times} × ${code}: ${text}${example === '' ? '' : `  (${plain(example)})`}`
+      const detail = code === RefusalCode.price ? priceDetail(example) : example
+      return `${times} × ${code}: ${text}${detail === '' ? '' : `  (${plain(detail)})`}`
     })
 }
 

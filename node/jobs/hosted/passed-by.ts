@@ -7,7 +7,7 @@ import { isWelcome, needsProblem } from '../../../protocol/provider/bidding/offe
 import type { Section } from '../../core/store/database.ts'
 import { Queue } from '../../core/turns.ts'
 import type { MissedSchema } from './schema.ts'
-import { CREDITS } from '../../../protocol/payment/money.ts'
+import { priceMismatch } from '../../../protocol/fit/price.ts'
 import { isExempt } from '../../../protocol/provider/price.ts'
 
 /** An offer comes several times. More jobs than this are not told apart within a day. */
@@ -15,6 +15,10 @@ const MAX_REMEMBERED = 10_000
 
 /** Jobs that this machine could have run at a lower price. */
 export type Missed = z.infer<typeof MissedSchema>
+
+type Counts = Record<keyof Missed, number>
+
+const NONE: Counts = { jobs: 0, withoutLimit: 0, bestMicro: 0 }
 
 export class PassedBy {
   readonly #section: Section
@@ -34,35 +38,37 @@ export class PassedBy {
   see({ from, body }: Signed<Message>, settings: ProviderSettings | undefined): void {
     if (body.type !== 'jobOffer' || settings?.offering !== true || this.#seen.has(body.job)) return
     if (from === this.#self || !isWelcome(settings, from)) return
-    const { maxPriceMicroPerGpuHour: most, limitUnit = CREDITS } = body.needs
-    const { currency } = settings
-    if (limitUnit !== (currency ?? CREDITS) || (currency !== undefined && isExempt(settings, from))) return
-    if (most === 0 || most >= settings.priceMicroPerGpuHour) return
-    if (needsProblem({ ...settings, priceMicroPerGpuHour: 0 }, body.needs) !== undefined) return
+    const { needs } = body
+    const { currency, priceMicroPerGpuHour } = settings
+    if (priceMicroPerGpuHour === 0 || (currency !== undefined && isExempt(settings, from))) return
+    const price = { priceMicroPerGpuHour, ...(currency !== undefined && { payment: { currency } }) }
+    const tooHigh = priceMismatch(needs, price)
+    const cannotPay = tooHigh?.field === 'limitUnit' || (currency !== undefined && needs.pays?.currency !== currency)
+    if (!cannotPay && tooHigh === undefined) return
+    if (needsProblem({ ...settings, priceMicroPerGpuHour: 0 }, needs) !== undefined) return
     if (this.#seen.size >= MAX_REMEMBERED) this.#seen.clear()
     this.#seen.add(body.job)
+    const missed = {
+      jobs: 1,
+      withoutLimit: Number(cannotPay),
+      bestMicro: cannotPay ? 0 : needs.maxPriceMicroPerGpuHour
+    }
     // The count is worth no trouble if the disk is full.
-    void this.#writing.run(async () => await this.#count(most, currency)).catch(() => {})
+    void this.#writing.run(async () => await this.#count(missed, currency)).catch(() => {})
   }
 
-  async #count(mostMicro: number, currency: string | undefined): Promise<void> {
+  async #count(missed: Counts, currency: string | undefined): Promise<void> {
     const key = dayKey(this.#now(), currency)
     const before = readDay(await this.#section.get(key))
-    const missed: Missed = { jobs: before.jobs + 1, bestMicro: Math.max(before.bestMicro, mostMicro) }
-    await this.#section.put(key, Buffer.from(JSON.stringify(missed)))
+    await this.#section.put(key, Buffer.from(JSON.stringify(sumOf(before, missed))))
   }
 
-  /** Those of so many days whose limit was in this currency, or else in credits. */
+  /** Those of so many days that skipped a price in this currency, or else in credits. */
   async list(days: number, currency?: string): Promise<Missed> {
     await this.#writing.idle()
     const range = { gt: dayKey(this.#now() - days * DAY_MS, currency), lt: `price${currency ?? ''}/~` }
     const found = await this.#section.values(range).all()
-    return found
-      .map(readDay)
-      .reduce(
-        (all, { jobs, bestMicro }) => ({ jobs: all.jobs + jobs, bestMicro: Math.max(all.bestMicro, bestMicro) }),
-        { jobs: 0, bestMicro: 0 }
-      )
+    return found.map(readDay).reduce(sumOf, NONE)
   }
 
   async close(): Promise<void> {
@@ -75,6 +81,14 @@ function dayKey(at: number, currency: string = ''): string {
   return `price${currency}/${String(Math.floor(at / DAY_MS)).padStart(8, '0')}`
 }
 
-function readDay(bytes: Uint8Array | undefined): Missed {
-  return bytes === undefined ? { jobs: 0, bestMicro: 0 } : (JSON.parse(Buffer.from(bytes).toString()) as Missed)
+function readDay(bytes: Uint8Array | undefined): Counts {
+  return bytes === undefined ? NONE : { ...NONE, ...(JSON.parse(Buffer.from(bytes).toString()) as Partial<Counts>) }
+}
+
+function sumOf(one: Counts, other: Counts): Counts {
+  return {
+    jobs: one.jobs + other.jobs,
+    withoutLimit: one.withoutLimit + other.withoutLimit,
+    bestMicro: Math.max(one.bestMicro, other.bestMicro)
+  }
 }

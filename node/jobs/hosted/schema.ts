@@ -4,6 +4,7 @@ import { all, Count } from '../../core/schema.ts'
 
 export const MissedSchema = z.object({
   jobs: Count,
+  withoutLimit: Count.optional().describe("those of them that could spend nothing in the price's unit"),
   bestMicro: Count.describe(
     "the highest price per GPU hour that one would have paid, in millionths of the price's unit"
   )

@@ -1,7 +1,7 @@
 /** Why a lease cannot be paid, and what the user can do. The keys are the fields of refusals with the code `price`. */
 export const OBSTACLES = Object.freeze({
   currency:
-    'the price is in a currency that this job may not spend; that needs a monthly limit such as `swarm limit 50USD`, and any --max-price or --budget in the same currency',
+    'the price is in USD, which this job may not spend; that needs a monthly limit such as `swarm limit 50USD`, and any --max-price or --budget in the same currency',
   limitUnit:
     "the price is in another unit than the job's cost limit; give --max-price, --budget or --max-cost in that unit, such as 0.50USD, or a plain number for credits",
   chain:
@@ -26,7 +26,7 @@ export function obstacleIn(example = ''): string | undefined {
   const [, currency = 'USD'] = /have ([A-Z]{3,8})$/.exec(example) ?? []
   return Object.entries(OBSTACLES)
     .find(([field]) => example.startsWith(`${field}:`))?.[1]
-    .replace('USD', currency)
+    .replaceAll('USD', currency)
 }
 
 /** The explanation, with a command that can be copied. */

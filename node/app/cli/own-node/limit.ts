@@ -1,7 +1,8 @@
 /** `swarm limit`: shows or sets how much money this node's jobs may spend in a month. */
 import type { Money } from '../../../../protocol/payment/money.ts'
-import { formatAmount, parseAmount } from '../../../core/text/money.ts'
+import { formatAmount, formatTotal, parseAmount } from '../../../core/text/money.ts'
 import type { LimitView } from '../../../jobs/limit/monthly-limit.ts'
+import { amountIn } from '../../command/amount.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { ensureNode } from '../../connection/background.ts'
@@ -12,7 +13,8 @@ import { printJson, type Sink, warn } from '../../terminal/output.ts'
 
 export async function monthlyLimit(invocation: Invocation<object>): Promise<void> {
   const { args, flags, env, output } = invocation
-  const json = args[0] === undefined ? undefined : { limit: readLimit(args[0]) }
+  const amount = amountIn(args)
+  const json = amount === undefined ? undefined : { limit: readLimit(amount) }
   const client = await ensureNode(await findNode(flags, env), invocation)
   const view = await answer(json === undefined ? client.limit.$get() : client.limit.$put({ json }))
   if (json !== undefined) await warnIfOverridden(client, output.err)
@@ -35,9 +37,9 @@ async function warnIfOverridden(client: ApiClient, err: Sink): Promise<void> {
 }
 
 function limitText({ month, limit, spent }: LimitView): string {
-  const text = ({ micro, currency }: Money): string => formatAmount(micro, currency)
+  const totals = spent.map(({ micro, currency }) => formatTotal(micro, currency))
   return [
-    `limit  ${limit === undefined ? 'off: jobs spend no money' : `${text(limit)} per month`}`,
-    `spent  ${spent.map(text).join(' and ') || 'nothing'} in ${month} (UTC)`
+    `limit  ${limit === undefined ? 'off: jobs spend no money' : `${formatAmount(limit.micro, limit.currency)} per month`}`,
+    `spent  ${totals.join(' and ') || 'nothing'} in ${month} (UTC)`
   ].join('\n')
 }

@@ -1,5 +1,6 @@
 /** Defines the commands about friends, bans and projects. */
 import type { Command } from 'commander'
+import { CURRENCY_ARGUMENT } from '../../command/amount.ts'
 import { below } from '../../command/command.ts'
 
 export function addPeopleCommands(program: Command): void {
@@ -35,6 +36,7 @@ export function addPeopleCommands(program: Command): void {
     .runs(() => import('./trust.ts'), 'trust')
     .argument('[peer]', "a provider's peer ID")
     .argument('[amount]', 'its allowance, like 5USD, or `auto` for the one that it has earned')
+    .argument(...CURRENCY_ARGUMENT)
     .option('--skip-benchmark', 'pay for its GPUs without measuring them')
   addPrivacyCommands(program)
   addProjectCommands(program)

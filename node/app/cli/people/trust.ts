@@ -1,8 +1,9 @@
 /** `swarm trust`. */
 import type { Violation } from '../../../../protocol/payment/trust.ts'
-import { formatAmount, parseAmount } from '../../../core/text/money.ts'
+import { formatAmount, formatTotal, parseAmount } from '../../../core/text/money.ts'
 import { PEER_ID } from '../../../core/text/peer-id.ts'
 import type { TrustChange, TrustView } from '../../../jobs/trust/schema.ts'
+import { amountIn } from '../../command/amount.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { ensureNode } from '../../connection/background.ts'
@@ -20,7 +21,8 @@ const VIOLATION_TEXTS: Record<Violation, string> = {
 
 export async function trust(invocation: Invocation<{ skipBenchmark?: true }>): Promise<void> {
   const { args, flags, env, output } = invocation
-  const [peer, amount] = args
+  const [peer, ...rest] = args
+  const amount = amountIn(rest)
   if (peer !== undefined && !PEER_ID.test(peer))
     throw new UsageError(
       `${plain(peer)} is not a peer ID, and any provider can take any name`,
@@ -59,12 +61,13 @@ function allowanceOf(text: string): Pick<TrustChange, 'allowance'> {
 function linesOf(provider: TrustView['providers'][number], currency: string): string[] {
   const { violation, gpuProblem, renewsAt } = provider
   const money = (micro: number): string => formatAmount(micro, currency)
+  const total = (micro: number): string => formatTotal(micro, currency)
   const amount = provider.isOverridden ? money(provider.allowanceMicro).replace(' ', '') : 'auto'
   const until = renewsAt === undefined ? '' : ` until ${dateTime(renewsAt)}`
   return [
     `${provider.peer}  ${plain(provider.name)}`.trimEnd(),
-    `  allowance  ${money(provider.allowanceMicro)}${provider.isOverridden ? ' (set by you)' : ''}, ${money(provider.leftMicro)} left${until}`,
-    `  paid       ${money(provider.paidMicro)}, ${money(provider.goodMicro)} of it for good jobs`,
+    `  allowance  ${money(provider.allowanceMicro)}${provider.isOverridden ? ' (set by you)' : ''}, ${total(provider.leftMicro)} left${until}`,
+    `  paid       ${total(provider.paidMicro)}, ${total(provider.goodMicro)} of it for good jobs`,
     violation && `  violation  ${VIOLATION_TEXTS[violation.kind]}, ${dateTime(violation.at)}`,
     provider.skipsBenchmark && '  GPUs       paid for without a benchmark',
     gpuProblem && `  GPUs       not paid for: ${plain(gpuProblem)}`,

@@ -1,5 +1,6 @@
 /** `swarm provider price`: what others ask for such a machine, and what this one's price has cost. */
 import type { ProviderListing } from '../../../jobs/node.ts'
+import type { Missed } from '../../../jobs/hosted/passed-by.ts'
 import { answer } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { connect } from '../../connection/connect.ts'
@@ -50,13 +51,21 @@ export async function showPrice(invocation: Invocation<object>): Promise<void> {
       { head: 'HIGHEST', right: true, cell: ({ highMicro }) => priceText(highMicro, currency) }
     ])
   else err.line(`no other provider with similar hardware and a price in ${currency ?? 'credits'} is online`)
-  const { jobs, bestMicro } = missed
-  err.line(
-    jobs === 0
-      ? `no job skipped this machine because of its price in the last ${DAYS} days`
-      : `${count(jobs, 'job')} skipped it because of its price in the last ${DAYS} days; they would have paid up to ${priceText(bestMicro, currency)}`
-  )
+  for (const line of missedLines(missed, currency)) err.line(line)
   err.line('to change it: swarm provider set --price AMOUNT')
+}
+
+/** Nodes up to 0.5.0 report no `withoutLimit`. */
+function missedLines({ jobs, withoutLimit = 0, bestMicro }: Missed, currency: string | undefined): string[] {
+  if (jobs === 0) return [`no job skipped this machine because of its price in the last ${DAYS} days`]
+  const skipped = `${count(jobs, 'job')} skipped it because of its price in the last ${DAYS} days`
+  const best = `would have paid up to ${priceText(bestMicro, currency)}`
+  if (withoutLimit === 0) return [`${skipped}; they ${best}`]
+  const unpaid =
+    currency === undefined
+      ? 'had a cost limit in money, and could spend no credits'
+      : `could spend no ${currency}: that takes \`swarm limit 50${currency}\`, on Swarm 0.5 or later`
+  return [skipped, `  ${withoutLimit} ${unpaid}`, ...(jobs > withoutLimit ? [`  ${jobs - withoutLimit} ${best}`] : [])]
 }
 
 function marketOf(model: string, others: readonly ProviderListing[]): Market[] {

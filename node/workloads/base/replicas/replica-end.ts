@@ -1,5 +1,7 @@
 /** Explains why a replica ended. */
 import { EndCause, RefusalCode } from '../../../../protocol/messages/messages.ts'
+import { obstacleIn } from '../../../../protocol/requester/payment/obstacles.ts'
+import { priceDetail } from '../../../core/text/price-detail.ts'
 import { endDetail, namedEndDetail } from '../../../jobs/job-end.ts'
 import type { ReplicaEnd } from './replica.ts'
 import { unpayableText } from './replica-progress.ts'
@@ -25,6 +27,9 @@ export function detailOf({ outcome, reason, funnel, restrictedBy, members }: Rep
     return matched === 0 && answered === 0
       ? 'no provider meets its requirements (`swarm providers` lists the providers)'
       : endDetail(outcome)
-  const kinds = refusals.map(({ code, count, example }) => `${count} × ${code}${example === '' ? '' : ` (${example})`}`)
+  const kinds = refusals.map(({ code, count, example }) => {
+    const detail = code === RefusalCode.price ? (obstacleIn(example) ?? priceDetail(example)) : example
+    return `${count} × ${code}${detail === '' ? '' : ` (${detail})`}`
+  })
   return `no provider accepts it: ${kinds.join(', ')}`
 }

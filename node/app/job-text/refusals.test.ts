@@ -1,0 +1,29 @@
+import test from 'ava'
+import { mismatchText } from '../../../protocol/fit/nvidia.ts'
+import { currencyMismatch } from '../../../protocol/fit/price.ts'
+import { refusalLines } from './refusals.ts'
+
+const NO_MONEY = mismatchText(currencyMismatch(undefined, 'EUR'))
+
+const LINES: Array<[example: string, line: RegExp]> = [
+  ['priceMicroPerGpuHour: asked 500000, have 600000', /asks 0\.60 per GPU hour, and the job allows 0\.50\)$/],
+  ['maxPriceMicroPerGpuHour: asked 1, have 2000000', /asks 2\.00 per GPU hour, and the job allows 0\.000001\)$/],
+  ['currency: asked credits, have EUR', /price is in EUR.*`swarm limit 50EUR`[^(]*$/],
+  [NO_MONEY, /price is in EUR.*`swarm limit 50EUR`[^(]*$/],
+  ['currency: asked USD, have EUR', /price is in EUR.*your monthly limit is in USD\)$/],
+  ['limitUnit: asked credits, have USD', /its price is in USD, and the job's limit in credits\)$/],
+  ['chain: asked none, have base', /it uses the chain base, and this node has no wallet/],
+  ['limit: asked 1.200001 USD (less with a shorter --grace), have 0 USD', /needs 1\.20 USD \(less .*0\.00 USD is left/],
+  ['statement: have USD', /naming it with --only$/]
+]
+
+for (const [example, expected] of LINES)
+  test(`a refusal is in the user's words: ${example}`, (t) => {
+    const [line = ''] = refusalLines({ refusals: [{ code: 'price', count: 1, example }] }, 'me')
+    t.regex(line, expected)
+    t.notRegex(line, /micro|asked|, have /i)
+  })
+
+test('a refusal for money has advice that 0.4.0 prints, in a form that 0.5.0 parses', (t) => {
+  t.regex(NO_MONEY, /^currency:.*update.*swarm limit 50EUR.*have EUR$/)
+})
