@@ -80,6 +80,12 @@ groups:
           severity: warning
         annotations:
           summary: Earnings will be lost unless they are claimed on {{ $labels.instance }}
+      - alert: SwarmChainUnreadable
+        expr: swarm_alert{rule="chain-unreadable"} == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: The node refuses jobs that pay through a channel, because it cannot read the chain on {{ $labels.instance }}
       - alert: SwarmWalletFails
         expr: swarm_alert{rule="wallet-fails"} == 1
         labels:

@@ -19,7 +19,12 @@ export interface WalletInfo {
   address: Address
   /** Absent: this node accepts no payment through channels. */
   payee?: Payee
+  /** With `payee`: this node could not check a deposit now, so it takes no new lease through a channel. */
+  isChainUnreadable?: boolean
 }
+
+/** The field of a refusal whose provider cannot read its chain. */
+export const UNREADABLE_CHAIN_FIELD = 'payment'
 
 /** How far a requester trusts the providers that it pays through channels, in its wallet's currency. */
 export interface TrustLimits {

@@ -4,13 +4,19 @@ import { type Price, priceMismatch } from '../fit/price.ts'
 import { type MessageOf, type PeerId, RefusalCode, type Requirements } from '../messages/messages.ts'
 import type { Channel } from '../payment/channel.ts'
 import { CREDITS, TEST_CURRENCY } from '../payment/money.ts'
+import { UNREADABLE_CHAIN_FIELD } from '../payment/policy.ts'
 import { validBids } from './bids.ts'
 import type { ProviderLive } from './state.ts'
 import type { Turn } from './turn.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
 
-/** The price in the advert. It names a chain if the wallet can receive the price's currency. */
-export function listPrice({ settings, wallet }: ProviderLive): Price {
+/** The price in the advert. It names no chain that this node cannot read. */
+export function listPrice(live: ProviderLive): Price {
+  return ownPrice(live.wallet?.isChainUnreadable === true ? { ...live, wallet: undefined } : live)
+}
+
+/** The price that the owner has set. It names a chain if the wallet can receive the price's currency. */
+export function ownPrice({ settings, wallet }: ProviderLive): Price {
   const { priceMicroPerGpuHour = 0, currency } = settings ?? {}
   if (currency === undefined || priceMicroPerGpuHour === 0) return { priceMicroPerGpuHour }
   const hasChannels = wallet?.payee !== undefined && wallet.currency === currency
@@ -24,7 +30,7 @@ export function isExempt({ owners = [], friends = [], chargeFriends }: ProviderS
 
 /** The price for one requester. `chargeProblem` says whether it can pay that. */
 export function priceFor(turn: Turn, requester: PeerId, { pays }: Requirements): Price {
-  const listed = listPrice(turn.state.live)
+  const listed = ownPrice(turn.state.live)
   if (listed.payment === undefined) return listed
   const settings = turn.state.live.settings as ProviderSettings
   if (requester === turn.options.self || isExempt(settings, requester)) return { priceMicroPerGpuHour: 0 }
@@ -41,9 +47,15 @@ export function chargeProblem(turn: Turn, requester: PeerId, needs: Requirements
   const { currency, chain } = price.payment
   const { pays } = needs
   if (pays?.currency !== currency) return mismatch(RefusalCode.price, 'currency', pays?.currency ?? CREDITS, currency)
+  // Not a refusal of the price, for which released requesters would advise a higher --max-price.
+  if (chain !== undefined && turn.state.live.wallet?.isChainUnreadable === true)
+    return (
+      priceMismatch(needs, price) ??
+      mismatch(RefusalCode.noRuntime, UNREADABLE_CHAIN_FIELD, `a channel on ${chain}`, 'no working RPC endpoint')
+    )
   if (chain !== undefined || (currency !== TEST_CURRENCY && knowsRequester(turn, requester)))
     return priceMismatch(needs, price)
-  return mismatch(RefusalCode.price, 'chain', pays.chain ?? 'none', listPrice(turn.state.live).payment?.chain ?? 'none')
+  return mismatch(RefusalCode.price, 'chain', pays.chain ?? 'none', ownPrice(turn.state.live).payment?.chain ?? 'none')
 }
 
 /** Only peers that the owner knows get a statement, which nothing enforces, or may leave a job unattended. */

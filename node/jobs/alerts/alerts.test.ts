@@ -96,7 +96,12 @@ test('a fault that may pass is told when it has lasted, once, and so is its end'
 
 test("a wallet's problems are reported once a retry has not solved them", (t) => {
   const { look } = watch()
-  const wallet = { failing: 'the RPC endpoint is unreachable', lowGas: 'the wallet needs ETH' }
+  const wallet = {
+    failing: 'the RPC endpoint is unreachable',
+    lowGas: 'the wallet needs ETH',
+    noBids: 'jobs are refused'
+  }
   t.deepEqual(look({ rest: { nowAt: 0, wallet } }), [])
-  t.like(look({ rest: { nowAt: 15 * MINUTE_MS, wallet } }), [{ rule: 'wallet-fails' }, { rule: 'gas-low' }])
+  t.like(look({ rest: { nowAt: MINUTE_MS, wallet } }), [{ rule: 'chain-unreadable' }])
+  t.like(look({ rest: { nowAt: 15 * MINUTE_MS, wallet } }).slice(1), [{ rule: 'wallet-fails' }, { rule: 'gas-low' }])
 })

@@ -184,6 +184,11 @@ export const RULES = {
     summary: 'Earnings will be lost unless they are claimed',
     find: ({ wallet }) => (wallet?.claimDue === undefined ? undefined : found(wallet.claimDue, 'swarm wallet claim'))
   },
+  'chain-unreadable': {
+    summary: 'The node refuses jobs that pay through a channel, because it cannot read the chain',
+    forMs: MINUTE_MS,
+    find: ({ wallet }) => (wallet?.noBids === undefined ? undefined : found(wallet.noBids, 'swarm wallet'))
+  },
   'wallet-fails': {
     summary: 'The wallet is damaged, or cannot use its chain',
     forMs: 15 * MINUTE_MS,

@@ -133,6 +133,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
         ...this.projects.warnings,
         ...this.ownerLink.warnings,
         ...(this.wallet.damage === undefined ? [] : [this.wallet.damage]),
+        ...this.#chainWarnings(),
         ...(this.parts.poolRole?.warnings ?? []),
         ...warnings,
         ...hosting.warnings(provider.settings)
@@ -151,6 +152,14 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
       ...given({ networkMark: closedNetwork && markOf(closedNetwork.secret), twin, networkFile, installed }),
       ...(relaying === undefined || relaying.bytes === 0 ? {} : { relaying })
     }
+  }
+
+  /** Until the alert takes over. */
+  #chainWarnings(): string[] {
+    const { noBids } = this.wallet.warnings
+    return noBids === undefined || this.parts.alerts.views.some(({ rule }) => rule === 'chain-unreadable')
+      ? []
+      : [noBids]
   }
 
   /** The input of the alert rules. */

@@ -59,10 +59,14 @@ export class Side {
   }
 
   /** Resolves with the next report or event of this name. */
+  async next(name: string): Promise<Report | SwarmEvent> {
+    return ((await once(this.#emitter, name)) as [Report | SwarmEvent])[0]
+  }
+
   async run(effect: ChannelEffect, until: string): Promise<Report | SwarmEvent> {
-    const next = once(this.#emitter, until)
+    const next = this.next(until)
     this.wallet.handle(effect)
-    return ((await next) as [Report | SwarmEvent])[0]
+    return await next
   }
 }
 

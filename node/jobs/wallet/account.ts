@@ -9,6 +9,7 @@ import { isUnconfirmedRestore } from '../../core/disk/restored.ts'
 import { given } from '../../core/given.ts'
 import { DAY_MS, HOUR_MS } from '../../core/text/duration.ts'
 import { formatAmount, parseAmount } from '../../core/text/money.ts'
+import { ChainWatch } from './chain-watch.ts'
 import { Channels, holdsMoney, tryEach, type WalletOptions } from './channels.ts'
 import { atRisk, claim, isClaimDue, lostMicro, type Occasion, refundIdle, unsettledMicro } from './claims.ts'
 import { deposit, finishWithdrawal, withdraw } from './deposits.ts'
@@ -25,27 +26,45 @@ export interface WalletWarnings {
   failing?: string | undefined
   claimDue?: string | undefined
   lowGas?: string | undefined
+  noBids?: string | undefined
 }
 
 export class Account {
-  readonly info: WalletInfo
   readonly signer: VoucherSigner
   readonly channels: Channels
+  readonly #info: WalletInfo
+  /** Only for a wallet that is paid. */
+  readonly #watch: ChainWatch | undefined
   readonly #openedAt: number
   /** When the daily work last succeeded. */
   #dailyAt = -Infinity
   #failure: string | undefined
   #isGasLow = false
 
-  private constructor(options: WalletOptions, key: string, saved: Saved) {
+  private constructor(options: WalletOptions, key: string, saved: Saved, isChecked: boolean) {
     const { chain: name, rpc, payout } = saved.settings
     const [chain, address] = [CHAINS[name], addressOf(key)]
     const payee = payout === undefined ? undefined : { receiver: payout.toLowerCase(), authorizer: address }
-    this.info = { chain: name, currency: chain.currency, address, ...given({ payee }) }
+    this.#info = { chain: name, currency: chain.currency, address, ...given({ payee }) }
     this.signer = voucherSigner(chain, key)
     const transactionFile = join(options.dataDir, 'wallet-transaction.json')
     this.channels = new Channels(options, new ChainClient({ chain, rpcUrl: rpc, key, transactionFile }), saved)
     this.#openedAt = options.now()
+    if (payee === undefined) return
+    this.#watch = new ChainWatch(
+      async () => await this.channels.client.unsettledMicro(payee.receiver),
+      () => options.report({ type: 'wallet', wallet: this.info }),
+      isChecked
+    )
+  }
+
+  get info(): WalletInfo {
+    return this.#watch?.isReadable === false ? { ...this.#info, isChainUnreadable: true } : this.#info
+  }
+
+  close(): void {
+    this.#watch?.close()
+    this.channels.client.close()
   }
 
   /** @throws WalletError */
@@ -59,7 +78,7 @@ export class Account {
     } catch (error) {
       throw unusable(`has a bad setting (${(error as Error).message})`)
     }
-    return new Account(options, key, saved)
+    return new Account(options, key, saved, false)
   }
 
   /** Saves nothing unless the endpoint serves the chain. @throws WalletError, ChainError */
@@ -69,7 +88,7 @@ export class Account {
     if (before !== undefined && before.info.address !== addressOf(key))
       throw refused('wallet.key has changed since this node started: put it back, or restart the node')
     const settings = settingsOf(asked, saved?.settings, addressOf(key))
-    const account = new Account(options, key, { channels: [], claims: [], ...saved, settings })
+    const account = new Account(options, key, { channels: [], claims: [], ...saved, settings }, true)
     try {
       await account.channels.client.check()
       if (before !== undefined && before.info.chain !== settings.chain) await before.#checkLeaving()
@@ -77,7 +96,7 @@ export class Account {
       account.channels.save()
       return account
     } catch (error) {
-      account.channels.client.close()
+      account.close()
       throw error
     }
   }
@@ -105,7 +124,12 @@ export class Account {
     if (channels.roleIn(channel) === undefined)
       throw refused('this channel belongs to another wallet or chain: see `swarm wallet`')
     if (channels.known(channel) !== undefined) channels.touch(channel)
-    await (effect.type === 'fundChannel' ? deposit(channels, channel, effect.balanceMicro) : channels.read(channel))
+    try {
+      await (effect.type === 'fundChannel' ? deposit(channels, channel, effect.balanceMicro) : channels.read(channel))
+    } catch (error) {
+      void this.#watch?.check()
+      throw error
+    }
     return isClaimDue(channels, channel, 'urgent')
   }
 
@@ -115,6 +139,7 @@ export class Account {
     const { now, dataDir, emit } = channels.options
     // The wall clock can be set back.
     const isDaily = Math.abs(now() - this.#dailyAt) >= DAY_MS
+    await this.#watch?.check()
     const failures = await tryEach([channels.client], async (client) => await client.resend())
     failures.push(...(await claim(channels, isDaily ? 'daily' : 'urgent')).failures)
     if (isDaily && failures.length === 0) this.#dailyAt = now()
@@ -154,7 +179,10 @@ export class Account {
     const [failure, leftMs] = [this.#failure, (atRisk(this.channels)?.byAt ?? Infinity) - this.channels.options.now()]
     const isUrgent =
       leftMs < 5 * DAY_MS || this.channels.list('provider').some((one) => isClaimDue(this.channels, one, 'urgent'))
+    const unreadable = this.#watch?.failure
     return {
+      noBids:
+        unreadable && `jobs that pay through a channel are refused until this node can read ${chain}: ${unreadable}`,
       failing: failure && `wallet error: ${failure}`,
       claimDue: failure !== undefined && isUrgent ? this.risk : undefined,
       lowGas: this.#isGasLow
@@ -174,6 +202,7 @@ export class Account {
       ...channels.list('provider').filter((one) => holdsMoney(channels.view(one)))
     ]
     for (const channel of all) await channels.read(channel)
+    if (this.#watch?.isReadable === false) await this.#watch.check()
     const warnings = Object.values(this.warnings).filter((text) => typeof text === 'string')
     if (isPending) warnings.push('a transaction is unconfirmed, so these amounts may still change')
     const lost = lostMicro(channels)

@@ -113,10 +113,10 @@ export class Wallet {
     await this.#queue.run(async () => {
       const { Account } = await import('./account.ts')
       const account = await Account.setUp(this.#options, asked, this.#account)
-      this.#account?.channels.client.close()
+      this.#account?.close()
       this.#account = account
       this.#damage = undefined
-      if (this.#isClosed) account.channels.client.close()
+      if (this.#isClosed) account.close()
       else this.start()
     })
     return await this.view()
@@ -156,7 +156,7 @@ export class Wallet {
   async close(): Promise<void> {
     this.#isClosed = true
     clearInterval(this.#timer)
-    this.#account?.channels.client.close()
+    this.#account?.close()
     await Promise.all([this.#queue.idle(), ...this.#effects.values()])
   }
 

@@ -61,6 +61,20 @@ test('a private network allows statements, and test tokens go through a channel 
   t.is(answerOf(testing, { ...NEEDS, pays }), '3.6 TEST local')
 })
 
+test('a provider that cannot read its chain refuses only channels, until it can again', (t) => {
+  const cut = (settings = {}) =>
+    new PaidBench(settings).report({ type: 'wallet', wallet: { ...WALLET, isChainUnreadable: true } })
+  t.deepEqual(cut().did('advertise')[0]?.advert.payment, { currency: 'USD' })
+  t.is(answerOf(cut(), PAYING), 'refused: payment')
+  t.is(answerOf(cut({ allow: friends }), PAYING), 'refused: payment', 'a channel does not turn into a statement')
+  t.like(cut().hear(REQUESTER, awardOf(PAID_AWARD)).sent('refusal'), [{ body: { have: 'no working RPC endpoint' } }])
+  t.is(answerOf(cut(charged), PAYING), '3.6 USD')
+  t.is(answerOf(cut({ friends }), PAYING), '0')
+  const back = cut().report({ type: 'wallet', wallet: WALLET })
+  t.deepEqual(back.did('advertise')[0]?.advert.payment, PAYMENT)
+  t.is(answerOf(back, PAYING), '3.6 USD base')
+})
+
 test('credits never turn into money', (t) => {
   t.is(answerOf(new Bench(), PAYING), '3.6')
   t.is(answerOf(new Bench(), limited(9e6)), 'refused: limitUnit')
