@@ -9,6 +9,7 @@ import { LogPartSchema, ResultUploadSchema } from '../files/output-schema.ts'
 import { PairSchema } from '../network/paths/schema.ts'
 import { JobPhase } from './phase.ts'
 import { AwaitedPoolSchema, EndCauseSchema, OutcomeSchema, PaymentSchema, Unit } from './protocol-schema.ts'
+import { CostField } from './costs/schema.ts'
 
 export const MemberSchema = z.object({
   ...all(z.string(), 'peer', 'name', 'region'),
@@ -110,6 +111,7 @@ export const JobSchema = z.object({
     .literal(true)
     .optional()
     .describe('the job has ended, but an offline provider may still deliver files'),
+  cost: CostField,
   logParts: z.array(LogPartSchema).optional().describe('one for each attempt that ran; absent in the first'),
   tokenRate: TokenRateSchema.optional(),
   funnel: FunnelSchema.describe('how many providers were left after each step of the search'),

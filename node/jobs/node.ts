@@ -57,6 +57,7 @@ import type {
 } from './node-schema.ts'
 import type { MonthlyLimit } from './limit/monthly-limit.ts'
 import type { Wallet } from './wallet/wallet.ts'
+import type { WorkloadCosts } from './costs/ledger.ts'
 
 /** A lease on this node's units. */
 export type LeaseView = z.infer<typeof LeaseSchema>
@@ -228,6 +229,7 @@ export interface SwarmNode {
   readonly trust: TrustNode
   readonly volumes: VolumesNode
   readonly datasetRules: DatasetRules
+  readonly costs: WorkloadCosts
   readonly limit: MonthlyLimit
 
   /** Invitations to services, and the connections that they allow. */

@@ -704,6 +704,21 @@ export interface JobState {
     | undefined
   /** the job has ended, but an offline provider may still deliver files */
   mayGetFiles?: true | undefined
+  /** its cost over all leases, with one entry for credits and for each currency; absent if it was free so far */
+  cost?:
+    | Array<{
+        /** absent for credits */
+        currency?: string | undefined
+        /** the cost so far, in millionths */
+        spentMicro: number
+        /** the hourly cost of the leases that run now */
+        microPerHour: number
+        /** set until every lease has its receipt */
+        isEstimate?: true | undefined
+        /** for a running workload: how long the monthly limit lasts at the rate of all jobs; absent if until the month ends */
+        limitLastsMs?: number | undefined
+      }>
+    | undefined
   /** one for each attempt that ran; absent in the first */
   logParts?:
     | Array<{
@@ -893,6 +908,21 @@ export interface WorkloadState {
   openedAt: number
   /** increases with each change; pass it as `since` to wait for the next */
   version: number
+  /** its cost over all leases, with one entry for credits and for each currency; absent if it was free so far */
+  cost?:
+    | Array<{
+        /** absent for credits */
+        currency?: string | undefined
+        /** the cost so far, in millionths */
+        spentMicro: number
+        /** the hourly cost of the leases that run now */
+        microPerHour: number
+        /** set until every lease has its receipt */
+        isEstimate?: true | undefined
+        /** for a running workload: how long the monthly limit lasts at the rate of all jobs; absent if until the month ends */
+        limitLastsMs?: number | undefined
+      }>
+    | undefined
   /** on submission: the rules that restrict its providers */
   restrictedBy?: Array<string> | undefined
   /** warnings about uploaded content, such as a password */
@@ -1175,6 +1205,21 @@ export interface StepsState extends WorkloadState {
       | undefined
     /** set while its job is unreachable */
     unreachableSinceAt?: number | undefined
+    /** its cost over all leases, with one entry for credits and for each currency; absent if it was free so far */
+    cost?:
+      | Array<{
+          /** absent for credits */
+          currency?: string | undefined
+          /** the cost so far, in millionths */
+          spentMicro: number
+          /** the hourly cost of the leases that run now */
+          microPerHour: number
+          /** set until every lease has its receipt */
+          isEstimate?: true | undefined
+          /** for a running workload: how long the monthly limit lasts at the rate of all jobs; absent if until the month ends */
+          limitLastsMs?: number | undefined
+        }>
+      | undefined
     startedAt?: number | undefined
     endedAt?: number | undefined
   }>

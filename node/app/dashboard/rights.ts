@@ -28,6 +28,7 @@ export const DASHBOARD_OPERATIONS: readonly string[] = [
   'POST /v1/jobs/:job/replace',
   'GET /v1/receipts/sum',
   'GET /v1/earnings',
+  'GET /v1/limit',
   'POST /v1/jobs/forecast',
   'POST /v1/uploads',
   'PUT /v1/uploads/:upload/file',

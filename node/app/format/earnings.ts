@@ -1,5 +1,5 @@
 /** Earnings and balances, for the terminal and the dashboard. */
-import { formatAmount } from '../../core/text/money.ts'
+import { formatTotal } from '../../core/text/money.ts'
 import type { EarningsMonth } from '../../jobs/bills/earnings.ts'
 import type { Total } from '../../jobs/bills/statement.ts'
 import type { ReputationView } from '../../jobs/receipts/reputation-view.ts'
@@ -25,7 +25,7 @@ export function earningsRows({ month, providedMs, usedMs, money }: EarningsMonth
   return (money.length === 0 ? [undefined] : money).map((row, at) => [
     month,
     ...[providedMs, usedMs].map((ms) => (at === 0 ? hours(ms) : '')),
-    ...AMOUNTS.map((field) => (row === undefined || row[field] === 0 ? '–' : formatAmount(row[field], row.currency)))
+    ...AMOUNTS.map((field) => (row === undefined || row[field] === 0 ? '–' : formatTotal(row[field], row.currency)))
   ])
 }
 
@@ -35,7 +35,7 @@ export function balanceText(name: string, totals: readonly Total[]): string {
     .filter(({ netMicro }) => netMicro !== 0)
     .map(
       ({ netMicro, currency }) =>
-        `${netMicro > 0 ? `${name} owes you` : `you owe ${name}`} ${formatAmount(Math.abs(netMicro), currency)}`
+        `${netMicro > 0 ? `${name} owes you` : `you owe ${name}`} ${formatTotal(Math.abs(netMicro), currency)}`
     )
   return debts.join('; ') || `you and ${name} owe each other nothing`
 }

@@ -29,6 +29,7 @@ import { JOB, jobOf, OTHER, SELF, statusOf } from './_samples.ts'
 import { NO_DATASET_RULES } from '../../jobs/_no-dataset-rules.ts'
 import type { JobDataView } from '../../files/data/schema.ts'
 import type { WalletView } from '../../jobs/wallet/schema.ts'
+import { NO_COSTS } from '../../jobs/costs/_no-costs.ts'
 
 const WALLET: WalletView = {
   ...{ chain: 'local', currency: 'TEST', address: '0x01', token: '0x02', rpcHost: '127.0.0.1:8545' },
@@ -296,6 +297,7 @@ export function createNodeDouble(): NodeDouble {
       })
     },
     limit: { view: () => ({ month: '2026-12', spent: [] }), set: (limit) => ({ month: '2026-12', limit, spent: [] }) },
+    costs: NO_COSTS,
     datasetRules: NO_DATASET_RULES,
     wallet: {
       info: undefined,

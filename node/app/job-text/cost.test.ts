@@ -30,7 +30,7 @@ test('a plan without money says nothing, unless a spare charges', (t) => {
 
 test('receipts are summed by unit', (t) => {
   const receipts = [{ amountMicro: 1, payment }, { amountMicro: 2_000_000 }, { amountMicro: 100_000, payment }]
-  t.is(totalCost(receipts), '0.100001 USD and 2 credits')
+  t.is(totalCost(receipts), '0.10 USD and 2 credits')
   t.is(totalCost([]), '0 credits')
 })
 
@@ -43,4 +43,20 @@ test('a paid plan says how long the job runs unattended, or how it could', (t) =
   const advanced = text({ maxCostMicro: 5_000_000, advanceMs: 7_230_000 })
   t.regex(advanced, /first 2h even if this machine is offline/)
   t.notRegex(advanced, /keep this machine online/)
+})
+
+test('a plan says which bound ends the job first, and when', (t) => {
+  const at = Date.UTC(2027, 0, 10)
+  const line = (more: object, members = 1, attempt = 1): string => {
+    const rows = Array.from({ length: members }, () => row({ payment, ...more }))
+    return costLines(rows, false, { t: at, attempt })[1] ?? ''
+  }
+  // Each member costs 0.80 USD per hour, and the last minute is reserved.
+  const trust = { micro: 2_000_000, by: 'trust' }
+  t.regex(line({ allowance: trust }, 2), /before 2.00 USD, .*swarm trust.*, after about 2 h 29 min$/)
+  t.regex(line({ allowance: { ...trust, by: 'limit' } }, 2), /swarm limit.*, after about 1 h 14 min$/)
+  t.regex(line({ allowance: { ...trust, by: 'deposits' } }), /swarm wallet.*, after about 2 h 29 min$/)
+  t.regex(line({ allowance: trust, maxCostMicro: 3_200_000 }, 2), /3.20 USD, its --max-cost, after about 1 h 59 min$/)
+  t.regex(line({ maxCostMicro: 3_200_000 }, 1, 2), /its --max-cost$/)
+  t.regex(line({ allowance: { micro: 500_000_000, by: 'limit' } }), /which lasts until the month ends$/)
 })

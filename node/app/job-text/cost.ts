@@ -1,7 +1,7 @@
 /** What a job costs: the notes of a plan that is paid with money, and the sum of its receipts. */
 import { costMicro, TEST_CURRENCY } from '../../../protocol/payment/money.ts'
 import type { PlanRow } from '../../../protocol/requester/job.ts'
-import { formatAmount } from '../../core/text/money.ts'
+import { formatAmount, formatTotal } from '../../core/text/money.ts'
 import { plain } from '../format/text.ts'
 import { HOUR_MS, listed } from '../format/units.ts'
 import type { ReceiptJson } from '../schema/receipts.ts'
@@ -9,21 +9,28 @@ import { billedGraceMs, FREE_GRACE_MS, KILL_UNPAID_MS, sellsGrace } from '../../
 import { GRACE_MS } from '../../../protocol/limits.ts'
 import { formatDuration } from '../../core/text/duration.ts'
 import { takesAdvance } from '../../../protocol/fit/advance.ts'
+import { aboutTime } from '../format/cost.ts'
+import { isInThisMonth, lastingMs } from '../../jobs/costs/lasting.ts'
+import { MAX_UNPAID_MS } from '../../../protocol/payment/channel.ts'
+import type { LogEvent } from '../../core/events/events.ts'
 
 type Billed = Pick<ReceiptJson, 'amountMicro' | 'payment'>
 
+/** The time and the attempt of a plan. */
+type Planned = Partial<Pick<LogEvent, 't' | 'attempt'>>
+
 /** `0.40 USD and 2 credits` */
-export function totalCost(amounts: readonly Billed[]): string {
+export function totalCost(amounts: readonly Billed[], format = formatTotal): string {
   const billed = amounts.filter(({ amountMicro, payment }) => amountMicro > 0 || payment !== undefined)
   const sums = [...Map.groupBy(billed, ({ payment }) => payment?.currency)].map(([currency, all]) => {
     const micro = all.reduce((sum, { amountMicro }) => sum + amountMicro, 0)
-    return formatAmount(micro, currency)
+    return format(micro, currency)
   })
   return sums.length === 0 ? formatAmount(0) : listed(sums)
 }
 
 /** Empty unless a provider of the plan charges money. */
-export function costLines(rows: readonly PlanRow[], isElastic: boolean): string[] {
+export function costLines(rows: readonly PlanRow[], isElastic: boolean, planned: Planned = {}): string[] {
   const members = rows.filter(({ role }) => role === 'member')
   const paid = members.filter(({ payment }) => payment !== undefined)
   if (paid.length === 0) return spareLines(rows, 0)
@@ -31,8 +38,8 @@ export function costLines(rows: readonly PlanRow[], isElastic: boolean): string[
   const total = runMs === 0 ? '' : `, about ${costFor(paid, runMs)} for the estimated run time`
   const test = paid[0]?.payment?.currency === TEST_CURRENCY ? ' (test tokens, without value)' : ''
   return [
-    `cost: ${costFor(paid, HOUR_MS)} per hour${total}${test}`,
-    ...paid.map(paymentLine),
+    `cost: ${hourlyCost(paid)} per hour${total}${test}`,
+    ...paid.map((row) => paymentLine(row, paid, planned)),
     ...graceLines(paid),
     ...spareLines(rows, Math.min(...members.map(hourlyMoney))),
     ...absenceLines(paid, isElastic)
@@ -97,9 +104,17 @@ function graceLines(paid: readonly PlanRow[]): string[] {
   return lines
 }
 
-function costFor(rows: readonly PlanRow[], ms: number): string {
+function hourlyCost(rows: readonly PlanRow[]): string {
+  return costFor(rows, HOUR_MS, formatAmount)
+}
+
+function costFor(rows: readonly PlanRow[], ms: number, format = formatTotal): string {
   return totalCost(
-    rows.map((row) => ({ ...row, amountMicro: costMicro(row.priceMicroPerGpuHour, row.units.length * Math.round(ms)) }))
+    rows.map((row) => ({
+      ...row,
+      amountMicro: costMicro(row.priceMicroPerGpuHour, row.units.length * Math.round(ms))
+    })),
+    format
   )
 }
 
@@ -112,9 +127,7 @@ function hourlyMoney({ payment, priceMicroPerGpuHour, units }: PlanRow): number 
 function spareLines(rows: readonly PlanRow[], cheapestMicro: number): string[] {
   const [dearest] = rows.filter(({ role }) => role !== 'member').sort((a, b) => hourlyMoney(b) - hourlyMoney(a))
   if (dearest === undefined || hourlyMoney(dearest) <= cheapestMicro) return []
-  return [
-    `if a provider declines, its replacement may cost up to ${costFor([dearest], HOUR_MS)} per hour; see --max-price`
-  ]
+  return [`if a provider declines, its replacement may cost up to ${hourlyCost([dearest])} per hour; see --max-price`]
 }
 
 const BOUNDS = {
@@ -123,17 +136,36 @@ const BOUNDS = {
   deposits: 'what other deposits leave of your monthly limit (`swarm wallet`)'
 }
 
-function paymentLine({ name, payment, allowance, maxCostMicro, depositMicro = 0 }: PlanRow): string {
-  const money = (micro: number): string => formatAmount(micro, payment?.currency)
+function paymentLine(row: PlanRow, paid: readonly PlanRow[], planned: Planned): string {
+  const { name, payment, depositMicro = 0 } = row
   const deposit =
-    depositMicro === 0 ? 'from an earlier deposit' : `with a deposit of about ${money(depositMicro)} plus fees`
+    depositMicro === 0
+      ? 'from an earlier deposit'
+      : `with a deposit of about ${formatTotal(depositMicro, payment?.currency)} plus fees`
   const how =
     payment?.chain === undefined
       ? 'bills you in a statement'
       : `is paid on the chain ${plain(payment.chain)}, ${deposit}`
-  if (maxCostMicro !== undefined && maxCostMicro <= (allowance?.micro ?? Infinity))
-    return `${plain(name)} ${how}; the job stops before ${money(maxCostMicro)}, its --max-cost`
-  const bound =
-    allowance === undefined ? '' : `; the job stops before ${money(allowance.micro)}, ${BOUNDS[allowance.by]}`
-  return `${plain(name)} ${how}${bound}`
+  return `${plain(name)} ${how}${stopText(row, paid, planned)}`
+}
+
+/** Which bound would end the job first, and when. */
+function stopText(row: PlanRow, paid: readonly PlanRow[], { t = Date.now(), attempt = 1 }: Planned): string {
+  const { payment, allowance, maxCostMicro, graceMs } = row
+  const jobMicroPerHour = paid.reduce((sum, each) => sum + hourlyMoney(each), 0)
+  // A job is stopped while its reserve still pays for its end.
+  const stopsAfterMs = (micro: number, microPerHour: number): number =>
+    lastingMs(micro, microPerHour) - MAX_UNPAID_MS - billedGraceMs(graceMs)
+  const maxCostMs = stopsAfterMs(maxCostMicro ?? Infinity, jobMicroPerHour)
+  const isShared = allowance?.by === 'limit'
+  const allowanceMs = stopsAfterMs(allowance?.micro ?? Infinity, isShared ? jobMicroPerHour : hourlyMoney(row))
+  if (maxCostMicro !== undefined && maxCostMs <= allowanceMs) {
+    // Earlier attempts have used a part of it, which a plan does not name.
+    const when = attempt === 1 ? `, after ${aboutTime(maxCostMs)}` : ''
+    return `; the job stops before ${formatAmount(maxCostMicro, payment?.currency)}, its --max-cost${when}`
+  }
+  if (allowance === undefined) return ''
+  const isRenewed = allowance.by !== 'trust' && !isInThisMonth(allowanceMs, t)
+  const when = isRenewed ? 'which lasts until the month ends' : `after ${aboutTime(allowanceMs)}`
+  return `; the job stops before ${formatTotal(allowance.micro, payment?.currency)}, ${BOUNDS[allowance.by]}, ${when}`
 }

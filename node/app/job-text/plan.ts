@@ -122,7 +122,7 @@ function absenceLines(rows: readonly PlanRow[]): string[] {
 export function planNotes(planned: Partial<LogEvent>, rows: readonly PlanRow[], isElastic: boolean): string[] {
   const { egress, data, driver, sync } = planned as Record<string, unknown>
   return [
-    ...costLines(rows, isElastic),
+    ...costLines(rows, isElastic, planned),
     ...absenceLines(rows),
     ...(egress === 'internet' ? ['the program has internet access through these providers'] : []),
     ...sandboxLines(rows.filter(({ role }) => role === 'member' || role === 'spare')).map(

@@ -21,7 +21,8 @@ import { funnelAdvice, funnelLine, poolProblemLines, refusalLines, restrictionLi
 import type { Submission } from '../submit/job/submission.ts'
 import { ReachKind } from '../../network/reach-kind.ts'
 import picocolors from 'picocolors'
-import { formatAmount } from '../../core/text/money.ts'
+import { formatTotal } from '../../core/text/money.ts'
+import { costText } from '../format/cost.ts'
 
 /** One line for each provider whose files were not all downloaded. `result` is undefined if the node has none. */
 export function missingOutputs(result: JobResult | undefined): string[] {
@@ -119,7 +120,7 @@ export function receiptLines(receipts: readonly ReceiptJson[], view: Pick<JobVie
     .map(({ provider, units, unitMs, amountMicro, payment, signed, dispute }) => {
       const by =
         dispute === '' ? `signed by ${signed === 'both' ? 'both' : 'the provider only'}` : `disputed: ${plain(dispute)}`
-      return `${nameOf(view, provider)}  ${count(units.length, 'unit')}, ${duration(unitMs)} of unit time, ${formatAmount(amountMicro, payment?.currency)}, ${by}`
+      return `${nameOf(view, provider)}  ${count(units.length, 'unit')}, ${duration(unitMs)} of unit time, ${formatTotal(amountMicro, payment?.currency)}, ${by}`
     })
     .join('\n')
 }
@@ -141,6 +142,7 @@ export function endLines(
     result: result === undefined ? '' : resultLines(result),
     packages: result?.packageChanges?.map(plain).join('\n') ?? '',
     sync: syncLines(view),
+    cost: costText(view),
     receipts: receiptLines(receipts, view),
     deletion,
     later: isAwaited ? `the missing files may still arrive; check with: swarm job result ${view.job}` : '',

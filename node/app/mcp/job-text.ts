@@ -15,6 +15,7 @@ import { withRelation } from '../job-text/plan.ts'
 import { totalCost } from '../job-text/cost.ts'
 import { obstacleIn } from '../../../protocol/requester/payment/obstacles.ts'
 import { unreachableText } from '../../core/text/unreachable.ts'
+import { costText } from '../format/cost.ts'
 
 /** Longer log lines are truncated. */
 const MAX_LINE_CHARS = 4000
@@ -93,7 +94,7 @@ function stateText(view: JobView): string {
   if (phase === JobPhase.finishing) return `has ended on ${where}, and its files are being downloaded`
   if (phase === JobPhase.running) {
     const report = progress === undefined ? '' : `; its program reports ${metricsText(progress)}`
-    return `has run for ${duration(Date.now() - (startedAt ?? Date.now()))} on ${where}${report}`
+    return `has run for ${duration(Date.now() - (startedAt ?? Date.now()))} on ${where}${report}${view.cost === undefined ? '' : `; cost: ${costText(view)}`}`
   }
   if (view.waitsFor !== undefined) return `is waiting for ${listed(view.waitsFor.map(({ job }) => job))} to succeed`
   if (waiting?.pools !== undefined) return 'is waiting for a pool to start providers'
@@ -123,7 +124,7 @@ export async function jobText(client: ApiClient, job: string, mostLines: number)
     ...log,
     ...(advice === undefined ? [] : [`advice: ${advice}`]),
     ...(await absentText(client, view)),
-    await costText(client, job),
+    await receiptsText(client, job),
     `next: files of ${job} lists the downloaded files (in ${view.output}); logs shows more of its output`
   ].join('\n')
 }
@@ -135,7 +136,7 @@ async function absentText(client: ApiClient, view: JobView): Promise<string[]> {
   return quoted('about its files', resultNotices(view.job, result))
 }
 
-async function costText(client: ApiClient, job: string): Promise<string> {
+async function receiptsText(client: ApiClient, job: string): Promise<string> {
   const { receipts } = await answer(client.receipts.$get({ query: { job } }))
   return `cost: ${totalCost(receipts)}`
 }

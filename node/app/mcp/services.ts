@@ -18,6 +18,7 @@ import { findExposure } from '../connection/strangers.ts'
 import { agentOnly, PrivacyShape } from './privacy.ts'
 import { formatAmount } from '../../core/text/money.ts'
 import { given } from '../../core/given.ts'
+import { costText } from '../format/cost.ts'
 
 export const ServeShape = z.object({
   model: z.string().describe('a Hugging Face model, like Qwen/Qwen3-0.6B'),
@@ -70,7 +71,8 @@ export function serviceLine(view: ServiceView): string {
   const end = endsAt === undefined ? '' : `; it stops at ${dateTime(endsAt)}`
   const cost =
     budget === undefined ? '' : `; costs ${formatAmount(budget.spentMicroPerHour, budget.currency)} per hour at most`
-  return `service ${name} is ${state}${now === '' ? '' : `: ${nameText(now)}`}${end}${cost}`
+  const spent = view.cost === undefined ? '' : `; cost: ${costText(view)}`
+  return `service ${name} is ${state}${now === '' ? '' : `: ${nameText(now)}`}${end}${cost}${spent}`
 }
 
 export async function serviceText(client: ApiClient, name: string): Promise<string> {

@@ -27,6 +27,8 @@ export interface JobOrigin {
   isReplica?: boolean
   /** Its workload submits it again if its provider is lost. */
   isRetried?: boolean
+  /** The pipeline and step towards whose costs the jobs of a step's map count too. */
+  partOf?: string[]
   /** The study of which it is a trial. */
   study?: string
   /** Its workload's file with the commits of the models that are loaded by name, relative to the data directory. */

@@ -35,6 +35,7 @@ async function setUp(t: ExecutionContext, job: Job) {
   const time = { wallMs: settledAt(job) + ANSWER_TTL_MS }
   const config = { historyDays: 10, historyLogsMib: 1 }
   const endedJobs = new EndedJobs({
+    costLedger: { settle: async () => {} },
     ...{ history, files, config },
     receipts: { collect: async (_, job = 'all') => void collected.push(job) },
     clock: { monoMs: () => 0, wallMs: () => time.wallMs }

@@ -14,6 +14,7 @@ import type { Store } from '../../core/store/store.ts'
 import type { JobFiles } from '../../files/transfer/job-files.ts'
 import type { Receipts } from '../receipts/receipts.ts'
 import { jobView } from './views.ts'
+import type { CostLedger } from '../costs/ledger.ts'
 
 const MIB = 2 ** 20
 /** Removing fewer jobs than this does not justify a new snapshot. */
@@ -23,6 +24,7 @@ export interface EndedJobsOptions {
   history: History
   files: JobFiles
   receipts: Pick<Receipts, 'collect'>
+  costLedger: Pick<CostLedger, 'settle'>
   clock: Clock
   config: Pick<Config, 'historyDays' | 'historyLogsMib'>
 }
@@ -45,11 +47,12 @@ export class EndedJobs {
     store: Pick<Store, 'journal' | 'snapshot'>,
     applyAll: (state: PeerState, records: readonly PeerRecord[]) => PeerState
   ): Promise<PeerState> {
-    const { clock, receipts } = this.#options
+    const { clock, receipts, costLedger } = this.#options
     const gone = forgettableJobs(before.requester, clock.wallMs())
     try {
       await this.store(before, Object.values(before.requester.jobs).filter(hasEnded))
       if (gone.length > 0) await receipts.collect(before)
+      await costLedger.settle(gone, clock.wallMs())
     } catch {
       // A full disk must not keep the node from starting. The jobs stay in the state until the next sweep.
       return before
@@ -80,11 +83,12 @@ export class EndedJobs {
 
   /** Removes settled jobs from the state. @param forget hands `forgetJob` to the protocol and waits for its journal */
   async moveOut(stateOf: () => PeerState, forget: (jobs: readonly JobId[]) => Promise<void>): Promise<void> {
-    const { receipts, clock } = this.#options
+    const { receipts, costLedger, clock } = this.#options
     const gone = forgettableJobs(stateOf().requester, clock.wallMs())
     if (gone.length === 0) return
     await this.store(stateOf(), gone)
     for (const { job } of gone) await receipts.collect(stateOf(), job)
+    await costLedger.settle(gone, clock.wallMs())
     const ids = gone.map(({ job }) => job)
     await forget(ids)
     await this.#release(ids.filter((job) => stateOf().requester.jobs[job] === undefined))

@@ -31,6 +31,7 @@ import { canReplaceInPlace } from '../../../protocol/requester/running/amendment
 import { tokenRate } from '../../../protocol/market/token-rate.ts'
 import { asUnsplit } from '../../../protocol/requester/split.ts'
 import { withUnpaidReason } from '../../../protocol/requester/outcome.ts'
+import { costField, jobCost } from '../costs/job-cost.ts'
 
 /** States that make no difference to users share a phase. */
 function phaseOf(state: Job['state']): JobPhase {
@@ -39,7 +40,7 @@ function phaseOf(state: Job['state']): JobPhase {
 }
 
 /** Shows one job. `record` holds what the state does not, such as the folder of the results. */
-export function jobView(state: PeerState, job: Job, record: JobRecord | undefined): JobView {
+export function jobView(state: PeerState, job: Job, record: JobRecord | undefined, wallMs = Date.now()): JobView {
   const live = liveOf(state.requester, job.job)
   const gang = gangOf(job)
   const { gpus, cpus, memoryMib, nodes } = asUnsplit(job).spec.needs
@@ -71,6 +72,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     ...noLongerAllowed(state, job),
     ...syncView(job, record),
     ...lossView(job),
+    ...costField(jobCost(job, wallMs)),
     output: record?.output ?? '',
     members: gang === undefined ? plannedMembers(job) : gangMembers(job, gang, live),
     ...given({ logParts: job.attempt > 1 ? logPartsOf(job, record) : undefined }),
@@ -173,9 +175,9 @@ function progressOf(last: JobProgress | undefined): Pick<JobView, 'progress'> {
   return { progress: { peer, step, at, metrics: Object.fromEntries(finite) as Record<string, number | null> } }
 }
 
-export function jobViews(state: PeerState, recordOf: (job: JobId) => JobRecord | undefined): JobView[] {
+export function jobViews(state: PeerState, recordOf: (job: JobId) => JobRecord | undefined, wallMs: number): JobView[] {
   return Object.values(state.requester.jobs)
-    .map((job) => jobView(state, job, recordOf(job.job)))
+    .map((job) => jobView(state, job, recordOf(job.job), wallMs))
     .sort((a, b) => b.submittedAt - a.submittedAt)
 }
 

@@ -13,6 +13,7 @@ import { createIdentity, createVerify } from '../../network/p2p/identity.ts'
 import { TransferError, type TransferErrorCode } from '../../files/transfer/errors.ts'
 import type { ReplicaNode } from './replicas/replica.ts'
 import { NO_DATASET_RULES } from '../../jobs/_no-dataset-rules.ts'
+import { NO_COSTS } from '../../jobs/costs/_no-costs.ts'
 
 /** Answers like an engine, and tells in `x-replica` which replica it is. */
 export type Program = (job: string, submission: JobSubmission) => RequestListener
@@ -38,6 +39,7 @@ export class FakeNode implements ReplicaNode {
     sign: this.identity.sign,
     verify: createVerify()
   })
+  costs = NO_COSTS
   datasetRules = NO_DATASET_RULES
   readonly noted: SwarmEvent[] = []
   /** Its hub has one commit of each model. */

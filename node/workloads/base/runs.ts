@@ -1,12 +1,15 @@
 /** Studies, maps and steps: each has a name, runs until it is done, and is shown, followed, stopped and forgotten the same way. */
 import { type Workload, Workloads } from './workloads.ts'
 import { WorkloadError, type WorkloadFault } from './errors.ts'
+import { type Cost, costField } from '../../jobs/costs/job-cost.ts'
+import type { WorkloadCosts } from '../../jobs/costs/ledger.ts'
 
 export interface RunView {
   state: string
   openedAt: number
   /** Grows with each change, so that `wait` can wait for the next one. */
   version: number
+  cost?: Cost[] | undefined
 }
 
 export interface Run<View> extends Workload {
@@ -28,6 +31,12 @@ const WORDS = {
 
 export abstract class Runs<R extends Run<View>, State, View extends RunView> extends Workloads<R, State> {
   declare protected readonly kind: keyof typeof WORDS
+  readonly #costs: WorkloadCosts
+
+  constructor(kind: keyof typeof WORDS, root: string, costs: WorkloadCosts) {
+    super(kind, root)
+    this.#costs = costs
+  }
 
   /** How one is shown that nobody looks after. */
   protected abstract viewOf(state: State): View | Promise<View>
@@ -42,7 +51,11 @@ export abstract class Runs<R extends Run<View>, State, View extends RunView> ext
   /** @throws EntryError UNKNOWN, DAMAGED */
   async view(name: string): Promise<View> {
     await this.opened()
-    return this.get(name)?.view ?? (await this.viewOf(await this.read(name)))
+    return this.withCost(name, this.get(name)?.view ?? (await this.viewOf(await this.read(name))))
+  }
+
+  protected withCost(name: string, view: View): View {
+    return { ...view, ...costField(this.#costs.of(this.folder(name).workload)) }
   }
 
   /** Resolves with the view once it is newer than `since`, or at once if nothing runs. */
@@ -60,7 +73,7 @@ export abstract class Runs<R extends Run<View>, State, View extends RunView> ext
       if (run === undefined || state !== 'running')
         throw this.error('OVER', `the ${one} ${name} is not running: it is ${state}`)
       await run.stop()
-      return run.view
+      return this.withCost(name, run.view)
     })
   }
 
@@ -75,6 +88,7 @@ export abstract class Runs<R extends Run<View>, State, View extends RunView> ext
       await this.get(name)?.left
       this.drop(name)
       await this.clear(name)
+      this.#costs.remove(this.folder(name).workload)
       await this.folder(name).remove()
     })
   }

@@ -32,6 +32,11 @@ export class WorkloadFolder<State> extends StateFile<State> {
     this.dir = dir
   }
 
+  /** Its name in `WorkloadCosts`. */
+  get workload(): string {
+    return `${this.kind}/${basename(this.dir)}`
+  }
+
   /** The packed working directory. */
   get archive(): string {
     return join(this.dir, ARCHIVE)

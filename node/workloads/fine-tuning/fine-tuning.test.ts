@@ -148,6 +148,24 @@ test("a model that OpenAI's client has fine-tuned answers by its name beside the
   await t.throwsAsync(client.models.delete(model), { message: /there is no fine-tuned model ft:chat/ })
 })
 
+test('a fine-tuning job shows the cost of its own training, apart from that of its service', async (t) => {
+  const { node, services, client: connect } = await setUp(t, engine('/v1/load_lora_adapter'))
+  const counted = new Map<string, string>()
+  const cost = [{ currency: 'USD', spentMicro: 1_200_000, microPerHour: 0 }]
+  node.costs = {
+    ...node.costs,
+    add: (job, workloads) => {
+      for (const workload of workloads) counted.set(workload, node.job(job).name)
+    },
+    of: (workload) => (counted.get(workload) === 'tune-chat' ? cost : [])
+  }
+  const client = await connect()
+  const { id } = await client.fineTuning.jobs.create({ model: 'chat', training_file: (await upload(client)).id })
+  t.like(await ended(client, id), { cost })
+  t.like((await client.fineTuning.jobs.list()).data[0], { cost })
+  t.is((await services.view('chat')).cost, undefined)
+})
+
 test('an engine that cannot load adapters at run time starts with them, without a break', async (t) => {
   const { node, services, client: connect } = await setUp(t, engine())
   const client = await connect()

@@ -91,9 +91,8 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
   /** The newest first. */
   async list(): Promise<TuningJob[]> {
     await this.open()
-    const records = this.all.map(({ record }) => record)
-    records.sort((a, b) => createdMsOf(b.createdMs, b.job) - createdMsOf(a.createdMs, a.job))
-    return records.map(({ job }) => job)
+    const createdMs = ({ record }: TuningRun): number => createdMsOf(record.createdMs, record.job)
+    return this.all.sort((a, b) => createdMs(b) - createdMs(a)).map(({ job }) => job)
   }
 
   /** @throws RefusedError */

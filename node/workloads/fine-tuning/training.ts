@@ -27,7 +27,7 @@ export const PROGRAM_FOLDER = fileURLToPath(new URL('program', import.meta.url))
 /** How long a job looks for providers while all are busy. */
 const WAIT_MS = 86_400_000
 
-export type TrainingNode = Pick<SwarmNode, 'submit' | 'wait' | 'jobs' | 'events' | 'result' | 'stop'> & {
+export type TrainingNode = Pick<SwarmNode, 'submit' | 'wait' | 'jobs' | 'events' | 'result' | 'stop' | 'costs'> & {
   data: Pick<SwarmNode['data'], 'describe'>
 }
 

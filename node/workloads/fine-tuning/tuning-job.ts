@@ -1,6 +1,7 @@
 /** Fine-tuning jobs as OpenAI's API shows them. Times are seconds, and names are those of the API. */
 import type { CreateRequest } from './create-request.ts'
 import type { Unfinished } from './unfinished.ts'
+import type { Cost } from '../../jobs/costs/job-cost.ts'
 
 export const TuningStatus = {
   validating: 'validating_files',
@@ -37,6 +38,8 @@ export interface TuningJob {
   waits?: string
   /** Not in OpenAI's API: how far a stopped job got. Its adapter is listed as a checkpoint. */
   unfinished?: Unfinished
+  /** Not in OpenAI's API: as for a Swarm job. */
+  cost?: Cost[]
 }
 
 export interface TuningEvent {

@@ -20,6 +20,7 @@ import { hasEnded, modelName, type TuningJob, type TuningRecord, TuningStatus } 
 import { readUnfinished, unfinishedText } from './unfinished.ts'
 import { newId, nowS } from '../client-files/client-files.ts'
 import { unpayableText } from '../base/replicas/replica-progress.ts'
+import { costField } from '../../jobs/costs/job-cost.ts'
 
 const FULL_DISK_RETRY_MS = 5_000
 
@@ -44,7 +45,8 @@ export class TuningRun implements Workload {
   /** The job as its client sees it. */
   get job(): TuningJob {
     const { trouble, value } = this.#state
-    return trouble === '' ? value.job : { ...value.job, waits: trouble }
+    const job = { ...value.job, ...costField(this.#parts.node.costs.of(this.folder.workload)) }
+    return trouble === '' ? job : { ...job, waits: trouble }
   }
 
   start(): void {
@@ -86,6 +88,7 @@ export class TuningRun implements Workload {
   async #train(signal: AbortSignal): Promise<void> {
     const { node } = this.#parts
     const swarmJob = this.record.swarmJob ?? (await this.#submit())
+    node.costs.add(swarmJob, [this.folder.workload])
     // It was cancelled before there was anything to stop, or before this node restarted.
     if (hasEnded(this.record.job)) await node.stop(swarmJob).catch(() => {})
     const outcome = await this.#follow(swarmJob, signal)

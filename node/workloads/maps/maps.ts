@@ -70,7 +70,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
   readonly #options: MapsOptions
 
   constructor(options: MapsOptions) {
-    super('map', join(options.dataDir, 'maps'))
+    super('map', join(options.dataDir, 'maps'), options.node.costs)
     this.#options = options
   }
 
@@ -144,6 +144,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         await results.upgrade()
         if (known !== undefined && step === undefined && isOtherMap(known, setup)) await results.keepPresent()
         if (!isSame) for (const file of ['journal', 'outputs', PINS]) await rm(join(folder.dir, file), { force: true })
+        if (!isSame) node.costs.remove(folder.workload)
         const kept = isSame ? known : undefined
         const saved = { ...setup, loopProblem: kept?.loopProblem, resultWarnings: kept?.resultWarnings }
         await folder.save(saved, { archive, env })

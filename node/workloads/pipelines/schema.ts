@@ -19,6 +19,7 @@ export const StepSchema = z.object({
   pieces: z.object({ pieces: Count, done: Count, failed: Count }).optional(),
   waitsFor: JobSchema.shape.waitsFor.describe('set while its job waits for jobs outside the pipeline'),
   unreachableSinceAt: Count.optional().describe('set while its job is unreachable'),
+  cost: JobSchema.shape.cost,
   startedAt: Count.optional(),
   endedAt: Count.optional()
 })

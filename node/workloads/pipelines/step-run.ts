@@ -25,7 +25,10 @@ import { viewOf } from './view.ts'
 import { MapState } from '../maps/state.ts'
 
 export interface StepRunOptions {
-  node: Pick<SwarmNode, 'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'events' | 'logs' | 'findJob' | 'result'>
+  node: Pick<
+    SwarmNode,
+    'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'events' | 'logs' | 'findJob' | 'result' | 'costs'
+  >
   /** Reports whether all steps are done with an intermediate result. A re-run can need it again. */
   releaseResult?: ((job: JobId, isReleased: boolean) => Promise<void>) | undefined
   maps: StepMaps
@@ -192,6 +195,7 @@ export class StepRun implements Run<StepsView> {
     try {
       if (this.#step(name).map !== undefined) return await this.#mapToEnd(name)
       const job = await this.#jobOf(name)
+      this.#options.node.costs.add(job, this.#workloadsOf(name))
       const view = await this.#options.node.wait(job, { signal })
       if (view.phase !== JobPhase.ended) return
       if (view.refusal !== undefined) throw new Error(view.refusal.message)
@@ -220,8 +224,11 @@ export class StepRun implements Run<StepsView> {
         results: resultPaths(this.setup.output, this.setup.steps)
       }
       const source = this.setup.steps.find((other) => other.name === stepOfInputs(step))?.jobId
-      const job = source === undefined ? step.job : { ...step.job, origin: { ...step.job.origin, jobs: [source] } }
-      const view = await maps.begin({ ...step, job }, { ...place, earlier: folders.earlierOf(name) })
+      const origin = { ...step.job.origin, partOf: this.#workloadsOf(name), ...(source && { jobs: [source] }) }
+      const view = await maps.begin(
+        { ...step, job: { ...step.job, origin } },
+        { ...place, earlier: folders.earlierOf(name) }
+      )
       // It was given up in the meantime.
       if (this.#step(name).phase !== StepPhase.running) await maps.stop(step)
       return view
@@ -301,6 +308,12 @@ export class StepRun implements Run<StepsView> {
       if (state.steps.find((step) => step.name === name)?.phase !== StepPhase.running) return undefined
       return { ...state, steps: state.steps.map((step) => (step.name === name ? change(step) : step)) }
     })
+  }
+
+  /** What the jobs of a step count towards. */
+  #workloadsOf(step: string): string[] {
+    const { workload } = this.#options.folder
+    return [workload, `${workload}/${step}`]
   }
 
   #step(name: string): SavedStep {

@@ -19,6 +19,7 @@ import { type StepRunOptions, StepRun, stopWork } from './step-run.ts'
 import { storedResults } from './stored-results.ts'
 import { viewOf } from './view.ts'
 import { checkPrivacyKept, mayBeStricter, restrictions, withOrigin, type RulesNode } from '../base/privacy.ts'
+import { costField } from '../../jobs/costs/job-cost.ts'
 
 export interface StepsOptions extends Pick<StepRunOptions, 'releaseResult'> {
   node: StepRunOptions['node'] & PinningNode & RulesNode
@@ -32,7 +33,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
   readonly #options: StepsOptions
 
   constructor(options: StepsOptions) {
-    super('steps', join(options.dataDir, 'steps'))
+    super('steps', join(options.dataDir, 'steps'), options.node.costs)
     this.#options = options
   }
 
@@ -54,6 +55,13 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
       ),
       version: setup.end?.at ?? setup.openedAt
     }
+  }
+
+  protected override withCost(name: string, view: StepsView): StepsView {
+    const { costs } = this.#options.node
+    const { workload } = this.folder(name)
+    const steps = view.steps.map((step) => ({ ...step, ...costField(costs.of(`${workload}/${step.name}`)) }))
+    return super.withCost(name, { ...view, steps })
   }
 
   /**

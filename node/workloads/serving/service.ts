@@ -26,6 +26,7 @@ import {
 } from './setup.ts'
 import { changed, givenUp, knownModels, observed, replaced, restingAfterEnd, withData } from './setup-changes.ts'
 import { mayBeStricter } from '../base/privacy.ts'
+import { costField } from '../../jobs/costs/job-cost.ts'
 
 /** How long replicas take to start, as long as none has. */
 const UNKNOWN_START_MS = 120_000
@@ -136,7 +137,8 @@ export class Service implements Backends, Workload {
 
   /** @param origin of the address of services */
   view(origin: string): ServiceView {
-    return viewOf(this, origin)
+    const { node, folder } = this.#options
+    return { ...viewOf(this, origin), ...costField(node.costs.of(folder.workload)) }
   }
 
   /** Has another number of replicas, or may pause for a changed program. Also after the service was given up. */

@@ -241,6 +241,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
       const service = this.#find(name)
       this.drop(name)
       await service.end()
+      this.#options.node.costs.remove(this.folder(name).workload)
       await this.folder(name).remove()
       await this.settleAddress()
       this.changes.tell()

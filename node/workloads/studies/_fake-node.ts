@@ -4,6 +4,7 @@ import { EventLog, type LogEvent } from '../../core/events/events.ts'
 import type { JobSubmission, JobView } from '../../jobs/job.ts'
 import type { StudyNode } from './trial-jobs.ts'
 import { NO_DATASET_RULES } from '../../jobs/_no-dataset-rules.ts'
+import { NO_COSTS } from '../../jobs/costs/_no-costs.ts'
 
 /** Returns the loss that a program reports at a step, or undefined for no report. An exception fails the program. */
 export type FakeProgram = (params: Record<string, number>, step: number) => number | undefined
@@ -18,6 +19,7 @@ export interface FakeOptions {
 
 /** A `StudyNode`, with what a test needs to observe it and to cause failures. */
 export class FakeNode implements StudyNode {
+  readonly costs = NO_COSTS
   readonly datasetRules = NO_DATASET_RULES
   readonly quote = async () => []
   readonly log = new EventLog({ file: undefined, node: 'me', clock: systemClock, ring: 100_000 })

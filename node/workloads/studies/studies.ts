@@ -36,7 +36,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
   readonly #options: StudiesOptions
 
   constructor(options: StudiesOptions) {
-    super('study', join(options.dataDir, 'studies'))
+    super('study', join(options.dataDir, 'studies'), options.node.costs)
     this.#options = options
   }
 

@@ -19,7 +19,7 @@ import { unpayableText } from '../base/replicas/replica-progress.ts'
 /** The part of a node that studies use. */
 export type StudyNode = Pick<
   SwarmNode,
-  'submit' | 'jobs' | 'job' | 'findJob' | 'stop' | 'events' | 'history' | 'providers' | 'datasetRules'
+  'submit' | 'jobs' | 'job' | 'findJob' | 'stop' | 'events' | 'history' | 'providers' | 'datasetRules' | 'costs'
 >
 
 export interface TrialJobsListener {
@@ -88,6 +88,7 @@ export class TrialJobs {
     const origin = { ...setup.job.origin, study: setup.name }
     // A study has many jobs, whose ends are no news.
     const { job } = await node.submit({ ...setup.job, name, env, output, source, origin, waitMs: WAIT_MS, notify: [] })
+    node.costs.add(job, [folder.workload])
     return { job, isFound: false }
   }
 
@@ -157,12 +158,16 @@ export class TrialJobs {
 
   /** Handles what jobs did while the study did not run: their reports and their ends. */
   async rejoin(jobs: readonly JobId[]): Promise<void> {
-    for (const job of jobs) this.#deferred.set(job, [])
+    const { node, folder } = this.#options
+    for (const job of jobs) {
+      node.costs.add(job, [folder.workload])
+      this.#deferred.set(job, [])
+    }
     for (const job of jobs) {
       const [events, view] = await Promise.all([
-        this.#options.node.history(job).catch(() => []),
+        node.history(job).catch(() => []),
         // A job that ended long ago is only in the node's history.
-        this.#options.node.findJob(job).catch(() => undefined)
+        node.findJob(job).catch(() => undefined)
       ])
       this.#catchUp(job, events, this.view(job) ?? view)
     }

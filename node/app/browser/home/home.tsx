@@ -11,6 +11,7 @@ import { OwnJobs } from './own-jobs.tsx'
 import { People } from './people.tsx'
 import { Terms } from './terms.tsx'
 import { Pools } from './pools.tsx'
+import { Spending } from './spending.tsx'
 
 export function Home({ status }: { status: NodeStatus }): JSX.Element {
   return (
@@ -25,6 +26,7 @@ export function Home({ status }: { status: NodeStatus }): JSX.Element {
         </p>
       ))}
       <OwnJobs />
+      <Spending />
       <Pools status={status} />
       <Machine />
       <Guests status={status} />

@@ -9,15 +9,17 @@ import { outcomeText } from '../../job-text/outcome.ts'
 import { JobState } from '../parts/job-state.tsx'
 import { Table, Theirs } from '../parts/layout.tsx'
 import { commandText } from './command.ts'
+import { rateText, spentText } from '../../format/cost.ts'
 
 const SHOWN_PROVIDERS = 2
 const SHOWN_SCALARS = 3
 
 export function JobTable({ label, jobs }: { label: string; jobs: readonly JobView[] }): JSX.Element {
+  const hasCost = jobs.some(({ cost }) => cost !== undefined)
   return (
     <Table
       label={label}
-      heads={['Job', 'State', 'Providers', 'Duration', 'Submitted']}
+      heads={['Job', 'State', 'Providers', 'Duration', ...(hasCost ? ['Cost'] : []), 'Submitted']}
       rows={jobs.map((job) => [
         <>
           <a href={`#/jobs/${job.job}`}>
@@ -32,6 +34,7 @@ export function JobTable({ label, jobs }: { label: string; jobs: readonly JobVie
         </>,
         <Providers job={job} />,
         <span class="unbroken">{tookText(job)}</span>,
+        ...(hasCost ? [<Cost job={job} />] : []),
         <span class="unbroken">{ago(job.submittedAt, Date.now())}</span>
       ])}
     />
@@ -59,6 +62,15 @@ function Providers({ job: { members } }: { job: JobView }): JSX.Element {
       ))}
       {members.length > SHOWN_PROVIDERS && <p class="muted">and {members.length - SHOWN_PROVIDERS} more</p>}
     </div>
+  )
+}
+
+function Cost({ job }: { job: JobView }): JSX.Element {
+  return (
+    <>
+      <span class="unbroken">{spentText(job) || '–'}</span>
+      <Excerpt text={rateText(job)} />
+    </>
   )
 }
 

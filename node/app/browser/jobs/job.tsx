@@ -21,6 +21,7 @@ import { Nobody } from './nobody.tsx'
 import { Reports } from './reports.tsx'
 import { StepTimes } from './step-times.tsx'
 import { Timeline } from './timeline.tsx'
+import { CostLine } from '../parts/cost.tsx'
 
 const JOB_MS = 2000
 const ROAD_MS = 20_000
@@ -70,6 +71,7 @@ function Head({ view }: { view: JobView }): JSX.Element {
           {startedAt !== undefined &&
             `, ${endedAt === undefined ? 'running for' : 'ran for'} ${duration((endedAt ?? Date.now()) - startedAt)}`}
         </p>
+        <CostLine of={view} />
       </div>
       <div class="actions">
         {phase === 'running' && view.command.includes('swarm._notebook') && (

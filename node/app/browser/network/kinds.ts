@@ -49,6 +49,19 @@ export function kindsOf(providers: readonly ProviderListing[]): Kind[] {
   return [...kinds.values()].sort((a, b) => b.free - a.free)
 }
 
+/** What a job without GPUs can get: every machine takes one, at the price of one unit. Undefined if there is none. */
+export function anyMachine(kinds: readonly Kind[]): Kind | undefined {
+  if (kinds.length === 0) return undefined
+  return {
+    model: '',
+    name: 'None (CPU only)',
+    isClaimed: false,
+    free: kinds.reduce((sum, { free }) => sum + free, 0),
+    all: kinds.reduce((sum, { all }) => sum + all, 0),
+    least: kinds.flatMap(({ least }) => least).reduce(withPrice, [])
+  }
+}
+
 function withPrice(least: Amount[], price: Amount): Amount[] {
   if (least.some(({ currency, micro }) => currency === price.currency && micro <= price.micro)) return least
   const others = least.filter(({ currency }) => currency !== price.currency)

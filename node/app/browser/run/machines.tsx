@@ -9,26 +9,29 @@ import { HOUR_MS } from '../../format/units.ts'
 import { commandWords } from '../../submit/command-words.ts'
 import { useLive } from '../api.tsx'
 import { Field } from '../parts/controls.tsx'
-import { EVERYBODY, type Kind, kindsOf, leastText } from '../network/kinds.ts'
+import { EVERYBODY, type Kind, kindsOf, leastText, anyMachine } from '../network/kinds.ts'
+import { formatAmount, formatTotal } from '../../../core/text/money.ts'
 
 const SEARCH_MS = 30_000
 const FORECAST_MS = 60_000
 /** After this time without another key, a command counts as typed. */
 const TYPED_MS = 300
 
-/** GPUs that there are right now. */
+/** The kinds of machines that there are right now. */
 export function useKinds(): Kind[] {
   const { data } = useLive<ProviderQueryResult>('providers/search', SEARCH_MS, EVERYBODY)
-  return kindsOf(data?.providers ?? []).filter(({ model }) => model !== 'cpu')
+  return kindsOf(data?.providers ?? [])
 }
 
 export function Gpus(props: { id: string; kinds: readonly Kind[]; onChange?: (model: string) => void }): JSX.Element {
+  const any = anyMachine(props.kinds)
+  const gpus = props.kinds.filter(({ model }) => model !== 'cpu')
   return (
     <p class="field">
       <label for={props.id}>GPU</label>
       <select id={props.id} name="gpus" onChange={({ currentTarget }) => props.onChange?.(currentTarget.value)}>
-        <option value="">None (CPU only)</option>
-        {props.kinds.map((kind) => (
+        <option value="">None (CPU only){any !== undefined && `: ${leastText(any, ' per hour')}`}</option>
+        {gpus.map((kind) => (
           <option value={kind.model}>
             {kind.name}: {kind.free} free, {leastText(kind, ' per hour')}
           </option>
@@ -48,7 +51,7 @@ export function Machines({ command, bytes }: { command: string; bytes: number })
   const words = wordsOf(useTyped(command))
   const intended = { command: words, nodes, bytes, ...(model === '' ? {} : { gpu: model }) }
   const { data: forecast } = useLive<Forecast>(words && 'jobs/forecast', FORECAST_MS, intended)
-  const kind = kinds.find((each) => each.model === model)
+  const kind = model === '' ? anyMachine(kinds) : kinds.find((each) => each.model === model)
   const knownHours = forecast?.run && forecast.run.ms / HOUR_MS
   return (
     <>
@@ -75,7 +78,11 @@ export function Machines({ command, bytes }: { command: string; bytes: number })
 function Cost({ kind, nodes, hours }: { kind: Kind; nodes: number; hours: number | undefined }): JSX.Element {
   const costs = kind.least
     .filter(({ micro }) => micro > 0)
-    .map(({ micro, currency = 'credits' }) => `${roundedSum((micro / 1e6) * nodes * (hours ?? 1))} ${currency}`)
+    .map(({ micro, currency }) =>
+      hours === undefined
+        ? formatAmount(micro * nodes, currency)
+        : formatTotal(Math.ceil(micro * nodes * hours), currency)
+    )
   const mayBeFree = costs.length < kind.least.length
   return (
     <>
@@ -114,9 +121,4 @@ function wordsOf(command: string): string[] | undefined {
   } catch {
     return undefined
   }
-}
-
-/** A short run can cost less than a hundredth of a credit. */
-function roundedSum(sum: number): string {
-  return sum < 0.01 ? String(Number(sum.toPrecision(1))) : sum.toFixed(2)
 }

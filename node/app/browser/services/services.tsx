@@ -7,6 +7,7 @@ import { ask, useLive } from '../api.tsx'
 import { Ask, Confirm, Field, textIn } from '../parts/controls.tsx'
 import { Card, Empty, Facts, Failed, Figure, State, Table, Theirs } from '../parts/layout.tsx'
 import { Talk } from './talk.tsx'
+import { CostLine } from '../parts/cost.tsx'
 
 const EVERY_MS = 3000
 
@@ -88,6 +89,7 @@ function Service({ listed }: { listed: ServiceView }): JSX.Element {
     >
       {note !== '' && <p class="notice warn">{note}</p>}
       {reason !== '' && <p class="muted">{reason}</p>}
+      <CostLine of={service} />
       <div class="levels">
         <Figure
           name="Requests"

@@ -4,6 +4,7 @@ import type { MapView } from '../../../workloads/maps/setup.ts'
 import { count, duration } from '../../format/units.ts'
 import { Confirm } from '../parts/controls.tsx'
 import { Card, State, Table, Theirs } from '../parts/layout.tsx'
+import { CostLine } from '../parts/cost.tsx'
 
 /** With more pieces, a square stands for several. */
 const SQUARES = 400
@@ -32,6 +33,7 @@ export function MapCard({ map }: { map: MapView }): JSX.Element {
       }
     >
       {(note || reason) !== '' && <p class="notice warn">{note || reason}</p>}
+      <CostLine of={map} />
       <Grid pieces={pieces} done={done} failed={failed} />
       <Table
         label={`Machines of ${name}`}

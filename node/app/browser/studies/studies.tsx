@@ -8,6 +8,7 @@ import { Button, Confirm } from '../parts/controls.tsx'
 import { Chart, type Curve } from '../parts/chart.tsx'
 import { Card, Empty, Failed, State, Table, ONLY_LOOKS } from '../parts/layout.tsx'
 import { MapCard } from './maps.tsx'
+import { CostLine } from '../parts/cost.tsx'
 
 const EVERY_MS = 4000
 const SHOWN = 30
@@ -64,6 +65,7 @@ function Study({ study }: { study: StudyView }): JSX.Element {
       }
     >
       {(note || reason) !== '' && <p class="notice warn">{note || reason}</p>}
+      <CostLine of={study} />
       <Chart title={metric} curves={sorted.slice(0, 4).flatMap(curveOf)} />
       <Table
         label={`Trials of ${name}`}

@@ -14,6 +14,7 @@ import { printJson, type Sink } from '../../terminal/output.ts'
 import { ifGiven, time, whole } from '../../submit/job/values.ts'
 import { poolWaitText } from '../../../core/text/waiting-for-busy.ts'
 import { unreachableText } from '../../../core/text/unreachable.ts'
+import { costColumn } from '../../format/cost.ts'
 
 /** How many jobs are shown unless the user says otherwise. */
 const SHOWN = 20
@@ -67,6 +68,7 @@ export async function listJobs(invocation: Invocation<ListFlags>): Promise<void>
       leaveOut: 3,
       cell: ({ startedAt, endedAt = Date.now() }) => (startedAt === undefined ? '' : duration(endedAt - startedAt))
     },
+    ...costColumn(page.jobs),
     {
       head: 'COMMAND',
       least: 12,

@@ -30,6 +30,7 @@ import { timingTable, uncoveredTime } from './timing.ts'
 import { ownerColumn } from '../../job-text/plan.ts'
 import { latestIn } from '../../../jobs/history/scalars.ts'
 import { scalarsText } from '../../format/scalars.ts'
+import { costText } from '../../format/cost.ts'
 
 /** How many shells and connections into a job are listed. */
 const SHOWN_ATTACHMENTS = 5
@@ -133,6 +134,7 @@ function summary(sink: Sink, { view, receipts, events, idle }: Story, flags: str
     straggler: heldUp(sink, view, events),
     search: funnelLine(view.funnel),
     output: view.output,
+    cost: costText(view),
     receipts: receiptLines(receipts, view),
     deletion,
     trace: view.trace

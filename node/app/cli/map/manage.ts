@@ -4,6 +4,7 @@ import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { ago } from '../../format/units.ts'
 import { summary } from './text.ts'
+import { costColumn } from '../../format/cost.ts'
 
 export const listMaps = asking((client) => client.maps.$get()).telling(({ maps }, output) => {
   if (maps.length === 0) return output.err.line('no maps yet; start one: swarm map 1..10 -- echo {}')
@@ -12,6 +13,7 @@ export const listMaps = asking((client) => client.maps.$get()).telling(({ maps }
     { head: 'STATE', cell: ({ state }) => state },
     { head: 'DONE', right: true, cell: ({ done, pieces }) => `${done}/${pieces}` },
     { head: 'FAILED', right: true, cell: ({ failed }) => failed || '' },
+    ...costColumn(maps),
     { head: 'STARTED', leaveOut: 1, cell: ({ openedAt }) => ago(openedAt, Date.now()) }
   ])
 })

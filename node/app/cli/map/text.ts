@@ -2,10 +2,11 @@
 import type { MapView } from '../../../workloads/maps/setup.ts'
 import { tableOf } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
-import { count, duration, listed, priceText, roughly } from '../../format/units.ts'
+import { count, duration, listed, roughly } from '../../format/units.ts'
 import type { Sink } from '../../terminal/output.ts'
 import { MapState } from '../../../workloads/maps/state.ts'
-import { formatAmount } from '../../../core/text/money.ts'
+import { formatTotal } from '../../../core/text/money.ts'
+import { costFields, type Costing, costText } from '../../format/cost.ts'
 
 /** `412 of 1000 done, 3 failed; 8 providers; about 2 min left` */
 export function progressText(view: MapView): string {
@@ -18,7 +19,7 @@ export function progressText(view: MapView): string {
     `${done} of ${pieces} done${failed === 0 ? '' : `, ${failed} failed`}`,
     providers === 0 ? idle : `${packed}${count(providers, 'provider')}`,
     ...(leftMs === undefined ? [] : [`about ${roughly(leftMs)} left`]),
-    ...costsOf(view).map(costText),
+    ...progressCost(view),
     ...(note === '' ? [] : [plain(note)])
   ]
   return parts.join('; ')
@@ -30,24 +31,27 @@ function checksText({ checked, redone, wrongProviders }: MapView): string {
   return `${fine}; results from ${listed(wrongProviders.map(plain))} were wrong, so ${count(redone, 'piece')} ran again elsewhere`
 }
 
-type Cost = Pick<MapView, 'spentMicro' | 'leftMicro'> & { currency?: string }
-
-function costsOf(view: MapView): Cost[] {
-  return [view, ...(view.money ?? [])].filter(({ spentMicro, leftMicro = 0 }) => spentMicro + leftMicro > 0)
+/** Nodes up to 0.5.0 report only their estimates, as does this one for a map that they ran. */
+function costOf(view: MapView): Costing {
+  if (view.cost !== undefined) return view
+  const spent = estimatesOf(view).filter(({ spentMicro }) => spentMicro > 0)
+  return { cost: spent.map((each) => ({ ...each, microPerHour: 0, isEstimate: true })) }
 }
 
-function costText({ spentMicro, leftMicro = 0, currency }: Cost): string {
-  const rest = leftMicro === 0 ? '' : `, and about ${priceText(rounded(leftMicro), currency)} more`
-  return `${formatAmount(rounded(spentMicro), currency)} so far${rest}`
+function estimatesOf({
+  spentMicro,
+  leftMicro,
+  money = []
+}: MapView): Array<Pick<MapView, 'spentMicro' | 'leftMicro'> & { currency?: string }> {
+  return [...money, { spentMicro, leftMicro }]
 }
 
-function totalText({ spentMicro, currency }: Cost): string {
-  return `${currency === undefined ? '' : 'about '}${formatAmount(rounded(spentMicro), currency)}`
-}
-
-/** Nobody wants to read millionths. */
-function rounded(micro: number): number {
-  return Number(micro.toPrecision(2))
+function progressCost(view: MapView): string[] {
+  const left = estimatesOf(view).flatMap(({ leftMicro = 0, currency }) =>
+    leftMicro === 0 ? [] : formatTotal(leftMicro, currency)
+  )
+  const parts = [costText(costOf(view)), left.length === 0 ? '' : `about ${listed(left)} more`]
+  return parts.filter((part) => part !== '')
 }
 
 function startText(workers: MapView['workers'], note: string): string {
@@ -65,11 +69,11 @@ export function summary(sink: Sink, view: MapView): string {
   const lines = [
     `map      ${colors.bold(plain(name))}, ${state}${reason === '' ? '' : `: ${plain(reason)}`}${ran}`,
     `pieces   ${state === MapState.running ? progressText(view) : `${done} of ${pieces} done${failed === 0 ? '' : `, ${failed} failed`}`}`,
-    `results  ${plain(output)}`,
-    ...(costsOf(view).length === 0 || state === MapState.running
-      ? []
-      : [`cost     ${listed(costsOf(view).map(totalText))}`])
+    `results  ${plain(output)}`
   ]
+  const { cost, limit } = costFields(costOf(view))
+  if (cost !== '' && state !== MapState.running) lines.push(`cost     ${cost}`)
+  if (limit !== '') lines.push(`limit    ${limit}`)
   if (view.checked > 0) lines.push(`checks   ${checksText(view)}`)
   for (const warning of view.warnings ?? []) lines.push(`${colors.yellow('warning')}  ${plain(warning)}`)
   if (workers.length > 0)

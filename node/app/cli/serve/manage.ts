@@ -13,6 +13,7 @@ import { batchText, doingText, firstByte, nowText, printAddress } from '../../fo
 import { usedTable } from './used.ts'
 import { splitLines } from '../../format/split.ts'
 import { formatAmount } from '../../../core/text/money.ts'
+import { costColumn, costFields, spentText } from '../../format/cost.ts'
 
 export const listServices = asking((client) => client.services.$get()).telling((list, output) => {
   const services = list.services as ServiceView[]
@@ -36,6 +37,7 @@ export const listServices = asking((client) => client.services.$get()).telling((
         right: true,
         cell: ({ replicas }) => replicas.reduce((sum, { outstanding }) => sum + outstanding, 0)
       },
+      ...costColumn(services),
       { head: 'STARTED', leaveOut: 1, cell: ({ openedAt }) => ago(openedAt, Date.now()) },
       { head: 'NOW', wraps: true, cell: (view) => nowText(view, Date.now()) }
     ])
@@ -59,9 +61,17 @@ export async function scaleService(invocation: Invocation<object>): Promise<void
   output.err.line(`${plain(view.name)} will have ${replicasText(json.replicas)}; see swarm serve show ${view.name}`)
 }
 
-export const stopService = asking((client, service) =>
-  client.services[':service'].$delete({ param: { service } })
-).telling((_stopped, { err }, service) => err.line(`${plain(service)} is stopped; its replicas are shutting down`))
+export async function stopService(invocation: Invocation<object>): Promise<void> {
+  const { output, args } = invocation
+  const param = { service: args[0] ?? '' }
+  const client = await connect(invocation)
+  // The node forgets the cost with the service. Only the request to stop may fail this command.
+  const { cost } = await answer(client.services[':service'].$get({ param })).catch(() => ({ cost: undefined }))
+  const stopped = await answer(client.services[':service'].$delete({ param }))
+  if (output.json) return printJson(output, { ...stopped, cost })
+  output.err.line(`${plain(param.service)} is stopped; its replicas are shutting down`)
+  if (cost !== undefined) output.err.line(`it has cost about ${spentText({ cost })}`)
+}
 
 export async function showServiceSchema({ output }: Invocation<object>): Promise<void> {
   const { serviceJsonSchema } = await import('../../engines/service/service-schema.ts')
@@ -77,6 +87,7 @@ export const showService = asking((client, service) =>
     'last change':
       view.takenBack === undefined ? '' : `was rolled back because it failed to run: ${plain(view.takenBack)}`,
     replicas: wantedText(view),
+    ...costFields(view),
     budget: view.budget === undefined ? '' : budgetText(view.budget),
     ends: view.endsAt === undefined ? '' : dateTime(view.endsAt),
     batch: (view.batches ?? []).map(batchText).join('\n'),

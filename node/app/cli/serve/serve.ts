@@ -26,6 +26,7 @@ import { chooseAudience, confirmSecrets, type Outgoing } from '../../connection/
 import { withLeave } from '../../engines/service/tuning.ts'
 import { describeService } from '../../engines/service/describe.ts'
 import { RPC_RISK, splitLines } from '../../format/split.ts'
+import { costText, limitText, rateText } from '../../format/cost.ts'
 
 /** @throws UsageError, CliError, and the node's errors */
 export async function serve(given: Invocation<ServeFlags>): Promise<number> {
@@ -142,6 +143,8 @@ async function untilReady(client: ApiClient, output: Output, first: ServiceView,
   err.line(
     `${plain(view.name)} ${isDetached ? 'is starting' : `is ready: ${view.replicas.map(replicaText).join(', ')}`}`
   )
+  for (const line of [rateText(view) && `it costs ${rateText(view)}, also while it is idle`, limitText(view)])
+    if (line !== '') err.line(line)
   output.out.line(address)
   printAddress(err, { address, key }, view)
   return ExitCode.ok
@@ -159,7 +162,8 @@ function startText(view: ServiceView): string {
   const { name, replicas, generation, wanted } = view
   const ready = replicas.filter((replica) => replica.generation === generation && replica.state === 'ready').length
   const now = replicas.length === 0 ? '' : nowText(view)
-  return `${plain(name)}: ${ready} of ${wanted} ready; ${now || 'starting'}`
+  const cost = view.cost === undefined ? '' : `; ${costText(view)}`
+  return `${plain(name)}: ${ready} of ${wanted} ready; ${now || 'starting'}${cost}`
 }
 
 /** Lines that stay. A terminal shows the start itself as it changes. */

@@ -5,6 +5,7 @@ import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { ago } from '../../format/units.ts'
 import { summary } from './text.ts'
+import { costColumn } from '../../format/cost.ts'
 
 export const listSteps = asking((client) => client.steps.$get()).telling(({ steps }, output) => {
   if (steps.length === 0) return output.err.line('no pipelines yet; start one: swarm run steps.yaml')
@@ -16,6 +17,7 @@ export const listSteps = asking((client) => client.steps.$get()).telling(({ step
       right: true,
       cell: ({ steps: all }) => `${all.filter(({ phase }) => phase === StepPhase.done).length}/${all.length}`
     },
+    ...costColumn(steps),
     { head: 'STARTED', leaveOut: 1, cell: ({ openedAt }) => ago(openedAt, Date.now()) }
   ])
 })

@@ -8,6 +8,7 @@ import type { Sink } from '../../terminal/output.ts'
 import { shortPath } from '../../job-text/summary.ts'
 import { waitsForText } from '../../../core/text/waits-for.ts'
 import { unreachableText } from '../../../core/text/unreachable.ts'
+import { costColumn, costText, limitText } from '../../format/cost.ts'
 
 /** All steps in a table, in the order of their file. */
 export function stepTable(sink: Sink, { steps }: StepsView, now: number): string {
@@ -20,7 +21,8 @@ export function stepTable(sink: Sink, { steps }: StepsView, now: number): string
       head: 'TOOK',
       right: true,
       cell: ({ startedAt, endedAt = now }) => (startedAt === undefined ? '' : duration(endedAt - startedAt))
-    }
+    },
+    ...costColumn(steps)
   ])
 }
 
@@ -60,7 +62,8 @@ export function headline({ colors }: Sink, view: StepsView, now: number): string
   const done = steps.filter(({ phase }) => phase === StepPhase.done).length
   const took = `after ${duration((endedAt ?? now) - openedAt)}`
   const why = note === undefined ? '' : `; ${colors.yellow(plain(note))}`
-  return `${colors.bold(plain(name))}: ${state}, ${done} of ${steps.length} steps done ${took}${why}`
+  const cost = view.cost === undefined ? '' : `; cost: ${costText(view)}`
+  return `${colors.bold(plain(name))}: ${state}, ${done} of ${steps.length} steps done ${took}${cost}${why}`
 }
 
 /** The state of all steps, and where their results are. */
@@ -68,6 +71,7 @@ export function summary(sink: Sink, view: StepsView): string {
   const lines = [headline(sink, view, Date.now()), '', stepTable(sink, view, Date.now())]
   const failed = view.steps.filter(({ phase }) => phase === StepPhase.failed)
   if (view.state !== StepsState.running) lines.push('', `results  ${shortPath(view.output)}`)
+  if (limitText(view) !== '') lines.push(`limit    ${limitText(view)}`)
   for (const warning of view.warnings ?? []) lines.push(`warning  ${plain(warning)}`)
   for (const { job, map, name } of failed)
     if (job !== undefined) lines.push(`log      swarm job logs ${job}  (${plain(name)})`)

@@ -10,6 +10,7 @@ import { ago } from '../../format/units.ts'
 import { type Output, printJson } from '../../terminal/output.ts'
 import { missingOutputs, printMissingOutputs, printPackageChanges } from '../../job-text/summary.ts'
 import { studySummary } from './table.ts'
+import { costColumn } from '../../format/cost.ts'
 
 export const listStudies = asking((client) => client.studies.$get()).telling(({ studies }, output) => {
   if (studies.length === 0) return output.err.line('no studies yet; start one: swarm tune study.yaml')
@@ -18,6 +19,7 @@ export const listStudies = asking((client) => client.studies.$get()).telling(({ 
     { head: 'STATE', cell: ({ state }) => state },
     { head: 'TRIALS', leaveOut: 2, right: true, cell: ({ trials, wanted }) => `${trials.length}/${wanted}` },
     { head: 'BEST', least: 10, right: true, cell: bestText },
+    ...costColumn(studies),
     { head: 'STARTED', leaveOut: 1, cell: ({ openedAt }) => ago(openedAt, Date.now()) }
   ])
 })

@@ -7,6 +7,7 @@ import { plain } from '../../format/text.ts'
 import { duration } from '../../format/units.ts'
 import type { Sink } from '../../terminal/output.ts'
 import { shortPath } from '../../job-text/summary.ts'
+import { costFields, costText } from '../../format/cost.ts'
 
 /** @param nowAt the current time, for trials that run */
 export function trialTable(sink: Sink, view: StudyView, trials: readonly TrialView[], nowAt: number): string {
@@ -67,7 +68,8 @@ export function headline({ colors }: Sink, view: StudyView): string {
       : colors.green(`best ${plain(metric)} ${shortNumber(bestTrial.value ?? 0)} (trial ${bestTrial.number})`),
     ...(asha === undefined || trials.length === 0
       ? []
-      : [`${Math.round((steps / (trials.length * asha.max)) * 100)} % of the steps`])
+      : [`${Math.round((steps / (trials.length * asha.max)) * 100)} % of the steps`]),
+    ...(view.cost === undefined ? [] : [costText(view)])
   ]
   return `${colors.bold(plain(view.name))}  ${state === 'running' ? '' : `${state}: `}${parts.join(' · ')}`
 }
@@ -85,6 +87,7 @@ export function studySummary(sink: Sink, view: StudyView): string {
         ? 'no trial has a value'
         : `trial ${best.number}: ${plain(view.metric)} ${shortNumber(best.value ?? 0)} with ${parameters.join(', ')}`,
     total: summary(view),
+    ...costFields(view),
     changes: (view.changes ?? []).map(plain).join('\n'),
     failed: failures(view),
     results: `${shortPath(view.output)}/study.svg, study.md, trials.csv, best.json, trials/NNN`

@@ -27,6 +27,7 @@ import type { P2p } from '../../../network/p2p/p2p.ts'
 import type { Foundation } from './foundation.ts'
 import { Buckets } from '../../../files/buckets/buckets.ts'
 import { ContactedHosts } from '../../hosted/contacted-hosts.ts'
+import { CostLedger } from '../../costs/ledger.ts'
 
 const LOOKUP_MS = 5000
 const LOOKUP_LIMIT = 32
@@ -95,7 +96,12 @@ export async function openRecords(
   await receipts.open()
   cleanup.defer(async () => await receipts.close())
   const history = new History(store.history)
-  const endedJobs = new EndedJobs({ history, files, receipts, clock, config })
+  const costLedger = new CostLedger(store.history, (error) =>
+    events.emit({ event: 'housekeeping:failed', reason: error.message })
+  )
+  await costLedger.open()
+  cleanup.defer(async () => await costLedger.close())
+  const endedJobs = new EndedJobs({ history, files, receipts, costLedger, clock, config })
   // An older version's snapshot lacks the volatile fields that were added since.
   const state = await endedJobs.settle(withoutVolatile(recovered.state), store, machine.applyAll)
   /** Jobs of others that have run here. */
@@ -120,7 +126,7 @@ export async function openRecords(
   const links = new KnownLinks(join(config.dataDir, 'links.json'))
   cleanup.defer(() => links.flush())
   cleanup.defer(events.subscribe((event) => links.onEvent(event)))
-  const jobs = { trail, links, files, history, endedJobs, hosted, contacted, passedBy, claims }
+  const jobs = { trail, links, files, history, costLedger, endedJobs, hosted, contacted, passedBy, claims }
   return {
     records: {
       ...jobs,

@@ -35,6 +35,7 @@ import { DatasetGuard } from './dataset-guard.ts'
 import { Lineage } from './lineage.ts'
 import { rulesOf } from '../../../../protocol/requester/state.ts'
 import { uploadAgain } from './buckets.ts'
+import type { WorkloadCosts } from '../../costs/ledger.ts'
 
 /** Orders phases by progress. `JobPhase` lists them in order, except for `waiting`. */
 function phaseIndex(phase: Job.JobPhase): number {
@@ -48,6 +49,7 @@ const JOBS_COMPARED = 500
 export class RequesterSide {
   readonly data: DataNode
   readonly datasetRules: DatasetRules
+  readonly costs: WorkloadCosts
   protected readonly parts: NodeParts
   readonly #pastRuns: PastRuns
   readonly #ports: JobPorts
@@ -58,6 +60,10 @@ export class RequesterSide {
   constructor(parts: NodeParts) {
     this.parts = parts
     this.data = parts.data
+    this.costs = parts.costLedger.forWorkloads(
+      () => this.#state.requester,
+      () => parts.clock.wallMs()
+    )
     this.#lineage = new Lineage(parts)
     this.datasetRules = new DatasetGuard({ parts, node: this, lineage: this.#lineage, rulesOf: this.#rulesOf })
     this.#pastRuns = new PastRuns(parts.history)
@@ -174,14 +180,15 @@ export class RequesterSide {
   }
 
   jobs(): Job.JobView[] {
-    return jobViews(this.#state, (job) => this.parts.files.get(job)).map((view) => this.#withConfirmation(view))
+    const { files, clock } = this.parts
+    return jobViews(this.#state, (job) => files.get(job), clock.wallMs()).map((view) => this.#withConfirmation(view))
   }
 
   job(job: JobId): Job.JobView {
     const found = ownValue(this.#state.requester.jobs, job)
     if (found === undefined)
       throw new NodeError(NodeErrorCode.jobUnknown, `this node has no job ${job}; \`swarm job list\` shows its jobs`)
-    return this.#withConfirmation(jobView(this.#state, found, this.parts.files.get(job)))
+    return this.#withConfirmation(jobView(this.#state, found, this.parts.files.get(job), this.parts.clock.wallMs()))
   }
 
   #withConfirmation(view: Job.JobView): Job.JobView {

@@ -34,7 +34,7 @@ const KEPT_RESULTS = 20
 
 export interface ReplicaSetOptions extends Pick<ReplicaOptions, 'beforeStop'> {
   node: ReplicaNode
-  folder: Pick<WorkloadFolder<ReplicaSetSetup>, 'env' | 'archive'>
+  folder: Pick<WorkloadFolder<ReplicaSetSetup>, 'env' | 'archive' | 'workload'>
   /** Folder with a folder for the log and the results of each replica: GENERATION-TIME, the time when it was submitted. */
   results: string
   setup: () => ReplicaSetSetup
@@ -270,9 +270,10 @@ export class ReplicaSet {
     generation: number,
     known: Pick<ReplicaOptions, 'isResumed' | 'mostMicro'> & { plan?: ReplicaSetSetup }
   ): void {
-    const { node, now, setup, onChange, beforeStop } = this.#options
+    const { node, folder, now, setup, onChange, beforeStop } = this.#options
     const plans = [setup(), ...(setup().earlier ?? [])]
     const plan = plans.find((one) => one.generation === generation) ?? setup()
+    node.costs.add(job, [folder.workload, ...(plan.job.origin?.partOf ?? [])])
     const replica = new Replica({ node, job, generation, plan, now, onChange, beforeStop, ...known })
     this.#replicas.set(job, replica)
     void replica

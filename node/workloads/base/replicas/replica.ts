@@ -17,7 +17,10 @@ import { knownJob } from '../program-job.ts'
 import type { Currency } from '../../../../protocol/messages/payment.ts'
 
 /** The part of a node that replicas use. */
-export type ReplicaNode = Pick<SwarmNode, 'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'openPort' | 'noteEvent'>
+export type ReplicaNode = Pick<
+  SwarmNode,
+  'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'openPort' | 'noteEvent' | 'costs'
+>
 
 /** Programs that answer but have no such path are ready too. */
 const DEFAULT_HEALTH = '/health'

@@ -31,6 +31,7 @@ import {
 import { exampleCounts, printExampleCounts } from '../../../job-text/example-counts.ts'
 import { printUnfinished, unfinishedAdapter } from '../../../job-text/unfinished-adapter.ts'
 import { Outage } from './outage.ts'
+import { CostMeter } from './cost-meter.ts'
 
 export interface WatchOptions extends Pick<BreakpointOptions, 'socket' | 'terminal'> {
   client: ApiClient
@@ -66,7 +67,8 @@ const ASKED_ABOUT: ReadonlySet<string> = new Set(['job:submitted', 'job:planned'
 export async function watchJob(options: WatchOptions): Promise<number> {
   const { client, output, job, left, sinceAt } = options
   const breakpoints = new Breakpoints(options)
-  const { steps } = breakpoints
+  using meter = new CostMeter(breakpoints.steps)
+  const { steps } = meter
   const confirm = createConfirmer(client, output.err, job)
   const showPlan = output.err.isTerminal || options.asks
   const isElastic = (options.needs?.minNodes ?? 0) > 0
@@ -93,6 +95,7 @@ export async function watchJob(options: WatchOptions): Promise<number> {
       marks: stderr !== undefined,
       onView: (view) => {
         latest = view
+        meter.show(view)
         outage.show(view)
         deferral.show(view)
       },
@@ -103,6 +106,7 @@ export async function watchJob(options: WatchOptions): Promise<number> {
         options.onEvent?.(event, view)
       }
     }).finally(() => breakpoints.close())
+    meter.show(view)
     throwIfRefused(view)
     return await printEnd(options, view, outage.hasCanceled)
   } catch (error) {
@@ -120,13 +124,15 @@ export async function watchJob(options: WatchOptions): Promise<number> {
 }
 
 /** Prints the result, the receipts and any failure. */
-async function printEnd(options: WatchOptions, view: JobView, isGivenUp: boolean): Promise<number> {
+async function printEnd(options: WatchOptions, ended: JobView, isGivenUp: boolean): Promise<number> {
   const { client, output, steps, job } = options
-  const { outcome } = view
+  const { outcome } = ended
   if (outcome === undefined) throw new Error(`${job} ended without an outcome`)
   const param = { job }
   const result = await answer(client.jobs[':job'].result.$post({ param, json: {} })).catch(() => undefined)
-  const { receipts } = await answer(client.jobs[':job'].story.$get({ param }))
+  const { receipts, view: latest } = await answer(client.jobs[':job'].story.$get({ param }))
+  // A receipt can arrive after the end.
+  const view = { ...ended, cost: latest.cost }
   const { holders } = await waitForAnswers(async () => await holdersOf(client, job), options.left)
   const deletion = deletionLines(holders)
   const started = view.startedAt !== undefined

@@ -1,0 +1,55 @@
+/** The cost of a job or workload in words, for the terminal, agents and the dashboard. Free work gets no text. */
+import { MINUTE_MS } from '../../core/text/duration.ts'
+import { formatAmount, formatTotal } from '../../core/text/money.ts'
+import type { Cost } from '../../jobs/costs/job-cost.ts'
+import { plain } from './text.ts'
+import { duration, listed } from './units.ts'
+
+export interface Costing {
+  cost?: readonly Cost[] | undefined
+}
+
+/** `1.20 USD and 2 credits` */
+export function spentText({ cost = [] }: Costing): string {
+  return plain(listed(cost.map(({ spentMicro, currency }) => formatTotal(spentMicro, currency))))
+}
+
+/** `0.40 USD per hour`. Empty while no lease is billed. */
+export function rateText({ cost = [] }: Costing): string {
+  const running = cost.filter(({ microPerHour }) => microPerHour > 0)
+  const rates = running.map(({ microPerHour, currency }) => formatAmount(microPerHour, currency))
+  return rates.length === 0 ? '' : `${plain(listed(rates))} per hour`
+}
+
+/** `1.20 USD so far, 0.40 USD per hour`; later `about 1.25 USD`, and `1.26 USD` once all receipts are there. */
+export function costText(view: Costing): string {
+  const rate = rateText(view)
+  if (rate !== '') return `${spentText(view)} so far, ${rate}`
+  return `${view.cost?.some(({ isEstimate }) => isEstimate) === true ? 'about ' : ''}${spentText(view)}`
+}
+
+/** When the monthly limit will stop a running workload. Empty if it lasts until the month ends. */
+export function limitText({ cost = [] }: Costing): string {
+  const ms = cost.find(({ limitLastsMs }) => limitLastsMs !== undefined)?.limitLastsMs
+  return ms === undefined ? '' : `at the current rate, your monthly limit is used up after ${aboutTime(ms)}`
+}
+
+/** The rows about money in a `show` command or a summary. */
+export function costFields(view: Costing): { cost: string; limit: string } {
+  return { cost: costText(view), limit: limitText(view) }
+}
+
+/** A column for a list, unless all of its rows were free. */
+export function costColumn(
+  rows: readonly Costing[]
+): Array<{ head: string; right: true; cell: (row: Costing) => string }> {
+  if (rows.every(({ cost }) => cost === undefined)) return []
+  const cell = (row: Costing): string =>
+    rateText(row) === '' ? spentText(row) : `${spentText(row)} + ${rateText(row).replace(' per hour', '/h')}`
+  return [{ head: 'COST', right: true, cell }]
+}
+
+/** `about 2 h 30 min` */
+export function aboutTime(ms: number): string {
+  return `about ${duration(Math.max(1, Math.round(ms / MINUTE_MS)) * MINUTE_MS)}`
+}

@@ -1,0 +1,72 @@
+/** What a job has cost so far, and what it costs per hour. Credits and each currency are counted apart. */
+import type * as z from 'zod'
+import { costMicro } from '../../../protocol/payment/money.ts'
+import { endKey, type Gang, type GangMember, type Job } from '../../../protocol/requester/job.ts'
+import { JobState } from '../../../protocol/requester/job-states.ts'
+import { ownMs } from '../../../protocol/requester/running/receipts.ts'
+import { given } from '../../core/given.ts'
+import type { CostSchema } from './schema.ts'
+
+export type Cost = z.infer<typeof CostSchema>
+
+const BILLING: readonly JobState[] = [JobState.running, JobState.finishing]
+
+/** Counts all attempts and members. Empty for a free job, and before the program starts. */
+export function jobCost(job: Job, wallMs: number): Cost[] {
+  return sumCosts(
+    Object.values(job.gangs).flatMap((gang) =>
+      gang.members.map((member) => ({
+        ...given({ currency: member.payment?.currency }),
+        ...leaseCost(job, gang, member, wallMs)
+      }))
+    )
+  )
+}
+
+/** Adds up the costs of each unit, and leaves out those of zero. Money comes before credits. */
+export function sumCosts(costs: readonly Cost[]): Cost[] {
+  const charged = costs.filter(({ spentMicro, microPerHour }) => spentMicro + microPerHour > 0)
+  return [...Map.groupBy(charged, ({ currency }) => currency)]
+    .map(([currency, all]) => ({
+      ...given({ currency }),
+      spentMicro: all.reduce((sum, { spentMicro }) => sum + spentMicro, 0),
+      microPerHour: all.reduce((sum, { microPerHour }) => sum + microPerHour, 0),
+      ...given({ isEstimate: all.find(({ isEstimate }) => isEstimate)?.isEstimate })
+    }))
+    .sort((a, b) => (b.currency ?? '').localeCompare(a.currency ?? ''))
+}
+
+/** The field of a view. Free work has none. */
+export function costField(cost: Cost[]): { cost?: Cost[] } {
+  return cost.length === 0 ? {} : { cost }
+}
+
+function leaseCost(job: Job, gang: Gang, member: GangMember, wallMs: number): Cost {
+  const { peer, units, priceMicroPerGpuHour: price } = member
+  const ended = job.ends[endKey(gang.attempt, peer)]
+  if (ended !== undefined) {
+    // Without a receipt that it accepts, this node owes only what it has renewed.
+    const receipt = ended.dispute === '' ? ended.end.receipt?.body : undefined
+    return { spentMicro: receipt?.amountMicro ?? costMicro(price, gang.unitMs[peer] ?? 0), microPerHour: 0 }
+  }
+  const isRunning = gang.attempt === job.attempt && BILLING.includes(job.state) && gang.lost?.[peer] === undefined
+  return {
+    spentMicro: costMicro(price, estimatedUnitMs(job, gang, member, wallMs)),
+    microPerHour: isRunning ? price * units.length : 0,
+    isEstimate: true
+  }
+}
+
+/** The usage of a lease whose end has not been reported. */
+function estimatedUnitMs(job: Job, gang: Gang, member: GangMember, wallMs: number): number {
+  const renewedUnitMs = gang.unitMs[member.peer] ?? 0
+  if (gang.startedAt === undefined || gang.attempt !== job.attempt) return renewedUnitMs
+  const untilAt = gang.lost?.[member.peer]?.at ?? job.endedAt ?? wallMs
+  const ranUnitMs = member.units.length * ownMs(member, untilAt - gang.startedAt)
+  // While this node was away, the lease has lapsed unless it had an advance.
+  const mostUnitMs = Math.max(
+    renewedUnitMs + member.units.length * gang.terms.leaseTtlMs,
+    member.units.length * (member.advanceMs ?? 0)
+  )
+  return Math.max(renewedUnitMs, Math.round(Math.min(ranUnitMs, mostUnitMs)))
+}

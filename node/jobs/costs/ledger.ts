@@ -1,0 +1,136 @@
+/**
+ * What each workload has cost over all its jobs. A job counts from the protocol's state until that forgets it, and from
+ * then on as part of a stored sum, which outlasts the job history.
+ *
+ * Keys in the history's section: `cost/WORKLOAD` → its `Account`.
+ */
+import type { JobId } from '../../../protocol/messages/messages.ts'
+import type { Job } from '../../../protocol/requester/job.ts'
+import type { Section } from '../../core/store/database.ts'
+import { Queue } from '../../core/turns.ts'
+import { type Cost, jobCost, sumCosts } from './job-cost.ts'
+import { isInThisMonth, lastingMs } from './lasting.ts'
+import { given } from '../../core/given.ts'
+import type { RequesterState } from '../../../protocol/requester/state.ts'
+import type { Turn } from '../../../protocol/requester/turn.ts'
+import { limitRoom } from '../../../protocol/requester/payment/allowance.ts'
+
+const PREFIX = 'cost/'
+
+interface Account {
+  /** The jobs that are not in `settled` yet. */
+  jobs: JobId[]
+  settled: Cost[]
+}
+
+/** A workload is named like `map/render`, and a part of it like `steps/nightly/train`. */
+export interface WorkloadCosts {
+  /** Counts a job towards these workloads. It may be called again for the same job. */
+  add: (job: JobId, workloads: readonly string[]) => void
+  of: (workload: string) => Cost[]
+  /** Forgets the cost of a workload and its parts, so that the next one with its name starts at zero. */
+  remove: (workload: string) => void
+}
+
+export class CostLedger {
+  readonly #section: Section
+  readonly #onFailure: (error: Error) => void
+  readonly #accounts = new Map<string, Account>()
+  readonly #unsaved = new Set<string>()
+  readonly #saving = new Queue()
+
+  constructor(section: Section, onFailure: (error: Error) => void) {
+    this.#section = section
+    this.#onFailure = onFailure
+  }
+
+  async open(): Promise<void> {
+    for await (const [key, bytes] of this.#section.iterator({ gt: PREFIX, lt: `${PREFIX}~` }))
+      this.#accounts.set(key.slice(PREFIX.length), JSON.parse(Buffer.from(bytes).toString()) as Account)
+  }
+
+  async close(): Promise<void> {
+    await this.#save().catch(this.#onFailure)
+  }
+
+  forWorkloads(stateOf: () => RequesterState, now: () => number): WorkloadCosts {
+    return {
+      add: (job, workloads) => {
+        // An ended job may be in the stored sums already.
+        const found = stateOf().jobs[job]
+        if (found !== undefined && found.endedAt === undefined) this.#add(job, workloads)
+      },
+      of: (workload) => {
+        const { jobs = [], settled = [] } = this.#accounts.get(workload) ?? {}
+        const open = jobs.flatMap((job) => stateOf().jobs[job] ?? [])
+        const costs = sumCosts([...settled, ...open.flatMap((job) => jobCost(job, now()))])
+        return costs.map((cost) => ({ ...cost, ...given({ limitLastsMs: limitLastsMs(stateOf(), cost, now()) }) }))
+      },
+      remove: (workload) => this.#remove(workload)
+    }
+  }
+
+  /** Adds jobs to the stored sums before the state forgets them. Each counts once, even if this is repeated. */
+  async settle(jobs: readonly Job[], wallMs: number): Promise<void> {
+    const costs = new Map(jobs.map((job) => [job.job, jobCost(job, wallMs)]))
+    for (const [workload, account] of this.#accounts) {
+      const open = account.jobs.filter((job) => !costs.has(job))
+      if (open.length === account.jobs.length) continue
+      const settled = sumCosts([...account.settled, ...account.jobs.flatMap((job) => costs.get(job) ?? [])])
+      this.#set(workload, open.length + settled.length === 0 ? undefined : { jobs: open, settled })
+    }
+    await this.#save()
+  }
+
+  #add(job: JobId, workloads: readonly string[]): void {
+    for (const workload of workloads) {
+      const { jobs = [], settled = [] } = this.#accounts.get(workload) ?? {}
+      if (!jobs.includes(job)) this.#set(workload, { jobs: [...jobs, job], settled })
+    }
+    this.#save().catch(this.#onFailure)
+  }
+
+  #remove(workload: string): void {
+    for (const name of this.#accounts.keys())
+      if (name === workload || name.startsWith(`${workload}/`)) this.#set(name, undefined)
+    this.#save().catch(this.#onFailure)
+  }
+
+  #set(workload: string, account: Account | undefined): void {
+    if (account === undefined) this.#accounts.delete(workload)
+    else this.#accounts.set(workload, account)
+    this.#unsaved.add(workload)
+  }
+
+  /** What a full disk refuses is written with the next change. */
+  async #save(): Promise<void> {
+    await this.#saving.run(async () => {
+      const workloads = [...this.#unsaved]
+      if (workloads.length === 0) return
+      this.#unsaved.clear()
+      const changes = workloads.map((workload) => {
+        const key = PREFIX + workload
+        const account = this.#accounts.get(workload)
+        return account === undefined
+          ? { type: 'del' as const, key }
+          : { type: 'put' as const, key, value: Buffer.from(JSON.stringify(account)) }
+      })
+      try {
+        await this.#section.batch(changes)
+      } catch (error) {
+        for (const workload of workloads) this.#unsaved.add(workload)
+        throw error
+      }
+    })
+  }
+}
+
+/** All jobs of the node share the monthly limit, so this goes by their rate together. */
+function limitLastsMs(state: RequesterState, { currency, microPerHour }: Cost, wallMs: number): number | undefined {
+  const limit = state.policy?.monthlyLimit
+  if (limit === undefined || limit.currency !== currency || microPerHour === 0) return undefined
+  const all = sumCosts(Object.values(state.jobs).flatMap((job) => jobCost(job, wallMs)))
+  const rate = all.find((cost) => cost.currency === currency)?.microPerHour ?? microPerHour
+  const ms = lastingMs(limitRoom({ state, at: { wallMs } } as Turn, limit.currency), rate)
+  return isInThisMonth(ms, wallMs) ? ms : undefined
+}
