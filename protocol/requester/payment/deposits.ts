@@ -2,7 +2,7 @@
 import type { ReceivedBid } from '../../market/bid.ts'
 import type { LeaseGrant, Member, Signed } from '../../messages/messages.ts'
 import { type Channel, channelKey, type ChannelReport, MAX_UNPAID_MS } from '../../payment/channel.ts'
-import type { GangMember, PlanRow } from '../job.ts'
+import type { GangMember, Job, PlanRow } from '../job.ts'
 import type { ChannelAccount, RequesterState } from '../state.ts'
 import type { Turn } from '../turn.ts'
 import {
@@ -16,13 +16,17 @@ import {
   reserveMicro
 } from './accounts.ts'
 import { allowanceAt, idleDeposits, idleMicro, limitRoom, trustRoom } from './allowance.ts'
+import { costRoom } from './max-cost.ts'
 import { saveAccount } from './vouchers.ts'
 import { billedGraceMs, sellsGrace } from '../../fit/paid-grace.ts'
 
 /** A channel is topped up when it pays for less than this, which leaves time for a slow or failed transaction. */
 const LOW_MS = 300_000
-/** A deposit pays for at most this long, because what is not spent takes a week to withdraw. */
-const DEPOSIT_MS = 86_400_000
+/** What a deposit pays for, unless the job declares its time. The rest can take a week to withdraw. */
+const DEPOSIT_MS = 3_600_000
+const MAX_DEPOSIT_MS = 86_400_000
+/** Added to a declared time, so that a job that keeps to it needs no top-up. */
+const MARGIN_MS = 2 * LOW_MS
 /** When the wallet is asked again for a deposit that has not arrived. */
 const FUND_AGAIN_MS = 60_000
 
@@ -96,7 +100,14 @@ export function topUp(turn: Turn, { channel, peer, payment }: PaidMember): void 
   // Channels that are low share by their prices, so that those of a gang last equally long.
   const low = outgoingChannels(turn.state).filter((each) => isLow(turn, each))
   const sharing = low.flatMap((each) => activeMembers(turn, each.channel))
+  const wantedMicro = leasesOn(turn.state, channel)
+    .filter(isActive)
+    .map(({ job, gang, member }) =>
+      Math.min(costOfMs([member], depositMs(job, gang.startedAt !== undefined)), Math.max(0, costRoom(job)))
+    )
+    .reduce((sum, micro) => sum + micro, 0)
   const roomMicro = Math.min(
+    wantedMicro,
     trustRoom(turn, peer, payment),
     freeFor([account]),
     shareOf(freeFor(low), members, sharing)
@@ -121,24 +132,36 @@ export function plannedPayment(
   const allowance = allowanceAt(turn, peer, bid.payment)
   const planned = { allowance, ...(graceMs !== undefined && { graceMs }) }
   if (chain === undefined) return planned
-  const reservedMs = MAX_UNPAID_MS + (sellsGrace(bid) ? billedGraceMs(graceMs) : 0)
+  const job = turn.job(bid.job)
+  const reserveOf = (bids: ReadonlyArray<ReceivedBid['bid']>): number =>
+    bids.reduce(
+      (sum, each) => sum + costOfMs([each], MAX_UNPAID_MS + (sellsGrace(each) ? billedGraceMs(graceMs) : 0)),
+      0
+    )
   const { hereMicro: heldMicro, elsewhereMicro } = idleDeposits(turn, peer, currency, chain)
-  const freeMicro = limitRoom(turn, currency) - elsewhereMicro
   const others = members.flatMap((each) => (each.peer !== peer && each.bid.payment?.chain === chain ? each.bid : []))
-  const wantedMicro = Math.min(
-    allowance.micro,
-    shareOf(freeMicro, [bid], [bid, ...others]) + costOfMs([bid], reservedMs)
+  const sharing = [bid, ...others]
+  const roomMicro = Math.min(
+    costOfMs([bid], depositMs(job, false)),
+    costRoom(job) - reserveOf(sharing),
+    shareOf(limitRoom(turn, currency) - elsewhereMicro - reserveOf(sharing), [bid], sharing)
   )
-  const isEnough = heldMicro >= costOfMs([bid], LOW_MS + reservedMs)
+  const wantedMicro = Math.min(allowance.micro, roomMicro + reserveOf([bid]))
+  const isEnough = heldMicro >= costOfMs([bid], LOW_MS) + reserveOf([bid])
   return { ...planned, depositMicro: isEnough ? 0 : Math.max(0, wantedMicro - heldMicro) }
+}
+
+/** How long a deposit should last. A job that runs low after its start may have outrun its declared time. */
+function depositMs({ spec: { needs } }: Job, hasStarted: boolean): number {
+  const expectedMs = needs.durationMs > 0 && !hasStarted ? needs.durationMs + MARGIN_MS : DEPOSIT_MS
+  return Math.ceil(Math.min(expectedMs, needs.termMs + MARGIN_MS, MAX_DEPOSIT_MS))
 }
 
 /** One channel's part of what is free. Until the limit is near, a part stays for the next provider. */
 function shareOf(freeMicro: number, leases: Rates, sharing: Rates): number {
-  const mostMicro = costOfMs(leases, DEPOSIT_MS)
-  const parts = costOfMs(sharing, DEPOSIT_MS) / mostMicro
+  const parts = costOfMs(sharing, MAX_DEPOSIT_MS) / costOfMs(leases, MAX_DEPOSIT_MS)
   const leastMicro = Math.min(freeMicro / parts, costOfMs(leases, 4 * LOW_MS))
-  return Math.floor(Math.min(mostMicro, Math.max(leastMicro, freeMicro / (parts + 1))))
+  return Math.floor(Math.max(leastMicro, freeMicro / (parts + 1)))
 }
 
 function isLow(turn: Turn, account: ChannelAccount): boolean {
