@@ -57,6 +57,7 @@ import type { PoolAction } from '../../protocol/pool/types.ts'
 import { admitQuestion } from './pool/needed.ts'
 import { openPoolRole, type PoolOverrides } from './pool/open.ts'
 import type { PoolRole } from './running/pool-role.ts'
+import { admitRefund, askRefund } from './wallet/refund-request.ts'
 import { openMonthlyLimit } from './limit/monthly-limit.ts'
 
 export interface CreateNodeOptions {
@@ -180,6 +181,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
       ownerLink.admit(key, from) ??
       poolRole?.admit(key, from) ??
       admitQuestion(parts, key, from) ??
+      admitRefund(parts, key, from) ??
       projects.admit(key, from) ??
       people.admit(key, from) ??
       (await invited.admit(key, from)),
@@ -199,6 +201,10 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   people.remember()
   reach.start()
   interpreter.input({ type: 'restarted' })
+  wallet.connect({
+    askRefund: async (channel, signal) => await askRefund(client, channel, signal),
+    peers: () => [...people.friendly, ...p2p.peers().map(({ peer }) => peer)]
+  })
   wallet.start()
   const limit = openMonthlyLimit({ config, isPrivate: made.closedNetwork !== undefined, stateOf, report, now })
   cleanup.adopt(new Deleter(parts), async (one) => await one.stop()).start()

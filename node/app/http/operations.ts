@@ -274,7 +274,10 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'GET /v1/wallet': ["Read the wallet's balances and payment channels from its chain", wallet.WalletSchema],
     'PATCH /v1/wallet': ['Create the wallet, or change its settings', wallet.WalletSchema],
     'POST /v1/wallet/claim': ['Claim all earnings, and pay them out', wallet.ClaimedSchema],
-    'POST /v1/wallet/withdraw': ['Start or complete the withdrawal of all unused deposits', wallet.WithdrawnSchema],
+    'POST /v1/wallet/withdraw': [
+      'Find all unused deposits, ask for refunds, and withdraw the rest',
+      wallet.WithdrawnSchema
+    ],
     'POST /v1/wallet/send': ['Send money from the wallet. Repeating the request sends it again', wallet.SentSchema]
   },
   Receipts: {

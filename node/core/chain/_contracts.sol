@@ -70,6 +70,9 @@ contract Settlement {
     mapping(bytes32 => Withdrawal) public pendingWithdrawals;
     mapping(address => mapping(Token => Account)) public receivers;
 
+    event ChannelCreated(bytes32 indexed id, Config config);
+    event Deposited(bytes32 indexed id, address indexed sender, uint128 value, uint128 balance);
+
     modifier only(address one, address other) {
         require(msg.sender == one || msg.sender == other, "wrong sender");
         _;
@@ -79,7 +82,10 @@ contract Settlement {
         require(value > 0 && c.receiver != address(0) && c.claimer != address(0), "invalid deposit");
         require(15 minutes <= c.delay && c.delay <= 30 days, "invalid delay");
         collector.collect(c.payer, c.token, value, id(c), data);
-        channels[id(c)].given += value;
+        Account storage account = channels[id(c)];
+        if (account.given == 0) emit ChannelCreated(id(c), c);
+        account.given += value;
+        emit Deposited(id(c), msg.sender, value, account.given);
     }
 
     function claim(Claim[] memory rows) external {

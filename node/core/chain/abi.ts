@@ -2,7 +2,7 @@
 import { ethHex } from 'micro-eth-signer'
 import { createContract, parseAbi } from 'micro-eth-signer/abi.js'
 
-const CONFIG = '(address,address,address,address,address,uint40,bytes32)'
+export const CONFIG = '(address,address,address,address,address,uint40,bytes32)'
 
 const PARAMETERS = {
   deposit: `${CONFIG},uint128,address,bytes`,

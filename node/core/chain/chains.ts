@@ -25,10 +25,14 @@ export interface Chain {
   token: { address: Address; name: string; version: string }
   /** The most that the gas of one transaction may cost, whatever the RPC endpoint suggests. */
   maxFeeWei: bigint
+  /** The most that a provider spends in a day on refund fees that its earnings do not cover. */
+  dailyRefundWei: bigint
 }
 
 /** 0.0005 ETH. */
 const MAX_FEE_WEI = 5n * 10n ** 14n
+/** 0.00005 ETH. */
+const DAILY_REFUND_WEI = 5n * 10n ** 13n
 const TEST_USDC = { address: '0x036cbd53842c5426634e7929541ec2318f3dcf7e', name: 'USDC', version: '2' }
 
 export const CHAINS: Readonly<Record<ChainName, Chain>> = {
@@ -37,24 +41,34 @@ export const CHAINS: Readonly<Record<ChainName, Chain>> = {
     id: 8453,
     currency: 'USD',
     token: { address: '0x833589fcd6edb6e08f4c7c32d4f71b54bda02913', name: 'USD Coin', version: '2' },
-    maxFeeWei: MAX_FEE_WEI
+    maxFeeWei: MAX_FEE_WEI,
+    dailyRefundWei: DAILY_REFUND_WEI
   },
   arbitrum: {
     name: 'arbitrum',
     id: 42_161,
     currency: 'USD',
     token: { address: '0xaf88d065e77c8cc2239327c5edb3a432268e5831', name: 'USD Coin', version: '2' },
-    maxFeeWei: MAX_FEE_WEI
+    maxFeeWei: MAX_FEE_WEI,
+    dailyRefundWei: DAILY_REFUND_WEI
   },
   'base-sepolia': {
     name: 'base-sepolia',
     id: 84_532,
     currency: TEST_CURRENCY,
     token: TEST_USDC,
-    maxFeeWei: MAX_FEE_WEI
+    maxFeeWei: MAX_FEE_WEI,
+    dailyRefundWei: DAILY_REFUND_WEI
   },
   // anvil, whose gas costs more.
-  local: { name: 'local', id: 31_337, currency: TEST_CURRENCY, token: TEST_USDC, maxFeeWei: 20n * MAX_FEE_WEI }
+  local: {
+    name: 'local',
+    id: 31_337,
+    currency: TEST_CURRENCY,
+    token: TEST_USDC,
+    maxFeeWei: 20n * MAX_FEE_WEI,
+    dailyRefundWei: 100n * DAILY_REFUND_WEI
+  }
 }
 
 export function chainNamed(name: string): Chain | undefined {

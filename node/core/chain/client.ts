@@ -11,11 +11,12 @@ import { formatAmount } from '../text/money.ts'
 import { callData, type FunctionName } from './abi.ts'
 import { type Block, Blocks } from './blocks.ts'
 import { type Chain, COLLECTOR, SETTLEMENT } from './chains.ts'
+import { ChannelFinder, type SearchCursor } from './channel-finder.ts'
 import { ChainError, ChainErrorCode } from './errors.ts'
 import { checksummed } from './keys.ts'
 import { Rpc, type RpcOptions } from './rpc.ts'
 import { channelId, collectorData, configOf } from './signatures.ts'
-import { type Call, Sender, type SenderOptions, type Sent } from './transactions.ts'
+import { type Call, type Plan, Sender, type SenderOptions, type Sent } from './transactions.ts'
 
 /** A claim and its settlement, as measured with the real contract. */
 const CLAIM_GAS = 130_000n
@@ -29,6 +30,9 @@ export type ChainClientOptions = RpcOptions & SenderOptions
  */
 export class ChainClient {
   readonly address: Address
+  readonly finder: ChannelFinder
+  /** Called after each transaction that succeeded, with its nonce and the block at which it was planned. */
+  onSent: (planned: SearchCursor) => void = () => {}
   readonly #chain: Chain
   readonly #key: string
   readonly #rpc: Rpc
@@ -42,6 +46,7 @@ export class ChainClient {
     this.#blocks = new Blocks(options.chain, this.#rpc)
     this.#sender = new Sender(options, this.#rpc, this.#blocks)
     this.address = this.#sender.address
+    this.finder = new ChannelFinder(options.chain, this.address, this.#rpc, this.#blocks)
   }
 
   /** Rejects unless the endpoint serves this chain with its contracts. The other methods check that too. */
@@ -87,7 +92,7 @@ export class ChainClient {
 
   /** Deposits what the channel lacks to this balance. */
   async fund(channel: Channel, balanceMicro: number): Promise<Sent | undefined> {
-    return await this.#sender.send(async (block, nonce) => {
+    return await this.#send(async (block, nonce) => {
       const funds = await this.#funds(block, channel)
       const micro = balanceMicro - funds.balanceMicro
       if (micro <= 0) return undefined
@@ -112,7 +117,7 @@ export class ChainClient {
 
   /** Pays out all claims of a receiver. */
   async settle(receiver: Address): Promise<Sent | undefined> {
-    return await this.#sender.send(async (block) => {
+    return await this.#send(async (block) => {
       const micro = await this.#unsettled(block, receiver)
       return micro > 0 ? contractCall(micro, 'settle', receiver, this.#chain.token.address) : undefined
     })
@@ -136,7 +141,7 @@ export class ChainClient {
 
   /** Does nothing before the delay has passed. */
   async finishWithdrawal(channel: Channel): Promise<Sent | undefined> {
-    return await this.#sender.send(async (block) => {
+    return await this.#send(async (block) => {
       const funds = await this.#funds(block, channel)
       if (funds.withdrawableAt === undefined || funds.withdrawableAt > block.timeMs) return undefined
       const [asked] = await this.#pair(block, 'pendingWithdrawals', channelId(this.#chain, channel))
@@ -145,7 +150,7 @@ export class ChainClient {
   }
 
   async sendTokens(to: Address, amount: number | 'all'): Promise<Sent | undefined> {
-    return await this.#sender.send(async (block) => {
+    return await this.#send(async (block) => {
       const micro = amount === 'all' ? await this.#tokens(block, this.address) : amount
       if (micro === 0) return undefined
       await this.#requireTokens(block, micro)
@@ -155,20 +160,28 @@ export class ChainClient {
 
   /** Sends all ETH, less the highest fee that this may cost. */
   async sendEther(to: Address): Promise<Sent | undefined> {
-    return await this.#sender.send(() => Promise.resolve({ to, data: '0x', micro: 0, sendsAllEther: true }))
+    return await this.#send(() => Promise.resolve({ to, data: '0x', micro: 0, sendsAllEther: true }))
   }
 
   close(): void {
     this.#rpc.close()
   }
 
+  async #send(plan: Plan): Promise<Sent | undefined> {
+    let planned: SearchCursor | undefined
+    const sent = await this.#sender.send(async (block, nonce) => {
+      planned = { block: Number(block.tag), nonce: Number(nonce) }
+      return await plan(block, nonce)
+    })
+    if (sent !== undefined && planned !== undefined) this.onSent(planned)
+    return sent
+  }
+
   async #change(
     channel: Channel,
     plan: (funds: ChannelFunds, config: unknown[]) => Call | undefined
   ): Promise<Sent | undefined> {
-    return await this.#sender.send(async (block) =>
-      plan(await this.#funds(block, channel), configOf(this.#chain, channel))
-    )
+    return await this.#send(async (block) => plan(await this.#funds(block, channel), configOf(this.#chain, channel)))
   }
 
   async #funds(block: Block, channel: Channel): Promise<ChannelFunds> {

@@ -1,8 +1,9 @@
 /** The EIP-712 data of a channel: its id, its vouchers, and the authorization of a deposit. */
 import { keccak_256 as keccak } from '@noble/hashes/sha3.js'
 import { ethHex, recoverAddressTyped, signTyped } from 'micro-eth-signer'
+import type { Address } from '../../../protocol/messages/payment.ts'
 import { type Channel, type VoucherSigner, WITHDRAW_DELAY_MS } from '../../../protocol/payment/channel.ts'
-import { abiEncode } from './abi.ts'
+import { abiEncode, CONFIG } from './abi.ts'
 import { type Chain, COLLECTOR, SETTLEMENT } from './chains.ts'
 import { addressOf } from './keys.ts'
 
@@ -44,9 +45,44 @@ function hashStruct(struct: Struct, values: unknown[]): Uint8Array {
  * The contract's `ChannelConfig`. Any change to it strands the deposits of existing channels.
  * The payer is its own authorizer: without one, a payer could add code to its address that disowns its vouchers.
  */
-export function configOf(chain: Chain, { payer, receiver, authorizer, requester, provider }: Channel): unknown[] {
-  const salt = hashText(`swarm/channel/1/${requester}/${provider}`)
-  return [payer, payer, receiver, authorizer, chain.token.address, BigInt(WITHDRAW_DELAY_MS / 1000), salt]
+export function configOf(chain: Chain, channel: Channel): unknown[] {
+  const { payer, receiver, authorizer } = channel
+  return [payer, payer, receiver, authorizer, chain.token.address, BigInt(WITHDRAW_DELAY_MS / 1000), saltOf(channel)]
+}
+
+function saltOf(channel: Channel): Uint8Array {
+  const { requester, provider } = channel
+  return isAnonymous(channel) ? ethHex.decode(provider) : hashText(`swarm/channel/1/${requester}/${provider}`)
+}
+
+/** A channel that was found on the chain has no peer ids. Their hash, the salt, stands in `provider`. */
+export function isAnonymous({ requester }: Channel): boolean {
+  return requester === ''
+}
+
+/** Whether both are one channel in the contract, even if one of them is anonymous. */
+export function isSameChannel(one: Channel, other: Channel): boolean {
+  const isAlike = (['chain', 'payer', 'receiver', 'authorizer'] as const).every((name) => one[name] === other[name])
+  return isAlike && Buffer.compare(saltOf(one), saltOf(other)) === 0
+}
+
+/** The topic of the event of a channel's first deposit. */
+export const CHANNEL_CREATED: string = ethHex.encode(hashText(`ChannelCreated(bytes32,${CONFIG})`))
+
+/** The channel in the data of that event. Undefined unless Swarm made it for this payer. */
+export function createdChannel(chain: Chain, payer: Address, data: string): Channel | undefined {
+  const word = (index: number): string => data.slice(2 + 64 * index, 66 + 64 * index).toLowerCase()
+  const address = (index: number): Address => `0x${word(index).slice(24)}`
+  const isOwn = address(0) === payer && address(1) === payer && address(4) === chain.token.address
+  if (!isOwn || Number(`0x${word(5)}`) !== WITHDRAW_DELAY_MS / 1000) return undefined
+  return {
+    chain: chain.name,
+    payer,
+    receiver: address(2),
+    authorizer: address(3),
+    requester: '',
+    provider: `0x${word(6)}`
+  }
 }
 
 export function channelId(chain: Chain, channel: Channel): Uint8Array {

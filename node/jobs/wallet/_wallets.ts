@@ -8,6 +8,7 @@ import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { Report } from '../../../protocol/inputs.ts'
 import type { Channel, ChannelEffect, IncomingChannel, OutgoingChannel } from '../../../protocol/payment/channel.ts'
 import { type Anvil, startAnvil } from '../../core/chain/_anvil.ts'
+import type { RefundStatus } from './refund-request.ts'
 import { Wallet } from './wallet.ts'
 
 /** An example of EIP-55. */
@@ -24,6 +25,8 @@ export class Side {
   isInUse = false
   self = 'ben'
   isEphemeral = false
+  peers: string[] = []
+  askRefund: (channel: Channel) => Promise<RefundStatus> = () => Promise.resolve('offline')
 
   static async open(t: ExecutionContext): Promise<Side> {
     const side = new Side()
@@ -45,6 +48,7 @@ export class Side {
         this.#emitter.emit(event.event, event)
       }
     })
+    this.wallet.connect({ askRefund: async (channel) => await this.askRefund(channel), peers: () => this.peers })
     this.wallet.start()
     await this.wallet.upkeep()
   }

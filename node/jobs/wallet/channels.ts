@@ -11,7 +11,7 @@ import {
 import { monthOf } from '../../../protocol/payment/money.ts'
 import { CHAINS } from '../../core/chain/chains.ts'
 import { ChainErrorCode } from '../../core/chain/errors.ts'
-import type { ChainClient } from '../../core/chain/index.ts'
+import { type ChainClient, checksummed, isAnonymous, isSameChannel, type SearchCursor } from '../../core/chain/index.ts'
 import { given } from '../../core/given.ts'
 import { Turns } from '../../core/turns.ts'
 import type { EmitTo, ReportTo } from '../../network/interpreter/world.ts'
@@ -43,6 +43,23 @@ export class Channels {
     this.client = client
     this.saved = saved
     this.currency = CHAINS[saved.settings.chain].currency
+    // A channel is saved before its deposit, so this node's own transactions need no search.
+    client.onSent = ({ block, nonce }) => {
+      if (nonce === (this.cursor?.nonce ?? 0)) this.advance({ block, nonce: nonce + 1 })
+    }
+  }
+
+  /** How far the list of channels is known to be complete. */
+  get cursor(): SearchCursor | undefined {
+    return this.saved.searched?.[this.saved.settings.chain]
+  }
+
+  advance({ block, nonce }: SearchCursor): void {
+    const before = this.cursor
+    const cursor = { block: Math.max(block, before?.block ?? 0), nonce: Math.max(nonce, before?.nonce ?? 0) }
+    if (cursor.block === before?.block && cursor.nonce === before.nonce) return
+    this.saved.searched = { ...this.saved.searched, [this.saved.settings.chain]: cursor }
+    this.trySave()
   }
 
   /** Undefined for a channel of another chain or key. Peer ids do not count, since `swarm key new` changes this node's. */
@@ -56,7 +73,9 @@ export class Channels {
   list(role: WalletChannel['role']): Channel[] {
     const records = [...this.saved.channels, ...this.options.incoming(), ...this.options.outgoing()]
     const unique = new Map(records.map(({ channel }) => [channelKey(channel), channel]))
-    return [...unique.values()].filter((channel) => this.roleIn(channel) === role)
+    const all = [...unique.values()].filter((channel) => this.roleIn(channel) === role)
+    // A job can name a channel that was found on the chain before.
+    return all.filter((one) => !isAnonymous(one) || !all.some((other) => other !== one && isSameChannel(one, other)))
   }
 
   known(channel: Channel): KnownChannel | undefined {
@@ -72,7 +91,7 @@ export class Channels {
     const { balanceMicro = dueMicro, claimedMicro = 0, withdrawableAt } = this.known(channel) ?? {}
     const unclaimedMicro = Math.max(0, Math.min(dueMicro, balanceMicro) - claimedMicro)
     return {
-      ...(isPayer ? { role: 'requester', peer: channel.provider } : { role: 'provider', peer: channel.requester }),
+      ...(isPayer ? { role: 'requester', peer: providerOf(channel) } : { role: 'provider', peer: channel.requester }),
       ...{ claimedMicro, unclaimedMicro, unusedMicro: Math.max(0, balanceMicro - claimedMicro - unclaimedMicro) },
       ...given({ withdrawableAt })
     }
@@ -155,8 +174,14 @@ export function recordOf<T extends { channel: Channel }>(records: readonly T[], 
   return records.find((one) => one.channel.requester === channel.requester && channelKey(one.channel) === key)
 }
 
-export function holdsMoney({ unclaimedMicro, unusedMicro }: WalletChannel): boolean {
-  return unclaimedMicro + unusedMicro > 0
+/** Its peer id, or else the address of its wallet. */
+export function providerOf(channel: Channel): string {
+  return isAnonymous(channel) ? checksummed(channel.authorizer) : channel.provider
+}
+
+/** A payer's withdrawal counts even if claims have emptied it, since it still blocks the channel. */
+export function holdsMoney({ role, unclaimedMicro, unusedMicro, withdrawableAt }: WalletChannel): boolean {
+  return unclaimedMicro + unusedMicro > 0 || (role === 'requester' && withdrawableAt !== undefined)
 }
 
 /** Returns the reasons of those that failed. One bad channel does not hold up the others. */

@@ -1,7 +1,7 @@
 /** The requester's side of its channels: deposits and withdrawals. */
 import type { Channel, ChannelFunds } from '../../../protocol/payment/channel.ts'
 import { ChainErrorCode } from '../../core/chain/errors.ts'
-import { type Channels, recordOf, tryEach } from './channels.ts'
+import { type Channels, providerOf, recordOf, tryEach } from './channels.ts'
 import { refused } from './errors.ts'
 import type { Withdrawn } from './schema.ts'
 
@@ -54,6 +54,6 @@ export async function finishWithdrawal(channels: Channels, channel: Channel): Pr
   if (channels.known(channel)?.withdrawableAt === undefined) return 0
   const sent = await channels.change(channel, async () => await client.finishWithdrawal(channel))
   if (sent !== undefined)
-    options.emit({ event: 'wallet:withdrawn', peer: channel.provider, micro: sent.micro, currency })
+    options.emit({ event: 'wallet:withdrawn', peer: providerOf(channel), micro: sent.micro, currency })
   return sent?.micro ?? 0
 }

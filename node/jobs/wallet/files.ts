@@ -28,12 +28,22 @@ const KnownChannel = z.object({
   ...all(Count, 'balanceMicro', 'claimedMicro', 'readAt', 'usedAt'),
   /** How much of it is in the monthly claims. */
   countedMicro: Count,
-  withdrawableAt: Count.optional()
+  withdrawableAt: Count.optional(),
+  /** What the provider had earned at its last refund on request. */
+  earnedAtRefundMicro: Count.optional()
 })
 
 const MonthlyClaims = z.object({ month: z.string(), currency: z.string(), claimedMicro: Count })
 
-const Saved = z.object({ settings: Settings, channels: z.array(KnownChannel), claims: z.array(MonthlyClaims) })
+const Saved = z.object({
+  settings: Settings,
+  channels: z.array(KnownChannel),
+  claims: z.array(MonthlyClaims),
+  /** By chain: how far `channels` is known to be complete. */
+  searched: z.record(z.string(), z.object(all(Count, 'block', 'nonce'))).optional(),
+  /** By chain: the refund fees of one UTC day that earnings did not cover. */
+  refundFees: z.record(z.string(), z.object({ day: z.string(), wei: z.string().regex(/^\d+$/) })).optional()
+})
 
 export type Settings = z.infer<typeof Settings>
 export type KnownChannel = z.infer<typeof KnownChannel>

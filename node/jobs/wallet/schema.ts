@@ -5,7 +5,7 @@ import { all, Count } from '../../core/schema.ts'
 const Wei = z.string().describe('ETH in wei, as a decimal number')
 
 export const WalletChannelSchema = z.object({
-  peer: z.string(),
+  peer: z.string().describe("a peer ID, or the address of the provider's wallet if the channel was found on the chain"),
   role: z.enum(['requester', 'provider']).describe("this node's side"),
   claimedMicro: Count,
   unclaimedMicro: Count.describe('what the provider has earned and can still claim'),
@@ -31,10 +31,18 @@ export const ClaimedSchema = z.object({
   failures: Failures
 })
 
+const RefundSchema = z.object({
+  peer: z.string(),
+  micro: Count.describe('what the provider has refunded at once'),
+  reason: z.string().optional().describe('why the rest takes a week')
+})
+
 export const WithdrawnSchema = z.object({
   currency: z.string(),
   returnedMicro: Count,
   pending: z.array(WalletChannelSchema),
+  refunds: z.array(RefundSchema).optional().describe('one for each unused deposit; included in `returnedMicro`'),
+  leftBlocks: Count.optional().describe('set while the search for deposits goes on: repeat the request'),
   failures: Failures
 })
 
@@ -57,6 +65,7 @@ export const WalletSendSchema = z.strictObject({
 export type WalletChannel = z.infer<typeof WalletChannelSchema>
 export type WalletView = z.infer<typeof WalletSchema>
 export type Claimed = z.infer<typeof ClaimedSchema>
+export type Refund = z.infer<typeof RefundSchema>
 export type Withdrawn = z.infer<typeof WithdrawnSchema>
 export type Sent = z.infer<typeof SentSchema>
 export type WalletSetup = z.infer<typeof WalletSetupSchema>

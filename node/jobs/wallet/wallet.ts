@@ -1,19 +1,25 @@
 /** The node's wallet. Until its owner sets it up, it loads no library and contacts nobody. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { type ChannelEffect, channelKey, type VoucherSigner } from '../../../protocol/payment/channel.ts'
+import { type Channel, type ChannelEffect, channelKey, type VoucherSigner } from '../../../protocol/payment/channel.ts'
+import { TEST_CURRENCY } from '../../../protocol/payment/money.ts'
 import type { WalletInfo } from '../../../protocol/payment/policy.ts'
 import { MINUTE_MS } from '../../core/text/duration.ts'
 import { Queue } from '../../core/turns.ts'
-import { settleWithin } from '../../core/waiting.ts'
+import { settleWithin, within } from '../../core/waiting.ts'
 import type { Account, WalletWarnings } from './account.ts'
 import type { WalletOptions } from './channels.ts'
 import { refused, SETUP } from './errors.ts'
 import type { MonthlyClaims } from './files.ts'
+import type { Providers, RefundAnswer } from './refund-request.ts'
 import type { Claimed, Sent, WalletSend, WalletSetup, WalletView, Withdrawn } from './schema.ts'
 
 const UPKEEP_MS = 10 * MINUTE_MS
 const LAST_CLAIM_MS = 10_000
+/** A requester waits ten seconds for an answer, and then asks again. */
+const REFUND_ANSWER_MS = 5_000
+/** Anybody can ask, and each request reads the chain. */
+const MAX_REFUNDS = 4
 
 export class Wallet {
   readonly #options: WalletOptions
@@ -21,9 +27,13 @@ export class Wallet {
   readonly #queue = new Queue()
   /** The state machines repeat an effect while it is under way. */
   readonly #effects = new Map<string, Promise<void>>()
+  readonly #refunds = new Map<string, Promise<RefundAnswer>>()
+  readonly #closed = new AbortController()
+  #providers: Providers = { askRefund: () => Promise.resolve('offline'), peers: () => [] }
   #account: Account | undefined
   /** Why the wallet's files cannot be used. Unpaid jobs still run. */
   #damage: Error | undefined
+  #refundFailure: string | undefined
   #timer: NodeJS.Timeout | undefined
   #nextUpkeep: Promise<void> | undefined
   #isClosed = false
@@ -46,6 +56,11 @@ export class Wallet {
       wallet.#damage = error as Error
     }
     return wallet
+  }
+
+  /** Call it once the node has a network. */
+  connect(providers: Providers): void {
+    this.#providers = providers
   }
 
   /** Call it once the state machines run. */
@@ -102,7 +117,10 @@ export class Wallet {
   upkeep(): Promise<void> {
     this.#nextUpkeep ??= this.#queue.run(async () => {
       this.#nextUpkeep = undefined
-      if (!this.#isClosed) await this.#account?.upkeep()
+      const account = this.#account
+      if (this.#isClosed || account === undefined) return
+      await account.upkeep()
+      await (await import('./recovery.ts')).recover(account.channels)
     })
     return this.#nextUpkeep
   }
@@ -112,6 +130,8 @@ export class Wallet {
       throw refused('a node with a join token or a project key would lose its wallet: set it up on a permanent node')
     await this.#queue.run(async () => {
       const { Account } = await import('./account.ts')
+      const { chain, currency = TEST_CURRENCY } = this.info ?? {}
+      if (currency !== TEST_CURRENCY && (asked.chain ?? chain) !== chain) await this.#requireAllChannels()
       const account = await Account.setUp(this.#options, asked, this.#account)
       this.#account?.close()
       this.#account = account
@@ -123,7 +143,10 @@ export class Wallet {
   }
 
   async view(): Promise<WalletView> {
-    return await this.#usable().view()
+    const account = this.#usable()
+    const { problem } = await (await import('./recovery.ts')).searchChannels(account.channels)
+    const view = await account.view()
+    return problem === undefined ? view : { ...view, warnings: [...view.warnings, problem] }
   }
 
   async claim(): Promise<Claimed> {
@@ -131,11 +154,45 @@ export class Wallet {
   }
 
   async withdraw(): Promise<Withdrawn> {
-    return await this.#queue.run(async () => await this.#usable().withdraw())
+    return await this.#queue.run(async () => {
+      const account = this.#usable()
+      return await (await import('./withdrawal.ts')).withdrawAll(account, this.#providers, this.#closed.signal)
+    })
+  }
+
+  /** Answers the request of a channel's requester. A refund that takes longer goes on. */
+  async refund(channel: Channel): Promise<RefundAnswer> {
+    const account = this.#account
+    if (account === undefined || this.#isClosed) return 'refused'
+    const key = channelKey(channel)
+    let done = this.#refunds.get(key)
+    if (done === undefined) {
+      if (this.#refunds.size >= MAX_REFUNDS) return 'working'
+      done = import('./refunds.ts')
+        .then(async ({ refund }) => await refund(account.channels, channel))
+        .catch((error: Error): RefundAnswer => {
+          // Only the owner learns the reason, since it names the endpoint.
+          const reason = `a refund failed: ${error.message}`
+          if (!this.#isClosed && reason !== this.#refundFailure) this.#options.emit({ event: 'wallet:failed', reason })
+          this.#refundFailure = reason
+          return 'failed'
+        })
+        .finally(() => this.#refunds.delete(key))
+      this.#refunds.set(key, done)
+    }
+    return (await within(REFUND_ANSWER_MS, done)) ?? 'working'
   }
 
   async send(asked: WalletSend): Promise<Sent> {
-    return await this.#queue.run(async () => await this.#usable().send(asked))
+    return await this.#queue.run(async () => {
+      if (asked.amount === 'eth') await this.#requireAllChannels()
+      return await this.#usable().send(asked)
+    })
+  }
+
+  async #requireAllChannels(): Promise<void> {
+    const { channels } = this.#usable()
+    await (await import('./recovery.ts')).requireAllChannels(channels)
   }
 
   /** Tells the owner by when the node must be back, if anything stays unclaimed. */
@@ -155,9 +212,10 @@ export class Wallet {
 
   async close(): Promise<void> {
     this.#isClosed = true
+    this.#closed.abort(refused('the node is stopping: repeat the command when it runs'))
     clearInterval(this.#timer)
     this.#account?.close()
-    await Promise.all([this.#queue.idle(), ...this.#effects.values()])
+    await Promise.all([this.#queue.idle(), ...this.#effects.values(), ...this.#refunds.values()])
   }
 
   #usable(): Account {

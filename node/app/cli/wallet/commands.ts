@@ -12,7 +12,7 @@ export function addWalletCommands(program: Command): void {
     .option('--payout <ADDRESS>', 'where earnings go; its key must not be on this machine')
     .option('--real-money', 'allow a chain with real money')
   add('claim', 'pay out all earnings now').runs(load, 'claim')
-  add('withdraw', 'return unused deposits to the wallet, which takes a week').runs(load, 'withdraw')
+  add('withdraw', 'return unused deposits to the wallet: at once, or else in a week').runs(load, 'withdraw')
   add('send', 'send money from the wallet to an address')
     .runs(load, 'send')
     .argument('<amount>', 'like 5USD; all for all tokens; eth for the remaining ETH')

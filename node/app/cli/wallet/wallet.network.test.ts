@@ -22,7 +22,7 @@ const { serveApi } = await import('../../http/server.ts')
 const { socketPath } = await import('../../http/socket.ts')
 const { makePlace, swarm } = await import('../_harness.ts')
 
-test('a wallet is loaded only when set up, pays for a job, and gets its deposit back after a restore', async (t) => {
+test('a wallet is loaded only when set up, pays for jobs, and gets its deposits back at once or after a restore', async (t) => {
   t.timeout(300_000)
   const anvil = await startAnvil()
   t.teardown(anvil.close)
@@ -48,12 +48,21 @@ test('a wallet is loaded only when set up, pays for a job, and gets its deposit 
   await anvil.fund(address, 5_000_000)
   await anvil.fund((await ben.wallet.setup({ chain: 'local', rpc: anvil.url, payout: PAYOUT })).address, 0)
 
-  const { job } = await anna.submit(await network.submission(undefined, { needs: { ...needs, nodes: 1 } }))
-  t.like(await anna.wait(job), { outcome: { cause: 'succeeded' } })
-  for await (const { event } of ben.events({ job, sinceAt: 0 })) if (event === 'receipt:countersigned') break
-  const [receipt] = await Array.fromAsync(anna.receipts())
+  const run = async (): Promise<string> => {
+    const { job } = await anna.submit(await network.submission(undefined, { needs: { ...needs, nodes: 1 } }))
+    t.like(await anna.wait(job), { outcome: { cause: 'succeeded' } })
+    return job
+  }
   // 3.60 an hour is a millionth per millisecond.
-  const costMicro = receipt!.unitMs
+  const billedMicro = async (): Promise<number> =>
+    (await Array.fromAsync(anna.receipts())).reduce((sum, { unitMs }) => sum + unitMs, 0)
+  await run()
+  t.regex((await wallet('withdraw')).stdout, /^….{8} refunded (0\.\d+ TEST)\n\1 is back in the wallet\n$/)
+  t.is(await anvil.tokensOf(address), 5_000_000 - (await billedMicro()))
+
+  const job = await run()
+  for await (const { event } of ben.events({ job, sinceAt: 0 })) if (event === 'receipt:countersigned') break
+  const costMicro = await billedMicro()
   await ben.close()
   t.is(await anvil.tokensOf(PAYOUT), costMicro)
 
@@ -63,7 +72,10 @@ test('a wallet is loaded only when set up, pays for a job, and gets its deposit 
   t.not(failed.code, 0)
   t.regex(failed.stdout, /ETH/)
   await anvil.fund(address, 0)
-  t.regex((await wallet('withdraw')).stdout, /^0\.\d+ TEST returns from .+ after /)
+  t.regex(
+    (await wallet('withdraw')).stdout,
+    /^0\.\d+ TEST returns from .+ after .+\n {2}no immediate refund: the provider is offline/
+  )
 
   await anna.close()
   network.nodes.clear()

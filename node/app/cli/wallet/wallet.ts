@@ -4,7 +4,7 @@ import { TEST_CURRENCY } from '../../../../protocol/payment/money.ts'
 import { formatEther } from '../../../core/chain/chains.ts'
 import { given } from '../../../core/given.ts'
 import { formatAmount } from '../../../core/text/money.ts'
-import type { WalletSetup, WalletView } from '../../../jobs/wallet/schema.ts'
+import type { WalletSetup, WalletView, Withdrawn } from '../../../jobs/wallet/schema.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
@@ -58,7 +58,7 @@ function printWallet(output: Output, wallet: WalletView): void {
   if (wallet.channels.length > 0) {
     output.out.line()
     printTable(output.out, wallet.channels, [
-      { head: 'CHANNEL', cell: ({ role, peer }) => `${role === 'provider' ? 'from' : 'to'} ${shortPeer(peer)}` },
+      { head: 'CHANNEL', cell: ({ role, peer }) => `${role === 'provider' ? 'from' : 'to'} ${shortName(peer)}` },
       { head: 'CLAIMED', right: true, cell: ({ claimedMicro }) => amount(claimedMicro) },
       { head: 'UNCLAIMED', right: true, cell: ({ unclaimedMicro }) => amount(unclaimedMicro) },
       { head: 'UNUSED', right: true, cell: ({ unusedMicro }) => amount(unusedMicro) },
@@ -84,20 +84,49 @@ export async function claim(invocation: Invocation<object>): Promise<number> {
 
 export async function withdraw(invocation: Invocation<object>): Promise<number> {
   const { output } = invocation
-  const withdrawn = await answer((await connect(invocation)).wallet.withdraw.$post())
-  const { returnedMicro, currency, pending, failures } = withdrawn
-  if (output.json) printJson(output, withdrawn)
-  else {
-    if (returnedMicro > 0) output.out.line(`${formatAmount(returnedMicro, currency)} is back in the wallet`)
-    else if (pending.length + failures.length === 0) output.out.line('no unused deposits')
-    for (const { unusedMicro, peer, withdrawableAt = 0 } of pending)
-      output.out.line(
-        `${formatAmount(unusedMicro, currency)} returns from ${shortPeer(peer)} after ${dateTime(withdrawableAt)}`
-      )
-    if (pending.length > 0)
-      output.err.line('the node completes this by itself; until then, it cannot pay these providers')
+  const { wallet } = await connect(invocation)
+  let withdrawn: Withdrawn = await answer(wallet.withdraw.$post())
+  // Each request searches more blocks, and the node remembers how far it got.
+  while (withdrawn.leftBlocks !== undefined) {
+    if (!output.json)
+      output.err.line(`searching the chain for deposits: ${withdrawn.leftBlocks.toLocaleString('en-US')} blocks left`)
+    const next = await answer(wallet.withdraw.$post())
+    const refunded = (withdrawn.refunds ?? []).filter(({ micro }) => micro > 0)
+    withdrawn = {
+      ...next,
+      returnedMicro: withdrawn.returnedMicro + next.returnedMicro,
+      refunds: [...refunded.map(({ peer, micro }) => ({ peer, micro })), ...(next.refunds ?? [])]
+    }
   }
-  return printFailures(output, failures)
+  if (output.json) printJson(output, withdrawn)
+  else printWithdrawn(output, withdrawn)
+  return printFailures(output, withdrawn.failures)
+}
+
+function printWithdrawn({ out, err }: Output, withdrawn: Withdrawn): void {
+  const { returnedMicro, currency, pending, refunds = [], failures } = withdrawn
+  const amount = (micro: number): string => formatAmount(micro, currency)
+  for (const { peer, micro } of refunds) if (micro > 0) out.line(`${shortName(peer)} refunded ${amount(micro)}`)
+  if (returnedMicro > 0) out.line(`${amount(returnedMicro)} is back in the wallet`)
+  else if (pending.length + failures.length === 0) out.line('no unused deposits')
+  for (const { unusedMicro, peer, withdrawableAt = 0 } of pending) {
+    const time = dateTime(withdrawableAt)
+    out.line(
+      unusedMicro > 0
+        ? `${amount(unusedMicro)} returns from ${shortName(peer)} after ${time}`
+        : `nothing is left with ${shortName(peer)}, but its withdrawal stays open until ${time}`
+    )
+    const reason = refunds.findLast((refund) => refund.peer === peer)?.reason
+    if (reason !== undefined) out.line(`  no immediate refund: ${reason}`)
+  }
+  if (pending.length === 0) return
+  err.line('the node completes this by itself; until then, it cannot pay these providers')
+  err.line('they can still claim what they have earned; repeat the command to ask them for a refund again')
+}
+
+/** A peer ID, or the address of a provider that is known only from the chain. */
+function shortName(peer: string): string {
+  return peer.startsWith('0x') ? `${peer.slice(0, 6)}…${peer.slice(-4)}` : shortPeer(peer)
 }
 
 function printFailures({ err }: Output, failures: readonly string[]): number {
