@@ -61,5 +61,5 @@ export type ChannelEffect =
 export type ChannelReport =
   /** Also reported whenever the wallet reads a channel for its own purposes. */
   | { type: 'channelRead'; channel: Channel; funds: ChannelFunds }
-  /** `reason` is a sentence for this node's user, with the next step. */
-  | { type: 'channelFailed'; channel: Channel; reason: string }
+  /** `reason` is a sentence for this node's user, with the next step. `isTransient`: waiting may help. */
+  | { type: 'channelFailed'; channel: Channel; reason: string; isTransient?: boolean }

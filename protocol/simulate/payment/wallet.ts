@@ -111,7 +111,7 @@ export class SimWallet {
   #call(effect: ChannelEffect): Report {
     const { channel } = effect
     if (this.#context.kernel.now < this.#offlineUntil)
-      return { type: 'channelFailed', channel, reason: 'The RPC endpoint does not answer.' }
+      return { type: 'channelFailed', channel, reason: 'The RPC endpoint does not answer.', isTransient: true }
     const { cheat, ceilingMicro } = this.#plan
     const overdraws = cheat?.how === 'overdraws' && channel.requester === this.node.self
     if (effect.type === 'fundChannel') this.#chain.fund(channel, overdraws ? cheat.honestMicro : effect.balanceMicro)
