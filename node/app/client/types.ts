@@ -2963,6 +2963,7 @@ export interface Operations {
       gasWei: string
       /** those that still hold money */
       channels: Array<{
+        /** a peer ID, or the address of the provider's wallet if the channel was found on the chain */
         peer: string
         /** this node's side */
         role: 'requester' | 'provider'
@@ -2997,6 +2998,7 @@ export interface Operations {
       gasWei: string
       /** those that still hold money */
       channels: Array<{
+        /** a peer ID, or the address of the provider's wallet if the channel was found on the chain */
         peer: string
         /** this node's side */
         role: 'requester' | 'provider'
@@ -3022,12 +3024,13 @@ export interface Operations {
       failures: Array<string>
     }
   }
-  /** Start or complete the withdrawal of all unused deposits */
+  /** Find all unused deposits, ask for refunds, and withdraw the rest */
   'POST /v1/wallet/withdraw': {
     answer: {
       currency: string
       returnedMicro: number
       pending: Array<{
+        /** a peer ID, or the address of the provider's wallet if the channel was found on the chain */
         peer: string
         /** this node's side */
         role: 'requester' | 'provider'
@@ -3039,6 +3042,18 @@ export interface Operations {
         /** when a withdrawal can be completed, by the chain's clock */
         withdrawableAt?: number | undefined
       }>
+      /** one for each unused deposit; included in `returnedMicro` */
+      refunds?:
+        | Array<{
+            peer: string
+            /** what the provider has refunded at once */
+            micro: number
+            /** why the rest takes a week */
+            reason?: string | undefined
+          }>
+        | undefined
+      /** set while the search for deposits goes on: repeat the request */
+      leftBlocks?: number | undefined
       /** what could not be done; the rest was done */
       failures: Array<string>
     }
