@@ -23,6 +23,7 @@ import { Alerts } from './alerts/watch.ts'
 import { Invited } from './invitations/invited.ts'
 import type { SwarmNode } from './node.ts'
 import { People } from './people/people.ts'
+import { MemberNames } from './people/member-names.ts'
 import { PeopleNode } from './people/people-node.ts'
 import { Guests } from './projects/guests.ts'
 import { OwnProjects } from './projects/own-projects.ts'
@@ -132,15 +133,27 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   })
   cleanup.defer(() => projects.stop())
   cleanup.defer(made.events.subscribe((event) => projects.onEvent(event)))
+  const name = (): string => stateOf().provider.live.settings?.name ?? made.config.name
+  const members = new MemberNames({
+    section: made.store.hosted,
+    self: made.self,
+    isPrivate: made.closedNetwork !== undefined,
+    ownName: name,
+    client: made.client
+  })
+  await members.open()
+  cleanup.defer(async () => await members.close())
+  cleanup.defer(made.events.subscribe((event) => members.onEvent(event)))
   const people = new PeopleNode({
     ...{ people: known, config: made.config, guests, ownerLink, ownTokens, hosts: () => projects.machines },
     network: made.config.network,
     secret: made.closedNetwork?.secret,
-    name: () => stateOf().provider.live.settings?.name ?? made.config.name,
+    name,
+    members,
     ...{ p2p: made.p2p, client: made.client }
   })
   const pool = (action: PoolAction): void => ready.poolRole?.act?.(action)
-  const running = runProtocol({ ...made, hosting, people, pool }, state, link, overrides.failure, cleanup)
+  const running = runProtocol({ ...made, hosting, people, members, pool }, state, link, overrides.failure, cleanup)
   const parts = { ...made, ...running, hosting }
   const { config, clock, self, sign, verify, events, host, warnings, p2p, reach, client, interpreter, bulk } = parts
   const poolRole = await openPoolRole({ ...parts, ownerLink }, overrides)
@@ -183,6 +196,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
       admitQuestion(parts, key, from) ??
       admitRefund(parts, key, from) ??
       projects.admit(key, from) ??
+      members.admit(key) ??
       people.admit(key, from) ??
       (await invited.admit(key, from)),
     letsIn: () => stateOf().provider.live.settings?.attach ?? config.attach,

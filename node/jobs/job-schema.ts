@@ -3,6 +3,7 @@ import * as z from 'zod'
 import { SYNC_MODES } from '../../protocol/messages/messages.ts'
 import type { LogEvent } from '../core/events/events.ts'
 import { all, Count } from '../core/schema.ts'
+import { KnownAsSchema } from './people/schema.ts'
 import { IdleSchema, MemberUsageSchema } from '../core/usage/schema.ts'
 import { JobDataSchema } from '../files/data/schema.ts'
 import { LogPartSchema, ResultUploadSchema } from '../files/output-schema.ts'
@@ -185,6 +186,7 @@ export const ReceiptSchema = z.object({
   dispute: z.string().describe('why the requester did not sign; empty if it signed or was not asked yet'),
   envelope: z.string().describe('the signed bytes in base64, from which all other fields are read'),
   role: z.enum(['requester', 'provider', 'both']),
+  knownAs: KnownAsSchema,
   ...all(Count, 'attempt', 'epoch', 'startedAt', 'endedAt'),
   ...all(Count, 'unitMs', 'signedUnitMs', 'priceMicroPerGpuHour', 'amountMicro'),
   payment: PaymentSchema.optional(),

@@ -3,6 +3,7 @@ import * as z from 'zod'
 import { LEVEL_NAMES } from '../machine/privileged/isolation.ts'
 import { InstalledSchema } from '../core/code/schema.ts'
 import { all, Count } from '../core/schema.ts'
+import { KnownAsSchema } from './people/schema.ts'
 import { MeterSchema } from '../core/usage/schema.ts'
 import {
   ClockSchema,
@@ -25,6 +26,7 @@ export const LeaseSchema = z.object({
   ...all(Count, 'attempt', 'epoch', 'priceMicroPerGpuHour'),
   payment: PaymentSchema.optional(),
   friend: z.string().optional().describe("the requester's name, if a friend"),
+  knownAs: KnownAsSchema,
   isOwnService: z.literal(true).optional().describe("a replica of this node's service, which a drain stops last"),
   phase: z.enum(['held', 'leased', 'started', 'ending']),
   units: z.array(Unit),

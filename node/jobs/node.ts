@@ -252,6 +252,7 @@ export interface SwarmNode {
     | 'checkRule'
     | 'relationOf'
     | 'contacts'
+    | 'parties'
   >
   /** Keys with which fresh machines, such as those of a CI, use the machines of friends. */
   readonly projects: Pick<ProjectNode, 'view' | 'add' | 'remove'>
@@ -260,7 +261,7 @@ export interface SwarmNode {
   readonly ownerLink: Pick<OwnerLink, 'refused' | 'view' | 'whyNoAdmission'>
   readonly wallet: Pick<Wallet, 'info' | 'claims' | 'view' | 'setup' | 'claim' | 'withdraw' | 'send'>
 
-  readonly bills: Pick<Bills, 'statement' | 'check' | 'mark' | 'earnings'>
+  readonly bills: Pick<Bills, 'statement' | 'statements' | 'check' | 'mark' | 'earnings'>
   receipts(query?: ReceiptQuery): AsyncIterable<ReceiptView>
   verifyReceipt(bytes: Uint8Array): ReceiptVerdict
 

@@ -70,7 +70,7 @@ function printTrail(output: Output, trail: DatasetTrailJson): void {
   if (trail.holders.length === 0) err.line(`no recorded job has sent ${trail.name} to a provider`)
   else
     printTable(out, trail.holders, [
-      { head: 'PROVIDER', least: 10, cell: ({ name, role }) => `${plain(name)}${role === 'spare' ? ' (spare)' : ''}` },
+      { head: 'PROVIDER', least: 10, cell: providerText },
       { head: 'PEER', leaveOut: 2, cell: ({ peer }) => shortPeer(peer) },
       { head: 'RELATION', cell: ({ relation }) => relation },
       { head: 'CLAIMED REGION', leaveOut: 3, cell: ({ region }) => plain(region) },
@@ -82,6 +82,11 @@ function printTrail(output: Output, trail: DatasetTrailJson): void {
     ])
   if (trail.holders.some(isFinal)) err.line(NOT_PROOF)
   err.line(err.colors.dim(coverageText(trail)))
+}
+
+/** A friend appears under its machine's name, since the relation says whose that is. */
+function providerText({ name, knownAs, relation, role }: DatasetTrailJson['holders'][number]): string {
+  return `${plain(relation === 'stranger' ? (knownAs ?? name) : name)}${role === 'spare' ? ' (spare)' : ''}`
 }
 
 function isoTime(at: number | undefined): string {

@@ -42,7 +42,7 @@ const SIGNED_FIELDS = [
 ] as const
 
 /** Columns of the CSV. Times are in ISO 8601, amounts in millionths of their unit, and peer ids are complete. */
-const CSV_COLUMNS = ['id', 'role', ...SIGNED_FIELDS, 'signed', 'dispute', 'currency', 'chain'] as const
+const CSV_COLUMNS = ['id', 'role', ...SIGNED_FIELDS, 'signed', 'dispute', 'currency', 'chain', 'knownAs'] as const
 
 /** Prints the receipts, with the latest at the end. */
 export async function listReceipts(invocation: Invocation<ReceiptsFlags>): Promise<void> {
@@ -64,8 +64,8 @@ export async function listReceipts(invocation: Invocation<ReceiptsFlags>): Promi
     { head: 'ENDED', cell: ({ endedAt }) => dateTime(endedAt) },
     { head: 'JOB', cell: ({ job }) => job },
     { head: 'ROLE', leaveOut: 3, cell: ({ role }) => role },
-    { head: 'PROVIDER', leaveOut: 5, cell: ({ provider }) => shortPeer(provider) },
-    { head: 'REQUESTER', leaveOut: 4, cell: ({ requester }) => shortPeer(requester) },
+    { head: 'PROVIDER', leaveOut: 5, cell: (receipt) => sideText(receipt, 'provider') },
+    { head: 'REQUESTER', leaveOut: 4, cell: (receipt) => sideText(receipt, 'requester') },
     { head: 'UNITS', right: true, leaveOut: 2, cell: ({ units }) => units.length },
     { head: 'UNIT TIME', right: true, leaveOut: 7, cell: ({ unitMs }) => duration(unitMs) },
     hasMoney
@@ -98,6 +98,10 @@ async function* receiptPages(
     if (next === undefined) return
     after = next
   }
+}
+
+function sideText(receipt: ReceiptJson, side: 'provider' | 'requester'): string {
+  return receipt.role === side || receipt.knownAs === undefined ? shortPeer(receipt[side]) : plain(receipt.knownAs)
 }
 
 function amountText({ amountMicro, payment }: ReceiptJson): string {

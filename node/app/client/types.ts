@@ -857,6 +857,8 @@ export interface Receipt {
   /** the signed bytes in base64, from which all other fields are read */
   envelope: string
   role: 'requester' | 'provider' | 'both'
+  /** the other side in bills: a friend, a removed friend, or the marked name that a member of a private network claims */
+  knownAs?: string | undefined
   attempt: number
   epoch: number
   startedAt: number
@@ -1115,6 +1117,8 @@ export interface DatasetTrail {
     | undefined
   holders: Array<
     DataHolder & {
+      /** the other side in bills: a friend, a removed friend, or the marked name that a member of a private network claims */
+      knownAs?: string | undefined
       receipts: Array<Receipt>
     }
   >
@@ -1472,6 +1476,8 @@ export interface ProviderState {
       | undefined
     /** the requester's name, if a friend */
     friend?: string | undefined
+    /** the other side in bills: a friend, a removed friend, or the marked name that a member of a private network claims */
+    knownAs?: string | undefined
     /** a replica of this node's service, which a drain stops last */
     isOwnService?: true | undefined
     phase: 'held' | 'leased' | 'started' | 'ending'
@@ -1886,6 +1892,8 @@ export interface Operations {
         sentBytes?: number | undefined
         /** the requester's name, if a friend */
         friend?: string | undefined
+        /** the other side in bills: a friend, a removed friend, or the marked name that a member of a private network claims */
+        knownAs?: string | undefined
       }>
       hosts?:
         | Array<{
@@ -1897,6 +1905,8 @@ export interface Operations {
             receivedBytes: number
             sentBytes: number
             friend?: string | undefined
+            /** the other side in bills: a friend, a removed friend, or the marked name that a member of a private network claims */
+            knownAs?: string | undefined
           }>
         | undefined
     }
@@ -3201,12 +3211,14 @@ export interface Operations {
           netMicro: number
         }>
         month: string
+        /** the machines of the other side */
+        peers: Array<string>
       }>
       /** whether any lease was paid with test tokens */
       hasTestTokens: boolean
     }
   }
-  /** Get a month's statement for a friend or a peer ID */
+  /** Get a month's statement for a name or a peer ID */
   'GET /v1/statement': {
     query: { who: string; month?: string | undefined }
     answer: {
@@ -3287,6 +3299,93 @@ export interface Operations {
         dispute: string
         /** the signed receipt in base64 */
         envelope: string
+      }>
+    }
+  }
+  /** Get a month's statements for everybody with receipts in it */
+  'GET /v1/statements': {
+    query?: { month?: string | undefined }
+    answer: {
+      month: string
+      statements: Array<{
+        version: 1
+        /** the same for all statements that bill the same receipts */
+        id: string
+        /** in which the leases ended, in UTC */
+        month: string
+        /** peer ID of the node that wrote it */
+        issuer: string
+        /** what the issuer calls the other side */
+        name: string
+        /** the machines of the other side */
+        peers: Array<string>
+        /** of `receipts`, from the issuer's side */
+        totals: Array<{
+          currency: string
+          providedMicro: number
+          usedMicro: number
+          /** provided less used: if it is positive, the other side pays */
+          netMicro: number
+        }>
+        /** countersigned and not yet paid; only these are billed */
+        receipts: Array<{
+          id: string
+          job: string
+          provider: string
+          requester: string
+          currency: string
+          endedAt: number
+          unitMs: number
+          priceMicroPerGpuHour: number
+          amountMicro: number
+          dispute: string
+          /** the signed receipt in base64 */
+          envelope: string
+        }>
+        /** paid with an earlier statement */
+        paid: Array<{
+          id: string
+          job: string
+          provider: string
+          requester: string
+          currency: string
+          endedAt: number
+          unitMs: number
+          priceMicroPerGpuHour: number
+          amountMicro: number
+          dispute: string
+          /** the signed receipt in base64 */
+          envelope: string
+        }>
+        disputed: Array<{
+          id: string
+          job: string
+          provider: string
+          requester: string
+          currency: string
+          endedAt: number
+          unitMs: number
+          priceMicroPerGpuHour: number
+          amountMicro: number
+          dispute: string
+          /** the signed receipt in base64 */
+          envelope: string
+        }>
+        /** signed only by their provider */
+        unsigned: Array<{
+          id: string
+          job: string
+          provider: string
+          requester: string
+          currency: string
+          endedAt: number
+          unitMs: number
+          priceMicroPerGpuHour: number
+          amountMicro: number
+          dispute: string
+          /** the signed receipt in base64 */
+          envelope: string
+        }>
       }>
     }
   }

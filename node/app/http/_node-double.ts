@@ -18,6 +18,7 @@ import type {
   Span
 } from '../../jobs/job.ts'
 import { matchesQuery, newestFirst } from '../../jobs/history/query.ts'
+import { Parties } from '../../jobs/people/parties.ts'
 import type { PeopleView } from '../../jobs/people/people.ts'
 import type { UsageMeter } from '../../core/usage/view.ts'
 import type { HostedView, NodeStatus, ProviderQueryResult, SwarmNode } from '../../jobs/node.ts'
@@ -270,6 +271,7 @@ export function createNodeDouble(): NodeDouble {
       get view() {
         return node.state.people
       },
+      parties: new Parties({ friends: {}, removed: [], claimed: new Map() }),
       own: [],
       setOwn: () => {},
       only: '',
@@ -345,6 +347,7 @@ export function createNodeDouble(): NodeDouble {
     },
     bills: {
       statement: async (name, month = '2026-12') => statementOf({ month, issuer: node.peer, name, peers: [] }, []),
+      statements: async (month = '2026-12') => ({ month, statements: [] }),
       check: async ({ name, totals }) => ({ name, totals, valid: true, problems: [], warnings: [] }),
       mark: async ({ name, totals }) => ({ name, totals, changed: 0 }),
       earnings: async () => ({ months: [], unpaid: [], hasTestTokens: false })

@@ -34,7 +34,13 @@ import { ContactedSchema, HostedSchema, MissedSchema } from '../../jobs/hosted/s
 import { all } from '../../core/schema.ts'
 import { DataAddedSchema, DataListSchema } from '../../files/data/schema.ts'
 import { MapSchema, MapsSchema } from '../../workloads/maps/schema.ts'
-import { CheckedSchema, EarningsSchema, MarkedSchema, StatementSchema } from '../../jobs/bills/schema.ts'
+import {
+  CheckedSchema,
+  EarningsSchema,
+  MarkedSchema,
+  StatementSchema,
+  StatementsSchema
+} from '../../jobs/bills/schema.ts'
 import { GivenTakenSchema } from '../../jobs/receipts/schema.ts'
 import { ServicesSchema } from '../schema/service-list.ts'
 import { StepsListSchema, StepsSchema } from '../../workloads/pipelines/schema.ts'
@@ -289,7 +295,8 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       ReceiptsSchema
     ],
     'GET /v1/earnings': ['Get what this node earned, spent, owes and claimed, by month', EarningsSchema],
-    'GET /v1/statement': ["Get a month's statement for a friend or a peer ID", StatementSchema],
+    'GET /v1/statement': ["Get a month's statement for a name or a peer ID", StatementSchema],
+    'GET /v1/statements': ["Get a month's statements for everybody with receipts in it", StatementsSchema],
     'POST /v1/statement/check': ["Check a statement against this node's records", CheckedSchema],
     'POST /v1/statement/mark': ['Mark the receipts of a statement as paid or unpaid', MarkedSchema],
     'GET /v1/receipts/sum': [

@@ -2,6 +2,7 @@
 import * as z from 'zod'
 import { Count } from '../../core/schema.ts'
 import { ReceiptSchema } from '../job-schema.ts'
+import { KnownAsSchema } from '../people/schema.ts'
 
 /**
  * `deferred`: the job or its result is still needed. `open`: requested, with no final answer. `unable`: 0.3.0 or older.
@@ -52,6 +53,6 @@ export const DatasetTrailSchema = z.object({
     .array(z.object({ fromAt: Count, untilAt: Count }))
     .optional()
     .describe('set if the node was restored from a backup'),
-  holders: z.array(HolderViewSchema.extend({ receipts: z.array(ReceiptSchema) }))
+  holders: z.array(HolderViewSchema.extend({ knownAs: KnownAsSchema, receipts: z.array(ReceiptSchema) }))
 })
 export type DatasetTrailJson = z.infer<typeof DatasetTrailSchema>

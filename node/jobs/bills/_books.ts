@@ -6,6 +6,7 @@ import type { ExecutionContext } from 'ava'
 import type { UsageReceipt } from '../../../protocol/messages/messages.ts'
 import { openStore } from '../../core/store/store.ts'
 import { createIdentity, createVerify, type Identity } from '../../network/p2p/identity.ts'
+import { Parties } from '../people/parties.ts'
 import { signedReceipt } from '../receipts/_receipt.ts'
 import { type KnownReceipt, Receipts } from '../receipts/receipts.ts'
 import { Bills, type BillsOptions } from './bills.ts'
@@ -59,8 +60,9 @@ export async function openBooks(
   await receipts.store(known)
   const mine = [self]
   const friends = { [LAB.peer]: 'lab', [ANNA.peer]: 'anna', [ANNAS_LAPTOP.peer]: 'anna' }
+  const parties = new Parties({ friends, removed: [], claimed: new Map() })
   const bills = new Bills({
-    ...{ self, paid, people: { contacts: { mine, friends, banned: [] } }, now: () => DECEMBER_AT },
+    ...{ self, paid, people: { contacts: { mine, friends, banned: [] }, parties }, now: () => DECEMBER_AT },
     receipts: (query) => receipts.list(query),
     verify: (bytes) => receipts.verify(bytes),
     ...{ spending: () => [], claims: () => [], ...more }

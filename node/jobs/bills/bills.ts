@@ -4,15 +4,14 @@ import { errorsWith } from '../../../protocol/errors.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { monthOf } from '../../../protocol/payment/money.ts'
 import { type Section, SYNCED } from '../../core/store/database.ts'
-import { nameKey } from '../../core/text/only.ts'
-import { PEER_ID } from '../../core/text/peer-id.ts'
 import { Queue } from '../../core/turns.ts'
 import type { ReceiptQuery, ReceiptView } from '../job.ts'
 import { PeopleError, PeopleErrorCode } from '../people/errors.ts'
+import type { Party } from '../people/parties.ts'
 import type { PeopleNode } from '../people/people-node.ts'
 import { contentProblems, differences, type Records } from './check.ts'
 import { type Earnings, type EarningsSources, earningsOf } from './earnings.ts'
-import type { CheckedSchema, MarkedSchema } from './schema.ts'
+import type { CheckedSchema, MarkedSchema, StatementsSchema } from './schema.ts'
 import {
   isForStatement,
   monthOfReceipt,
@@ -25,6 +24,7 @@ import {
 
 export type Checked = z.infer<typeof CheckedSchema>
 export type Marked = z.infer<typeof MarkedSchema>
+export type Statements = z.infer<typeof StatementsSchema>
 
 class StatementError extends errorsWith('StatementError', 'ERR_STATEMENT') {}
 
@@ -32,7 +32,7 @@ export interface BillsOptions extends EarningsSources, Pick<Records, 'verify'> {
   /** receipt id → id of the statement that has paid it */
   paid: Section
   receipts: (query: ReceiptQuery) => AsyncIterable<ReceiptView>
-  people: Pick<PeopleNode, 'contacts'>
+  people: Pick<PeopleNode, 'contacts' | 'parties'>
   now: () => number
 }
 
@@ -44,19 +44,29 @@ export class Bills {
     this.#options = options
   }
 
-  /** @param who a friend's name for all of their machines, or a peer id for one @throws PeopleError unknown, own */
+  /** @param who a name for all of that person's machines, or a peer id for one @throws PeopleError unknown, own */
   async statement(who: string, month: string = monthOf(this.#options.now())): Promise<Statement> {
     const { self, people } = this.#options
     if (who === self) throw new PeopleError(PeopleErrorCode.own, 'that is this node; name the other side')
-    const name = PEER_ID.test(who) ? who : nameKey(who)
-    const { friends } = people.contacts
-    const peers = PEER_ID.test(who) ? [who] : Object.keys(friends).filter((peer) => friends[peer] === name)
-    if (peers.length === 0)
-      throw new PeopleError(
-        PeopleErrorCode.unknown,
-        `no friend is named ${who}; \`swarm earnings\` lists the names and peer IDs with unpaid receipts`
-      )
-    return statementOf({ month, issuer: self, name, peers }, await this.#between(peers, month))
+    const party = people.parties.find(who)
+    return statementOf({ month, issuer: self, ...party }, await this.#between(party.peers, month))
+  }
+
+  /** One for everybody with a receipt in this month, sorted by name. */
+  async statements(month: string = monthOf(this.#options.now())): Promise<Statements> {
+    const { self, people } = this.#options
+    const { parties } = people
+    const byParty = new Map<string, { party: Party; own: OwnReceipt[] }>()
+    for await (const { peer, receipt } of this.#ofMonth(month)) {
+      const party = parties.of(peer)
+      const entry = byParty.get(party.name) ?? { party, own: [] }
+      entry.own.push(receipt)
+      byParty.set(party.name, entry)
+    }
+    const statements = [...byParty.values()].map(({ party, own }) =>
+      statementOf({ month, issuer: self, ...party }, own)
+    )
+    return { month, statements: statements.sort((a, b) => a.name.localeCompare(b.name)) }
   }
 
   async check(statement: Statement): Promise<Checked> {
@@ -89,15 +99,14 @@ export class Bills {
   }
 
   async earnings(): Promise<Earnings> {
-    const { friends } = this.#options.people.contacts
-    return await earningsOf(this.#since(0), this.#options, (peer) => friends[peer] ?? peer)
+    return await earningsOf(this.#since(0), this.#options, this.#options.people.parties)
   }
 
   #summary({ issuer, peers, receipts }: Statement): Pick<Checked, 'name' | 'totals'> {
     const { self, people } = this.#options
-    const { friends } = people.contacts
+    const { parties } = people
     // The name in the file is not signed.
-    const names = new Set((issuer === self ? peers : [issuer]).map((peer) => friends[peer] ?? peer))
+    const names = new Set((issuer === self ? peers : [issuer]).map((peer) => parties.of(peer).name))
     return {
       name: [...names].join(', '),
       totals: totalsOf(receipts, (provider) => (provider === issuer) === (issuer === self))
@@ -112,11 +121,17 @@ export class Bills {
 
   async #between(peers: readonly PeerId[], month: string): Promise<OwnReceipt[]> {
     const found: OwnReceipt[] = []
-    for await (const receipt of this.#since(Math.max(0, Date.parse(month)))) {
-      if (monthOfReceipt(receipt) !== month) break
-      if (isForStatement(receipt) && peers.includes(otherSide(receipt, this.#options.self) ?? '')) found.push(receipt)
-    }
+    for await (const { peer, receipt } of this.#ofMonth(month)) if (peers.includes(peer)) found.push(receipt)
     return found
+  }
+
+  /** The receipts that statements list, each with its other side. */
+  async *#ofMonth(month: string): AsyncGenerator<{ peer: PeerId; receipt: OwnReceipt }> {
+    for await (const receipt of this.#since(Math.max(0, Date.parse(month)))) {
+      if (monthOfReceipt(receipt) !== month) return
+      const peer = otherSide(receipt, this.#options.self)
+      if (isForStatement(receipt) && peer !== undefined) yield { peer, receipt }
+    }
   }
 
   async *#since(sinceAt: number): AsyncGenerator<OwnReceipt> {

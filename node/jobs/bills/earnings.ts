@@ -2,6 +2,7 @@
 import type * as z from 'zod'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { costMicro, type Money, TEST_CURRENCY } from '../../../protocol/payment/money.ts'
+import type { Parties, Party } from '../people/parties.ts'
 import type { EarningsSchema } from './schema.ts'
 import {
   type Charge,
@@ -29,10 +30,10 @@ const NO_MONEY = { earnedMicro: 0, spentMicro: 0, receivableMicro: 0, payableMic
 export async function earningsOf(
   receipts: AsyncIterable<OwnReceipt>,
   { self, spending, claims }: EarningsSources,
-  nameOf: (peer: PeerId) => string
+  parties: Parties
 ): Promise<Earnings> {
   const months = new Months()
-  const charges: Array<Charge & { month: string; name: string }> = []
+  const charges: Array<Charge & { month: string; party: Party }> = []
   for await (const receipt of receipts) {
     const { role, provider, payment, amountMicro } = receipt
     const peer = otherSide(receipt, self)
@@ -47,14 +48,15 @@ export async function earningsOf(
     if (isProvider) months.add(month, currency, 'earnedMicro', earnedMicro(receipt))
     if (!isForStatement(receipt) || listOf(receipt) !== 'receipts') continue
     months.add(month, currency, isProvider ? 'receivableMicro' : 'payableMicro', amountMicro)
-    charges.push({ month, name: nameOf(peer), provider, currency, amountMicro })
+    charges.push({ month, party: parties.of(peer), provider, currency, amountMicro })
   }
   for (const { month, currency, micro } of spending()) months.add(month, currency, 'spentMicro', micro)
   for (const { month, currency, claimedMicro } of claims()) months.add(month, currency, 'claimedMicro', claimedMicro)
   const unpaid = [...Map.groupBy(charges, ({ month }) => month)].flatMap(([month, ofMonth]) =>
-    [...Map.groupBy(ofMonth, ({ name }) => name)].map(([name, ofName]) => ({
+    [...Map.groupBy(ofMonth, ({ party }) => party.name)].map(([name, ofName]) => ({
       month,
       name,
+      peers: ofName[0]?.party.peers ?? [],
       totals: totalsOf(ofName, (provider) => provider === self)
     }))
   )

@@ -35,6 +35,10 @@ export const StatementSchema = z.object({
 
 export const StatementQuery = z.strictObject({ who: z.string().min(1), month: Month.optional() })
 
+export const StatementsQuery = StatementQuery.omit({ who: true })
+
+export const StatementsSchema = z.object({ month: Month, statements: z.array(StatementSchema) })
+
 export const MarkSchema = z.strictObject({ statement: StatementSchema, paid: z.boolean() })
 
 const Summary = z.object({
@@ -68,6 +72,8 @@ export const EarningsSchema = z.object({
       })
     )
     .describe('in UTC, the oldest first; test tokens are left out'),
-  unpaid: z.array(Summary.extend({ month: z.string() })).describe('what a statement would bill now'),
+  unpaid: z
+    .array(Summary.extend({ month: z.string(), peers: z.array(z.string()).describe('the machines of the other side') }))
+    .describe('what a statement would bill now'),
   hasTestTokens: z.boolean().describe('whether any lease was paid with test tokens')
 })

@@ -1,6 +1,7 @@
 /** API schemas of a provider's history. */
 import * as z from 'zod'
 import { all, Count } from '../../core/schema.ts'
+import { KnownAsSchema } from '../people/schema.ts'
 
 export const MissedSchema = z.object({
   jobs: Count,
@@ -26,11 +27,13 @@ export const HostedJobSchema = z.object({
 })
 
 export const HostedSchema = HostedJobSchema.extend({
-  friend: z.string().optional().describe("the requester's name, if a friend")
+  friend: z.string().optional().describe("the requester's name, if a friend"),
+  knownAs: KnownAsSchema
 })
 
 export const ContactedSchema = z.object({
   ...all(z.string(), 'job', 'requester', 'host'),
   ...all(Count, 'attempt', 'firstAt', 'receivedBytes', 'sentBytes'),
-  friend: z.string().optional()
+  friend: z.string().optional(),
+  knownAs: KnownAsSchema
 })

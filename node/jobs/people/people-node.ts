@@ -16,6 +16,8 @@ import { checkRule } from './audience-rules.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
 import { type FriendInvitation, readFriendText, writeFriendText } from './friend-text.ts'
 import { oneLine, readOneLine } from './one-line.ts'
+import type { MemberNames } from './member-names.ts'
+import { Parties } from './parties.ts'
 import { type Ban, type Friend, FRIEND_NAME, MAX_NAME_CHARS, type People, type PeopleView } from './people.ts'
 
 /** Each address makes the text longer. The first ones are the best. */
@@ -24,6 +26,7 @@ const MEET_MS = 20_000
 
 export interface PeopleNodeOptions {
   people: People
+  members: Pick<MemberNames, 'all'>
   config: Pick<Config, 'dataDir' | 'only'>
   network: string
   /** Of a closed network. */
@@ -216,6 +219,12 @@ export class PeopleNode {
       banned: [...this.banned, ...ownTokens.revoked],
       ...(isOwnerOnly(config.dataDir) ? { confinedTo: p2p.self } : {})
     }
+  }
+
+  /** The names for receipts and bills, as they are now. */
+  get parties(): Parties {
+    const { people, members } = this.#options
+    return new Parties({ friends: this.contacts.friends, removed: people.removed, claimed: members.all })
   }
 
   relationOf(peer: PeerId): Relation {

@@ -9,6 +9,7 @@ import { PeopleError, PeopleErrorCode } from './errors.ts'
 import { PEER_ID } from '../../core/text/peer-id.ts'
 import { KEY_BYTES } from './friend-text.ts'
 import { readLists, saveLists } from './lists-file.ts'
+import type { Party } from './parties.ts'
 import type { BanViewSchema, FriendSchema, MachineSchema, OpenInvitationSchema, PeopleSchema } from './schema.ts'
 
 /** A machine of a friend. */
@@ -35,6 +36,8 @@ interface Stored {
   invitations: StoredInvitation[]
   /** The machines that the owner has marked as her own. Absent in files of older versions. */
   own?: PeerId[]
+  /** Removed friends, whose receipts keep their names. Absent in files of older versions. */
+  removed?: Party[]
 }
 
 export type PeopleView = z.infer<typeof PeopleSchema>
@@ -87,6 +90,10 @@ export class People {
   /** Machines whose jobs may not run here, whatever else allows them. */
   get banned(): PeerId[] {
     return [...new Set(this.#stored.bans.flatMap(({ peers }) => peers))]
+  }
+
+  get removed(): Party[] {
+    return this.#stored.removed ?? []
   }
 
   get own(): PeerId[] {
@@ -197,8 +204,21 @@ export class People {
     const friends = this.#stored.friends.filter((each) => each !== friend)
     const invitations = this.#stored.invitations.filter((each) => !isSame(each.name, friend.name))
     const own = this.own.filter((peer) => !friend.machines.some((machine) => machine.peer === peer))
-    this.#save({ ...this.#stored, friends, invitations, own })
+    this.#save({ ...this.#stored, friends, invitations, own, removed: this.#removedWith(friend) })
     return friend
+  }
+
+  /** Somebody who was removed before, and came back with one of her machines, is one person. A namesake is not. */
+  #removedWith({ name, machines }: Friend): Party[] {
+    const peers = machines.map(({ peer }) => peer)
+    const earlier = this.removed.filter(
+      (each) => isSame(each.name, name) && each.peers.some((peer) => peers.includes(peer))
+    )
+    const others = this.removed
+      .filter((each) => !earlier.includes(each))
+      .map((each) => ({ ...each, peers: each.peers.filter((peer) => !peers.includes(peer)) }))
+    const person = { name, peers: [...new Set([...earlier.flatMap((each) => each.peers), ...peers])] }
+    return [...others, person].filter((each) => each.peers.length > 0).slice(-MAX_FRIENDS)
   }
 
   /** Bans a friend with all machines, or one machine by its peer id. @throws PeopleError unknown, own */

@@ -28,3 +28,10 @@ export const BannedSchema = z.object({
   running: z.array(z.string()).describe('their jobs that run here'),
   withdrawn: z.array(z.string()).describe('their revoked API keys and invitations to services')
 })
+
+export const KnownAsSchema = z
+  .string()
+  .optional()
+  .describe(
+    'the other side in bills: a friend, a removed friend, or the marked name that a member of a private network claims'
+  )

@@ -74,6 +74,7 @@ export class ProviderSide implements Provider {
       leases: leaseViews(state).map((lease) => ({
         ...lease,
         ...this.#parts.people.friendWith(lease.requester),
+        ...this.#parts.people.parties.knownAs(lease.requester),
         ...this.#usageOf(lease),
         ...(this.#isOwnService(lease) && { isOwnService: true as const })
       })),
@@ -321,12 +322,22 @@ export class ProviderSide implements Provider {
 
   async history(fromAt: number, toAt: number): Promise<HostedView[]> {
     const { hosted, people } = this.#parts
-    return (await hosted.list(fromAt, toAt)).map((job) => ({ ...job, ...people.friendWith(job.requester) }))
+    const { parties } = people
+    return (await hosted.list(fromAt, toAt)).map((job) => ({
+      ...job,
+      ...people.friendWith(job.requester),
+      ...parties.knownAs(job.requester)
+    }))
   }
 
   async contactedHosts(fromAt: number, toAt: number): Promise<ContactedView[]> {
     const { contacted, people } = this.#parts
-    return (await contacted.list(fromAt, toAt)).map((row) => ({ ...row, ...people.friendWith(row.requester) }))
+    const { parties } = people
+    return (await contacted.list(fromAt, toAt)).map((row) => ({
+      ...row,
+      ...people.friendWith(row.requester),
+      ...parties.knownAs(row.requester)
+    }))
   }
 
   endJobs(which: JobsToEnd): LeaseView[] {

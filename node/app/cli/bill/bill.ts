@@ -14,27 +14,54 @@ import { plain } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
 import { answer } from '../../http/client.ts'
 import { printJson } from '../../terminal/output.ts'
-import { printStatement, printStatementCsv } from './statement-text.ts'
+import { printBalances, printStatement, printStatementCsv, printStatementsCsv } from './statement-text.ts'
 
 const FILE_HINT = 'use the JSON file that `swarm bill NAME` wrote'
+const SEND_HINT = 'for `swarm bill check FILE`; after the payment, both sides run `swarm bill paid FILE`'
+const MONTHS_HINT = '`swarm earnings` lists the months with unpaid receipts'
 
-export async function writeStatement(invocation: Invocation<{ month?: string; csv?: true }>): Promise<void> {
+interface WriteFlags {
+  month?: string
+  csv?: true
+  all?: true
+}
+
+export async function writeStatement(invocation: Invocation<WriteFlags>): Promise<void> {
   const { args, flags, output } = invocation
-  const query = { who: args[0] ?? '', ...(flags.month === undefined ? {} : { month: flags.month }) }
-  const statement = await answer((await connect(invocation)).statement.$get({ query }))
-  const file = statement.receipts.length === 0 ? undefined : await save(statement)
+  const [who] = args
+  if ((who === undefined) !== (flags.all === true))
+    throw new UsageError('give either a name or --all', '`swarm earnings` lists who has unpaid receipts')
+  const month = flags.month === undefined ? {} : { month: flags.month }
+  if (who === undefined) return await writeAll(invocation, month)
+  const statement = await answer((await connect(invocation)).statement.$get({ query: { who, ...month } }))
+  const file = await save(statement)
   if (output.json) return printJson(output, { ...statement, file })
   if (flags.csv === true) printStatementCsv(output.out, statement)
   else printStatement(output.out, statement)
-  if (file === undefined) return output.err.line('`swarm earnings` lists the months with unpaid receipts')
+  if (file === undefined) return output.err.line(MONTHS_HINT)
   output.err.line(`saved ${file}`)
-  output.err.line('send it for `swarm bill check FILE`; after the payment, both sides run `swarm bill paid FILE`')
+  output.err.line(`send it ${SEND_HINT}`)
+}
+
+async function writeAll(invocation: Invocation<WriteFlags>, query: { month?: string }): Promise<void> {
+  const { flags, output } = invocation
+  const { month, statements } = await answer((await connect(invocation)).statements.$get({ query }))
+  const saved: Array<Statement & { file: string | undefined }> = []
+  for (const statement of statements) saved.push({ ...statement, file: await save(statement) })
+  if (output.json) return printJson(output, { month, statements: saved })
+  if (flags.csv === true) printStatementsCsv(output.out, statements)
+  else printBalances(output.out, month, statements)
+  const files = saved.flatMap(({ file }) => file ?? [])
+  for (const file of files) output.err.line(`saved ${file}`)
+  output.err.line(files.length === 0 ? MONTHS_HINT : `send each ${SEND_HINT}`)
 }
 
 /** The id is in the name, so that a later statement never replaces the one that is being paid. */
-async function save(statement: Statement): Promise<string> {
-  const { name, month, id } = statement
-  const file = `statement-${name.replace(/[^\p{L}\p{M}\p{N}]+/gu, '-')}-${month}-${id}.json`
+async function save(statement: Statement): Promise<string | undefined> {
+  const { name, month, id, receipts } = statement
+  if (receipts.length === 0) return undefined
+  const words = name.match(/[\p{L}\p{M}\p{N}]+/gu) ?? []
+  const file = `statement-${words.join('-')}-${month}-${id}.json`
   await replaceFile(file, `${JSON.stringify(statement, null, 2)}\n`, { mode: 0o644 }).catch(
     (cause: NodeJS.ErrnoException) => {
       throw new UsageError(`${file}: cannot be written (${cause.code})`, 'run this in another directory', { cause })

@@ -7,10 +7,11 @@ export function addBillCommands(program: Command): void {
   const addWrite = (parent: Command, name: string, summary: string): Command =>
     below(parent)(name, summary)
       .runs(load, 'writeStatement')
-      .argument('<who>', 'a name from `swarm friends`, or a peer ID')
+      .argument('[who]', 'a name from `swarm earnings` or `swarm friends`, or a peer ID')
+      .option('--all', 'write a statement for everybody with receipts in the month')
       .option('--month <MONTH>', 'the month in UTC, like 2026-12 (default: this month)')
       .option('--csv', 'print as CSV')
-  const bill = addWrite(program, 'bill', 'write a monthly statement for a friend, check one, or mark it as paid')
+  const bill = addWrite(program, 'bill', 'write a monthly statement, check one, or mark it as paid')
   addWrite(bill, 'write', 'print a statement, and save it with its receipts in the working directory')
   const file = ['<file>', 'the JSON file that `swarm bill` wrote'] as const
   below(bill)('check', "check a statement against this node's records")

@@ -1,6 +1,7 @@
 /** A statement to read, and as CSV. */
 import { csvLine } from '../../../core/text/csv.ts'
-import { decimalOf, formatAmount } from '../../../core/text/money.ts'
+import { PEER_ID } from '../../../core/text/peer-id.ts'
+import { decimalOf, formatAmount, formatTotal } from '../../../core/text/money.ts'
 import type { Statement, StatementLine } from '../../../jobs/bills/statement.ts'
 import { balanceText } from '../../format/earnings.ts'
 import { printTable } from '../../format/table.ts'
@@ -19,9 +20,11 @@ const CSV_FIELDS = [
   'amountMicro'
 ] as const
 
+const CSV_HEADS = ['status', 'endedAt', ...CSV_FIELDS, 'dueMicro', 'dispute']
+
 export function printStatement(out: Sink, statement: Statement): void {
   const { id, month, issuer, totals, receipts, paid, disputed, unsigned } = statement
-  const name = plain(shortPeer(statement.name))
+  const name = shownName(statement)
   const printLines = (title: string, lines: StatementLine[]): void => {
     if (lines.length === 0) return
     out.line(title)
@@ -41,17 +44,47 @@ export function printStatement(out: Sink, statement: Statement): void {
   printLines('Signed only by the provider, not billed', unsigned)
   if (paid.length > 0) out.line(`already paid: ${count(paid.length, 'receipt')}`)
   for (const { providedMicro, usedMicro, currency } of totals)
-    out.line(`provided ${formatAmount(providedMicro, currency)}, used ${formatAmount(usedMicro, currency)}`)
+    out.line(`provided ${formatTotal(providedMicro, currency)}, used ${formatTotal(usedMicro, currency)}`)
   out.line(receipts.length === 0 ? `nothing to bill for ${name} in ${month}` : balanceText(name, totals))
 }
 
+/** A line for each statement. */
+export function printBalances(out: Sink, month: string, statements: readonly Statement[]): void {
+  if (statements.length === 0) return out.line(`nothing to bill in ${month}`)
+  out.line(`Statements for ${month}`)
+  for (const statement of statements) {
+    const { receipts, totals, paid, disputed, unsigned } = statement
+    const name = shownName(statement)
+    const apart = Object.entries({ 'already paid': paid, disputed, 'not countersigned': unsigned })
+      .filter(([, lines]) => lines.length > 0)
+      .map(([what, lines]) => `; ${lines.length} ${what}`)
+    const balance = receipts.length === 0 ? `nothing to bill for ${name}` : balanceText(name, totals)
+    out.line(`  ${balance}  (${count(receipts.length, 'receipt')} billed${apart.join('')})`)
+  }
+}
+
+function shownName({ name }: Statement): string {
+  return plain(PEER_ID.test(name) ? shortPeer(name) : name)
+}
+
 /** For each currency, the column `dueMicro` adds up to what the issuer is owed. */
-export function printStatementCsv(out: Sink, { issuer, receipts, paid, disputed, unsigned }: Statement): void {
-  out.line(csvLine(['status', 'endedAt', ...CSV_FIELDS, 'dueMicro', 'dispute']))
-  for (const [status, lines] of Object.entries({ billed: receipts, paid, disputed, unsigned }))
-    for (const line of lines) {
+export function printStatementCsv(out: Sink, statement: Statement): void {
+  for (const row of [CSV_HEADS, ...csvRows(statement)]) out.line(csvLine(row))
+}
+
+/** The same columns, and then whose statement each row is from. */
+export function printStatementsCsv(out: Sink, statements: readonly Statement[]): void {
+  out.line(csvLine([...CSV_HEADS, 'name', 'statement']))
+  for (const statement of statements)
+    for (const row of csvRows(statement)) out.line(csvLine([...row, statement.name, statement.id]))
+}
+
+function csvRows({ issuer, receipts, paid, disputed, unsigned }: Statement): Array<Array<string | number>> {
+  return Object.entries({ billed: receipts, paid, disputed, unsigned }).flatMap(([status, lines]) =>
+    lines.map((line) => {
       const dueMicro = lines === receipts ? line.amountMicro * (line.provider === issuer ? 1 : -1) : 0
       const fields = CSV_FIELDS.map((field) => line[field])
-      out.line(csvLine([status, new Date(line.endedAt).toISOString(), ...fields, dueMicro, line.dispute]))
-    }
+      return [status, new Date(line.endedAt).toISOString(), ...fields, dueMicro, line.dispute]
+    })
+  )
 }

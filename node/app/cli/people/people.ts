@@ -8,6 +8,7 @@ import type { Invocation } from '../../command/command.ts'
 import { asking, connect, findNode, type NodePlace } from '../../connection/connect.ts'
 import { UsageError } from '../../command/errors.ts'
 import { table } from '../../format/table.ts'
+import { balanceText } from '../../format/earnings.ts'
 import { plain } from '../../format/text.ts'
 import { count, DAY_MS, dateTime } from '../../format/units.ts'
 import type { Target } from '../network/enter.ts'
@@ -177,8 +178,17 @@ export async function removeFriend(invocation: Invocation<object>): Promise<void
   const client = await connect(invocation)
   const friend = await answer(client.people.friends[':who'].$delete({ param: { who } }))
   await warnOfRunningJobs(client, output.err)
-  if (output.json) return printJson(output, friend)
+  const { unpaid: all } = await answer(client.earnings.$get())
+  // Nodes up to 0.5.0 list no peers.
+  const unpaid = all.filter(({ peers = [] }) => friend.machines.some(({ peer }) => peers.includes(peer)))
+  if (output.json) return printJson(output, { ...friend, unpaid })
   output.err.line(`jobs from ${plain(friend.name)} are no longer accepted; running jobs continue`)
+  for (const { month, name, totals } of unpaid) {
+    const who = FRIEND_NAME.test(name) ? name : `'${name}'`
+    output.err.line(
+      plain(`${month}: ${balanceText(name, totals)}; for a statement: swarm bill ${who} --month ${month}`)
+    )
+  }
 }
 
 export async function ban(invocation: Invocation<{ endJobs?: boolean }>): Promise<void> {

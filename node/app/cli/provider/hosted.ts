@@ -9,7 +9,7 @@ import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { bytes, count, credits, dateTime, duration, HOUR_MS, shortPeer } from '../../format/units.ts'
 import { printJson } from '../../terminal/output.ts'
-import { decimalOf, formatAmount } from '../../../core/text/money.ts'
+import { decimalOf, formatTotal } from '../../../core/text/money.ts'
 
 const GB = 1e9
 
@@ -70,7 +70,7 @@ export async function showHosted(invocation: Invocation<{ month?: string; csv?: 
 }
 
 function moneyText({ money }: HostedView): string {
-  return money === undefined ? '' : formatAmount(money.micro, money.currency)
+  return money === undefined ? '' : formatTotal(money.micro, money.currency)
 }
 
 type Row = HostedView & { who: string; hosts: ContactedView[] }
@@ -97,9 +97,9 @@ function leaseOf({ job, attempt, requester }: HostedView | ContactedView): strin
   return `${job}/${attempt}/${requester}`
 }
 
-/** The name of a friend, or else the peer id. */
-function whoOf({ friend, requester }: HostedView | ContactedView, self: string): string {
-  return friend ?? (requester === self ? 'this node' : requester)
+/** The peer id if there is no name. */
+function whoOf({ friend, knownAs, requester }: HostedView | ContactedView, self: string): string {
+  return friend ?? knownAs ?? (requester === self ? 'this node' : requester)
 }
 
 /** The columns of the CSV, with names, hours and credits, as a spreadsheet adds them up. */

@@ -3,19 +3,23 @@ import { Hono } from 'hono'
 import type { ApiContext } from '../context.ts'
 import { JobParam } from '../../schema/common.ts'
 import { DataParam } from '../../schema/data.ts'
-import { receiptJson } from '../../schema/receipts.ts'
+import { namedReceiptJson } from '../../schema/receipts.ts'
 import { accept } from '../validate.ts'
 import type { DatasetTrailJson } from '../../../jobs/audit/schema.ts'
 
 export function auditRoutes({ node }: ApiContext) {
   const trailOf = async (name: string): Promise<DatasetTrailJson> => {
     const trail = await node.audit.where(name)
+    const { parties } = node.people
     const holders: DatasetTrailJson['holders'] = []
     for (const holder of trail.holders) {
       const receipts = await Array.fromAsync(node.receipts({ job: holder.job }))
       holders.push({
         ...holder,
-        receipts: receipts.filter(({ provider }) => provider === holder.peer).map(receiptJson)
+        ...parties.knownAs(holder.peer),
+        receipts: receipts
+          .filter(({ provider }) => provider === holder.peer)
+          .map((receipt) => namedReceiptJson(receipt, parties))
       })
     }
     return { ...trail, holders }

@@ -1,6 +1,6 @@
 /** Routes for statements and earnings. */
 import { Hono } from 'hono'
-import { MarkSchema, StatementQuery, StatementSchema } from '../../../jobs/bills/schema.ts'
+import { MarkSchema, StatementQuery, StatementSchema, StatementsQuery } from '../../../jobs/bills/schema.ts'
 import type { ApiContext } from '../context.ts'
 import { accept } from '../validate.ts'
 
@@ -14,6 +14,9 @@ export function billRoutes({ node }: ApiContext) {
       const { who, month } = c.req.valid('query')
       return c.json(await node.bills.statement(who, month))
     })
+    .get('/statements', accept('query', StatementsQuery), async (c) =>
+      c.json(await node.bills.statements(c.req.valid('query').month))
+    )
     .post('/statement/check', accept('json', StatementSchema), async (c) =>
       c.json(await node.bills.check(c.req.valid('json')))
     )

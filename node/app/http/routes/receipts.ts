@@ -2,11 +2,12 @@
 import { Hono } from 'hono'
 import type { TypedResponse } from 'hono/types'
 import type { ReceiptView } from '../../../jobs/job.ts'
+import type { Parties } from '../../../jobs/people/parties.ts'
 import { timeKey } from '../../../jobs/receipts/times.ts'
 import type { ApiContext } from '../context.ts'
 import { givenTaken } from '../../../jobs/receipts/given-taken.ts'
 import { GivenTakenQuery, ReceiptsQuery } from '../../schema/jobs.ts'
-import { receiptJson, type ReceiptsJson, VerifySchema, verdictJson } from '../../schema/receipts.ts'
+import { namedReceiptJson, type ReceiptsJson, VerifySchema, verdictJson } from '../../schema/receipts.ts'
 import { accept } from '../validate.ts'
 import { streamed } from './streamed.ts'
 
@@ -19,7 +20,12 @@ export function receiptRoutes(context: ApiContext) {
       const { order, ...query } = c.req.valid('query')
       const receipts = node.receipts({ ...query, oldestFirst: order === 'oldest' })
       c.header('content-type', 'application/json')
-      const response = streamed(context, c, receiptsText(receipts, query.limit), new AbortController())
+      const response = streamed(
+        context,
+        c,
+        receiptsText(receipts, node.people.parties, query.limit),
+        new AbortController()
+      )
       return response as Response & TypedResponse<ReceiptsJson, 200, 'json'>
     })
     .get('/sum', accept('query', GivenTakenQuery), async (c) =>
@@ -32,12 +38,16 @@ export function receiptRoutes(context: ApiContext) {
 }
 
 /** The JSON of `ReceiptsSchema` in pieces, since years of receipts are too many for one text. */
-async function* receiptsText(receipts: AsyncIterable<ReceiptView>, limit = Infinity): AsyncGenerator<string> {
+async function* receiptsText(
+  receipts: AsyncIterable<ReceiptView>,
+  parties: Parties,
+  limit = Infinity
+): AsyncGenerator<string> {
   let text = '{"receipts":['
   let count = 0
   let last: ReceiptView | undefined
   for await (const receipt of receipts) {
-    text += `${count++ === 0 ? '' : ','}${JSON.stringify(receiptJson(receipt))}`
+    text += `${count++ === 0 ? '' : ','}${JSON.stringify(namedReceiptJson(receipt, parties))}`
     last = receipt
     if (text.length < WRITE_CHARACTERS) continue
     yield text

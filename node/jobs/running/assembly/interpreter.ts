@@ -10,6 +10,7 @@ import type { PoolAction } from '../../../../protocol/pool/types.ts'
 import { isOfSharedAttempt } from '../../../../protocol/shared-attempt.ts'
 import { PeerClocks } from '../../../network/clocks.ts'
 import { Interpreter } from '../../../network/interpreter/interpreter.ts'
+import type { MemberNames } from '../../people/member-names.ts'
 import type { PeopleNode } from '../../people/people-node.ts'
 import type { Hosting } from '../host/hosting.ts'
 import type { Connection } from './connection.ts'
@@ -30,7 +31,13 @@ export function runProtocol(
   parts: Foundation &
     Connection &
     Records &
-    Exchange & { hosting: Hosting; people: PeopleNode; wallet: Wallet; pool: (action: PoolAction) => void },
+    Exchange & {
+      hosting: Hosting
+      people: PeopleNode
+      members: MemberNames
+      wallet: Wallet
+      pool: (action: PoolAction) => void
+    },
   state: PeerState,
   link: InterpreterLink,
   failure: AbortSignal | undefined,
@@ -73,6 +80,7 @@ export function runProtocol(
     wallet: (effect) => parts.wallet.handle(effect),
     networkName: config.network,
     take: (message) => {
+      parts.members.see(message)
       parts.passedBy.see(message, link.stateOf().provider.live.settings)
       return priceInquiries.take(message) || late.take(message)
     },
