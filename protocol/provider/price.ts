@@ -1,6 +1,6 @@
 /** What a requester is charged, and how it pays. */
 import { type Mismatch, mismatch } from '../fit/mismatch.ts'
-import { type Price, priceMismatch } from '../fit/price.ts'
+import { currencyMismatch, type Price, priceMismatch } from '../fit/price.ts'
 import { type MessageOf, type PeerId, RefusalCode, type Requirements } from '../messages/messages.ts'
 import type { Channel } from '../payment/channel.ts'
 import { CREDITS, TEST_CURRENCY } from '../payment/money.ts'
@@ -46,7 +46,7 @@ export function chargeProblem(turn: Turn, requester: PeerId, needs: Requirements
   if (price.payment === undefined) return undefined
   const { currency, chain } = price.payment
   const { pays } = needs
-  if (pays?.currency !== currency) return mismatch(RefusalCode.price, 'currency', pays?.currency ?? CREDITS, currency)
+  if (pays?.currency !== currency) return currencyMismatch(pays?.currency, currency)
   // Not a refusal of the price, for which released requesters would advise a higher --max-price.
   if (chain !== undefined && turn.state.live.wallet?.isChainUnreadable === true)
     return (

@@ -42,6 +42,7 @@ test('the commands print what the page shows', async (t) => {
   }
   await compare(lab, 'earnings')
   await compare(lab, 'bill anna --month 2026-12')
+  await compare(lab, 'bill --all --month 2026-12')
   copyFileSync(globSync(join(workDir, 'statement-*'))[0]!, join(workDir, 'statement.json'))
   await compare(anna, 'bill check statement.json')
   await compare(lab, 'bill paid statement.json')
@@ -69,7 +70,7 @@ test("the CSV's due amounts add up to the debt, and a dispute stays text", async
 test('a wrong name, month or file is a usage error', async (t) => {
   const lab = await cliOf(t, LAB, SHARED, makePlace(t).workDir)
   for (const [line, message] of [
-    ['bill ana', /no friend is named/],
+    ['bill ana', /no friend or member is named/],
     ['bill anna --month 12/2026', /such as 2026-12/],
     ['bill paid anna', /JSON file/]
   ] as const) {

@@ -81,6 +81,7 @@ const EARNINGS: Earnings = {
     {
       month: '2026-12',
       name: 'anna',
+      peers: [],
       totals: [{ currency: 'USD', providedMicro: 12_000_000, usedMicro: 1_800_000, netMicro: 10_200_000 }]
     }
   ],

@@ -3,6 +3,7 @@ import { OLDEST_RAY } from '../../lease/environment/versions.ts'
 import type { JobFunnel, JobView } from '../../jobs/job.ts'
 import { UDP_ADVICE } from '../../../protocol/fit/udp.ts'
 import { RefusalCode } from '../../../protocol/messages/messages.ts'
+import { UNREADABLE_CHAIN_FIELD } from '../../../protocol/payment/policy.ts'
 import { plain } from '../format/text.ts'
 import { count } from '../format/units.ts'
 import { priceDetail } from '../../core/text/price-detail.ts'
@@ -66,7 +67,10 @@ const EXPLANATIONS: Record<RefusalCode, (who: string, example: string) => string
     `has a different Ray or Python version or, with --requirements, a different architecture; ask for Ray ${OLDEST_RAY} or later, remove --python, or lower --nodes`,
   [RefusalCode.udp]: () =>
     `cannot connect to the other providers because UDP or WireGuard is missing, and not all of them have streams; update them, ${UDP_ADVICE}`,
-  [RefusalCode.noRuntime]: () => 'cannot run jobs now; its owner can find out why with: swarm doctor',
+  [RefusalCode.noRuntime]: (_, example) =>
+    example.startsWith(`${UNREADABLE_CHAIN_FIELD}:`)
+      ? 'cannot check deposits now, because its RPC endpoint fails; nothing was deposited; queue the job with --wait 10m'
+      : 'cannot run jobs now; its owner can find out why with: swarm doctor',
   [RefusalCode.draining]: () =>
     'is not accepting new jobs: it is paused, outside its hours, or disabled; its owner can check with: swarm provider',
   [RefusalCode.preempted]: () => 'leased its units to another job at the same moment; try again',

@@ -179,6 +179,7 @@ test('earnings count money by month, and never credits or test tokens', async (t
       {
         month: '2026-12',
         name: 'anna',
+        peers: [ANNA.peer, ANNAS_LAPTOP.peer],
         totals: [{ currency: 'USD', providedMicro: 400, usedMicro: 150, netMicro: 250 }]
       }
     ],

@@ -1,7 +1,7 @@
 /** Whether this node can collect a price in a currency. */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { TEST_CURRENCY } from '../../../protocol/payment/money.ts'
-import { isExempt, listPrice } from '../../../protocol/provider/price.ts'
+import { isExempt, ownPrice } from '../../../protocol/provider/price.ts'
 import type { ProviderLive } from '../../../protocol/provider/state.ts'
 import { ConfigError } from '../../core/config/errors.ts'
 import type { Config } from '../../core/config/index.ts'
@@ -23,7 +23,7 @@ export function checkChargeable(config: Config, price: Partial<OwnPrice>): void 
 /** Warns of a price that nobody pays, or that some of the allowed requesters cannot pay. */
 export function priceWarnings(live: ProviderLive, self: PeerId): string[] {
   const { settings, isPrivate = false } = live
-  const { payment } = listPrice(live)
+  const { payment } = ownPrice(live)
   if (settings?.offering !== true || payment === undefined) return []
   const payers = settings.allow.filter((entry) => ![self, ME, FRIENDS].includes(entry) && !isExempt(settings, entry))
   if (payers.length === 0 && settings.chargeFriends !== true)
