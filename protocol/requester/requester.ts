@@ -59,6 +59,7 @@ import { onScalars } from './running/scalars.ts'
 import { onSyncStatus } from './running/sync.ts'
 import { onRecruitBid, onRecruitCandidates, onRecruitGrant, recruit } from './running/recruit.ts'
 import { repeatAmendment } from './running/amendment.ts'
+import { DEPOSITS_TIMER, retryDeposits } from './running/deposit-delay.ts'
 import { onChannel, onPolicy } from './running/paying.ts'
 
 /** The returned object holds no state. Its timer keys begin with `requester/`. */
@@ -224,6 +225,7 @@ function viewFrom(report: Report, at: Moment): Partial<RequesterState> | undefin
 }
 
 function onTimer(turn: Turn, key: string): void {
+  if (key === DEPOSITS_TIMER) return retryDeposits(turn)
   const { job: id = '', name } = parseTimerKey(key) ?? {}
   const job = turn.state.jobs[id]
   if (name !== undefined && job !== undefined) ON_TIMER[name](turn, job)

@@ -151,6 +151,8 @@ export type RequesterState = ReturnType<typeof initialRequester> & {
   policy?: { monthlyLimit: Money | undefined; isPrivate: boolean }
   wallet?: WalletInfo | undefined
   trust?: TrustLimits
+  /** By channel: why its deposit is held up, if waiting may help. */
+  depositDelays?: Readonly<Record<string, string>>
   /** By channel: the balance that the wallet was last asked for, and why it failed. */
   funding?: Readonly<Record<string, { balanceMicro: number; monoMs: number; failure?: string } | undefined>>
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { type Channel, type ChannelEffect, channelKey, type VoucherSigner } from '../../../protocol/payment/channel.ts'
 import { TEST_CURRENCY } from '../../../protocol/payment/money.ts'
 import type { WalletInfo } from '../../../protocol/payment/policy.ts'
+import { isTransient } from '../../core/chain/errors.ts'
 import { MINUTE_MS } from '../../core/text/duration.ts'
 import { Queue } from '../../core/turns.ts'
 import { settleWithin, within } from '../../core/waiting.ts'
@@ -97,7 +98,8 @@ export class Wallet {
     const done = this.#run(effect)
       .finally(() => this.#effects.delete(key))
       .catch((error: Error) => {
-        if (!this.#isClosed) this.#options.report({ type: 'channelFailed', channel, reason: error.message })
+        if (this.#isClosed) return
+        this.#options.report({ type: 'channelFailed', channel, reason: error.message, isTransient: isTransient(error) })
       })
     this.#effects.set(key, done)
   }

@@ -23,6 +23,7 @@ export class Payer extends Script {
   readonly deposits: number[] = []
   readonly balances: Record<string, number> = {}
   walletFailure: string | undefined
+  isFailureTransient = false
 
   constructor(payment: Payment, limitMicro = 50_000_000) {
     super({
@@ -63,7 +64,13 @@ export class Payer extends Script {
       if (this.walletFailure === undefined) {
         this.balances[channel.provider] = balanceMicro
         this.read(channel.provider).chain()
-      } else this.report({ type: 'channelFailed', channel, reason: this.walletFailure })
+      } else
+        this.report({
+          type: 'channelFailed',
+          channel,
+          reason: this.walletFailure,
+          isTransient: this.isFailureTransient
+        })
     }
     return this
   }

@@ -129,6 +129,19 @@ test('a failed top-up is repeated until the deposit is used up', (t) => {
   t.true(payer.deposits.length > 3 && payer.deposits.length < 9)
 })
 
+test('a running job outlasts an outage for as long as its deposit does', (t) => {
+  const inOutage = (): Payer => {
+    const payer = new Payer(CHANNEL).running(['p1']).ceiling(2e6)
+    return Object.assign(payer, { walletFailure: 'HTTP 503', isFailureTransient: true })
+  }
+  const recovered = inOutage().work(930)
+  recovered.walletFailure = undefined
+  t.false(recovered.work(300).job().stopAsked)
+  const stopped = inOutage().work(2_000)
+  t.is(stopped.job().unpaid, 'the deposit failed: HTTP 503')
+  t.deepEqual(stopped.spent(), [920_000])
+})
+
 test('a restored node catches up from its own voucher and from the chain, not from a forged voucher', (t) => {
   const shown = (signature: string) =>
     new Payer(CHANNEL).offered(['p1']).grant('p1', 7, { voucher: { totalMicro: 500, signature } })

@@ -20,6 +20,7 @@ import { channelRoom, fundingOf, isFunding, noteChannel, topUp } from '../paymen
 import { obstacleAt, OBSTACLES } from '../payment/obstacles.ts'
 import { isReadyToPay, pay } from '../payment/vouchers.ts'
 import type { Turn } from '../turn.ts'
+import { beginDelay, delayOf, depositFailed, followDeposit } from './deposit-delay.ts'
 import { signPending } from './receipts.ts'
 import { stopJob } from './stop.ts'
 import { endKey } from '../job.ts'
@@ -64,6 +65,8 @@ export function onPolicy(turn: Turn, report: PolicyReport): void {
 export function onChannel(turn: Turn, report: ChannelReport): void {
   const account = accountOf(turn.state, report.channel)
   if (account === undefined) return
+  if (report.type === 'channelFailed' && report.isTransient === true)
+    return beginDelay(turn, report.channel, report.reason)
   noteChannel(turn, account, report)
   for (const lease of leasesOn(turn.state, report.channel)) {
     signPending(turn, lease.job, lease.gang.attempt)
@@ -72,6 +75,7 @@ export function onChannel(turn: Turn, report: ChannelReport): void {
     if (lease.gang.startedAt === undefined) secure(turn, lease, 0)
     else topUp(turn, lease.member)
   }
+  followDeposit(turn, report.channel)
 }
 
 /** Whether the limits and the deposit allow so much more. If not, stops the job, unless a deposit is on its way. */
@@ -93,13 +97,15 @@ function limitReached(
 }
 
 /** Tops the channel up if it can. */
-function depositUsedUp(turn: Turn, { member }: PaidLease, addedMicro: number): string | undefined {
+function depositUsedUp(turn: Turn, { gang, member }: PaidLease, addedMicro: number): string | undefined {
   const account = accountOf(turn.state, member.channel)
   if (account === undefined) return undefined
   if (account.isWithdrawing) return OBSTACLES.withdrawal
   const isShort = channelRoom(turn, account) < addedMicro
-  const { failure } = fundingOf(turn, account.channel) ?? {}
-  if (isShort && failure !== undefined) return `the deposit failed: ${failure}`
+  // A job that has not started waits for a deposit that is held up.
+  const delay = gang.startedAt === undefined ? undefined : delayOf(turn, account.channel)
+  const failure = fundingOf(turn, account.channel)?.failure ?? delay
+  if (isShort && failure !== undefined) return depositFailed(failure)
   topUp(turn, member)
   if (!isShort || isFunding(turn, account.channel)) return undefined
   return obstacleAt(allowanceAt(turn, member.peer, member.payment).by, member.peer)

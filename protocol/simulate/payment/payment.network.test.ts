@@ -140,6 +140,31 @@ for (const peer of ['r', 'p0']) {
   })
 }
 
+for (const [waitMs, forMs, cause] of [
+  [0, 120_000, 'succeeded'],
+  [0, 300_000, 'unpaid'],
+  [3_600_000, 3_000_000, 'succeeded'],
+  [300_000, 600_000, 'unpaid']
+] as const)
+  test(`a job that may wait ${waitMs} ms for an endpoint that fails for ${forMs} ms ends as ${cause}`, (t) => {
+    const job = jobOf(100, 10_000)
+    const run = runPaid(t, [{ ...job, spec: { ...job.spec, waitMs } }], {
+      actions: [{ type: 'rpcOutage', peer: 'r', atMs: 50, forMs }],
+      healAtMs: forMs + 600_000
+    })
+    t.deepEqual(run.causes, [cause])
+    t.is(run.accounts.flatMap(({ deposits }) => deposits).length, cause === 'succeeded' ? 1 : 0)
+    t.regex(
+      String(run.log.find(({ event }) => event === 'job:preparing')?.['line']),
+      /waiting for the deposit: The RPC/
+    )
+    const end = run.log.find(({ event }) => event === 'job:ended')
+    t.is(end?.['failedPeer'], '')
+    if (cause === 'succeeded') return
+    t.regex(String(end?.['detail']), /the deposit failed: The RPC endpoint/)
+    t.true(Number(end?.['at']) >= waitMs)
+  })
+
 for (const how of ['forges', 'underpays', 'overdraws'] as const)
   test(`a requester that ${how} gets at most a minute for free`, (t) => {
     const run = runPaid(t, [jobOf(100, 280_000)], {
