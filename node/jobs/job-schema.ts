@@ -11,6 +11,7 @@ import { PairSchema } from '../network/paths/schema.ts'
 import { JobPhase } from './phase.ts'
 import { AwaitedPoolSchema, EndCauseSchema, OutcomeSchema, PaymentSchema, Unit } from './protocol-schema.ts'
 import { CostField } from './costs/schema.ts'
+import { PRICE_FIELDS } from './prices/schema.ts'
 
 export const MemberSchema = z.object({
   ...all(z.string(), 'peer', 'name', 'region'),
@@ -112,6 +113,7 @@ export const JobSchema = z.object({
     .literal(true)
     .optional()
     .describe('the job has ended, but an offline provider may still deliver files'),
+  ...PRICE_FIELDS,
   cost: CostField,
   logParts: z.array(LogPartSchema).optional().describe('one for each attempt that ran; absent in the first'),
   tokenRate: TokenRateSchema.optional(),

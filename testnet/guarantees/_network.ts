@@ -12,7 +12,7 @@ import { downloadWheels } from '../../node/lease/environment/_downloads.ts'
 import { buildEnvironment } from '../examples/runner/environment.ts'
 import { Running } from '../local/_running.ts'
 import { makeIndex, type Package } from '../local/_wheels.ts'
-import { output, type Variables } from '../rootless/command.ts'
+import { output, run, type Variables } from '../rootless/command.ts'
 import { copyEnvironments } from '../rootless/home.ts'
 import type { Machine } from '../rootless/machine.ts'
 import { Site } from '../rootless/site.ts'
@@ -132,8 +132,8 @@ export class Network {
     return join(this.requester.place.project, name)
   }
 
-  /** Starts a workload in `folderOf(work.name)`, which has its program. */
-  async start(row: Placement, work: Work): Promise<void> {
+  /** Starts a workload in `folderOf(work.name)`, which has its program. Returns the command's stderr. */
+  async start(row: Placement, work: Work): Promise<string> {
     const folder = this.folderOf(work.name)
     const place = { only: providersOf(row).join(), ...(row.sandbox === 'image' && { image: this.#image }) }
     const { args, file } = WORKLOADS[row.workload].start({ ...work, fields: { ...NEEDS, ...place, ...work.fields } })
@@ -142,9 +142,10 @@ export class Network {
     const [verb = '', ...rest] = args
     // The other commands try again if a busy machine misses a timeout.
     const patience = ['run', 'finetune'].includes(verb) ? ['--timeout=bids=50s', '--timeout=start=200s'] : []
-    await output(
-      this.requester.command(['env', '-C', folder, 'swarm', verb, '--detach', '--yes', ...patience, ...rest])
-    )
+    const argv = ['env', '-C', folder, 'swarm', verb, '--detach', '--yes', ...patience, ...rest]
+    const { code, stderr } = await run(this.requester.command(argv))
+    if (code !== 0) throw new Error(`${argv.join(' ')} exited with ${code}:\n${stderr}`)
+    return stderr
   }
 
   /** The jobs of a workload, oldest first. */

@@ -1,4 +1,4 @@
-/** Every workload shows its rate while it runs, and afterwards the sum of its receipts, also after a restart. */
+/** Every workload shows its price at first, its rate while it runs, and afterwards the sum of its receipts, also after a restart. */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -46,16 +46,19 @@ if (siteMissing().length === 0) {
 }
 
 for (const [title, row] of Object.entries(ROWS))
-  test(`${NEEDS} ${title}: its rate is shown, and then the sum of its receipts`, async (t) => {
+  test(`${NEEDS} ${title}: its price and rate are shown, and then the sum of its receipts`, async (t) => {
     t.timeout(2 * PATIENCE_MS)
     const { workload, name, noun, fields = {} } = row
     const { requester } = network
     mkdirSync(network.folderOf(name))
     writeFileSync(join(network.folderOf(name), 'wait.py'), 'import time\ntime.sleep(600)\n')
-    await network.start({ workload, sandbox: 'full' }, { name, command: 'python wait.py', fields })
+    const submitted = await network.start({ workload, sandbox: 'full' }, { name, command: 'python wait.py', fields })
+    t.regex(submitted, /price: 1.00 USD per hour.*monthly limit .* pays for about 4 d [34] h/s)
     const { nodes = 1 } = WORKLOADS[workload]
     await until(async () => (await costOf(row))?.microPerHour === nodes * 1_000_000)
-    t.regex(await requester.ok(noun, 'show', shownName(row)), new RegExp(`USD so far, ${nodes}.00 USD per hour`))
+    const shown = await requester.ok(noun, 'show', shownName(row))
+    t.regex(shown, /price.* 1.00 USD per hour for each/)
+    t.regex(shown, new RegExp(`USD so far, ${nodes}.00 USD per hour`))
     t.regex(await requester.ok(noun, 'list'), new RegExp(`USD \\+ ${nodes}.00 USD/h`))
 
     // A service that is stopped is forgotten.

@@ -16,8 +16,8 @@ import type { LogEvent } from '../../core/events/events.ts'
 
 type Billed = Pick<ReceiptJson, 'amountMicro' | 'payment'>
 
-/** The time and the attempt of a plan. */
-type Planned = Partial<Pick<LogEvent, 't' | 'attempt'>>
+/** The event of a plan. */
+type Planned = Partial<LogEvent>
 
 /** `0.40 USD and 2 credits` */
 export function totalCost(amounts: readonly Billed[], format = formatTotal): string {
@@ -33,7 +33,9 @@ export function totalCost(amounts: readonly Billed[], format = formatTotal): str
 export function costLines(rows: readonly PlanRow[], isElastic: boolean, planned: Planned = {}): string[] {
   const members = rows.filter(({ role }) => role === 'member')
   const paid = members.filter(({ payment }) => payment !== undefined)
-  if (paid.length === 0) return spareLines(rows, 0)
+  // A ceiling has its own line, which covers replacements.
+  const spares = planned['isPriceCeiling'] === true ? [] : spareLines(rows, Math.min(...members.map(hourlyMoney)))
+  if (paid.length === 0) return spares
   const runMs = Math.max(...members.map(({ expected }) => expected?.ms ?? 0))
   const total = runMs === 0 ? '' : `, about ${costFor(paid, runMs)} for the estimated run time`
   const test = paid[0]?.payment?.currency === TEST_CURRENCY ? ' (test tokens, without value)' : ''
@@ -41,7 +43,7 @@ export function costLines(rows: readonly PlanRow[], isElastic: boolean, planned:
     `cost: ${hourlyCost(paid)} per hour${total}${test}`,
     ...paid.map((row) => paymentLine(row, paid, planned)),
     ...graceLines(paid),
-    ...spareLines(rows, Math.min(...members.map(hourlyMoney))),
+    ...spares,
     ...absenceLines(paid, isElastic)
   ]
 }

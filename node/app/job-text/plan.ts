@@ -15,6 +15,7 @@ import { sandboxLines } from '../format/sandbox.ts'
 import { splitLines } from '../format/split.ts'
 import type { TokenRate } from '../../../protocol/market/token-rate.ts'
 import { costLines } from './cost.ts'
+import { planPriceLines } from './prices.ts'
 
 export type { PlanRow }
 
@@ -123,6 +124,7 @@ export function planNotes(planned: Partial<LogEvent>, rows: readonly PlanRow[], 
   const { egress, data, driver, sync } = planned as Record<string, unknown>
   return [
     ...costLines(rows, isElastic, planned),
+    ...planPriceLines(planned),
     ...absenceLines(rows),
     ...(egress === 'internet' ? ['the program has internet access through these providers'] : []),
     ...sandboxLines(rows.filter(({ role }) => role === 'member' || role === 'spare')).map(

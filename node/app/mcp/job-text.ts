@@ -16,6 +16,7 @@ import { totalCost } from '../job-text/cost.ts'
 import { obstacleIn } from '../../../protocol/requester/payment/obstacles.ts'
 import { unreachableText } from '../../core/text/unreachable.ts'
 import { costText } from '../format/cost.ts'
+import { priceLines } from '../job-text/prices.ts'
 
 /** Longer log lines are truncated. */
 const MAX_LINE_CHARS = 4000
@@ -114,7 +115,8 @@ export async function jobText(client: ApiClient, job: string, mostLines: number)
     ...quoted('reported by the pool', view.waiting?.pools === undefined ? [] : [view.waiting.why]),
     ...quoted(`last lines of the program's output`, lines)
   ]
-  if (view.phase !== JobPhase.ended) return [jobLine(view), ...log, `next: wait for ${job}, or stop it`].join('\n')
+  if (view.phase !== JobPhase.ended)
+    return [jobLine(view), ...priceLines(view), ...log, `next: wait for ${job}, or stop it`].join('\n')
   if (view.refusal !== undefined) return jobLine(view)
   const { cause } = view.outcome ?? {}
   if (cause === EndCause.noProvider || cause === EndCause.notStarted) return await whyNone(client, view)

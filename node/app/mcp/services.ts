@@ -19,6 +19,7 @@ import { agentOnly, PrivacyShape } from './privacy.ts'
 import { formatAmount } from '../../core/text/money.ts'
 import { given } from '../../core/given.ts'
 import { costText } from '../format/cost.ts'
+import { priceLines } from '../job-text/prices.ts'
 
 export const ServeShape = z.object({
   model: z.string().describe('a Hugging Face model, like Qwen/Qwen3-0.6B'),
@@ -79,9 +80,10 @@ export async function serviceText(client: ApiClient, name: string): Promise<stri
   const { address, key, services } = await servicesOf(client)
   const view = services.find((service) => service.name === name)
   if (view === undefined) return `there is no service ${name}`
-  if (view.state !== 'ready') return `${serviceLine(view)}\nnext: wait for ${name}; logs shows its output`
+  const head = [serviceLine(view), ...priceLines(view)].join('\n')
+  if (view.state !== 'ready') return `${head}\nnext: wait for ${name}; logs shows its output`
   return [
-    serviceLine(view),
+    head,
     ...quoted('warning: differences from the project', await changesOfJobs(client, view.replicas)),
     `it serves an OpenAI-compatible API at ${address} with the key ${key}; the model name is ${name}`,
     `next: call it from any program on this machine, and stop ${name} when it is no longer needed`

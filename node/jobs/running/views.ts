@@ -32,6 +32,7 @@ import { tokenRate } from '../../../protocol/market/token-rate.ts'
 import { asUnsplit } from '../../../protocol/requester/split.ts'
 import { withUnpaidReason } from '../../../protocol/requester/outcome.ts'
 import { costField, jobCost } from '../costs/job-cost.ts'
+import { priceFields } from '../../../protocol/requester/payment/prices.ts'
 
 /** States that make no difference to users share a phase. */
 function phaseOf(state: Job['state']): JobPhase {
@@ -72,6 +73,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     ...noLongerAllowed(state, job),
     ...syncView(job, record),
     ...lossView(job),
+    ...priceFields(job),
     ...costField(jobCost(job, wallMs)),
     output: record?.output ?? '',
     members: gang === undefined ? plannedMembers(job) : gangMembers(job, gang, live),

@@ -13,6 +13,7 @@ import { JobFolder } from './job-folder.ts'
 import type { TrainingNode } from './training.ts'
 import { hasEnded, type TuningJob, type TuningRecord, TuningStatus } from './tuning-job.ts'
 import { TuningRun } from './tuning-run.ts'
+import { pricesOf } from '../base/program-job.ts'
 
 export interface FineTuningOptions {
   node: TrainingNode & AdapterNode
@@ -70,7 +71,8 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
       seed: request.seed ?? randomInt(2 ** 31),
       estimated_finish: null,
       integrations: [],
-      metadata
+      metadata,
+      ...pricesOf(tuning.job)
     }
     const record: TuningRecord = {
       job,

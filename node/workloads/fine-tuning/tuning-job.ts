@@ -2,6 +2,7 @@
 import type { CreateRequest } from './create-request.ts'
 import type { Unfinished } from './unfinished.ts'
 import type { Cost } from '../../jobs/costs/job-cost.ts'
+import type { PriceRange } from '../../../protocol/payment/prices.ts'
 
 export const TuningStatus = {
   validating: 'validating_files',
@@ -38,7 +39,9 @@ export interface TuningJob {
   waits?: string
   /** Not in OpenAI's API: how far a stopped job got. Its adapter is listed as a checkpoint. */
   unfinished?: Unfinished
-  /** Not in OpenAI's API: as for a Swarm job. */
+  /** Not in OpenAI's API: these three are as for a Swarm job. */
+  prices?: PriceRange[]
+  isPriceCeiling?: boolean
   cost?: Cost[]
 }
 

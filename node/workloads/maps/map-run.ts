@@ -19,6 +19,7 @@ import { MapState } from './state.ts'
 import { CREDITS } from '../../../protocol/payment/money.ts'
 import { type Costs, costView, roundedCosts, withUsage } from './results/costs.ts'
 import { billedGraceMs } from '../../../protocol/fit/paid-grace.ts'
+import { pricesOf } from '../base/program-job.ts'
 
 /** How often slow pieces are looked for, and people see how far it is. */
 const TICK_MS = 1_000
@@ -160,6 +161,7 @@ export class MapRun implements Run<MapView> {
       openedAt,
       ...given({ endedAt: end?.at, leftMs }),
       ...costView(this.#spent, leftCosts),
+      ...pricesOf(this.setup.job, this.setup.maxCostMicro),
       checked: this.#checker.compared,
       redone: this.#checker.redone,
       wrongProviders: [...this.#collector.outcomes.wrongProviders],

@@ -6,7 +6,7 @@ import { makeFolder, makeResultFolder } from '../../core/disk/folder.ts'
 import { isPlace } from '../../files/data/address.ts'
 import { pinJob, type PinningNode, pinPrices, withRequirementsText } from '../../jobs/snapshot.ts'
 import { isStopping } from '../base/errors.ts'
-import { filesBeside } from '../base/program-job.ts'
+import { filesBeside, pricesOf } from '../base/program-job.ts'
 import { outputNote } from '../base/output-note.ts'
 import { Runs } from '../base/runs.ts'
 import { PINS } from '../base/workloads.ts'
@@ -239,10 +239,10 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
   }
 
   /** A map that has ended, or could not be continued. */
-  protected override viewOf({ name, output, openedAt, end, warnings = [] }: MapSetup): MapView {
+  protected override viewOf({ name, output, openedAt, end, warnings = [], job, maxCostMicro }: MapSetup): MapView {
     const { state = MapState.stopped, reason = 'it could not continue', at = openedAt, ...counts } = end ?? {}
     const shown = { note: '', workers: [], warnings, output, openedAt, endedAt: at, version: at }
-    return { name, state, reason, ...NOTHING, ...counts, ...shown }
+    return { name, state, reason, ...NOTHING, ...counts, ...shown, ...pricesOf(job, maxCostMicro) }
   }
 }
 

@@ -5,6 +5,7 @@ import { Count } from '../../core/schema.ts'
 import { JobSchema } from '../../jobs/job-schema.ts'
 import { WorkloadSchema } from '../base/schema.ts'
 import { MapState } from '../maps/state.ts'
+import { PRICE_FIELDS } from '../../jobs/prices/schema.ts'
 
 export const StepSchema = z.object({
   name: z.string(),
@@ -19,6 +20,7 @@ export const StepSchema = z.object({
   pieces: z.object({ pieces: Count, done: Count, failed: Count }).optional(),
   waitsFor: JobSchema.shape.waitsFor.describe('set while its job waits for jobs outside the pipeline'),
   unreachableSinceAt: Count.optional().describe('set while its job is unreachable'),
+  ...PRICE_FIELDS,
   cost: JobSchema.shape.cost,
   startedAt: Count.optional(),
   endedAt: Count.optional()

@@ -8,6 +8,7 @@ import { readBy } from './order.ts'
 import { type StepsSetup, StepsState, type StepsView, type StepView } from './setup.ts'
 import type { StepMaps } from './step-maps.ts'
 import { given } from '../../core/given.ts'
+import { pricesOf } from '../base/program-job.ts'
 
 /** @param jobOf undefined for a job that ended long ago */
 export function viewOf(
@@ -25,6 +26,7 @@ export function viewOf(
       ...given({ job: jobId, provider: view && providerOf(view), unreachableSinceAt: view?.unreachableSinceAt }),
       after: [...new Set([...step.after, ...readBy(step)])],
       ...given({ waitsFor: view?.waitsFor }),
+      ...pricesOf(step.job),
       doing: view?.phase ?? '',
       reason: waitingText(step.job, view, jobs) || reason,
       ...(map === undefined ? {} : { map: maps.nameOf(step.name), ...running(maps.viewOf(step.name)) })

@@ -10,6 +10,7 @@ import { isTuned, modelsOf } from './setup-changes.ts'
 import { given } from '../../core/given.ts'
 import { ReplicaState } from '../base/replicas/state.ts'
 import { limitCurrency } from '../../jobs/fields/limit-unit.ts'
+import { pricesOf } from '../base/program-job.ts'
 
 const LOADING_RETRY_MS = 5_000
 
@@ -44,6 +45,8 @@ export function viewOf(service: Described, origin: string): ServiceView {
       : {
           budget: { mostMicroPerHour: most, spentMicroPerHour: Math.min(most, spent(costs)), ...given({ currency }) }
         }),
+    ...pricesOf(setup.job, most),
+    ...(setup.tuning && { fineTuning: pricesOf(setup.tuning.job) }),
     generation,
     ...(failedJob === undefined || (failure ?? takenBack) === undefined ? {} : { failedJob }),
     ...(lacksRoom ? { lacksRoom } : {}),

@@ -3,6 +3,7 @@ import * as z from 'zod'
 import { all, Count } from '../../core/schema.ts'
 import { ReplicaSchema } from '../base/replicas/schema.ts'
 import { WorkloadSchema } from '../base/schema.ts'
+import { PRICE_FIELDS } from '../../jobs/prices/schema.ts'
 
 export const BatchSchema = z.object({
   batch: z.string(),
@@ -23,6 +24,8 @@ export const FigureSchema = z.object({
 })
 
 export const ServiceSchema = WorkloadSchema.extend({
+  ...PRICE_FIELDS,
+  fineTuning: z.object(PRICE_FIELDS).optional().describe('the prices of its fine-tuning jobs, if it can be fine-tuned'),
   state: z
     .enum(['starting', 'ready', 'idle', 'resting', 'failed'])
     .describe('`idle`: scaled to zero until the next request; `resting`: scaled to zero by its user'),

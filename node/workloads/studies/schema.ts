@@ -4,6 +4,7 @@ import { TrialPhase } from '../../../protocol/tune/trial-phases.ts'
 import { all, Count } from '../../core/schema.ts'
 import { WorkloadSchema } from '../base/schema.ts'
 import { StudyState } from './state.ts'
+import { PRICE_FIELDS } from '../../jobs/prices/schema.ts'
 
 export const Value = z.union([z.number(), z.string(), z.boolean()])
 
@@ -27,6 +28,7 @@ export const TrialSchema = z.object({
 })
 
 export const StudySchema = WorkloadSchema.extend({
+  ...PRICE_FIELDS,
   state: z.enum(StudyState),
   reason: z.string().describe('why it was stopped or failed, or empty'),
   note: z.string().describe('what it waits for, or else since which trial its program has changed, or empty'),

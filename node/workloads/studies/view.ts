@@ -6,6 +6,7 @@ import { given } from '../../core/given.ts'
 import type { StudyLog, TrialTimes } from './study-log.ts'
 import { StudyState } from './state.ts'
 import type { StudySchema, TrialSchema } from './schema.ts'
+import { pricesOf } from '../base/program-job.ts'
 
 /** The content of `study.json`. The folder also has a journal, which `StudyLog` writes. */
 export interface StudySetup {
@@ -44,6 +45,7 @@ export function studyView(setup: StudySetup, log: Logged, { isRunning, note, slo
     ...{ metric: plan.metric, mode: plan.mode, searcher: plan.searcher.name, seed: plan.searcher.seed },
     ...{ wanted: trialsInAll(study, plan), slots, output, openedAt, trials },
     ...given({ asha: plan.asha, endedAt, best: bestTrial(study)?.number }),
+    ...pricesOf(setup.job),
     steps: trials.reduce((sum, { step, redone }) => sum + step + redone, 0),
     version
   }

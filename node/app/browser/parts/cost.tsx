@@ -2,13 +2,18 @@
 import type { JSX } from 'preact'
 import { type Costing, costText, limitText } from '../../format/cost.ts'
 import { capitalised } from '../../format/text.ts'
+import { type Priced, priceLines } from '../../job-text/prices.ts'
 
-export function CostLine({ of }: { of: Costing }): JSX.Element | null {
-  if (of.cost === undefined) return null
-  const limit = limitText(of)
+export function CostLine({ of }: { of: Costing & Priced }): JSX.Element {
+  const notes = [...priceLines(of), limitText(of)].filter((note) => note !== '')
   return (
-    <p>
-      Cost: <strong>{costText(of)}</strong>. {limit !== '' && <span class="muted">{capitalised(limit)}.</span>}
-    </p>
+    <>
+      {of.cost !== undefined && (
+        <p>
+          Cost: <strong>{costText(of)}</strong>
+        </p>
+      )}
+      {notes.length > 0 && <p class="muted">{notes.map((note) => `${capitalised(note)}.`).join(' ')}</p>}
+    </>
   )
 }

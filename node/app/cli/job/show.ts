@@ -6,6 +6,7 @@ import type { LogEvent } from '../../../core/events/events.ts'
 import type { JobEventHistory, JobView, ProgressView } from '../../../jobs/job.ts'
 import type { Invocation } from '../../command/command.ts'
 import { units } from '../../format/gpus.ts'
+import { preparingText } from '../../../core/preparing.ts'
 import { heldUpText } from '../../format/held-up.ts'
 import { networkWarning, STEP_ROWS_NOTE, stepRows } from '../../format/step-times.ts'
 import { idleText, type UsageRow, usageTable } from '../../format/usage.ts'
@@ -31,6 +32,8 @@ import { ownerColumn } from '../../job-text/plan.ts'
 import { latestIn } from '../../../jobs/history/scalars.ts'
 import { scalarsText } from '../../format/scalars.ts'
 import { costText } from '../../format/cost.ts'
+import { priceField } from '../../job-text/prices.ts'
+import { unpayableText } from '../../../workloads/base/replicas/replica-progress.ts'
 
 /** How many shells and connections into a job are listed. */
 const SHOWN_ATTACHMENTS = 5
@@ -127,6 +130,8 @@ function summary(sink: Sink, { view, receipts, events, idle }: Story, flags: str
     attempt: `${view.attempt}${restarts(events)}`,
     'waiting for':
       view.waiting === undefined ? plain(awaitedText(view.waitsFor ?? [])) : waitingText(view.waiting, Date.now()),
+    'cannot pay': view.phase === 'waiting' ? plain(unpayableText(view.funnel)) : '',
+    starting: view.preparing === undefined ? '' : preparingText(plain(view.preparing)),
     'left out': (view.leftOut ?? []).map(plain).join('\n'),
     reported: lastReport(view, events),
     attached: attachments(view, events),
@@ -134,6 +139,7 @@ function summary(sink: Sink, { view, receipts, events, idle }: Story, flags: str
     straggler: heldUp(sink, view, events),
     search: funnelLine(view.funnel),
     output: view.output,
+    price: priceField(view),
     cost: costText(view),
     receipts: receiptLines(receipts, view),
     deletion,

@@ -25,6 +25,7 @@ import { chooseAudience, confirmSecrets } from '../../connection/strangers.ts'
 import { withHubNotices } from '../../connection/hub-notices.ts'
 import { MapState } from '../../../workloads/maps/state.ts'
 import { describeMap } from '../../submit/map.ts'
+import { printPrices } from '../../connection/price-notes.ts'
 
 /** The file with all outputs, in the folder for results. */
 const RESULTS_FILE = 'results.txt'
@@ -61,6 +62,7 @@ export async function map(given: Invocation<MapFlags>): Promise<number> {
   const view = await withHubNotices(client, { data: job.data }, (text) => output.err.line(text), begin).catch(onRefused)
   printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
+  await printPrices(client, output.err, [view], body.maxCostMicro)
   printPackages(output.err, project)
   return await follow(client, output, view, flags.detach === true)
 }
@@ -94,6 +96,7 @@ export async function resume(invocation: Invocation<MapFlags>): Promise<number> 
   const { flags, output, env, args } = invocation
   const client = await ensureNode(await findNode(flags, env), invocation)
   const view = await answer(client.maps[':map'].resume.$post({ param: { map: args[0] ?? '' } }))
+  await printPrices(client, output.err, [view])
   return await follow(client, output, view, flags.detach === true)
 }
 

@@ -7,6 +7,7 @@ import type { Sink } from '../../terminal/output.ts'
 import { MapState } from '../../../workloads/maps/state.ts'
 import { formatTotal } from '../../../core/text/money.ts'
 import { costFields, type Costing, costText } from '../../format/cost.ts'
+import { priceField } from '../../job-text/prices.ts'
 
 /** `412 of 1000 done, 3 failed; 8 providers; about 2 min left` */
 export function progressText(view: MapView): string {
@@ -71,6 +72,8 @@ export function summary(sink: Sink, view: MapView): string {
     `pieces   ${state === MapState.running ? progressText(view) : `${done} of ${pieces} done${failed === 0 ? '' : `, ${failed} failed`}`}`,
     `results  ${plain(output)}`
   ]
+  const price = state === MapState.completed ? '' : priceField(view)
+  if (price !== '') lines.push(`price    ${price.replaceAll('\n', '\n         ')}`)
   const { cost, limit } = costFields(costOf(view))
   if (cost !== '' && state !== MapState.running) lines.push(`cost     ${cost}`)
   if (limit !== '') lines.push(`limit    ${limit}`)

@@ -38,6 +38,8 @@ export async function printDryRun(options: {
       exitCode,
       exit: exitCodeName(exitCode),
       plan: rows,
+      prices: view.prices,
+      isPriceCeiling: view.isPriceCeiling,
       tokenRate: planned?.['tokenRate'],
       poolStarts,
       egress: planned?.['egress'] ?? 'none',

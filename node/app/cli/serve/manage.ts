@@ -14,6 +14,7 @@ import { usedTable } from './used.ts'
 import { splitLines } from '../../format/split.ts'
 import { formatAmount } from '../../../core/text/money.ts'
 import { costColumn, costFields, spentText } from '../../format/cost.ts'
+import { priceField, priceLines } from '../../job-text/prices.ts'
 
 export const listServices = asking((client) => client.services.$get()).telling((list, output) => {
   const services = list.services as ServiceView[]
@@ -87,6 +88,8 @@ export const showService = asking((client, service) =>
     'last change':
       view.takenBack === undefined ? '' : `was rolled back because it failed to run: ${plain(view.takenBack)}`,
     replicas: wantedText(view),
+    price: priceField(view),
+    'fine-tuning': priceLines(view.fineTuning ?? {}).join('\n'),
     ...costFields(view),
     budget: view.budget === undefined ? '' : budgetText(view.budget),
     ends: view.endsAt === undefined ? '' : dateTime(view.endsAt),

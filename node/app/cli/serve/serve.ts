@@ -27,6 +27,7 @@ import { withLeave } from '../../engines/service/tuning.ts'
 import { describeService } from '../../engines/service/describe.ts'
 import { RPC_RISK, splitLines } from '../../format/split.ts'
 import { costText, limitText, rateText } from '../../format/cost.ts'
+import { printPrices } from '../../connection/price-notes.ts'
 
 /** @throws UsageError, CliError, and the node's errors */
 export async function serve(given: Invocation<ServeFlags>): Promise<number> {
@@ -52,6 +53,11 @@ export async function serve(given: Invocation<ServeFlags>): Promise<number> {
   const view = await withHubNotices(client, body.job, (text) => output.err.line(text), send)
   printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
+  await printPrices(
+    client,
+    output.err,
+    view.fineTuning === undefined ? [view] : [view, { name: 'fine-tuning', ...view.fineTuning }]
+  )
   // A detached command ends before the providers are known.
   if (flags.detach === true && job.trustsMembers === true && (view.restrictedBy ?? []).length === 0)
     warn(output.err, `this split may include strangers. ${RPC_RISK}`)

@@ -6,6 +6,7 @@ import { plain } from '../../format/text.ts'
 import { ago } from '../../format/units.ts'
 import { summary } from './text.ts'
 import { costColumn } from '../../format/cost.ts'
+import { partPriceLines } from '../../job-text/prices.ts'
 
 export const listSteps = asking((client) => client.steps.$get()).telling(({ steps }, output) => {
   if (steps.length === 0) return output.err.line('no pipelines yet; start one: swarm run steps.yaml')
@@ -23,7 +24,7 @@ export const listSteps = asking((client) => client.steps.$get()).telling(({ step
 })
 
 export const showSteps = asking((client, steps) => client.steps[':steps'].$get({ param: { steps } })).telling(
-  (view, { out }) => out.line(summary(out, view))
+  (view, { out }) => out.line([summary(out, view), ...partPriceLines(view.steps)].join('\n'))
 )
 
 export const stopSteps = asking((client, steps) => client.steps[':steps'].stop.$post({ param: { steps } })).telling(

@@ -25,6 +25,7 @@ import { jobAddress } from '../../../files/data/address.ts'
 import { describeWorkload } from '../../submit/describe.ts'
 import { hasTerminal, isUnreachableError, whileReachable } from '../../connection/unreachable.ts'
 import { CANCELED_UNHEARD } from '../../../core/text/unreachable.ts'
+import { printPrices } from '../../connection/price-notes.ts'
 
 const FAILED_EXIT_CODE = 1
 
@@ -75,6 +76,7 @@ export async function startSteps(invocation: Invocation<RunFlags>, body: StepsBo
   const view = await withHubNotices(client, { data }, (text) => output.err.line(text), begin).catch(onRefused)
   printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
+  await printPrices(client, output.err, view.steps)
   try {
     return await follow(client, output, view, flags.detach === true)
   } catch (error) {

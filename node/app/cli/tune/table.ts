@@ -8,6 +8,7 @@ import { duration } from '../../format/units.ts'
 import type { Sink } from '../../terminal/output.ts'
 import { shortPath } from '../../job-text/summary.ts'
 import { costFields, costText } from '../../format/cost.ts'
+import { priceField } from '../../job-text/prices.ts'
 
 /** @param nowAt the current time, for trials that run */
 export function trialTable(sink: Sink, view: StudyView, trials: readonly TrialView[], nowAt: number): string {
@@ -87,6 +88,8 @@ export function studySummary(sink: Sink, view: StudyView): string {
         ? 'no trial has a value'
         : `trial ${best.number}: ${plain(view.metric)} ${shortNumber(best.value ?? 0)} with ${parameters.join(', ')}`,
     total: summary(view),
+    note: view.state === 'running' ? plain(view.note) : '',
+    price: view.state === 'completed' ? '' : priceField(view),
     ...costFields(view),
     changes: (view.changes ?? []).map(plain).join('\n'),
     failed: failures(view),

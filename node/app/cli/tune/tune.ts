@@ -20,6 +20,7 @@ import { noteForget } from '../../connection/forget-note.ts'
 import { chooseAudience, confirmSecrets } from '../../connection/strangers.ts'
 import { StudyState } from '../../../workloads/studies/state.ts'
 import { describeWorkload } from '../../submit/describe.ts'
+import { printPrices } from '../../connection/price-notes.ts'
 
 /** Starts a study, or continues the one with the file's name. @throws UsageError, CliError, and the node's errors */
 export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
@@ -51,6 +52,7 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
   const view = await withHubNotices(client, body.job, (text) => output.err.line(text), begin).catch(onRefused)
   printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
+  await printPrices(client, output.err, [view])
   printPackages(output.err, project)
   return await followStudy(client, output, view, flags.detach === true)
 }
@@ -60,6 +62,7 @@ export async function resume(invocation: Invocation<TuneFlags>): Promise<number>
   const { flags, output, env, args } = invocation
   const client = await ensureNode(await findNode(flags, env), invocation)
   const view = await answer(client.studies[':study'].resume.$post({ param: { study: args[0] ?? '' } }))
+  await printPrices(client, output.err, [view])
   return await followStudy(client, output, view, flags.detach === true)
 }
 

@@ -39,6 +39,7 @@ import type { Steps } from '../../../format/steps.ts'
 import { type LatestScalar, latestScalars, type ScalarCurve } from '../../../../../protocol/messages/scalars.ts'
 import { createPreparationPrinter } from './preparation.ts'
 import { scalarsText } from '../../../format/scalars.ts'
+import { type Priced, priceLines } from '../../../job-text/prices.ts'
 
 /** Without a terminal, reports of the program are printed at most this often. */
 const REPORT_INTERVAL_MS = 10_000
@@ -69,6 +70,7 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
   const notePreparation = createPreparationPrinter(context.steps, context.sink)
   let relaxedWhy: unknown
   let trouble = ''
+  let arePricesShown = false
   /** What was said about the current wait, without its times. */
   const waits = new Set<string>()
   const relayed = new Map<string, string>()
@@ -92,6 +94,10 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
     }
     // It was just told why the packages cannot be had.
     if (event.event === 'job:attempt-failed' && event['detail'] === relaxedWhy) return context.steps.now('')
+    // A job that has to wait has no plan yet that would name its prices.
+    if (!arePricesShown && event['prices'] !== undefined && event.event !== 'job:planned')
+      for (const line of priceLines(event as Priced)) context.steps.note(line)
+    arePricesShown ||= event['prices'] !== undefined
     if (event.event === 'job:waiting') return showWaiting(context, waits, event)
     // The same providers are asked again, which is nothing new.
     if (event.event === 'job:offered' && waits.size > 0) return
