@@ -704,6 +704,17 @@ export interface JobState {
     | undefined
   /** the job has ended, but an offline provider may still deliver files */
   mayGetFiles?: true | undefined
+  /** what the providers that fit asked per GPU hour at the submission, in millionths; absent if none answered */
+  prices?:
+    | Array<{
+        /** absent for credits */
+        currency?: string | undefined
+        lowestMicro: number
+        highestMicro: number
+      }>
+    | undefined
+  /** whether no higher price is accepted; false if a limit of the user applies instead */
+  isPriceCeiling?: boolean | undefined
   /** its cost over all leases, with one entry for credits and for each currency; absent if it was free so far */
   cost?:
     | Array<{
@@ -1126,6 +1137,17 @@ export interface DatasetTrail {
 
 /** The state of a map. */
 export interface MapState extends WorkloadState {
+  /** what the providers that fit asked per GPU hour at the submission, in millionths; absent if none answered */
+  prices?:
+    | Array<{
+        /** absent for credits */
+        currency?: string | undefined
+        lowestMicro: number
+        highestMicro: number
+      }>
+    | undefined
+  /** whether no higher price is accepted; false if a limit of the user applies instead */
+  isPriceCeiling?: boolean | undefined
   state: 'running' | 'completed' | 'stopped' | 'failed'
   /** why it ended; empty while it runs, or if all pieces are done */
   reason: string
@@ -1209,6 +1231,17 @@ export interface StepsState extends WorkloadState {
       | undefined
     /** set while its job is unreachable */
     unreachableSinceAt?: number | undefined
+    /** what the providers that fit asked per GPU hour at the submission, in millionths; absent if none answered */
+    prices?:
+      | Array<{
+          /** absent for credits */
+          currency?: string | undefined
+          lowestMicro: number
+          highestMicro: number
+        }>
+      | undefined
+    /** whether no higher price is accepted; false if a limit of the user applies instead */
+    isPriceCeiling?: boolean | undefined
     /** its cost over all leases, with one entry for credits and for each currency; absent if it was free so far */
     cost?:
       | Array<{
@@ -1237,6 +1270,17 @@ export interface StepsState extends WorkloadState {
 
 /** The state of a study. */
 export interface StudyState extends WorkloadState {
+  /** what the providers that fit asked per GPU hour at the submission, in millionths; absent if none answered */
+  prices?:
+    | Array<{
+        /** absent for credits */
+        currency?: string | undefined
+        lowestMicro: number
+        highestMicro: number
+      }>
+    | undefined
+  /** whether no higher price is accepted; false if a limit of the user applies instead */
+  isPriceCeiling?: boolean | undefined
   state: 'running' | 'interrupted' | 'completed' | 'stopped' | 'failed'
   /** why it was stopped or failed, or empty */
   reason: string
@@ -1296,6 +1340,33 @@ export interface StudyState extends WorkloadState {
 
 /** The state of a service. */
 export interface ServiceState extends WorkloadState {
+  /** what the providers that fit asked per GPU hour at the submission, in millionths; absent if none answered */
+  prices?:
+    | Array<{
+        /** absent for credits */
+        currency?: string | undefined
+        lowestMicro: number
+        highestMicro: number
+      }>
+    | undefined
+  /** whether no higher price is accepted; false if a limit of the user applies instead */
+  isPriceCeiling?: boolean | undefined
+  /** the prices of its fine-tuning jobs, if it can be fine-tuned */
+  fineTuning?:
+    | {
+        /** what the providers that fit asked per GPU hour at the submission, in millionths; absent if none answered */
+        prices?:
+          | Array<{
+              /** absent for credits */
+              currency?: string | undefined
+              lowestMicro: number
+              highestMicro: number
+            }>
+          | undefined
+        /** whether no higher price is accepted; false if a limit of the user applies instead */
+        isPriceCeiling?: boolean | undefined
+      }
+    | undefined
   /** `idle`: scaled to zero until the next request; `resting`: scaled to zero by its user */
   state: 'starting' | 'ready' | 'idle' | 'resting' | 'failed'
   /** what is wrong or why it is not ready, or empty */
@@ -2377,6 +2448,17 @@ export interface Operations {
       folder: string
     }
     answer: WorkloadState & {
+      /** what the providers that fit asked per GPU hour at the submission, in millionths; absent if none answered */
+      prices?:
+        | Array<{
+            /** absent for credits */
+            currency?: string | undefined
+            lowestMicro: number
+            highestMicro: number
+          }>
+        | undefined
+      /** whether no higher price is accepted; false if a limit of the user applies instead */
+      isPriceCeiling?: boolean | undefined
       state: 'running' | 'interrupted' | 'completed' | 'stopped' | 'failed'
       /** why it was stopped or failed, or empty */
       reason: string
@@ -2474,6 +2556,33 @@ export interface Operations {
       loadTime?: string | undefined
     }
     answer: WorkloadState & {
+      /** what the providers that fit asked per GPU hour at the submission, in millionths; absent if none answered */
+      prices?:
+        | Array<{
+            /** absent for credits */
+            currency?: string | undefined
+            lowestMicro: number
+            highestMicro: number
+          }>
+        | undefined
+      /** whether no higher price is accepted; false if a limit of the user applies instead */
+      isPriceCeiling?: boolean | undefined
+      /** the prices of its fine-tuning jobs, if it can be fine-tuned */
+      fineTuning?:
+        | {
+            /** what the providers that fit asked per GPU hour at the submission, in millionths; absent if none answered */
+            prices?:
+              | Array<{
+                  /** absent for credits */
+                  currency?: string | undefined
+                  lowestMicro: number
+                  highestMicro: number
+                }>
+              | undefined
+            /** whether no higher price is accepted; false if a limit of the user applies instead */
+            isPriceCeiling?: boolean | undefined
+          }
+        | undefined
       /** `idle`: scaled to zero until the next request; `resting`: scaled to zero by its user */
       state: 'starting' | 'ready' | 'idle' | 'resting' | 'failed'
       /** what is wrong or why it is not ready, or empty */

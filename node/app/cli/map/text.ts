@@ -34,7 +34,7 @@ function checksText({ checked, redone, wrongProviders }: MapView): string {
 
 /** Nodes up to 0.5.0 report only their estimates, as does this one for a map that they ran. */
 function costOf(view: MapView): Costing {
-  if (view.cost !== undefined) return view
+  if (view.cost !== undefined || view.prices !== undefined) return view
   const spent = estimatesOf(view).filter(({ spentMicro }) => spentMicro > 0)
   return { cost: spent.map((each) => ({ ...each, microPerHour: 0, isEstimate: true })) }
 }
