@@ -99,7 +99,7 @@ test(`${NEEDS_BROWSER} before a run, the form says how long it will take and wha
   const answered = page.waitForResponse((answer) => answer.request().postData()?.includes('h100') === true)
   await page.getByLabel('GPU').first().selectOption('h100')
   await answered
-  await page.getByText('Expected time: 2 h (90 min to 3 h), starts in 4 s. It costs about 0.30 credits').waitFor()
+  await page.getByText('Expected time: 2 h (90 min to 3 h), starts in 4 s. It costs about 0.3 credits').waitFor()
   t.deepEqual(node.calls.findLast(([name]) => name === 'forecast')?.[1], {
     ...{ command: ['python', 'train.py'], gpu: 'h100', gpus: 1, nodes: 1, bytes: 8 }
   })

@@ -6,8 +6,8 @@ import { plain } from './text.ts'
 import { count } from './units.ts'
 
 /** Whose job it is: the name of a friend, or else the peer id. */
-export function ownerOf({ friend, requester }: Pick<LeaseView, 'friend' | 'requester'>): string {
-  return friend === undefined ? requester : plain(friend)
+export function ownerOf({ friend, knownAs, requester }: Pick<LeaseView, 'friend' | 'knownAs' | 'requester'>): string {
+  return plain(friend ?? knownAs ?? requester)
 }
 
 /** Lists the jobs that this machine is hosting. */

@@ -58,5 +58,5 @@ test('a plan says which bound ends the job first, and when', (t) => {
   t.regex(line({ allowance: { ...trust, by: 'deposits' } }), /swarm wallet.*, after about 2 h 29 min$/)
   t.regex(line({ allowance: trust, maxCostMicro: 3_200_000 }, 2), /3.20 USD, its --max-cost, after about 1 h 59 min$/)
   t.regex(line({ maxCostMicro: 3_200_000 }, 1, 2), /its --max-cost$/)
-  t.regex(line({ allowance: { micro: 500_000_000, by: 'limit' } }), /which lasts until the month ends$/)
+  t.regex(line({ allowance: { micro: 500_000_000, by: 'limit' } }), /after about 26 d, or later because a new month/)
 })

@@ -168,6 +168,6 @@ function stopText(row: PlanRow, paid: readonly PlanRow[], { t = Date.now(), atte
   }
   if (allowance === undefined) return ''
   const isRenewed = allowance.by !== 'trust' && !isInThisMonth(allowanceMs, t)
-  const when = isRenewed ? 'which lasts until the month ends' : `after ${aboutTime(allowanceMs)}`
+  const when = `after ${aboutTime(allowanceMs)}${isRenewed ? ', or later because a new month begins' : ''}`
   return `; the job stops before ${formatTotal(allowance.micro, payment?.currency)}, ${BOUNDS[allowance.by]}, ${when}`
 }

@@ -28,7 +28,11 @@ export function Guests({ status }: { status: NodeStatus }): JSX.Element {
             <>
               <Theirs>{lease.name}</Theirs> <span class="muted">{PHASES[lease.phase]}</span>
             </>,
-            lease.requester === status.peer ? 'you' : <Theirs>{lease.friend ?? shortPeer(lease.requester)}</Theirs>,
+            lease.requester === status.peer ? (
+              'you'
+            ) : (
+              <Theirs>{lease.friend ?? lease.knownAs ?? shortPeer(lease.requester)}</Theirs>
+            ),
             units(lease.units),
             busyText(lease),
             <div class="actions">
@@ -58,11 +62,12 @@ function busyText({ usage = [] }: LeaseView): string {
   return known.length === 0 ? '–' : `${Math.round(known.reduce((sum, each) => sum + each, 0) / known.length)} %`
 }
 
-function Ban({ lease: { requester, friend, name } }: { lease: LeaseView }): JSX.Element {
+function Ban({ lease: { requester, friend, knownAs, name } }: { lease: LeaseView }): JSX.Element {
   const request = ['POST', 'people/bans', { who: friend ?? requester, endJobs: true }] as const
   return (
     <Confirm button="Ban" of={`the owner of ${name}`} title="Ban this user?" request={request}>
-      <Theirs>{friend ?? shortPeer(requester)}</Theirs> can no longer run jobs here. Their running jobs will be stopped.
+      <Theirs>{friend ?? knownAs ?? shortPeer(requester)}</Theirs> can no longer run jobs here. Their running jobs will
+      be stopped.
     </Confirm>
   )
 }

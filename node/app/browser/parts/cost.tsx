@@ -4,16 +4,17 @@ import { type Costing, costText, limitText } from '../../format/cost.ts'
 import { capitalised } from '../../format/text.ts'
 import { type Priced, priceLines } from '../../job-text/prices.ts'
 
-export function CostLine({ of }: { of: Costing & Priced }): JSX.Element {
+export function CostLine({ of }: { of: Costing & Priced }): JSX.Element | null {
   const notes = [...priceLines(of), limitText(of)].filter((note) => note !== '')
+  if (of.cost === undefined && notes.length === 0) return null
   return (
-    <>
+    <div class="cost">
       {of.cost !== undefined && (
         <p>
           Cost: <strong>{costText(of)}</strong>
         </p>
       )}
       {notes.length > 0 && <p class="muted">{notes.map((note) => `${capitalised(note)}.`).join(' ')}</p>}
-    </>
+    </div>
   )
 }

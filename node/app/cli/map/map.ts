@@ -25,7 +25,7 @@ import { chooseAudience, confirmSecrets } from '../../connection/strangers.ts'
 import { withHubNotices } from '../../connection/hub-notices.ts'
 import { MapState } from '../../../workloads/maps/state.ts'
 import { describeMap } from '../../submit/map.ts'
-import { printPrices } from '../../connection/price-notes.ts'
+import { printPrices } from '../../job-text/price-notes.ts'
 
 /** The file with all outputs, in the folder for results. */
 const RESULTS_FILE = 'results.txt'

@@ -36,7 +36,7 @@ import { chooseAudience, confirmSecrets, warnOfUpload } from '../../connection/s
 import { describeJob, type JobOptions, workingDirOf } from '../../submit/describe.ts'
 import { postJob } from '../../connection/post-job.ts'
 import { noteRecipe } from '../../connection/own-recipes.ts'
-import { printDetachedPrices } from '../../connection/price-notes.ts'
+import { printDetachedPrices } from '../../job-text/price-notes.ts'
 
 /** After Ctrl+C during a submission, the command waits this long for the job's id. The job may already be on its way. */
 const ID_TIMEOUT_MS = 500

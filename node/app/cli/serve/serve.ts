@@ -27,7 +27,7 @@ import { withLeave } from '../../engines/service/tuning.ts'
 import { describeService } from '../../engines/service/describe.ts'
 import { RPC_RISK, splitLines } from '../../format/split.ts'
 import { costText, limitText, rateText } from '../../format/cost.ts'
-import { printPrices } from '../../connection/price-notes.ts'
+import { printPrices } from '../../job-text/price-notes.ts'
 
 /** @throws UsageError, CliError, and the node's errors */
 export async function serve(given: Invocation<ServeFlags>): Promise<number> {

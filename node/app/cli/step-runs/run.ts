@@ -25,7 +25,7 @@ import { jobAddress } from '../../../files/data/address.ts'
 import { describeWorkload } from '../../submit/describe.ts'
 import { hasTerminal, isUnreachableError, whileReachable } from '../../connection/unreachable.ts'
 import { CANCELED_UNHEARD } from '../../../core/text/unreachable.ts'
-import { printPrices } from '../../connection/price-notes.ts'
+import { printPrices } from '../../job-text/price-notes.ts'
 
 const FAILED_EXIT_CODE = 1
 

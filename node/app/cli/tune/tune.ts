@@ -20,7 +20,7 @@ import { noteForget } from '../../connection/forget-note.ts'
 import { chooseAudience, confirmSecrets } from '../../connection/strangers.ts'
 import { StudyState } from '../../../workloads/studies/state.ts'
 import { describeWorkload } from '../../submit/describe.ts'
-import { printPrices } from '../../connection/price-notes.ts'
+import { printPrices } from '../../job-text/price-notes.ts'
 
 /** Starts a study, or continues the one with the file's name. @throws UsageError, CliError, and the node's errors */
 export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {

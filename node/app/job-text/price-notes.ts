@@ -7,7 +7,7 @@ import type { LimitView } from '../../jobs/limit/monthly-limit.ts'
 import { aboutTime } from '../format/cost.ts'
 import { plain } from '../format/text.ts'
 import { answer, type ApiClient } from '../http/client.ts'
-import { type Priced, partPriceLines } from '../job-text/prices.ts'
+import { type Priced, partPriceLines } from './prices.ts'
 import type { Sink } from '../terminal/output.ts'
 
 const NO_PRICE =
