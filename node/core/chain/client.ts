@@ -75,6 +75,11 @@ export class ChainClient {
     await this.#sender.resend()
   }
 
+  /** The same for a refund or a withdrawal only, so that no lease starts on a deposit that is about to leave. */
+  async resendOutflow(): Promise<void> {
+    await this.#sender.resendOutflow()
+  }
+
   async read(channel: Channel): Promise<ChannelFunds> {
     return await this.#funds(await this.#blocks.latest(), channel)
   }
@@ -127,7 +132,7 @@ export class ChainClient {
   async refund(channel: Channel, keepMicro: number): Promise<Sent | undefined> {
     return await this.#change(channel, (funds, config) => {
       const micro = surplus(funds, keepMicro)
-      return micro > 0 ? contractCall(micro, 'refund', config, BigInt(micro)) : undefined
+      return micro > 0 ? { ...contractCall(micro, 'refund', config, BigInt(micro)), takesDeposit: true } : undefined
     })
   }
 
@@ -135,7 +140,9 @@ export class ChainClient {
   async startWithdrawal(channel: Channel, keepMicro = 0): Promise<Sent | undefined> {
     return await this.#change(channel, (funds, config) => {
       const micro = funds.withdrawableAt === undefined ? surplus(funds, keepMicro) : 0
-      return micro > 0 ? contractCall(micro, 'initiateWithdraw', config, BigInt(micro)) : undefined
+      return micro > 0
+        ? { ...contractCall(micro, 'initiateWithdraw', config, BigInt(micro)), takesDeposit: true }
+        : undefined
     })
   }
 

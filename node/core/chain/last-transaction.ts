@@ -13,7 +13,8 @@ const Signed = z.object({
   maxFeePerGas: Quantity,
   hash: z.string(),
   bytes: z.string(),
-  signedAt: z.number()
+  signedAt: z.number(),
+  takesDeposit: z.boolean().optional()
 })
 
 const Saved = z.object({

@@ -33,6 +33,8 @@ export interface Call {
   sendsAllEther?: boolean
   /** Whether a retry after its success would pay again. */
   isTransfer?: boolean
+  /** Whether it takes away a deposit that a lease could count on. */
+  takesDeposit?: boolean
 }
 
 /** Undefined if there is nothing to do. */
@@ -79,6 +81,7 @@ export class Sender {
   readonly #blocks: Blocks
   readonly #last: LastTransaction
   readonly #queue = new Queue()
+  #finishedOutflow: string | undefined
 
   constructor({ chain, key, confirmMs = CONFIRM_MS, transactionFile }: SenderOptions, rpc: Rpc, blocks: Blocks) {
     this.address = addressOf(key)
@@ -112,6 +115,15 @@ export class Sender {
   /** Completes a transaction that an outage or a restart has left unconfirmed. */
   async resend(): Promise<void> {
     if (this.#recent() !== undefined) await this.#queue.run(async () => await this.#finishOpen())
+  }
+
+  /** The same, but only for a refund or a withdrawal. */
+  async resendOutflow(): Promise<void> {
+    const recent = this.#recent()
+    if (recent?.takesDeposit !== true || recent.hash === this.#finishedOutflow) return
+    const { open } = await this.#queue.run(async () => await this.#finishOpen())
+    if (open?.takesDeposit === true) throw this.#unconfirmed({ signed: open, sentMono: 0 })
+    this.#finishedOutflow = recent.hash
   }
 
   /** The wallet's nonce at the latest block, and what is unconfirmed there. */
@@ -202,7 +214,8 @@ export class Sender {
         maxFeePerGas: hex(fees.maxFeePerGas),
         hash: transaction.hash.replace(/^(?:0x)?/, '0x'),
         bytes: transaction.toHex(),
-        signedAt: Date.now()
+        signedAt: Date.now(),
+        takesDeposit: call.takesDeposit
       }
       const before = this.#last.read()
       if (call.isTransfer === true) this.#last.write({ signed, unreportedTransfer: signed.hash })

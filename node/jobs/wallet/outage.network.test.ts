@@ -1,5 +1,6 @@
 import test from 'ava'
-import { startFaultyEndpoint } from '../../core/chain/_endpoint.ts'
+import { startEndpoint, startFaultyEndpoint } from '../../core/chain/_endpoint.ts'
+import { DAY_MS } from '../../core/text/duration.ts'
 import { openPair } from './_wallets.ts'
 
 test.serial(
@@ -24,3 +25,27 @@ test.serial(
     t.like(await provider.run({ type: 'readChannel', channel }, 'wallet'), { wallet: { isChainUnreadable: true } })
   }
 )
+
+test.serial('no lease counts on a deposit whose refund is still being sent', async (t) => {
+  const { anvil, provider, channel, earn } = await openPair(t)
+  const dropped = Promise.withResolvers<void>()
+  let isDropping = false
+  const rpc = await startEndpoint(t, async (method, params) => {
+    if (!isDropping || method !== 'eth_sendRawTransaction') return await anvil.call(method, ...params)
+    dropped.resolve()
+    return '0x'
+  })
+  await provider.wallet.setup({ rpc })
+  earn(400_000)
+  await provider.wallet.claim()
+  isDropping = true
+  provider.nowAt += 8 * DAY_MS
+  void provider.wallet.upkeep()
+  await dropped.promise
+  isDropping = false
+  // The read comes before the upkeep at the start has completed the refund.
+  const restarted = provider.restart()
+  await provider.next('wallet')
+  t.like(await provider.run({ type: 'readChannel', channel }, 'channelRead'), { funds: { balanceMicro: 400_000 } })
+  await restarted
+})
