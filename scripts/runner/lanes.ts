@@ -26,8 +26,8 @@ const WORKER_SECONDS = 240
 /** With less time left for starting files, each gets its own worker, so that none starts too late. */
 const SHARING_MS = 3 * WORKER_SECONDS * 1000
 
-/** These would also act on the tests of other files: hooks before or between tests, `only`, and the end or folder of the process. */
-const ALONE = /\.(before|beforeEach|afterEach|only)(\.always)?\(|\bprocess\.(exit|chdir)\(/
+/** These would also act on the tests of other files: hooks before or between tests, `only`, module hooks, and the end or folder of the process. */
+const ALONE = /\.(before|beforeEach|afterEach|only)(\.always)?\(|\bprocess\.(exit|chdir)\(|\bregisterHooks\(/
 /** Changes to the process, its clock or the methods of a class. They disturb no other test if they are made in a serial one. */
 const CHANGES =
   /\b(install\(|mock\.(timers|method)|process\.(on|once|emit)\(|syncBuiltinESMExports|(process\.env|globalThis|Date\.now)\S* = )/
