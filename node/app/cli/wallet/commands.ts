@@ -17,5 +17,6 @@ export function addWalletCommands(program: Command): void {
     .runs(load, 'send')
     .argument('<amount>', 'like 5USD; all for all tokens; eth for the remaining ETH')
     .argument('<address>', "an address on the wallet's chain")
+    .allowExcessArguments()
     .option('-y, --yes', 'do not ask for confirmation')
 }

@@ -5,6 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import test from 'ava'
 
 const PAYOUT = '0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAed'
+const OTHER = '0xfB6916095ca1df60bB79Ce92cE3Ea74c37c5d359'
 
 let isLibraryLoaded = false
 registerHooks({
@@ -67,6 +68,8 @@ test('a wallet is loaded only when set up, pays for jobs, and gets its deposits 
   t.is(await anvil.tokensOf(PAYOUT), costMicro)
 
   t.regex((await wallet(`send all ${PAYOUT}`)).stderr, /nothing was sent/)
+  t.regex((await wallet(`send 1 test ${OTHER} --yes`)).stdout, /^sent 1.00 TEST/)
+  await anvil.fund(address, 1_000_000)
   await anvil.call('anvil_setBalance', address, '0x0')
   const failed = await wallet('withdraw --json')
   t.not(failed.code, 0)

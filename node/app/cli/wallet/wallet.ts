@@ -5,6 +5,7 @@ import { formatEther } from '../../../core/chain/chains.ts'
 import { given } from '../../../core/given.ts'
 import { formatAmount } from '../../../core/text/money.ts'
 import type { WalletSetup, WalletView, Withdrawn } from '../../../jobs/wallet/schema.ts'
+import { amountIn } from '../../command/amount.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
@@ -136,7 +137,8 @@ function printFailures({ err }: Output, failures: readonly string[]): number {
 
 export async function send(invocation: Invocation<{ yes?: true }>): Promise<void> {
   const { args, flags, output } = invocation
-  const [amount = '', to = ''] = args
+  const amount = amountIn(args.slice(0, -1)) ?? ''
+  const to = args.at(-1) ?? ''
   const { wallet } = await connect(invocation)
   if (flags.yes !== true) {
     const { chain } = await answer(wallet.$get())
