@@ -23,7 +23,7 @@ const OTHERS = `
 
 /** Those of the above that people, commands without a node, or failed starts write before the first start. */
 const BEFORE_START = `
-  identity(?:-\\w+)?\\.key (?:config|networks|owner|setup|agents|recovered|failed-start)\\.json last-good dev-sync
+  identity(?:-\\w+)?\\.key wallet\\.key (?:config|networks|owner|setup|agents|recovered|failed-start)\\.json last-good dev-sync
   node\\.log(?:\\.1)? swarm\\.sock(?:\\.token)? restoring\\.lock [a-z0-9-]+-\\d+\\.network managed-by-swarm\\.txt`
 
 /** What a crash leaves of a file that was being replaced, the lock of a file, and the remains of a damaged one. */
