@@ -281,3 +281,19 @@ test('a violation names its lines, and the last line of a log may be incomplete'
   t.is(parseLog('{"event":"a"}\n\n{"event":"b"}\n{"eve').length, 2)
   t.throws(() => parseLog('{"eve\n{"event":"b"}\n'), { message: /line 1 / })
 })
+
+test('I20: a job pays more than the first ceiling that it reported', (t) => {
+  const line = { t: 0, mono: 0, node: 'r' }
+  const shown = (highestMicro: number, isPriceCeiling = true): LogLine => ({
+    ...line,
+    event: 'job:waiting',
+    job: 'j-1',
+    isPriceCeiling,
+    prices: [{ currency: 'USD', lowestMicro: 0, highestMicro }]
+  })
+  const usage = { lease: 'j-1/2@a', requester: 'r', units: 1, unitMs: 0, limitMicro: 1e9 }
+  const paid: LogLine = { ...line, ...usage, event: 'sim:usage-signed', priceMicroPerGpuHour: 5 }
+  t.deepEqual(broken([shown(5), paid], false), [])
+  t.deepEqual(broken([shown(4, false), paid], false), [])
+  t.deepEqual(broken([shown(4), shown(5), paid], false), ['I20'])
+})

@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process'
 import { cpSync, globSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { stringify } from 'yaml'
 import { answer, type ApiClient, apiClient } from '../../node/app/http/client.ts'
 import { socketPath } from '../../node/app/http/socket.ts'
@@ -35,6 +36,8 @@ const PROVIDERS: Record<string, { isRoot: boolean; env: Variables }> = {
   // The second member of jobs on two nodes.
   partner: { isRoot: true, env: { SWARM_SANDBOX: 'full' } }
 }
+const POLL_MS = 1000
+const TIMEOUT_MS = 600_000
 const DATA_DIR = '.local/share/swarm'
 /** Small enough that a provider runs all its rows at once. */
 const NEEDS = { cpus: 0.1, memory: '700MB' }
@@ -126,6 +129,27 @@ export class Network {
     const flags = ['--price', '1USD', '--charge-friends', payment === 'paid' ? 'on' : 'off']
     const providers = [...new Set(rows.flatMap(providersOf))]
     await Promise.all(providers.map((name) => this.machine(name).ok('provider', 'set', ...flags)))
+  }
+
+  /** Resolves once the job `busy-PROVIDER` has all that the provider offers. */
+  async occupy(provider: string): Promise<void> {
+    const units = provider === 'full' ? [] : ['--gpus=Fake:4', '--accept-claimed']
+    const flags = [`--name=busy-${provider}`, `--only=${provider}`, '--working-dir=none', '--ray=none', ...units]
+    await this.requester.ok('run', '-dy', '--wait=10m', ...flags, '--', 'until [ -e go ]; do sleep 0.2; done')
+    await this.until(async () => (await this.jobs(`busy-${provider}`))[0]?.phase === 'running' || undefined)
+  }
+
+  /** Lets that job succeed. */
+  async release(provider: string): Promise<void> {
+    await this.requester.ok('job', 'exec', `busy-${provider}`, '--', 'touch', 'go')
+  }
+
+  async until<T>(find: () => Promise<T | undefined>): Promise<T> {
+    for (const deadline = performance.now() + TIMEOUT_MS; performance.now() < deadline; await delay(POLL_MS)) {
+      const found = await find()
+      if (found !== undefined) return found
+    }
+    throw new Error(`still waiting after ${TIMEOUT_MS} ms:\n${await this.requester.ok('ps')}`)
   }
 
   folderOf(name: string): string {

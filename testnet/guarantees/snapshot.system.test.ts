@@ -4,7 +4,6 @@
  */
 import { appendFileSync, globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
 import ava from 'ava'
 import { stringify } from 'yaml'
 import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
@@ -23,8 +22,6 @@ interface Row extends Placement {
 }
 
 const ROW_TEXT = '{"prompt": "0123", "completion": "3210"}'
-const POLL_MS = 1000
-const TIMEOUT_MS = 600_000
 
 // The requester takes the snapshot. Sandboxes differ only in whether they stream a dataset or download it first.
 const ROWS = (Object.keys(SUBMISSIONS) as Array<Row['kind']>)
@@ -50,9 +47,9 @@ if (siteMissing().length === 0) {
     network = new Network()
     await network.up(ROWS)
     const providers = [...new Set(ROWS.map((row) => providersOf(row)[0]))]
-    for (const provider of providers) await occupy(provider)
+    for (const provider of providers) await network.occupy(provider)
     for (const row of ROWS) await submitAndEdit(row)
-    for (const provider of providers) await network.requester.ok('job', 'exec', `busy-${provider}`, '--', 'touch', 'go')
+    for (const provider of providers) await network.release(provider)
   })
   ava.after.always(async () => await network.down())
 }
@@ -88,14 +85,6 @@ function rowsOf({ name }: Row): string {
   return ROW_TEXT.replace('0123', name)
 }
 
-/** Resolves once a job has all that the provider offers. It ends when the file `go` appears. */
-async function occupy(provider: string): Promise<void> {
-  const units = provider === 'full' ? [] : ['--gpus=Fake:4', '--accept-claimed']
-  const flags = [`--name=busy-${provider}`, `--only=${provider}`, '--working-dir=none', '--ray=none', ...units]
-  await network.requester.ok('run', '-dy', '--wait=10m', ...flags, '--', 'until [ -e go ]; do sleep 0.2; done')
-  await until(async () => (await network.jobs(`busy-${provider}`))[0]?.phase === 'running' || undefined)
-}
-
 async function submitAndEdit(row: Row): Promise<void> {
   const folder = network.folderOf(row.name)
   const providers = providersOf(row)
@@ -128,7 +117,7 @@ async function submitAndEdit(row: Row): Promise<void> {
 
 /** Resolves when the workload has ended, or a service is ready or has given up. */
 async function settled(row: Row): Promise<{ isDone: boolean; text: string }> {
-  return await until(async () => {
+  return await network.until(async () => {
     const { stdout: text } = await network.requester.swarm(...submissions.get(row)!.show, row.name, '--json')
     const shown = JSON.parse(text)
     const job = shown.view ?? shown
@@ -145,12 +134,4 @@ async function linesOf({ name, kind }: Row): Promise<string[]> {
   const texts = paths.filter((path) => statSync(path).isFile()).map((path) => readFileSync(path, 'utf8'))
   if (kind === 'service') for (const { job } of await network.jobs(name)) texts.push(await network.log(job))
   return texts.flatMap((text) => text.match(/ran code=.*/g) ?? [])
-}
-
-async function until<T>(find: () => Promise<T | undefined>): Promise<T> {
-  for (const deadline = performance.now() + TIMEOUT_MS; performance.now() < deadline; await delay(POLL_MS)) {
-    const found = await find()
-    if (found !== undefined) return found
-  }
-  throw new Error(`still waiting after ${TIMEOUT_MS} ms:\n${await network.requester.ok('ps')}`)
 }

@@ -341,3 +341,30 @@ test('another price limit in a currency keeps the steps that are done, and binds
   t.is(submitted(), 'one two two')
   t.is(node.submitted[2]?.needs.maxPriceMicroPerGpuHour, 300_000)
 })
+
+test('each step gets the prices of the submission, from providers that may see what it reads', async (t) => {
+  const stage = setUp(t)
+  const { node } = stage
+  const asked = new Map<string, unknown>()
+  const prices = [{ currency: 'USD', lowestMicro: 1, highestMicro: 2 }]
+  const audienceOf = ({ command }: JobSubmission) => (command.includes('private.py') ? ['mine'] : undefined)
+  Object.assign(node, {
+    datasetRules: {
+      ...node.datasetRules,
+      check: async (job: JobSubmission) => ({ restrictedBy: [], audience: audienceOf(job) })
+    },
+    async quote({ command }: JobSubmission, audience: unknown) {
+      asked.set(command[1]!, audience)
+      return prices
+    }
+  })
+  await stage.begin('last < reader', 'reader < private', 'private', 'other, private')
+  await stage.until('waiting waiting running waiting', 1)
+  t.like(node.submitted, [{ prices }])
+  t.deepEqual(Object.fromEntries(asked), {
+    'private.py': ['mine'],
+    'reader.py': ['mine'],
+    'last.py': ['mine'],
+    'other.py': undefined
+  })
+})

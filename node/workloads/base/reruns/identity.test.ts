@@ -21,3 +21,8 @@ test('the contents that 0.5.0 stored beside a job pin its requirements file and 
     data: data.with(0, { name: 'rows', listing: 'd1' } as never)
   })
 })
+
+test('other prices at a second submission repeat no work', (t) => {
+  const identity = (more: object) => identityOf({ job: { needs: {}, ...more }, env: {}, code: '' } as unknown as Parts)
+  t.is(identity({ prices: [{ currency: 'USD', lowestMicro: 1, highestMicro: 2 }] }), identity({}))
+})
