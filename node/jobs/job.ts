@@ -107,7 +107,10 @@ export interface JobSubmission extends PartOf<'job'> {
   split?: Split | undefined
   earlierStages?: Stage[] | undefined
   trustsMembers?: boolean | undefined
-  /** The prices at an earlier submission, which `pinPrices` sets. Default: those that the job's first search finds. */
+  /**
+   * The prices that its user has seen, which `pinPrices` sets. Empty: those that the job's first search finds. Absent: it
+   * has no ceiling, as in workloads that 0.5.0 stored.
+   */
   prices?: PriceRange[] | undefined
   /** The cost limit of its workload replaces the price ceiling. */
   hasWorkloadLimit?: boolean | undefined

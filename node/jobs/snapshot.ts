@@ -48,7 +48,7 @@ export async function pinPrices<Job extends Priceable>(
   job: Job,
   audience: readonly PeerId[] | undefined
 ): Promise<Job> {
-  if (job.prices !== undefined) return job
+  if ((job.prices ?? []).length > 0) return job
   const prices = await node.quote(job, audience)
   return prices.length === 0 ? job : { ...job, prices }
 }

@@ -16,7 +16,7 @@ async function setUp(t: ExecutionContext) {
   const only = [cheap.peer, dear.peer].join()
   for (const provider of [cheap, dear]) await provider.provider.set({ allow: [ben.peer] })
   const submit = async (more: Partial<JobSubmission>) =>
-    (await ben.submit(await network.submission(undefined, { needs: JOB.needs, only, ...more }))).job
+    (await ben.submit(await network.submission(undefined, { needs: JOB.needs, only, prices: [], ...more }))).job
   // Once both have bid, they are connected.
   await ben.wait(await submit({ needs: { ...needs, nodes: 2 }, dryRun: true }))
   return { network, cheap, dear, ben, only, submit, finish: () => exit.resolve(0) }
@@ -47,6 +47,12 @@ test('a quote reaches only the audience, and leaves no job behind', async (t) =>
   await listening
   t.is(heard.length, 1)
   t.is(ben.jobs().length, jobs)
+})
+
+test('a job of a workload without prices reports those of its search, and has no ceiling', async (t) => {
+  const { ben, submit } = await setUp(t)
+  const view = await ben.wait(await submit({ prices: undefined, dryRun: true }))
+  t.like(view, { prices: [{ highestMicro: 900_000 }], isPriceCeiling: false })
 })
 
 test('a job that waits for another keeps the ceiling of its submission, also after a restart', async (t) => {

@@ -37,7 +37,9 @@ export async function submitJob(
   if (source !== '') checkGranted(source)
   const more = [...notes, ...(await leftOutOf(node, asked))]
   const warnings = await imageWarnings([asked])
-  const submit = async (output: string) => ({ ...(await node.submit({ ...asked, output }, signal)), output })
+  // Its user is there to see the prices that its first search finds.
+  const job = { ...asked, prices: [] }
+  const submit = async (output: string) => ({ ...(await node.submit({ ...job, output }, signal)), output })
   const made = await (reserveOutput === true && !asked.dryRun
     ? withOwnFolder(asked.output, submit)
     : submit(asked.output))

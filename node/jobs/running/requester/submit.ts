@@ -260,7 +260,7 @@ function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): J
     ...(otherwise.length === 0 ? {} : { otherwise }),
     outlastsSilence: outlastsSilence(submission),
     prices: submission.prices ?? [],
-    hasCeiling: hasCeiling(submission),
+    hasCeiling: submission.prices !== undefined && hasCeiling(submission),
     ...given({ split, earlierStages, trustsMembers }),
     ...given({ maxCostMicro: submission.maxCostMicro, isRetried: submission.origin?.isRetried }),
     ...given({ image: system && asDataset(system), prefer, doneBy, maxRestarts, replaceSlow: replaceSlow || undefined })
