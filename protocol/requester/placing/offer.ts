@@ -35,6 +35,7 @@ import { chooseGang, choosePlan, excludedBids, hasFitting, isRuledOut, type Plan
 import { arePoolsAway, isUnfitPool, poolFunnel, waitForPools } from './pools.ts'
 import { relax } from '../relax.ts'
 import { funnelOf, type JobLive, rulesOf } from '../state.ts'
+import { UNREADABLE_CHAIN_FIELD } from '../../payment/policy.ts'
 import type { Turn } from '../turn.ts'
 import { busyRefusals, isCleaningUp, mayWait, waitForBusy, waitLeftMs } from '../waiting.ts'
 import { asUnsplit, earlierStages, isSplit } from '../split.ts'
@@ -318,9 +319,19 @@ function noProvider(turn: Turn, job: Job, funnel: Funnel): Outcome {
     ({ peer, bid }) => paymentMismatch(turn, job, peer, bid)?.field === 'trust'
   )
   const obstacle = untrusted === undefined ? obstacleIn(funnel.examples?.price) : obstacleAt('trust', untrusted.peer)
+  const outage = hasChainOutage(turn, job)
+    ? '; a provider cannot check deposits now, because its RPC endpoint fails'
+    : ''
   return outcomeOf(
     EndCause.noProvider,
-    `${why}${obstacle === undefined ? '' : `; ${obstacle}`}${whyFewer(turn, unsplit)}`
+    `${why}${obstacle === undefined ? '' : `; ${obstacle}`}${outage}${whyFewer(turn, unsplit)}`
+  )
+}
+
+/** Such a provider fits, and bids again when it can read its chain. */
+function hasChainOutage(turn: Turn, { job }: Job): boolean {
+  return Object.values(turn.live(job).refused).some(
+    ({ code, field }) => code === RefusalCode.noRuntime && field === UNREADABLE_CHAIN_FIELD
   )
 }
 
@@ -331,7 +342,7 @@ function retryOrEnd(turn: Turn, job: Job, funnel: Funnel): void {
   const leftMs = waitLeftMs(turn, job)
   const mayGrow = isSplit(job) && feasibleBids(turn, job).some(({ bid }) => bid.largerGpuBusy === true)
   // Providers that fit can be away for a while: one may be restarting, or testing its GPUs.
-  const mayReturn = silentPeers(turn, job).length > 0 || hasFitting(job)
+  const mayReturn = silentPeers(turn, job).length > 0 || hasFitting(job) || hasChainOutage(turn, job)
   const isPatient = leftMs > 0 && (mayReturn || mayGrow || hasBidAboveCeiling(turn, job))
   if (isPatient || isInRestartSearch(turn, job)) {
     const waitMs = backoffMs(job.attempt - lastStarted(job), turn.at.rng, MAX_BUSY_MS)

@@ -94,7 +94,7 @@ function absentText(
 ): string {
   const absent = Object.entries(refused).map(([code, count]) => {
     const example = examples[code as RefusalCode]
-    const why = (code === RefusalCode.price && obstacleIn(example)) || example
+    const why = code === RefusalCode.price ? (obstacleIn(example) ?? 'too expensive') : example
     return `${count} × ${code}${why === undefined ? '' : ` (${why})`}`
   })
   if (bids.some(({ bid }) => bid.largerGpuBusy === true)) absent.push('larger GPUs that are busy')
