@@ -201,6 +201,14 @@ test('a stop while the gang forms waits for the lead', (t) => {
   t.is(script.job().outcome?.cause, 'stopped')
 })
 
+test('a stop after a missed start keeps the result of the attempt', (t) => {
+  const script = new Script().offered(['p1']).grant('p1').lease('p1')
+  script.input({ type: 'command', command: { type: 'stopJob', job: JOB } })
+  script.receive('p1', result(script, EndCause.lapsed))
+  t.is(script.job().state, 'fetching')
+  t.deepEqual(script.sent('resultAck'), [])
+})
+
 test('a member that still works for an ended attempt gets a Release', (t) => {
   const script = new Script().running(['p1'])
   script.receive('p1', finish(script)).receive('p1', result(script))

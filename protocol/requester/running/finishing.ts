@@ -85,7 +85,8 @@ export function onResult(turn: Turn, message: Signed<Result>): void {
     acknowledge(turn, result.job, result.attempt, [from])
     return loseAttempt(turn, turn.job(job.job), result.outcome, judged)
   }
-  if (endsAttemptOnly(result.outcome) && FORMING.includes(job.state)) {
+  // A stopped job has no next attempt, so it keeps the result of one whose start it has missed.
+  if (endsAttemptOnly(result.outcome) && FORMING.includes(job.state) && !job.stopAsked) {
     acknowledge(turn, result.job, result.attempt, [from])
     return attemptOver(turn, job, result.outcome)
   }
