@@ -9,6 +9,8 @@ export interface Restriction {
   restrictedBy: string[]
   /** The providers that all rules allow. Undefined for anyone. */
   audience?: PeerId[] | undefined
+  /** The same for the rules of its datasets alone, which jobs that read its result inherit. */
+  inheritedAudience?: PeerId[] | undefined
 }
 
 /** A job that was submitted before a dataset got its rule, and that allows more providers than the rule. */

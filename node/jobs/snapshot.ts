@@ -42,15 +42,17 @@ export async function pinJob<Job extends Pinnable>(
 /**
  * Pins the prices that the job's providers ask now. The highest is its ceiling, whenever it starts.
  * @param audience the only providers that may learn of the job. It follows from its pinned datasets
+ * @param earlier the job that it replaces, whose prices stay if no provider answers
  */
 export async function pinPrices<Job extends Priceable>(
   node: Pick<SwarmNode, 'quote'>,
   job: Job,
-  audience: readonly PeerId[] | undefined
+  audience: readonly PeerId[] | undefined,
+  earlier?: Pick<Priceable, 'prices'>
 ): Promise<Job> {
   if ((job.prices ?? []).length > 0) return job
   const prices = await node.quote(job, audience)
-  return prices.length === 0 ? job : { ...job, prices }
+  return { ...job, ...given({ prices: prices.length > 0 ? prices : earlier?.prices }) }
 }
 
 /** Reads the requirements file, unless that was done before. @throws LayerError requirements */

@@ -1,6 +1,7 @@
 /** The prices that workloads and waiting jobs get at their submission, from real nodes. */
 import test, { type ExecutionContext } from 'ava'
 import type { JobSubmission } from '../jobs/job.ts'
+import { testPool } from '../jobs/pool/_pool.ts'
 import { needs, TestNetwork } from '../jobs/running/_network.ts'
 
 const JOB = { needs: { ...needs, nodes: 1 }, command: ['true'] }
@@ -72,4 +73,11 @@ test('a job that waits for another keeps the ceiling of its submission, also aft
   }
   await refused()
   t.is(again.job(second).startedAt, undefined)
+})
+
+test('a pool states the price of providers that it has yet to start', async (t) => {
+  const { owner, pool } = await testPool(t)
+  await pool.provider.set({ priceMicroPerGpuHour: 2_000_000 })
+  const prices = [{ lowestMicro: 2_000_000, highestMicro: 2_000_000 }]
+  t.deepEqual(await owner.quote({ ...JOB, only: 'mine' }, [pool.peer]), prices)
 })

@@ -2090,6 +2090,9 @@ export namespace swarm {
         /** PoolStatus problem. */
         problem: string;
 
+        /** PoolStatus price. */
+        price?: (swarm.Price.$Properties|null);
+
         /**
          * Encodes the specified PoolStatus message. Does not implicitly {@link swarm.PoolStatus.verify|verify} messages.
          * @param message PoolStatus message or plain object to encode
@@ -2154,6 +2157,9 @@ export namespace swarm {
 
             /** PoolStatus problem */
             problem?: (string|null);
+
+            /** PoolStatus price */
+            price?: (swarm.Price.$Properties|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -4198,6 +4198,15 @@ PoolStatus.prototype.expectedMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0
 PoolStatus.prototype.timeoutMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 PoolStatus.prototype.pending = "";
 PoolStatus.prototype.problem = "";
+PoolStatus.prototype.price = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(PoolStatus.prototype, "_price", {
+get: $util.oneOfGetter($oneOfFields = ["price"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 PoolStatus.encode = function (message, writer, _depth) {
 if (!writer)
@@ -4226,6 +4235,8 @@ if (message.pending != null && $Object.hasOwnProperty.call(message, "pending") &
 writer.uint32(66).string(message.pending);
 if (message.problem != null && $Object.hasOwnProperty.call(message, "problem") && message.problem !== "")
 writer.uint32(74).string(message.problem);
+if (message.price != null && $Object.hasOwnProperty.call(message, "price"))
+$root.swarm.Price.encode(message.price, writer.uint32(1202).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -4338,6 +4349,13 @@ else
 delete message.problem;
 continue;
 }
+case 150: {
+if (wireType !== 2)
+break;
+message.price = $root.swarm.Price.decode(reader, reader.size(), $undefined, _depth + 1, message.price);
+message._price = "price";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -4418,6 +4436,8 @@ if (message.pending != null && $Object.hasOwnProperty.call(message, "pending"))
 object.pending = message.pending;
 if (message.problem != null && $Object.hasOwnProperty.call(message, "problem"))
 object.problem = message.problem;
+if (message.price != null && $Object.hasOwnProperty.call(message, "price"))
+object.price = $root.swarm.Price.toObject(message.price, options, _depth + 1);
 return object;
 };
 

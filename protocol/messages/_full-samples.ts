@@ -85,6 +85,7 @@ function full(body: Message): Message {
     case 'jobOffer':
       return { ...body, needs: fullNeeds(body.needs), asksPrice: true }
     case 'refusal':
+    case 'poolStatus':
       return { ...body, price: { priceMicroPerGpuHour: 400_000, payment } }
     case 'poolDemand':
       return { ...body, needs: fullNeeds(body.needs) }

@@ -1,4 +1,5 @@
 /** Messages between a requester and a pool (README, section 5.4). */
+import type { Refusal } from './market.ts'
 import type { OfAttempt, PeerId, Requirements } from './common.ts'
 
 /** As many as one join token admits. */
@@ -20,6 +21,8 @@ export interface PoolStatus extends OfAttempt {
   pending: string
   /** Why it starts nothing now, or empty. */
   problem: string
+  /** What its providers will bid, if the offer has `asksPrice`. */
+  price?: Refusal['price']
 }
 
 /** Asks a pool for providers, because there are too few bids. It expires unless it is repeated. */

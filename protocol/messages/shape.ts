@@ -134,7 +134,7 @@ type PaymentFields = Partial<{ needs: Requirements; payment: Payment; payer: Add
 
 function paymentProblem(body: Message): Malformed | undefined {
   const { needs, payer, payee, voucher } = body as PaymentFields
-  const payment = body.type === 'refusal' ? body.price?.payment : (body as PaymentFields).payment
+  const payment = 'price' in body ? body.price?.payment : (body as PaymentFields).payment
   const check = (field: string, value: string | undefined, pattern: RegExp): Malformed | undefined =>
     value === undefined || pattern.test(value) ? undefined : malformed(body, field, `does not match ${pattern.source}`)
   return (

@@ -3,22 +3,25 @@
  * provider knows whether it charges this requester.
  */
 import { randomBytes } from 'node:crypto'
-import { BID_WINDOW_MS, GOSSIP_GRACE_MS, MAX_ASKED } from '../../../protocol/limits.ts'
+import { MAX_ASKED } from '../../../protocol/limits.ts'
 import type { JobId, JobOffer, Message, PeerId, Requirements, Signed } from '../../../protocol/messages/messages.ts'
 import type { Answer } from '../../../protocol/requester/payment/prices.ts'
+
+/** How long answers are awaited. A submission takes this much longer if a provider is offline. */
+const ANSWER_MS = 2_000
 
 export interface PriceInquiriesOptions {
   jobIdOf: (trace: string) => JobId
   send: (to: PeerId, offer: JobOffer) => void
   /** The providers whose adverts fit. */
-  lookup: (needs: Requirements, limit: number, signal: AbortSignal) => Promise<PeerId[]>
+  lookup: (needs: Requirements, limit: number) => Promise<PeerId[]>
   /** Peers that are asked even without an advert, which takes a moment to appear. */
   nearby: () => PeerId[]
 }
 
 export class PriceInquiries {
   readonly #options: PriceInquiriesOptions
-  readonly #listeners = new Map<JobId, (message: Signed<Message>) => void>()
+  readonly #listeners = new Map<JobId, (answer: Answer) => void>()
   readonly #open = new Map<string, Promise<Answer[]>>()
 
   constructor(options: PriceInquiriesOptions) {
@@ -26,16 +29,15 @@ export class PriceInquiries {
   }
 
   /** Returns whether the message answers an inquiry. */
-  take(message: Signed<Message>): boolean {
-    const { body } = message
-    const isAnswer = body.type === 'bid' || body.type === 'refusal' || body.type === 'poolStatus'
-    const listener = isAnswer ? this.#listeners.get(body.job) : undefined
-    listener?.(message)
+  take({ from, body }: Signed<Message>): boolean {
+    if (body.type !== 'bid' && body.type !== 'refusal' && body.type !== 'poolStatus') return false
+    const listener = this.#listeners.get(body.job)
+    listener?.({ peer: from, body })
     return listener !== undefined
   }
 
   /**
-   * Sends an offer that no Award follows, so it reserves nothing. It waits for answers as long as a dry run does.
+   * Sends an offer that no Award follows, so it reserves nothing.
    * @param audience the only peers that may see the requirements
    */
   async ask(needs: Requirements, audience: readonly PeerId[] | undefined): Promise<Answer[]> {
@@ -52,49 +54,35 @@ export class PriceInquiries {
     const job = jobIdOf(trace)
     const offer: JobOffer = { type: 'jobOffer', job, attempt: 1, name: '', needs, addrs: [], trace, oneIn: 0 }
     const asked = new Set<PeerId>()
-    const awaited = new Set<PeerId>()
-    const answers: Answer[] = []
-    const over = new AbortController()
-    const end = (): void => over.abort()
-    const timers = [setTimeout(end, BID_WINDOW_MS)]
-    let isLookupDone = false
+    const answers = new Map<PeerId, Answer>()
+    let onAnswer = (): void => {}
 
     const askAll = (peers: readonly PeerId[]): void => {
-      const fresh = new Set(peers.filter((peer) => !asked.has(peer)))
-      for (const peer of fresh) {
+      for (const peer of peers) {
+        if (asked.has(peer)) continue
         asked.add(peer)
-        awaited.add(peer)
+        send(peer, { ...offer, asksPrice: true })
       }
-      for (const peer of fresh) send(peer, { ...offer, asksPrice: true })
     }
-    const endIfComplete = (): void => {
-      if (isLookupDone && awaited.size === 0) end()
-    }
-    this.#listeners.set(job, ({ from, body }) => {
-      if (!awaited.delete(from)) return
-      if (body.type === 'poolStatus') askAll([...body.idle, ...body.busy])
-      if (body.type === 'bid' || (body.type === 'refusal' && body.price !== undefined)) {
-        if (answers.length === 0) timers.push(setTimeout(end, GOSSIP_GRACE_MS))
-        answers.push({ peer: from, body })
-      }
-      endIfComplete()
+    this.#listeners.set(job, (answer) => {
+      if (!asked.has(answer.peer)) return
+      answers.set(answer.peer, answer)
+      onAnswer()
     })
-
-    const ended = new Promise((resolve) => over.signal.addEventListener('abort', resolve, { once: true }))
     try {
       askAll(audience ?? nearby())
-      const finding =
-        audience === undefined ? lookup(needs, MAX_ASKED, over.signal).catch(() => []) : Promise.resolve([])
-      void finding.then((found) => {
-        if (over.signal.aborted) return
-        askAll(found)
-        isLookupDone = true
-        endIfComplete()
+      if (audience === undefined) askAll(await lookup(needs, MAX_ASKED).catch(() => []))
+      await new Promise<void>((resolve) => {
+        const deadline = setTimeout(resolve, ANSWER_MS)
+        onAnswer = () => {
+          if (answers.size < asked.size) return
+          clearTimeout(deadline)
+          resolve()
+        }
+        onAnswer()
       })
-      await ended
-      return answers
+      return [...answers.values()]
     } finally {
-      for (const timer of timers) clearTimeout(timer)
       this.#listeners.delete(job)
     }
   }

@@ -19,7 +19,7 @@ export interface NamedPeer {
 }
 
 /** A lookup has to end while the requester still waits for bids (3 s, protocol/README.md, section 5). */
-const LOOKUP_TIMEOUT_MS = 2_500
+export const LOOKUP_TIMEOUT_MS = 2_500
 
 /** How many connected peers without an advert are asked per job. */
 export const MAX_UNLISTED = 8

@@ -124,7 +124,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         const origin = { ...pinned.origin, paths: filesOf(sources) }
         const { restrictedBy, audience } = await node.datasetRules.check({ ...pinned, origin }, archive)
         rules = restrictedBy
-        const job = await pinPrices(node, pinned, audience)
+        const job = await pinPrices(node, pinned, audience, known?.job)
         const identity = identityOf({ job, env, code }, sharedByPieces(plan))
         const setup = { ...plan, job, sources, warnings, identity, isNumbered, openedAt: Date.now() }
         const isSame = known !== undefined && known.identity === identity

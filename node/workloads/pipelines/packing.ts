@@ -4,6 +4,7 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { inOrder } from '../../../protocol/steps/order.ts'
 import { jobInAddress } from '../../files/data/address.ts'
 import type { RequestedData } from '../../files/data/own-sets.ts'
+import type { Restriction } from '../../jobs/dataset-rules.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { jobNamed, pinJob, type PinningNode, pinPrices, withRequirementsText } from '../../jobs/snapshot.ts'
 import { outputNote } from '../base/output-note.ts'
@@ -41,9 +42,6 @@ export interface PackingOptions {
   maxBytes: number
 }
 
-/** By step: the only providers that may learn of it, or undefined for anyone. */
-type Audiences = Map<string, PeerId[] | undefined>
-
 interface Program extends Pick<PackedPipeline, 'leftOut' | 'uploadWarnings'> {
   step: Omit<PackedStep, 'key' | 'inputList'> & { code: string }
   sources: Source[]
@@ -63,7 +61,7 @@ export async function packPipeline(submission: StepsSubmission, options: Packing
   const isOfStep = ({ path = '' }: RequestedData): boolean => names.includes(jobInAddress(path) ?? '')
   const packed: PackedStep[] = []
   const rules: string[] = []
-  const audiences: Audiences = new Map()
+  const restrictions = new Map<string, Restriction>()
   for (const { step, sources } of all) {
     const { name, env, code, map } = step
     const after = await Promise.all(
@@ -77,7 +75,7 @@ export async function packPipeline(submission: StepsSubmission, options: Packing
     const origin = { ...job.origin, paths: filesOf(sources) }
     const restriction = await node.datasetRules.check({ ...job, data, origin }, programs.archive(step.archive))
     rules.push(...restriction.restrictedBy)
-    audiences.set(name, restriction.audience)
+    restrictions.set(name, restriction)
     const key = identityOf({ job, env, code }, ...(map === undefined ? [] : [map, contentText(sources)]))
     packed.push({
       ...step,
@@ -90,7 +88,7 @@ export async function packPipeline(submission: StepsSubmission, options: Packing
   const inputs = all.flatMap(({ sources }) => filesOf(sources))
   const stale = await checkUnwritten(node, packed, inputs)
   return {
-    packed: withChainedKeys(await withPrices(node, packed, audiences)),
+    packed: withChainedKeys(await withPrices(node, packed, restrictions)),
     leftOut: [...new Set(all.flatMap(({ leftOut }) => leftOut))],
     uploadWarnings: [...new Set([...all.flatMap(({ uploadWarnings }) => uploadWarnings), ...stale])],
     rules
@@ -131,24 +129,29 @@ async function packProgram(
   }
 }
 
-/** A step inherits the restrictions of those whose results it reads, so only their providers are asked for prices. */
+/** A step inherits the dataset rules of those whose results it reads, and only allowed providers are asked for prices. */
 async function withPrices(
   node: PinningNode,
   steps: readonly PackedStep[],
-  ownAudiences: Audiences
+  restrictions: ReadonlyMap<string, Restriction>
 ): Promise<PackedStep[]> {
-  const audiences: Audiences = new Map()
+  const inherited = new Map<string, PeerId[] | undefined>()
   for (const { step } of ordered(steps)) {
-    const all = [ownAudiences.get(step.name), ...readBy(step).map((name) => audiences.get(name))]
-    const [first, ...others] = all.filter((audience) => audience !== undefined)
-    audiences.set(
-      step.name,
-      first?.filter((peer) => others.every((other) => other.includes(peer)))
-    )
+    const own = restrictions.get(step.name)?.inheritedAudience
+    inherited.set(step.name, inAll([own, ...readBy(step).map((name) => inherited.get(name))]))
   }
   return await Promise.all(
-    steps.map(async (step) => ({ ...step, job: await pinPrices(node, step.job, audiences.get(step.name)) }))
+    steps.map(async (step) => {
+      const audience = inAll([restrictions.get(step.name)?.audience, inherited.get(step.name)])
+      return { ...step, job: await pinPrices(node, step.job, audience) }
+    })
   )
+}
+
+/** Undefined stands for anyone. */
+function inAll(audiences: ReadonlyArray<PeerId[] | undefined>): PeerId[] | undefined {
+  const [first, ...others] = audiences.filter((audience) => audience !== undefined)
+  return first?.filter((peer) => others.every((other) => other.includes(peer)))
 }
 
 /** A step is repeated if a step before it is. */

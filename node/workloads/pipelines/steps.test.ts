@@ -347,24 +347,33 @@ test('each step gets the prices of the submission, from providers that may see w
   const { node } = stage
   const asked = new Map<string, unknown>()
   const prices = [{ currency: 'USD', lowestMicro: 1, highestMicro: 2 }]
-  const audienceOf = ({ command }: JobSubmission) => (command.includes('private.py') ? ['mine'] : undefined)
+  const restrictions: Record<string, object> = {
+    'private.py': { audience: ['mine'], inheritedAudience: ['mine'] },
+    'home.py': { audience: ['mine'] }
+  }
   Object.assign(node, {
     datasetRules: {
       ...node.datasetRules,
-      check: async (job: JobSubmission) => ({ restrictedBy: [], audience: audienceOf(job) })
+      check: async ({ command }: JobSubmission) => ({ restrictedBy: [], ...restrictions[command[1]!] })
     },
     async quote({ command }: JobSubmission, audience: unknown) {
       asked.set(command[1]!, audience)
       return prices
     }
   })
-  await stage.begin('last < reader', 'reader < private', 'private', 'other, private')
-  await stage.until('waiting waiting running waiting', 1)
+  await stage.begin('last < reader', 'reader < private', 'private', 'home, private', 'other < home')
+  await stage.until('waiting waiting running waiting waiting', 1)
   t.like(node.submitted, [{ prices }])
   t.deepEqual(Object.fromEntries(asked), {
     'private.py': ['mine'],
     'reader.py': ['mine'],
     'last.py': ['mine'],
+    'home.py': ['mine'],
     'other.py': undefined
   })
+
+  Object.assign(node, { quote: async () => [] })
+  await stage.begin('private: edited.py')
+  await stage.until('running', 2)
+  t.like(node.submitted[1], { prices }, 'the ceiling stays if no provider answers')
 })

@@ -146,9 +146,13 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
         (await this.#holds(submission, before, isWanted(step, packed) || isNeededHere(step, packed)))
       // A map does only the pieces that are missing or have changed, so it stays in its folder.
       const folder = step.map !== undefined && before?.map !== undefined ? { output: before.output } : {}
+      // A job that goes on keeps its ceiling, and so does a step for which no provider has answered.
+      const goesOn = isKept && before.phase === StepPhase.running
+      const prices = goesOn ? before.job.prices : (step.job.prices ?? before?.job.prices)
+      const priced = { ...step, job: { ...step.job, prices } }
       merged.set(
         step.name,
-        isKept ? { ...before, ...step } : { ...step, ...folder, phase: StepPhase.waiting, reason: '', losses: 0 }
+        isKept ? { ...before, ...priced } : { ...priced, ...folder, phase: StepPhase.waiting, reason: '', losses: 0 }
       )
     }
     return packed.map(({ name }) => merged.get(name)!)

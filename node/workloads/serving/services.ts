@@ -28,7 +28,7 @@ import {
   type ServiceView
 } from './setup.ts'
 import type { Served } from './gateway/target.ts'
-import { checkPrivacyKept, restrictions, withOrigin, type RulesNode } from '../base/privacy.ts'
+import { asPrivateAs, checkPrivacyKept, restrictions, withOrigin, type RulesNode } from '../base/privacy.ts'
 
 /** A service as a user submits it. */
 export interface ServiceSubmission extends ServicePlan {
@@ -151,7 +151,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
       const snapshot = await this.#pinned(asked)
       const { restrictedBy, audience } = await this.#options.node.datasetRules.check(snapshot.job, archive)
       rules = restrictedBy
-      const pinned = await this.#priced(snapshot, audience)
+      const pinned = await this.#priced(snapshot, audience, known?.setup)
       if (known !== undefined) return await known.replace(() => pinned, { archive, env })
       const setup = { ...pinned, generation: 1, openedAt: Date.now() }
       await folder.save(setup, { archive, env })
@@ -172,16 +172,19 @@ export class Services extends Workloads<Service, ServiceSetup> {
     return { ...plan, job, tuning: { ...tuning, base: baseOf(tuning), job: training, programText } }
   }
 
-  async #priced<Plan extends ServicePlan>(plan: Plan, audience: PeerId[] | undefined): Promise<Plan> {
+  async #priced<Plan extends ServicePlan>(
+    plan: Plan,
+    audience: PeerId[] | undefined,
+    earlier: ServicePlan | undefined
+  ): Promise<Plan> {
     const { node } = this.#options
     const { tuning } = plan
-    if (tuning === undefined) return { ...plan, job: await pinPrices(node, plan.job, audience) }
-    const restriction = await node.datasetRules.check(tuning.job)
-    const [job, training] = await Promise.all([
-      pinPrices(node, plan.job, audience),
-      pinPrices(node, tuning.job, restriction.audience)
-    ])
-    return { ...plan, job, tuning: { ...tuning, job: training } }
+    const job = await pinPrices(node, plan.job, audience, earlier?.job)
+    if (tuning === undefined) return { ...plan, job }
+    const training = asPrivateAs(job, tuning.job)
+    const restriction = await node.datasetRules.check(training)
+    const { prices } = await pinPrices(node, training, restriction.audience, earlier?.tuning?.job)
+    return { ...plan, job, tuning: { ...tuning, job: { ...tuning.job, prices } } }
   }
 
   async list(): Promise<ServiceList> {

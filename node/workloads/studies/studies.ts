@@ -84,7 +84,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
         const snapshot = await pinJob(node, job)
         const { restrictedBy, audience } = await node.datasetRules.check(snapshot, archive)
         rules = restrictedBy
-        const pinned = await pinPrices(node, snapshot, audience)
+        const pinned = await pinPrices(node, snapshot, audience, known?.job)
         const program = { archive, env }
         if (known === undefined) {
           await makeResultFolder(output)

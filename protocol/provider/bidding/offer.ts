@@ -15,6 +15,7 @@ import {
   type JobOffer,
   type MessageOf,
   type PeerId,
+  type Refusal,
   type Requirements,
   type UnitOffer,
   RefusalCode
@@ -89,7 +90,7 @@ function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'd
     const queued = queueRefused(turn, asking, body, busy.retryAfterMs ?? 0)
     if (via === 'gossip') return
     const isWaiting = select(isWeak, { ...settings, testing: [] }) !== undefined
-    const price = body.asksPrice === true && { price: priceFor(turn, from, body.needs) }
+    const price = statedPrice(turn, from, body)
     return isWaiting ? undefined : turn.send(from, refusal('jobOffer', body, { ...busy, ...queued, ...price }))
   }
   dequeue(turn, asking)
@@ -130,6 +131,11 @@ function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'd
   } as const
   turn.updateLive({ bids: withBid(turn.state.live.bids, { requester: from, bid, mono: turn.at.monoMs }) })
   turn.send(from, bid)
+}
+
+/** The price for an answer that is not a bid, if the requester asks for it. */
+export function statedPrice(turn: Turn, requester: PeerId, { asksPrice, needs }: JobOffer): Pick<Refusal, 'price'> {
+  return asksPrice === true ? { price: priceFor(turn, requester, needs) } : {}
 }
 
 /**

@@ -9,7 +9,7 @@ import { PoolTurn } from '../../pool/turn.ts'
 import type { PoolInput, PoolView } from '../../pool/types.ts'
 import type { ProviderState } from '../state.ts'
 import type { Turn } from '../turn.ts'
-import { requestProblem } from './offer.ts'
+import { requestProblem, statedPrice } from './offer.ts'
 
 const NEEDS_UPDATE = {
   code: RefusalCode.feature,
@@ -27,7 +27,10 @@ export function onPoolOffer(turn: Turn, message: MessageOf<'jobOffer'>, via: 'go
   const { from, body } = message
   // Requesters up to 0.3.0 send no `isolation`, and count a PoolStatus as invalid data.
   const problem = requestProblem(turn, from, body) ?? (body.needs.isolation === undefined ? NEEDS_UPDATE : undefined)
-  if (problem === undefined) return decide(turn, (pool) => turn.send(from, statusFor(pool, askingOf(turn, message))))
+  if (problem === undefined) {
+    const price = statedPrice(turn, from, body)
+    return decide(turn, (pool) => turn.send(from, { ...statusFor(pool, askingOf(turn, message)), ...price }))
+  }
   if (via === 'direct') turn.send(from, refusal('jobOffer', body, problem))
 }
 

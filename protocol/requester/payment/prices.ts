@@ -2,6 +2,7 @@
 import type { Price } from '../../fit/price.ts'
 import { bidFault } from '../../market/bid.ts'
 import type { Bid, PeerId, Refusal } from '../../messages/messages.ts'
+import type { PoolStatus } from '../../messages/pool.ts'
 import { type PriceRange, priceRanges } from '../../payment/prices.ts'
 import type { Job } from '../job.ts'
 import type { Turn } from '../turn.ts'
@@ -9,7 +10,7 @@ import { methodMismatch, type Payer, payingNeeds, type PayingJob } from './allow
 
 export interface Answer {
   peer: PeerId
-  body: Bid | Refusal
+  body: Bid | Refusal | PoolStatus
 }
 
 /** The prices of the providers that fit, busy or not, and that this node has a way to pay. */

@@ -161,7 +161,7 @@ export function onPoolStatus(turn: Turn, { from, body }: Signed<PoolStatus>): vo
   if (job === undefined || !turn.allows(job, from)) return
   // Pools start no providers for a split, so it does not wait for them.
   const busy = { code: RefusalCode.busy, retryAfterMs: DEMAND_EVERY_MS, final: isSplit(job) }
-  turn.note(job.job, 'refused', from, refusal('jobOffer', body, busy))
+  turn.note(job.job, 'refused', from, refusal('jobOffer', body, { ...busy, ...(body.price && { price: body.price }) }))
   turn.updateLive(job.job, { pools: { ...turn.live(job.job).pools, [from]: body } })
   const providers = [...body.idle, ...body.busy].filter((peer) => !isRuledOut(job, peer))
   ask(turn, job, providers)

@@ -8,6 +8,7 @@ import { demandOf, retryAttempt } from '../attempt.ts'
 import { relationOf } from '../audience.ts'
 import type { Job } from '../job.ts'
 import { fewestNodes } from '../losses.ts'
+import { priceFields } from '../payment/prices.ts'
 import type { Turn } from '../turn.ts'
 import { busyRefusals, waitLeftMs } from '../waiting.ts'
 import { isRuledOut } from './plan.ts'
@@ -93,7 +94,7 @@ export function waitForPools(
     waits,
     demanded: { firstMonoMs: monoMs, ...live.demanded, lastMonoMs: monoMs, pools: asked }
   })
-  turn.emit(job, 'job:waiting', { ...waits, waitMs: DEMAND_EVERY_MS })
+  turn.emit(job, 'job:waiting', { ...waits, waitMs: DEMAND_EVERY_MS, ...priceFields(job, funnel.prices) })
   retryAttempt(turn, job.job, { failure: undefined, counted: false, waitMs: DEMAND_EVERY_MS, funnel, busy: asked })
   return true
 }

@@ -1,7 +1,7 @@
 /** Creates the interpreter, which connects the protocol's state machine to the other parts of the node. */
 import { hash } from 'node:crypto'
 import { jobIdOf } from '../../../../protocol/job-id.ts'
-import { MAX_UNLISTED } from '../../../network/interpreter/outbox.ts'
+import { LOOKUP_TIMEOUT_MS, MAX_UNLISTED } from '../../../network/interpreter/outbox.ts'
 import { PriceInquiries } from '../../prices/inquiries.ts'
 import { isDeadlineForOthers } from '../../../../protocol/patience.ts'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
@@ -60,7 +60,10 @@ export function runProtocol(
   const priceInquiries = new PriceInquiries({
     jobIdOf: (trace) => jobIdOf((data) => hash('sha256', data, 'buffer'), p2p.self, trace),
     send: (to, offer) => interpreter.send(to, offer),
-    lookup: async (needs, limit, signal) => (await p2p.lookup(needs, limit, signal)).candidates.map(({ peer }) => peer),
+    async lookup(needs, limit) {
+      const { candidates } = await p2p.lookup(needs, limit, AbortSignal.timeout(LOOKUP_TIMEOUT_MS))
+      return candidates.map(({ peer }) => peer)
+    },
     nearby: () => [
       p2p.self,
       ...parts.people.connected.map(({ peer }) => peer),

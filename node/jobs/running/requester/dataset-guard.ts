@@ -60,7 +60,12 @@ export class DatasetGuard implements DatasetRules {
     const datasets = await lineage.datasetsOf(carried, archive)
     const rules = rulesOf({ only, datasets, origin })
     if (datasets.length > 0) await lineage.trackImage(carried.image)
-    return { restrictedBy: rules.map(({ label }) => label), audience: audienceOf(parts.people.contacts, rules) }
+    const { contacts } = parts.people
+    return {
+      restrictedBy: rules.map(({ label }) => label),
+      audience: audienceOf(contacts, rules),
+      inheritedAudience: audienceOf(contacts, rulesOfDatasets(datasets))
+    }
   }
 
   async admit(job: JobId | undefined, paths: readonly string[]): Promise<void> {
