@@ -11,7 +11,7 @@ test('receipts as CSV are quoted if needed, and have no text that a spreadsheet 
   const { run } = await setUp(t)
   const lines = (await run('receipts', '--csv')).stdout.trimEnd().split('\n')
   t.regex(lines[0] ?? '', /^id,role,job,attempt,/)
-  t.regex(lines[1] ?? '', /^r1,requester,.*,1970-01-01T00:00:01\.000Z,.*,833,succeeded,both,'=1\+1,,$/)
+  t.regex(lines[1] ?? '', /^r1,requester,.*,1970-01-01T00:00:01\.000Z,.*,833,succeeded,both,'=1\+1,,,$/)
 })
 
 test('receipts verify reads the output of receipts --json, and ends with 125 for an invalid receipt', async (t) => {
