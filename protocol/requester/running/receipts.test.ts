@@ -98,3 +98,19 @@ test('a late LeaseEnd can bill no more than the term, and no more unsigned use t
   t.regex(fault(termMs + 12_000, termMs + 12_000), /at most/)
   return undefined
 })
+
+test('a lost member bills one more ttl, or longer if a delegate may have been cut off with it', (t) => {
+  const script = new Script().running(['p1', 'p2'])
+  const job = script.job()
+  const lost = { p2: { cause: EndCause.providerLost, detail: '', at: COMMITTED_AT } }
+  const faultOf = (delegates: string[], unitMs: number): string => {
+    const gang = { ...job.gangs[1]!, committedAt: COMMITTED_AT, lost, delegates }
+    const { receipt } = leaseEnd(script, 'p2', {}, { unitMs, signedUnitMs: unitMs - 60_000 })
+    const member = gang.members.find(({ peer }) => peer === 'p2')!
+    return receiptFault(job, gang, member, receipt!, 'me', COMMITTED_AT + 86_400_000)
+  }
+  t.is(faultOf(['p2'], 60_000), '')
+  t.regex(faultOf(['p2'], 92_000), /at most/)
+  t.is(faultOf(['p1', 'p2'], 92_000), '')
+  t.regex(faultOf(['p1', 'p2'], 3_600_000), /at most/)
+})

@@ -1,5 +1,5 @@
 /** Receipts for ended leases: whether the requester countersigns them. */
-import { MESSAGE_TTL_MS, UNIT_TIME_SLACK_MS, USAGE_TOLERANCE_MS } from '../../limits.ts'
+import { CUT_OFF_MS, MESSAGE_TTL_MS, UNIT_TIME_SLACK_MS, USAGE_TOLERANCE_MS } from '../../limits.ts'
 import type { LeaseEnd, LeaseEndAck, PeerId, ReceiptSignature, Signed, UsageReceipt } from '../../messages/messages.ts'
 import { type EndedLease, endKey, type Gang, type GangMember, type Job, memberOf } from '../job.ts'
 import type { Introduced } from '../../reputation/ledger.ts'
@@ -128,7 +128,10 @@ export function receiptFault(
   // Only a grace period is billed after the term, however late the LeaseEnd comes.
   const { at } = gang.lost?.[member.peer] ?? {}
   // Renewals of a lost member end with its loss, so it may claim at most one more ttl, or its advance.
-  const untilLostMs = at === undefined || hasAdvance(gang, member) ? Infinity : at - gang.committedAt + leaseTtlMs
+  // But a delegate that is cut off with it goes on renewing a lease that costs no money.
+  const hasDelegate = !isPaid(member) && gang.delegates.some((peer) => peer !== member.peer && peer !== self)
+  const afterLossMs = leaseTtlMs + (hasDelegate ? CUT_OFF_MS : 0)
+  const untilLostMs = at === undefined || hasAdvance(gang, member) ? Infinity : at - gang.committedAt + afterLossMs
   const untilStopMs = Math.min(ownMs(member, untilLostMs), termMs + TERM_SLACK_MS)
   const sinceMs = Math.min(ownMs(member, sinceCommitMs(gang, wallMs)), untilStopMs + (member.billedGraceMs ?? 0))
   const mostMs = member.units.length * (sinceMs + USAGE_TOLERANCE_MS)
