@@ -111,6 +111,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/jobs': [...local('job', 'users'), ...cli('run', 'receipts'), 'testnet/soak'],
   'node/jobs/audit': local('forget'),
   'node/jobs/costs': ['testnet/guarantees/costs.system.test.ts'],
+  'node/jobs/prices': ['testnet/guarantees/prices.system.test.ts'],
   'node/jobs/measuring': cli('providers'),
   'node/jobs/people': cli('strangers'),
   'node/jobs/pool': ['testnet/clusters'],
