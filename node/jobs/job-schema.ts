@@ -130,6 +130,10 @@ export const JobSchema = z.object({
     .describe('set while the sandbox of a failed program is kept for debugging'),
   unreachableSinceAt: Count.optional().describe("set while the job's lead is silent: when it was last heard"),
   waiting: WaitingSchema.optional().describe('set while the job waits for busy providers or for pools'),
+  unpayable: z
+    .string()
+    .optional()
+    .describe('set while the job searches again, because it could not pay a provider that fits: why not'),
   waitsFor: z
     .array(z.object(all(z.string(), 'job', 'name')))
     .optional()

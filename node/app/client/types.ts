@@ -835,6 +835,8 @@ export interface JobState {
           | undefined
       }
     | undefined
+  /** set while the job searches again, because it could not pay a provider that fits: why not */
+  unpayable?: string | undefined
   /** in the phase `waiting`: the jobs that must succeed before this one is offered */
   waitsFor?:
     | Array<{

@@ -51,5 +51,5 @@ export function costColumn(
 
 /** `about 2 h 30 min` */
 export function aboutTime(ms: number): string {
-  return `about ${duration(Math.max(1, Math.round(ms / MINUTE_MS)) * MINUTE_MS)}`
+  return ms < MINUTE_MS ? 'less than a minute' : `about ${duration(Math.round(ms / MINUTE_MS) * MINUTE_MS)}`
 }

@@ -34,7 +34,7 @@ export async function printPrices(
   const leftMicro = Math.max(0, month.limit.micro - spentMicro)
   const micro = Math.min(leftMicro, maxCostMicro ?? Infinity)
   const bound = `${micro < leftMicro ? '--max-cost' : 'the rest of your monthly limit'} (${formatTotal(micro, currency)})`
-  const time = micro === 0 ? 'no time' : aboutTime(lastingMs(micro, priceMicro))
+  const time = aboutTime(lastingMs(micro, priceMicro))
   err.line(`at ${formatAmount(priceMicro, currency)} per hour, ${bound} pays for ${time} on one GPU or CPU machine`)
 }
 

@@ -33,6 +33,7 @@ import { asUnsplit } from '../../../protocol/requester/split.ts'
 import { withUnpaidReason } from '../../../protocol/requester/outcome.ts'
 import { costField, jobCost } from '../costs/job-cost.ts'
 import { priceFields } from '../../../protocol/requester/payment/prices.ts'
+import { obstacleIn } from '../../../protocol/requester/payment/obstacles.ts'
 
 /** States that make no difference to users share a phase. */
 function phaseOf(state: Job['state']): JobPhase {
@@ -85,7 +86,8 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     ...(live.preparing === undefined || job.state !== JobState.forming ? {} : { preparing: live.preparing.line }),
     ...(live.inspection === undefined || job.state !== JobState.running ? {} : { held: live.inspection }),
     ...unreachableView(job, live),
-    ...waitingView(job, live)
+    ...waitingView(job, live),
+    ...unpayableView(job)
   }
 }
 
@@ -167,6 +169,13 @@ function unreachableView({ state }: Job, { unreachableSinceAt }: JobLive): Pick<
 function waitingView({ state }: Job, { waits }: JobLive): Pick<JobView, 'waiting'> {
   if (waits === undefined || (state !== JobState.waiting && state !== JobState.offered)) return {}
   return { waiting: { ...waits, why: busyText(waits) } }
+}
+
+/** Goes by the last finished search, so that the reason stays while the next one runs. */
+function unpayableView({ state, funnel }: Job): Pick<JobView, 'unpayable'> {
+  const isSearching = state === JobState.waiting || state === JobState.offered
+  if (!isSearching || (funnel.refused[RefusalCode.busy] ?? 0) > 0) return {}
+  return given({ unpayable: obstacleIn(funnel.examples?.[RefusalCode.price]) })
 }
 
 /** The newest report. A number that is not finite becomes null, because JSON cannot hold it. */

@@ -13,7 +13,7 @@ const MB_PER_MIB = 1.048_576
  * @param jobs all jobs of this node
  */
 export function waitingText({ needs }: ProgramJob, job: JobView | undefined, jobs: () => readonly JobView[]): string {
-  if (job === undefined || (job.phase !== JobPhase.waiting && job.waiting === undefined)) return ''
+  if (job === undefined || (job.phase !== JobPhase.waiting && job.waiting === undefined)) return job?.unpayable ?? ''
   if (job.waitsFor !== undefined) return waitsForText(job.waitsFor)
   if (poolWaitText(job.waiting) !== '') return poolWaitText(job.waiting)
   if (!job.funnel.refusals.some(({ code }) => code === RefusalCode.busy)) return unpayableText(job.funnel)

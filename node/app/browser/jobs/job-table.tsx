@@ -85,7 +85,12 @@ function stateText(job: JobView): string {
   if (failure !== undefined) return outcomeText(job, failure)
   if (phase === 'ended') return ''
   if (job.waitsFor !== undefined) return waitsForText(job.waitsFor)
-  return waiting?.why ?? preparing ?? (progress ? metricsText(progress) : scalarsText(scalars, SHOWN_SCALARS))
+  return (
+    waiting?.why ??
+    job.unpayable ??
+    preparing ??
+    (progress ? metricsText(progress) : scalarsText(scalars, SHOWN_SCALARS))
+  )
 }
 
 /** The exception, which warnings or a launcher's own error may follow, or else the last line. */

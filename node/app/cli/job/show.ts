@@ -33,7 +33,6 @@ import { latestIn } from '../../../jobs/history/scalars.ts'
 import { scalarsText } from '../../format/scalars.ts'
 import { costText } from '../../format/cost.ts'
 import { priceField } from '../../job-text/prices.ts'
-import { unpayableText } from '../../../workloads/base/replicas/replica-progress.ts'
 
 /** How many shells and connections into a job are listed. */
 const SHOWN_ATTACHMENTS = 5
@@ -130,7 +129,7 @@ function summary(sink: Sink, { view, receipts, events, idle }: Story, flags: str
     attempt: `${view.attempt}${restarts(events)}`,
     'waiting for':
       view.waiting === undefined ? plain(awaitedText(view.waitsFor ?? [])) : waitingText(view.waiting, Date.now()),
-    'cannot pay': view.phase === 'waiting' ? plain(unpayableText(view.funnel)) : '',
+    'cannot pay': plain(view.unpayable ?? ''),
     starting: view.preparing === undefined ? '' : preparingText(plain(view.preparing)),
     'left out': (view.leftOut ?? []).map(plain).join('\n'),
     reported: lastReport(view, events),
