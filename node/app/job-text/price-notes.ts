@@ -11,7 +11,7 @@ import { type Priced, partPriceLines } from './prices.ts'
 import type { Sink } from '../terminal/output.ts'
 
 const NO_PRICE =
-  'no provider has stated a price, so there is no price ceiling; only `swarm limit` and limits like --max-price apply'
+  'no provider has stated a price, so there is no price ceiling; only `swarm limit` applies, and any limit like --max-price'
 const BIDS_MS = 10_000
 const POLL_MS = 200
 
