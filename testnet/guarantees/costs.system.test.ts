@@ -19,15 +19,15 @@ interface Row {
   fields?: Work['fields']
 }
 
-/** `swarm finetune` submits an ordinary job, and needs gigabytes of packages. */
-const ROWS: Record<Exclude<WorkloadName, 'fine-tuning'> | 'map of a step', Row> = {
+const ROWS: Record<WorkloadName | 'map of a step', Row> = {
   job: { workload: 'job', name: 'single', noun: 'job' },
   'per-node': { workload: 'per-node', name: 'pair', noun: 'job' },
   step: { workload: 'step', name: 'night', noun: 'pipeline' },
   trial: { workload: 'trial', name: 'search', noun: 'tune' },
   map: { workload: 'map', name: 'render', noun: 'map' },
   'map of a step': { workload: 'map', name: 'outer-inner', noun: 'pipeline', fields: { maxTime: '10m' } },
-  service: { workload: 'service', name: 'chat', noun: 'serve' }
+  service: { workload: 'service', name: 'chat', noun: 'serve' },
+  'fine-tuning': { workload: 'fine-tuning', name: 'adapter', noun: 'job' }
 }
 const PLACEMENTS = Object.values(ROWS).map(({ workload }): Placement => ({ workload, sandbox: 'full' }))
 const PATIENCE_MS = 180_000

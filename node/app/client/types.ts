@@ -715,6 +715,8 @@ export interface JobState {
     | undefined
   /** whether no higher price is accepted; false if a limit of the user applies instead */
   isPriceCeiling?: boolean | undefined
+  /** its own cost limit, in millionths of the unit that it may spend */
+  maxCostMicro?: number | undefined
   /** its cost over all leases, with one entry for credits and for each currency; absent if it was free so far */
   cost?:
     | Array<{
@@ -726,7 +728,7 @@ export interface JobState {
         microPerHour: number
         /** set until every lease has its receipt */
         isEstimate?: true | undefined
-        /** for a running workload: how long the monthly limit lasts at the rate of all jobs; absent if until the month ends */
+        /** for a running workload: the time that the rest of the monthly limit pays for, at the rate of all jobs */
         limitLastsMs?: number | undefined
       }>
     | undefined
@@ -934,7 +936,7 @@ export interface WorkloadState {
         microPerHour: number
         /** set until every lease has its receipt */
         isEstimate?: true | undefined
-        /** for a running workload: how long the monthly limit lasts at the rate of all jobs; absent if until the month ends */
+        /** for a running workload: the time that the rest of the monthly limit pays for, at the rate of all jobs */
         limitLastsMs?: number | undefined
       }>
     | undefined
@@ -1150,6 +1152,8 @@ export interface MapState extends WorkloadState {
     | undefined
   /** whether no higher price is accepted; false if a limit of the user applies instead */
   isPriceCeiling?: boolean | undefined
+  /** its own cost limit, in millionths of the unit that it may spend */
+  maxCostMicro?: number | undefined
   state: 'running' | 'completed' | 'stopped' | 'failed'
   /** why it ended; empty while it runs, or if all pieces are done */
   reason: string
@@ -1244,6 +1248,8 @@ export interface StepsState extends WorkloadState {
       | undefined
     /** whether no higher price is accepted; false if a limit of the user applies instead */
     isPriceCeiling?: boolean | undefined
+    /** its own cost limit, in millionths of the unit that it may spend */
+    maxCostMicro?: number | undefined
     /** its cost over all leases, with one entry for credits and for each currency; absent if it was free so far */
     cost?:
       | Array<{
@@ -1255,7 +1261,7 @@ export interface StepsState extends WorkloadState {
           microPerHour: number
           /** set until every lease has its receipt */
           isEstimate?: true | undefined
-          /** for a running workload: how long the monthly limit lasts at the rate of all jobs; absent if until the month ends */
+          /** for a running workload: the time that the rest of the monthly limit pays for, at the rate of all jobs */
           limitLastsMs?: number | undefined
         }>
       | undefined
@@ -1283,6 +1289,8 @@ export interface StudyState extends WorkloadState {
     | undefined
   /** whether no higher price is accepted; false if a limit of the user applies instead */
   isPriceCeiling?: boolean | undefined
+  /** its own cost limit, in millionths of the unit that it may spend */
+  maxCostMicro?: number | undefined
   state: 'running' | 'interrupted' | 'completed' | 'stopped' | 'failed'
   /** why it was stopped or failed, or empty */
   reason: string
@@ -1353,6 +1361,8 @@ export interface ServiceState extends WorkloadState {
     | undefined
   /** whether no higher price is accepted; false if a limit of the user applies instead */
   isPriceCeiling?: boolean | undefined
+  /** its own cost limit, in millionths of the unit that it may spend */
+  maxCostMicro?: number | undefined
   /** the prices of its fine-tuning jobs, if it can be fine-tuned */
   fineTuning?:
     | {
@@ -1367,6 +1377,8 @@ export interface ServiceState extends WorkloadState {
           | undefined
         /** whether no higher price is accepted; false if a limit of the user applies instead */
         isPriceCeiling?: boolean | undefined
+        /** its own cost limit, in millionths of the unit that it may spend */
+        maxCostMicro?: number | undefined
       }
     | undefined
   /** `idle`: scaled to zero until the next request; `resting`: scaled to zero by its user */
@@ -2461,6 +2473,8 @@ export interface Operations {
         | undefined
       /** whether no higher price is accepted; false if a limit of the user applies instead */
       isPriceCeiling?: boolean | undefined
+      /** its own cost limit, in millionths of the unit that it may spend */
+      maxCostMicro?: number | undefined
       state: 'running' | 'interrupted' | 'completed' | 'stopped' | 'failed'
       /** why it was stopped or failed, or empty */
       reason: string
@@ -2569,6 +2583,8 @@ export interface Operations {
         | undefined
       /** whether no higher price is accepted; false if a limit of the user applies instead */
       isPriceCeiling?: boolean | undefined
+      /** its own cost limit, in millionths of the unit that it may spend */
+      maxCostMicro?: number | undefined
       /** the prices of its fine-tuning jobs, if it can be fine-tuned */
       fineTuning?:
         | {
@@ -2583,6 +2599,8 @@ export interface Operations {
               | undefined
             /** whether no higher price is accepted; false if a limit of the user applies instead */
             isPriceCeiling?: boolean | undefined
+            /** its own cost limit, in millionths of the unit that it may spend */
+            maxCostMicro?: number | undefined
           }
         | undefined
       /** `idle`: scaled to zero until the next request; `resting`: scaled to zero by its user */

@@ -28,10 +28,10 @@ export function costText(view: Costing): string {
   return `${view.cost?.some(({ isEstimate }) => isEstimate) === true ? 'about ' : ''}${spentText(view)}`
 }
 
-/** When the monthly limit will stop a running workload. Empty if it lasts until the month ends. */
+/** How long a running workload can go on within the monthly limit. */
 export function limitText({ cost = [] }: Costing): string {
   const ms = cost.find(({ limitLastsMs }) => limitLastsMs !== undefined)?.limitLastsMs
-  return ms === undefined ? '' : `at the current rate, your monthly limit is used up after ${aboutTime(ms)}`
+  return ms === undefined ? '' : `at the current rate, the rest of your monthly limit ${paysFor(ms)}`
 }
 
 /** The rows about money in a `show` command or a summary. */
@@ -49,7 +49,8 @@ export function costColumn(
   return [{ head: 'COST', right: true, cell }]
 }
 
-/** `about 2 h 30 min` */
-export function aboutTime(ms: number): string {
-  return ms < MINUTE_MS ? 'less than a minute' : `about ${duration(Math.round(ms / MINUTE_MS) * MINUTE_MS)}`
+/** `pays for about 2 h 30 min`. Unlike a time of the end, this stays true when a new month begins. */
+export function paysFor(ms: number): string {
+  const time = ms < MINUTE_MS ? 'less than a minute' : `about ${duration(Math.round(ms / MINUTE_MS) * MINUTE_MS)}`
+  return `pays for ${time}`
 }

@@ -46,17 +46,19 @@ test('a paid plan says how long the job runs unattended, or how it could', (t) =
 })
 
 test('a plan says which bound ends the job first, and when', (t) => {
-  const at = Date.UTC(2027, 0, 10)
   const line = (more: object, members = 1, attempt = 1): string => {
     const rows = Array.from({ length: members }, () => row({ payment, ...more }))
-    return costLines(rows, false, { t: at, attempt })[1] ?? ''
+    return costLines(rows, false, { attempt })[1] ?? ''
   }
   // Each member costs 0.80 USD per hour, and the last minute is reserved.
   const trust = { micro: 2_000_000, by: 'trust' }
-  t.regex(line({ allowance: trust }, 2), /before 2.00 USD, .*swarm trust.*, after about 2 h 29 min$/)
-  t.regex(line({ allowance: { ...trust, by: 'limit' } }, 2), /swarm limit.*, after about 1 h 14 min$/)
-  t.regex(line({ allowance: { ...trust, by: 'deposits' } }), /swarm wallet.*, after about 2 h 29 min$/)
-  t.regex(line({ allowance: trust, maxCostMicro: 3_200_000 }, 2), /3.20 USD, its --max-cost, after about 1 h 59 min$/)
+  t.regex(line({ allowance: trust }, 2), /before 2.00 USD, .*swarm trust.*, which pays for about 2 h 29 min$/)
+  t.regex(line({ allowance: { ...trust, by: 'limit' } }, 2), /swarm limit.*, which pays for about 1 h 14 min$/)
+  t.regex(line({ allowance: { ...trust, by: 'deposits' } }), /swarm wallet.*, which pays for about 2 h 29 min$/)
+  t.regex(
+    line({ allowance: trust, maxCostMicro: 3_200_000 }, 2),
+    /3.20 USD, its --max-cost, which pays for about 1 h 59 min$/
+  )
   t.regex(line({ maxCostMicro: 3_200_000 }, 1, 2), /its --max-cost$/)
-  t.regex(line({ allowance: { micro: 500_000_000, by: 'limit' } }), /after about 26 d, or later because a new month/)
+  t.regex(line({ allowance: { micro: 500_000_000, by: 'limit' } }), /which pays for about 26 d$/)
 })

@@ -9,8 +9,8 @@ import { billedGraceMs, FREE_GRACE_MS, KILL_UNPAID_MS, sellsGrace } from '../../
 import { GRACE_MS } from '../../../protocol/limits.ts'
 import { formatDuration } from '../../core/text/duration.ts'
 import { takesAdvance } from '../../../protocol/fit/advance.ts'
-import { aboutTime } from '../format/cost.ts'
-import { isInThisMonth, lastingMs } from '../../jobs/costs/lasting.ts'
+import { paysFor } from '../format/cost.ts'
+import { lastingMs } from '../../jobs/costs/lasting.ts'
 import { MAX_UNPAID_MS } from '../../../protocol/payment/channel.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 
@@ -152,22 +152,19 @@ function paymentLine(row: PlanRow, paid: readonly PlanRow[], planned: Planned): 
 }
 
 /** Which bound would end the job first, and when. */
-function stopText(row: PlanRow, paid: readonly PlanRow[], { t = Date.now(), attempt = 1 }: Planned): string {
+function stopText(row: PlanRow, paid: readonly PlanRow[], { attempt = 1 }: Planned): string {
   const { payment, allowance, maxCostMicro, graceMs } = row
   const jobMicroPerHour = paid.reduce((sum, each) => sum + hourlyMoney(each), 0)
   // A job is stopped while its reserve still pays for its end.
-  const stopsAfterMs = (micro: number, microPerHour: number): number =>
-    lastingMs(micro, microPerHour) - MAX_UNPAID_MS - billedGraceMs(graceMs)
-  const maxCostMs = stopsAfterMs(maxCostMicro ?? Infinity, jobMicroPerHour)
+  const reservedMs = MAX_UNPAID_MS + billedGraceMs(graceMs)
+  const maxCostMs = lastingMs(maxCostMicro ?? Infinity, jobMicroPerHour, reservedMs)
   const isShared = allowance?.by === 'limit'
-  const allowanceMs = stopsAfterMs(allowance?.micro ?? Infinity, isShared ? jobMicroPerHour : hourlyMoney(row))
+  const allowanceMs = lastingMs(allowance?.micro ?? Infinity, isShared ? jobMicroPerHour : hourlyMoney(row), reservedMs)
   if (maxCostMicro !== undefined && maxCostMs <= allowanceMs) {
     // Earlier attempts have used a part of it, which a plan does not name.
-    const when = attempt === 1 ? `, after ${aboutTime(maxCostMs)}` : ''
+    const when = attempt === 1 ? `, which ${paysFor(maxCostMs)}` : ''
     return `; the job stops before ${formatAmount(maxCostMicro, payment?.currency)}, its --max-cost${when}`
   }
   if (allowance === undefined) return ''
-  const isRenewed = allowance.by !== 'trust' && !isInThisMonth(allowanceMs, t)
-  const when = `after ${aboutTime(allowanceMs)}${isRenewed ? ', or later because a new month begins' : ''}`
-  return `; the job stops before ${formatTotal(allowance.micro, payment?.currency)}, ${BOUNDS[allowance.by]}, ${when}`
+  return `; the job stops before ${formatTotal(allowance.micro, payment?.currency)}, ${BOUNDS[allowance.by]}, which ${paysFor(allowanceMs)}`
 }

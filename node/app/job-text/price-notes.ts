@@ -1,13 +1,14 @@
 /** Prints the price of work that has just been submitted, and how much time the user's limits buy at that price. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { MAX_UNPAID_MS } from '../../../protocol/payment/channel.ts'
 import { highestPriceMicro } from '../../../protocol/payment/prices.ts'
 import { formatAmount, formatTotal } from '../../core/text/money.ts'
 import { lastingMs } from '../../jobs/costs/lasting.ts'
 import type { LimitView } from '../../jobs/limit/monthly-limit.ts'
-import { aboutTime } from '../format/cost.ts'
-import { plain } from '../format/text.ts'
+import type { MapView } from '../../workloads/maps/setup.ts'
+import { paysFor } from '../format/cost.ts'
 import { answer, type ApiClient } from '../http/client.ts'
-import { type Priced, partPriceLines } from './prices.ts'
+import { type Priced, partPriceLines, priceLines } from './prices.ts'
 import type { Sink } from '../terminal/output.ts'
 
 const NO_PRICE =
@@ -15,38 +16,58 @@ const NO_PRICE =
 const BIDS_MS = 10_000
 const POLL_MS = 200
 
-/** @param parts a workload, or its steps. `maxCostMicro` is in the currency of the monthly limit */
-export async function printPrices(
-  client: ApiClient,
-  err: Pick<Sink, 'line'>,
-  parts: ReadonlyArray<Priced & { name: string }>,
-  maxCostMicro?: number
-): Promise<void> {
-  for (const line of partPriceLines(parts)) err.line(line)
-  const month = await limitOf(client)
-  if (month?.limit === undefined) return
-  const unpriced = parts.filter(({ prices }) => prices === undefined).map(({ name }) => plain(name))
-  if (unpriced.length > 0) err.line(parts.length === 1 ? NO_PRICE : `${unpriced.join(', ')}: ${NO_PRICE}`)
-  const { currency } = month.limit
-  const priceMicro = Math.max(...parts.map(({ prices = [] }) => highestPriceMicro(prices, currency)))
-  if (priceMicro <= 0) return
-  const spentMicro = month.spent.find((spent) => spent.currency === currency)?.micro ?? 0
-  const leftMicro = Math.max(0, month.limit.micro - spentMicro)
-  const micro = Math.min(leftMicro, maxCostMicro ?? Infinity)
-  const bound = `${micro < leftMicro ? '--max-cost' : 'the rest of your monthly limit'} (${formatTotal(micro, currency)})`
-  const time = aboutTime(lastingMs(micro, priceMicro))
-  err.line(`at ${formatAmount(priceMicro, currency)} per hour, ${bound} pays for ${time} on one GPU or CPU machine`)
+/** A workload, or one of its steps. */
+type Part = Priced & Pick<MapView, 'name' | 'money'>
+
+export interface SubmittedPrices {
+  priced: Priced
+  lines: string[]
 }
 
-/** A job learns its prices from the first bids. Only a node that may spend money waits for them. */
-export async function printDetachedPrices(client: ApiClient, err: Pick<Sink, 'line'>, job: string): Promise<void> {
-  if ((await limitOf(client))?.limit === undefined) return
-  const deadline = performance.now() + BIDS_MS
+export async function printPrices(client: ApiClient, err: Pick<Sink, 'line'>, parts: readonly Part[]): Promise<void> {
+  for (const line of priceNotes(parts, await limitOf(client))) err.line(line)
+}
+
+export function priceNotes(parts: readonly Part[], month: LimitView | undefined): string[] {
+  return partPriceLines(parts, (part) => [...priceLines(part), ...limitLines(part, month)])
+}
+
+/** Names the limit that is reached first. */
+function limitLines({ prices, maxCostMicro = Infinity, money = [] }: Part, month: LimitView | undefined): string[] {
+  if (month?.limit === undefined) return []
+  if (prices === undefined) return [NO_PRICE]
+  const { currency } = month.limit
+  const priceMicro = highestPriceMicro(prices, currency)
+  if (priceMicro <= 0) return []
+  const monthMicro = month.limit.micro - (month.spent.find((spent) => spent.currency === currency)?.micro ?? 0)
+  // The earlier runs of a map count against its limit.
+  const usedMicro = money.find((spent) => spent.currency === currency)?.spentMicro ?? 0
+  const micro = Math.max(0, Math.min(monthMicro, maxCostMicro - usedMicro))
+  const own = usedMicro > 0 ? 'the rest of --max-cost' : '--max-cost'
+  const bound = `${micro < monthMicro ? own : 'the rest of your monthly limit'} (${formatTotal(micro, currency)})`
+  const time = paysFor(lastingMs(micro, priceMicro, MAX_UNPAID_MS))
+  return [`at ${formatAmount(priceMicro, currency)}, ${bound} ${time} on one of them`]
+}
+
+/**
+ * A job learns its prices from the first bids. Only a node that may spend money waits for them.
+ * This never fails: the job is submitted, and a script that tried again would pay twice.
+ */
+export async function detachedPrices(client: ApiClient, job: string): Promise<SubmittedPrices> {
+  const month = await limitOf(client)
+  const maySpend = month?.limit !== undefined
+  const init = { signal: AbortSignal.timeout(BIDS_MS) }
+  const unknown = `its price is not known yet; \`swarm job show ${job}\` will show it`
   for (;;) {
-    const view = await answer(client.jobs[':job'].$get({ param: { job } }))
-    if (view.prices !== undefined) return await printPrices(client, err, [view])
-    if (view.phase !== 'offered' || performance.now() > deadline)
-      return err.line(`no provider has stated a price yet; \`swarm job show ${job}\` will show it`)
+    const view = await answer(client.jobs[':job'].$get({ param: { job } }, { init })).catch(() => undefined)
+    if (view?.prices !== undefined) {
+      const { prices, isPriceCeiling, maxCostMicro } = view
+      return { priced: { prices, isPriceCeiling, maxCostMicro }, lines: priceNotes([view], month) }
+    }
+    // Nodes up to 0.5.0 report neither prices nor a ceiling.
+    const isOldNode = view !== undefined && view.isPriceCeiling === undefined
+    if (!maySpend || isOldNode) return { priced: {}, lines: [] }
+    if (view?.phase !== 'offered') return { priced: {}, lines: [unknown] }
     await sleep(POLL_MS)
   }
 }

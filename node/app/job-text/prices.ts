@@ -8,42 +8,52 @@ import type { LogEvent } from '../../core/events/events.ts'
 export interface Priced {
   prices?: readonly PriceRange[] | undefined
   isPriceCeiling?: boolean | undefined
+  maxCostMicro?: number | undefined
 }
 
-/** Empty if no price is known, and if all is free on a node that spends no money. */
-export function priceLines({ prices = [], isPriceCeiling = false }: Priced): string[] {
-  const charged = prices.filter(({ highestMicro }) => highestMicro > 0)
+/** The value of a row `price`. Empty if no price is known, and if all is free on a node that spends no money. */
+export function priceField({ prices = [], isPriceCeiling = false }: Priced): string {
+  const charged = chargedOf(prices)
   if (charged.length === 0) {
     const maySpend = prices.some(({ currency }) => currency !== undefined)
-    if (!maySpend) return []
-    return [isPriceCeiling ? 'price ceiling: free; to use providers that charge, set --max-price' : 'price: free']
+    if (!maySpend) return ''
+    return isPriceCeiling ? 'free; to use providers that charge, set --max-price' : 'free'
   }
   const isSomeFree = prices.some(({ currency, lowestMicro }) => currency === undefined && lowestMicro === 0)
-  const asked = `price: ${listed(charged.map(rangeText))} ${PER_HOUR}${isSomeFree ? '; some providers are free' : ''}`
-  if (!isPriceCeiling) return [asked]
-  const highest = listed(charged.map(({ highestMicro, currency }) => amountText(highestMicro, currency)))
-  return [asked, `price ceiling: ${highest} ${PER_HOUR}, also after a wait or a restart; --max-price replaces it`]
+  const asked = `${listed(charged.map(rangeText))} ${PER_HOUR}${isSomeFree ? '; some providers are free' : ''}`
+  return isPriceCeiling ? `${asked}\n${ceilingLine(charged)}` : asked
 }
 
-/** The same as the value of a row `price`. */
-export function priceField(view: Priced): string {
-  return priceLines(view)
-    .join('\n')
-    .replace(/^price: /, '')
+export function priceLines(view: Priced): string[] {
+  const field = priceField(view)
+  return field === '' ? [] : `price: ${field}`.split('\n')
 }
 
 /** A plan names the prices of its providers, so it needs only the ceiling, or else the range. */
 export function planPriceLines(planned: Partial<LogEvent>): string[] {
-  return priceLines(planned as Priced).slice(-1)
+  const view = planned as Priced
+  const charged = chargedOf(view.prices ?? [])
+  return view.isPriceCeiling === true && charged.length > 0 ? [ceilingLine(charged, ` ${PER_HOUR}`)] : priceLines(view)
 }
 
-/** The lines of several parts, such as steps. They are named unless all have the same prices. */
-export function partPriceLines(parts: ReadonlyArray<Priced & { name: string }>): string[] {
-  const groups = [...Map.groupBy(parts, (part) => priceLines(part).join('\n')).values()]
-  return groups.flatMap((group) => {
-    const names = groups.length === 1 ? '' : `${group.map(({ name }) => plain(name)).join(', ')}: `
-    return priceLines(group[0] ?? {}).map((line) => `${names}${line}`)
-  })
+/** The lines of several parts, such as steps. Each is printed once, and names its parts unless it holds for all. */
+export function partPriceLines<Part extends Priced & { name: string }>(
+  parts: readonly Part[],
+  linesOf: (part: Part) => string[] = priceLines
+): string[] {
+  const all = parts.flatMap((part) => linesOf(part).map((line) => ({ line, name: plain(part.name) })))
+  return [...Map.groupBy(all, ({ line }) => line)].map(([line, group]) =>
+    group.length === parts.length ? line : `${group.map(({ name }) => name).join(', ')}: ${line}`
+  )
+}
+
+function chargedOf(prices: readonly PriceRange[]): PriceRange[] {
+  return prices.filter(({ highestMicro }) => highestMicro > 0)
+}
+
+function ceilingLine(charged: readonly PriceRange[], unit = ''): string {
+  const highest = listed(charged.map(({ highestMicro, currency }) => amountText(highestMicro, currency)))
+  return `price ceiling: ${highest}${unit}, also after a wait or a restart; --max-price replaces it`
 }
 
 const PER_HOUR = 'per hour for each GPU or CPU machine'

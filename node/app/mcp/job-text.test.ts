@@ -17,3 +17,18 @@ test('an agent learns whose files are lost, and the whole reason', async (t) => 
   t.regex(await jobText(client, 'j-1', 0), /is incomplete: ben: .*\n.*lost the provider carl: /)
   t.true((await fileListText(client, 'j-1')).includes(reason))
 })
+
+test('an agent is told what the node owes, and the sum of the receipts only by an older node', async (t) => {
+  const reply = (body: object) => async () => Response.json(body)
+  const outcome = { cause: 'succeeded', exitCode: 0, peer: '', detail: '' }
+  const textOf = async (more: object): Promise<string> => {
+    const view = { job: 'j-1', name: 'train', phase: 'ended', members: [], outcome, ...more }
+    const calls = { $get: reply(view), result: { $post: reply({ providers: [] }) } }
+    const receipts = { $get: reply({ receipts: [{ amountMicro: 900_000, payment: { currency: 'USD' } }] }) }
+    return await jobText({ jobs: { ':job': calls }, receipts } as unknown as ApiClient, 'j-1', 0)
+  }
+  const cost = [{ currency: 'USD', spentMicro: 100_000, microPerHour: 0 }]
+  t.regex(await textOf({ isPriceCeiling: true, cost }), /^cost: 0.10 USD$/m)
+  t.regex(await textOf({ isPriceCeiling: true }), /^cost: nothing$/m)
+  t.regex(await textOf({}), /^cost: 0.90 USD$/m)
+})

@@ -126,7 +126,7 @@ export async function jobText(client: ApiClient, job: string, mostLines: number)
     ...log,
     ...(advice === undefined ? [] : [`advice: ${advice}`]),
     ...(await absentText(client, view)),
-    await receiptsText(client, job),
+    `cost: ${await finalCost(client, view)}`,
     `next: files of ${job} lists the downloaded files (in ${view.output}); logs shows more of its output`
   ].join('\n')
 }
@@ -138,9 +138,12 @@ async function absentText(client: ApiClient, view: JobView): Promise<string[]> {
   return quoted('about its files', resultNotices(view.job, result))
 }
 
-async function receiptsText(client: ApiClient, job: string): Promise<string> {
-  const { receipts } = await answer(client.receipts.$get({ query: { job } }))
-  return `cost: ${totalCost(receipts)}`
+async function finalCost(client: ApiClient, view: JobView): Promise<string> {
+  if (view.cost !== undefined) return costText(view)
+  if (view.isPriceCeiling !== undefined) return 'nothing'
+  // Releases up to 0.5.0 kept only the receipts.
+  const { receipts } = await answer(client.receipts.$get({ query: { job: view.job } }))
+  return totalCost(receipts)
 }
 
 /** Explains why no provider ran the job, and what to change. */

@@ -4,6 +4,7 @@ import * as z from 'zod'
 import type { JobView } from '../../jobs/job.ts'
 import { answer, type ApiClient } from '../http/client.ts'
 import { describeFailure, UsageError } from '../command/errors.ts'
+import { spentText } from '../format/cost.ts'
 import { coresAndMemory, units } from '../format/gpus.ts'
 import { count, priceText } from '../format/units.ts'
 import { readNeeds } from '../submit/job/needs.ts'
@@ -175,10 +176,10 @@ const TOOLS = {
     isReadOnly: false,
     async call({ client: connect }, { id }, signal) {
       const client = await connect()
-      const service = await serviceNamed(client, id)
+      const service = (await servicesOf(client)).services.find(({ name }) => name === id)
       if (service !== undefined) {
-        await answer(client.services[':service'].$delete({ param: { service } }))
-        return `service ${service} is stopped`
+        await answer(client.services[':service'].$delete({ param: { service: id } }))
+        return `service ${id} is stopped${service.cost === undefined ? '' : `; it has cost about ${spentText(service)}`}`
       }
       const job = await jobNamed(client, id)
       const { unreachableSinceAt } = await answer(client.jobs[':job'].stop.$post({ param: { job } }))

@@ -94,7 +94,10 @@ test('a job counts once for its workload, across restarts and after the state ha
 })
 
 test('a workload knows when the monthly limit stops it', async (t) => {
-  const payer = running(['a'], 600_000)
+  const payer = new Payer(STATEMENT, 600_000)
+  // The month that begins meanwhile frees nothing of its lease.
+  payer.wallMs = Date.UTC(2027, 0) - 110_000
+  payer.running(['a']).work(30)
   const [, costs] = await (await openLedger(t, payer))()
   costs.add(JOB, ['service/chat'])
   const [{ limitLastsMs = 0 } = {}] = costs.of('service/chat')
@@ -102,4 +105,22 @@ test('a workload knows when the monthly limit stops it', async (t) => {
   t.true(payer.work(600).job().stopAsked)
   const ranMs = (payer.job().gangs[1]?.elapsedMs ?? 0) - before
   t.true(Math.abs(limitLastsMs - ranMs) <= 20_000, `${limitLastsMs} ms were announced, and it ran for ${ranMs} ms`)
+})
+
+test('a provider that vanishes without a receipt costs what the monthly limit counts', (t) => {
+  const payer = running(['a']).pass(3_600_000)
+  t.deepEqual([jobCost(payer.job(), payer.wallMs)[0]?.spentMicro], payer.spent())
+})
+
+test("an older workload's estimate starts its account once, and its running job is not counted twice", async (t) => {
+  const payer = running(['a'])
+  const restart = await openLedger(t, payer)
+  const estimate = [{ currency: 'USD', spentMicro: 1_030_000, microPerHour: 0 }]
+  const [, first] = await restart()
+  first.seed('map/render', estimate, [JOB])
+  first.add(JOB, ['map/render'])
+  payer.receipt(29_000)
+  const [, second] = await restart()
+  second.seed('map/render', estimate)
+  t.like(second.of('map/render'), [{ spentMicro: 1_029_000 }])
 })

@@ -61,8 +61,10 @@ function leaseCost(job: Job, gang: Gang, member: GangMember, wallMs: number): Co
 function estimatedUnitMs(job: Job, gang: Gang, member: GangMember, wallMs: number): number {
   const renewedUnitMs = gang.unitMs[member.peer] ?? 0
   if (gang.startedAt === undefined || gang.attempt !== job.attempt) return renewedUnitMs
-  const untilAt = gang.lost?.[member.peer]?.at ?? job.endedAt ?? wallMs
-  const ranUnitMs = member.units.length * ownMs(member, untilAt - gang.startedAt)
+  const goneAt = gang.lost?.[member.peer]?.at ?? job.endedAt
+  // Only an advance lets a provider that is gone bill more than was renewed.
+  if (goneAt !== undefined && member.advanceMs === undefined) return renewedUnitMs
+  const ranUnitMs = member.units.length * ownMs(member, (goneAt ?? wallMs) - gang.startedAt)
   // While this node was away, the lease has lapsed unless it had an advance.
   const mostUnitMs = Math.max(
     renewedUnitMs + member.units.length * gang.terms.leaseTtlMs,

@@ -9,10 +9,9 @@ import type { Job } from '../../../protocol/requester/job.ts'
 import type { Section } from '../../core/store/database.ts'
 import { Queue } from '../../core/turns.ts'
 import { type Cost, jobCost, sumCosts } from './job-cost.ts'
-import { isInThisMonth, lastingMs } from './lasting.ts'
+import { lastingMs } from './lasting.ts'
 import { given } from '../../core/given.ts'
 import type { RequesterState } from '../../../protocol/requester/state.ts'
-import type { Turn } from '../../../protocol/requester/turn.ts'
 import { limitRoom } from '../../../protocol/requester/payment/allowance.ts'
 
 const PREFIX = 'cost/'
@@ -27,6 +26,11 @@ interface Account {
 export interface WorkloadCosts {
   /** Counts a job towards these workloads. It may be called again for the same job. */
   add: (job: JobId, workloads: readonly string[]) => void
+  /**
+   * Starts the account of a workload that an older release ran. Does nothing if it has one.
+   * @param spent its own estimate, which includes the jobs that still run
+   */
+  seed: (workload: string, spent: readonly Cost[], running?: readonly JobId[]) => void
   of: (workload: string) => Cost[]
   /** Forgets the cost of a workload and its parts, so that the next one with its name starts at zero. */
   remove: (workload: string) => void
@@ -60,6 +64,10 @@ export class CostLedger {
         const found = stateOf().jobs[job]
         if (found !== undefined && found.endedAt === undefined) this.#add(job, workloads)
       },
+      seed: (workload, spent, running = []) => {
+        const open = running.flatMap((job) => stateOf().jobs[job] ?? [])
+        this.#seed(workload, spent, open, now())
+      },
       of: (workload) => {
         const { jobs = [], settled = [] } = this.#accounts.get(workload) ?? {}
         const open = jobs.flatMap((job) => stateOf().jobs[job] ?? [])
@@ -87,6 +95,17 @@ export class CostLedger {
       const { jobs = [], settled = [] } = this.#accounts.get(workload) ?? {}
       if (!jobs.includes(job)) this.#set(workload, { jobs: [...jobs, job], settled })
     }
+    this.#save().catch(this.#onFailure)
+  }
+
+  #seed(workload: string, spent: readonly Cost[], open: readonly Job[], wallMs: number): void {
+    if (this.#accounts.has(workload) || sumCosts(spent).length === 0) return
+    const counted = sumCosts(open.flatMap((job) => jobCost(job, wallMs)))
+    const settled = spent.map((cost) => {
+      const openMicro = counted.find(({ currency }) => currency === cost.currency)?.spentMicro ?? 0
+      return { ...cost, spentMicro: Math.max(0, cost.spentMicro - openMicro) }
+    })
+    this.#set(workload, { jobs: open.map(({ job }) => job), settled })
     this.#save().catch(this.#onFailure)
   }
 
@@ -131,6 +150,5 @@ function limitLastsMs(state: RequesterState, { currency, microPerHour }: Cost, w
   if (limit === undefined || limit.currency !== currency || microPerHour === 0) return undefined
   const all = sumCosts(Object.values(state.jobs).flatMap((job) => jobCost(job, wallMs)))
   const rate = all.find((cost) => cost.currency === currency)?.microPerHour ?? microPerHour
-  const ms = lastingMs(limitRoom({ state, at: { wallMs } } as Turn, limit.currency), rate)
-  return isInThisMonth(ms, wallMs) ? ms : undefined
+  return lastingMs(limitRoom({ state, at: { wallMs } }, limit.currency), rate)
 }

@@ -8,7 +8,7 @@ export const CostSchema = z.object({
   microPerHour: Count.describe('the hourly cost of the leases that run now'),
   isEstimate: z.literal(true).optional().describe('set until every lease has its receipt'),
   limitLastsMs: Count.optional().describe(
-    'for a running workload: how long the monthly limit lasts at the rate of all jobs; absent if until the month ends'
+    'for a running workload: the time that the rest of the monthly limit pays for, at the rate of all jobs'
   )
 })
 

@@ -19,5 +19,6 @@ export const PRICE_FIELDS = {
   isPriceCeiling: z
     .boolean()
     .optional()
-    .describe('whether no higher price is accepted; false if a limit of the user applies instead')
+    .describe('whether no higher price is accepted; false if a limit of the user applies instead'),
+  maxCostMicro: Micro.optional().describe('its own cost limit, in millionths of the unit that it may spend')
 }

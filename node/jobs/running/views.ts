@@ -75,6 +75,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     ...syncView(job, record),
     ...lossView(job),
     ...priceFields(job),
+    ...given({ isPriceCeiling: job.spec.hasCeiling, maxCostMicro: job.spec.maxCostMicro }),
     ...costField(jobCost(job, wallMs)),
     output: record?.output ?? '',
     members: gang === undefined ? plannedMembers(job) : gangMembers(job, gang, live),

@@ -31,14 +31,15 @@ export async function filesBeside({ data = [], image }: Pick<ProgramJob, 'data' 
   return [...sets, ...(await imageFiles(image))]
 }
 
-/** A workload's prices in its view. @param limitMicro its own budget or cost limit */
+/** A workload's prices in its view. */
 export function pricesOf(
   job: Pick<JobSubmission, 'needs' | 'prices' | 'maxCostMicro'>,
-  limitMicro?: number
-): { prices?: PriceRange[]; isPriceCeiling?: boolean } {
+  limits: { maxCostMicro?: number | undefined; budgetMicro?: number | undefined } = {}
+): { prices?: PriceRange[]; isPriceCeiling?: boolean; maxCostMicro?: number } {
   const { prices } = job
-  const hasWorkloadLimit = limitMicro !== undefined
-  return prices === undefined ? {} : { prices, isPriceCeiling: hasCeiling({ ...job, hasWorkloadLimit }) }
+  const maxCostMicro = limits.maxCostMicro ?? job.maxCostMicro
+  const isPriceCeiling = hasCeiling({ ...job, maxCostMicro, hasWorkloadLimit: limits.budgetMicro !== undefined })
+  return { ...(prices && { prices, isPriceCeiling }), ...given({ maxCostMicro }) }
 }
 
 /** A job, unless it ended long ago. */

@@ -154,6 +154,7 @@ test('a fine-tuning job shows the cost of its own training, apart from that of i
   const cost = [{ currency: 'USD', spentMicro: 1_200_000, microPerHour: 0 }]
   node.costs = {
     ...node.costs,
+    ...node.costs,
     add: (job, workloads) => {
       for (const workload of workloads) counted.set(workload, node.job(job).name)
     },
@@ -518,4 +519,17 @@ test('a job whose adapter vLLM would ignore fails before it leases a provider', 
   const { id } = await client.fineTuning.jobs.create({ model: 'other', training_file: (await upload(client)).id })
   t.regex((await ended(client, id)).error?.message ?? '', /vLLM would ignore an adapter/)
   t.false(node.submitted.some(({ name }) => name.startsWith('tune-')))
+})
+
+test('a fine-tuning job has the prices that its service was given at its submission', async (t) => {
+  const { node, begin, client: connect } = await setUp(t, engine('/v1/load_lora_adapter'))
+  const prices = [{ currency: 'USD', lowestMicro: 400_000, highestMicro: 800_000 }]
+  node.prices = prices
+  await begin({ name: 'paid' })
+  node.prices = [{ currency: 'USD', lowestMicro: 9_000_000, highestMicro: 9_000_000 }]
+  const client = await connect()
+  const created = await client.fineTuning.jobs.create({ model: 'paid', training_file: (await upload(client)).id })
+  t.like(created, { prices, isPriceCeiling: true })
+  t.like(await ended(client, created.id), { prices, isPriceCeiling: true })
+  t.like(node.submitted.find(({ data = [] }) => data.some(({ name }) => name === 'base'))?.prices, prices)
 })

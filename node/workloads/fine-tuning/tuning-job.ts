@@ -39,9 +39,10 @@ export interface TuningJob {
   waits?: string
   /** Not in OpenAI's API: how far a stopped job got. Its adapter is listed as a checkpoint. */
   unfinished?: Unfinished
-  /** Not in OpenAI's API: these three are as for a Swarm job. */
+  /** Not in OpenAI's API: these four are as for a Swarm job. */
   prices?: PriceRange[]
   isPriceCeiling?: boolean
+  maxCostMicro?: number
   cost?: Cost[]
 }
 

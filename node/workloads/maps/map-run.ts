@@ -12,12 +12,13 @@ import { PieceList } from './inputs/piece-list.ts'
 import { Collector, type Final } from './results/collector.ts'
 import type { MapSetup, MapView } from './setup.ts'
 import type { Arrived } from './workers/worker-link.ts'
+import { runningJobs } from './workers/running-jobs.ts'
 import { type MapNode, Workers } from './workers/workers.ts'
 import { given } from '../../core/given.ts'
 import { ALL_RESULTS } from './results/result-folder.ts'
 import { MapState } from './state.ts'
 import { CREDITS } from '../../../protocol/payment/money.ts'
-import { type Costs, costView, roundedCosts, withUsage } from './results/costs.ts'
+import { type Costs, costView, estimatedCost, roundedCosts, withUsage } from './results/costs.ts'
 import { billedGraceMs } from '../../../protocol/fit/paid-grace.ts'
 import { pricesOf } from '../base/program-job.ts'
 
@@ -126,10 +127,11 @@ export class MapRun implements Run<MapView> {
 
   /** Starts a map, or goes on with it. @throws EntryError INPUT, DAMAGED */
   static async start(options: MapRunOptions): Promise<MapRun> {
-    const { folder, setup, isResumed } = options
+    const { node, folder, logs, setup, isResumed } = options
     const list = await PieceList.of(setup.sources)
     // Who enters the command again has perhaps mended what was wrong, so failed pieces are tried again.
     const run = new MapRun(options, list, await Collector.open(folder.dir, setup, list, !isResumed))
+    node.costs.seed(folder.workload, estimatedCost(costView(run.#spent)), runningJobs(node, logs))
     if (isResumed) run.#workers.resume()
     run.#onChange()
     return run
@@ -161,7 +163,7 @@ export class MapRun implements Run<MapView> {
       openedAt,
       ...given({ endedAt: end?.at, leftMs }),
       ...costView(this.#spent, leftCosts),
-      ...pricesOf(this.setup.job, this.setup.maxCostMicro),
+      ...pricesOf(this.setup.job, this.setup),
       checked: this.#checker.compared,
       redone: this.#checker.redone,
       wrongProviders: [...this.#collector.outcomes.wrongProviders],

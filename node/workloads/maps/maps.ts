@@ -1,6 +1,6 @@
 /** All maps of this node: starts, continues, shows, stops and removes them. */
 import { copyFile, readFile, rm } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { makeFolder, makeResultFolder } from '../../core/disk/folder.ts'
 import { isPlace } from '../../files/data/address.ts'
@@ -18,6 +18,8 @@ import { changesBetween, digestOfCode, readsPieceNumber, reuseWarnings } from '.
 import { identityOf, priceLimitOf, withStoredContents } from '../base/reruns/identity.ts'
 import { addDigests, hasOtherArguments, isOtherWork } from './reruns/inputs.ts'
 import { isDefaultFolder, ResultFolder, resultPaths } from './results/result-folder.ts'
+import { estimatedCost } from './results/costs.ts'
+import { runningJobs } from './workers/running-jobs.ts'
 import type { MapNode } from './workers/workers.ts'
 import { INPUT_LIST, type MapPlan, type MapSetup, type MapView } from './setup.ts'
 import { checkPrivacyKept, restrictions, ruleOf, withOrigin, type RulesNode } from '../base/privacy.ts'
@@ -75,7 +77,10 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
   }
 
   protected override async reopen(setup: MapSetup): Promise<void> {
-    if (setup.end !== undefined) return await this.#endJobs(setup.name)
+    if (setup.end !== undefined) {
+      this.#options.node.costs.seed(this.folder(setup.name).workload, estimatedCost(setup.end))
+      return await this.#endJobs(setup.name)
+    }
     await this.#start(setup, true).catch(async (error: Error) => {
       // For example, an input has changed meanwhile. Who asks for the map is told, and what is done stays.
       const end = { ...NOTHING, state: MapState.failed, reason: error.message, at: Date.now() }
@@ -223,8 +228,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
   /** Ends jobs of a map that is over. The node was killed before it could do that. */
   async #endJobs(name: string): Promise<void> {
     const { node } = this.#options
-    const left = node.jobs().filter(({ output, phase }) => dirname(output) === this.#logs(name) && phase !== 'ended')
-    await Promise.all(left.map(async ({ job }) => await node.stop(job).catch(() => {})))
+    await Promise.all(runningJobs(node, this.#logs(name)).map(async (job) => await node.stop(job).catch(() => {})))
   }
 
   #logs(name: string): string {
@@ -242,7 +246,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
   protected override viewOf({ name, output, openedAt, end, warnings = [], job, maxCostMicro }: MapSetup): MapView {
     const { state = MapState.stopped, reason = 'it could not continue', at = openedAt, ...counts } = end ?? {}
     const shown = { note: '', workers: [], warnings, output, openedAt, endedAt: at, version: at }
-    return { name, state, reason, ...NOTHING, ...counts, ...shown, ...pricesOf(job, maxCostMicro) }
+    return { name, state, reason, ...NOTHING, ...counts, ...shown, ...pricesOf(job, { maxCostMicro }) }
   }
 }
 

@@ -45,7 +45,7 @@ export function viewOf(service: Described, origin: string): ServiceView {
       : {
           budget: { mostMicroPerHour: most, spentMicroPerHour: Math.min(most, spent(costs)), ...given({ currency }) }
         }),
-    ...pricesOf(setup.job, most),
+    ...pricesOf(setup.job, { budgetMicro: most }),
     ...(setup.tuning && { fineTuning: pricesOf(setup.tuning.job) }),
     generation,
     ...(failedJob === undefined || (failure ?? takenBack) === undefined ? {} : { failedJob }),

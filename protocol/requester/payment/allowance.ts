@@ -46,12 +46,12 @@ export function payingNeeds({ state: { policy, wallet } }: Payer, { spec }: Payi
   return { ...needs, pays: { currency, ...(wallet?.currency === currency && { chain: wallet.chain }) } }
 }
 
-export function limitMicro({ state: { policy } }: Turn, currency: Currency): number {
+export function limitMicro({ state: { policy } }: Payer, currency: Currency): number {
   return policy?.monthlyLimit?.currency === currency ? policy.monthlyLimit.micro : 0
 }
 
 /** What is left of the month's limit after the reserves. Negative if the limit was lowered. */
-export function limitRoom(turn: Turn, currency: Currency): number {
+export function limitRoom(turn: Payer & { at: Pick<Turn['at'], 'wallMs'> }, currency: Currency): number {
   const leases = openLeases(turn.state).filter(({ member }) => member.payment.currency === currency)
   return limitMicro(turn, currency) - spentMicro(turn.state, monthOf(turn.at.wallMs), currency) - reserveMicro(leases)
 }

@@ -62,7 +62,7 @@ export async function map(given: Invocation<MapFlags>): Promise<number> {
   const view = await withHubNotices(client, { data: job.data }, (text) => output.err.line(text), begin).catch(onRefused)
   printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
-  await printPrices(client, output.err, [view], body.maxCostMicro)
+  await printPrices(client, output.err, [view])
   printPackages(output.err, project)
   return await follow(client, output, view, flags.detach === true)
 }
@@ -147,7 +147,7 @@ async function follow(client: ApiClient, output: Output, first: MapView, isDetac
       if (output.json) {
         warnOfNew(view)
         printJson(output, view)
-      } else err.line(summary(err, { ...view, warnings: newWarnings(view) }))
+      } else err.line(summary(err, { ...view, prices: undefined, warnings: newWarnings(view) }))
       // A terminal would not want a thousand of them.
       if (!output.json && !output.out.isTerminal) await printResults(output, view)
       return exitCodeOf(view)

@@ -5,6 +5,7 @@ import { plain } from '../../format/text.ts'
 import { count, duration, listed, roughly } from '../../format/units.ts'
 import type { Sink } from '../../terminal/output.ts'
 import { MapState } from '../../../workloads/maps/state.ts'
+import { estimatedCost } from '../../../workloads/maps/results/costs.ts'
 import { formatTotal } from '../../../core/text/money.ts'
 import { costFields, type Costing, costText } from '../../format/cost.ts'
 import { priceField } from '../../job-text/prices.ts'
@@ -32,23 +33,14 @@ function checksText({ checked, redone, wrongProviders }: MapView): string {
   return `${fine}; results from ${listed(wrongProviders.map(plain))} were wrong, so ${count(redone, 'piece')} ran again elsewhere`
 }
 
-/** Nodes up to 0.5.0 report only their estimates, as does this one for a map that they ran. */
+/** Nodes up to 0.5.0 report only their estimates. */
 function costOf(view: MapView): Costing {
-  if (view.cost !== undefined || view.prices !== undefined) return view
-  const spent = estimatesOf(view).filter(({ spentMicro }) => spentMicro > 0)
-  return { cost: spent.map((each) => ({ ...each, microPerHour: 0, isEstimate: true })) }
-}
-
-function estimatesOf({
-  spentMicro,
-  leftMicro,
-  money = []
-}: MapView): Array<Pick<MapView, 'spentMicro' | 'leftMicro'> & { currency?: string }> {
-  return [...money, { spentMicro, leftMicro }]
+  return { cost: view.cost ?? estimatedCost(view) }
 }
 
 function progressCost(view: MapView): string[] {
-  const left = estimatesOf(view).flatMap(({ leftMicro = 0, currency }) =>
+  const estimates = [...(view.money ?? []), { leftMicro: view.leftMicro, currency: undefined }]
+  const left = estimates.flatMap(({ leftMicro = 0, currency }) =>
     leftMicro === 0 ? [] : formatTotal(leftMicro, currency)
   )
   const parts = [costText(costOf(view)), left.length === 0 ? '' : `about ${listed(left)} more`]

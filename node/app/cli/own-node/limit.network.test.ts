@@ -83,3 +83,11 @@ test('a node with a project key gets no limit', (t) => {
   t.throws(() => open('5USD'), { code: 'ERR_LIMIT_REFUSED' })
   t.throws(() => open(undefined).set({ micro: 1, currency: 'USD' }), { code: 'ERR_LIMIT_REFUSED' })
 })
+
+test.serial('a detached job has its price and its own limit, also in JSON', async (t) => {
+  const { run } = await market(t, { monthlyLimit: '50USD' })
+  await run('--dry-run')
+  const { stdout, stderr } = await run('--detach --json --max-cost 1USD')
+  t.like(JSON.parse(stdout), { prices: [{ currency: 'USD', highestMicro: 400_000 }], maxCostMicro: 1_000_000 })
+  t.regex(stderr, /--max-cost \(1.00 USD\) pays for about 2 h 29 min/)
+})

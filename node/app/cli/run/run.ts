@@ -36,7 +36,7 @@ import { chooseAudience, confirmSecrets, warnOfUpload } from '../../connection/s
 import { describeJob, type JobOptions, workingDirOf } from '../../submit/describe.ts'
 import { postJob } from '../../connection/post-job.ts'
 import { noteRecipe } from '../../connection/own-recipes.ts'
-import { printDetachedPrices } from '../../job-text/price-notes.ts'
+import { detachedPrices } from '../../job-text/price-notes.ts'
 
 /** After Ctrl+C during a submission, the command waits this long for the job's id. The job may already be on its way. */
 const ID_TIMEOUT_MS = 500
@@ -149,9 +149,10 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   if (flags.detach === true) {
     printUploadNotes(err, { ...archive, leftOut })
     printRestrictions(err, submitted.restrictedBy)
-    if (output.json) printJson(output, { job, output: submitted.output })
-    else out.line(job)
-    await printDetachedPrices(client, err, job)
+    if (!output.json) out.line(job)
+    const { priced, lines } = await detachedPrices(client, job)
+    if (output.json) printJson(output, { job, output: submitted.output, ...priced })
+    for (const line of lines) err.line(line)
     printJobGoesOn(err, job)
     return ExitCode.ok
   }

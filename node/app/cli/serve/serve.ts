@@ -26,7 +26,7 @@ import { chooseAudience, confirmSecrets, type Outgoing } from '../../connection/
 import { withLeave } from '../../engines/service/tuning.ts'
 import { describeService } from '../../engines/service/describe.ts'
 import { RPC_RISK, splitLines } from '../../format/split.ts'
-import { costText, limitText, rateText } from '../../format/cost.ts'
+import { costText, rateText } from '../../format/cost.ts'
 import { printPrices } from '../../job-text/price-notes.ts'
 
 /** @throws UsageError, CliError, and the node's errors */
@@ -149,8 +149,7 @@ async function untilReady(client: ApiClient, output: Output, first: ServiceView,
   err.line(
     `${plain(view.name)} ${isDetached ? 'is starting' : `is ready: ${view.replicas.map(replicaText).join(', ')}`}`
   )
-  for (const line of [rateText(view) && `it costs ${rateText(view)}, also while it is idle`, limitText(view)])
-    if (line !== '') err.line(line)
+  if (rateText(view) !== '') err.line(`it costs ${rateText(view)}, also while it is idle`)
   output.out.line(address)
   printAddress(err, { address, key }, view)
   return ExitCode.ok

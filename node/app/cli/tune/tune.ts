@@ -78,7 +78,7 @@ async function followStudy(client: ApiClient, output: Output, first: StudyView, 
   let board: Board | undefined
   return await followWork(output, first, {
     isDetached,
-    brief: { study: first.name, output: first.output },
+    brief: { study: first.name, output: first.output, prices: first.prices, isPriceCeiling: first.isPriceCeiling },
     goesOn: 'the study continues in the background',
     commands: {
       'tune watch': 'follow it until it finishes',
@@ -92,7 +92,8 @@ async function followStudy(client: ApiClient, output: Output, first: StudyView, 
     show: (view) => (board ??= createBoard(output.err, first)).show(view),
     close: () => board?.close(),
     async end(view) {
-      await printStudy(client, output, view)
+      // The prices were printed at its start.
+      await printStudy(client, output, output.json ? view : { ...view, prices: undefined })
       return exitCodeOf(view)
     }
   })

@@ -1,6 +1,7 @@
 /** What a map costs. Credits and each currency are counted apart. */
 import { CREDITS } from '../../../../protocol/payment/money.ts'
 import { HOUR_MS } from '../../../core/text/duration.ts'
+import type { Cost } from '../../../jobs/costs/job-cost.ts'
 import type { Billing } from '../../base/replicas/budget.ts'
 import type { MapView } from '../setup.ts'
 
@@ -31,4 +32,11 @@ export function costView(spent: Costs, left?: Costs): Pick<MapView, 'spentMicro'
     currency === CREDITS ? [] : { currency, ...costIn(currency) }
   )
   return { ...costIn(CREDITS), ...(money.length > 0 && { money }) }
+}
+
+/** The map's own estimate, which is all that releases up to 0.5.0 know of its cost. */
+export function estimatedCost({ spentMicro, money = [] }: Pick<MapView, 'spentMicro' | 'money'>): Cost[] {
+  return [...money.map(({ leftMicro: _, ...spent }) => spent), { spentMicro }]
+    .filter((spent) => spent.spentMicro > 0)
+    .map((spent) => ({ ...spent, microPerHour: 0, isEstimate: true }))
 }

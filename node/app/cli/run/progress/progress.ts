@@ -97,6 +97,7 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
     // A job that has to wait has no plan yet that would name its prices.
     if (!arePricesShown && event['prices'] !== undefined && event.event !== 'job:planned')
       for (const line of priceLines(event as Priced)) context.steps.note(line)
+    const shown = arePricesShown ? { ...event, prices: [] } : event
     arePricesShown ||= event['prices'] !== undefined
     if (event.event === 'job:waiting') return showWaiting(context, waits, event)
     // The same providers are asked again, which is nothing new.
@@ -108,7 +109,7 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
     if (event.event === 'job:planned') plan = (event['plan'] ?? []) as PlanRow[]
     showEvent(
       { ...context, plan, relayed, isElastic, showPlan: context.showPlan && planKey(plan) !== lastKey },
-      event,
+      shown,
       view
     )
   }
