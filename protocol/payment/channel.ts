@@ -14,10 +14,13 @@ export interface Channel extends Payee {
   payer: Address
   requester: PeerId
   provider: PeerId
+  /** The hash of the peer ids. Set only for a channel that a wallet found on the chain, whose peer ids are empty. */
+  salt?: string | undefined
 }
 
-export function channelKey({ chain, requester, provider, payer, receiver, authorizer }: Channel): string {
-  return [chain, requester, provider, payer, receiver, authorizer].join('/')
+export function channelKey({ chain, requester, provider, payer, receiver, authorizer, salt }: Channel): string {
+  const key = [chain, requester, provider, payer, receiver, authorizer].join('/')
+  return salt === undefined ? key : `${key}/${salt}`
 }
 
 /** A channel as its contract reports it. */

@@ -153,6 +153,8 @@ export type RequesterState = ReturnType<typeof initialRequester> & {
   trust?: TrustLimits
   /** By channel: why its deposit is held up, if waiting may help. */
   depositDelays?: Readonly<Record<string, string>>
+  /** Whether the timer that reads channels again is set. */
+  hasDepositsTimer?: boolean
   /** By channel: the balance that the wallet was last asked for, and why it failed. */
   funding?: Readonly<Record<string, { balanceMicro: number; monoMs: number; failure?: string } | undefined>>
 }

@@ -3191,7 +3191,7 @@ export interface Operations {
             reason?: string | undefined
           }>
         | undefined
-      /** set while the search for deposits goes on: repeat the request */
+      /** set while the search for deposits goes on, and nothing is withdrawn yet: repeat the request */
       leftBlocks?: number | undefined
       /** what could not be done; the rest was done */
       failures: Array<string>

@@ -7,13 +7,14 @@
 import type { Address } from '../../../protocol/messages/payment.ts'
 import type { Channel } from '../../../protocol/payment/channel.ts'
 import { callData } from './abi.ts'
-import type { Block, Blocks } from './blocks.ts'
+import type { Blocks } from './blocks.ts'
 import { type Chain, SETTLEMENT } from './chains.ts'
+import { isRefusal } from './errors.ts'
 import { hex, type Rpc } from './rpc.ts'
 import { CHANNEL_CREATED, createdChannel } from './signatures.ts'
 
 /** The usual limits of endpoints, in blocks. */
-const SPANS = [100_000, 10_000, 2_000, 500, 100, 10, 5, 1]
+const SPANS = [100_000, 10_000, 2_000, 1_000, 500, 100, 10, 5, 1]
 /** A wider span is tried again after so many ranges, since a refusal may have had another cause. */
 const WIDEN_AFTER = 50
 /** A lagging server silently omits the events of blocks that it lacks, so the newest blocks never count as searched. */
@@ -29,8 +30,8 @@ export interface SearchCursor {
 
 export interface SearchStep {
   channels: Channel[]
-  /** Where a later search may resume. Absent for recent blocks. */
-  cursor?: SearchCursor
+  /** Where a later search may resume. Undefined for recent blocks. */
+  cursor: SearchCursor | undefined
   leftBlocks: number
 }
 
@@ -55,7 +56,7 @@ export class ChannelFinder {
     return { block: Number(tag), nonce: Number(await this.#rpc.number('eth_getTransactionCount', this.#payer, tag)) }
   }
 
-  /** Yields after each range of blocks, oldest first. The search is complete when this returns. */
+  /** Yields after each range of blocks, also a refused one, oldest first. The search is complete when this returns. */
   async *search(from: SearchCursor | undefined, head: SearchCursor): AsyncGenerator<SearchStep> {
     let { block, nonce } = from ?? { block: await this.#blockBeforeSwarm(head.block), nonce: 0 }
     const settled = head.block - RECENT_BLOCKS
@@ -76,24 +77,27 @@ export class ChannelFinder {
       }
       const last = Math.min(end, block + this.#span)
       const channels = await this.#created(block + 1, last)
-      if (channels === undefined) continue
-      block = last
-      nonce = Math.max(nonce, (await (block === settled ? this.#nonceAt(block) : nonceAt(block))) ?? 0)
-      yield { channels, leftBlocks: head.block - block, ...(block <= settled && { cursor: { block, nonce } }) }
+      if (channels !== undefined) {
+        block = last
+        nonce = Math.max(nonce, (await (block === settled ? this.#nonceAt(block) : nonceAt(block))) ?? 0)
+      }
+      const cursor = block <= settled ? { block, nonce } : undefined
+      yield { channels: channels ?? [], cursor, leftBlocks: head.block - block }
     }
   }
 
-  /** Undefined if the endpoint does not tell. */
+  /** Undefined if the endpoint does not keep that block's state. */
   async #nonceAt(block: number): Promise<number | undefined> {
     const tag = hex(BigInt(block))
     try {
-      const nonce = Number(await this.#rpc.number('eth_getTransactionCount', this.#payer, tag))
-      // Some endpoints answer as if pruned state were empty. Then the token has no code, and this rejects.
-      if (nonce === 0)
-        await this.#blocks.view({ tag } as Block, this.#chain.token.address, callData('balanceOf', this.#payer), 1)
-      return nonce
-    } catch {
-      return undefined
+      const nonce = Number(this.#rpc.quantity(await this.#rpc.probe('eth_getTransactionCount', this.#payer, tag)))
+      if (nonce > 0) return nonce
+      // Some endpoints answer as if pruned state were empty. Then the token has no code either.
+      const call = { to: this.#chain.token.address, data: callData('balanceOf', this.#payer) }
+      return (await this.#rpc.probe('eth_call', call, tag)) === '0x' ? undefined : 0
+    } catch (error) {
+      if (isRefusal(error)) return undefined
+      throw error
     }
   }
 
@@ -102,15 +106,14 @@ export class ChannelFinder {
     const range = { fromBlock: hex(BigInt(first)), toBlock: hex(BigInt(last)) }
     let logs: unknown
     try {
-      logs = await this.#rpc.call('eth_getLogs', { address: SETTLEMENT, topics: [CHANNEL_CREATED], ...range })
+      logs = await this.#rpc.probe('eth_getLogs', { address: SETTLEMENT, topics: [CHANNEL_CREATED], ...range })
     } catch (error) {
+      if (!isRefusal(error)) throw error
       const narrower = SPANS.find((span) => span <= last - first)
       if (narrower === undefined) {
         this.#span = SPANS[0]!
         throw error
       }
-      // Rejects if the endpoint fails altogether.
-      await this.#blocks.latest()
       this.#span = narrower
       this.#successes = 0
       return undefined

@@ -11,16 +11,18 @@ import { formatAmount } from '../text/money.ts'
 import { callData, type FunctionName } from './abi.ts'
 import { type Block, Blocks } from './blocks.ts'
 import { type Chain, COLLECTOR, SETTLEMENT } from './chains.ts'
-import { ChannelFinder, type SearchCursor } from './channel-finder.ts'
+import { ChannelFinder } from './channel-finder.ts'
 import { ChainError, ChainErrorCode } from './errors.ts'
 import { checksummed } from './keys.ts'
 import { Rpc, type RpcOptions } from './rpc.ts'
 import { channelId, collectorData, configOf } from './signatures.ts'
-import { type Call, type Plan, Sender, type SenderOptions, type Sent } from './transactions.ts'
+import { type Call, type Observer, type OnSigned, Sender, type SenderOptions, type Sent } from './transactions.ts'
 
 /** A claim and its settlement, as measured with the real contract. */
 const CLAIM_GAS = 130_000n
 const AUTHORIZATION_MS = 3_600_000
+
+type ChannelPlan = (funds: ChannelFunds, config: unknown[]) => Call | undefined
 
 export type ChainClientOptions = RpcOptions & SenderOptions
 
@@ -31,8 +33,6 @@ export type ChainClientOptions = RpcOptions & SenderOptions
 export class ChainClient {
   readonly address: Address
   readonly finder: ChannelFinder
-  /** Called after each transaction that succeeded, with its nonce and the block at which it was planned. */
-  onSent: (planned: SearchCursor) => void = () => {}
   readonly #chain: Chain
   readonly #key: string
   readonly #rpc: Rpc
@@ -70,14 +70,23 @@ export class ChainClient {
     return (await this.#sender.state()).isPending
   }
 
-  /** Completes a transaction that an outage or a restart has left unconfirmed. */
+  /** Completes a transaction that an outage or a restart has left unconfirmed. Rejects if it stays open. */
   async resend(): Promise<void> {
     await this.#sender.resend()
   }
 
-  /** The same for a refund or a withdrawal only, so that no lease starts on a deposit that is about to leave. */
-  async resendOutflow(): Promise<void> {
-    await this.#sender.resendOutflow()
+  /** The same for this channel's refund or withdrawal, so that no lease starts on a deposit that is about to leave. */
+  async resendOutflow(channel: Channel): Promise<void> {
+    await this.#sender.resendOutflow(this.#idOf(channel))
+  }
+
+  observe(observer: Observer): void {
+    this.#sender.observer = observer
+  }
+
+  /** Tells the observer if the last transaction got into a block while nobody waited for it. */
+  async checkLastTransaction(): Promise<void> {
+    await this.#sender.checkLast()
   }
 
   async read(channel: Channel): Promise<ChannelFunds> {
@@ -97,7 +106,7 @@ export class ChainClient {
 
   /** Deposits what the channel lacks to this balance. */
   async fund(channel: Channel, balanceMicro: number): Promise<Sent | undefined> {
-    return await this.#send(async (block, nonce) => {
+    return await this.#sender.send(async (block, nonce) => {
       const funds = await this.#funds(block, channel)
       const micro = balanceMicro - funds.balanceMicro
       if (micro <= 0) return undefined
@@ -112,43 +121,45 @@ export class ChainClient {
   }
 
   /** Claims what was earned, as far as voucher and balance cover it. The payer can no longer withdraw that. */
-  async claim({ channel, voucher, earnedMicro }: IncomingChannel): Promise<Sent | undefined> {
-    return await this.#change(channel, ({ balanceMicro, claimedMicro }, config) => {
+  async claim({ channel, voucher, earnedMicro }: IncomingChannel, onSigned?: OnSigned): Promise<Sent | undefined> {
+    const plan: ChannelPlan = ({ balanceMicro, claimedMicro }, config) => {
       const total = Math.min(earnedMicro, voucher.totalMicro, balanceMicro)
       const row = [[config, BigInt(voucher.totalMicro)], ethHex.decode(voucher.signature), BigInt(total)]
       return total > claimedMicro ? contractCall(total - claimedMicro, 'claim', [row]) : undefined
-    })
+    }
+    return await this.#change(channel, plan, onSigned)
   }
 
   /** Pays out all claims of a receiver. */
   async settle(receiver: Address): Promise<Sent | undefined> {
-    return await this.#send(async (block) => {
+    return await this.#sender.send(async (block) => {
       const micro = await this.#unsettled(block, receiver)
       return micro > 0 ? contractCall(micro, 'settle', receiver, this.#chain.token.address) : undefined
     })
   }
 
   /** For a provider: returns the balance above `keepMicro` to the payer at once. */
-  async refund(channel: Channel, keepMicro: number): Promise<Sent | undefined> {
-    return await this.#change(channel, (funds, config) => {
+  async refund(channel: Channel, keepMicro: number, onSigned?: OnSigned): Promise<Sent | undefined> {
+    const plan: ChannelPlan = (funds, config) => {
       const micro = surplus(funds, keepMicro)
-      return micro > 0 ? { ...contractCall(micro, 'refund', config, BigInt(micro)), takesDeposit: true } : undefined
-    })
+      if (micro <= 0) return undefined
+      return { ...contractCall(micro, 'refund', config, BigInt(micro)), takesFrom: this.#idOf(channel) }
+    }
+    return await this.#change(channel, plan, onSigned)
   }
 
   /** For a payer: starts the delay for the balance above `keepMicro`. */
   async startWithdrawal(channel: Channel, keepMicro = 0): Promise<Sent | undefined> {
     return await this.#change(channel, (funds, config) => {
       const micro = funds.withdrawableAt === undefined ? surplus(funds, keepMicro) : 0
-      return micro > 0
-        ? { ...contractCall(micro, 'initiateWithdraw', config, BigInt(micro)), takesDeposit: true }
-        : undefined
+      if (micro <= 0) return undefined
+      return { ...contractCall(micro, 'initiateWithdraw', config, BigInt(micro)), takesFrom: this.#idOf(channel) }
     })
   }
 
   /** Does nothing before the delay has passed. */
   async finishWithdrawal(channel: Channel): Promise<Sent | undefined> {
-    return await this.#send(async (block) => {
+    return await this.#sender.send(async (block) => {
       const funds = await this.#funds(block, channel)
       if (funds.withdrawableAt === undefined || funds.withdrawableAt > block.timeMs) return undefined
       const [asked] = await this.#pair(block, 'pendingWithdrawals', channelId(this.#chain, channel))
@@ -157,7 +168,7 @@ export class ChainClient {
   }
 
   async sendTokens(to: Address, amount: number | 'all'): Promise<Sent | undefined> {
-    return await this.#send(async (block) => {
+    return await this.#sender.send(async (block) => {
       const micro = amount === 'all' ? await this.#tokens(block, this.address) : amount
       if (micro === 0) return undefined
       await this.#requireTokens(block, micro)
@@ -167,28 +178,20 @@ export class ChainClient {
 
   /** Sends all ETH, less the highest fee that this may cost. */
   async sendEther(to: Address): Promise<Sent | undefined> {
-    return await this.#send(() => Promise.resolve({ to, data: '0x', micro: 0, sendsAllEther: true }))
+    return await this.#sender.send(() => Promise.resolve({ to, data: '0x', micro: 0, sendsAllEther: true }))
   }
 
   close(): void {
     this.#rpc.close()
   }
 
-  async #send(plan: Plan): Promise<Sent | undefined> {
-    let planned: SearchCursor | undefined
-    const sent = await this.#sender.send(async (block, nonce) => {
-      planned = { block: Number(block.tag), nonce: Number(nonce) }
-      return await plan(block, nonce)
-    })
-    if (sent !== undefined && planned !== undefined) this.onSent(planned)
-    return sent
+  async #change(channel: Channel, plan: ChannelPlan, onSigned?: OnSigned): Promise<Sent | undefined> {
+    const config = configOf(this.#chain, channel)
+    return await this.#sender.send(async (block) => plan(await this.#funds(block, channel), config), onSigned)
   }
 
-  async #change(
-    channel: Channel,
-    plan: (funds: ChannelFunds, config: unknown[]) => Call | undefined
-  ): Promise<Sent | undefined> {
-    return await this.#send(async (block) => plan(await this.#funds(block, channel), configOf(this.#chain, channel)))
+  #idOf(channel: Channel): string {
+    return ethHex.encode(channelId(this.#chain, channel))
   }
 
   async #funds(block: Block, channel: Channel): Promise<ChannelFunds> {

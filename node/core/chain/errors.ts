@@ -23,6 +23,10 @@ const TRANSIENT: readonly ChainErrorCode[] = [
   ChainErrorCode.pending
 ]
 
+export function isRefusal(error: unknown): boolean {
+  return error instanceof ChainError && error.code === ChainErrorCode.refused
+}
+
 /** Whether the same request may succeed later, without any help from the user. */
 export function isTransient(error: unknown): boolean {
   return error instanceof ChainError && TRANSIENT.includes(error.code)

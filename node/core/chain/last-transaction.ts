@@ -14,7 +14,7 @@ const Signed = z.object({
   hash: z.string(),
   bytes: z.string(),
   signedAt: z.number(),
-  takesDeposit: z.boolean().optional()
+  takesFrom: z.string().optional()
 })
 
 const Saved = z.object({

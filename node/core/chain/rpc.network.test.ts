@@ -15,7 +15,7 @@ test('errors hold neither the secrets of the URL nor control characters', async 
   const rpc = await connect(t, (_method, _params, { req }) => {
     throw new Error(`\u001B[2J${req.url} ${atob(req.headers.authorization!.slice(6))}`)
   })
-  const error = await t.throwsAsync(rpc.call('eth_chainId'))
+  const error = await t.throwsAsync(rpc.probe('eth_chainId'))
   t.true(error.message.endsWith('refused eth_chainId:  [2J/v2/***?key=*** anna:***'), error.message)
   t.notRegex(inspect(error), /secret/)
 })
@@ -30,26 +30,39 @@ for (const status of [408, 429, 500, 502, 503])
   })
 
 // As public endpoints word them.
-for (const [message, isRepeated] of [
-  ['over rate limit', true],
-  ['Your app has exceeded its compute units per second capacity.', true],
-  ['credits limited to 6000/sec', true],
-  ['project ID request rate exceeded', true],
-  ['no backend is currently healthy to serve traffic', true],
-  ['unsupported block number 19283', true],
-  ['block is out of range', true],
-  ['header not found', true],
-  ['unknown block number', true],
-  ['execution reverted', false],
-  ['query returned more than 10000 results', false],
-  ['eth_getLogs block range too large, range: 855077, max: 3500', false],
-  ['missing trie node', false]
+for (const [message, isAnswer] of [
+  ['over rate limit', false],
+  ['Your app has exceeded its compute units per second capacity.', false],
+  ['credits limited to 6000/sec', false],
+  ['project ID request rate exceeded', false],
+  ['no backend is currently healthy to serve traffic', false],
+  ['unsupported block number 19283', false],
+  ['block is out of range', false],
+  ['header not found', false],
+  ['unknown block number', false],
+  ['query returned more than 10000 results', true],
+  ['eth_getLogs block range too large, range: 855077, max: 3500', true],
+  ['missing trie node', true],
+  ['internal error', true],
+  ['request timed out', true],
+  ['limit exceeded', true],
+  ['block 0x12 not found', true]
 ] as const)
-  test(`a call is ${isRepeated ? 'repeated' : 'refused'} after "${message}"`, async (t) => {
+  test(`after "${message}", a call is repeated and a probe is ${isAnswer ? 'refused' : 'repeated'}`, async (t) => {
     let calls = 0
-    const rpc = await connect(t, () => (calls++ === 0 ? Promise.reject(new Error(message)) : '0x10'))
-    if (isRepeated) t.is(await rpc.number('eth_call'), 16n)
-    else await t.throwsAsync(rpc.call('eth_call'), { code: ChainErrorCode.refused })
+    const rpc = await connect(t, () => (calls++ % 2 === 0 ? Promise.reject(new Error(message)) : '0x10'))
+    t.is(await rpc.number('eth_call'), 16n)
+    if (isAnswer) await t.throwsAsync(rpc.probe('eth_getLogs'), { code: ChainErrorCode.refused })
+    else t.is(await rpc.probe('eth_getLogs'), '0x10')
+  })
+
+for (const [message, code] of [
+  ['execution reverted', ChainErrorCode.refused],
+  ['internal error', ChainErrorCode.unreachable]
+] as const)
+  test(`a call that always gets "${message}" ends with ${code}`, async (t) => {
+    const rpc = await connect(t, () => Promise.reject(new Error(message)), 4000)
+    await t.throwsAsync(rpc.call('eth_call'), { code, message: new RegExp(message) })
   })
 
 for (const [form, headerOf] of [

@@ -16,10 +16,11 @@ const MAX_RETRY_AFTER_MS = 600_000
 const MAX_RESPONSE_BYTES = 4 << 20
 /** Endpoints send JSON-RPC errors with these too. */
 const JSON_STATUSES = new Set([200, 400, 413])
-/** By message, since the code -32005 also stands for a range of logs that is too large. */
+const REVERTED = /revert/i
+/** No answer to a probe. By message, since the code -32005 also stands for a range of logs that is too large. */
 const OVERLOADED =
   /rate.?limit|too many requests|request (?:rate|limit)|per second|credits limited|no backend|temporarily/i
-/** A server behind a load balancer lacks the newest block. */
+/** No answer either: a server behind a load balancer lacks the newest block. */
 const LAGGING =
   /(?:header|block) not found|unknown block|unsupported block number|block ?(?:is )?out ?of ?range|beyond current head/i
 
@@ -62,8 +63,19 @@ export class Rpc {
     })
   }
 
-  /** Rejects with the code `refused` if the endpoint returns an error, and otherwise with `unreachable`. */
+  /** Rejects with the code `refused` only for a revert. Any other error is retried, and ends as `unreachable`. */
   async call(method: string, ...params: unknown[]): Promise<unknown> {
+    return await this.#request(method, params, false)
+  }
+
+  /** For a request that an endpoint may decline, such as a wide range. That rejects at once, with the code `refused`. */
+  async probe(method: string, ...params: unknown[]): Promise<unknown> {
+    return await this.#request(method, params, true)
+  }
+
+  async #request(method: string, params: unknown[], isProbe: boolean): Promise<unknown> {
+    const refusal = (message: string): ChainError =>
+      this.error(ChainErrorCode.refused, `refused ${method}: ${this.#printable(message)}`)
     const deadline = AbortSignal.timeout(this.#timeoutMs)
     const signal = AbortSignal.any([deadline, this.#closed.signal])
     const endMono = performance.now() + this.#timeoutMs
@@ -75,13 +87,14 @@ export class Rpc {
         if (result !== undefined && !error) return result
         const message = error?.message
         if (typeof message !== 'string') throw new Unusable('its response is not JSON-RPC')
-        if (OVERLOADED.test(message) || LAGGING.test(message)) throw new Error(message)
-        throw this.error(ChainErrorCode.refused, `refused ${method}: ${this.#printable(message)}`)
+        const isRefusal = isProbe ? !OVERLOADED.test(message) && !LAGGING.test(message) : REVERTED.test(message)
+        throw isRefusal ? refusal(message) : new Error(message)
       } catch (error) {
         this.#closed.signal.throwIfAborted()
         if (error instanceof ChainError) throw error
         if (deadline.aborted) throw this.unusable(`no response within ${this.#timeoutMs / 1000} s`)
         if (error instanceof Busy) continue
+        if (error instanceof Unusable && isProbe) throw refusal(error.message)
         const { message, code = '' } = error as NodeJS.ErrnoException
         const delayMs = error instanceof Unusable ? Infinity : (delaysMs.shift() ?? Infinity)
         // The errors of a proxy quote its URL with the password.

@@ -50,14 +50,13 @@ export function configOf(chain: Chain, channel: Channel): unknown[] {
   return [payer, payer, receiver, authorizer, chain.token.address, BigInt(WITHDRAW_DELAY_MS / 1000), saltOf(channel)]
 }
 
-function saltOf(channel: Channel): Uint8Array {
-  const { requester, provider } = channel
-  return isAnonymous(channel) ? ethHex.decode(provider) : hashText(`swarm/channel/1/${requester}/${provider}`)
+function saltOf({ requester, provider, salt }: Channel): Uint8Array {
+  return salt === undefined ? hashText(`swarm/channel/1/${requester}/${provider}`) : ethHex.decode(salt)
 }
 
-/** A channel that was found on the chain has no peer ids. Their hash, the salt, stands in `provider`. */
-export function isAnonymous({ requester }: Channel): boolean {
-  return requester === ''
+/** A channel that was found on the chain has no peer ids, but only their hash. */
+export function isAnonymous({ salt }: Channel): boolean {
+  return salt !== undefined
 }
 
 /** Whether both are one channel in the contract, even if one of them is anonymous. */
@@ -81,7 +80,8 @@ export function createdChannel(chain: Chain, payer: Address, data: string): Chan
     receiver: address(2),
     authorizer: address(3),
     requester: '',
-    provider: `0x${word(6)}`
+    provider: '',
+    salt: `0x${word(6)}`
   }
 }
 

@@ -32,7 +32,7 @@ async function setUp(t: ExecutionContext) {
   }
   const spent = async (): Promise<number> => START_MICRO - (await anvil.tokensOf(payer))
   const signed = (): number => new Set(transactions).size
-  return { anvil, faults, channel, receiver, transactionFile, start, spent, signed }
+  return { anvil, faults, transactions, channel, receiver, transactionFile, start, spent, signed }
 }
 
 test.serial('deposits and transfers outlast faults, and each is signed once', async (t) => {
@@ -112,6 +112,29 @@ test.serial('a transaction that cannot get into a block is replaced, and then ne
     await t.throwsAsync(anvil.call('eth_sendRawTransaction', bytes), { message: /nonce too low/ })
     t.is(await spent(), index + 1)
   }
+})
+
+test.serial('a withdrawal whose fee has become too low holds up only its channel, and is sent again', async (t) => {
+  const { anvil, faults, transactions, channel, start, signed } = await setUp(t)
+  const client = start()
+  await client.fund(channel, 1000)
+  faults.drops = Infinity
+  await t.throwsAsync(start({ confirmMs: 100 }).startWithdrawal(channel), PENDING)
+  const setBaseFee = async (wei: string): Promise<void> => {
+    await anvil.call('anvil_setNextBlockBaseFeePerGas', wei)
+    await anvil.call('evm_mine')
+  }
+  await setBaseFee('0x100000000')
+  await client.resendOutflow({ ...channel, provider: 'cy' })
+  const sends = transactions.length
+  await t.throwsAsync(client.resendOutflow(channel), { ...PENDING, message: /fee has risen/ })
+  await t.throwsAsync(client.resend(), PENDING)
+  t.is(transactions.length, sends + 2)
+  faults.drops = 0
+  await setBaseFee('0x1')
+  await client.resendOutflow(channel)
+  t.not((await client.read(channel)).withdrawableAt, undefined)
+  t.is(signed(), 2)
 })
 
 test.serial('a transfer is not sent unless it was saved', async (t) => {

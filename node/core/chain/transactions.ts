@@ -10,13 +10,13 @@ import type { Address } from '../../../protocol/messages/payment.ts'
 import { Queue } from '../turns.ts'
 import type { Block, Blocks } from './blocks.ts'
 import { type Chain, formatEther } from './chains.ts'
-import { ChainError, ChainErrorCode } from './errors.ts'
+import { ChainError, ChainErrorCode, isRefusal } from './errors.ts'
 import { addressOf, checksummed } from './keys.ts'
 import { LastTransaction, type Signed } from './last-transaction.ts'
 import { hex, type Rpc } from './rpc.ts'
 
 const CONFIRM_MS = 90_000
-const POLL_MS = 500
+const MAX_POLL_MS = 2_000
 const RESEND_MS = 3_000
 /** After this, the next transaction replaces one that no endpoint accepts. A deposit's authorization lasts as long. */
 const GIVE_UP_MS = 3_600_000
@@ -33,18 +33,28 @@ export interface Call {
   sendsAllEther?: boolean
   /** Whether a retry after its success would pay again. */
   isTransfer?: boolean
-  /** Whether it takes away a deposit that a lease could count on. */
-  takesDeposit?: boolean
+  /** The id of the channel whose deposit it takes away. */
+  takesFrom?: string
 }
 
 /** Undefined if there is nothing to do. */
 export type Plan = (block: Block, nonce: bigint) => Promise<Call | undefined>
+
+/** Called once a transaction is signed, before it is saved or sent. If it throws, the transaction is discarded. */
+export type OnSigned = () => void
 
 /** A transaction that succeeded. */
 export interface Sent {
   hash: string
   feeWei: bigint
   micro: number
+}
+
+export interface Observer {
+  /** Before a transaction is first sent. */
+  sending: (hash: string) => void
+  /** The wallet's last transaction is in a block, even if it reverted. */
+  mined: (transaction: { hash: string; nonce: number; block: number }) => void
 }
 
 export interface SenderOptions {
@@ -65,6 +75,11 @@ interface State {
   isPending: boolean
 }
 
+interface Receipt {
+  isSuccess: boolean
+  feeWei: bigint
+}
+
 /** A transaction on its way. `refusal` is the endpoint's last reason for not taking it. */
 interface Delivery {
   signed: Signed
@@ -74,6 +89,7 @@ interface Delivery {
 
 export class Sender {
   readonly address: Address
+  observer: Observer | undefined
   readonly #chain: Chain
   readonly #key: string
   readonly #confirmMs: number
@@ -81,7 +97,8 @@ export class Sender {
   readonly #blocks: Blocks
   readonly #last: LastTransaction
   readonly #queue = new Queue()
-  #finishedOutflow: string | undefined
+  /** The hash of the last transaction that was seen in a block. */
+  #mined: string | undefined
 
   constructor({ chain, key, confirmMs = CONFIRM_MS, transactionFile }: SenderOptions, rpc: Rpc, blocks: Blocks) {
     this.address = addressOf(key)
@@ -93,13 +110,13 @@ export class Sender {
     this.#last = new LastTransaction(transactionFile)
   }
 
-  async send(plan: Plan): Promise<Sent | undefined> {
+  async send(plan: Plan, onSigned?: OnSigned): Promise<Sent | undefined> {
     return await this.#queue.run(async () => {
       const { block, nonce, followsPending } = await this.#nextNonce()
       const call = await plan(block, nonce)
       if (call === undefined) return undefined
       if (call.isTransfer === true) this.#refuseRepeat(followsPending)
-      const delivery = await this.#broadcast(call, block, nonce)
+      const delivery = await this.#broadcast(call, block, nonce, onSigned)
       if (delivery === undefined) return undefined
       const { hash } = delivery.signed
       const { isSuccess, feeWei } = await this.#confirm(delivery)
@@ -112,18 +129,23 @@ export class Sender {
     })
   }
 
-  /** Completes a transaction that an outage or a restart has left unconfirmed. */
+  /** Completes a transaction that an outage or a restart has left unconfirmed. Rejects if it stays open. */
   async resend(): Promise<void> {
-    if (this.#recent() !== undefined) await this.#queue.run(async () => await this.#finishOpen())
+    if (this.#recent() === undefined) return
+    const { open } = await this.#queue.run(async () => await this.#finishOpen())
+    if (open !== undefined) throw this.#unconfirmed(open, "the chain's fee has risen above what it pays")
   }
 
-  /** The same, but only for a refund or a withdrawal. */
-  async resendOutflow(): Promise<void> {
+  /** The same, but only for a refund or a withdrawal from this channel. */
+  async resendOutflow(channelId: string): Promise<void> {
     const recent = this.#recent()
-    if (recent?.takesDeposit !== true || recent.hash === this.#finishedOutflow) return
-    const { open } = await this.#queue.run(async () => await this.#finishOpen())
-    if (open?.takesDeposit === true) throw this.#unconfirmed({ signed: open, sentMono: 0 })
-    this.#finishedOutflow = recent.hash
+    if (recent?.takesFrom === channelId && recent.hash !== this.#mined) await this.resend()
+  }
+
+  /** Tells the observer if the last transaction got into a block while nobody waited for it. */
+  async checkLast(): Promise<void> {
+    const signed = this.#own()
+    if (signed !== undefined && signed.hash !== this.#mined) await this.#receipt(signed)
   }
 
   /** The wallet's nonce at the latest block, and what is unconfirmed there. */
@@ -136,36 +158,53 @@ export class Sender {
     return { block, nonce, open, isPending: pending > nonce || open !== undefined }
   }
 
-  #recent(): Signed | undefined {
+  #own(): Signed | undefined {
     const { signed } = this.#last.read()
-    if (signed?.chainId !== this.#chain.id || signed.from !== this.address) return undefined
-    // The wall clock can be set back.
-    return Math.abs(Date.now() - signed.signedAt) < GIVE_UP_MS ? signed : undefined
+    return signed?.chainId === this.#chain.id && signed.from === this.address ? signed : undefined
   }
 
-  /** Waits until the open transaction is in a block, unless the base fee has risen beyond what it pays. */
-  async #finishOpen(): Promise<State> {
-    const deadline = performance.now() + this.#confirmMs
-    let delivery: Delivery | undefined
-    for (let delayMs = 50; ; delayMs = Math.min(2 * delayMs, 4 * POLL_MS)) {
-      const state = await this.state()
-      if (state.open === undefined || state.block.baseFeeWei > BigInt(state.open.maxFeePerGas)) return state
-      delivery ??= { signed: state.open, sentMono: -Infinity }
-      await this.#sendAgain(delivery)
-      if (performance.now() > deadline) throw this.#unconfirmed(delivery)
+  #recent(): Signed | undefined {
+    const signed = this.#own()
+    // The wall clock can be set back.
+    return signed !== undefined && Math.abs(Date.now() - signed.signedAt) < GIVE_UP_MS ? signed : undefined
+  }
+
+  /** Repeats `look` until it finds something. Undefined if the time runs out. */
+  async #poll<T>(timeoutMs: number, look: () => Promise<T | undefined>): Promise<T | undefined> {
+    const deadline = performance.now() + timeoutMs
+    for (let delayMs = 50; ; delayMs = Math.min(2 * delayMs, MAX_POLL_MS)) {
+      const found = await look()
+      if (found !== undefined || performance.now() > deadline) return found
       await this.#rpc.pause(delayMs)
     }
+  }
+
+  /** Sends the open transaction again. Waits for its block, unless the base fee has risen beyond what it pays. */
+  async #finishOpen(): Promise<State> {
+    const first = await this.state()
+    if (first.open === undefined) return first
+    const delivery: Delivery = { signed: first.open, sentMono: -Infinity }
+    const last = await this.#poll(this.#confirmMs, async () => {
+      await this.#sendAgain(delivery)
+      const state = await this.state()
+      const canWait = state.open !== undefined && state.block.baseFeeWei <= BigInt(state.open.maxFeePerGas)
+      return canWait ? undefined : state
+    })
+    if (last === undefined) throw this.#unconfirmed(delivery.signed, delivery.refusal)
+    return last
   }
 
   /** Gives any other pending transaction some time. After that, the next one replaces it. */
   async #nextNonce(): Promise<{ block: Block; nonce: bigint; followsPending: boolean }> {
     const first = await this.#finishOpen()
-    const deadline = performance.now() + this.#confirmMs / 3
     let last = first
-    while (last.isPending && performance.now() <= deadline) {
-      await this.#rpc.pause(POLL_MS)
-      last = await this.state()
-    }
+    if (first.isPending)
+      await this.#poll(this.#confirmMs / 3, async () => {
+        last = await this.state()
+        return last.isPending ? undefined : last
+      })
+    // The next transaction overwrites its record.
+    await this.checkLast()
     return { ...last, followsPending: last.nonce > first.nonce }
   }
 
@@ -182,7 +221,7 @@ export class Sender {
     )
   }
 
-  async #broadcast(call: Call, block: Block, nonce: bigint): Promise<Delivery | undefined> {
+  async #broadcast(call: Call, block: Block, nonce: bigint, onSigned?: OnSigned): Promise<Delivery | undefined> {
     const { to, data, sendsAllEther = false } = call
     const { id, name, maxFeeWei } = this.#chain
     const balance = await this.#rpc.number('eth_getBalance', this.address, block.tag)
@@ -215,11 +254,13 @@ export class Sender {
         hash: transaction.hash.replace(/^(?:0x)?/, '0x'),
         bytes: transaction.toHex(),
         signedAt: Date.now(),
-        takesDeposit: call.takesDeposit
+        takesFrom: call.takesFrom
       }
+      if (factor === 1n) onSigned?.()
       const before = this.#last.read()
       if (call.isTransfer === true) this.#last.write({ signed, unreportedTransfer: signed.hash })
       else this.#last.tryWrite({ ...before, signed })
+      this.observer?.sending(signed.hash)
       const delivery: Delivery = { signed, sentMono: -Infinity }
       await this.#sendAgain(delivery)
       const { refusal = '' } = delivery
@@ -234,33 +275,44 @@ export class Sender {
   /** Sends the bytes if that is due. After any error, only a block shows whether they arrived. */
   async #sendAgain(delivery: Delivery): Promise<void> {
     if (performance.now() - delivery.sentMono < RESEND_MS) return
-    delivery.refusal = await this.#rpc.call('eth_sendRawTransaction', delivery.signed.bytes).then(
+    delivery.refusal = await this.#rpc.probe('eth_sendRawTransaction', delivery.signed.bytes).then(
       () => undefined,
       ({ message }: Error) => (KNOWN.test(message) ? undefined : message)
     )
     delivery.sentMono = performance.now()
   }
 
-  async #confirm(delivery: Delivery): Promise<{ isSuccess: boolean; feeWei: bigint }> {
-    const rpc = this.#rpc
-    const deadline = performance.now() + this.#confirmMs
-    for (let delayMs = 50; performance.now() < deadline; delayMs = Math.min(2 * delayMs, 4 * POLL_MS)) {
-      const found = await rpc.call('eth_getTransactionReceipt', delivery.signed.hash).catch(() => null)
-      const { blockNumber, status, gasUsed, effectiveGasPrice, l1Fee } = (found ?? {}) as Record<string, unknown>
-      if (typeof blockNumber === 'string') {
-        this.#blocks.seen(rpc.quantity(blockNumber))
-        const feeWei = rpc.quantity(gasUsed) * rpc.quantity(effectiveGasPrice) + rpc.quantity(l1Fee ?? '0x0')
-        return { isSuccess: rpc.quantity(status) === 1n, feeWei }
-      }
-      await this.#sendAgain(delivery)
-      await rpc.pause(delayMs).catch(() => {
-        throw this.#unconfirmed(delivery)
-      })
+  async #confirm(delivery: Delivery): Promise<Receipt> {
+    const look = async (): Promise<Receipt | undefined> => {
+      const found = await this.#receipt(delivery.signed).catch(() => undefined)
+      if (found === undefined) await this.#sendAgain(delivery)
+      return found
     }
-    throw this.#unconfirmed(delivery)
+    // Closing the wallet ends the wait, but not the transaction.
+    const receipt = await this.#poll(this.#confirmMs, look).catch(() => undefined)
+    if (receipt === undefined) throw this.#unconfirmed(delivery.signed, delivery.refusal)
+    return receipt
   }
 
-  #unconfirmed({ signed, refusal }: Delivery): ChainError {
+  /** Undefined unless the transaction is in a block. */
+  async #receipt({ hash, nonce }: Signed): Promise<Receipt | undefined> {
+    const rpc = this.#rpc
+    const found = await rpc.probe('eth_getTransactionReceipt', hash).catch((error: unknown) => {
+      // Some endpoints answer an unknown hash with an error.
+      if (!isRefusal(error)) throw error
+    })
+    const { blockNumber, status, gasUsed, effectiveGasPrice, l1Fee } = (found ?? {}) as Record<string, unknown>
+    if (typeof blockNumber !== 'string') return undefined
+    const block = rpc.quantity(blockNumber)
+    const feeWei = rpc.quantity(gasUsed) * rpc.quantity(effectiveGasPrice) + rpc.quantity(l1Fee ?? '0x0')
+    const isSuccess = rpc.quantity(status) === 1n
+    this.#blocks.seen(block)
+    this.#mined = hash
+    this.observer?.mined({ hash, nonce: Number(nonce), block: Number(block) })
+    return { isSuccess, feeWei }
+  }
+
+  #unconfirmed(signed: Signed, refusal: string | undefined): ChainError {
     const fact = `transaction ${signed.hash} on ${this.#chain.name} is unconfirmed, and may still succeed`
     const advice = 'this node keeps sending it, so check `swarm wallet` before you try again'
     return new ChainError(ChainErrorCode.pending, `${fact}: ${advice}${refusal === undefined ? '' : `; ${refusal}`}`)

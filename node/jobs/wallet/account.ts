@@ -125,7 +125,7 @@ export class Account {
       throw refused('this channel belongs to another wallet or chain: see `swarm wallet`')
     if (channels.known(channel) !== undefined) channels.touch(channel)
     try {
-      await channels.client.resendOutflow()
+      await channels.client.resendOutflow(channel)
       await (effect.type === 'fundChannel' ? deposit(channels, channel, effect.balanceMicro) : channels.read(channel))
     } catch (error) {
       void this.#watch?.check()

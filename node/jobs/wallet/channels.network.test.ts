@@ -208,8 +208,9 @@ test.serial('an unconfirmed transaction is shown', async (t) => {
   const { anvil, payer } = await openPair(t)
   const broadcast = Promise.withResolvers<void>()
   const rpc = await startEndpoint(t, async (method, params) => {
-    if (method === 'eth_getTransactionReceipt') broadcast.resolve()
-    return await anvil.call(method, ...params)
+    const result = await anvil.call(method, ...params)
+    if (method === 'eth_sendRawTransaction') broadcast.resolve()
+    return result
   })
   await payer.wallet.setup({ rpc })
   await anvil.call('evm_setAutomine', false)

@@ -31,11 +31,22 @@ export interface WalletOptions {
   emit: EmitTo
 }
 
+export interface Search {
+  /** Whether the wallet has sent transactions that this node has no record of. */
+  wasNeeded: boolean
+  /** Set if it is incomplete: a sentence with the next step. */
+  problem?: string
+  /** Set if it only ran out of time. */
+  leftBlocks?: number
+}
+
 export class Channels {
   readonly options: WalletOptions
   readonly client: ChainClient
   readonly saved: Saved
   readonly currency: Currency
+  /** How the last search for channels ended. */
+  lastSearch: Search | undefined
   readonly #turns = new Turns()
 
   constructor(options: WalletOptions, client: ChainClient, saved: Saved) {
@@ -44,21 +55,32 @@ export class Channels {
     this.saved = saved
     this.currency = CHAINS[saved.settings.chain].currency
     // A channel is saved before its deposit, so this node's own transactions need no search.
-    client.onSent = ({ block, nonce }) => {
-      if (nonce === (this.cursor?.nonce ?? 0)) this.advance({ block, nonce: nonce + 1 })
-    }
+    client.observe({
+      sending: (hash) => {
+        saved.lastTransaction = hash
+        this.trySave()
+      },
+      mined: ({ hash, nonce, block }) => {
+        const isNext = hash === saved.lastTransaction && nonce === (this.cursor?.nonce ?? 0)
+        if (isNext) this.advance({ block: block - 1, nonce: nonce + 1 })
+      }
+    })
+  }
+
+  get #cursorKey(): string {
+    return `${this.saved.settings.chain}/${this.client.address}`
   }
 
   /** How far the list of channels is known to be complete. */
   get cursor(): SearchCursor | undefined {
-    return this.saved.searched?.[this.saved.settings.chain]
+    return this.saved.searched?.[this.#cursorKey]
   }
 
   advance({ block, nonce }: SearchCursor): void {
     const before = this.cursor
     const cursor = { block: Math.max(block, before?.block ?? 0), nonce: Math.max(nonce, before?.nonce ?? 0) }
     if (cursor.block === before?.block && cursor.nonce === before.nonce) return
-    this.saved.searched = { ...this.saved.searched, [this.saved.settings.chain]: cursor }
+    this.saved.searched = { ...this.saved.searched, [this.#cursorKey]: cursor }
     this.trySave()
   }
 

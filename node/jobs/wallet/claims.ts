@@ -43,8 +43,26 @@ export function atRisk(channels: Channels): { micro: number; byAt: number } | un
   }
 }
 
-export async function claim(channels: Channels, occasion: Occasion): Promise<Claimed> {
+/** Returns the amount that was claimed. */
+export async function claimChannel(channels: Channels, channel: Channel, onSigned?: () => void): Promise<number> {
   const { client, currency, options } = channels
+  const incoming = recordOf(options.incoming(), channel)
+  const sent = incoming && (await client.claim(incoming, onSigned))
+  if (sent === undefined) return 0
+  options.emit({ event: 'wallet:claimed', peer: channel.requester, micro: sent.micro, currency })
+  return sent.micro
+}
+
+/** Returns to the payer what this node has not earned. */
+export async function refundChannel(channels: Channels, channel: Channel, onSigned?: () => void): Promise<void> {
+  const { client, currency, options } = channels
+  const sent = await client.refund(channel, earnedMicro(channels, channel), onSigned)
+  if (sent === undefined) return
+  options.emit({ event: 'wallet:refunded', peer: channel.requester, micro: sent.micro, currency })
+}
+
+export async function claim(channels: Channels, occasion: Occasion): Promise<Claimed> {
+  const { client, currency } = channels
   const all = channels.list('provider')
   const open = all
     .filter((channel) => earnedMicro(channels, channel) > (channels.known(channel)?.claimedMicro ?? 0))
@@ -53,13 +71,9 @@ export async function claim(channels: Channels, occasion: Occasion): Promise<Cla
   let claimedMicro = 0
   const failures = await tryEach(open, async (channel) => {
     await channels.read(channel)
-    const incoming = recordOf(options.incoming(), channel)
-    if (incoming === undefined || !isClaimDue(channels, channel, occasion)) return
-    const sent = await client.claim(incoming)
-    claimedMicro += sent?.micro ?? 0
+    if (!isClaimDue(channels, channel, occasion)) return
+    claimedMicro += await claimChannel(channels, channel)
     await channels.read(channel)
-    if (sent !== undefined)
-      options.emit({ event: 'wallet:claimed', peer: channel.requester, micro: sent.micro, currency })
   })
   // A crash can come between a claim and its payout, so this does not depend on a claim just now.
   const receivers = occasion === 'urgent' && claimedMicro === 0 ? [] : all.map(({ receiver }) => receiver)
@@ -85,13 +99,13 @@ export function lostMicro(channels: Channels): number {
   return channels.list('provider').reduce((sum, channel) => sum + Math.max(0, lost(channel)), 0)
 }
 
-function earnedMicro({ options }: Channels, channel: Channel): number {
+export function earnedMicro({ options }: Channels, channel: Channel): number {
   return recordOf(options.incoming(), channel)?.earnedMicro ?? 0
 }
 
 /** A requester that has used many providers would otherwise have its money locked with all of them. */
 export async function refundIdle(channels: Channels): Promise<string[]> {
-  const { client, currency, options } = channels
+  const { options } = channels
   const isIdle = (channel: Channel): boolean =>
     options.now() - (channels.known(channel)?.usedAt ?? Infinity) >= IDLE_MS &&
     !options.isInUse(channel) &&
@@ -100,10 +114,8 @@ export async function refundIdle(channels: Channels): Promise<string[]> {
     // Otherwise strangers could make this node pay fees for nothing.
     isWorth(channels, Math.min(earnedMicro(channels, channel), channels.view(channel).unusedMicro), DUST_MICRO)
   return await tryEach(channels.list('provider').filter(isIdle), async (channel) => {
-    const sent = await channels.change(channel, async () =>
-      isIdle(channel) ? await client.refund(channel, earnedMicro(channels, channel)) : undefined
-    )
-    if (sent !== undefined)
-      options.emit({ event: 'wallet:refunded', peer: channel.requester, micro: sent.micro, currency })
+    await channels.change(channel, async () => {
+      if (isIdle(channel)) await refundChannel(channels, channel)
+    })
   })
 }

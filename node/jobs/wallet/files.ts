@@ -23,7 +23,11 @@ const Settings = z.object({
 const KnownChannel = z.object({
   channel: z.object({
     ...all(z.string(), 'chain', 'requester', 'provider'),
-    ...all(Address, 'payer', 'receiver', 'authorizer')
+    ...all(Address, 'payer', 'receiver', 'authorizer'),
+    salt: z
+      .string()
+      .regex(/^0x[0-9a-f]{64}$/)
+      .optional()
   }),
   ...all(Count, 'balanceMicro', 'claimedMicro', 'readAt', 'usedAt'),
   /** How much of it is in the monthly claims. */
@@ -39,8 +43,10 @@ const Saved = z.object({
   settings: Settings,
   channels: z.array(KnownChannel),
   claims: z.array(MonthlyClaims),
-  /** By chain: how far `channels` is known to be complete. */
+  /** By `CHAIN/ADDRESS`, since wallet.key can be replaced: how far `channels` is known to be complete. */
   searched: z.record(z.string(), z.object(all(Count, 'block', 'nonce'))).optional(),
+  /** The hash of the last transaction that this file knows of. A restored file may be older than the wallet's last. */
+  lastTransaction: z.string().optional(),
   /** By chain: the refund fees of one UTC day that earnings did not cover. */
   refundFees: z.record(z.string(), z.object({ day: z.string(), wei: z.string().regex(/^\d+$/) })).optional()
 })

@@ -1,7 +1,12 @@
+import { join } from 'node:path'
 import test from 'ava'
 import { startEndpoint, startFaultyEndpoint } from '../../core/chain/_endpoint.ts'
+import { CHAINS } from '../../core/chain/chains.ts'
+import { ChainErrorCode } from '../../core/chain/errors.ts'
+import { ChainClient } from '../../core/chain/index.ts'
 import { DAY_MS } from '../../core/text/duration.ts'
 import { openPair } from './_wallets.ts'
+import { readKey } from './files.ts'
 
 test.serial(
   'a provider reports that it cannot read the chain, from its start until the endpoint is back',
@@ -48,4 +53,26 @@ test.serial('no lease counts on a deposit whose refund is still being sent', asy
   await provider.next('wallet')
   t.like(await provider.run({ type: 'readChannel', channel }, 'channelRead'), { funds: { balanceMicro: 400_000 } })
   await restarted
+})
+
+test.serial('a withdrawal first completes a deposit that was dropped', async (t) => {
+  const { anvil, payer, provider, channel } = await openPair(t)
+  payer.askRefund = async (asked) => await provider.wallet.refund(asked)
+  await payer.wallet.withdraw()
+  const { url: rpcUrl, faults } = await startFaultyEndpoint(t, anvil)
+  faults.drops = Infinity
+  // This leaves the wallet's record as a deposit does that ran out of time.
+  const transactionFile = join(payer.dataDir, 'wallet-transaction.json')
+  const key = readKey(payer.dataDir)!
+  const client = new ChainClient({ chain: CHAINS.local, rpcUrl, key, transactionFile, confirmMs: 100 })
+  t.teardown(() => client.close())
+  await t.throwsAsync(client.fund(channel, 2_000_000), { code: ChainErrorCode.pending })
+  t.like(await payer.wallet.withdraw(), { returnedMicro: 2_000_000, failures: { length: 0 } })
+  await payer.wallet.upkeep()
+  t.is(await anvil.tokensOf(payer.address), 5_000_000)
+
+  await t.throwsAsync(client.fund(channel, 2_000_000), { code: ChainErrorCode.pending })
+  await anvil.call('anvil_setNextBlockBaseFeePerGas', '0x1000000000')
+  await anvil.call('evm_mine')
+  t.regex(String((await payer.wallet.withdraw()).failures), /is unconfirmed, and may still succeed/)
 })

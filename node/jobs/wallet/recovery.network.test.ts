@@ -1,9 +1,10 @@
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
 import test from 'ava'
 import { startEndpoint } from '../../core/chain/_endpoint.ts'
 import { DAY_MS } from '../../core/text/duration.ts'
-import { openPair, PAYOUT, type Side } from './_wallets.ts'
+import { openPair, PAYOUT, Side } from './_wallets.ts'
 
 /** Leaves only wallet.key. */
 async function loseRecords(side: Side, rpc: string): Promise<void> {
@@ -12,6 +13,7 @@ async function loseRecords(side: Side, rpc: string): Promise<void> {
   side.outgoing = []
   await side.restart()
   await side.wallet.setup({ chain: 'local', rpc })
+  await side.wallet.upkeep()
 }
 
 function rangeOf(params: unknown[]): { first: number; blocks: number } {
@@ -103,15 +105,81 @@ test.serial('an incomplete search is a failure, keeps the ETH, and resumes after
   t.true(lowest > 100)
 })
 
-test.serial('a wallet that was never restored needs no events', async (t) => {
+test.serial('a key that replaces a new one does not inherit its complete search', async (t) => {
   const { anvil, payer } = await openPair(t)
+  await anvil.call('anvil_mine', 100)
+  const fresh = await Side.open(t)
+  await fresh.wallet.setup({ chain: 'local', rpc: anvil.url })
+  await fresh.wallet.upkeep()
+  await fresh.wallet.close()
+  copyFileSync(join(payer.dataDir, 'wallet.key'), join(fresh.dataDir, 'wallet.key'))
+  await fresh.restart()
+  t.like(await fresh.wallet.withdraw(), { pending: [{ unusedMicro: 1_000_000 }], failures: { length: 0 } })
+})
+
+test.serial('a rate limit narrows no range, and neither a view nor a claim waits for the search', async (t) => {
+  const { anvil, payer } = await openPair(t)
+  await anvil.call('anvil_mine', 300)
+  const spans: number[] = []
+  const asked = Promise.withResolvers<void>()
+  const released = Promise.withResolvers<void>()
+  const rpc = await startEndpoint(t, async (method, params, response) => {
+    if (method !== 'eth_getLogs') return await anvil.call(method, ...params)
+    spans.push(rangeOf(params).blocks)
+    asked.resolve()
+    await released.promise
+    return void response.writeHead(429).end()
+  })
+  const restored = loseRecords(payer, rpc)
+  await asked.promise
+  t.regex(String((await payer.wallet.view()).warnings), /incomplete: `swarm wallet withdraw` continues it/)
+  t.deepEqual((await payer.wallet.claim()).failures, [])
+  t.is(spans.length, 1)
+  released.resolve()
+  await restored
+  t.regex(String((await payer.wallet.view()).warnings), /incomplete .+HTTP 429/)
+  t.is(new Set(spans).size, 1)
+})
+
+test.serial('refused ranges count against a slice, and nothing is withdrawn before the last one', async (t) => {
+  const { anvil, payer } = await openPair(t)
+  await anvil.call('anvil_mine', 300)
+  let slowRefusals = 0
   const rpc = await startEndpoint(t, async (method, params) => {
-    if (method === 'eth_getLogs') throw new Error('not on this plan')
-    return await anvil.call(method, ...params)
+    if (method !== 'eth_getLogs' || slowRefusals === 0) return await anvil.call(method, ...params)
+    slowRefusals--
+    await setTimeout(5100)
+    throw new Error('range too wide')
   })
   await payer.wallet.setup({ rpc })
+  await payer.wallet.upkeep()
+  // A copy of the wallet sends a transaction.
+  const copy = await Side.open(t)
+  copyFileSync(join(payer.dataDir, 'wallet.key'), join(copy.dataDir, 'wallet.key'))
+  await copy.wallet.setup({ chain: 'local', rpc: anvil.url })
+  await copy.wallet.send({ to: PAYOUT, amount: 'all' })
+  await anvil.call('anvil_mine', 100)
+  slowRefusals = 1
+  t.like(await payer.wallet.withdraw(), { leftBlocks: 101, pending: { length: 0 }, failures: { length: 1 } })
+  t.like(await payer.wallet.withdraw(), { leftBlocks: undefined, pending: { length: 1 }, failures: { length: 0 } })
+})
+
+test.serial('a wallet that was never restored needs no events, even after an outage', async (t) => {
+  const { anvil, payer, channel } = await openPair(t)
+  const dropped = Promise.withResolvers<void>()
+  let isDropping = true
+  const rpc = await startEndpoint(t, async (method, params) => {
+    if (method === 'eth_getLogs') throw new Error('not on this plan')
+    if (!isDropping || method !== 'eth_sendRawTransaction') return await anvil.call(method, ...params)
+    dropped.resolve()
+    return '0x'
+  })
+  await payer.wallet.setup({ rpc })
+  payer.wallet.handle({ type: 'fundChannel', channel, balanceMicro: 2_000_000 })
+  await dropped.promise
+  isDropping = false
   await payer.restart()
-  t.deepEqual((await payer.wallet.withdraw()).failures, [])
+  t.like(await payer.wallet.withdraw(), { pending: [{ unusedMicro: 2_000_000 }], failures: { length: 0 } })
 })
 
 test.serial('a found channel counts once when a job names it, and a known peer refunds it at once', async (t) => {

@@ -1,32 +1,43 @@
 /** Finds the deposits that wallet.json lacks, as after a restore from an old backup. */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { isAnonymous, isSameChannel } from '../../core/chain/index.ts'
-import { type Channels, tryEach } from './channels.ts'
+import { isAnonymous, isSameChannel, type SearchCursor } from '../../core/chain/index.ts'
+import { type Channels, type Search, tryEach } from './channels.ts'
 import { finishWithdrawal } from './deposits.ts'
 import { refused } from './errors.ts'
 
 /** A long search runs in slices, so that it holds up neither claims nor commands. */
 const SLICE_MS = 5_000
 
-export interface Search {
-  /** Whether the wallet has sent transactions that this node has no record of. */
-  wasNeeded: boolean
-  /** Set if it is incomplete: a sentence with the next step. */
-  problem?: string
-  /** Set if it only ran out of time. */
-  leftBlocks?: number
-}
+const INCOMPLETE = "the search for this wallet's deposits is incomplete"
+const CONTINUE = '`swarm wallet withdraw` continues it'
 
 /** Continues the search for one slice. Rejects only if the chain cannot be read at all. */
 export async function searchChannels(channels: Channels): Promise<Search> {
+  const head = await unsearchedHead(channels)
+  const search = head === undefined ? { wasNeeded: false } : await searchSlice(channels, head)
+  channels.lastSearch = search
+  return search
+}
+
+/** Why deposits may be missing from the list of channels. This does not search. */
+export async function searchProblem(channels: Channels): Promise<string | undefined> {
+  if (channels.lastSearch !== undefined) return channels.lastSearch.problem
+  return (await unsearchedHead(channels)) === undefined ? undefined : `${INCOMPLETE}: ${CONTINUE}`
+}
+
+/** The newest block, if the wallet has sent transactions that this node has no record of. */
+async function unsearchedHead(channels: Channels): Promise<SearchCursor | undefined> {
+  const { client } = channels
+  const head = await client.finder.head()
+  await client.checkLastTransaction()
+  if (head.nonce > (channels.cursor?.nonce ?? 0)) return head
+  channels.advance(head)
+  return undefined
+}
+
+async function searchSlice(channels: Channels, head: SearchCursor): Promise<Search> {
   const { finder } = channels.client
   const deadline = performance.now() + SLICE_MS
-  const head = await finder.head()
-  if (head.nonce <= (channels.cursor?.nonce ?? 0)) {
-    channels.advance(head)
-    return { wasNeeded: false }
-  }
-  const incomplete = "the search for this wallet's deposits is incomplete"
   try {
     for await (const { channels: found, cursor, leftBlocks } of finder.search(channels.cursor, head)) {
       for (const channel of found)
@@ -34,14 +45,14 @@ export async function searchChannels(channels: Channels): Promise<Search> {
       if (cursor === undefined) continue
       channels.advance(cursor)
       if (cursor.nonce < head.nonce && performance.now() > deadline) {
-        const problem = `${incomplete} (${leftBlocks} blocks are left): \`swarm wallet withdraw\` continues it`
+        const problem = `${INCOMPLETE} (${leftBlocks} blocks are left): ${CONTINUE}`
         return { wasNeeded: true, problem, leftBlocks }
       }
     }
     return { wasNeeded: true }
   } catch (error) {
-    const advice = '`swarm wallet withdraw` continues it, and needs an endpoint that serves eth_getLogs'
-    return { wasNeeded: true, problem: `${incomplete} (${(error as Error).message}): ${advice}` }
+    const advice = `${CONTINUE}, and needs an endpoint that serves eth_getLogs`
+    return { wasNeeded: true, problem: `${INCOMPLETE} (${(error as Error).message}): ${advice}` }
   }
 }
 
@@ -63,8 +74,9 @@ export async function requireAllChannels(channels: Channels): Promise<void> {
 export function identifyProviders(channels: Channels, peers: readonly PeerId[]): void {
   for (const channel of channels.list('requester').filter(isAnonymous)) {
     const known = channels.known(channel)
+    const { salt: _, ...addresses } = channel
     const named = peers
-      .map((provider) => ({ ...channel, requester: channels.options.self, provider }))
+      .map((provider) => ({ ...addresses, requester: channels.options.self, provider }))
       .find((candidate) => isSameChannel(candidate, channel))
     if (known === undefined || named === undefined) continue
     known.channel = named

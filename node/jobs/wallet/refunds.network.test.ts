@@ -47,8 +47,32 @@ test.serial("a request refunds no other peer's or wallet's channel, and costs no
   const { anvil, payer, provider, channel } = await openPair(t)
   await provider.wallet.refund({ ...channel, requester: 'eve' })
   t.is(await provider.wallet.refund({ ...channel, authorizer: payer.address }), 'refused')
-  t.is(await anvil.tokensOf(payer.address), 4_000_000)
+  const toStranger = { ...channel, receiver: payer.address }
+  await payer.run({ type: 'fundChannel', channel: toStranger, balanceMicro: 1_000_000 }, 'channelRead')
+  t.is(await provider.wallet.refund(toStranger), 'refused')
+  t.is(await anvil.tokensOf(payer.address), 3_000_000)
   t.is(Number(await anvil.call('eth_getTransactionCount', provider.address, 'latest')), 0)
+})
+
+test.serial('a channel with an earlier payout address is claimed on request, even if nothing is left', async (t) => {
+  const { anvil, payer, provider, earn } = await openPair(t)
+  await provider.wallet.setup({ payout: '0xfB6916095ca1df60bB79Ce92cE3Ea74c37c5d359' })
+  await provider.wallet.upkeep()
+  earn(1_000_000)
+  // As after a restore.
+  payer.outgoing = []
+  payer.askRefund = async (asked) => await provider.wallet.refund(asked)
+  t.like(await payer.wallet.withdraw(), { returnedMicro: 0, pending: { length: 0 }, failures: { length: 0 } })
+  t.is(await anvil.tokensOf(PAYOUT), 1_000_000)
+})
+
+test.serial('a refund for which nothing was signed does not count against the cap', async (t) => {
+  const { anvil, payer, provider, channel } = await openPair(t)
+  await anvil.call('anvil_setBalance', provider.address, '0x0')
+  for (let tries = 0; tries < 30; tries++) t.is(await provider.wallet.refund(channel), 'failed')
+  await anvil.fund(provider.address, 0)
+  t.is(await provider.wallet.refund(channel), 'done')
+  t.is(await anvil.tokensOf(payer.address), 5_000_000)
 })
 
 test.serial('fees that earnings do not cover are capped for a day, also across a restart', async (t) => {

@@ -42,7 +42,9 @@ export const WithdrawnSchema = z.object({
   returnedMicro: Count,
   pending: z.array(WalletChannelSchema),
   refunds: z.array(RefundSchema).optional().describe('one for each unused deposit; included in `returnedMicro`'),
-  leftBlocks: Count.optional().describe('set while the search for deposits goes on: repeat the request'),
+  leftBlocks: Count.optional().describe(
+    'set while the search for deposits goes on, and nothing is withdrawn yet: repeat the request'
+  ),
   failures: Failures
 })
 

@@ -26,6 +26,8 @@ export class Wallet {
   readonly #options: WalletOptions
   /** Commands and upkeep. Effects do not wait for them. */
   readonly #queue = new Queue()
+  /** Upkeep's search for deposits, for which no claim or command waits. */
+  readonly #searches = new Queue()
   /** The state machines repeat an effect while it is under way. */
   readonly #effects = new Map<string, Promise<void>>()
   readonly #refunds = new Map<string, Promise<RefundAnswer>>()
@@ -117,14 +119,19 @@ export class Wallet {
 
   /** Claims, refunds and completes withdrawals, as far as they are due. */
   upkeep(): Promise<void> {
-    this.#nextUpkeep ??= this.#queue.run(async () => {
-      this.#nextUpkeep = undefined
-      const account = this.#account
-      if (this.#isClosed || account === undefined) return
-      await account.upkeep()
-      await (await import('./recovery.ts')).recover(account.channels)
-    })
+    this.#nextUpkeep ??= this.#queue
+      .run(async () => {
+        this.#nextUpkeep = undefined
+        if (!this.#isClosed) await this.#account?.upkeep()
+      })
+      .then(async () => await this.#searches.run(async () => await this.#recover()))
     return this.#nextUpkeep
+  }
+
+  async #recover(): Promise<void> {
+    const account = this.#account
+    if (this.#isClosed || account === undefined) return
+    await (await import('./recovery.ts')).recover(account.channels)
   }
 
   async setup(asked: WalletSetup): Promise<WalletView> {
@@ -146,7 +153,7 @@ export class Wallet {
 
   async view(): Promise<WalletView> {
     const account = this.#usable()
-    const { problem } = await (await import('./recovery.ts')).searchChannels(account.channels)
+    const problem = await (await import('./recovery.ts')).searchProblem(account.channels)
     const view = await account.view()
     return problem === undefined ? view : { ...view, warnings: [...view.warnings, problem] }
   }
@@ -217,7 +224,7 @@ export class Wallet {
     this.#closed.abort(refused('the node is stopping: repeat the command when it runs'))
     clearInterval(this.#timer)
     this.#account?.close()
-    await Promise.all([this.#queue.idle(), ...this.#effects.values(), ...this.#refunds.values()])
+    await Promise.all([this.#queue.idle(), this.#searches.idle(), ...this.#effects.values(), ...this.#refunds.values()])
   }
 
   #usable(): Account {

@@ -1,7 +1,6 @@
 /** `swarm wallet withdraw`: finds all deposits, asks their providers for refunds, and withdraws what is left. */
 import type { Channel } from '../../../protocol/payment/channel.ts'
 import { isAnonymous } from '../../core/chain/index.ts'
-import { given } from '../../core/given.ts'
 import { pause } from '../../core/waiting.ts'
 import type { Account } from './account.ts'
 import { type Channels, tryEach } from './channels.ts'
@@ -27,9 +26,16 @@ const REASONS: Record<RefundStatus | 'unknown', string> = {
 
 export async function withdrawAll(account: Account, providers: Providers, closed: AbortSignal): Promise<Withdrawn> {
   const { channels } = account
+  const { client, currency } = channels
+  const nothing = { currency, returnedMicro: 0, pending: [], refunds: [] }
   const search = await searchChannels(channels).catch((error: Error) => error)
-  if (search instanceof Error)
-    return { currency: channels.currency, returnedMicro: 0, pending: [], refunds: [], failures: [search.message] }
+  if (search instanceof Error) return { ...nothing, failures: [search.message] }
+  const { problem, leftBlocks } = search
+  const searchFailures = problem === undefined ? [] : [problem]
+  // The caller repeats the request. A search that has failed does not hold up the known deposits.
+  if (leftBlocks !== undefined) return { ...nothing, failures: searchFailures, leftBlocks }
+  // An open transaction may be a deposit.
+  const unconfirmed = await tryEach([client], async () => await client.resend())
   identifyProviders(channels, providers.peers())
   const open: Channel[] = []
   // What fails here is tried again, and reported, by the withdrawal.
@@ -37,7 +43,7 @@ export async function withdrawAll(account: Account, providers: Providers, closed
     await channels.read(channel)
     const { unusedMicro, withdrawableAt } = channels.view(channel)
     if (unusedMicro === 0 || channels.options.isInUse(channel)) return
-    if (withdrawableAt === undefined || withdrawableAt > (await channels.client.nowMs())) open.push(channel)
+    if (withdrawableAt === undefined || withdrawableAt > (await client.nowMs())) open.push(channel)
   })
   const refunds = await Promise.all(open.map(async (channel) => await getRefund(channels, channel, providers, closed)))
   const withdrawn = await account.withdraw()
@@ -45,8 +51,7 @@ export async function withdrawAll(account: Account, providers: Providers, closed
     ...withdrawn,
     returnedMicro: refunds.reduce((sum, { micro }) => sum + micro, withdrawn.returnedMicro),
     refunds,
-    failures: [...withdrawn.failures, ...(search.problem === undefined ? [] : [search.problem])],
-    ...given({ leftBlocks: search.leftBlocks })
+    failures: [...new Set([...unconfirmed, ...withdrawn.failures, ...searchFailures])]
   }
 }
 

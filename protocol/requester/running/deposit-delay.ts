@@ -1,4 +1,7 @@
-/** Repeats a deposit that the chain or its endpoint holds up, until the job's start deadline or the deposit's end. */
+/**
+ * Repeats a deposit that the chain or its endpoint holds up, until the job's start deadline or the deposit's end. Until
+ * a lease starts, its channel is read again, since the first read may have shown a deposit that was being refunded.
+ */
 import { outcomeOf } from '../../messages/make.ts'
 import { EndCause } from '../../messages/messages.ts'
 import { type Channel, channelKey } from '../../payment/channel.ts'
@@ -30,7 +33,7 @@ export function depositFailed(reason: string): string {
 
 /** Forgets the request, so that the next read or renewal asks the wallet again. */
 export function beginDelay(turn: Turn, channel: Channel, reason: string): void {
-  if (!hasDelays(turn)) scheduleRetry(turn)
+  scheduleRetry(turn)
   const key = channelKey(channel)
   const change = {
     funding: { ...turn.state.funding, [key]: undefined },
@@ -43,6 +46,7 @@ export function beginDelay(turn: Turn, channel: Channel, reason: string): void {
 
 /** After any other report. A delay lasts while the wallet tries again. */
 export function followDeposit(turn: Turn, channel: Channel): void {
+  if (awaitsStart(turn, channel)) scheduleRetry(turn)
   if (delayOf(turn, channel) !== undefined) {
     if (isFunding(turn, channel)) return
     forgetDelay(turn, channel)
@@ -56,22 +60,28 @@ export function followDeposit(turn: Turn, channel: Channel): void {
 }
 
 export function retryDeposits(turn: Turn): void {
+  turn.record({ type: 'requester/viewChanged', volatile: true, change: { hasDepositsTimer: false } })
   for (const { channel } of outgoingChannels(turn.state)) {
     const reason = delayOf(turn, channel)
-    if (reason === undefined) continue
-    for (const lease of leasesOn(turn.state, channel).filter(isActive))
-      if (isLate(turn, lease) && awaitsDeposit(turn, lease)) giveUp(turn, lease.job, depositFailed(reason))
-    if (!leasesOn(turn.state, channel).some(isActive)) forgetDelay(turn, channel)
-    else if (!isFunding(turn, channel)) turn.effects.push({ type: 'readChannel', channel })
+    if (reason !== undefined) {
+      for (const lease of leasesOn(turn.state, channel).filter(isActive))
+        if (isLate(turn, lease) && awaitsDeposit(turn, lease)) giveUp(turn, lease.job, depositFailed(reason))
+      if (!leasesOn(turn.state, channel).some(isActive)) forgetDelay(turn, channel)
+    }
+    if (delayOf(turn, channel) === undefined && !awaitsStart(turn, channel)) continue
+    if (!isFunding(turn, channel)) turn.effects.push({ type: 'readChannel', channel })
+    scheduleRetry(turn)
   }
-  if (hasDelays(turn)) scheduleRetry(turn)
 }
 
-function hasDelays({ state }: Turn): boolean {
-  return Object.keys(state.depositDelays ?? {}).length > 0
+function awaitsStart({ state }: Turn, channel: Channel): boolean {
+  return leasesOn(state, channel).some((lease) => isActive(lease) && lease.gang.startedAt === undefined)
 }
 
+/** Setting the timer again would postpone it. */
 function scheduleRetry(turn: Turn): void {
+  if (turn.state.hasDepositsTimer === true) return
+  turn.record({ type: 'requester/viewChanged', volatile: true, change: { hasDepositsTimer: true } })
   turn.effects.push({ type: 'setTimer', key: DEPOSITS_TIMER, afterMs: RETRY_MS })
 }
 

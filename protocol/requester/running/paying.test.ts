@@ -129,6 +129,18 @@ test('a failed top-up is repeated until the deposit is used up', (t) => {
   t.true(payer.deposits.length > 3 && payer.deposits.length < 9)
 })
 
+test('a deposit that was refunded after its first read is made again, and reads end with the start', (t) => {
+  const payer = new Payer(CHANNEL).ceiling(50e6)
+  payer.balances['p1'] = 3e6
+  payer.offered(['p1']).pass(200).grant('p1').lease('p1')
+  t.deepEqual(payer.deposits, [])
+  payer.balances['p1'] = 0
+  t.is(payer.work(6).deposits.length, 1)
+  payer.started(['p1'], 'p1')
+  for (let seconds = 0; seconds < 12; seconds += 2)
+    t.false(payer.pass(2_000).effects.some(({ type }) => type === 'readChannel'))
+})
+
 test('a running job outlasts an outage for as long as its deposit does', (t) => {
   const inOutage = (): Payer => {
     const payer = new Payer(CHANNEL).running(['p1']).ceiling(2e6)

@@ -91,13 +91,7 @@ export async function withdraw(invocation: Invocation<object>): Promise<number> 
   while (withdrawn.leftBlocks !== undefined) {
     if (!output.json)
       output.err.line(`searching the chain for deposits: ${withdrawn.leftBlocks.toLocaleString('en-US')} blocks left`)
-    const next = await answer(wallet.withdraw.$post())
-    const refunded = (withdrawn.refunds ?? []).filter(({ micro }) => micro > 0)
-    withdrawn = {
-      ...next,
-      returnedMicro: withdrawn.returnedMicro + next.returnedMicro,
-      refunds: [...refunded.map(({ peer, micro }) => ({ peer, micro })), ...(next.refunds ?? [])]
-    }
+    withdrawn = await answer(wallet.withdraw.$post())
   }
   if (output.json) printJson(output, withdrawn)
   else printWithdrawn(output, withdrawn)
