@@ -96,7 +96,7 @@ export async function startAnvil({ host = '127.0.0.1', port = 0 } = {}): Promise
         await rpc.call('evm_increaseTime', Math.ceil(ms / 1000))
         await rpc.call('evm_mine')
       },
-      call: async (method, ...params) => await rpc.call(method, ...params),
+      call: async (method, ...params) => await rpc.probe(method, ...params),
       async close() {
         rpc.close()
         child.stdin.end()

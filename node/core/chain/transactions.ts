@@ -198,7 +198,8 @@ export class Sender {
   async #nextNonce(): Promise<{ block: Block; nonce: bigint; followsPending: boolean }> {
     const first = await this.#finishOpen()
     let last = first
-    if (first.isPending)
+    // One that is still open pays too little, so waiting would not help.
+    if (first.isPending && first.open === undefined)
       await this.#poll(this.#confirmMs / 3, async () => {
         last = await this.state()
         return last.isPending ? undefined : last
