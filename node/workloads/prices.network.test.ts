@@ -62,7 +62,7 @@ test('a job that waits for another keeps the ceiling of its submission, also aft
   await ben.wait(first, { until: 'running' })
   const second = await submit({ only: cheap.peer, after: [first] })
   const limited = await submit({ only: cheap.peer, after: [first], maxCostMicro: 5_000_000 })
-  await cheap.provider.set({ priceMicroPerGpuHour: 200_001 })
+  await cheap.provider.set({ priceMicroPerGpuHour: 200_001, currency: 'USD' })
   await network.crash('ben')
   const again = await network.start('ben', 'requester', {}, { monthlyLimit: '50USD' })
   finish()
@@ -73,6 +73,7 @@ test('a job that waits for another keeps the ceiling of its submission, also aft
   }
   await refused()
   t.is(again.job(second).startedAt, undefined)
+  t.like(await cheap.provider.missed(1), { jobs: 1, bestMicro: 200_000 })
 })
 
 test('a pool states the price of providers that it has yet to start', async (t) => {

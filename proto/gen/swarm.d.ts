@@ -1623,6 +1623,9 @@ export namespace swarm {
         /** JobOffer asksPrice. */
         asksPrice?: (boolean|null);
 
+        /** JobOffer isInquiry. */
+        isInquiry?: (boolean|null);
+
         /**
          * Encodes the specified JobOffer message. Does not implicitly {@link swarm.JobOffer.verify|verify} messages.
          * @param message JobOffer message or plain object to encode
@@ -1690,6 +1693,9 @@ export namespace swarm {
 
             /** JobOffer asksPrice */
             asksPrice?: (boolean|null);
+
+            /** JobOffer isInquiry */
+            isInquiry?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -3209,12 +3209,19 @@ JobOffer.prototype.oneIn = 0;
 JobOffer.prototype.waits = false;
 JobOffer.prototype.introduceAt = $util.emptyArray;
 JobOffer.prototype.asksPrice = null;
+JobOffer.prototype.isInquiry = null;
 
 let $oneOfFields;
 
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(JobOffer.prototype, "_asksPrice", {
 get: $util.oneOfGetter($oneOfFields = ["asksPrice"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(JobOffer.prototype, "_isInquiry", {
+get: $util.oneOfGetter($oneOfFields = ["isInquiry"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -3247,6 +3254,8 @@ for (let i = 0; i < message.introduceAt.length; ++i)
 writer.uint32(74).string(message.introduceAt[i]);
 if (message.asksPrice != null && $Object.hasOwnProperty.call(message, "asksPrice"))
 writer.uint32(1200).bool(message.asksPrice);
+if (message.isInquiry != null && $Object.hasOwnProperty.call(message, "isInquiry"))
+writer.uint32(1208).bool(message.isInquiry);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -3363,6 +3372,13 @@ message.asksPrice = reader.bool();
 message._asksPrice = "asksPrice";
 continue;
 }
+case 151: {
+if (wireType !== 0)
+break;
+message.isInquiry = reader.bool();
+message._isInquiry = "isInquiry";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -3427,6 +3443,8 @@ object.introduceAt[j] = message.introduceAt[j];
 }
 if (message.asksPrice != null && $Object.hasOwnProperty.call(message, "asksPrice"))
 object.asksPrice = message.asksPrice;
+if (message.isInquiry != null && $Object.hasOwnProperty.call(message, "isInquiry"))
+object.isInquiry = message.isInquiry;
 return object;
 };
 

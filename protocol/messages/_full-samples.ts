@@ -83,7 +83,7 @@ function full(body: Message): Message {
         payment
       }
     case 'jobOffer':
-      return { ...body, needs: fullNeeds(body.needs), asksPrice: true }
+      return { ...body, needs: fullNeeds(body.needs), asksPrice: true, isInquiry: true }
     case 'refusal':
     case 'poolStatus':
       return { ...body, price: { priceMicroPerGpuHour: 400_000, payment } }

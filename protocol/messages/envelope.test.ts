@@ -68,6 +68,7 @@ const LATER_FIELDS: string[] = [
   'absence',
   'unattended',
   'asksPrice',
+  'isInquiry',
   'price'
 ]
 const LATER_TYPES: MessageType[] = []

@@ -44,6 +44,8 @@ export interface JobOffer extends OfAttempt {
   waits?: boolean
   /** Asks a busy provider to state its price in its Refusal. */
   asksPrice?: boolean
+  /** The requester only asks for the price, and no Award follows. */
+  isInquiry?: boolean
   /** Busy providers at which the requester would like to be introduced. Only sent to peers that owe it something. */
   introduceAt?: PeerId[]
 }
@@ -133,8 +135,8 @@ export type RefusalCode = (typeof RefusalCode)[keyof typeof RefusalCode]
 /** A refused request, with the reason. With `final`, asking again is pointless; otherwise ask after `retryAfterMs`. */
 export interface Refusal extends OfAttempt {
   type: 'refusal'
-  /** The type of the refused request. */
-  of: 'jobOffer' | 'award' | 'commit' | 'renewAsk' | 'withdraw' | 'free'
+  /** The type of the refused request. A Bid is refused only for a price above the job's ceiling, which is `asked`. */
+  of: 'jobOffer' | 'bid' | 'award' | 'commit' | 'renewAsk' | 'withdraw' | 'free'
   code: RefusalCode
   field: string
   asked: string

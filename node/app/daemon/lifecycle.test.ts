@@ -14,7 +14,10 @@ function setUp(t: ExecutionContext, { offering = true, isFile = false, leases = 
     closed: closed.promise,
     jobs: () => [],
     provider: {
-      view: () => ({ settings: { offering }, leases: Array.from({ length: leases }, () => ({ job: 'j', name: '' })) }),
+      view: () => ({
+        settings: { offering },
+        leases: Array.from({ length: leases }, () => ({ job: 'j', name: '', requester: 'anna' }))
+      }),
       drain: async () => await drained.promise
     },
     status: async () => ({ activeJobs: [] }),

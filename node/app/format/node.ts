@@ -5,9 +5,9 @@ import type { Sink } from '../terminal/output.ts'
 import { plain } from './text.ts'
 import { count } from './units.ts'
 
-/** Whose job it is: the name of a friend, or else the peer id. */
+/** Whose job it is: the name of a friend, or else the peer ID, which `swarm ban` needs, after any other name. */
 export function ownerOf({ friend, knownAs, requester }: Pick<LeaseView, 'friend' | 'knownAs' | 'requester'>): string {
-  return plain(friend ?? knownAs ?? requester)
+  return plain(friend ?? (knownAs === undefined ? requester : `${knownAs} ${requester}`))
 }
 
 /** Lists the jobs that this machine is hosting. */

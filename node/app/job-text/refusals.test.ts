@@ -13,7 +13,7 @@ const LINES: Array<[example: string, line: RegExp]> = [
   ['currency: asked USD, have EUR', /price is in EUR.*your monthly limit is in USD\)$/],
   ['limitUnit: asked credits, have USD', /its price is in USD, and the job's limit in credits\)$/],
   ['chain: asked none, have base', /it uses the chain base, and this node has no wallet/],
-  ['limit: asked 1.200001 USD (less with a shorter --grace), have 0 USD', /needs 1\.20 USD \(less .*0\.00 USD is left/],
+  ['limit: asked 1.200001 USD (less with a shorter --grace), have 0 USD', /needs 1\.200001 USD \(less .*0\.00 USD is left/],
   [
     'ceiling: asked 0.4 USD, have 0.6 USD',
     /above the ceiling.*asks 0\.60 USD per GPU hour, and the ceiling is 0\.40 USD/

@@ -1,6 +1,6 @@
 /** The detail of a refusal with the code `price`, in the user's words. The API keeps the protocol's. */
 import { CREDITS } from '../../../protocol/payment/money.ts'
-import { decimalOf, formatAmount, formatTotal, parseAmount } from './money.ts'
+import { decimalOf, formatAmount, parseAmount } from './money.ts'
 
 /** @returns empty if the explanation says it all */
 export function priceDetail(example: string): string {
@@ -12,7 +12,7 @@ export function priceDetail(example: string): string {
         ? `it asks ${decimalOf(Number(have))} per GPU hour, and the job allows ${decimalOf(Number(asked))}`
         : ''
     case 'ceiling':
-      return `it asks ${withAmount(have, formatAmount)} per GPU hour, and the ceiling is ${withAmount(asked, formatAmount)}`
+      return `it asks ${withAmount(have)} per GPU hour, and the ceiling is ${withAmount(asked)}`
     case 'currency':
       return /^[A-Z]+$/.test(asked) ? `your monthly limit is in ${asked}` : ''
     case 'limitUnit':
@@ -24,7 +24,7 @@ export function priceDetail(example: string): string {
     case 'advance':
     case 'trust':
     case 'deposits':
-      return `the job needs ${withAmount(asked, formatTotal)}, and ${withAmount(have, formatTotal)} is left`
+      return `the job needs ${withAmount(asked)}, and ${withAmount(have)} is left`
     case 'gpuCheck':
       return `benchmark: ${have}`
     default:
@@ -36,10 +36,10 @@ function chainText(who: string, chain: string): string {
   return chain === '' || chain === 'none' ? `${who} has no wallet for this currency` : `${who} uses the chain ${chain}`
 }
 
-/** Formats the amount at the start of a text such as `0.013334 USD (less with a shorter --grace)`. */
-function withAmount(text: string, format: typeof formatAmount): string {
+/** Formats the amount at the start of `0.4 USD (less with a shorter --grace)`. Rounding could make a need equal the rest. */
+function withAmount(text: string): string {
   return text.replace(/^[\d.]+ [A-Z]+/, (exact) => {
     const amount = parseAmount(exact)
-    return amount === undefined ? exact : format(amount.micro, amount.currency)
+    return amount === undefined ? exact : formatAmount(amount.micro, amount.currency)
   })
 }

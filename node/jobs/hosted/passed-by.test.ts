@@ -51,4 +51,8 @@ test('jobs that would have fitted for less are counted once each, with the best 
   offer('its monthly limit is in euros', 0, { pays: { currency: 'EUR' } })
   t.deepEqual(await passedBy.list(30, 'USD'), { jobs: 4, withoutLimit: 3, bestMicro: 40 })
   t.deepEqual(await passedBy.list(30), { jobs: 2, withoutLimit: 1, bestMicro: 10 })
+
+  const body = { type: 'jobOffer', job: 'only a question', needs: NEEDS, isInquiry: true }
+  passedBy.see({ from: 'anna', body } as Signed<Message>, settings)
+  t.like(await passedBy.list(30, 'USD'), { jobs: 4 })
 })

@@ -2,12 +2,14 @@
 import type * as z from 'zod'
 import { DAY_MS } from '../../core/text/duration.ts'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
-import type { JobId, Message, PeerId, Signed } from '../../../protocol/messages/messages.ts'
+import type { JobId, JobOffer, Message, PeerId, Refusal, Signed } from '../../../protocol/messages/messages.ts'
 import { isWelcome, needsProblem } from '../../../protocol/provider/bidding/offer.ts'
 import type { Section } from '../../core/store/database.ts'
 import { Queue } from '../../core/turns.ts'
 import type { MissedSchema } from './schema.ts'
 import { priceMismatch } from '../../../protocol/fit/price.ts'
+import { CREDITS } from '../../../protocol/payment/money.ts'
+import { parseAmount } from '../../core/text/money.ts'
 import { isExempt } from '../../../protocol/provider/price.ts'
 
 /** An offer comes several times. More jobs than this are not told apart within a day. */
@@ -34,25 +36,17 @@ export class PassedBy {
     this.#now = now
   }
 
-  /** Looks at an offer that this node hears. */
+  /** Looks at a message that this node hears. */
   see({ from, body }: Signed<Message>, settings: ProviderSettings | undefined): void {
-    if (body.type !== 'jobOffer' || settings?.offering !== true || this.#seen.has(body.job)) return
+    if (body.type !== 'jobOffer' && body.type !== 'refusal') return
+    if (settings?.offering !== true || this.#seen.has(body.job)) return
     if (from === this.#self || !isWelcome(settings, from)) return
-    const { needs } = body
     const { currency, priceMicroPerGpuHour } = settings
     if (priceMicroPerGpuHour === 0 || (currency !== undefined && isExempt(settings, from))) return
-    const price = { priceMicroPerGpuHour, ...(currency !== undefined && { payment: { currency } }) }
-    const tooHigh = priceMismatch(needs, price)
-    const cannotPay = tooHigh?.field === 'limitUnit' || (currency !== undefined && needs.pays?.currency !== currency)
-    if (!cannotPay && tooHigh === undefined) return
-    if (needsProblem({ ...settings, priceMicroPerGpuHour: 0 }, needs) !== undefined) return
+    const missed = body.type === 'jobOffer' ? missedOffer(body, settings) : missedBid(body, settings)
+    if (missed === undefined) return
     if (this.#seen.size >= MAX_REMEMBERED) this.#seen.clear()
     this.#seen.add(body.job)
-    const missed = {
-      jobs: 1,
-      withoutLimit: Number(cannotPay),
-      bestMicro: cannotPay ? 0 : needs.maxPriceMicroPerGpuHour
-    }
     // The count is worth no trouble if the disk is full.
     void this.#writing.run(async () => await this.#count(missed, currency)).catch(() => {})
   }
@@ -74,6 +68,23 @@ export class PassedBy {
   async close(): Promise<void> {
     await this.#writing.idle()
   }
+}
+
+function missedOffer({ needs, isInquiry }: JobOffer, settings: ProviderSettings): Counts | undefined {
+  const { currency, priceMicroPerGpuHour } = settings
+  const price = { priceMicroPerGpuHour, ...(currency !== undefined && { payment: { currency } }) }
+  const tooHigh = priceMismatch(needs, price)
+  const cannotPay = tooHigh?.field === 'limitUnit' || (currency !== undefined && needs.pays?.currency !== currency)
+  if (isInquiry === true || (!cannotPay && tooHigh === undefined)) return undefined
+  if (needsProblem({ ...settings, priceMicroPerGpuHour: 0 }, needs) !== undefined) return undefined
+  return { jobs: 1, withoutLimit: Number(cannotPay), bestMicro: cannotPay ? 0 : needs.maxPriceMicroPerGpuHour }
+}
+
+/** A job refuses a bid above its price ceiling. */
+function missedBid({ of, asked }: Refusal, { priceMicroPerGpuHour }: ProviderSettings): Counts | undefined {
+  if (of !== 'bid') return undefined
+  const ceilingMicro = parseAmount(asked.replace(CREDITS, ''))?.micro ?? Infinity
+  return ceilingMicro < priceMicroPerGpuHour ? { jobs: 1, withoutLimit: 0, bestMicro: ceilingMicro } : undefined
 }
 
 /** The jobs that did run here have keys of digits in the same section. */

@@ -79,7 +79,9 @@ export class Parties {
 
   #add(key: string, party: Party): void {
     for (const peer of party.peers) this.#byPeer.set(peer, party)
-    this.#byName.set(key, [...(this.#byName.get(key) ?? []), party])
+    const namesakes = this.#byName.get(key) ?? []
+    namesakes.push(party)
+    this.#byName.set(key, namesakes)
   }
 }
 

@@ -61,7 +61,7 @@ export class PriceInquiries {
       for (const peer of peers) {
         if (asked.has(peer)) continue
         asked.add(peer)
-        send(peer, { ...offer, asksPrice: true })
+        send(peer, { ...offer, asksPrice: true, isInquiry: true })
       }
     }
     this.#listeners.set(job, (answer) => {

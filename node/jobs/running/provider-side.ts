@@ -69,12 +69,14 @@ export class ProviderSide implements Provider {
     const { imageSpace, host } = this.#parts.hosting
     const notOffered = reason === '' ? undefined : reason
     const hours = this.#times.hours === '' ? undefined : this.#times.hours
+    const leases = leaseViews(state)
+    const parties = leases.length === 0 ? undefined : this.#parts.people.parties
     return {
       settings: this.#settings,
-      leases: leaseViews(state).map((lease) => ({
+      leases: leases.map((lease) => ({
         ...lease,
         ...this.#parts.people.friendWith(lease.requester),
-        ...this.#parts.people.parties.knownAs(lease.requester),
+        ...parties?.knownAs(lease.requester),
         ...this.#usageOf(lease),
         ...(this.#isOwnService(lease) && { isOwnService: true as const })
       })),

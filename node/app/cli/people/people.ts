@@ -178,7 +178,8 @@ export async function removeFriend(invocation: Invocation<object>): Promise<void
   const client = await connect(invocation)
   const friend = await answer(client.people.friends[':who'].$delete({ param: { who } }))
   await warnOfRunningJobs(client, output.err)
-  const { unpaid: all } = await answer(client.earnings.$get())
+  // The friend is removed by now, so an old node without this route must not fail the command.
+  const { unpaid: all } = await answer(client.earnings.$get()).catch(() => ({ unpaid: [] }))
   // Nodes up to 0.5.0 list no peers.
   const unpaid = all.filter(({ peers = [] }) => friend.machines.some(({ peer }) => peers.includes(peer)))
   if (output.json) return printJson(output, { ...friend, unpaid })

@@ -52,7 +52,7 @@ export async function showHosted(invocation: Invocation<{ month?: string; csv?: 
   const hasMoney = rows.some(({ money }) => money !== undefined)
   printTable(out, rows, [
     { head: 'ENDED', cell: ({ endedAt }) => dateTime(endedAt) },
-    { head: 'WHO', least: 6, cell: ({ who, requester }) => plain(who === requester ? shortPeer(who) : who) },
+    { head: 'WHO', least: 6, cell: shownName },
     { head: 'JOB', least: 6, cell: ({ name }) => plain(name) },
     { head: 'TIME', right: true, cell: ({ ranMs }) => duration(ranMs) },
     { head: 'GPUS', leaveOut: 4, cell: ({ gpus }) => gpus.map(plain).join(', ') },
@@ -64,8 +64,10 @@ export async function showHosted(invocation: Invocation<{ month?: string; csv?: 
   ])
   printHosts(output, hosts, rows)
   err.line()
-  for (const { who, jobs: number, hours, credits: earned } of people)
-    err.line(`${plain(who)}: ${count(number, 'job')}, ${duration(hours * HOUR_MS)}, ${earned} credits`)
+  for (const { who, jobs: number, hours, credits: earned } of people) {
+    const name = rows.find(({ requester }) => requester === who)?.knownAs ?? who
+    err.line(`${plain(name)}: ${count(number, 'job')}, ${duration(hours * HOUR_MS)}, ${earned} credits`)
+  }
   if (hasMoney) err.line('for the totals in money: swarm earnings')
 }
 
@@ -85,7 +87,7 @@ function printHosts(
   out.line()
   printTable(out, hosts, [
     { head: 'CONTACTED', leaveOut: 1, cell: ({ firstAt }) => dateTime(firstAt) },
-    { head: 'WHO', least: 6, cell: ({ who, requester }) => plain(who === requester ? shortPeer(who) : who) },
+    { head: 'WHO', least: 6, cell: shownName },
     { head: 'JOB', least: 6, cell: (row) => plain(names.get(leaseOf(row)) || row.job) },
     { head: 'HOST', cell: ({ host }) => plain(host) },
     { head: 'RECEIVED', right: true, cell: ({ receivedBytes }) => bytes(receivedBytes) },
@@ -97,9 +99,13 @@ function leaseOf({ job, attempt, requester }: HostedView | ContactedView): strin
   return `${job}/${attempt}/${requester}`
 }
 
-/** The peer id if there is no name. */
-function whoOf({ friend, knownAs, requester }: HostedView | ContactedView, self: string): string {
-  return friend ?? knownAs ?? (requester === self ? 'this node' : requester)
+/** The name of a friend, or else the peer id. Scripts group by it, so it is no name that a member can change. */
+function whoOf({ friend, requester }: HostedView | ContactedView, self: string): string {
+  return friend ?? (requester === self ? 'this node' : requester)
+}
+
+function shownName({ who, knownAs, requester }: Pick<Row, 'who' | 'knownAs' | 'requester'>): string {
+  return plain(who === requester ? (knownAs ?? shortPeer(who)) : who)
 }
 
 /** The columns of the CSV, with names, hours and credits, as a spreadsheet adds them up. */
@@ -117,7 +123,8 @@ const IN_UNITS: Readonly<Record<string, (row: Row) => string | number | undefine
   end: ({ cause }) => cause,
   hosts: ({ hosts }) => [...new Set(hosts.map(({ host }) => host))].join(' '),
   charged: ({ money }) => money && decimalOf(money.micro),
-  currency: ({ money }) => money?.currency
+  currency: ({ money }) => money?.currency,
+  knownAs: ({ knownAs }) => knownAs
 }
 
 function inUnits(row: Row): Record<string, string | number | undefined> {

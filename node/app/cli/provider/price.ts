@@ -64,7 +64,7 @@ function missedLines({ jobs, withoutLimit = 0, bestMicro }: Missed, currency: st
   const unpaid =
     currency === undefined
       ? 'had a cost limit in money, and could spend no credits'
-      : `could spend no ${currency}: that takes \`swarm limit 50${currency}\`, on Swarm 0.5 or later`
+      : `could spend no ${currency}: their node had no \`swarm limit\` in ${currency}, or the job's own limit was in credits`
   return [skipped, `  ${withoutLimit} ${unpaid}`, ...(jobs > withoutLimit ? [`  ${jobs - withoutLimit} ${best}`] : [])]
 }
 
