@@ -34,6 +34,8 @@ export type PeerMachineOptions = PeerOptions & RequesterOptions
 type Role = 'requester' | 'provider'
 type Target = Role | 'both' | 'nobody'
 
+const PROVIDER_REQUESTS: readonly string[] = ['bid', 'renewAsk', 'withdraw', 'free']
+
 /**
  * Which state machine handles each message type. `either:X` goes to whichever knows the job, and to X if neither does.
  * A Refusal goes to the one that sent the refused request.
@@ -240,7 +242,7 @@ function messageTarget(state: PeerState, body: Message): Target {
   if (route === 'nobody' || !('job' in body)) return 'nobody'
   if (route === 'requester' || route === 'provider') return route
   if (route === 'refusal')
-    return body.type === 'refusal' && ['renewAsk', 'withdraw', 'free'].includes(body.of) ? 'provider' : 'requester'
+    return body.type === 'refusal' && PROVIDER_REQUESTS.includes(body.of) ? 'provider' : 'requester'
   const isAsked = state.requester.jobs[body.job] !== undefined
   const { leases, gangs, copies } = state.provider.table
   const lease = `${body.job}/${body.attempt}`

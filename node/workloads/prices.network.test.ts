@@ -23,7 +23,7 @@ async function setUp(t: ExecutionContext) {
   return { network, cheap, dear, ben, only, submit, finish: () => exit.resolve(0) }
 }
 
-test('a quote has the prices of busy providers too, and of none that does not fit or cannot be paid', async (t) => {
+test('a quote has the prices of busy providers too, and of none that does not fit, or cannot be paid while others can', async (t) => {
   const { cheap, dear, ben, only, submit } = await setUp(t)
   await ben.wait(await submit({ only: dear.peer }), { until: 'running' })
   const both = [cheap.peer, dear.peer]
@@ -31,7 +31,9 @@ test('a quote has the prices of busy providers too, and of none that does not fi
     { currency: 'USD', lowestMicro: 200_000, highestMicro: 900_000 }
   ])
   t.deepEqual(await ben.quote({ ...JOB, only, needs: { ...JOB.needs, region: 'mars' } }, both), [])
-  t.deepEqual(await ben.quote(JOB, both), [], 'strangers may not send a statement')
+  t.like(await ben.quote({ ...JOB, only: cheap.peer }, both), [{ highestMicro: 200_000 }], 'not named, so no statement')
+  ben.limit.set(undefined)
+  t.like(await ben.quote({ ...JOB, only }, both), [{ highestMicro: 900_000 }], 'a limit may be set later')
 })
 
 test('a quote reaches only the audience, and leaves no job behind', async (t) => {

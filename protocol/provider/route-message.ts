@@ -35,9 +35,8 @@ export function onMessage(turn: Turn, message: Signed<Message>, via: 'gossip' | 
   const onOffer = turn.state.live.settings?.pool === undefined ? onJobOffer : onPoolOffer
   if (body.type === 'jobOffer') return onOffer(turn, message as MessageOf<'jobOffer'>, via)
   if (!('job' in body)) return
-  if (body.type === 'refusal' && body.of === 'free') return onFreeRefused(turn, message as MessageOf<'refusal'>)
-  // The node counts these.
-  if (body.type === 'refusal' && body.of === 'bid') return
+  if (body.type === 'refusal' && (body.of === 'free' || body.of === 'bid'))
+    return onFreeRefused(turn, message as MessageOf<'refusal'>)
   const lease = leaseKey(body.job, body.attempt)
   const row = turn.row(lease)
   const anyHandler = handlerIn(ANY_HANDLERS, body.type)

@@ -169,7 +169,7 @@ function applyJob(job: Job, record: RequesterDurable): Job {
     }
     case 'requester/ended':
       return {
-        ...job,
+        ...withPrices(job, record.funnel),
         commit: undefined,
         outcome: record.outcome,
         accepted: record.accepted,

@@ -167,7 +167,8 @@ test('three failures in a row end the study and stop its running trials; with a 
 })
 
 test('a stopped study stops its trials; opened again, it continues', (t) => {
-  const stopped = after(begun(2), { type: 'proposed', params: {} }, { type: 'stop', reason: 'asked for' })
+  const placed = after(begun(2), { type: 'placed', job: 'j-0', providers: ['p'] })
+  const stopped = after(placed, { type: 'proposed', params: {} }, { type: 'stop', reason: 'asked for' })
   t.deepEqual(
     stopped.trials.map(({ phase }) => phase),
     ['stopping', 'stopping', 'stopped']
@@ -180,7 +181,12 @@ test('a stopped study stops its trials; opened again, it continues', (t) => {
   t.true(nextTasks(over, 4).over)
   const more = after(over, { type: 'open', plan: PLAN })
   t.is(more.end, undefined)
-  t.is(nextTasks(more, 4).ask, 4)
+  t.deepEqual(
+    more.trials.map(({ phase }) => phase),
+    ['stopped', 'asked', 'asked'],
+    'only a trial that had a provider is used up'
+  )
+  t.is(nextTasks(more, 4).ask, 2)
 })
 
 test('a study that was ending when its node restarted ends, and continues only when the user opens it', (t) => {

@@ -12,6 +12,8 @@ import { hasJob, isOver, TrialPhase } from './trial-phases.ts'
  */
 export type JobEnd = 'succeeded' | 'failed' | 'stopped' | 'lost' | 'unplaced'
 
+const STUDY_ENDED = 'the study ended'
+
 /** What can happen to a study. */
 export type StudyInput =
   /**
@@ -105,10 +107,15 @@ function opened(
 ): StudyRecord[] {
   const records: StudyRecord[] = [{ type: 'study/opened', plan }]
   if (byItself) return records
-  const again = retry ? study.trials.filter(isFruitless) : []
+  const again = study.trials.filter((trial) => (retry && isFruitless(trial)) || neverRan(trial))
   if (study.end !== undefined && (again.length > 0 || study.trials.length < plan.trials))
     records.push({ type: 'study/continued' })
   return [...records, ...again.map(({ number }) => ({ type: 'trial/retried' as const, trial: number }))]
+}
+
+/** Stopping a study must not use up the trials that were waiting for a provider. */
+function neverRan({ phase, providers, reports, reason }: Trial): boolean {
+  return phase === TrialPhase.stopped && reason.startsWith(STUDY_ENDED) && providers.length + reports.length === 0
 }
 
 function proposed(study: Study, plan: StudyPlan, params: Params | undefined): StudyRecord[] {
@@ -212,8 +219,8 @@ function finished(study: Study, end: 'stopped' | 'failed', reason: string): Stud
   const records: StudyRecord[] = [{ type: 'study/ended', end, reason }]
   for (const trial of study.trials) {
     if (trial.phase === TrialPhase.asked)
-      records.push({ type: 'trial/ended', trial: trial.number, as: 'stopped', reason: `the study ended: ${end}` })
-    if (trial.phase === TrialPhase.running) records.push(halt(trial, 'stopped', `the study ended: ${end}`))
+      records.push({ type: 'trial/ended', trial: trial.number, as: 'stopped', reason: `${STUDY_ENDED}: ${end}` })
+    if (trial.phase === TrialPhase.running) records.push(halt(trial, 'stopped', `${STUDY_ENDED}: ${end}`))
   }
   return records
 }

@@ -5,8 +5,6 @@ export interface Work {
   command: string
   /** As in a job file. */
   fields: Record<string, string | number | true>
-  /** Of a study, one after another. Default: 1. */
-  trials?: number
 }
 
 export interface Workload {
@@ -46,8 +44,7 @@ const TABLE = {
     directory: 'studies',
     start(work) {
       const search = { space: { rate: { type: 'log', min: 0.1, max: 1 } }, searcher: { name: 'random', seed: 1 } }
-      const { name, trials = 1 } = work
-      return { args: ['tune', FILE], file: { name, job: jobOf(work), ...search, metric: 'loss', trials, parallel: 1 } }
+      return { args: ['tune', FILE], file: { name: work.name, job: jobOf(work), ...search, metric: 'loss', trials: 1 } }
     },
     stop: ['tune', 'stop']
   },

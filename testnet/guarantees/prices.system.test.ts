@@ -62,7 +62,7 @@ if (siteMissing().length === 0) {
     await network.occupy('full')
     for (const row of ROWS) {
       mkdirSync(network.folderOf(row.name), { recursive: true })
-      await network.start(row, { name: row.name, command: 'sleep 600', fields: row.fields ?? {}, trials: 2 })
+      await network.start(row, { name: row.name, command: 'sleep 600', fields: row.fields ?? {} })
     }
     await setPrice('20USD')
     for (const { name, later } of ROWS)

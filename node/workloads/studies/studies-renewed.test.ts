@@ -149,3 +149,29 @@ test('a study of an earlier version, which did not keep how numbers were written
     message: /space/
   })
 })
+
+for (const how of ['with a new price limit', 'after a stop'])
+  test(`a trial that waits for a provider runs when its study is submitted again ${how}`, async (t) => {
+    const { node, make, submission } = setUp(t)
+    const submit = node.submit.bind(node)
+    const waiting = { job: 'j-waiting', phase: 'waiting', members: [] }
+    node.submit = async () => {
+      node.views.set(waiting.job, waiting as never)
+      return { job: waiting.job } as never
+    }
+    const studies = make()
+    const asked = submission({ trials: 1 })
+    await studies.begin(asked)
+    await until(studies, ({ trials }) => trials[0]?.job === waiting.job)
+    node.submit = submit
+    if (how === 'after a stop') {
+      node.views.delete(waiting.job)
+      await studies.stop('digits')
+      await until(studies, isOver)
+    } else {
+      asked.job = { ...asked.job, needs: { ...asked.job.needs, maxPriceMicroPerGpuHour: 5 } }
+    }
+    await studies.begin(asked)
+    t.like(await until(studies, isOver), { state: 'completed', trials: [{ phase: 'completed' }] })
+    t.like(node.submitted, [{ needs: asked.job.needs }])
+  })

@@ -7,6 +7,7 @@ import { filesBeside, type ProgramJob, withoutPacking } from '../base/program-jo
 import { outputNote } from '../base/output-note.ts'
 import { Runs } from '../base/runs.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
+import { priceLimitOf } from '../base/reruns/identity.ts'
 import { pinJob, pinPrices, withRequirementsText } from '../../jobs/snapshot.ts'
 import type { StudyRun, StudyRunOptions, StudyStart } from './study-run.ts'
 import type { StudySetup, StudyView } from './view.ts'
@@ -142,7 +143,10 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
     }
     const run = await this.#runOf(await this.read(name))
     const { state, trials, wanted } = run.view
-    if (state !== 'completed' || trials.length < wanted || retry || !(await run.isOver())) this.#start(run, { retry })
+    if (state === 'completed' && trials.length >= wanted && !retry && (await run.isOver())) return
+    // A waiting job would keep the earlier limit or ceiling for minutes.
+    const withdrawn = priceTermsOf(before.setup) === priceTermsOf(setup) ? [] : await run.withdrawWaiting()
+    this.#start(run, { retry, withdrawn })
   }
 
   #start(run: StudyRun, how: StudyStart = {}): void {
@@ -165,6 +169,10 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
 /** What a running study goes by, besides its program. */
 function asText(setup?: StudySetup): string {
   return JSON.stringify([setup?.plan, setup && withoutPacking(setup.job), setup?.reportTimeoutMs])
+}
+
+function priceTermsOf({ job }: StudySetup): string {
+  return JSON.stringify([priceLimitOf(job), job.prices])
 }
 
 /** Studies of earlier versions do not know how a value was written. */

@@ -40,7 +40,10 @@ export interface StudyRunOptions extends Pick<SearcherQueueOptions, 'python' | '
 }
 
 /** See the input `open` of `StudyInput`. */
-export type StudyStart = Pick<Extract<StudyInput, { type: 'open' }>, 'retry' | 'byItself'>
+export type StudyStart = Pick<Extract<StudyInput, { type: 'open' }>, 'retry' | 'byItself'> & {
+  /** From `withdrawWaiting`. Their trials are submitted again. */
+  withdrawn?: JobId[]
+}
 
 /** If a job has not ended this long after it was stopped, it is stopped again. */
 const STOP_RETRY_MS = 30_000
@@ -116,9 +119,11 @@ export class StudyRun implements Run<StudyView> {
   }
 
   /** Starts the study, or continues where its journal ends. */
-  start(how: StudyStart = {}): void {
+  start({ withdrawn = [], ...how }: StudyStart = {}): void {
     this.#isStarted = true
     this.#input({ type: 'open', plan: this.setup.plan, ...how })
+    for (const job of withdrawn)
+      this.#input({ type: 'jobEnded', job, end: 'unplaced', detail: 'its price limit changed' })
     const fail = (error: unknown): void => this.#fail(error)
     void this.#jobs.follow(() => this.#study).catch(fail)
     const { node } = this.#options
@@ -136,6 +141,17 @@ export class StudyRun implements Run<StudyView> {
       for (const job of this.#activeJobs) this.#timeouts.restart(job)
       this.#runTasks()
     }, fail)
+  }
+
+  /** Before `start`: stops the jobs that wait for a provider, and returns them. */
+  async withdrawWaiting(): Promise<JobId[]> {
+    const isSearching = (job: JobId): boolean => {
+      const { phase, startedAt } = this.#jobs.view(job) ?? {}
+      return startedAt === undefined && (phase === JobPhase.waiting || phase === JobPhase.offered)
+    }
+    const waiting = this.#activeJobs.filter(isSearching)
+    await Promise.all(waiting.map(async (job) => await this.#jobs.stop(job)))
+    return waiting
   }
 
   /** Stops all trials and begins no new ones. */

@@ -71,8 +71,10 @@ export function onJobOffer(turn: Turn, message: MessageOf<'jobOffer'>, via: 'gos
     return
   }
   const problem = requestProblem(turn, from, body)
-  if (problem !== undefined) return via === 'direct' ? turn.send(from, refusal('jobOffer', body, problem)) : undefined
-  makeBid(turn, asking, body, via)
+  if (problem === undefined) return makeBid(turn, asking, body, via)
+  // A requester without a monthly limit must see the price before it sets one.
+  const price = problem.field === 'currency' ? statedPrice(turn, from, body) : {}
+  if (via === 'direct') turn.send(from, refusal('jobOffer', body, { ...problem, ...price }))
 }
 
 function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'direct'): void {

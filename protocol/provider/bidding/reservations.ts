@@ -70,7 +70,7 @@ function reserve(turn: Turn, settings: ProviderSettings, { entry, isShare, intro
   turn.effects.push({ type: 'emit', event: { event: 'waiting:called', job, attempt, peer: requester, units } })
 }
 
-/** The requester declined its reservation. The next one is notified at the end of this turn. */
+/** The requester declined its reservation, or the bid for it. The next one is notified at the end of this turn. */
 export function onFreeRefused(turn: Turn, { from, body }: MessageOf<'refusal'>): void {
   const { reservations } = queueOf(turn)
   const left = reservations.filter((each) => !isSameJob(each, { requester: from, job: body.job }))

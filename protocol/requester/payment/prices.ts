@@ -1,5 +1,4 @@
 /** Reads the providers' prices from their answers to an offer. */
-import type { Price } from '../../fit/price.ts'
 import { bidFault } from '../../market/bid.ts'
 import type { Bid, PeerId, Refusal } from '../../messages/messages.ts'
 import type { PoolStatus } from '../../messages/pool.ts'
@@ -13,14 +12,21 @@ export interface Answer {
   body: Bid | Refusal | PoolStatus
 }
 
-/** The prices of the providers that fit, busy or not, and that this node has a way to pay. */
+/**
+ * The prices of the providers that fit, busy or not, and that this node has a way to pay. If there are none, those of
+ * the others count, since a monthly limit or a wallet would let the job start there.
+ */
 export function answeredPrices(payer: Payer, job: PayingJob, answers: readonly Answer[]): PriceRange[] {
-  const prices = answers.flatMap(({ peer, body }): Price[] => {
+  const stated = answers.flatMap(({ peer, body }) => {
     const price = body.type === 'bid' ? body : body.price
-    if (price === undefined || (body.type === 'bid' && bidFault(job.spec.needs, body) !== undefined)) return []
-    return price.payment === undefined || methodMismatch(payer, job, peer, price.payment) === undefined ? [price] : []
+    const fits = body.type !== 'bid' || bidFault(job.spec.needs, body) === undefined
+    return price !== undefined && fits ? [{ ...price, peer }] : []
   })
-  return priceRanges(prices, payingNeeds(payer, job).pays?.currency)
+  const payable = stated.filter(
+    ({ peer, payment }) => payment === undefined || methodMismatch(payer, job, peer, payment) === undefined
+  )
+  if (payable.length === 0) return priceRanges(stated, undefined)
+  return priceRanges(payable, payingNeeds(payer, job).pays?.currency)
 }
 
 /** Whether the job takes its prices from this search. */

@@ -137,8 +137,7 @@ export function onBid(turn: Turn, message: Signed<Bid>): void {
   })
   // Its owner cannot see the ceiling in the offer, and wants to know how many jobs the price turns away.
   const tooExpensive = ceilingMismatch(job, message.body)
-  if (tooExpensive !== undefined && message.from !== turn.context.self)
-    turn.send(message.from, refusal('bid', message.body, tooExpensive))
+  if (tooExpensive !== undefined) turn.send(message.from, refusal('bid', message.body, tooExpensive))
   const nodes = job.spec.needs.nodes
   // A later bidder may hold the run's storage after a loss, or have the image or environment. A dry run lists them all.
   const isUnprepared = (message.body.imageBytes ?? 0) > 0 || message.body.startWaitMs > GOSSIP_GRACE_MS

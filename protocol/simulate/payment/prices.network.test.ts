@@ -42,6 +42,14 @@ test('a queued job starts when the price is back, and keeps its ceiling when its
   t.deepEqual(pricesPaid(report, job), [USUAL])
 })
 
+test('a job that refuses a price does not hold up the next one in the queue', (t) => {
+  const { jobs, priceChanges } = queued({ needs: jobOf(0, 0, BOTH_GPUS).spec.needs })
+  const next = withSpec(jobOf(12_000, 5_000, BOTH_GPUS), { hasCeiling: false })
+  const { log } = runPaid(t, [...jobs, next], { priceChanges })
+  const timeOf = (event: string, job: string): number => log.find((line) => line.event === event && line.job === job)!.t
+  t.true(timeOf('job:awarded', next.job) - timeOf('lease:ended', jobs[0]!.job) < 2_000)
+})
+
 for (const [title, spec] of [
   ['a limit of its own', { hasCeiling: false }],
   ['no prices, as 0.5.0 stored it,', { prices: undefined, hasCeiling: undefined }]
