@@ -30,6 +30,8 @@ export interface ChannelFunds {
   claimedMicro: number
   /** Set during a withdrawal: when the payer can complete it, by the chain's clock. */
   withdrawableAt?: number
+  /** The most that this withdrawal returns. */
+  withdrawalMicro?: number
 }
 
 /** Deterministic and without IO. Without a wallet for the channel, `sign` gives undefined and `verify` false. */

@@ -20,6 +20,7 @@ export class Blocks {
   readonly #rpc: Rpc
   #isChecked = false
   #highest = 0n
+  #highestMono = 0
 
   constructor(chain: Chain, rpc: Rpc) {
     this.#chain = chain
@@ -28,12 +29,16 @@ export class Blocks {
 
   /** The servers behind one URL may differ by a few blocks. `latest` waits for one that has this block. */
   seen(number: bigint): void {
-    if (number > this.#highest) this.#highest = number
+    if (number < this.#highest) return
+    this.#highest = number
+    this.#highestMono = performance.now()
   }
 
   async latest(): Promise<Block> {
     const rpc = this.#rpc
     if (!this.#isChecked) await this.#check()
+    // One wrong number must not disable the wallet for good. By now, a block before a real one is too old anyway.
+    if (performance.now() - this.#highestMono > MAX_AGE_MS) this.#highest = 0n
     for (let tries = 0; tries < CATCH_UP_TRIES; tries++) {
       const lowest = this.#highest
       const block = (await rpc.call('eth_getBlockByNumber', 'latest', false)) as Record<string, unknown> | null
@@ -46,10 +51,9 @@ export class Blocks {
       if (number >= lowest) return { tag: hex(number), timeMs, baseFeeWei: rpc.quantity(block?.['baseFeePerGas']) }
       await rpc.pause(500)
     }
-    // One wrong number must not disable the wallet for good.
-    this.#highest = 0n
     this.#isChecked = false
-    throw rpc.unusable('it went back to an earlier block')
+    const reset = '; if you have reset the chain, delete wallet-transaction.json and restart the node'
+    throw rpc.unusable(`it went back to a block before ${this.#highest}${this.#chain.name === 'local' ? reset : ''}`)
   }
 
   /** Calls a view function that returns `count` integers. Those too large for a number are capped. */

@@ -162,8 +162,8 @@ export class ChainClient {
     return await this.#sender.send(async (block) => {
       const funds = await this.#funds(block, channel)
       if (funds.withdrawableAt === undefined || funds.withdrawableAt > block.timeMs) return undefined
-      const [asked] = await this.#pair(block, 'pendingWithdrawals', channelId(this.#chain, channel))
-      return contractCall(Math.min(asked, surplus(funds, 0)), 'finalizeWithdraw', configOf(this.#chain, channel))
+      const micro = Math.min(funds.withdrawalMicro ?? 0, surplus(funds, 0))
+      return contractCall(micro, 'finalizeWithdraw', configOf(this.#chain, channel))
     })
   }
 
@@ -198,12 +198,12 @@ export class ChainClient {
     if (channel.chain !== this.#chain.name)
       throw new ChainError(ChainErrorCode.wrongChain, `the channel is not on ${this.#chain.name}, the wallet's chain`)
     const id = channelId(this.#chain, channel)
-    const [[balanceMicro, claimedMicro], [, sinceSeconds]] = await Promise.all([
+    const [[balanceMicro, claimedMicro], [withdrawalMicro, sinceSeconds]] = await Promise.all([
       this.#pair(block, 'channels', id),
       this.#pair(block, 'pendingWithdrawals', id)
     ])
-    const withdrawal = sinceSeconds === 0 ? {} : { withdrawableAt: sinceSeconds * 1000 + WITHDRAW_DELAY_MS }
-    return { balanceMicro, claimedMicro, ...withdrawal }
+    if (sinceSeconds === 0) return { balanceMicro, claimedMicro }
+    return { balanceMicro, claimedMicro, withdrawableAt: sinceSeconds * 1000 + WITHDRAW_DELAY_MS, withdrawalMicro }
   }
 
   async #unsettled(block: Block, receiver: Address): Promise<number> {

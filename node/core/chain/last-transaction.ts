@@ -14,6 +14,8 @@ const Signed = z.object({
   hash: z.string(),
   bytes: z.string(),
   signedAt: z.number(),
+  /** The block that has it, or else the one at which it was planned. */
+  block: Quantity.optional(),
   takesFrom: z.string().optional()
 })
 

@@ -74,7 +74,10 @@ test.serial('no second deposit is signed while the first is dropped, or hidden b
   await start().resend()
   t.is(await spent(), 100)
   faults.lagBlocks = 1
-  await t.throwsAsync(start({ confirmMs: 100 }).fund(channel, 100), PENDING)
+  // Also after a restart, and not only once.
+  const restarted = start()
+  await t.throwsAsync(restarted.fund(channel, 100), { message: /went back/ })
+  await t.throwsAsync(restarted.read(channel), { message: /went back/ })
   faults.lagBlocks = 0
   t.is(await start().fund(channel, 100), undefined)
   t.is(signed(), 1)

@@ -108,6 +108,8 @@ export class Sender {
     this.#rpc = rpc
     this.#blocks = blocks
     this.#last = new LastTransaction(transactionFile)
+    // An endpoint that is behind this block would hide the transaction.
+    blocks.seen(BigInt(this.#recent()?.block ?? 0))
   }
 
   async send(plan: Plan, onSigned?: OnSigned): Promise<Sent | undefined> {
@@ -120,7 +122,7 @@ export class Sender {
       if (delivery === undefined) return undefined
       const { hash } = delivery.signed
       const { isSuccess, feeWei } = await this.#confirm(delivery)
-      if (call.isTransfer === true) this.#last.tryWrite({ signed: delivery.signed })
+      if (call.isTransfer === true) this.#last.tryWrite({ signed: this.#own() })
       if (isSuccess) return { hash, feeWei, micro: call.micro }
       throw new ChainError(
         ChainErrorCode.refused,
@@ -134,6 +136,7 @@ export class Sender {
     if (this.#recent() === undefined) return
     const { open } = await this.#queue.run(async () => await this.#finishOpen())
     if (open !== undefined) throw this.#unconfirmed(open, "the chain's fee has risen above what it pays")
+    await this.checkLast()
   }
 
   /** The same, but only for a refund or a withdrawal from this channel. */
@@ -255,6 +258,7 @@ export class Sender {
         hash: transaction.hash.replace(/^(?:0x)?/, '0x'),
         bytes: transaction.toHex(),
         signedAt: Date.now(),
+        block: block.tag,
         takesFrom: call.takesFrom
       }
       if (factor === 1n) onSigned?.()
@@ -309,6 +313,8 @@ export class Sender {
     const isSuccess = rpc.quantity(status) === 1n
     this.#blocks.seen(block)
     this.#mined = hash
+    const saved = this.#last.read()
+    if (saved.signed?.hash === hash) this.#last.tryWrite({ ...saved, signed: { ...saved.signed, block: hex(block) } })
     this.observer?.mined({ hash, nonce: Number(nonce), block: Number(block) })
     return { isSuccess, feeWei }
   }

@@ -170,13 +170,13 @@ export class Channels {
   }
 
   /** Claims are counted from the chain's total, so that a crash neither loses nor repeats one. */
-  #update(known: KnownChannel, { balanceMicro, claimedMicro, withdrawableAt }: ChannelFunds): void {
+  #update(known: KnownChannel, { balanceMicro, claimedMicro, withdrawableAt, withdrawalMicro }: ChannelFunds): void {
     const now = this.options.now()
     const isSame =
       claimedMicro === known.claimedMicro &&
       balanceMicro === known.balanceMicro &&
       withdrawableAt === known.withdrawableAt
-    Object.assign(known, { balanceMicro, claimedMicro, withdrawableAt, readAt: now })
+    Object.assign(known, { balanceMicro, claimedMicro, withdrawableAt, withdrawalMicro, readAt: now })
     if (isSame) return
     known.usedAt = now
     // An endpoint that lags, or a reorganization, can report less than before.

@@ -43,7 +43,12 @@ export async function withdraw(channels: Channels): Promise<Withdrawn> {
       await client.startWithdrawal(channel, recordOf(options.outgoing(), channel)?.owedMicro ?? 0)
     })
   })
-  const pending = all.map((channel) => channels.view(channel)).filter((one) => one.withdrawableAt !== undefined)
+  const pending = all.flatMap((channel) => {
+    const view = channels.view(channel)
+    if (view.withdrawableAt === undefined) return []
+    // One that began before a restore leaves what was owed then.
+    return { ...view, unusedMicro: Math.min(view.unusedMicro, channels.known(channel)?.withdrawalMicro ?? Infinity) }
+  })
   return { currency, returnedMicro, pending, failures }
 }
 

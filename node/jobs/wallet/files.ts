@@ -33,6 +33,7 @@ const KnownChannel = z.object({
   /** How much of it is in the monthly claims. */
   countedMicro: Count,
   withdrawableAt: Count.optional(),
+  withdrawalMicro: Count.optional(),
   /** What the provider had earned at its last refund on request. */
   earnedAtRefundMicro: Count.optional()
 })

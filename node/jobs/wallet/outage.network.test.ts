@@ -55,6 +55,16 @@ test.serial('no lease counts on a deposit whose refund is still being sent', asy
   await restarted
 })
 
+test.serial("a refund outlasts a Retry-After that is longer than the provider's calls wait", async (t) => {
+  const { anvil, payer, provider } = await openPair(t)
+  const { url, faults } = await startFaultyEndpoint(t, anvil)
+  await provider.wallet.setup({ rpc: url })
+  await provider.wallet.upkeep()
+  Object.assign(faults, { rateLimits: { eth_estimateGas: 1 }, retryAfter: '16' })
+  payer.askRefund = async (asked) => await provider.wallet.refund(asked)
+  t.like(await payer.wallet.withdraw(), { returnedMicro: 1_000_000, pending: { length: 0 } })
+})
+
 test.serial('a withdrawal first completes a deposit that was dropped', async (t) => {
   const { anvil, payer, provider, channel } = await openPair(t)
   payer.askRefund = async (asked) => await provider.wallet.refund(asked)

@@ -77,6 +77,16 @@ test.serial('an old backup catches up with a later top-up, channel and withdrawa
   t.is(await anvil.tokensOf(payer.address), 4_000_000)
 })
 
+test.serial('a withdrawal that began before the loss is shown with the amount that it returns', async (t) => {
+  const { anvil, payer, earn } = await openPair(t)
+  earn(400_000)
+  await payer.wallet.withdraw()
+  await loseRecords(payer, anvil.url)
+  t.like(await payer.wallet.withdraw(), { pending: [{ unusedMicro: 600_000 }] })
+  await anvil.skip(7 * DAY_MS)
+  t.like(await payer.wallet.withdraw(), { returnedMicro: 600_000 })
+})
+
 test.serial('an incomplete search is a failure, keeps the ETH, and resumes after a restart', async (t) => {
   const { anvil, payer } = await openPair(t)
   await anvil.call('anvil_mine', 300)

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { type Channel, type ChannelEffect, channelKey, type VoucherSigner } from '../../../protocol/payment/channel.ts'
 import { TEST_CURRENCY } from '../../../protocol/payment/money.ts'
 import type { WalletInfo } from '../../../protocol/payment/policy.ts'
-import { isTransient } from '../../core/chain/errors.ts'
+import { ChainErrorCode, isTransient } from '../../core/chain/errors.ts'
 import { MINUTE_MS } from '../../core/text/duration.ts'
 import { Queue } from '../../core/turns.ts'
 import { settleWithin, within } from '../../core/waiting.ts'
@@ -179,12 +179,13 @@ export class Wallet {
       if (this.#refunds.size >= MAX_REFUNDS) return 'working'
       done = import('./refunds.ts')
         .then(async ({ refund }) => await refund(account.channels, channel))
-        .catch((error: Error): RefundAnswer => {
+        .catch((error: Error & { code?: string }): RefundAnswer => {
           // Only the owner learns the reason, since it names the endpoint.
           const reason = `a refund failed: ${error.message}`
           if (!this.#isClosed && reason !== this.#refundFailure) this.#options.emit({ event: 'wallet:failed', reason })
           this.#refundFailure = reason
-          return 'failed'
+          // The requester then asks again, for as long as it waits.
+          return error.code === ChainErrorCode.unreachable ? 'working' : 'failed'
         })
         .finally(() => this.#refunds.delete(key))
       this.#refunds.set(key, done)
