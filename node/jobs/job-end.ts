@@ -3,6 +3,7 @@ import { EndCause, type Outcome } from '../../protocol/messages/messages.ts'
 import type { JobEnd } from '../../protocol/tune/decide.ts'
 import { reasonIn } from '../core/text/last-words.ts'
 import type { JobMember } from './job.ts'
+import { causeText } from '../core/text/end-cause.ts'
 
 /** All other ends are losses. */
 const ENDS: Readonly<Partial<Record<EndCause, JobEnd>>> = Object.freeze({
@@ -24,12 +25,13 @@ export function jobEnd({ cause }: Outcome): JobEnd {
 }
 
 /** The reason in a few words. If the program failed, this is its exit code and the line of its log that says why. */
-export function endDetail({ cause, exitCode, signal, detail, lastLines }: Outcome): string {
+export function endDetail(outcome: Outcome): string {
+  const { cause, exitCode, signal, detail, lastLines } = outcome
   const reason = reasonIn(lastLines)
   if (cause === EndCause.failed)
     return `${signal === '' ? `exit code ${exitCode}` : signal}${reason === undefined ? '' : `: ${reason}`}`
   if (detail.startsWith(`${cause} `)) return detail
-  return `${cause}${detail === '' ? '' : `, ${detail}`}`
+  return `${causeText(outcome)}${detail === '' ? '' : `, ${detail}`}`
 }
 
 /** Like `endDetail`, with the name of the member that caused the end if the job has several. */

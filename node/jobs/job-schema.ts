@@ -48,7 +48,14 @@ export const FunnelSchema = z.object({
     .object({ lackingMib: Count, fits: z.string().optional(), why: z.string() })
     .optional()
     .describe('why the model cannot be split; `fits` is a smaller quantization'),
-  refusals: z.array(z.object({ code: z.string(), count: Count, example: z.string() }))
+  refusals: z.array(
+    z.object({
+      code: z.string(),
+      count: Count,
+      example: z.string(),
+      limitUnit: z.string().optional().describe("for `price`: the unit of the job's own limit, if it has one")
+    })
+  )
 })
 
 export const TokenRateSchema = z.object({

@@ -58,6 +58,13 @@ test('a job of a workload without prices reports those of its search, and has no
   t.like(view, { prices: [{ highestMicro: 900_000 }], isPriceCeiling: false })
 })
 
+test('a job names how many machines it pays for, and the unit of a limit that is too low', async (t) => {
+  const { ben, submit } = await setUp(t)
+  const limited = { ...needs, nodes: 2, maxPriceMicroPerGpuHour: 1, limitUnit: 'USD' }
+  const view = await ben.wait(await submit({ needs: limited, dryRun: true }))
+  t.like(view, { unitsPerJob: 2, funnel: { refusals: [{ code: 'price', limitUnit: 'USD' }] } })
+})
+
 test('a job that waits for another keeps the ceiling of its submission, also after a restart', async (t) => {
   const { network, cheap, dear, ben, submit, finish } = await setUp(t)
   const first = await submit({ only: dear.peer })

@@ -713,6 +713,8 @@ export interface JobState {
         highestMicro: number
       }>
     | undefined
+  /** how many GPUs or CPU machines one job, replica, worker or trial pays that price for; absent for one */
+  unitsPerJob?: number | undefined
   /** whether no higher price is accepted; false if a limit of the user applies instead */
   isPriceCeiling?: boolean | undefined
   /** its own cost limit, in millionths of the unit that it may spend */
@@ -783,6 +785,8 @@ export interface JobState {
       code: string
       count: number
       example: string
+      /** for `price`: the unit of the job's own limit, if it has one */
+      limitUnit?: string | undefined
     }>
   }
   /** set in the phase `ended`, and sometimes in `finishing` */
@@ -1150,6 +1154,8 @@ export interface MapState extends WorkloadState {
         highestMicro: number
       }>
     | undefined
+  /** how many GPUs or CPU machines one job, replica, worker or trial pays that price for; absent for one */
+  unitsPerJob?: number | undefined
   /** whether no higher price is accepted; false if a limit of the user applies instead */
   isPriceCeiling?: boolean | undefined
   /** its own cost limit, in millionths of the unit that it may spend */
@@ -1163,7 +1169,7 @@ export interface MapState extends WorkloadState {
   pieces: number
   done: number
   failed: number
-  /** cost so far, in millionths of a credit */
+  /** the estimate that `--max-cost` goes by, in millionths of a credit; `cost` is what was billed */
   spentMicro: number
   /** results compared with those of other providers since this node started */
   checked: number
@@ -1183,7 +1189,7 @@ export interface MapState extends WorkloadState {
   leftMs?: number | undefined
   /** estimated remaining cost */
   leftMicro?: number | undefined
-  /** estimated costs in currencies, which the figures for credits do not include */
+  /** the estimates that `--max-cost` goes by, in currencies, without credits; `cost` is what was billed */
   money?:
     | Array<{
         currency: string
@@ -1246,6 +1252,8 @@ export interface StepsState extends WorkloadState {
           highestMicro: number
         }>
       | undefined
+    /** how many GPUs or CPU machines one job, replica, worker or trial pays that price for; absent for one */
+    unitsPerJob?: number | undefined
     /** whether no higher price is accepted; false if a limit of the user applies instead */
     isPriceCeiling?: boolean | undefined
     /** its own cost limit, in millionths of the unit that it may spend */
@@ -1287,6 +1295,8 @@ export interface StudyState extends WorkloadState {
         highestMicro: number
       }>
     | undefined
+  /** how many GPUs or CPU machines one job, replica, worker or trial pays that price for; absent for one */
+  unitsPerJob?: number | undefined
   /** whether no higher price is accepted; false if a limit of the user applies instead */
   isPriceCeiling?: boolean | undefined
   /** its own cost limit, in millionths of the unit that it may spend */
@@ -1359,6 +1369,8 @@ export interface ServiceState extends WorkloadState {
         highestMicro: number
       }>
     | undefined
+  /** how many GPUs or CPU machines one job, replica, worker or trial pays that price for; absent for one */
+  unitsPerJob?: number | undefined
   /** whether no higher price is accepted; false if a limit of the user applies instead */
   isPriceCeiling?: boolean | undefined
   /** its own cost limit, in millionths of the unit that it may spend */
@@ -1375,6 +1387,8 @@ export interface ServiceState extends WorkloadState {
               highestMicro: number
             }>
           | undefined
+        /** how many GPUs or CPU machines one job, replica, worker or trial pays that price for; absent for one */
+        unitsPerJob?: number | undefined
         /** whether no higher price is accepted; false if a limit of the user applies instead */
         isPriceCeiling?: boolean | undefined
         /** its own cost limit, in millionths of the unit that it may spend */
@@ -2471,6 +2485,8 @@ export interface Operations {
             highestMicro: number
           }>
         | undefined
+      /** how many GPUs or CPU machines one job, replica, worker or trial pays that price for; absent for one */
+      unitsPerJob?: number | undefined
       /** whether no higher price is accepted; false if a limit of the user applies instead */
       isPriceCeiling?: boolean | undefined
       /** its own cost limit, in millionths of the unit that it may spend */
@@ -2581,6 +2597,8 @@ export interface Operations {
             highestMicro: number
           }>
         | undefined
+      /** how many GPUs or CPU machines one job, replica, worker or trial pays that price for; absent for one */
+      unitsPerJob?: number | undefined
       /** whether no higher price is accepted; false if a limit of the user applies instead */
       isPriceCeiling?: boolean | undefined
       /** its own cost limit, in millionths of the unit that it may spend */
@@ -2597,6 +2615,8 @@ export interface Operations {
                   highestMicro: number
                 }>
               | undefined
+            /** how many GPUs or CPU machines one job, replica, worker or trial pays that price for; absent for one */
+            unitsPerJob?: number | undefined
             /** whether no higher price is accepted; false if a limit of the user applies instead */
             isPriceCeiling?: boolean | undefined
             /** its own cost limit, in millionths of the unit that it may spend */

@@ -6,6 +6,7 @@ import { ExitCode } from './exit-codes.ts'
 import { GLOBAL_GROUP, HELP_LAYOUT } from './help.ts'
 import { cleanArguments, cleanFlags } from './pasted-arguments.ts'
 import { type Output, processOutput } from '../terminal/output.ts'
+import { parseAmount } from '../../core/text/money.ts'
 
 /** Flags that every command has. */
 export interface CommonFlags {
@@ -132,7 +133,7 @@ export async function execute(program: Command, argv: string[]): Promise<number>
     }
     const json = argv.slice(0, argv.includes('--') ? argv.indexOf('--') : undefined).includes('--json')
     return printFailure(
-      toUsageError(error, findCommand(program, argv)),
+      toUsageError(error, findCommand(program, argv), argv),
       processOutput(json),
       (process.env['DEBUG'] ?? '').includes('swarm')
     )
@@ -140,10 +141,23 @@ export async function execute(program: Command, argv: string[]): Promise<number>
 }
 
 /** Turns an error of commander into a UsageError. Other errors stay as they are. */
-function toUsageError(error: unknown, command: Command): unknown {
+function toUsageError(error: unknown, command: Command, argv: string[]): unknown {
   if (!(error instanceof CommanderError)) return error
+  const spaced = error.code === 'commander.excessArguments' ? spacedAmount(argv) : undefined
+  if (spaced !== undefined) {
+    const joined = spaced.replace(' ', '').toUpperCase()
+    return new UsageError(`'${spaced}' is two arguments`, `write the amount without a space: ${joined}`, {
+      cause: error
+    })
+  }
   const text = error.message.replace(/^error: /, '').replaceAll('\n', ' ')
   return new UsageError(text, `see \`${pathOf(command)} --help\``, { cause: error })
+}
+
+/** The first number that is followed by a currency, such as `5 usd`. */
+function spacedAmount(argv: readonly string[]): string | undefined {
+  const pairs = argv.slice(1).map((word, at) => `${argv[at]?.replace(/^--.*=/, '')} ${word}`)
+  return pairs.find((pair) => parseAmount(pair)?.currency !== undefined && /\d [a-z]/i.test(pair))
 }
 
 /** The command that the first words name, such as `job show`. */

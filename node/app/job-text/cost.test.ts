@@ -6,10 +6,10 @@ const payment = { currency: 'USD', chain: 'base' }
 const row = (more: object): PlanRow =>
   ({ name: 'anna', role: 'member', units: ['gpu:0', 'gpu:1'], priceMicroPerGpuHour: 400_000, ...more }) as PlanRow
 
-test('a paid plan names its cost without credits, the deposit, the ceiling and the closed laptop', (t) => {
+test('a paid plan names its cost in each unit, the deposit, the ceiling and the closed laptop', (t) => {
   const paid = row({ payment, depositMicro: 900_000, allowance: { micro: 1_000_000, by: 'trust' } })
   const [cost, how = '', grace = '', offline = ''] = costLines([paid, row({ expected: { ms: 1_800_000 } })], false)
-  t.is(cost, 'cost: 0.80 USD per hour, about 0.40 USD for the estimated run time')
+  t.is(cost, 'cost: 0.80 USD and 0.8 credits per hour, about 0.40 USD and 0.4 credits for the estimated run time')
   t.regex(how, /deposit of about 0.90 USD plus fees; the job stops before 1.00 USD, .*swarm trust/)
   t.regex(grace, /^grace period: 30s, or less if this machine is offline/)
   t.regex(offline, /closed laptop.*the job fails/)
@@ -23,8 +23,9 @@ test('a plan names the reserve for a long grace period, and the providers that c
   t.regex(text, /is cut to between 37s and 57s on ben,/)
 })
 
-test('a plan without money says nothing, unless a spare charges', (t) => {
-  t.deepEqual(costLines([row({}), row({ role: 'spare' })], false), [])
+test('a plan in credits names its cost, and a free one says nothing unless a spare charges', (t) => {
+  t.deepEqual(costLines([row({}), row({ role: 'spare' })], false), ['cost: 0.8 credits per hour'])
+  t.deepEqual(costLines([row({ priceMicroPerGpuHour: 0 })], false), [])
   t.regex(costLines([row({}), row({ role: 'spare', payment })], false).join(), /may cost up to 0.80 USD per hour/)
 })
 

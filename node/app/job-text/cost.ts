@@ -29,18 +29,20 @@ export function totalCost(amounts: readonly Billed[], format = formatTotal): str
   return sums.length === 0 ? formatAmount(0) : listed(sums)
 }
 
-/** Empty unless a provider of the plan charges money. */
+/** Empty if the providers of the plan are free. */
 export function costLines(rows: readonly PlanRow[], isElastic: boolean, planned: Planned = {}): string[] {
   const members = rows.filter(({ role }) => role === 'member')
   const paid = members.filter(({ payment }) => payment !== undefined)
   // A ceiling has its own line, which covers replacements.
   const spares = planned['isPriceCeiling'] === true ? [] : spareLines(rows, Math.min(...members.map(hourlyMoney)))
-  if (paid.length === 0) return spares
+  if (paid.length === 0 && members.every(({ priceMicroPerGpuHour }) => priceMicroPerGpuHour === 0)) return spares
   const runMs = Math.max(...members.map(({ expected }) => expected?.ms ?? 0))
-  const total = runMs === 0 ? '' : `, about ${costFor(paid, runMs)} for the estimated run time`
+  const total = runMs === 0 ? '' : `, about ${costFor(members, runMs)} for the estimated run time`
   const test = paid[0]?.payment?.currency === TEST_CURRENCY ? ' (test tokens, without value)' : ''
+  const cost = `cost: ${hourlyCost(members)} per hour${total}${test}`
+  if (paid.length === 0) return [cost, ...spares]
   return [
-    `cost: ${hourlyCost(paid)} per hour${total}${test}`,
+    cost,
     ...paid.map((row) => paymentLine(row, paid, planned)),
     ...graceLines(paid),
     ...spares,

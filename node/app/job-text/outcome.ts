@@ -4,6 +4,7 @@ import { SETUP_FAILURE, STRICT_FAILURE } from '../../files/transfer/log-notes.ts
 import type { JobView } from '../../jobs/job.ts'
 import { placed, plain } from '../format/text.ts'
 import { ExitCode, exitCodeName } from '../command/exit-codes.ts'
+import { causeText, reachedLimit } from '../../core/text/end-cause.ts'
 
 /** Causes for which Swarm passes on the program's own exit code. */
 const OF_PROGRAM: ReadonlySet<EndCause> = new Set([EndCause.succeeded, EndCause.failed, EndCause.outOfMemory])
@@ -75,8 +76,9 @@ function unmade(detail: string): string {
 }
 
 /** This node's own reason for a stop has the next step, and names no peer. */
-function unpaidText({ peer }: Outcome, on: string, why: string): string {
-  if (peer === '') return `the job could not be paid for${why}`
+function unpaidText(outcome: Outcome, on: string, why: string): string {
+  if (reachedLimit(outcome) !== undefined) return `the job was ${causeText(outcome)}${why}`
+  if (outcome.peer === '') return `the job could not be paid for${why}`
   return `the paid lease ended${on}${why}; this node must stay online to pay for a job`
 }
 

@@ -8,7 +8,7 @@ import type { LimitView } from '../../jobs/limit/monthly-limit.ts'
 import type { MapView } from '../../workloads/maps/setup.ts'
 import { paysFor } from '../format/cost.ts'
 import { answer, type ApiClient } from '../http/client.ts'
-import { type Priced, partPriceLines, priceLines } from './prices.ts'
+import { currentPriceLines, type Priced, partPriceLines } from './prices.ts'
 import type { Sink } from '../terminal/output.ts'
 
 const NO_PRICE =
@@ -17,27 +17,36 @@ const BIDS_MS = 10_000
 const POLL_MS = 200
 
 /** A workload, or one of its steps. */
-type Part = Priced & Pick<MapView, 'name' | 'money'>
+type Part = Priced & Pick<MapView, 'name' | 'money'> & { noun?: JobNoun }
+
+/** What the work calls one of its jobs. */
+type JobNoun = 'job' | 'replica' | 'worker' | 'trial'
 
 export interface SubmittedPrices {
   priced: Priced
   lines: string[]
 }
 
-export async function printPrices(client: ApiClient, err: Pick<Sink, 'line'>, parts: readonly Part[]): Promise<void> {
-  for (const line of priceNotes(parts, await limitOf(client))) err.line(line)
+export async function printPrices(
+  client: ApiClient,
+  err: Pick<Sink, 'line'>,
+  parts: readonly Part[],
+  noun: JobNoun = 'job'
+): Promise<void> {
+  for (const line of priceNotes(parts, await limitOf(client), noun)) err.line(line)
 }
 
-export function priceNotes(parts: readonly Part[], month: LimitView | undefined): string[] {
-  return partPriceLines(parts, (part) => [...priceLines(part), ...limitLines(part, month)])
+export function priceNotes(parts: readonly Part[], month: LimitView | undefined, noun: JobNoun = 'job'): string[] {
+  return partPriceLines(parts, (part) => [...currentPriceLines(part), ...limitLines(part, month, noun)])
 }
 
 /** Names the limit that is reached first. */
-function limitLines({ prices, maxCostMicro = Infinity, money = [] }: Part, month: LimitView | undefined): string[] {
+function limitLines(part: Part, month: LimitView | undefined, noun: JobNoun): string[] {
+  const { prices, unitsPerJob = 1, maxCostMicro = Infinity, money = [] } = part
   if (month?.limit === undefined) return []
   if (prices === undefined) return [NO_PRICE]
   const { currency } = month.limit
-  const priceMicro = highestPriceMicro(prices, currency)
+  const priceMicro = highestPriceMicro(prices, currency) * unitsPerJob
   if (priceMicro <= 0) return []
   const monthMicro = month.limit.micro - (month.spent.find((spent) => spent.currency === currency)?.micro ?? 0)
   // The earlier runs of a map count against its limit.
@@ -46,7 +55,7 @@ function limitLines({ prices, maxCostMicro = Infinity, money = [] }: Part, month
   const own = usedMicro > 0 ? 'the rest of --max-cost' : '--max-cost'
   const bound = `${micro < monthMicro ? own : 'the rest of your monthly limit'} (${formatTotal(micro, currency)})`
   const time = paysFor(lastingMs(micro, priceMicro, MAX_UNPAID_MS))
-  return [`at ${formatAmount(priceMicro, currency)}, ${bound} ${time} on one of them`]
+  return [`at ${formatAmount(priceMicro, currency)} per hour for one ${part.noun ?? noun}, ${bound} ${time}`]
 }
 
 /**
@@ -61,8 +70,8 @@ export async function detachedPrices(client: ApiClient, job: string): Promise<Su
   for (;;) {
     const view = await answer(client.jobs[':job'].$get({ param: { job } }, { init })).catch(() => undefined)
     if (view?.prices !== undefined) {
-      const { prices, isPriceCeiling, maxCostMicro } = view
-      return { priced: { prices, isPriceCeiling, maxCostMicro }, lines: priceNotes([view], month) }
+      const { prices, unitsPerJob, isPriceCeiling, maxCostMicro } = view
+      return { priced: { prices, unitsPerJob, isPriceCeiling, maxCostMicro }, lines: priceNotes([view], month) }
     }
     // Nodes up to 0.5.0 report neither prices nor a ceiling.
     const isOldNode = view !== undefined && view.isPriceCeiling === undefined

@@ -7,13 +7,19 @@ const NO_MONEY = mismatchText(currencyMismatch(undefined, 'EUR'))
 
 const LINES: Array<[example: string, line: RegExp]> = [
   ['priceMicroPerGpuHour: asked 500000, have 600000', /asks 0\.60 per GPU hour, and the job allows 0\.50\)$/],
-  ['maxPriceMicroPerGpuHour: asked 1, have 2000000', /asks 2\.00 per GPU hour, and the job allows 0\.000001\)$/],
+  [
+    'maxPriceMicroPerGpuHour: asked 1, have 2000000',
+    /asks 2 credits per GPU hour, and the job allows 0\.000001 credits\)$/
+  ],
   ['currency: asked credits, have EUR', /price is in EUR.*`swarm limit 50EUR`[^(]*$/],
   [NO_MONEY, /price is in EUR.*`swarm limit 50EUR`[^(]*$/],
   ['currency: asked USD, have EUR', /price is in EUR.*your monthly limit is in USD\)$/],
   ['limitUnit: asked credits, have USD', /its price is in USD, and the job's limit in credits\)$/],
   ['chain: asked none, have base', /it uses the chain base, and this node has no wallet/],
-  ['limit: asked 1.200001 USD (less with a shorter --grace), have 0 USD', /needs 1\.200001 USD \(less .*0\.00 USD is left/],
+  [
+    'limit: asked 1.200001 USD (less with a shorter --grace), have 0 USD',
+    /needs 1\.200001 USD \(less .*0\.00 USD is left/
+  ],
   [
     'ceiling: asked 0.4 USD, have 0.6 USD',
     /above the ceiling.*asks 0\.60 USD per GPU hour, and the ceiling is 0\.40 USD/
@@ -30,4 +36,11 @@ for (const [example, expected] of LINES)
 
 test('a refusal for money has advice that 0.4.0 prints, in a form that 0.5.0 parses', (t) => {
   t.regex(NO_MONEY, /^currency:.*update.*swarm limit 50EUR.*have EUR$/)
+})
+
+test("a refusal goes by the unit of the job's limit", (t) => {
+  const lineOf = (example: string, limitUnit: string): string =>
+    refusalLines({ refusals: [{ code: 'price', count: 1, example, limitUnit }] }, 'me').join()
+  t.regex(lineOf('priceMicroPerGpuHour: asked 1000000, have 36000000', 'USD'), /asks 36.00 USD .* allows 1.00 USD\)$/)
+  t.regex(lineOf(NO_MONEY, 'credits'), /a plain number in --max-price.* means credits; add the currency, like 0.50EUR/)
 })

@@ -10,7 +10,7 @@ import { priceDetail } from '../../core/text/price-detail.ts'
 import { obstacleIn } from '../../../protocol/requester/payment/obstacles.ts'
 
 /** What each refusal means, and what to do about it. `who` is this requester's peer id, for the command that allows it. */
-const EXPLANATIONS: Record<RefusalCode, (who: string, example: string) => string> = {
+const EXPLANATIONS: Record<RefusalCode, (who: string, example: string, limitUnit?: string) => string> = {
   [RefusalCode.notAllowed]: (who) =>
     `does not accept your jobs; if you are friends, its owner sees why in \`swarm status\`; otherwise the owner can allow them with: swarm provider set --allow ${who}`,
   [RefusalCode.busy]: () => 'is busy; queue the job with --wait 10m',
@@ -29,7 +29,8 @@ const EXPLANATIONS: Record<RefusalCode, (who: string, example: string) => string
   [RefusalCode.cpus]: () => 'has too few CPU cores; lower --cpus',
   [RefusalCode.memory]: () => 'has too little memory; lower --memory',
   [RefusalCode.region]: () => 'is in another region; change or remove --region',
-  [RefusalCode.price]: (_, example) => obstacleIn(example) ?? 'is too expensive; raise or remove --max-price',
+  [RefusalCode.price]: (_, example, limitUnit) =>
+    obstacleIn(example, limitUnit) ?? 'is too expensive; raise or remove --max-price',
   [RefusalCode.term]: () => 'does not allow leases that long; lower --max-time',
   [RefusalCode.archive]: () => 'does not accept an upload this large; exclude files with .swarmignore',
   [RefusalCode.disk]: () =>
@@ -100,9 +101,11 @@ export function searchLine({ seen, matched }: Pick<JobFunnel, 'seen' | 'matched'
 export function refusalLines({ refusals }: Pick<JobFunnel, 'refusals'>, who: string): string[] {
   return refusals
     .toSorted((a, b) => b.count - a.count)
-    .map(({ code, count: times, example }) => {
-      const text = Object.hasOwn(EXPLANATIONS, code) ? EXPLANATIONS[code as RefusalCode](who, example) : 'refused'
-      const detail = code === RefusalCode.price ? priceDetail(example) : example
+    .map(({ code, count: times, example, limitUnit }) => {
+      const text = Object.hasOwn(EXPLANATIONS, code)
+        ? EXPLANATIONS[code as RefusalCode](who, example, limitUnit)
+        : 'refused'
+      const detail = code === RefusalCode.price ? priceDetail(example, limitUnit) : example
       return `${times} × ${code}: ${text}${detail === '' ? '' : `  (${plain(detail)})`}`
     })
 }

@@ -51,7 +51,7 @@ export function leased({ members }: JobView, plan: readonly PlanRow[]): string {
   return listed(
     members.map(
       ({ peer, name, units: leased, priceMicroPerGpuHour, payment }) =>
-        `${plain(name)} (${units(leased)}, ${priceText(priceMicroPerGpuHour, payment?.currency)}/h${spares.has(peer) ? ', the spare' : ''})`
+        `${plain(name)} (${units(leased)}, ${priceText(priceMicroPerGpuHour * leased.length, payment?.currency)}/h${spares.has(peer) ? ', the spare' : ''})`
     )
   )
 }

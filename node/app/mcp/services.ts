@@ -71,7 +71,7 @@ export function serviceLine(view: ServiceView): string {
   const now = nowText(view, Date.now())
   const end = endsAt === undefined ? '' : `; it stops at ${dateTime(endsAt)}`
   const cost =
-    budget === undefined ? '' : `; costs ${formatAmount(budget.spentMicroPerHour, budget.currency)} per hour at most`
+    budget === undefined ? '' : `; costs ${formatAmount(budget.mostMicroPerHour, budget.currency)} per hour at most`
   const spent = view.cost === undefined ? '' : `; cost: ${costText(view)}`
   return `service ${name} is ${state}${now === '' ? '' : `: ${nameText(now)}`}${end}${cost}${spent}`
 }

@@ -44,11 +44,12 @@ export class Bills {
     this.#options = options
   }
 
-  /** @param who a name for all of that person's machines, or a peer id for one @throws PeopleError unknown, own */
+  /** @param who a name for all of that person's machines, or a peer ID or its end for one @throws PeopleError unknown, own */
   async statement(who: string, month: string = monthOf(this.#options.now())): Promise<Statement> {
     const { self, people } = this.#options
     if (who === self) throw new PeopleError(PeopleErrorCode.own, 'that is this node; name the other side')
-    const party = people.parties.find(who)
+    const billed = await Array.fromAsync(this.#ofMonth(month), ({ peer }) => peer)
+    const party = people.parties.find(who, billed)
     return statementOf({ month, issuer: self, ...party }, await this.#between(party.peers, month))
   }
 

@@ -50,3 +50,10 @@ test('a claimed name has only the characters of a friend’s', (t) => {
   }
   for (const [claimed, safe] of Object.entries(names)) t.is(safeName(claimed), safe)
 })
+
+test('the shown end of a peer ID means that machine, and no member can take it as its name', (t) => {
+  const end = B.slice(-8)
+  for (const who of [end, `…${end}`]) t.deepEqual(partiesOf({}).find(who, [A, B, B]).peers, [B])
+  t.deepEqual(partiesOf({ claims: { [B]: 'Ben' } }).find(end).peers, [B])
+  t.throws(() => partiesOf({ claims: { [A]: end } }).find(end, [B]), { message: /ambiguous/ })
+})

@@ -58,14 +58,24 @@ export class Parties {
     return party === undefined ? {} : { knownAs: party.name }
   }
 
-  /** @param who a name, with or without its mark, or a peer ID for that machine alone @throws PeopleError unknown */
-  find(who: string): Party {
+  /**
+   * @param who a name, with or without its mark, or a peer ID or its shown end for that machine alone
+   * @param others machines that may have no name
+   * @throws PeopleError unknown
+   */
+  find(who: string, others: readonly PeerId[] = []): Party {
     if (PEER_ID.test(who)) {
       const party = this.of(who)
       return party.peers.length === 1 ? party : { name: who, peers: [who] }
     }
-    const found =
+    const named =
       this.#byName.get(nameKey(who)) ?? [...new Set(this.#byPeer.values())].filter(({ name }) => name === who)
+    const idEnd = who.replace(/^…/, '')
+    const machines = idEnd.length < SHOWN_ID_CHARS ? [] : [...new Set([...this.#byPeer.keys(), ...others])]
+    // A member that calls itself like the end of another's ID makes it ambiguous.
+    const found = [
+      ...new Set([...named, ...machines.filter((peer) => peer.endsWith(idEnd)).map((peer) => this.find(peer))])
+    ]
     const [party, another] = found
     if (party === undefined)
       throw new PeopleError(

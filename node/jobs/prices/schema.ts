@@ -16,6 +16,11 @@ export const PRICE_FIELDS = {
     .describe(
       'what the providers that fit asked per GPU hour at the submission, in millionths; absent if none answered'
     ),
+  unitsPerJob: z
+    .number()
+    .int()
+    .optional()
+    .describe('how many GPUs or CPU machines one job, replica, worker or trial pays that price for; absent for one'),
   isPriceCeiling: z
     .boolean()
     .optional()

@@ -33,7 +33,9 @@ import { asUnsplit } from '../../../protocol/requester/split.ts'
 import { withUnpaidReason } from '../../../protocol/requester/outcome.ts'
 import { costField, jobCost } from '../costs/job-cost.ts'
 import { priceFields } from '../../../protocol/requester/payment/prices.ts'
-import { obstacleIn } from '../../../protocol/requester/payment/obstacles.ts'
+import { limitUnitOf } from '../../../protocol/requester/payment/obstacles.ts'
+import { obstacleText } from '../../core/text/price-detail.ts'
+import { unitsField } from '../prices/units.ts'
 
 /** States that make no difference to users share a phase. */
 function phaseOf(state: Job['state']): JobPhase {
@@ -75,6 +77,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     ...syncView(job, record),
     ...lossView(job),
     ...priceFields(job),
+    ...unitsField(job.spec.needs),
     ...given({ isPriceCeiling: job.spec.hasCeiling, maxCostMicro: job.spec.maxCostMicro }),
     ...costField(jobCost(job, wallMs)),
     output: record?.output ?? '',
@@ -173,10 +176,16 @@ function waitingView({ state }: Job, { waits }: JobLive): Pick<JobView, 'waiting
 }
 
 /** Goes by the last finished search, so that the reason stays while the next one runs. */
-function unpayableView({ state, funnel }: Job): Pick<JobView, 'unpayable'> {
+function unpayableView({ state, funnel, spec }: Job): Pick<JobView, 'unpayable'> {
   const isSearching = state === JobState.waiting || state === JobState.offered
   if (!isSearching || (funnel.refused[RefusalCode.busy] ?? 0) > 0) return {}
-  return given({ unpayable: obstacleIn(funnel.examples?.[RefusalCode.price]) })
+  const example = funnel.examples?.[RefusalCode.price] ?? ''
+  return given({ unpayable: obstacleText({ example, limitUnit: limitUnitOf(spec.needs) }) })
+}
+
+/** A refusal names prices without their unit. */
+function withLimitUnit<Row extends { code: string }>(row: Row, { spec }: Job): Row {
+  return row.code === RefusalCode.price ? { ...row, ...given({ limitUnit: limitUnitOf(spec.needs) }) } : row
 }
 
 /** The newest report. A number that is not finite becomes null, because JSON cannot hold it. */
@@ -269,7 +278,7 @@ function funnelView(job: Job, live: JobLive): JobFunnel {
     ...given({ pools: funnel.pools, shortfall: job.funnel.shortfall }),
     refusals: [
       ...[...refused.filter(({ count }) => count > 0), ...(funnel.unfit ?? [])].map((row) =>
-        withReason(row, job.spec.driverReason)
+        withReason(withLimitUnit(row, job), job.spec.driverReason)
       ),
       ...versionRefusals(funnel),
       ...udpRefusals(funnel)

@@ -6,6 +6,7 @@ import type { JobId } from '../../../protocol/messages/messages.ts'
 import { hasCeiling, type PriceRange } from '../../../protocol/payment/prices.ts'
 import type { JobSubmission, JobView, OfOneJob } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
+import { unitsField } from '../../jobs/prices/units.ts'
 
 /** What all jobs of the program have in common, except for its variables. Maps set `notify`, as their jobs are no news. */
 export type ProgramJob = Omit<JobSubmission, OfOneJob> & Pick<JobSubmission, 'notify'>
@@ -35,11 +36,11 @@ export async function filesBeside({ data = [], image }: Pick<ProgramJob, 'data' 
 export function pricesOf(
   job: Pick<JobSubmission, 'needs' | 'prices' | 'maxCostMicro'>,
   limits: { maxCostMicro?: number | undefined; budgetMicro?: number | undefined } = {}
-): { prices?: PriceRange[]; isPriceCeiling?: boolean; maxCostMicro?: number } {
+): { prices?: PriceRange[]; unitsPerJob?: number; isPriceCeiling?: boolean; maxCostMicro?: number } {
   const { prices } = job
   const maxCostMicro = limits.maxCostMicro ?? job.maxCostMicro
   const isPriceCeiling = hasCeiling({ ...job, maxCostMicro, hasWorkloadLimit: limits.budgetMicro !== undefined })
-  return { ...(prices && { prices, isPriceCeiling }), ...given({ maxCostMicro }) }
+  return { ...(prices && { prices, isPriceCeiling, ...unitsField(job.needs) }), ...given({ maxCostMicro }) }
 }
 
 /** A job, unless it ended long ago. */

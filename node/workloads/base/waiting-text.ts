@@ -2,7 +2,7 @@
 import { RefusalCode } from '../../../protocol/messages/messages.ts'
 import { JobPhase, type JobView } from '../../jobs/job.ts'
 import type { ProgramJob } from './program-job.ts'
-import { crowdText, unpayableText } from './replicas/replica-progress.ts'
+import { crowdText, priceProblemText } from './replicas/replica-progress.ts'
 import { poolWaitText } from '../../core/text/waiting-for-busy.ts'
 import { waitsForText } from '../../core/text/waits-for.ts'
 
@@ -16,7 +16,7 @@ export function waitingText({ needs }: ProgramJob, job: JobView | undefined, job
   if (job === undefined || (job.phase !== JobPhase.waiting && job.waiting === undefined)) return job?.unpayable ?? ''
   if (job.waitsFor !== undefined) return waitsForText(job.waitsFor)
   if (poolWaitText(job.waiting) !== '') return poolWaitText(job.waiting)
-  if (!job.funnel.refusals.some(({ code }) => code === RefusalCode.busy)) return unpayableText(job.funnel)
+  if (!job.funnel.refusals.some(({ code }) => code === RefusalCode.busy)) return priceProblemText(job.funnel)
   const providers = needs.nodes === 1 ? 'a provider' : `${needs.nodes} providers`
   const hint =
     needs.gpus === undefined && needs.packed !== true

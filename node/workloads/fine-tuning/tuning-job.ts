@@ -41,6 +41,7 @@ export interface TuningJob {
   unfinished?: Unfinished
   /** Not in OpenAI's API: these four are as for a Swarm job. */
   prices?: PriceRange[]
+  unitsPerJob?: number
   isPriceCeiling?: boolean
   maxCostMicro?: number
   cost?: Cost[]

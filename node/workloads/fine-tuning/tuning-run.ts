@@ -19,7 +19,7 @@ import { adapterOutput, csvOf, readResult, stepsOf, takeAdapter, type TrainingRe
 import { hasEnded, modelName, type TuningJob, type TuningRecord, TuningStatus } from './tuning-job.ts'
 import { readUnfinished, unfinishedText } from './unfinished.ts'
 import { newId, nowS } from '../client-files/client-files.ts'
-import { unpayableText } from '../base/replicas/replica-progress.ts'
+import { priceProblemText } from '../base/replicas/replica-progress.ts'
 import { costField } from '../../jobs/costs/job-cost.ts'
 
 const FULL_DISK_RETRY_MS = 5_000
@@ -141,7 +141,7 @@ export class TuningRun implements Workload {
         if (event === 'job:progress') await this.#onStep(Number(step), metrics as Record<string, number | null>)
         if (event === 'job:attempt-lost') await this.log({ level: 'warn', message })
         if (event !== 'job:attempt-failed' || obstacle !== '') continue
-        obstacle = unpayableText(this.#parts.node.jobs().find((one) => one.job === job)?.funnel)
+        obstacle = priceProblemText(this.#parts.node.jobs().find((one) => one.job === job)?.funnel)
         if (obstacle !== '') await this.log({ level: 'warn', message: `The job is waiting: ${obstacle}` })
       }
     } catch {

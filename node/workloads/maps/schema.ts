@@ -19,7 +19,9 @@ export const MapSchema = WorkloadSchema.extend({
   note: z.string().describe('what it waits for, or empty'),
   output: z.string(),
   ...all(Count, 'pieces', 'done', 'failed'),
-  spentMicro: Count.describe('cost so far, in millionths of a credit'),
+  spentMicro: Count.describe(
+    'the estimate that `--max-cost` goes by, in millionths of a credit; `cost` is what was billed'
+  ),
   checked: Count.describe('results compared with those of other providers since this node started'),
   redone: Count.describe('pieces rerun because their providers returned wrong results'),
   workers: z.array(WorkerSchema),
@@ -29,7 +31,7 @@ export const MapSchema = WorkloadSchema.extend({
   money: z
     .array(z.object({ currency: z.string(), spentMicro: Count, leftMicro: Count.optional() }))
     .optional()
-    .describe('estimated costs in currencies, which the figures for credits do not include'),
+    .describe('the estimates that `--max-cost` goes by, in currencies, without credits; `cost` is what was billed'),
   wrongProviders: z.array(z.string()).describe('providers that returned wrong results and get no more pieces'),
   failures: z
     .array(z.object({ piece: Count, input: z.string(), reason: z.string() }))

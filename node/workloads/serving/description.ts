@@ -11,6 +11,7 @@ import { given } from '../../core/given.ts'
 import { ReplicaState } from '../base/replicas/state.ts'
 import { limitCurrency } from '../../jobs/fields/limit-unit.ts'
 import { pricesOf } from '../base/program-job.ts'
+import { WAITS_FOR_FREE } from '../base/replicas/replica-progress.ts'
 
 const LOADING_RETRY_MS = 5_000
 
@@ -31,6 +32,8 @@ export function viewOf(service: Described, origin: string): ServiceView {
   const { setup, models, replicas, scaler, spare, version } = service
   const { name, openedAt, generation, replicas: range, budgetMicroPerHour: most, endsAt, takenBack, failure } = setup
   const { failedJob, lacksRoom, ready, costs } = replicas
+  // A replica without providers holds a part of the budget, but costs nothing.
+  const running = costs.filter(({ isSettled }) => isSettled)
   const currency = limitCurrency(setup.job.needs)
   return {
     name,
@@ -43,7 +46,7 @@ export function viewOf(service: Described, origin: string): ServiceView {
     ...(most === undefined
       ? {}
       : {
-          budget: { mostMicroPerHour: most, spentMicroPerHour: Math.min(most, spent(costs)), ...given({ currency }) }
+          budget: { mostMicroPerHour: most, spentMicroPerHour: Math.min(most, spent(running)), ...given({ currency }) }
         }),
     ...pricesOf(setup.job, { budgetMicro: most }),
     ...(setup.tuning && { fineTuning: pricesOf(setup.tuning.job) }),
@@ -76,10 +79,11 @@ function progressOf({ setup, replicas, scaler }: Described): string {
   const { all, trouble, lacksRoom } = replicas
   const ready = replicas.ready.length
   if (ready === scaler.wanted && all.length === ready) return ''
+  const isCrowded = all.some(({ view }) => view.doing?.startsWith(WAITS_FOR_FREE) === true)
   const others = Object.values(ReplicaState).flatMap((state) => {
     const count = all.filter((replica) => replica.state === state).length
     if (count === 0 || state === ReplicaState.ready) return []
-    return [`${count} ${state}${state === ReplicaState.waiting ? ' for a free provider' : ''}`]
+    return [`${count} ${state}${state === ReplicaState.waiting && isCrowded ? ' for a free provider' : ''}`]
   })
   const last = trouble === '' ? [] : [`the last one ended: ${trouble}`]
   const crowded = lacksRoom ? [NO_ROOM] : []

@@ -1,4 +1,7 @@
 /** Why a lease cannot be paid, and what the user can do. The keys are the fields of refusals with the code `price`. */
+import type { Requirements } from '../../messages/messages.ts'
+import { CREDITS } from '../../payment/money.ts'
+
 export const OBSTACLES = Object.freeze({
   currency:
     'the price is in USD, which this job may not spend; that needs a monthly limit such as `swarm limit 50USD`, and any --max-price or --budget in the same currency',
@@ -21,9 +24,17 @@ export const OBSTACLES = Object.freeze({
 
 export type Obstacle = keyof typeof OBSTACLES
 
+/** The unit of a job's own limits. Undefined if it has none. */
+export function limitUnitOf({ limitUnit, maxPriceMicroPerGpuHour }: Requirements): string | undefined {
+  return limitUnit ?? (maxPriceMicroPerGpuHour > 0 ? CREDITS : undefined)
+}
+
 /** The explanation for a funnel's example of a `price` refusal, unless the price was simply too high. */
-export function obstacleIn(example = ''): string | undefined {
+export function obstacleIn(example = '', limitUnit?: string): string | undefined {
   const [, currency = 'USD'] = /have ([A-Z]{3,8})$/.exec(example) ?? []
+  // A job with a limit in credits offers no money, whatever the monthly limit is.
+  if (limitUnit === CREDITS && example.startsWith('currency:'))
+    return `the price is in ${currency}, but a plain number in --max-price, --budget or --max-cost means credits; add the currency, like 0.50${currency}, and have a monthly limit in it`
   return Object.entries(OBSTACLES)
     .find(([field]) => example.startsWith(`${field}:`))?.[1]
     .replaceAll('USD', currency)

@@ -9,6 +9,7 @@ import { ago } from '../../format/units.ts'
 import { ask, useLive } from '../api.tsx'
 import { Chart, type Curve } from '../parts/chart.tsx'
 import { Card } from '../parts/layout.tsx'
+import { causeText } from '../../../core/text/end-cause.ts'
 
 const MOST_RUNS = 8
 /** The answer has the newest report of a running job every two seconds. All of them are read again less often. */
@@ -148,7 +149,8 @@ function Compare(props: {
         {jobs.map((job) => (
           <label class="choice">
             <input type="checkbox" onChange={({ currentTarget }) => void toggle(job, currentTarget.checked)} />
-            {ago(job.submittedAt, Date.now())} <span class="muted">{job.outcome?.cause ?? job.phase}</span>
+            {ago(job.submittedAt, Date.now())}{' '}
+            <span class="muted">{job.outcome === undefined ? job.phase : causeText(job.outcome)}</span>
           </label>
         ))}
       </div>

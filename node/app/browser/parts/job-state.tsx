@@ -2,6 +2,7 @@
 import type { JSX } from 'preact'
 import type { JobView } from '../../../jobs/job.ts'
 import { unreachableText } from '../../../core/text/unreachable.ts'
+import { causeText, reachedLimit } from '../../../core/text/end-cause.ts'
 
 export function JobState({ job }: { job: JobView }): JSX.Element {
   const { phase, outcome, waiting, startedAt, dryRun, unreachableSinceAt } = job
@@ -14,5 +15,6 @@ export function JobState({ job }: { job: JobView }): JSX.Element {
   if (dryRun === true || (outcome.cause === 'succeeded' && startedAt === undefined))
     return <span class="state rest">dry run</span>
   const look = outcome.cause === 'succeeded' ? 'good' : outcome.cause === 'stopped' ? 'rest' : 'bad'
-  return <span class={`state ${look}`}>{outcome.cause.replaceAll('-', ' ')}</span>
+  const text = reachedLimit(outcome) === undefined ? outcome.cause.replaceAll('-', ' ') : causeText(outcome)
+  return <span class={`state ${look}`}>{text}</span>
 }

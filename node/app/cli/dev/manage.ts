@@ -21,6 +21,7 @@ import { names } from '../dev-sync/push.ts'
 import { listSessions, outdatedEnvironment, type Place, type Session, viewOf } from '../dev-sync/session.ts'
 import { type DevFlags, directoryOf, findSession } from './start.ts'
 import { flush, printNotices, requestPull, syncError, type SyncStatus, waitForSync } from '../dev-sync/sync-client.ts'
+import { causeText } from '../../../core/text/end-cause.ts'
 
 async function connectToSession(invocation: Invocation<DevFlags>): Promise<{ place: Place; session: Session }> {
   const { flags, env } = invocation
@@ -87,7 +88,7 @@ export async function pullChanges(invocation: Invocation<DevFlags>): Promise<num
 export function endText(view: JobView | undefined): string {
   if (view === undefined) return 'the session has ended'
   const { job, outcome, startedAt } = view
-  const why = outcome && (outcome.cause === 'succeeded' ? 'it was idle' : outcome.cause)
+  const why = outcome && (outcome.cause === 'succeeded' ? 'it was idle' : causeText(outcome))
   const files = startedAt === undefined ? '' : `; for its remote changes, run: swarm job result ${job}`
   return `the session has ended${why === undefined ? '' : ` (${why})`}${files}`
 }

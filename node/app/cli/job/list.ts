@@ -15,6 +15,7 @@ import { ifGiven, time, whole } from '../../submit/job/values.ts'
 import { poolWaitText } from '../../../core/text/waiting-for-busy.ts'
 import { unreachableText } from '../../../core/text/unreachable.ts'
 import { costColumn } from '../../format/cost.ts'
+import { causeText } from '../../../core/text/end-cause.ts'
 
 /** How many jobs are shown unless the user says otherwise. */
 const SHOWN = 20
@@ -136,5 +137,7 @@ export function stateOf({ colors }: Pick<Sink, 'colors'>, view: JobView): string
   if (phase !== 'ended' || outcome === undefined) return colors.cyan(phase)
   const { cause, exitCode } = outcome
   if (cause === 'succeeded') return colors.green(cause)
-  return colors.red(cause === 'failed' ? `failed (${outcome.signal === '' ? exitCode : outcome.signal})` : cause)
+  return colors.red(
+    cause === 'failed' ? `failed (${outcome.signal === '' ? exitCode : outcome.signal})` : causeText(outcome)
+  )
 }

@@ -17,6 +17,7 @@ import { listWorkloads, notAJob, stopRun, type Workload, workloadCommand } from 
 import { CANCELED_UNHEARD } from '../../../core/text/unreachable.ts'
 import { within } from '../../../core/waiting.ts'
 import { GIVEN_UP } from '../../../../protocol/requester/losses.ts'
+import { causeText } from '../../../core/text/end-cause.ts'
 
 /** How often a stopping job is checked for an unreachable provider. */
 const POLL_MS = 3000
@@ -140,7 +141,7 @@ async function stopJob({ client, flags, output: { err } }: Stop, before: JobView
   const { job } = before
   const param = { job }
   if (before.phase === 'ended') {
-    err.line(`${job} has already ended (${before.outcome?.cause ?? 'unknown'})`)
+    err.line(`${job} has already ended (${before.outcome === undefined ? 'unknown' : causeText(before.outcome)})`)
     return before
   }
   let view = await requestStop(client, job)

@@ -62,7 +62,7 @@ export async function map(given: Invocation<MapFlags>): Promise<number> {
   const view = await withHubNotices(client, { data: job.data }, (text) => output.err.line(text), begin).catch(onRefused)
   printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
-  await printPrices(client, output.err, [view])
+  await printPrices(client, output.err, [view], 'worker')
   printPackages(output.err, project)
   return await follow(client, output, view, flags.detach === true)
 }
@@ -96,7 +96,7 @@ export async function resume(invocation: Invocation<MapFlags>): Promise<number> 
   const { flags, output, env, args } = invocation
   const client = await ensureNode(await findNode(flags, env), invocation)
   const view = await answer(client.maps[':map'].resume.$post({ param: { map: args[0] ?? '' } }))
-  await printPrices(client, output.err, [view])
+  await printPrices(client, output.err, [view], 'worker')
   return await follow(client, output, view, flags.detach === true)
 }
 

@@ -74,6 +74,14 @@ test.serial('the monthly limit binds a map that may cost more, and the map names
   t.deepEqual(node.limit.view().spent, [])
 })
 
+test.serial('a budget below the price is named, with what a replica would cost', async (t) => {
+  const { swarm, anna, run } = await market(t, { monthlyLimit: '50USD' })
+  await run('--dry-run')
+  const { stderr } = await swarm(`serve --only ${anna.peer} --budget 0.10USD --port 8000 -- python main.py`)
+  t.regex(stderr, /not running: .*a replica would cost 0.40 USD per hour, but --budget leaves 0.10 USD/)
+  t.notRegex(stderr, /fix the program|free provider/)
+})
+
 test('a node with a project key gets no limit', (t) => {
   const open = (monthlyLimit: string | undefined) =>
     openMonthlyLimit({

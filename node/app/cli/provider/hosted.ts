@@ -10,6 +10,7 @@ import { plain } from '../../format/text.ts'
 import { bytes, count, credits, dateTime, duration, HOUR_MS, shortPeer } from '../../format/units.ts'
 import { printJson } from '../../terminal/output.ts'
 import { decimalOf, formatTotal } from '../../../core/text/money.ts'
+import { totalCost } from '../../job-text/cost.ts'
 
 const GB = 1e9
 
@@ -64,11 +65,20 @@ export async function showHosted(invocation: Invocation<{ month?: string; csv?: 
   ])
   printHosts(output, hosts, rows)
   err.line()
-  for (const { who, jobs: number, hours, credits: earned } of people) {
+  for (const { who, jobs: number, hours } of people) {
     const name = rows.find(({ requester }) => requester === who)?.knownAs ?? who
-    err.line(`${plain(name)}: ${count(number, 'job')}, ${duration(hours * HOUR_MS)}, ${earned} credits`)
+    const charged = chargedText(rows.filter((row) => row.who === who))
+    err.line(`${plain(name)}: ${count(number, 'job')}, ${duration(hours * HOUR_MS)}, ${charged}`)
   }
-  if (hasMoney) err.line('for the totals in money: swarm earnings')
+  if (hasMoney) err.line('for what is still unpaid: swarm earnings')
+}
+
+/** `2.37 USD and 2 credits` */
+export function chargedText(rows: ReadonlyArray<Pick<HostedView, 'amountMicro' | 'money'>>): string {
+  const inMoney = rows.flatMap(({ money }) =>
+    money === undefined ? [] : { amountMicro: money.micro, payment: { currency: money.currency } }
+  )
+  return plain(totalCost([...inMoney, ...rows.map(({ amountMicro }) => ({ amountMicro }))]))
 }
 
 function moneyText({ money }: HostedView): string {

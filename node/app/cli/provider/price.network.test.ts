@@ -47,6 +47,7 @@ test.serial('without a running node, a change of the price names its unit too', 
   const set = async (flags: string): Promise<string> =>
     (await swarm(`provider set ${flags}`.split(' '), { cwd, env })).stderr
   t.regex(await set('--price 0.40USD --charge-friends on'), /price: 0.40 USD per GPU hour, also for friends/)
+  t.regex(await set('--price 5 usd'), /without a space: 5USD/)
   t.regex(await set('--price 0.50'), /price: 0.5 credits per hour/)
 })
 
@@ -70,7 +71,7 @@ test.serial("the history keeps money apart from credits, and the owner's other m
   const month = new Date(MID_MONTH_CLOCK.wallMs()).toISOString().slice(0, 7)
   const { stdout, stderr } = await (await cliOf(t, provider))(`provider history --month ${month}`)
   t.regex(stdout, /CHARGED\n.* \d\.\d+ EUR\n/)
-  t.regex(stderr, /, 0 credits/)
+  t.regex(stderr, / s, \d\.\d+ EUR\n/)
 })
 
 test.serial('a pool refuses a price in a currency', async (t) => {

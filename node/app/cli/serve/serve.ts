@@ -56,7 +56,8 @@ export async function serve(given: Invocation<ServeFlags>): Promise<number> {
   await printPrices(
     client,
     output.err,
-    view.fineTuning === undefined ? [view] : [view, { name: 'fine-tuning', ...view.fineTuning }]
+    view.fineTuning === undefined ? [view] : [view, { name: 'fine-tuning', noun: 'job', ...view.fineTuning }],
+    'replica'
   )
   // A detached command ends before the providers are known.
   if (flags.detach === true && job.trustsMembers === true && (view.restrictedBy ?? []).length === 0)
@@ -139,7 +140,7 @@ async function untilReady(client: ApiClient, output: Output, first: ServiceView,
     if (!output.json) {
       err.line(err.colors.red(`${plain(view.name)} ${what}: ${plain(takenBack ?? view.note)}`))
       await printFailure(client, err, view.failedJob)
-      err.line('→ fix the program and run the same command again')
+      if (view.failedJob !== undefined) err.line('→ fix the program and run the same command again')
     }
     return ExitCode.notStarted
   }

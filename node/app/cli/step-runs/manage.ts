@@ -24,7 +24,10 @@ export const listSteps = asking((client) => client.steps.$get()).telling(({ step
 })
 
 export const showSteps = asking((client, steps) => client.steps[':steps'].$get({ param: { steps } })).telling(
-  (view, { out }) => out.line([summary(out, view), ...partPriceLines(view.steps)].join('\n'))
+  (view, { out }) =>
+    out.line(
+      [summary(out, view), ...partPriceLines(view.steps.map((step) => ({ ...step, state: view.state })))].join('\n')
+    )
 )
 
 export const stopSteps = asking((client, steps) => client.steps[':steps'].stop.$post({ param: { steps } })).telling(

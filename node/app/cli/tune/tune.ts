@@ -52,7 +52,7 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
   const view = await withHubNotices(client, body.job, (text) => output.err.line(text), begin).catch(onRefused)
   printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
-  await printPrices(client, output.err, [view])
+  await printPrices(client, output.err, [view], 'trial')
   printPackages(output.err, project)
   return await followStudy(client, output, view, flags.detach === true)
 }
@@ -62,7 +62,7 @@ export async function resume(invocation: Invocation<TuneFlags>): Promise<number>
   const { flags, output, env, args } = invocation
   const client = await ensureNode(await findNode(flags, env), invocation)
   const view = await answer(client.studies[':study'].resume.$post({ param: { study: args[0] ?? '' } }))
-  await printPrices(client, output.err, [view])
+  await printPrices(client, output.err, [view], 'trial')
   return await followStudy(client, output, view, flags.detach === true)
 }
 

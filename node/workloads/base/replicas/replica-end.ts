@@ -1,10 +1,10 @@
 /** Explains why a replica ended. */
 import { EndCause, RefusalCode } from '../../../../protocol/messages/messages.ts'
-import { obstacleIn } from '../../../../protocol/requester/payment/obstacles.ts'
-import { priceDetail } from '../../../core/text/price-detail.ts'
+import { obstacleText, priceDetail } from '../../../core/text/price-detail.ts'
 import { endDetail, namedEndDetail } from '../../../jobs/job-end.ts'
 import type { ReplicaEnd } from './replica.ts'
-import { unpayableText } from './replica-progress.ts'
+import type { ProgramJob } from '../program-job.ts'
+import { priceProblemText } from './replica-progress.ts'
 
 /** Whether none of the providers that its rules allow would take it. Busy ones will, later. */
 export function isRuledOut({ outcome, funnel, restrictedBy }: ReplicaEnd): boolean {
@@ -13,13 +13,14 @@ export function isRuledOut({ outcome, funnel, restrictedBy }: ReplicaEnd): boole
 }
 
 /** Refusals come with what was asked and what there is, such as the size of a model and the free disk. */
-export function detailOf({ outcome, reason, funnel, restrictedBy, members }: ReplicaEnd): string {
+export function detailOf({ outcome, reason, funnel, restrictedBy, members }: ReplicaEnd, job: ProgramJob): string {
   if (reason !== '' || outcome === undefined) return reason
   if (outcome.cause === EndCause.succeeded) return 'its program exited on its own, without an error'
   const problem = funnel?.pools?.find((pool) => pool.problem !== undefined)?.problem
   if (outcome.cause === EndCause.noProvider && problem !== undefined) return `a pool cannot start providers: ${problem}`
   if (outcome.cause === EndCause.noProvider && funnel?.shortfall !== undefined) return outcome.detail
-  if (outcome.cause === EndCause.noProvider && unpayableText(funnel) !== '') return unpayableText(funnel)
+  if (outcome.cause === EndCause.noProvider && priceProblemText(funnel, job) !== '')
+    return priceProblemText(funnel, job)
   // The outcome of a restricted job names its rules.
   if (outcome.cause !== EndCause.noProvider || restrictedBy !== undefined) return namedEndDetail(outcome, members)
   const { matched, answered, refusals = [] } = funnel ?? {}
@@ -27,8 +28,9 @@ export function detailOf({ outcome, reason, funnel, restrictedBy, members }: Rep
     return matched === 0 && answered === 0
       ? 'no provider meets its requirements (`swarm providers` lists the providers)'
       : endDetail(outcome)
-  const kinds = refusals.map(({ code, count, example }) => {
-    const detail = code === RefusalCode.price ? (obstacleIn(example) ?? priceDetail(example)) : example
+  const kinds = refusals.map(({ code, count, example, limitUnit }) => {
+    const detail =
+      code === RefusalCode.price ? (obstacleText({ example, limitUnit }) ?? priceDetail(example, limitUnit)) : example
     return `${count} × ${code}${detail === '' ? '' : ` (${detail})`}`
   })
   return `no provider accepts it: ${kinds.join(', ')}`

@@ -6,9 +6,14 @@ import { preparingText } from '../../../core/preparing.ts'
 import type { ReplicaPlan, ReplicaView } from './plan.ts'
 import { poolWaitText } from '../../../core/text/waiting-for-busy.ts'
 import { ReplicaState } from './state.ts'
-import { obstacleIn } from '../../../../protocol/requester/payment/obstacles.ts'
+import { formatAmount, formatTotal } from '../../../core/text/money.ts'
+import { excessIn, obstacleText } from '../../../core/text/price-detail.ts'
+import { CREDITS } from '../../../../protocol/payment/money.ts'
+import { paidUnits } from '../../../jobs/prices/units.ts'
 
 const MAX_NAMES = 3
+
+export const WAITS_FOR_FREE = 'waiting for a free provider'
 
 export class ReplicaProgress {
   readonly #plan: Pick<ReplicaPlan, 'job' | 'port'>
@@ -41,12 +46,12 @@ export class ReplicaProgress {
 
   #textOf(state: ReplicaState, { funnel, waiting }: JobView, jobs: () => readonly JobView[]): string {
     const { job, port } = this.#plan
-    const why = poolWaitText(waiting) || funnel?.shortfall?.why || unpayableText(funnel)
+    const why = poolWaitText(waiting) || funnel?.shortfall?.why || priceProblemText(funnel, job)
     switch (state) {
       case ReplicaState.placing:
         return why || 'looking for a provider'
       case ReplicaState.waiting:
-        return why || `waiting for a free provider${crowdText(funnel, jobs())}`
+        return why || `${WAITS_FOR_FREE}${crowdText(funnel, jobs())}`
       case ReplicaState.loading:
         return job.data?.some(({ path = '' }) => isHubAddress(path)) === true
           ? 'loading the model'
@@ -63,10 +68,36 @@ export class ReplicaProgress {
 
 /** Why this node cannot pay a provider that fits. Empty if others are only busy, since the job waits for those. */
 export function unpayableText(funnel: JobView['funnel'] | undefined): string {
+  const [obstacle = ''] = priceRefusals(funnel).flatMap((refusal) => obstacleText(refusal) ?? [])
+  return obstacle
+}
+
+/**
+ * Like `unpayableText`, or else which limit of the workload is below the price of a provider that fits.
+ * @param job the workload's job; needed only if the workload may have a budget
+ */
+export function priceProblemText(
+  funnel: JobView['funnel'] | undefined,
+  job?: Pick<ReplicaPlan['job'], 'needs'>
+): string {
+  const obstacle = unpayableText(funnel)
+  const [refusal] = priceRefusals(funnel)
+  const excess = excessIn(refusal?.example ?? '')
+  if (obstacle !== '' || excess === undefined) return obstacle
+  const { priceMicro, allowedMicro } = excess
+  const currency = refusal?.limitUnit === CREDITS ? undefined : refusal?.limitUnit
+  const ownMicro = job?.needs.maxPriceMicroPerGpuHour ?? allowedMicro
+  if (job === undefined || (ownMicro > 0 && priceMicro > ownMicro))
+    return `a provider asks ${formatAmount(priceMicro, currency)} per GPU hour, but --max-price is ${formatAmount(ownMicro, currency)}; raise --max-price`
+  // Only a budget gives a job a lower limit than that of its workload.
+  const units = paidUnits(job.needs)
+  return `a replica would cost ${formatAmount(priceMicro * units, currency)} per hour, but --budget leaves ${formatTotal(allowedMicro * units, currency)} for it; raise --budget`
+}
+
+function priceRefusals(funnel: JobView['funnel'] | undefined): JobView['funnel']['refusals'] {
   const { refusals = [] } = funnel ?? {}
-  if (refusals.some(({ code }) => code === RefusalCode.busy)) return ''
-  const [obstacle] = refusals.flatMap(({ code, example }) => (code === RefusalCode.price && obstacleIn(example)) || [])
-  return obstacle ?? ''
+  if (refusals.some(({ code }) => code === RefusalCode.busy)) return []
+  return refusals.filter(({ code }) => code === RefusalCode.price)
 }
 
 /** Why no provider is free, with the user's own jobs: often they have them all, and only the user can end those. */

@@ -296,13 +296,13 @@ export class ReplicaSet {
     if (replica.state === ReplicaState.leaving && reason === '') return
     // A new rule of a dataset stops many replicas at once, which says nothing about their program.
     if (outcome?.cause === EndCause.stopped && reason === '') {
-      this.#trouble = detailOf(end)
+      this.#trouble = detailOf(end, replica.job)
       this.#ends ||= 1
       return
     }
     this.#wasPlaced ||= replica.hasAnswered || this.#options.setup().hasAnswered === true
     const hasLog = reason !== '' || (outcome !== undefined && HAS_LOG.includes(outcome.cause))
-    const detail = `${detailOf(end)}${hasLog ? ` (\`swarm job logs ${replica.id}\` shows its full output)` : ''}`
+    const detail = `${detailOf(end, replica.job)}${hasLog ? ` (\`swarm job logs ${replica.id}\` shows its full output)` : ''}`
     this.#trouble = detail
     const isProgramsFault = reason !== '' || outcome === undefined || !['lost', 'unplaced'].includes(jobEnd(outcome))
     if (isProgramsFault) this.#failedJob = replica.id

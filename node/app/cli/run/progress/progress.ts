@@ -39,7 +39,7 @@ import type { Steps } from '../../../format/steps.ts'
 import { type LatestScalar, latestScalars, type ScalarCurve } from '../../../../../protocol/messages/scalars.ts'
 import { createPreparationPrinter } from './preparation.ts'
 import { scalarsText } from '../../../format/scalars.ts'
-import { type Priced, priceLines } from '../../../job-text/prices.ts'
+import { currentPriceLines, type Priced } from '../../../job-text/prices.ts'
 
 /** Without a terminal, reports of the program are printed at most this often. */
 const REPORT_INTERVAL_MS = 10_000
@@ -96,7 +96,7 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
     if (event.event === 'job:attempt-failed' && event['detail'] === relaxedWhy) return context.steps.now('')
     // A job that has to wait has no plan yet that would name its prices.
     if (!arePricesShown && event['prices'] !== undefined && event.event !== 'job:planned')
-      for (const line of priceLines(event as Priced)) context.steps.note(line)
+      for (const line of currentPriceLines(event as Priced)) context.steps.note(line)
     const shown = arePricesShown ? { ...event, prices: [] } : event
     arePricesShown ||= event['prices'] !== undefined
     if (event.event === 'job:waiting') return showWaiting(context, waits, event)

@@ -32,6 +32,7 @@ import { exampleCounts, printExampleCounts } from '../../../job-text/example-cou
 import { printUnfinished, unfinishedAdapter } from '../../../job-text/unfinished-adapter.ts'
 import { Outage } from './outage.ts'
 import { CostMeter } from './cost-meter.ts'
+import { causeText } from '../../../../core/text/end-cause.ts'
 
 export interface WatchOptions extends Pick<BreakpointOptions, 'socket' | 'terminal'> {
   client: ApiClient
@@ -162,7 +163,7 @@ async function printEnd(options: WatchOptions, ended: JobView, isGivenUp: boolea
   steps.now('')
   if (started) showReturned(steps, view, result, receipts)
   const paint = outcome.cause === EndCause.succeeded ? err.colors.green : err.colors.red
-  const end = started ? `${paint(outcome.cause)}; ${retentionText(holders)}` : paint(outcomeText(view, outcome))
+  const end = started ? `${paint(causeText(outcome))}; ${retentionText(holders)}` : paint(outcomeText(view, outcome))
   steps.done('done', end, view.endedAt)
   await printJobFailure(client, err, view, options.needs)
   printMissingOutputs(err, missing)

@@ -1,0 +1,14 @@
+/** How many GPUs or CPU machines one job pays for. */
+import { unitsPerNode } from '../../../protocol/market/bid.ts'
+import type { Requirements } from '../../../protocol/messages/messages.ts'
+
+type Size = Pick<Requirements, 'gpus' | 'nodes'>
+
+export function paidUnits(needs: Size): number {
+  return needs.nodes * unitsPerNode(needs)
+}
+
+export function unitsField(needs: Size): { unitsPerJob?: number } {
+  const unitsPerJob = paidUnits(needs)
+  return unitsPerJob > 1 ? { unitsPerJob } : {}
+}
