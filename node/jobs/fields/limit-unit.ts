@@ -4,6 +4,8 @@ import type { Currency } from '../../../protocol/messages/payment.ts'
 import { CREDITS } from '../../../protocol/payment/money.ts'
 import { parseAmount } from '../../core/text/money.ts'
 
+export { limitUnitOf } from '../../../protocol/requester/payment/obstacles.ts'
+
 export type Limited = Pick<Requirements, 'limitUnit' | 'maxPriceMicroPerGpuHour'>
 
 /** The unit of a limit as it was written. */
@@ -14,9 +16,4 @@ export function writtenUnit(written: string | number): string {
 /** Undefined for credits, and without limits. */
 export function limitCurrency({ limitUnit }: Limited): Currency | undefined {
   return limitUnit === CREDITS ? undefined : limitUnit
-}
-
-/** Undefined without limits. */
-export function limitUnitOf({ limitUnit, maxPriceMicroPerGpuHour }: Limited): string | undefined {
-  return limitUnit ?? (maxPriceMicroPerGpuHour > 0 ? CREDITS : undefined)
 }

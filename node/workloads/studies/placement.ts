@@ -12,7 +12,7 @@ import {
   type Requirements
 } from '../../../protocol/messages/messages.ts'
 import type { ProgramJob } from '../base/program-job.ts'
-import { unpayableText } from '../base/replicas/replica-progress.ts'
+import { priceProblemText } from '../base/replicas/replica-progress.ts'
 
 /** How many providers a search returns at most, which is more than a study has trials at a time. */
 const SEARCH_LIMIT = 64
@@ -107,7 +107,7 @@ export class Placement {
 /** Why no provider takes a trial, in a few words. */
 export function noProviderReason(detail: string, view: Pick<JobView, 'funnel'> | undefined): string {
   const { seen = 0, matched = 0, bids = 0 } = view?.funnel ?? {}
-  const why = unpayableText(view?.funnel) || `${seen} providers seen, ${matched} fit, ${bids} bid`
+  const why = priceProblemText(view?.funnel) || `${seen} providers seen, ${matched} fit, ${bids} bid`
   return `${detail}; ${why}`
 }
 

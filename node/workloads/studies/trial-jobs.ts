@@ -14,7 +14,7 @@ import { hasJob } from '../../../protocol/tune/trial-phases.ts'
 import { endDetail, jobEnd } from '../../jobs/job-end.ts'
 import type { StudySetup } from './view.ts'
 import { isPoolStarting, poolWaitText } from '../../core/text/waiting-for-busy.ts'
-import { unpayableText } from '../base/replicas/replica-progress.ts'
+import { priceProblemText } from '../base/replicas/replica-progress.ts'
 
 /** The part of a node that studies use. */
 export type StudyNode = Pick<
@@ -131,7 +131,7 @@ export class TrialJobs {
     if (event.event === 'job:progress') this.#onReport(job, event)
     if (event.event === 'job:ended') this.#onEnded(job)
     const poolWait = event.event === 'job:waiting' ? poolWaitText(this.view(event.job)?.waiting) : ''
-    const why = event.event === 'job:attempt-failed' ? unpayableText(this.view(job)?.funnel) : poolWait
+    const why = event.event === 'job:attempt-failed' ? priceProblemText(this.view(job)?.funnel) : poolWait
     if (why !== '') this.#options.listener.onWait(why)
     if (SEARCH_EVENTS.has(event.event)) this.#options.listener.onSearchChange()
   }

@@ -25,7 +25,10 @@ export const OBSTACLES = Object.freeze({
 export type Obstacle = keyof typeof OBSTACLES
 
 /** The unit of a job's own limits. Undefined if it has none. */
-export function limitUnitOf({ limitUnit, maxPriceMicroPerGpuHour }: Requirements): string | undefined {
+export function limitUnitOf({
+  limitUnit,
+  maxPriceMicroPerGpuHour
+}: Pick<Requirements, 'limitUnit' | 'maxPriceMicroPerGpuHour'>): string | undefined {
   return limitUnit ?? (maxPriceMicroPerGpuHour > 0 ? CREDITS : undefined)
 }
 

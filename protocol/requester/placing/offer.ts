@@ -43,7 +43,7 @@ import { awaitsSurvivor, fitsAlone, maySplit, withShortfall } from './split.ts'
 import { awaitsBenchmark } from '../payment/benchmarks.ts'
 import { ceilingMismatch, payingNeeds, paymentMismatch } from '../payment/allowance.ts'
 import { firstPrices, lacksPrices } from '../payment/prices.ts'
-import { obstacleAt, obstacleIn } from '../payment/obstacles.ts'
+import { limitUnitOf, obstacleAt, obstacleIn } from '../payment/obstacles.ts'
 
 /** The delay before retrying unreachable providers. One behind NAT needs time after startup to find a relay. */
 const SILENT_RETRY_MS = 2_000
@@ -321,7 +321,10 @@ function noProvider(turn: Turn, job: Job, funnel: Funnel): Outcome {
   const untrusted = Object.values(turn.live(job.job).bids).find(
     ({ peer, bid }) => paymentMismatch(turn, job, peer, bid)?.field === 'trust'
   )
-  const obstacle = untrusted === undefined ? obstacleIn(funnel.examples?.price) : obstacleAt('trust', untrusted.peer)
+  const obstacle =
+    untrusted === undefined
+      ? obstacleIn(funnel.examples?.price, limitUnitOf(job.spec.needs))
+      : obstacleAt('trust', untrusted.peer)
   const outage = hasChainOutage(turn, job)
     ? '; a provider cannot check deposits now, because its RPC endpoint fails'
     : ''
