@@ -1,4 +1,5 @@
 /** The prices that workloads and waiting jobs get at their submission, from real nodes. */
+import { setTimeout as delay } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import type { JobSubmission } from '../jobs/job.ts'
 import { testPool } from '../jobs/pool/_pool.ts'
@@ -82,7 +83,9 @@ test('a job that waits for another keeps the ceiling of its submission, also aft
   }
   await refused()
   t.is(again.job(second).startedAt, undefined)
-  t.like(await cheap.provider.missed(1), { jobs: 1, bestMicro: 200_000 })
+  // The requester's refusal may still be on its way.
+  for (let tries = 0; tries < 300 && (await cheap.provider.missed(2)).jobs === 0; tries++) await delay(100)
+  t.like(await cheap.provider.missed(2), { jobs: 1, bestMicro: 200_000 })
 })
 
 test('a pool states the price of providers that it has yet to start', async (t) => {

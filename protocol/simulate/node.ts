@@ -220,10 +220,13 @@ export class SimNode implements Endpoint {
     this.#asleep = asleep
     const timers = [...this.#timers].toSorted(([, a], [, b]) => a.at - b.at)
     for (const [key] of timers) this.#clearTimer(key)
+    const { crashes } = this
     kernel.after(forMs, () => {
       this.#asleep = undefined
       onWake()
-      for (const [key, { at }] of timers) this.#setTimer(key, at + (keepsRunning(key) ? 0 : forMs) - kernel.now)
+      // The timers of a process that has crashed meanwhile are gone.
+      if (this.crashes === crashes)
+        for (const [key, { at }] of timers) this.#setTimer(key, at + (keepsRunning(key) ? 0 : forMs) - kernel.now)
       for (const then of asleep) then()
     })
   }

@@ -717,8 +717,10 @@ export interface JobState {
   unitsPerJob?: number | undefined
   /** whether no higher price is accepted; false if a limit of the user applies instead */
   isPriceCeiling?: boolean | undefined
-  /** its own cost limit, in millionths of the unit that it may spend */
+  /** its own cost limit, in millionths of `limitUnit` */
   maxCostMicro?: number | undefined
+  /** `credits` or the currency of its own limits; it spends nothing else */
+  limitUnit?: string | undefined
   /** its cost over all leases, with one entry for credits and for each currency; absent if it was free so far */
   cost?:
     | Array<{
@@ -1158,8 +1160,10 @@ export interface MapState extends WorkloadState {
   unitsPerJob?: number | undefined
   /** whether no higher price is accepted; false if a limit of the user applies instead */
   isPriceCeiling?: boolean | undefined
-  /** its own cost limit, in millionths of the unit that it may spend */
+  /** its own cost limit, in millionths of `limitUnit` */
   maxCostMicro?: number | undefined
+  /** `credits` or the currency of its own limits; it spends nothing else */
+  limitUnit?: string | undefined
   state: 'running' | 'completed' | 'stopped' | 'failed'
   /** why it ended; empty while it runs, or if all pieces are done */
   reason: string
@@ -1256,8 +1260,10 @@ export interface StepsState extends WorkloadState {
     unitsPerJob?: number | undefined
     /** whether no higher price is accepted; false if a limit of the user applies instead */
     isPriceCeiling?: boolean | undefined
-    /** its own cost limit, in millionths of the unit that it may spend */
+    /** its own cost limit, in millionths of `limitUnit` */
     maxCostMicro?: number | undefined
+    /** `credits` or the currency of its own limits; it spends nothing else */
+    limitUnit?: string | undefined
     /** its cost over all leases, with one entry for credits and for each currency; absent if it was free so far */
     cost?:
       | Array<{
@@ -1299,8 +1305,10 @@ export interface StudyState extends WorkloadState {
   unitsPerJob?: number | undefined
   /** whether no higher price is accepted; false if a limit of the user applies instead */
   isPriceCeiling?: boolean | undefined
-  /** its own cost limit, in millionths of the unit that it may spend */
+  /** its own cost limit, in millionths of `limitUnit` */
   maxCostMicro?: number | undefined
+  /** `credits` or the currency of its own limits; it spends nothing else */
+  limitUnit?: string | undefined
   state: 'running' | 'interrupted' | 'completed' | 'stopped' | 'failed'
   /** why it was stopped or failed, or empty */
   reason: string
@@ -1373,8 +1381,10 @@ export interface ServiceState extends WorkloadState {
   unitsPerJob?: number | undefined
   /** whether no higher price is accepted; false if a limit of the user applies instead */
   isPriceCeiling?: boolean | undefined
-  /** its own cost limit, in millionths of the unit that it may spend */
+  /** its own cost limit, in millionths of `limitUnit` */
   maxCostMicro?: number | undefined
+  /** `credits` or the currency of its own limits; it spends nothing else */
+  limitUnit?: string | undefined
   /** the prices of its fine-tuning jobs, if it can be fine-tuned */
   fineTuning?:
     | {
@@ -1391,8 +1401,10 @@ export interface ServiceState extends WorkloadState {
         unitsPerJob?: number | undefined
         /** whether no higher price is accepted; false if a limit of the user applies instead */
         isPriceCeiling?: boolean | undefined
-        /** its own cost limit, in millionths of the unit that it may spend */
+        /** its own cost limit, in millionths of `limitUnit` */
         maxCostMicro?: number | undefined
+        /** `credits` or the currency of its own limits; it spends nothing else */
+        limitUnit?: string | undefined
       }
     | undefined
   /** `idle`: scaled to zero until the next request; `resting`: scaled to zero by its user */
@@ -2489,8 +2501,10 @@ export interface Operations {
       unitsPerJob?: number | undefined
       /** whether no higher price is accepted; false if a limit of the user applies instead */
       isPriceCeiling?: boolean | undefined
-      /** its own cost limit, in millionths of the unit that it may spend */
+      /** its own cost limit, in millionths of `limitUnit` */
       maxCostMicro?: number | undefined
+      /** `credits` or the currency of its own limits; it spends nothing else */
+      limitUnit?: string | undefined
       state: 'running' | 'interrupted' | 'completed' | 'stopped' | 'failed'
       /** why it was stopped or failed, or empty */
       reason: string
@@ -2601,8 +2615,10 @@ export interface Operations {
       unitsPerJob?: number | undefined
       /** whether no higher price is accepted; false if a limit of the user applies instead */
       isPriceCeiling?: boolean | undefined
-      /** its own cost limit, in millionths of the unit that it may spend */
+      /** its own cost limit, in millionths of `limitUnit` */
       maxCostMicro?: number | undefined
+      /** `credits` or the currency of its own limits; it spends nothing else */
+      limitUnit?: string | undefined
       /** the prices of its fine-tuning jobs, if it can be fine-tuned */
       fineTuning?:
         | {
@@ -2619,8 +2635,10 @@ export interface Operations {
             unitsPerJob?: number | undefined
             /** whether no higher price is accepted; false if a limit of the user applies instead */
             isPriceCeiling?: boolean | undefined
-            /** its own cost limit, in millionths of the unit that it may spend */
+            /** its own cost limit, in millionths of `limitUnit` */
             maxCostMicro?: number | undefined
+            /** `credits` or the currency of its own limits; it spends nothing else */
+            limitUnit?: string | undefined
           }
         | undefined
       /** `idle`: scaled to zero until the next request; `resting`: scaled to zero by its user */

@@ -37,6 +37,11 @@ test('each part names the limit that it reaches first', (t) => {
   ])
 })
 
+test('a limit in credits is not shown as money', (t) => {
+  const part = { name: 'a', prices, maxCostMicro: 5_000_000, limitUnit: 'credits' }
+  t.deepEqual(priceNotes([part], month), ['price: 1.00 USD per hour for each GPU or CPU machine'])
+})
+
 test('a detached job waits for its price only if it may spend money, and never fails', async (t) => {
   const offered = { name: 'a', phase: 'offered', isPriceCeiling: true }
   const inCredits = { ...offered, prices: [{ lowestMicro: 2_000_000, highestMicro: 2_000_000 }] }

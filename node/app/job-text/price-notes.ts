@@ -17,7 +17,7 @@ const BIDS_MS = 10_000
 const POLL_MS = 200
 
 /** A workload, or one of its steps. */
-type Part = Priced & Pick<MapView, 'name' | 'money'> & { noun?: JobNoun }
+type Part = Priced & Pick<MapView, 'name' | 'money' | 'limitUnit'> & { noun?: JobNoun }
 
 /** What the work calls one of its jobs. */
 type JobNoun = 'job' | 'replica' | 'worker' | 'trial'
@@ -44,8 +44,9 @@ export function priceNotes(parts: readonly Part[], month: LimitView | undefined,
 function limitLines(part: Part, month: LimitView | undefined, noun: JobNoun): string[] {
   const { prices, unitsPerJob = 1, maxCostMicro = Infinity, money = [] } = part
   if (month?.limit === undefined) return []
-  if (prices === undefined) return [NO_PRICE]
   const { currency } = month.limit
+  if ((part.limitUnit ?? currency) !== currency) return []
+  if (prices === undefined) return [NO_PRICE]
   const priceMicro = highestPriceMicro(prices, currency) * unitsPerJob
   if (priceMicro <= 0) return []
   const monthMicro = month.limit.micro - (month.spent.find((spent) => spent.currency === currency)?.micro ?? 0)

@@ -9,8 +9,8 @@ import type { Channel } from '../../../protocol/payment/channel.ts'
 import { callData } from './abi.ts'
 import type { Blocks } from './blocks.ts'
 import { type Chain, SETTLEMENT } from './chains.ts'
-import { isRefusal } from './errors.ts'
-import { hex, type Rpc } from './rpc.ts'
+import { ChainError, isRefusal } from './errors.ts'
+import { hex, isRateLimit, type Rpc } from './rpc.ts'
 import { CHANNEL_CREATED, createdChannel } from './signatures.ts'
 
 /** The usual limits of endpoints, in blocks. */
@@ -96,7 +96,7 @@ export class ChannelFinder {
       const call = { to: this.#chain.token.address, data: callData('balanceOf', this.#payer) }
       return (await this.#rpc.probe('eth_call', call, tag)) === '0x' ? undefined : 0
     } catch (error) {
-      if (isRefusal(error)) return undefined
+      if (await this.#isDeclined(error)) return undefined
       throw error
     }
   }
@@ -108,7 +108,7 @@ export class ChannelFinder {
     try {
       logs = await this.#rpc.probe('eth_getLogs', { address: SETTLEMENT, topics: [CHANNEL_CREATED], ...range })
     } catch (error) {
-      if (!isRefusal(error)) throw error
+      if (!(await this.#isDeclined(error))) throw error
       const narrower = SPANS.find((span) => span <= last - first)
       if (narrower === undefined) {
         this.#span = SPANS[0]!
@@ -125,6 +125,14 @@ export class ChannelFinder {
         throw this.#rpc.unusable('its response is malformed')
       return createdChannel(this.#chain, this.#payer, log.data) ?? []
     })
+  }
+
+  /** Some endpoints decline a request with a timeout or a server error. Then they still answer other requests. */
+  async #isDeclined(error: unknown): Promise<boolean> {
+    if (isRefusal(error)) return true
+    if (!(error instanceof ChainError) || isRateLimit(error)) return false
+    await this.#blocks.latest()
+    return true
   }
 
   /** Goes back from the head, since endpoints may lack the oldest blocks. */

@@ -188,3 +188,8 @@ export class Rpc {
 export function hex(value: bigint): string {
   return `0x${value.toString(16)}`
 }
+
+/** Whether a call failed because the endpoint is overloaded, so that a smaller request would fare no better. */
+export function isRateLimit({ message }: ChainError): boolean {
+  return OVERLOADED.test(message) || /HTTP 429|it is busy/.test(message)
+}

@@ -8,7 +8,9 @@ function setUp(silent: string[] = []) {
   const lookup = Promise.withResolvers<string[]>()
   const asked: string[] = []
   const answer = (peer: string, offer: JobOffer): boolean =>
-    inquiries.take(signed(peer, refusal('jobOffer', offer, { code: RefusalCode.busy })))
+    inquiries.take(
+      signed(peer, refusal('jobOffer', offer, { code: RefusalCode.busy, price: { priceMicroPerGpuHour: 0 } }))
+    )
   const inquiries: PriceInquiries = new PriceInquiries({
     jobIdOf: (trace) => `j-${trace.slice(0, 16)}`,
     send(peer, offer) {

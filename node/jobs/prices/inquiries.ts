@@ -7,8 +7,10 @@ import { MAX_ASKED } from '../../../protocol/limits.ts'
 import type { JobId, JobOffer, Message, PeerId, Requirements, Signed } from '../../../protocol/messages/messages.ts'
 import type { Answer } from '../../../protocol/requester/payment/prices.ts'
 
-/** How long answers are awaited. A submission takes this much longer if a provider is offline. */
-const ANSWER_MS = 2_000
+/** How long a silent provider is awaited once another has stated a price. A submission takes this much longer then. */
+const OTHERS_MS = 2_000
+/** How long the first price is awaited. Without one, there is no ceiling. */
+const FIRST_PRICE_MS = 10_000
 
 export interface PriceInquiriesOptions {
   jobIdOf: (trace: string) => JobId
@@ -64,6 +66,16 @@ export class PriceInquiries {
         send(peer, { ...offer, asksPrice: true, isInquiry: true })
       }
     }
+    const until = async (isDone: () => boolean, ms: number): Promise<void> =>
+      await new Promise((resolve) => {
+        const deadline = setTimeout(resolve, ms)
+        onAnswer = () => {
+          if (!isDone()) return
+          clearTimeout(deadline)
+          resolve()
+        }
+        onAnswer()
+      })
     this.#listeners.set(job, (answer) => {
       if (!asked.has(answer.peer)) return
       answers.set(answer.peer, answer)
@@ -72,18 +84,16 @@ export class PriceInquiries {
     try {
       askAll(audience ?? nearby())
       if (audience === undefined) askAll(await lookup(needs, MAX_ASKED).catch(() => []))
-      await new Promise<void>((resolve) => {
-        const deadline = setTimeout(resolve, ANSWER_MS)
-        onAnswer = () => {
-          if (answers.size < asked.size) return
-          clearTimeout(deadline)
-          resolve()
-        }
-        onAnswer()
-      })
+      const isComplete = (): boolean => answers.size === asked.size
+      await until(() => isComplete() || [...answers.values()].some(hasPrice), FIRST_PRICE_MS)
+      await until(isComplete, OTHERS_MS)
       return [...answers.values()]
     } finally {
       this.#listeners.delete(job)
     }
   }
+}
+
+function hasPrice({ body }: Answer): boolean {
+  return body.type === 'bid' || body.price !== undefined
 }

@@ -25,5 +25,6 @@ export const PRICE_FIELDS = {
     .boolean()
     .optional()
     .describe('whether no higher price is accepted; false if a limit of the user applies instead'),
-  maxCostMicro: Micro.optional().describe('its own cost limit, in millionths of the unit that it may spend')
+  maxCostMicro: Micro.optional().describe('its own cost limit, in millionths of `limitUnit`'),
+  limitUnit: z.string().optional().describe('`credits` or the currency of its own limits; it spends nothing else')
 }

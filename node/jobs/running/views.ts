@@ -79,6 +79,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     ...priceFields(job),
     ...unitsField(job.spec.needs),
     ...given({ isPriceCeiling: job.spec.hasCeiling, maxCostMicro: job.spec.maxCostMicro }),
+    ...given({ limitUnit: limitUnitOf(job.spec.needs) }),
     ...costField(jobCost(job, wallMs)),
     output: record?.output ?? '',
     members: gang === undefined ? plannedMembers(job) : gangMembers(job, gang, live),

@@ -17,8 +17,8 @@ test.serial(
     t.is(provider.wallet.info?.isChainUnreadable, undefined)
     await provider.wallet.upkeep()
 
-    // One refusal holds back all calls for 16 s, which is longer than a call waits.
-    Object.assign(faults, { rateLimits: { eth_chainId: 1 }, retryAfter: '16' })
+    // One refusal holds back all calls for 25 s, which is longer than a call waits.
+    Object.assign(faults, { rateLimits: { eth_chainId: 1 }, retryAfter: '25' })
     await provider.restart()
     t.true(provider.wallet.info?.isChainUnreadable)
     t.regex(provider.wallet.warnings.noBids ?? '', /refused until this node can read local: the RPC endpoint/)

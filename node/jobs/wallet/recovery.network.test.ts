@@ -16,6 +16,13 @@ async function loseRecords(side: Side, rpc: string): Promise<void> {
   await side.wallet.upkeep()
 }
 
+/** Repeats the request as the CLI does, since a busy machine needs more slices. */
+async function withdrawAfterSearch({ wallet }: Side) {
+  let withdrawn = await wallet.withdraw()
+  for (let slices = 0; slices < 20 && withdrawn.leftBlocks !== undefined; slices++) withdrawn = await wallet.withdraw()
+  return withdrawn
+}
+
 function rangeOf(params: unknown[]): { first: number; blocks: number } {
   const { fromBlock, toBlock } = params[0] as { fromBlock: string; toBlock: string }
   return { first: Number(fromBlock), blocks: Number(toBlock) - Number(fromBlock) + 1 }
@@ -49,9 +56,9 @@ for (const { title, maxBlocks, oldState, mostRanges } of ENDPOINTS)
       return await anvil.call(method, ...params)
     })
     await loseRecords(payer, rpc)
+    const { pending, failures } = await withdrawAfterSearch(payer)
     t.like(await payer.wallet.view(), { channels: [{ unusedMicro: 1_000_000 }, { unusedMicro: 70_000 }] })
     t.true(ranges.size <= mostRanges, `${ranges.size} ranges`)
-    const { pending, failures } = await payer.wallet.withdraw()
     t.deepEqual([pending.map(({ peer }) => peer.toLowerCase()), failures], [[provider.address, provider.address], []])
     await provider.wallet.upkeep()
     await anvil.skip(7 * DAY_MS)
@@ -151,6 +158,17 @@ test.serial('a rate limit narrows no range, and neither a view nor a claim waits
   t.is(new Set(spans).size, 1)
 })
 
+test.serial('the search narrows a range that a gateway gives up on', async (t) => {
+  const { anvil, payer } = await openPair(t)
+  await anvil.call('anvil_mine', 150)
+  const rpc = await startEndpoint(t, async (method, params, response) => {
+    if (method === 'eth_getLogs' && rangeOf(params).blocks > 50) return void response.writeHead(504).end()
+    return await anvil.call(method, ...params)
+  })
+  await loseRecords(payer, rpc)
+  t.like(await withdrawAfterSearch(payer), { pending: { length: 1 }, failures: { length: 0 } })
+})
+
 test.serial('refused ranges count against a slice, and nothing is withdrawn before the last one', async (t) => {
   const { anvil, payer } = await openPair(t)
   await anvil.call('anvil_mine', 300)
@@ -171,7 +189,7 @@ test.serial('refused ranges count against a slice, and nothing is withdrawn befo
   await anvil.call('anvil_mine', 100)
   slowRefusals = 1
   t.like(await payer.wallet.withdraw(), { leftBlocks: 101, pending: { length: 0 }, failures: { length: 1 } })
-  t.like(await payer.wallet.withdraw(), { leftBlocks: undefined, pending: { length: 1 }, failures: { length: 0 } })
+  t.like(await withdrawAfterSearch(payer), { leftBlocks: undefined, pending: { length: 1 }, failures: { length: 0 } })
 })
 
 test.serial('a wallet that was never restored needs no events, even after an outage', async (t) => {

@@ -47,11 +47,13 @@ export async function withdrawAll(account: Account, providers: Providers, closed
   })
   const refunds = await Promise.all(open.map(async (channel) => await getRefund(channels, channel, providers, closed)))
   const withdrawn = await account.withdraw()
+  // The withdrawal may have replaced that transaction.
+  const isStillOpen = unconfirmed.length > 0 && (await client.isPending().catch(() => true))
   return {
     ...withdrawn,
     returnedMicro: refunds.reduce((sum, { micro }) => sum + micro, withdrawn.returnedMicro),
     refunds,
-    failures: [...new Set([...unconfirmed, ...withdrawn.failures, ...searchFailures])]
+    failures: [...new Set([...(isStillOpen ? unconfirmed : []), ...withdrawn.failures, ...searchFailures])]
   }
 }
 

@@ -3,7 +3,11 @@ import { isPlace } from '../../files/data/address.ts'
 import { given } from '../../core/given.ts'
 import { imageFiles } from '../../files/images/own-images.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
-import { hasCeiling, type PriceRange } from '../../../protocol/payment/prices.ts'
+import type * as z from 'zod'
+import type { PRICE_FIELDS } from '../../jobs/prices/schema.ts'
+import { limitUnitOf } from '../../jobs/fields/limit-unit.ts'
+import { CREDITS } from '../../../protocol/payment/money.ts'
+import { hasCeiling } from '../../../protocol/payment/prices.ts'
 import type { JobSubmission, JobView, OfOneJob } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { unitsField } from '../../jobs/prices/units.ts'
@@ -36,11 +40,13 @@ export async function filesBeside({ data = [], image }: Pick<ProgramJob, 'data' 
 export function pricesOf(
   job: Pick<JobSubmission, 'needs' | 'prices' | 'maxCostMicro'>,
   limits: { maxCostMicro?: number | undefined; budgetMicro?: number | undefined } = {}
-): { prices?: PriceRange[]; unitsPerJob?: number; isPriceCeiling?: boolean; maxCostMicro?: number } {
+): z.infer<z.ZodObject<typeof PRICE_FIELDS>> {
   const { prices } = job
   const maxCostMicro = limits.maxCostMicro ?? job.maxCostMicro
-  const isPriceCeiling = hasCeiling({ ...job, maxCostMicro, hasWorkloadLimit: limits.budgetMicro !== undefined })
-  return { ...(prices && { prices, isPriceCeiling, ...unitsField(job.needs) }), ...given({ maxCostMicro }) }
+  const hasWorkloadLimit = limits.budgetMicro !== undefined
+  const isPriceCeiling = hasCeiling({ ...job, maxCostMicro, hasWorkloadLimit })
+  const limitUnit = limitUnitOf(job.needs) ?? (isPriceCeiling ? undefined : CREDITS)
+  return { ...(prices && { prices, isPriceCeiling, ...unitsField(job.needs) }), ...given({ maxCostMicro, limitUnit }) }
 }
 
 /** A job, unless it ended long ago. */

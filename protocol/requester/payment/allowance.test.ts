@@ -1,6 +1,8 @@
 import test from 'ava'
 import { refusal } from '../../messages/make.ts'
 import { bidOf, JOB, specOf, submitOf } from '../_script.ts'
+import type { Job } from '../job.ts'
+import { ceilingMismatch } from './allowance.ts'
 import { CHANNEL, channelTo, Payer, STATEMENT } from './_paying.ts'
 
 const refused = (payer: Payer, spec = specOf()) => payer.offered(['p1'], spec).pass(1_500).job().funnel.examples?.price
@@ -24,6 +26,14 @@ test('a bid that cannot be paid is refused with its reason', (t) => {
   t.is(refused(new Payer({ currency: 'USD', chain: 'other' })), 'chain: asked local, have other')
   t.is(refused(new Payer(STATEMENT, 100_000)), 'limit: asked 0.120001 USD, have 0.1 USD')
   t.is(refused(new Payer(CHANNEL), specOf({}, { durationMs: 1_800_000 })), 'trust: asked 1.860001 USD, have 1 USD')
+})
+
+test('a ceiling binds credits only if a provider was free or asked credits', (t) => {
+  const mismatchOf = (currency: string | undefined) => {
+    const spec = specOf({ hasCeiling: true, prices: [{ currency, lowestMicro: 0, highestMicro: 5 }] })
+    return ceilingMismatch({ spec } as Job, { priceMicroPerGpuHour: 6 })?.field
+  }
+  t.deepEqual([undefined, 'USD'].map(mismatchOf), ['ceiling', undefined])
 })
 
 test('only friends and providers that the job names may send a statement', (t) => {

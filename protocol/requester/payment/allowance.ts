@@ -132,7 +132,9 @@ export function methodMismatch(
 export function ceilingMismatch({ spec }: Job, { priceMicroPerGpuHour, payment }: Price): Unpayable | undefined {
   const { prices = [], hasCeiling = false } = spec
   const highestMicro = highestPriceMicro(prices, payment?.currency)
-  if (!hasCeiling || prices.length === 0 || priceMicroPerGpuHour <= highestMicro) return undefined
+  // A ceiling in money alone says nothing about credits, which cost none.
+  const applies = payment === undefined ? prices.some(({ currency }) => currency === undefined) : prices.length > 0
+  if (!hasCeiling || !applies || priceMicroPerGpuHour <= highestMicro) return undefined
   const unit = payment?.currency ?? CREDITS
   return unpayable('ceiling', `${highestMicro / 1e6} ${unit}`, `${priceMicroPerGpuHour / 1e6} ${unit}`)
 }
