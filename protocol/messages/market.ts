@@ -147,7 +147,7 @@ export interface Refusal extends OfAttempt {
    * The number of queued requesters, including this one. If above 0, the provider will send Free when it is its turn.
    */
   line?: number
-  /** What a provider would bid if it were free, or if the job could spend its currency. Only with `asksPrice`. */
+  /** What the provider would bid once it is free and can be paid. Only if the offer has `asksPrice`. */
   price?: Pick<Bid, 'priceMicroPerGpuHour' | 'payment'>
 }
 

@@ -67,6 +67,9 @@ for (const [title, row] of Object.entries(ROWS))
     else await requester.ok(noun, 'stop', shownName(row))
     await until(async () => (await costOf(row))?.isEstimate === undefined)
     t.deepEqual(await costOf(row), await billed(row))
+    if (noun !== 'map') return
+    const { spentMicro } = await billed(row)
+    t.like(await requester.json('map', 'show', name), { money: [{ spentMicro }] })
   })
 
 test(`${NEEDS} all costs are the same after a restart of the node`, async (t) => {

@@ -1173,7 +1173,7 @@ export interface MapState extends WorkloadState {
   pieces: number
   done: number
   failed: number
-  /** the estimate that `--max-cost` goes by, in millionths of a credit; `cost` is what was billed */
+  /** in millionths of a credit: the estimate that `--max-cost` goes by, and `cost` once all receipts are in */
   spentMicro: number
   /** results compared with those of other providers since this node started */
   checked: number
@@ -1193,7 +1193,7 @@ export interface MapState extends WorkloadState {
   leftMs?: number | undefined
   /** estimated remaining cost */
   leftMicro?: number | undefined
-  /** the estimates that `--max-cost` goes by, in currencies, without credits; `cost` is what was billed */
+  /** the same as `spentMicro` and `leftMicro`, for each currency */
   money?:
     | Array<{
         currency: string

@@ -15,6 +15,7 @@ import { type Sink, warn } from '../terminal/output.ts'
 import { isApart, outcomeText } from './outcome.ts'
 import { changeWarnings } from './package-changes.ts'
 import { gpuAdvice, regionAdvice } from './elsewhere.ts'
+import { priceLines } from './prices.ts'
 import { programAdvice } from './program-advice.ts'
 import { nameOf } from './text.ts'
 import { funnelAdvice, funnelLine, poolProblemLines, refusalLines, restrictionLines } from './refusals.ts'
@@ -232,6 +233,8 @@ export function failureLines(
     lines.push(...refusalLines({ refusals }, who).map((line) => `  ${line}`))
   } else if (outcome.cause === EndCause.noProvider || outcome.cause === EndCause.notStarted) {
     lines.push(funnelLine(funnel), ...refusalLines(funnel, who).map((line) => `  ${line}`))
+    if (funnel.refusals.some(({ code }) => code === RefusalCode.price))
+      lines.push(...priceLines(view).map((line) => `  ${line}`))
     lines.push(...poolProblemLines(funnel).map((line) => `  ${line}`))
     const advice = funnelAdvice(funnel, view.nodes, elsewhere)
     lines.push(...restrictionLines(view))

@@ -19,6 +19,7 @@ const SPANS = [100_000, 10_000, 2_000, 1_000, 500, 100, 10, 5, 1]
 const WIDEN_AFTER = 50
 /** A lagging server silently omits the events of blocks that it lacks, so the newest blocks never count as searched. */
 const RECENT_BLOCKS = 64
+const MAX_LAG_MS = 300_000
 /** Swarm made no channel before. */
 const FIRST_CHANNEL_AT = Date.UTC(2026, 11, 1)
 
@@ -52,7 +53,10 @@ export class ChannelFinder {
 
   /** The newest block, and the payer's nonce there. */
   async head(): Promise<SearchCursor> {
-    const { tag } = await this.#blocks.latest()
+    const { tag, timeMs } = await this.#blocks.latest()
+    // A restored node has seen no block that would reveal this. anvil makes blocks only for transactions.
+    if (this.#chain.name !== 'local' && timeMs < Date.now() - MAX_LAG_MS)
+      throw this.#rpc.unusable("its newest block is over five minutes old by this machine's clock")
     return { block: Number(tag), nonce: Number(await this.#rpc.number('eth_getTransactionCount', this.#payer, tag)) }
   }
 

@@ -192,6 +192,10 @@ test.serial('another chain, a stalled chain, an empty result and a missing contr
   await t.throwsAsync(payer.fund({ ...channel, chain: 'base' }, 1), { code: ChainErrorCode.wrongChain })
   const rpcUrl = await intercept('eth_getBlockByNumber', () => ({ number: '0x1', timestamp: '0x1' }))
   await t.throwsAsync(open({ rpcUrl, chain: { ...chain, name: 'base' } }).check(), { message: /over an hour old/ })
+  const timestamp = `0x${Math.floor(Date.now() / 1000 - 600).toString(16)}`
+  const lagging = await intercept('eth_getBlockByNumber', () => ({ number: '0x1', timestamp, baseFeePerGas: '0x1' }))
+  const { finder } = open({ rpcUrl: lagging, chain: { ...chain, name: 'base' } })
+  await t.throwsAsync(finder.head(), { message: /over five minutes old/ })
   await t.throwsAsync(open({ rpcUrl: await intercept('eth_call', () => '0x') }).read(channel), { message: /malformed/ })
   await anvil.call('anvil_setCode', COLLECTOR, '0x')
   await t.throwsAsync(open().check(), { message: /has no contract at 0x4020806/ })

@@ -85,8 +85,7 @@ export class Account {
   static async setUp(options: WalletOptions, asked: WalletSetup, before: Account | undefined): Promise<Account> {
     const [oldKey, saved] = [readKey(options.dataDir), before?.channels.saved ?? readSaved(options.dataDir)]
     const key = oldKey ?? newKey()
-    if (before !== undefined && before.info.address !== addressOf(key))
-      throw refused('wallet.key has changed since this node started: put it back, or restart the node')
+    before?.checkKey()
     const settings = settingsOf(asked, saved?.settings, addressOf(key))
     const account = new Account(options, key, { channels: [], claims: [], ...saved, settings }, true)
     try {
@@ -99,6 +98,13 @@ export class Account {
       account.close()
       throw error
     }
+  }
+
+  /** A user who has copied her old key in must not get the answers of the key before. @throws WalletError */
+  checkKey(): void {
+    const key = readKey(this.channels.options.dataDir)
+    if (key === undefined || addressOf(key) !== this.#info.address)
+      throw refused('wallet.key has changed since this node started: put it back, or restart the node')
   }
 
   async #checkLeaving(): Promise<void> {

@@ -158,6 +158,15 @@ test.serial('a rate limit narrows no range, and neither a view nor a claim waits
   t.is(new Set(spans).size, 1)
 })
 
+test.serial('a key that is copied in under a running node asks for a restart', async (t) => {
+  const { anvil, payer } = await openPair(t)
+  const fresh = await Side.open(t)
+  await fresh.wallet.setup({ chain: 'local', rpc: anvil.url })
+  copyFileSync(join(payer.dataDir, 'wallet.key'), join(fresh.dataDir, 'wallet.key'))
+  await t.throwsAsync(fresh.wallet.withdraw(), { message: /wallet.key has changed.*restart/ })
+  await t.throwsAsync(fresh.wallet.view(), { message: /wallet.key has changed/ })
+})
+
 test.serial('the search narrows a range that a gateway gives up on', async (t) => {
   const { anvil, payer } = await openPair(t)
   await anvil.call('anvil_mine', 150)

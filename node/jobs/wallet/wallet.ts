@@ -153,6 +153,7 @@ export class Wallet {
 
   async view(): Promise<WalletView> {
     const account = this.#usable()
+    account.checkKey()
     const problem = await (await import('./recovery.ts')).searchProblem(account.channels)
     const view = await account.view()
     return problem === undefined ? view : { ...view, warnings: [...view.warnings, problem] }
@@ -165,6 +166,7 @@ export class Wallet {
   async withdraw(): Promise<Withdrawn> {
     return await this.#queue.run(async () => {
       const account = this.#usable()
+      account.checkKey()
       return await (await import('./withdrawal.ts')).withdrawAll(account, this.#providers, this.#closed.signal)
     })
   }

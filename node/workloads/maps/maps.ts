@@ -18,7 +18,8 @@ import { changesBetween, digestOfCode, readsPieceNumber, reuseWarnings } from '.
 import { identityOf, priceLimitOf, withStoredContents } from '../base/reruns/identity.ts'
 import { addDigests, hasOtherArguments, isOtherWork } from './reruns/inputs.ts'
 import { isDefaultFolder, ResultFolder, resultPaths } from './results/result-folder.ts'
-import { estimatedCost } from './results/costs.ts'
+import { CREDITS } from '../../../protocol/payment/money.ts'
+import { costView, estimatedCost } from './results/costs.ts'
 import { runningJobs } from './workers/running-jobs.ts'
 import type { MapNode } from './workers/workers.ts'
 import { INPUT_LIST, type MapPlan, type MapSetup, type MapView } from './setup.ts'
@@ -240,6 +241,15 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
     await makeFolder(folder, 0o700)
     for (const [name, file] of Object.entries(OWN_FILES)) await copyFile(file, join(folder, name))
     return folder
+  }
+
+  /** Once all receipts are in, they replace the map's own estimate. */
+  protected override withCost(name: string, estimated: MapView): MapView {
+    const view = super.withCost(name, estimated)
+    const { state, cost } = view
+    if (state === MapState.running || cost === undefined || cost.some(({ isEstimate }) => isEstimate)) return view
+    const billed = Object.fromEntries(cost.map(({ currency = CREDITS, spentMicro }) => [currency, spentMicro]))
+    return { ...view, ...costView(billed) }
   }
 
   /** A map that has ended, or could not be continued. */

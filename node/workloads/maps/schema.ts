@@ -20,7 +20,7 @@ export const MapSchema = WorkloadSchema.extend({
   output: z.string(),
   ...all(Count, 'pieces', 'done', 'failed'),
   spentMicro: Count.describe(
-    'the estimate that `--max-cost` goes by, in millionths of a credit; `cost` is what was billed'
+    'in millionths of a credit: the estimate that `--max-cost` goes by, and `cost` once all receipts are in'
   ),
   checked: Count.describe('results compared with those of other providers since this node started'),
   redone: Count.describe('pieces rerun because their providers returned wrong results'),
@@ -31,7 +31,7 @@ export const MapSchema = WorkloadSchema.extend({
   money: z
     .array(z.object({ currency: z.string(), spentMicro: Count, leftMicro: Count.optional() }))
     .optional()
-    .describe('the estimates that `--max-cost` goes by, in currencies, without credits; `cost` is what was billed'),
+    .describe('the same as `spentMicro` and `leftMicro`, for each currency'),
   wrongProviders: z.array(z.string()).describe('providers that returned wrong results and get no more pieces'),
   failures: z
     .array(z.object({ piece: Count, input: z.string(), reason: z.string() }))

@@ -48,6 +48,7 @@ import {
 } from '../demands.ts'
 import { gpuMib } from '../../fit/split.ts'
 import { priceMismatch } from '../../fit/price.ts'
+import { UNREADABLE_CHAIN_FIELD } from '../../payment/policy.ts'
 import { chargeProblem, priceFor } from '../price.ts'
 
 /** Assumed download rate before any rate was measured (100 Mbit/s). */
@@ -72,8 +73,9 @@ export function onJobOffer(turn: Turn, message: MessageOf<'jobOffer'>, via: 'gos
   }
   const problem = requestProblem(turn, from, body)
   if (problem === undefined) return makeBid(turn, asking, body, via)
-  // A requester without a monthly limit must see the price before it sets one.
-  const price = problem.field === 'currency' ? statedPrice(turn, from, body) : {}
+  // The job may start here once its requester has a monthly limit, or this node can read its chain again.
+  const mayStartLater = problem.field === 'currency' || problem.field === UNREADABLE_CHAIN_FIELD
+  const price = mayStartLater ? statedPrice(turn, from, body) : {}
   if (via === 'direct') turn.send(from, refusal('jobOffer', body, { ...problem, ...price }))
 }
 

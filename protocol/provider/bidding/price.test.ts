@@ -75,6 +75,16 @@ test('a provider that cannot read its chain refuses only channels, until it can 
   t.is(answerOf(back, PAYING), '3.6 USD base')
 })
 
+test('a refusal states the price if the job may start here later', (t) => {
+  const offer = { type: 'jobOffer', job: JOB, attempt: 1, name: '', trace: TRACE, oneIn: 0, asksPrice: true } as const
+  const priceIn = (bench: Bench, needs: Requirements) =>
+    bench.hear(REQUESTER, { ...offer, needs, addrs: [] }).sent('refusal')[0]?.body.price?.priceMicroPerGpuHour
+  const cut = new PaidBench().report({ type: 'wallet', wallet: { ...WALLET, isChainUnreadable: true } })
+  t.is(priceIn(cut, PAYING), 3_600_000)
+  t.is(priceIn(new PaidBench(), NEEDS), 3_600_000)
+  t.is(priceIn(new PaidBench(), { ...NEEDS, region: 'mars' }), undefined)
+})
+
 test('credits never turn into money', (t) => {
   t.is(answerOf(new Bench(), PAYING), '3.6')
   t.is(answerOf(new Bench(), limited(9e6)), 'refused: limitUnit')

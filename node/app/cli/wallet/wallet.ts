@@ -18,12 +18,24 @@ import { answer, type ApiClient } from '../../http/client.ts'
 import { type Output, printJson, warn } from '../../terminal/output.ts'
 import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
 
+/** Longer than a slice of the search for deposits, which prints its own progress. */
+const SLOW_MS = 8_000
+
 async function connect(invocation: Invocation<object>): Promise<ApiClient> {
   return await ensureNode(await findNode(invocation.flags, invocation.env), invocation)
 }
 
+async function withProgress<T>(output: Output, request: Promise<T>): Promise<T> {
+  const timer = setTimeout(() => {
+    if (!output.json) output.err.line('waiting for the chain; an unconfirmed transaction can take a few minutes')
+  }, SLOW_MS)
+  return await request.finally(() => clearTimeout(timer))
+}
+
 export async function showWallet(invocation: Invocation<object>): Promise<void> {
-  printWallet(invocation.output, await answer((await connect(invocation)).wallet.$get()))
+  const { output } = invocation
+  const { wallet } = await connect(invocation)
+  printWallet(output, await withProgress(output, answer(wallet.$get())))
 }
 
 export async function setUpWallet(invocation: Invocation<WalletSetup>): Promise<void> {
@@ -86,12 +98,12 @@ export async function claim(invocation: Invocation<object>): Promise<number> {
 export async function withdraw(invocation: Invocation<object>): Promise<number> {
   const { output } = invocation
   const { wallet } = await connect(invocation)
-  let withdrawn: Withdrawn = await answer(wallet.withdraw.$post())
+  let withdrawn: Withdrawn = await withProgress(output, answer(wallet.withdraw.$post()))
   // Each request searches more blocks, and the node remembers how far it got.
   while (withdrawn.leftBlocks !== undefined) {
     if (!output.json)
       output.err.line(`searching the chain for deposits: ${withdrawn.leftBlocks.toLocaleString('en-US')} blocks left`)
-    withdrawn = await answer(wallet.withdraw.$post())
+    withdrawn = await withProgress(output, answer(wallet.withdraw.$post()))
   }
   if (output.json) printJson(output, withdrawn)
   else printWithdrawn(output, withdrawn)
