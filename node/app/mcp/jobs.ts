@@ -1,6 +1,6 @@
 /** The tools of `swarm mcp` that run programs. */
 import * as z from 'zod'
-import { unitsPerNode } from '../../../protocol/market/bid.ts'
+import { paidUnits } from '../../jobs/prices/units.ts'
 import { given } from '../../core/given.ts'
 import type { JobFile } from '../../jobs/fields/parts.ts'
 import { fileShape } from '../../jobs/fields/schema.ts'
@@ -97,7 +97,7 @@ export async function run(session: Session, asked: z.output<typeof RunShape>, si
   const client = await session.client()
   await waitForProviders(client, place, invocation.output.err)
   const exposure = await findExposure(client, [{ job: read, variables: Object.keys(read.env) }])
-  const units = read.needs.nodes * unitsPerNode(read.needs)
+  const units = paidUnits(read.needs)
   const isElastic = fields.minNodes !== undefined
   const plan = { kind: 'job', isElastic, units, forMs, wishMicro: microOf(asked.max_cost) } as const
   let most = 0

@@ -1,6 +1,6 @@
 /** The `swarm mcp` tool that serves a model, and service status text for agents. */
 import * as z from 'zod'
-import { unitsPerNode } from '../../../protocol/market/bid.ts'
+import { paidUnits } from '../../jobs/prices/units.ts'
 import type { ServiceView } from '../../workloads/serving/setup.ts'
 import { answer, type ApiClient } from '../http/client.ts'
 import { waitForProviders } from '../connection/background.ts'
@@ -46,7 +46,7 @@ export async function serve(session: Session, asked: z.output<typeof ServeShape>
   await waitForProviders(client, place, output.err)
   // A model needs no privacy warning, but this call also ensures that an old node does not ignore `forget`.
   await findExposure(client, [{ job: read.job, variables: [] }])
-  const units = read.job.needs.nodes * unitsPerNode(read.job.needs)
+  const units = paidUnits(read.job.needs)
   const forMs = minutes * 60_000
   const plan = { kind: 'service', units, forMs, wishMicro: microOf(maxCost) } as const
   await spending.spend(plan, async ({ perHourMicro }) => {

@@ -38,8 +38,6 @@ export interface Faults {
   drops: number
   /** So many transactions reach the chain, while their connection breaks. */
   lostResponses: number
-  /** The most blocks that one `eth_getLogs` may cover. */
-  maxLogRange: number
 }
 
 export interface FaultyEndpoint {
@@ -66,8 +64,7 @@ export async function startFaultyEndpoint(t: ExecutionContext, anvil: Anvil): Pr
     retryAfter: '1',
     lagBlocks: 0,
     drops: 0,
-    lostResponses: 0,
-    maxLogRange: Infinity
+    lostResponses: 0
   }
   const transactions: string[] = []
   const url = await startEndpoint(t, async (method, params, response) => {
@@ -95,9 +92,7 @@ async function read(anvil: Anvil, faults: Faults, method: string, params: unknow
   const head = Math.max(0, Number(await anvil.call('eth_blockNumber')) - faults.lagBlocks)
   const numberOf = (tag: unknown): number => (String(tag).startsWith('0x') ? Number(tag) : head)
   if (method === 'eth_getLogs') {
-    const { fromBlock, toBlock } = params[0] as Record<string, unknown>
-    if (numberOf(toBlock) - numberOf(fromBlock) >= faults.maxLogRange)
-      throw new Error(`block range too large, maximum allowed is ${faults.maxLogRange} blocks`)
+    const { toBlock } = params[0] as Record<string, unknown>
     if (numberOf(toBlock) > head) throw new Error('block is out of range')
   }
   if (faults.lagBlocks === 0) return await anvil.call(method, ...params)

@@ -1,15 +1,14 @@
 /** The prices in the views of jobs and workloads. */
 import * as z from 'zod'
-
-const Micro = z.number().int().nonnegative()
+import { Count } from '../../core/schema.ts'
 
 export const PRICE_FIELDS = {
   prices: z
     .array(
       z.object({
         currency: z.string().optional().describe('absent for credits'),
-        lowestMicro: Micro,
-        highestMicro: Micro
+        lowestMicro: Count,
+        highestMicro: Count
       })
     )
     .optional()
@@ -25,6 +24,6 @@ export const PRICE_FIELDS = {
     .boolean()
     .optional()
     .describe('whether no higher price is accepted; false if a limit of the user applies instead'),
-  maxCostMicro: Micro.optional().describe('its own cost limit, in millionths of `limitUnit`'),
+  maxCostMicro: Count.optional().describe('its own cost limit, in millionths of `limitUnit`'),
   limitUnit: z.string().optional().describe('`credits` or the currency of its own limits; it spends nothing else')
 }

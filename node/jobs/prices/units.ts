@@ -2,7 +2,7 @@
 import { unitsPerNode } from '../../../protocol/market/bid.ts'
 import type { Requirements } from '../../../protocol/messages/messages.ts'
 
-type Size = Pick<Requirements, 'gpus' | 'nodes'>
+type Size = Pick<Requirements, 'nodes'> & Partial<Pick<Requirements, 'gpus'>>
 
 export function paidUnits(needs: Size): number {
   return needs.nodes * unitsPerNode(needs)

@@ -3,6 +3,7 @@ import type { Requirements } from '../../../../protocol/messages/messages.ts'
 import type { JobMember } from '../../../jobs/job.ts'
 import type { Currency } from '../../../../protocol/messages/payment.ts'
 import { limitCurrency } from '../../../jobs/fields/limit-unit.ts'
+import { paidUnits } from '../../../jobs/prices/units.ts'
 import type { ReplicaSetPlan } from './plan.ts'
 
 /** A new replica may cost so much more than the dearest one that runs. So several can start at one time. */
@@ -49,13 +50,14 @@ export function affordable(budgetMicro: number | undefined, costs: readonly Cost
 export function priceLimit(
   budgetMicro: number | undefined,
   costs: readonly Cost[],
-  { gpus, nodes, maxPriceMicroPerGpuHour: own }: Pick<Requirements, 'gpus' | 'nodes' | 'maxPriceMicroPerGpuHour'>
+  needs: Pick<Requirements, 'gpus' | 'nodes' | 'maxPriceMicroPerGpuHour'>
 ): number | undefined {
+  const own = needs.maxPriceMicroPerGpuHour
   if (budgetMicro === undefined) return own
   const dearest = dearestOf(costs)
   const leftMicro = budgetMicro - spent(costs)
   const most = dearest === 0 ? leftMicro : Math.min(leftMicro, dearest * DEARER)
-  const limit = Math.floor(most / (nodes * (gpus?.count ?? 1)))
+  const limit = Math.floor(most / paidUnits(needs))
   if (limit <= 0) return undefined
   return own === 0 ? limit : Math.min(own, limit)
 }

@@ -3,7 +3,6 @@ import { readdir, rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { EndCause, type JobId } from '../../../../protocol/messages/messages.ts'
-import { unitsPerNode } from '../../../../protocol/market/bid.ts'
 import type { WorkloadFolder } from '../workload-folder.ts'
 import { isChangedData } from '../../../files/data/errors.ts'
 import { isStopping } from '../errors.ts'
@@ -17,6 +16,7 @@ import { ReplicaState } from './state.ts'
 import { vacantStages } from './split.ts'
 import type { Stage } from '../../../../protocol/fit/split.ts'
 import { limitCurrency } from '../../../jobs/fields/limit-unit.ts'
+import { paidUnits } from '../../../jobs/prices/units.ts'
 
 /** How long a job searches by itself while all providers are busy. */
 const WAIT_MS = 5 * 60_000
@@ -236,7 +236,7 @@ export class ReplicaSet {
         output: join(results, `${generation}-${this.#submittedAt}`),
         waitMs: WAIT_MS
       })
-      const mostMicro = maxPriceMicroPerGpuHour * job.needs.nodes * unitsPerNode(job.needs)
+      const mostMicro = maxPriceMicroPerGpuHour * paidUnits(job.needs)
       this.#follow(submitted.job, generation, { isResumed: false, mostMicro, plan })
       await this.#removeOldResults()
     } catch (error) {
