@@ -7,12 +7,12 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import OpenAI from 'openai'
-import { readNetworkText } from '../../core/networks/invitation.ts'
-import { markOf } from '../../core/networks/networks.ts'
-import { isOfNode } from '../../core/store/node-files.ts'
-import { startOld, unpackOld } from '../../jobs/_released.ts'
-import { answered, eventually, openOld, printed } from './_released.ts'
-import { answer } from './client.ts'
+import { readNetworkText } from '../../../core/networks/invitation.ts'
+import { markOf } from '../../../core/networks/networks.ts'
+import { isOfNode } from '../../../core/store/node-files.ts'
+import { startOld, unpackOld } from '../../../jobs/_released.ts'
+import { answered, eventually, openOld, printed } from '../_released.ts'
+import { answer } from '../client.ts'
 
 const open = async (t: ExecutionContext, dir: string, name: string, bootstrap?: string) =>
   await openOld(t, '0.3.0', join(dir, name), bootstrap)

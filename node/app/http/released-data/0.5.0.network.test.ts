@@ -6,11 +6,11 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { type Anvil, startAnvil } from '../../core/chain/_anvil.ts'
-import { isOfNode } from '../../core/store/node-files.ts'
-import { unpackOld } from '../../jobs/_released.ts'
-import { answered, openOld, printed } from './_released.ts'
-import { callOperation } from './client.ts'
+import { type Anvil, startAnvil } from '../../../core/chain/_anvil.ts'
+import { isOfNode } from '../../../core/store/node-files.ts'
+import { unpackOld } from '../../../jobs/_released.ts'
+import { answered, openOld, printed } from '../_released.ts'
+import { callOperation } from '../client.ts'
 
 const NAMES = ['ann', 'olga']
 const FUNDS_MICRO = 10_000_000

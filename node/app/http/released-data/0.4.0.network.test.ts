@@ -6,12 +6,12 @@
 import { globSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { type Membership, readMembership, saveMembership } from '../../core/config/membership.ts'
-import { isOfNode } from '../../core/store/node-files.ts'
-import { unpackOld } from '../../jobs/_released.ts'
-import { readToken } from '../../jobs/tokens/token.ts'
-import { answered, eventually, openOld, printed } from './_released.ts'
-import { answer, callOperation } from './client.ts'
+import { type Membership, readMembership, saveMembership } from '../../../core/config/membership.ts'
+import { isOfNode } from '../../../core/store/node-files.ts'
+import { unpackOld } from '../../../jobs/_released.ts'
+import { readToken } from '../../../jobs/tokens/token.ts'
+import { answered, eventually, openOld, printed } from '../_released.ts'
+import { answer, callOperation } from '../client.ts'
 
 const TRAINING = 'j-332033be42027e08'
 
