@@ -1,11 +1,12 @@
 /** Warns on stderr, once per command, if the running node's version differs from the CLI's. */
+import type { NodeResponse } from '../http/unix-fetch.ts'
 import { VERSION_HEADER } from '../http/version.ts'
 import { swarmVersion, TYPED } from '../../core/installation.ts'
 
 let isDone = false
 
 /** @param response any response from the node; 0.1.0 nodes send no version header */
-export function noteOtherVersion(response: Pick<Response, 'headers'>, write = writeToStderr): void {
+export function noteOtherVersion(response: Pick<NodeResponse, 'headers'>, write = writeToStderr): void {
   if (isDone) return
   isDone = true
   const node = (response.headers.get(VERSION_HEADER) ?? '0.1.0').split(' ')[0]

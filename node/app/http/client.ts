@@ -1,11 +1,12 @@
-/** The command line's client for the API: hono's typed client over the node's unix socket, which throws on errors. */
+/** The command line's client for the API: typed calls over the node's unix socket, which throw on errors. */
 import { dirname } from 'node:path'
-import { type ClientResponse, hc } from 'hono/client'
+import type { ClientResponse, hc } from 'hono/client'
 import { SwarmError } from '../../../protocol/errors.ts'
 import type { Api } from './app.ts'
 import type { ErrorBody } from '../schema/errors.ts'
 import { FILES_HEADER, fileIdentities } from './grants/same-files.ts'
-import { unixFetch } from './unix-fetch.ts'
+import { typedCalls } from './typed-calls.ts'
+import { type NodeRequest, type NodeResponse, unixRequest } from './unix-fetch.ts'
 import { VERSION_HEADER, versionHint } from './version.ts'
 import { hasRootSettings } from '../../core/config/root-settings.ts'
 import { dataDirs } from '../../core/disk/node-written.ts'
@@ -31,37 +32,32 @@ export function noteDataDir(socket: string, dataDir: string): void {
   dataDirs.set(socket, dataDir)
 }
 
-/** Like `unixFetch`, and grants a confined node the paths that a request names. */
-export function nodeFetch(socket: string): typeof fetch {
-  const send = unixFetch(socket)
-  return async (input, init) => {
-    const dataDir = dataDirs.get(socket) ?? dirname(socket)
-    const { pathname } = new URL(input instanceof Request ? input.url : input)
-    if (!CHANGES_GRANTS.test(`${init?.method} ${pathname}`)) return await send(input, init)
-    if (hasRootSettings(dataDir)) {
-      const { sendGranting } = await import('./grants/send.ts')
-      return await sendGranting(dataDir, socket, new Request(input, init))
-    }
-    const headers = new Headers(init?.headers)
-    // Only a socket outside the data directory may have been forwarded.
-    if (dirname(socket) !== dataDir && typeof init?.body === 'string')
-      headers.set(FILES_HEADER, fileIdentities(init.body))
-    return await send(input, { ...init, headers })
+/** Like `unixRequest`, and grants a confined node the paths that a request names. */
+export async function nodeRequest(socket: string, url: string, request: NodeRequest = {}): Promise<NodeResponse> {
+  const dataDir = dataDirs.get(socket) ?? dirname(socket)
+  if (!CHANGES_GRANTS.test(`${request.method} ${new URL(url).pathname}`)) return await unixRequest(socket, url, request)
+  if (hasRootSettings(dataDir)) {
+    const { sendGranting } = await import('./grants/send.ts')
+    return await sendGranting(dataDir, socket, new Request(url, request))
   }
+  const headers = { ...request.headers }
+  // Only a socket outside the data directory may have been forwarded.
+  if (dirname(socket) !== dataDir && typeof request.body === 'string')
+    headers[FILES_HEADER] = fileIdentities(request.body)
+  return await unixRequest(socket, url, { ...request, headers })
 }
 
 /** Typed calls below `/v1`, such as `client.jobs.$get()`. Pass each to `answer`, `bytes` or `serverEvents`. */
-export type ApiClient = ReturnType<typeof apiClient>
+export type ApiClient = ReturnType<typeof hc<Api>>['v1']
 
 /** A client for the node with this socket. Each call opens a connection. `onResponse` sees the head of each answer. */
-export function apiClient(socketPath: string, onResponse: (response: Response) => void = () => {}) {
-  const send = nodeFetch(socketPath)
-  const fetch: typeof send = async (input, init) => {
-    const response = await send(input, init)
+export function apiClient(socketPath: string, onResponse: (response: NodeResponse) => void = () => {}): ApiClient {
+  const send = async (url: string, request: NodeRequest): Promise<NodeResponse> => {
+    const response = await nodeRequest(socketPath, url, request)
     onResponse(response)
     return response
   }
-  return hc<Api>('http://localhost', { fetch }).v1
+  return typedCalls(send, ['v1']) as ApiClient
 }
 
 /**
@@ -95,7 +91,7 @@ export async function callOperation(
   const given = Object.entries(query).flatMap(([key, value]) => (value === undefined ? [] : [[key, value]]))
   const isBytes = body instanceof Uint8Array
   const place = path.replaceAll(/:(\w+)/g, (_, key: string) => encodeURIComponent(params[key] ?? ''))
-  const response = await nodeFetch(socketPath)(`http://localhost${place}?${new URLSearchParams(given).toString()}`, {
+  const response = await nodeRequest(socketPath, `http://localhost${place}?${new URLSearchParams(given).toString()}`, {
     method,
     ...(body === undefined ? {} : { body: isBytes ? (body as Uint8Array<ArrayBuffer>) : JSON.stringify(body) })
   })
@@ -126,7 +122,7 @@ export async function* serverEvents<T>(asked: Promise<ClientResponse<unknown>>):
 }
 
 /** The error that a response describes. */
-export async function failure(response: Pick<Response, 'status' | 'text' | 'headers'>): Promise<NodeAnswerError> {
+export async function failure(response: Pick<NodeResponse, 'status' | 'text' | 'headers'>): Promise<NodeAnswerError> {
   const text = await response.text()
   try {
     const body = JSON.parse(text) as ErrorBody

@@ -3,6 +3,7 @@ import type { IncomingMessage } from 'node:http'
 import { lstatSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { Readable } from 'node:stream'
+import { arrayBuffer, json, text } from 'node:stream/consumers'
 import { SwarmError } from '../../../protocol/errors.ts'
 import { tokenHeaders } from './api-token.ts'
 import { callerHeaders } from '../../core/caller-env.ts'
@@ -18,6 +19,35 @@ export class NodeUnreachableError extends SwarmError {
   }
 }
 
+export interface NodeRequest {
+  method?: string
+  headers?: Readonly<Record<string, string>>
+  body?: string | Uint8Array<ArrayBuffer>
+  signal?: AbortSignal | null
+}
+
+/** The part of a `Response` that clients of the node use. */
+export interface NodeResponse extends Pick<Response, 'ok' | 'status' | 'text' | 'json' | 'arrayBuffer'> {
+  headers: Pick<Headers, 'get'> & Iterable<[string, string]>
+  body: AsyncIterable<Uint8Array> | null
+}
+
+/** Like `unixFetch`, without the classes of `fetch`, which take long to load. */
+export async function unixRequest(socketPath: string, url: string, asked: NodeRequest): Promise<NodeResponse> {
+  const response = await send(socketPath, url, asked)
+  const status = response.statusCode ?? 500
+  const headers = new Map(Object.entries(response.headers).map(([name, value]) => [name, String(value)]))
+  return {
+    status,
+    ok: status >= 200 && status < 300,
+    headers: { get: (name) => headers.get(name.toLowerCase()) ?? null, [Symbol.iterator]: () => headers.entries() },
+    body: response,
+    text: async () => await text(response),
+    json: async () => await json(response),
+    arrayBuffer: async () => await arrayBuffer(response)
+  }
+}
+
 /**
  * Returns a `fetch` that sends every request to the socket and ignores the host and port of the URL. A request's body is sent
  * as a whole, that of a response is streamed. There is no timeout, since event streams stay open; pass a signal to end one.
@@ -26,39 +56,32 @@ export class NodeUnreachableError extends SwarmError {
 export function unixFetch(socketPath: string): typeof fetch {
   return async (input, init) => {
     const asked = new Request(input, init)
-    const body = asked.body === null ? undefined : Buffer.from(await asked.arrayBuffer())
-    // The TypeScript client lacks the protection of `command/no-links.ts`.
-    if (hasRootSettings(dirname(socketPath)) && lstatSync(socketPath, { throwIfNoEntry: false })?.isSymbolicLink())
-      throw new NodeUnreachableError(`${socketPath} is a link, which the confined node may have made: remove it`)
-    const response = await send(socketPath, asked, body)
-    return new Response(
-      hasBody(asked.method, response) ? (Readable.toWeb(response) as ReadableStream<Uint8Array>) : null,
-      {
-        status: response.statusCode ?? 500,
-        headers: headersOf(response)
-      }
-    )
+    const { url, method, signal } = asked
+    const content = asked.body === null ? {} : { body: new Uint8Array(await asked.arrayBuffer()) }
+    const headers = Object.fromEntries(asked.headers)
+    const response = await send(socketPath, url, { method, signal, headers, ...content })
+    return new Response(hasBody(method, response) ? (Readable.toWeb(response) as ReadableStream<Uint8Array>) : null, {
+      status: response.statusCode ?? 500,
+      headers: headersOf(response)
+    })
   }
 }
 
-function send(socketPath: string, asked: Request, body: Buffer | undefined): Promise<IncomingMessage> {
+async function send(socketPath: string, url: string, asked: NodeRequest): Promise<IncomingMessage> {
+  // The TypeScript client lacks the protection of `command/no-links.ts`.
+  if (hasRootSettings(dirname(socketPath)) && lstatSync(socketPath, { throwIfNoEntry: false })?.isSymbolicLink())
+    throw new NodeUnreachableError(`${socketPath} is a link, which the confined node may have made: remove it`)
   const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
-  const { pathname, search } = new URL(asked.url)
-  const headers: Record<string, string> = {
-    ...Object.fromEntries(asked.headers),
-    ...tokenHeaders(socketPath),
-    ...callerHeaders()
-  }
-  if (body !== undefined) headers['content-length'] = String(body.length)
-  const outgoing = request(
-    { socketPath, path: `${pathname}${search}`, method: asked.method, headers, signal: asked.signal, agent: false },
-    resolve
-  )
-  outgoing.on('error', (cause) =>
-    reject(asked.signal.aborted ? (asked.signal.reason as Error) : unreachable(socketPath, cause))
-  )
-  outgoing.end(body)
-  return promise
+  const { pathname, search } = new URL(url)
+  const { method, body } = asked
+  const signal = asked.signal ?? undefined
+  const headers: Record<string, string> = { ...asked.headers, ...tokenHeaders(socketPath), ...callerHeaders() }
+  if (body !== undefined) headers['content-length'] = String(Buffer.byteLength(body))
+  const outgoing = request({ socketPath, path: `${pathname}${search}`, method, headers, signal, agent: false }, resolve)
+  outgoing.on('error', (cause) => reject(signal?.aborted ? (signal.reason as Error) : unreachable(socketPath, cause)))
+  // With a string, Node would encode the headers as UTF-8 too.
+  outgoing.end(typeof body === 'string' ? Buffer.from(body) : body)
+  return await promise
 }
 
 export function unreachable(socketPath: string, cause: Error): NodeUnreachableError {

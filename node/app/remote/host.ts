@@ -11,7 +11,8 @@ import { describeFailure } from '../command/errors.ts'
 import { ensureNode, waitForProviders } from '../connection/background.ts'
 import { findNode } from '../connection/connect.ts'
 import { tokenHeaders } from '../http/api-token.ts'
-import { nodeFetch } from '../http/client.ts'
+import { nodeRequest } from '../http/client.ts'
+import type { NodeResponse } from '../http/unix-fetch.ts'
 import { VERSION_HEADER } from '../http/version.ts'
 import { earlierNumbers, entriesBelow } from './entries.ts'
 import { type OwnerState, SnapshotStore } from './snapshot-store.ts'
@@ -111,22 +112,23 @@ export async function askNode({ socket, store, stream, method, url }: Exchange):
   const content = body === '' ? {} : { body, headers: { 'content-type': 'application/json' } }
   // The node drops a job whose caller has left, but starts a workload anyway, whose name the claim needs.
   const signal = isSubmission && url.pathname !== '/v1/jobs' ? null : left.signal
-  const send = async (): Promise<{ response: Response; owner: string | undefined }> => {
-    const response = await nodeFetch(socket)(url, { method, signal, ...content })
+  const send = async (): Promise<{ response: NodeResponse; read?: string; owner: string | undefined }> => {
+    const response = await nodeRequest(socket, url.href, { method, signal, ...content })
     if (!isSubmission || !response.ok) return { response, owner: undefined }
-    const { job, name } = (await response.clone().json()) as { job?: string; name?: string }
-    return { response, owner: `${url.pathname}/${job ?? name}` }
+    const read = await response.text()
+    const { job, name } = JSON.parse(read) as { job?: string; name?: string }
+    return { response, read, owner: `${url.pathname}/${job ?? name}` }
   }
-  const { response } = await (isSubmission ? store.submit(send) : send())
+  const { response, read } = await (isSubmission ? store.submit(send) : send())
   const headers = [...response.headers].filter(
     ([name]) => !/^(?:connection|keep-alive|transfer-encoding|content-length)$/.test(name)
   )
   stream.respond({ ...Object.fromEntries(headers), ':status': response.status })
-  await pipeline(response.body ?? [], stream)
+  await pipeline(read === undefined ? (response.body ?? []) : [read], stream)
 }
 
 async function stateOf(socket: string, owner: string): Promise<OwnerState> {
-  const response = await nodeFetch(socket)(`http://localhost${owner}`)
+  const response = await nodeRequest(socket, `http://localhost${owner}`)
   const { phase, state = 'running' } = (await response.json()) as { phase?: string; state?: string }
   if (response.status === 404 || phase === 'ended') return 'gone'
   return state === 'running' ? 'running' : 'idle'

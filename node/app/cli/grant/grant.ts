@@ -12,7 +12,7 @@ import { findNode, notRunning } from '../../connection/connect.ts'
 import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { dateTime } from '../../format/units.ts'
-import { nodeFetch } from '../../http/client.ts'
+import { nodeRequest } from '../../http/client.ts'
 import { askMonitor } from '../../http/grants/monitor.ts'
 import { ofFolders } from '../../http/grants/needs.ts'
 import { isAlive } from '../../http/socket.ts'
@@ -54,8 +54,8 @@ export async function removeGrant(invocation: Invocation<object>): Promise<void>
 /** For the Python client: sends stdin to a route with the grants that it needs, and prints the status and the answer. */
 async function sendRequest({ args, flags, env, output }: Invocation<object>, method: string): Promise<void> {
   const { socket } = await findNode(flags, env)
-  const body = (await text(process.stdin)) || null
-  const response = await nodeFetch(socket)(`http://localhost${args[0]}`, { method, body })
+  const body = await text(process.stdin)
+  const response = await nodeRequest(socket, `http://localhost${args[0]}`, { method, ...(body === '' ? {} : { body }) })
   printJson(output, { status: response.status, body: await response.text() })
 }
 
